@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"clusterctl/cluster/node"
@@ -62,7 +63,19 @@ func (c *Connector) dialerFor(n PlanNode) *ssh.Dialer {
 
 // Endpoint returns how the first address of a node is dialled.
 func (c *Connector) Endpoint(n PlanNode) ssh.Endpoint {
-	return c.dialerFor(n).Effective(n.Addresses[0])
+	return c.dialerFor(n).Effective(c.namedFirst(n)[0])
+}
+
+// namedFirst returns the addresses of a node in the order in which they are dialled. The first
+// one is often user@host:port, at which the node was reached by a name. Then that name comes
+// before it, since ssh_config may have a key or a jump host only for the name.
+func (c *Connector) namedFirst(n PlanNode) []string {
+	for i := 1; i < len(n.Addresses) && strings.Contains(n.Addresses[0], "@"); i++ {
+		if e := c.dialerFor(n).Effective(n.Addresses[i]); e.Destination() == n.Addresses[0] && e.Host != e.HostName {
+			return slices.Concat(n.Addresses[i:i+1], n.Addresses[:i], n.Addresses[i+1:])
+		}
+	}
+	return n.Addresses
 }
 
 // Node connects to a node, at the first of its addresses that answers. It connects
@@ -93,7 +106,11 @@ func (c *Connector) connectLocally(ctx context.Context, n PlanNode) (Node, error
 
 // connectRemotely connects to a node over SSH.
 func (c *Connector) connectRemotely(ctx context.Context, n PlanNode) (Node, error) {
-	client, err := c.dialerFor(n).Dial(ctx, ssh.Target{Name: n.Name, Addresses: n.Addresses})
+	target := ssh.Target{Name: n.Name, Addresses: c.namedFirst(n)}
+	if n.HasMoved {
+		target.MovedTo = n.MovesTo
+	}
+	client, err := c.dialerFor(n).Dial(ctx, target)
 	if err != nil {
 		return nil, dialErr(n.Name, err)
 	}

@@ -123,3 +123,21 @@ func FuzzContacts(f *testing.F) {
 		}
 	})
 }
+
+// A node that was reached by its name keeps what ssh_config says about that name.
+func TestANodeIsReachedAgainWithItsHostBlock(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(file, []byte("Host n1\n HostName 10.0.0.1\n User root\n ProxyJump gate\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, err := ssh.NewDialer(ssh.Options{ConfigFiles: []string{file}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster.Connector{Dialer: d}
+	for reached, jump := range map[string]string{"root@10.0.0.1:22": "gate", "root@10.0.1.1:22": ""} {
+		if e := c.Endpoint(cluster.PlanNode{Name: "n1", Addresses: []string{reached, "n1"}}); e.Destination() != reached || e.ProxyJump != jump {
+			t.Errorf("reached at %s: it is dialled at %s through %q", reached, e.Destination(), e.ProxyJump)
+		}
+	}
+}

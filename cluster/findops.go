@@ -28,8 +28,12 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 		var more []PlanNode
 		is := l.namedMatcher()
 		for _, p := range l.namedNodes() {
-			if !slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name || v.Facts != nil && is(p, v.Facts) }) {
+			switch {
+			case slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts != nil && is(p, v.Facts) }):
+			case !l.hasMissed(p):
 				more = append(more, p)
+			case !l.hasMissed(p.AfterMove()):
+				more = append(more, p.AfterMove())
 			}
 		}
 		if len(more) == 0 {
@@ -54,13 +58,18 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 	}
 	var warnings Problems
 	for _, v := range l.found {
-		if v.Err != nil {
+		if v.Err != nil && nodes[v.Name] == nil {
 			p := NodeProblem(v.Name, v.Err)
 			p.Severity, p.Message = Warning, "not asked: "+p.Message
 			warnings = append(warnings, p)
 		}
 	}
 	return operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts()), nodes, warnings, nil
+}
+
+// hasMissed reports whether a node was asked in this way, and has not answered.
+func (l *looker) hasMissed(p PlanNode) bool {
+	return slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.HasMoved == p.HasMoved })
 }
 
 // nameIn returns the name that open operations give to a machine. isMeant is false
@@ -112,7 +121,7 @@ func (l *looker) namedNodes() []PlanNode {
 		for _, p := range o.Plan().Nodes {
 			// Try the name first. It may lead to the node from here, whatever it meant on the
 			// machine where the operation began.
-			add(PlanNode{Name: p.Name, Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...)})
+			add(PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...)})
 		}
 	}
 	if conf := node.ChooseReference(l.foundFacts()); conf != nil {

@@ -136,6 +136,8 @@ func (c *Check) findLibraries(ps *Problems) {
 	}
 }
 
+const bondRemedy = "use active-backup, or give corosync two links and no bond"
+
 // findDevices finds interfaces that corosync would share with other traffic, and bonds in a
 // mode that does not suit corosync.
 func (c *Check) findDevices(ps *Problems) {
@@ -158,7 +160,7 @@ func (c *Check) findDevices(ps *Problems) {
 						continue
 					}
 				}
-				ps.Warn(CodeBond, name, "use active-backup, or give corosync two links and no bond", "link %d goes over the bond %s in mode %s", l.number, part, mode)
+				ps.Warn(CodeBond, name, bondRemedy, "link %d goes over the bond %s in mode %s", l.number, part, mode)
 			}
 			c.findSharing(ps, name, s, l.number, dev)
 			for other, number := range first {
@@ -226,7 +228,7 @@ func (c *Check) findPaths(ps *Problems, l checkLink) {
 		wrongMTU = Error
 	}
 	mtus := c.mtusOnLink(l)
-	findMTUs(ps, wrongMTU, l.number, mtus)
+	findMTUs(ps, wrongMTU, fmt.Sprintf("link %d", l.number), mtus)
 	t := c.troublesOf(l, mtus)
 	for _, g := range node.GroupTroubles(t.blocked) {
 		text := fmt.Sprintf("link %d: nothing gets through %s, sent to the UDP port of the link", l.number, g.Where)
@@ -342,8 +344,8 @@ func leastMTU(mtus map[int][]string, nodes ...string) int {
 	return least
 }
 
-// findMTUs finds interfaces whose MTU differs from that of most nodes.
-func findMTUs(ps *Problems, severity Severity, link int, mtus map[int][]string) {
+// findMTUs finds interfaces whose MTU differs from that of most nodes in a network.
+func findMTUs(ps *Problems, severity Severity, network string, mtus map[int][]string) {
 	if len(mtus) < 2 {
 		return
 	}
@@ -352,8 +354,8 @@ func findMTUs(ps *Problems, severity Severity, link int, mtus map[int][]string) 
 	for _, mtu := range sizes {
 		for _, name := range mtus[mtu] {
 			if mtu != usual {
-				*ps = append(*ps, problem.New(severity, CodeMTU, name, "set the same MTU on all interfaces of the link",
-					"link %d: the MTU of its interface is %d, and %d on %s", link, mtu, usual, problem.AndList(mtus[usual])))
+				*ps = append(*ps, problem.New(severity, CodeMTU, name, "set the same MTU on all interfaces of this network",
+					"%s: the MTU of its interface is %d, and %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
 			}
 		}
 	}

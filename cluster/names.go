@@ -250,6 +250,9 @@ const (
 	OpTest            = node.OpTest
 	OpTry             = node.OpTry
 	OpConfirm         = node.OpConfirm
+	OpLaunch          = node.OpLaunch
+	OpAwait           = node.OpAwait
+	OpPending         = node.OpPending
 	OpReturn          = node.OpReturn
 	OpUnregister      = node.OpUnregister
 	OpUnstage         = node.OpUnstage

@@ -40,7 +40,11 @@ type NodeNetwork struct {
 	File    *interfaces.File // nil: there is none
 	Pending *interfaces.File // the file at PendingPath; nil: there is none
 	Devices []Device
-	Err     error // why the node was not read
+	IPv6    IPv6State
+	Login   netip.Addr // the node's end of the SSH connection; the zero Addr: not known
+	Err     error      // why the node was not read
+
+	survey survey // what check knows of the node
 }
 
 // Device is a network interface of a node as it is now.
@@ -86,7 +90,7 @@ func Networks(ctx context.Context, v *View, nodes map[string]Node) []NodeNetwork
 }
 
 func readNetwork(ctx context.Context, name string, f *Facts, n scriptRunner) NodeNetwork {
-	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + networkScript})
+	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + networkScript + surveyScript})
 	if err == nil {
 		var found NodeNetwork
 		if found, err = parseNetwork(out); err == nil {
@@ -114,15 +118,19 @@ func parseNetwork(out []byte) (NodeNetwork, error) {
 		n.Programs = []interfaces.Program{interfaces.Ifupdown2}
 		n.Version = strings.TrimPrefix(version, "ifupdown2:")
 	}
+	n.survey, n.IPv6 = *parseSurvey(sec), parseIPv6(sec)
+	for words := range rowsOf(string(sec["login"].Out), 4) {
+		n.Login, _ = netip.ParseAddr(words[2])
+	}
 	n.Manager = string(sec["manager"].Out)
 	n.Hooks = strings.Fields(string(sec["hooks"].Out))
-	if text, ok := sec["interfaces"]; ok {
+	if text, ok := sec["main"]; ok {
 		n.File = interfaces.Parse(text.Out)
 	}
 	if text, ok := sec["pending"]; ok {
 		n.Pending = interfaces.Parse(text.Out)
 	}
-	if n.Devices, err = parseDevices(sec["addrs"].Out); err != nil {
+	if n.Devices, err = parseDevices(sec["kernel"].Out); err != nil {
 		return n, fmt.Errorf("ip addr: %w", err)
 	}
 	for _, name := range []string{"routes", "routes6"} {

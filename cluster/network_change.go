@@ -2,15 +2,14 @@ package cluster
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 )
 
@@ -30,10 +29,10 @@ type NetworkChange struct {
 	Action  NetworkAction
 	Name    string                  // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a network card
 	Nodes   []string                // names or node ids; empty: all nodes
-	Network netip.Prefix            // a network, in which each node gets the host part of its address on link 0; or an address, which all nodes get
+	Network netip.Prefix            // a network, in which each node gets the host part of its address on link 0; or an address, which all nodes get. With RemoveInterface: only the addresses in it go
 	Addrs   map[string]netip.Prefix // addresses by node
 	Gateway netip.Addr              // the default gateway; no other interface keeps one
-	Ports   []string                // of a bridge or a bond
+	Ports   []string                // of a bridge or a bond; NODE=NAME is for one node, in place of those without a node
 	Take    string                  // the interface whose address and gateway the new one takes over
 	Under   string                  // the bridge whose port the new one becomes, in place of its ports
 	NAT     string                  // the interface by which packets of guests leave with the node's own address
@@ -61,8 +60,8 @@ func checkConfirm(ps *Problems, confirm time.Duration) {
 func (s NetworkChange) Check() error {
 	var ps Problems
 	bad := func(remedy, format string, args ...any) { ps.Add(CodeBadOption, "", remedy, format, args...) }
-	for _, name := range slices.Concat([]string{s.Name}, s.Ports, []string{s.Take, s.Under, s.NAT, s.Routed}) {
-		if err := interfaces.CheckName(name); err != nil && (name != "" || s.Name == "") {
+	for _, name := range s.interfaceNames() {
+		if err := interfaces.CheckName(name); err != nil {
 			bad("", "%v", err)
 		}
 	}
@@ -93,6 +92,24 @@ func (s NetworkChange) Check() error {
 	return ps.Err()
 }
 
+// interfaceNames returns all interfaces that the request names.
+func (s NetworkChange) interfaceNames() []string {
+	names := []string{s.Name}
+	for _, port := range s.Ports {
+		_, name := splitPort(port)
+		names = append(names, name)
+	}
+	return append(names, slices.DeleteFunc([]string{s.Take, s.Under, s.NAT, s.Routed}, func(name string) bool { return name == "" })...)
+}
+
+// splitPort splits an element of NetworkChange.Ports. nodeName is "" if it is for all nodes.
+func splitPort(port string) (nodeName, name string) {
+	if nodeName, name, ok := strings.Cut(port, "="); ok {
+		return nodeName, name
+	}
+	return "", port
+}
+
 // checkKind refuses settings that an interface of this kind does not have.
 func (s NetworkChange) checkKind(ps *Problems, kind interfaces.Kind) {
 	if kind != interfaces.Bond && (s.Mode != "" || s.Hash != "") {
@@ -106,16 +123,17 @@ func (s NetworkChange) checkKind(ps *Problems, kind interfaces.Kind) {
 	}
 }
 
+var (
+	bridgeName = regexp.MustCompile(`^(vm)?br\d+(v\d+)?$`) // Proxmox VE calls the bridge of VLAN 5 vmbr0v5
+	bondName   = regexp.MustCompile(`^bond\d+$`)
+)
+
 // kindOfName returns what a new interface is, which its name says.
 func kindOfName(name string) interfaces.Kind {
-	isNumbered := func(prefix string) bool {
-		number, ok := strings.CutPrefix(name, prefix)
-		return ok && number != "" && strings.Trim(number, "0123456789") == ""
-	}
 	switch {
-	case isNumbered("vmbr") || isNumbered("br"):
+	case bridgeName.MatchString(name):
 		return interfaces.Bridge
-	case isNumbered("bond"):
+	case bondName.MatchString(name):
 		return interfaces.Bond
 	case strings.Contains(name, "."):
 		return interfaces.VLAN
@@ -125,23 +143,40 @@ func kindOfName(name string) interfaces.Kind {
 
 // PlanNetwork plans a change of one interface on each node.
 func PlanNetwork(s NetworkChange, v *View, networks []NodeNetwork) (*Plan, error) {
-	for name := range s.Addrs {
-		if v.findNode(name) < 0 {
-			var ps Problems
-			v.refuseUnknownNode(&ps, name)
-			return nil, ps
+	named := slices.Sorted(maps.Keys(s.Addrs))
+	ports := map[string][]string{} // by node; "": for all others
+	for _, port := range s.Ports {
+		nodeName, name := splitPort(port)
+		if nodeName != "" {
+			nodeName = v.Named([]string{nodeName})[0]
+			named = append(named, nodeName)
 		}
+		ports[nodeName] = append(ports[nodeName], name)
+	}
+	if i := slices.IndexFunc(named, func(name string) bool { return v.findNode(name) < 0 }); i >= 0 {
+		var ps Problems
+		v.refuseUnknownNode(&ps, named[i])
+		return nil, ps
 	}
 	t := networkTask{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage}
 	return v.planNetworks(t, networks, func(c *nodeChange) error {
 		if c.Pending != nil && !s.Stage {
 			return c.refuseForPending()
 		}
-		if s.Action == RemoveInterface {
-			c.file.Remove(s.Name)
-			return c.checkNotBuiltOn(s.Name)
+		own := s
+		if own.Ports = ports[c.Node]; own.Ports == nil {
+			own.Ports = ports[""]
 		}
-		edits, err := c.edits(s, v)
+		if own.Ports == nil && len(ports) > 0 && s.Action == AddInterface {
+			return fmt.Errorf("it has no port: give --port %s=NAME", c.Node)
+		}
+		if err := c.checkNotSourced(own.interfaceNames()); err != nil {
+			return err
+		}
+		if s.Action == RemoveInterface {
+			return c.removeInterface(s.Name, s.Network)
+		}
+		edits, err := c.edits(own, v)
 		if err == nil {
 			err = c.file.Apply(edits...)
 		}
@@ -199,145 +234,53 @@ type networkTask struct {
 	stage   bool          // only write the new files to PendingPath
 }
 
-// planNetworks plans new networks for nodes. change edits the file of one of them. If the
-// change touches no interface that is in use, all nodes try it at once; otherwise one node
-// after the other.
+// chooseNetworks returns the nodes whose networks a command may change, as yet without a change.
+func (v *View) chooseNetworks(ps *Problems, t networkTask, networks []NodeNetwork) []*nodeChange {
+	v.checkUnchanged(ps, false)
+	*ps = slices.DeleteFunc(*ps, func(p Problem) bool { return p.Code == CodeOwed && p.Severity == Warning }) // corosync.conf stays as it is
+	spec := ServiceSpec{Nodes: t.nodes, All: len(t.nodes) == 0}
+	var chosen []*nodeChange
+	for _, n := range spec.chooseNodes(ps, v, t.command) {
+		switch i := slices.IndexFunc(networks, func(w NodeNetwork) bool { return w.Node == n.Name }); {
+		case n.Facts != nil && i >= 0:
+			chosen = append(chosen, &nodeChange{NodeNetwork: &networks[i], view: n})
+		case !v.countsMember(n.Conf.ID): // else checkUnchanged has refused
+			ps.Add(CodeUnreachable, n.Name, "bring it back first, or name the other nodes with --node", "it is offline, and its network would not change")
+		}
+	}
+	return chosen
+}
+
+// planNetworks plans new networks for nodes. change edits the file of one of them.
 func (v *View) planNetworks(t networkTask, networks []NodeNetwork, change func(*nodeChange) error) (*Plan, error) {
 	var ps Problems
-	v.checkUnchanged(&ps, false)
-	ps = slices.DeleteFunc(ps, func(p Problem) bool { return p.Code == CodeOwed && p.Severity == Warning }) // corosync.conf stays as it is
-	spec := ServiceSpec{Nodes: t.nodes, All: len(t.nodes) == 0}
-	var changes []*nodeChange
-	var undone []string // nodes on which nothing is left of the changes that wait there
-	for _, n := range spec.chooseNodes(&ps, v, t.command) {
-		i := slices.IndexFunc(networks, func(w NodeNetwork) bool { return w.Node == n.Name })
-		if n.Facts == nil || i < 0 {
-			if !v.countsMember(n.Conf.ID) { // else checkUnchanged has refused
-				ps.Add(CodeUnreachable, n.Name, "bring it back first, or name the other nodes with --node", "it is offline, and its network would not change")
-			}
-			continue
-		}
-		c := &nodeChange{NodeNetwork: &networks[i], view: n}
+	var changes, undone []*nodeChange // undone: nothing is left of the changes that wait there
+	for _, c := range v.chooseNetworks(&ps, t, networks) {
 		if t.stage && c.Pending != nil {
 			c.file = c.Pending.Clone()
 		}
 		switch err := c.prepare(change); {
 		case err != nil:
-			refused, ok := errors.AsType[*NodeError](err)
-			if !ok {
-				refused = &NodeError{Node: n.Name, Code: CodeNetwork, Err: err}
-			}
-			ps = append(ps, NodeProblem(n.Name, refused))
+			ps = append(ps, c.asProblem(err))
 		case t.stage && c.Pending != nil && bytes.Equal(c.file.Bytes(), c.Pending.Bytes()): // it waits already
 		case !bytes.Equal(c.file.Bytes(), c.File.Bytes()):
 			changes = append(changes, c)
+			c.warnOfEffects(&ps)
 		case c.Pending != nil:
-			undone = append(undone, c.Node)
+			undone = append(undone, c)
 		}
 	}
+	checkNewAddresses(&ps, changes, networks)
 	p := v.plan()
 	p.Quorum = v.unchangedQuorum(v.Conf.Config())
 	if t.stage {
-		p.Notes, p.Steps = ps, slices.Concat(planStage(p, changes), planUnstage(undone))
-		return p, ps.Err()
+		p.Steps = slices.Concat(planStage(p, changes), planUnstage(undone))
+	} else {
+		p.Steps = slices.Concat(planUnstage(undone), v.planTrials(&ps, p, changes, t.confirm))
 	}
-	before, after := v.planDisconnection(&ps, p, changes)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	p.Notes = ps
-	p.Steps = slices.Concat(planUnstage(undone), before, v.planTrials(t, p, changes), after)
 	return p, nil
-}
-
-// planDisconnection prepares for nodes that may be cut off for a moment: what would fence
-// them is stopped, or the plan is refused. It notes the votes that are left.
-func (v *View) planDisconnection(ps *Problems, p *Plan, changes []*nodeChange) (before, after []Step) {
-	_, voting := v.votingNow(v.effectiveConfig())
-	links := v.connectedLinks(v.runningMembers(nil))
-	var alone []string
-	for _, c := range changes {
-		if len(links) == 0 || len(c.linksThatStay(links)) > 0 {
-			continue
-		}
-		alone = append(alone, c.Node)
-		v.checkFencingAtStop(ps, c.view)
-		left := voting.Without(c.view.Conf.ID).Tally()
-		if left.Votes-left.Quorum < p.Quorum.Lowest.Votes-p.Quorum.Lowest.Quorum {
-			p.Quorum.Lowest = quorumPoint(left)
-		}
-		if !left.Quorate {
-			ps.Warn(CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first", "corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
-		}
-	}
-	return v.aroundPlan(alone)
-}
-
-// planStage returns the step that leaves the new files for net apply, or for Proxmox VE's GUI.
-func planStage(p *Plan, changes []*nodeChange) []Step {
-	if len(changes) == 0 {
-		return nil
-	}
-	var do Act
-	for _, c := range changes {
-		do.Nodes = append(do.Nodes, c.Node)
-		do.Ops = append(do.Ops, c.planStaging(p))
-	}
-	return []Step{{
-		ID: "stage", Class: ClassPrepare, What: fmt.Sprintf("write %s on %s", PendingPath, problem.NamesOrCount(do.Nodes)),
-		Do: do, Undo: []Act{node.ActOn(do.Nodes, node.RestoreFile(InterfacesPath))},
-	}}
-}
-
-// planUnstage returns the step that removes files at PendingPath which would change nothing.
-func planUnstage(nodes []string) []Step {
-	if len(nodes) == 0 {
-		return nil
-	}
-	return []Step{{
-		ID: "unstage", Class: ClassPrepare, What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
-		Do: node.ActOn(nodes, Op{Kind: node.OpUnstage, Path: InterfacesPath}), Undo: []Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
-	}}
-}
-
-// planTrials returns the steps in which the nodes try their new networks and keep them.
-func (v *View) planTrials(t networkTask, p *Plan, changes []*nodeChange) []Step {
-	var groups [][]*nodeChange
-	var together []*nodeChange
-	for _, c := range changes {
-		if len(c.touched) == 0 {
-			together = append(together, c)
-		} else {
-			groups = append(groups, []*nodeChange{c})
-		}
-	}
-	if len(together) > 0 {
-		groups = append([][]*nodeChange{together}, groups...)
-	}
-	members := v.runningMembers(nil)
-	links := v.connectedLinks(members)
-	want := &Want{Members: members, Quorate: true, Links: links, Deadline: t.confirm - leastConfirm/2}
-	var steps []Step
-	for i, group := range groups {
-		var nodes []string
-		var try, keep, back []Op
-		for _, c := range group {
-			first, second, undo := c.planTrial(p, t.confirm)
-			nodes = append(nodes, c.Node)
-			try, keep, back = append(try, first), append(keep, second), append(back, undo)
-		}
-		var carry []int
-		if c := group[0]; len(c.touched) > 0 { // then it is the only one
-			carry = c.linksThatStay(links)
-		}
-		steps = append(steps, Step{
-			ID: fmt.Sprintf("try-%d", i+1), Class: ClassSwitch,
-			What: fmt.Sprintf("try the new network on %s, which returns to the old one unless that is confirmed within %s", problem.NamesOrCount(nodes), t.confirm),
-			Do:   Act{Nodes: nodes, Ops: try, Want: want, Carry: carry}, Undo: []Act{{Nodes: nodes, Ops: back}},
-		}, Step{
-			ID: fmt.Sprintf("keep-%d", i+1), Class: ClassSwitch, What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
-			Do: Act{Nodes: nodes, Ops: keep},
-		})
-	}
-	return steps
 }

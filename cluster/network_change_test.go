@@ -40,6 +40,8 @@ const plainNetwork = "auto eno1\niface eno1 inet static\n\taddress 10.0.0.@/24\n
 func TestNetworksArePlanned(t *testing.T) {
 	v := running(t, 3, 3, nil).view(t)
 	bridged := "iface eno1 inet manual\n\nauto vmbr0\niface vmbr0 inet static\n\taddress 10.0.0.@/24\n\tgateway 10.0.0.254\n\tbridge-ports eno1\n\tbridge-stp off\n\tbridge-fd 0\n"
+	bareBridge := strings.Replace(bridged, "static\n\taddress 10.0.0.@/24\n\tgateway 10.0.0.254", "manual", 1)
+	const ipv6Stanza = "\niface eno1 inet6 static\n\taddress fd00::@/64\n\tgateway fd00::ff\n"
 	one, all := "try n1, keep n1, try n2, keep n2, try n3, keep n3", "try n1 n2 n3, keep n1 n2 n3"
 	tests := map[string]struct {
 		before string
@@ -82,6 +84,18 @@ func TestNetworksArePlanned(t *testing.T) {
 		"a bond with another mode": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tbond-slaves eno2 eno3\n\tbond-miimon 100\n\tbond-mode 802.3ad\n\tbond-lacp-rate fast\n",
 			cluster.NetworkChange{Action: cluster.SetInterface, Name: "bond0", Mode: "active-backup"}, all,
 			plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tbond-slaves eno2 eno3\n\tbond-miimon 100\n\tbond-mode active-backup\n"},
+		"a bridge in place of a card with IPv4 and IPv6": {plainNetwork + ipv6Stanza, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, one,
+			strings.Replace(bridged, "manual\n", "manual\n\niface eno1 inet6 manual\n", 1) + strings.Replace(ipv6Stanza, "eno1", "vmbr0", 1)},
+		"another IPv6 address beside an IPv4 one": {plainNetwork + ipv6Stanza, cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", Nodes: []string{"n2"}, Network: netip.MustParsePrefix("fd00::22/64")}, "try n2, keep n2",
+			plainNetwork + strings.Replace(ipv6Stanza, "::@", "::22", 1)},
+		"management on a VLAN, with a bridge of its own": {bridged, cluster.NetworkChange{Name: "vmbr0v5", Ports: []string{"eno1.5"}, Take: "vmbr0"}, one,
+			bareBridge + "\n" + strings.NewReplacer("eno1", "eno1.5", "vmbr0", "vmbr0v5").Replace(bridged)},
+		"management on a VLAN of the bridge": {bridged, cluster.NetworkChange{Name: "vmbr0.5", Take: "vmbr0"}, one,
+			bareBridge + "\n" + strings.ReplaceAll(plainNetwork, "eno1", "vmbr0.5")},
+		"a bond for storage, with another card on one node": {plainNetwork, cluster.NetworkChange{Name: "bond0", Network: netip.MustParsePrefix("192.168.1.0/24"), Ports: []string{"eno2", "2=eno3"}}, all,
+			plainNetwork + "\niface eno3 inet manual\n\nauto bond0\niface bond0 inet static\n\taddress 192.168.1.2/24\n\tbond-slaves eno3\n\tbond-miimon 100\n\tbond-mode active-backup\n"},
+		"only an address goes": {plainNetwork + "\nauto eno2\niface eno2 inet static\n\taddress 10.0.7.@/24\n", cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "eno2", Network: netip.MustParsePrefix("10.0.7.0/24")}, all,
+			plainNetwork + "\nauto eno2\niface eno2 inet manual\n"},
 		"nothing to set":         {bridged, cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr0", STP: "off"}, "", ""},
 		"an interface that goes": {plainNetwork + "\nauto vmbr1\niface vmbr1 inet manual\n\tbridge-ports none\n", cluster.NetworkChange{Name: "vmbr1", Action: cluster.RemoveInterface}, all, plainNetwork},
 		"nothing to remove":      {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Action: cluster.RemoveInterface}, "", ""},
@@ -142,6 +156,12 @@ func TestNetworksThatWouldNotWorkAreRefused(t *testing.T) {
 		"a node that there is not":                 {plainNetwork, cluster.NetworkChange{Name: "eno2", Addrs: map[string]netip.Prefix{"nn1": netip.MustParsePrefix("10.0.7.5/24")}}, nil, "no such node"},
 		"several addresses":                        {plainNetwork + "\nauto eno2\niface eno2 inet static\n\taddress 10.0.7.@/24\n\taddress 10.0.8.@/24\n", cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno2", Network: netip.MustParsePrefix("10.0.9.0/24")}, nil, "several addresses"},
 		"NAT without a network":                    {plainNetwork, cluster.NetworkChange{Name: "vmbr1", NAT: "eno1"}, nil, "need an IPv4 network"},
+		"the address of another node":              {plainNetwork, cluster.NetworkChange{Name: "eno2", Nodes: []string{"n1", "n2"}, Addrs: map[string]netip.Prefix{"n1": netip.MustParsePrefix("10.0.7.5/24"), "n2": netip.MustParsePrefix("10.0.7.5/24")}}, nil, "10.0.7.5, the address of node n1"},
+		"a port for one node only":                 {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Ports: []string{"n1=eno2"}}, nil, "give --port n2=NAME"},
+		"a VLAN on a card that is not there":       {plainNetwork, cluster.NetworkChange{Name: "eth7.5"}, nil, "there is no interface eth7"},
+		"a bridge that is not there":               {plainNetwork, cluster.NetworkChange{Name: "bond0", Ports: []string{"eno2"}, Under: "vmbr7"}, nil, "there is no bridge vmbr7"},
+		"routes that would stay on the port":       {plainNetwork + "\tup ip route add 10.9.0.0/16 via 10.0.0.9\n", cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil, "eno1 sets routes"},
+		"Open vSwitch":                             {plainNetwork, cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000}, func(n *cluster.NodeNetwork) { n.Devices[0].Kind = "openvswitch" }, "Open vSwitch"},
 		"no file":                                  {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.File = nil }, "there is no /etc/network/interfaces"},
 		"netplan":                                  {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Manager = "netplan" }, "configured by netplan"},
 		"changes of the GUI":                       {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Pending = interfaces.Parse(nil) }, "clusterctl net apply"},

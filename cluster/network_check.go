@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -17,7 +19,7 @@ type NetworkFinding struct {
 // CheckNetworks finds what is wrong with the networks of the nodes: faults in each file, and
 // what only the machines show. A node that was not read, or that has another program for its
 // network, has one finding that says so.
-func CheckNetworks(all []NodeNetwork) []NetworkFinding {
+func CheckNetworks(v *View, all []NodeNetwork) []NetworkFinding {
 	var found []NetworkFinding
 	owners := map[netip.Addr]string{}
 	for k := range all {
@@ -41,7 +43,54 @@ func CheckNetworks(all []NodeNetwork) []NetworkFinding {
 			found = append(found, n.compareInterface(i)...)
 		}
 	}
+	for _, p := range findBadUse(v, all) {
+		found = append(found, NetworkFinding{interfaces.Finding{Code: interfaces.Code(p.Code), Severity: interfaces.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy}, p.Node})
+	}
 	return found
+}
+
+// findBadUse finds what check finds without a measurement: bonds and other traffic under the links
+// of corosync, and MTUs that differ within a network.
+func findBadUse(v *View, all []NodeNetwork) Problems {
+	var ps Problems
+	check := CheckCluster(CheckSpec{}, v)
+	mtus := map[netip.Prefix]map[int][]string{}
+	for k := range all {
+		n := &all[k]
+		check.surveys[n.Node] = &n.survey
+		for d, address := range n.outerAddresses() {
+			network := address.Masked()
+			if mtus[network] == nil {
+				mtus[network] = map[int][]string{}
+			}
+			if !slices.Contains(mtus[network][d.MTU], n.Node) {
+				mtus[network][d.MTU] = append(mtus[network][d.MTU], n.Node)
+			}
+		}
+	}
+	check.findDevices(&ps)
+	for _, network := range slices.SortedFunc(maps.Keys(mtus), netip.Prefix.Compare) {
+		findMTUs(&ps, Error, "network "+network.String(), mtus[network])
+	}
+	return ps
+}
+
+// outerAddresses returns the addresses by which the node reaches other machines. A bridge without
+// ports reaches none, so each node may have the same address there.
+func (n *NodeNetwork) outerAddresses() iter.Seq2[Device, netip.Prefix] {
+	return func(yield func(Device, netip.Prefix) bool) {
+		for _, d := range n.Devices {
+			isPort := func(p Device) bool { return p.Master == d.Name && !p.IsOfGuest() }
+			if d.Name == "lo" || d.Kind == "bridge" && !slices.ContainsFunc(n.Devices, isPort) {
+				continue
+			}
+			for _, address := range d.Addresses {
+				if !yield(d, address) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func (n *NodeNetwork) finding(code interfaces.Code, severity interfaces.Severity, remedy, format string, args ...any) NetworkFinding {
@@ -49,24 +98,14 @@ func (n *NodeNetwork) finding(code interfaces.Code, severity interfaces.Severity
 }
 
 // findSharedAddresses finds addresses of the node that another node has. owners has the
-// nodes of the addresses so far. A bridge without ports reaches no other node, so each node
-// may have the same address there.
+// nodes of the addresses so far.
 func (n *NodeNetwork) findSharedAddresses(owners map[netip.Addr]string) []NetworkFinding {
 	var found []NetworkFinding
-	for _, d := range n.Devices {
-		hasPorts := slices.ContainsFunc(n.Devices, func(p Device) bool { return p.Master == d.Name && !p.IsOfGuest() })
-		if d.Kind == "bridge" && !hasPorts {
-			continue
+	for d, p := range n.outerAddresses() {
+		if other := owners[p.Addr()]; other != "" && other != n.Node {
+			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address", "%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
 		}
-		for _, p := range d.Addresses {
-			if p.Addr().IsLoopback() {
-				continue
-			}
-			if other := owners[p.Addr()]; other != "" && other != n.Node {
-				found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address", "%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
-			}
-			owners[p.Addr()] = n.Node
-		}
+		owners[p.Addr()] = n.Node
 	}
 	return found
 }

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 )
 
@@ -24,31 +24,32 @@ func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) 
 	if err != nil {
 		return nil, err
 	}
-	if old := file.Interface(s.Name); old != nil && address.IsValid() && len(old.Addresses) > 1 {
-		return nil, c.refuse("write the file yourself, and use it: "+problem.ToolCommand("net", "apply", "FILE", "--node", c.Node), "%s has several addresses", s.Name)
+	if old := file.Interface(s.Name); old != nil && len(ofFamily(old.Addresses, address.Addr())) > 1 {
+		return nil, c.refuseEdit("%s has several addresses", s.Name)
 	}
-	var edits []interfaces.Edit
+	var edits, second []interfaces.Edit // second is the stanza of the other address family
 	if s.Take != "" {
 		taken := file.Interface(s.Take)
-		if taken == nil || len(taken.Addresses) != 1 || len(taken.Methods) != 1 {
-			return nil, fmt.Errorf("%s does not have exactly one address in %s", s.Take, InterfacesPath)
+		if err := c.checkTakeable(s.Take, taken); err != nil {
+			return nil, err
 		}
 		address = taken.Addresses[0]
 		s.takeOver(taken, kind)
-		edits = append(edits, interfaces.Edit{Name: s.Take, Family: familyOf(taken), Method: "manual", Set: []interfaces.Option{{Name: "address"}, {Name: "gateway"}}})
+		for i, a := range taken.Addresses {
+			edits = append(edits, withoutAddress(s.Take, a))
+			if i > 0 {
+				second = append(second, addressEdit(NetworkChange{Name: s.Name, Gateway: gatewayFor(taken, a)}, a))
+			}
+		}
 	}
 	if s.NAT != "" && !address.Addr().Is4() {
 		return nil, fmt.Errorf("guests that go out by %s need an IPv4 network: give an address, as in 10.10.10.1/24", s.NAT)
 	}
-	for _, port := range s.Ports {
-		known := file.Interface(port)
-		if c.FindDevice(port) == nil && known == nil {
-			return nil, fmt.Errorf("there is no interface %s", port)
-		}
-		if known == nil || known.Kind == interfaces.NIC { // a bond has to be set up by itself
-			edits = append(edits, interfaces.Edit{Name: port, Auto: interfaces.NoBoot})
-		}
+	ports, err := c.portEdits(s, file)
+	if err != nil {
+		return nil, err
 	}
+	edits = append(edits, ports...)
 	if address.IsValid() || s.Gateway.IsValid() {
 		edits = append(edits, gatewayEdits(s, file)...)
 		edit := addressEdit(s, address)
@@ -62,11 +63,92 @@ func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) 
 		edits = append(edits, mtuEdits(s, file)...)
 		main.Set = append(main.Set, interfaces.Option{Name: "mtu", Value: strconv.Itoa(s.MTU)})
 	}
-	edits = append(edits, main)
-	if s.Under != "" {
-		edits = append(edits, interfaces.Edit{Name: s.Under, Set: []interfaces.Option{{Name: "bridge-ports", Value: s.Name}}})
+	hasFirewall := slices.ContainsFunc(c.Devices, func(d Device) bool { return strings.HasPrefix(d.Name, "fwbr") })
+	return slices.Concat(edits, []interfaces.Edit{main}, second, forwardingEdits(s, address, hasFirewall)), nil
+}
+
+// portEdits returns the edits of the interface's ports, and of the bridge whose port it becomes.
+func (c *nodeChange) portEdits(s NetworkChange, file *interfaces.Reading) ([]interfaces.Edit, error) {
+	var edits []interfaces.Edit
+	for _, name := range append([]string{s.Name, s.NAT, s.Routed}, s.Ports...) {
+		card, _, _ := strings.Cut(name, ".") // a VLAN is made when it is needed
+		if card != "" && card != s.Name && c.FindDevice(card) == nil && file.Interface(card) == nil {
+			return nil, fmt.Errorf("there is no interface %s", card)
+		}
 	}
-	return append(edits, forwardingEdits(s, address)...), nil
+	for _, port := range s.Ports {
+		if known := file.Interface(port); known == nil || known.Kind == interfaces.NIC { // a bond has to be set up by itself
+			edits = append(edits, interfaces.Edit{Name: port, Auto: interfaces.NoBoot})
+		}
+	}
+	if s.Under == "" {
+		return edits, nil
+	}
+	bridge := file.Interface(s.Under)
+	if bridge == nil || bridge.Kind != interfaces.Bridge {
+		return nil, fmt.Errorf("there is no bridge %s in %s", s.Under, InterfacesPath)
+	}
+	return append(edits, interfaces.Edit{Name: s.Under, Family: familyOf(bridge), Set: []interfaces.Option{{Name: "bridge-ports", Value: s.Name}}}), nil
+}
+
+// setsRoute matches a command that needs the address of its interface.
+var setsRoute = regexp.MustCompile(`\b(route|ip (-[46] )?(r|ro)) (a|add|replace)\b`)
+
+// checkTakeable refuses to take over from an interface with more than a fixed address and a gateway
+// for each address family.
+func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) error {
+	switch {
+	case taken == nil || len(taken.Addresses) == 0:
+		return fmt.Errorf("%s has no fixed address in %s", name, InterfacesPath)
+	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
+		return c.refuseEdit("%s has several addresses", name)
+	case taken.Value("pointopoint") != "" || slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
+		return c.refuseEdit("%s sets routes, which would not work without its address", name)
+	}
+	return nil
+}
+
+// ofFamily returns the addresses that are IPv4 or IPv6 like another one.
+func ofFamily(addresses []netip.Prefix, like netip.Addr) []netip.Prefix {
+	return slices.DeleteFunc(slices.Clone(addresses), func(p netip.Prefix) bool { return p.Addr().BitLen() != like.BitLen() })
+}
+
+// gatewayFor returns the gateway that belongs to an address of an interface, or the zero Addr.
+func gatewayFor(i *interfaces.Interface, address netip.Prefix) netip.Addr {
+	for _, g := range i.Gateways {
+		if g.Is6() == address.Addr().Is6() {
+			return g
+		}
+	}
+	return netip.Addr{}
+}
+
+// withoutAddress returns the edit that takes an address and its gateway from an interface.
+func withoutAddress(name string, address netip.Prefix) interfaces.Edit {
+	e := addressEdit(NetworkChange{Name: name}, address)
+	e.Method, e.Set = "manual", []interfaces.Option{{Name: "address"}, {Name: "gateway"}}
+	return e
+}
+
+// removeInterface takes an interface out of the file. If network is valid, only its address in that
+// network goes.
+func (c *nodeChange) removeInterface(name string, network netip.Prefix) error {
+	old := c.file.Read(c.Programs[0]).Interface(name)
+	if !network.IsValid() || old == nil {
+		c.file.Remove(name)
+		return c.checkNotBuiltOn(name)
+	}
+	addresses := ofFamily(old.Addresses, network.Addr())
+	isMeant := func(p netip.Prefix) bool {
+		return p == network || network == network.Masked() && network.Contains(p.Addr())
+	}
+	switch {
+	case !slices.ContainsFunc(addresses, isMeant):
+		return nil
+	case len(addresses) > 1:
+		return c.refuseEdit("%s has several addresses", name)
+	}
+	return c.file.Apply(withoutAddress(name, addresses[0]))
 }
 
 // beginEdit returns the edit of the interface as far as it does not depend on settings, and
@@ -95,13 +177,13 @@ func familyOf(i *interfaces.Interface) string {
 
 // takeOver gives the new interface what another one has, besides its address.
 func (s *NetworkChange) takeOver(taken *interfaces.Interface, kind interfaces.Kind) {
-	if len(taken.Gateways) > 0 && !s.Gateway.IsValid() {
-		s.Gateway = taken.Gateways[0]
+	if !s.Gateway.IsValid() {
+		s.Gateway = gatewayFor(taken, taken.Addresses[0])
 	}
 	if s.MTU == 0 {
 		s.MTU = taken.MTU()
 	}
-	if len(s.Ports) == 0 && kind != interfaces.VLAN {
+	if len(s.Ports) == 0 && (kind == interfaces.Bridge || kind == interfaces.Bond) {
 		s.Ports = []string{taken.Name}
 	}
 }
@@ -110,7 +192,7 @@ func (s *NetworkChange) takeOver(taken *interfaces.Interface, kind interfaces.Ki
 func (c *nodeChange) checkFree(name string, kind interfaces.Kind, old *interfaces.Interface) error {
 	device := c.FindDevice(name)
 	switch {
-	case kind != interfaces.NIC && old != nil:
+	case kind != interfaces.NIC && old != nil, kind != interfaces.NIC && device != nil && c.Pending == nil:
 		return fmt.Errorf("%s exists already", name)
 	case kind != interfaces.NIC:
 		return nil
@@ -240,8 +322,9 @@ func commandOptions(commands []string) []interfaces.Option {
 }
 
 // forwardingEdits returns the edits with which the node forwards packets of its guests. ifupdown2
-// runs a post-up again at every reload, so it first looks whether the rule is there.
-func forwardingEdits(s NetworkChange, address netip.Prefix) []interfaces.Edit {
+// runs a post-up again at every reload, so it first looks whether the rule is there. hasFirewall
+// says whether guests are behind Proxmox VE's firewall.
+func forwardingEdits(s NetworkChange, address netip.Prefix, hasFirewall bool) []interfaces.Edit {
 	forward := interfaces.Option{Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/ip_forward"}
 	var edits []interfaces.Edit
 	if s.Routed != "" {
@@ -252,6 +335,10 @@ func forwardingEdits(s NetworkChange, address netip.Prefix) []interfaces.Edit {
 		edits = append(edits, interfaces.Edit{Name: s.Name, Add: []interfaces.Option{forward,
 			{Name: "post-up", Value: "iptables -t nat -C " + rule + " || iptables -t nat -A " + rule},
 			{Name: "post-down", Value: "iptables -t nat -D " + rule}}})
+	}
+	if s.NAT != "" && hasFirewall { // else Linux has seen their packets before, and skips NAT. The rule serves all bridges, so it stays
+		const rule = "PREROUTING -i fwbr+ -j CT --zone 1"
+		edits = append(edits, interfaces.Edit{Name: s.Name, Add: []interfaces.Option{{Name: "post-up", Value: "iptables -t raw -C " + rule + " || iptables -t raw -I " + rule}}})
 	}
 	return edits
 }
@@ -272,10 +359,16 @@ func (c *nodeChange) pickAddress(s NetworkChange, v *View, kind interfaces.Kind)
 		return netip.Prefix{}, nil
 	case s.Network.Addr() != s.Network.Masked().Addr():
 		old := c.file.Read(c.Programs[0]).Interface(s.Name)
-		if kind != interfaces.Bridge || len(s.Ports) > 0 || old != nil && len(old.Ports) > 0 {
+		isInner := kind == interfaces.Bridge && len(s.Ports) == 0 && (old == nil || len(old.Ports) == 0)
+		if !isInner && len(s.Nodes) != 1 {
 			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s", s.Network, s.Network.Masked())
 		}
 		return s.Network, nil
+	}
+	for _, own := range c.outerAddresses() {
+		if c.isLinkAddress(0, own.Addr()) {
+			return hostIn(s.Network, own.Addr().String())
+		}
 	}
 	return hostIn(s.Network, c.view.Conf.Addrs[0])
 }

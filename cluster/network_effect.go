@@ -1,16 +1,12 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
 )
 
@@ -22,6 +18,8 @@ type nodeChange struct {
 	changed []string         // interfaces that are new, differ, or go
 	touched []string         // those among them that are in use now
 	isGone  bool             // one of them goes
+	gained  []deviceAddress  // new addresses by which the node reaches other machines
+	movesTo netip.Addr       // where SSH reaches the node afterwards; the zero Addr: where it does now
 }
 
 // prepare makes the new file of a node, and checks it. change edits it.
@@ -42,6 +40,10 @@ func (c *nodeChange) prepare(change func(*nodeChange) error) error {
 		return err
 	}
 	c.findChanged()
+	c.findGained()
+	if err := c.checkKnownKinds(); err != nil {
+		return err
+	}
 	if err := c.checkLosses(); err != nil || c.Programs[0] != interfaces.Ifupdown {
 		return err
 	}
@@ -51,6 +53,20 @@ func (c *nodeChange) prepare(change func(*nodeChange) error) error {
 // refuse returns an error with a remedy that may contain commands.
 func (c *nodeChange) refuse(remedy, format string, args ...any) error {
 	return (&NodeError{Node: c.Node, Code: CodeNetwork, Err: fmt.Errorf(format, args...)}).Advise(remedy)
+}
+
+// asProblem returns why the node's network cannot be changed.
+func (c *nodeChange) asProblem(err error) Problem {
+	refused, ok := errors.AsType[*NodeError](err)
+	if !ok {
+		refused = &NodeError{Node: c.Node, Code: CodeNetwork, Err: err}
+	}
+	return NodeProblem(c.Node, refused)
+}
+
+// refuseEdit refuses a change that the admin has to write into the file.
+func (c *nodeChange) refuseEdit(format string, args ...any) error {
+	return c.refuse("write the file yourself, and use it: "+problem.ToolCommand("net", "apply", "FILE", "--node", c.Node), format, args...)
 }
 
 func (c *nodeChange) refuseForPending() error {
@@ -136,18 +152,21 @@ func (c *nodeChange) devicesOn(name string) []*Device {
 	return all
 }
 
-// interrupts reports whether an address of the node is on an interface that the change touches.
-func (c *nodeChange) interrupts(address string) bool {
-	return slices.ContainsFunc(c.touched, func(name string) bool {
-		return slices.ContainsFunc(c.devicesOn(name), func(d *Device) bool {
-			return slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return p.Addr().String() == address })
-		})
+// carriesLink reports whether a link of corosync goes over an interface.
+func (c *nodeChange) carriesLink(name string, link int) bool {
+	return slices.ContainsFunc(c.devicesOn(name), func(d *Device) bool {
+		return slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return c.isLinkAddress(link, p.Addr()) })
 	})
+}
+
+// interrupts reports whether a link of corosync goes over an interface that the change touches.
+func (c *nodeChange) interrupts(link int) bool {
+	return slices.ContainsFunc(c.touched, func(name string) bool { return c.carriesLink(name, link) })
 }
 
 // linksThatStay returns those links of corosync that the change does not interrupt.
 func (c *nodeChange) linksThatStay(links []int) []int {
-	return slices.DeleteFunc(slices.Clone(links), func(link int) bool { return c.interrupts(c.view.Conf.Addrs[link]) })
+	return slices.DeleteFunc(slices.Clone(links), c.interrupts)
 }
 
 // checkLosses refuses a new file without something that is in use: an address, the default
@@ -172,7 +191,7 @@ func (c *nodeChange) checkLosses() error {
 		isDynamic := func(a netip.Addr) bool { return now != nil && now.IsDynamic(a.Is6()) }
 		for _, p := range d.Addresses {
 			if !kept[p.Addr()] && !isDynamic(p.Addr()) {
-				if err := c.checkAddressUnused(p.Addr()); err != nil {
+				if err := c.noteLoss(name, p.Addr()); err != nil {
 					return err
 				}
 			}
@@ -194,19 +213,48 @@ func (c *nodeChange) checkLosses() error {
 	return nil
 }
 
-// checkAddressUnused refuses to take an address from the node that corosync or clusterctl uses.
-func (c *nodeChange) checkAddressUnused(a netip.Addr) error {
-	for link, text := range c.view.Conf.Addrs {
-		if text == a.String() {
-			number := strconv.Itoa(link)
-			return c.refuse("move the link to another network first: "+problem.ToolCommand("link", "set", number, "--network", "CIDR")+", or remove it: "+problem.ToolCommand("link", "remove", number),
-				"link %d of corosync uses its address %s", link, a)
+// checkKnownKinds refuses to touch what clusterctl cannot check or return from.
+func (c *nodeChange) checkKnownKinds() error {
+	for _, name := range slices.Concat(c.changed, c.touched) {
+		for _, d := range c.devicesOn(name) {
+			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
+				return c.refuse("change it by hand", "%s belongs to %s, which clusterctl does not change", name, kind)
+			}
 		}
 	}
-	if slices.ContainsFunc(c.view.Reach.Addresses, func(text string) bool { return node.HostOf(text) == a.String() }) {
-		return fmt.Errorf("clusterctl reaches the node at its address %s: use another one first, with -H", a)
+	return nil
+}
+
+// checkNotSourced refuses interfaces with a stanza in another file, which an edit would not see.
+func (c *nodeChange) checkNotSourced(names []string) error {
+	if c.survey.withSources == nil {
+		return nil
+	}
+	main := c.File.Read(interfaces.Ifupdown2)
+	for _, name := range names {
+		if all, own := c.survey.withSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
+			return c.refuse("move its lines into "+InterfacesPath+" first", "%s is configured in a file that is read by a source line", name)
+		}
 	}
 	return nil
+}
+
+// warnOfEffects warns of what the admin has to know about a change that is accepted.
+func (c *nodeChange) warnOfEffects(ps *Problems) {
+	if c.movesTo.IsValid() {
+		ps.Warn(CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config", "SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
+	}
+	for _, bond := range c.file.Read(c.Programs[0]).Interfaces() {
+		mode := interfaces.BondMode(bond.Value("bond-mode"))
+		if bond.Kind != interfaces.Bond || mode == "active-backup" || !slices.Contains(c.changed, bond.Name) {
+			continue
+		}
+		for link := range MaxLink + 1 {
+			if slices.ContainsFunc(bond.Ports, func(port string) bool { return c.carriesLink(port, link) }) {
+				ps.Warn(CodeBond, c.Node, bondRemedy, "link %d will go over the bond %s in mode %s", link, bond.Name, mode)
+			}
+		}
+	}
 }
 
 // checkNotBuiltOn refuses to remove an interface that another one is built on.
@@ -238,66 +286,4 @@ func (c *nodeChange) checkCards() error {
 		}
 	}
 	return nil
-}
-
-// planStaging returns the operation that writes the new file to PendingPath. It adds the file to
-// the plan.
-func (c *nodeChange) planStaging(p *Plan) Op {
-	path := c.Node + ":" + PendingPath
-	p.Diff += corosyncconf.UnifiedDiff(c.Node+":"+InterfacesPath, path, c.File.Bytes(), c.file.Bytes())
-	return Op{Kind: OpWrite, Path: InterfacesPath, Blob: p.AddBlob(c.file.Bytes()), Base: node.Hash(c.File.Bytes()), Mode: "0644", Node: c.Node}
-}
-
-// planTrial returns the operations with which the node tries its new network, keeps it, and
-// returns to the old one. It adds the new file to the plan.
-func (c *nodeChange) planTrial(p *Plan, confirm time.Duration) (try, keep, back Op) {
-	path := c.Node + ":" + InterfacesPath
-	p.Diff += corosyncconf.UnifiedDiff(path, path, c.File.Bytes(), c.file.Bytes())
-	op := Op{Path: InterfacesPath, Blob: p.AddBlob(c.file.Bytes()), Base: node.Hash(c.File.Bytes()), Node: c.Node}
-	try, keep, back = op, op, op
-	try.Kind, keep.Kind, back.Kind = OpTry, OpConfirm, OpReturn
-	try.N = uint32(confirm / time.Second)
-	names := strings.Join(c.changed, " ")
-	hasAlias := strings.Contains(names, ":") // eth0:1 is only another address of eth0
-	switch {
-	case c.Programs[0] == interfaces.Ifupdown:
-		try.Name = strings.Join(c.switchedInterfaces(), " ")
-		back.Name = try.Name
-	case len(c.touched) == 0 && !c.isGone && !hasAlias:
-		try.Name = names // the others need not be set up again
-	}
-	keep.Name = strings.Join(c.describePlanned(), " ")
-	return try, keep, back
-}
-
-// describePlanned returns what the node must have before the new network is kept, as has_planned
-// in node/script/keeper.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU and
-// gateway=ADDRESS.
-func (c *nodeChange) describePlanned() []string {
-	var words []string
-	is := c.file.Read(c.Programs[0])
-	for _, name := range c.changed {
-		i := is.Interface(name)
-		if i == nil || !i.Auto {
-			continue
-		}
-		device, _, _ := strings.Cut(name, ":")
-		for _, p := range i.Addresses {
-			if !p.Addr().IsLinkLocalUnicast() {
-				words = append(words, device+"="+p.String())
-			}
-		}
-		for _, port := range i.Ports {
-			if c.FindDevice(port) != nil || is.Interface(port) != nil { // else it is a pattern
-				words = append(words, port+"@"+name)
-			}
-		}
-		if i.MTU() > 0 {
-			words = append(words, fmt.Sprintf("%s#%d", name, i.MTU()))
-		}
-		for _, g := range i.Gateways {
-			words = append(words, "gateway="+g.String())
-		}
-	}
-	return words
 }

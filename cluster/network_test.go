@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -30,19 +31,26 @@ func TestNetworksAreCheckedTogether(t *testing.T) {
 		want  []string
 	}{
 		"one network, and one behind each node": {[][]byte{
-			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "addrs", "["+device("vmbr0", "bridge", "", "10.0.0.1")+","+device("eno1", "", "vmbr0", "")+","+device("vmbr1", "bridge", "", "10.10.10.1")+"]"),
-			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "addrs", "["+device("vmbr0", "bridge", "", "10.0.0.2")+","+device("eno1", "", "vmbr0", "")+","+device("vmbr1", "bridge", "", "10.10.10.1")+"]"),
+			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "kernel", "["+device("vmbr0", "bridge", "", "10.0.0.1")+","+device("eno1", "", "vmbr0", "")+","+device("vmbr1", "bridge", "", "10.10.10.1")+"]"),
+			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "kernel", "["+device("vmbr0", "bridge", "", "10.0.0.2")+","+device("eno1", "", "vmbr0", "")+","+device("vmbr1", "bridge", "", "10.10.10.1")+"]"),
 		}, nil},
 		"an address that two nodes have": {[][]byte{
-			networkAnswer("version", "ifupdown", "manager", "", "addrs", "["+device("eno1", "", "", "10.0.0.1")+"]"),
-			networkAnswer("version", "ifupdown", "manager", "", "addrs", "["+device("eno1", "", "", "10.0.0.1")+"]"),
+			networkAnswer("version", "ifupdown", "manager", "", "kernel", "["+device("eno1", "", "", "10.0.0.1")+"]"),
+			networkAnswer("version", "ifupdown", "manager", "", "kernel", "["+device("eno1", "", "", "10.0.0.1")+"]"),
 		}, []string{"n2 address-twice"}},
 		"a port and an address that are not there": {[][]byte{
-			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "interfaces", file, "pending", "", "addrs", "["+device("vmbr0", "bridge", "", "10.0.0.1")+","+device("eno1", "", "vmbr0", "")+"]"),
+			networkAnswer("version", "ifupdown2:3.0.0", "manager", "", "main", file, "pending", "", "kernel", "["+device("vmbr0", "bridge", "", "10.0.0.1")+","+device("eno1", "", "vmbr0", "")+"]"),
 		}, []string{"n1 pending", "n1 port-missing", "n1 not-active"}},
+		"MTUs that differ in a network": {[][]byte{
+			networkAnswer("version", "ifupdown", "kernel", "["+device("eno1", "", "", "10.0.7.1")+"]"),
+			networkAnswer("version", "ifupdown", "kernel", "["+strings.Replace(device("eno1", "", "", "10.0.7.2"), "1500", "9000", 1)+"]"),
+		}, []string{"n2 mtu"}},
+		"a bond and guests under corosync": {[][]byte{
+			networkAnswer("version", "ifupdown", "kernel", "[]", "devices", "vmbr0 1500 - bond0 tap100i0\nbond0 1500 balance-rr eno1 eno2\n", "addrs", "2: vmbr0    inet 10.0.0.1/24 scope global vmbr0\n"),
+		}, []string{"n1 bond-mode", "n1 shared-interface"}},
 		"programs that are not supported": {[][]byte{
-			networkAnswer("version", "ifupdown", "manager", "netplan", "addrs", "[]"),
-			networkAnswer("version", "", "manager", "", "addrs", "[]"),
+			networkAnswer("version", "ifupdown", "manager", "netplan", "kernel", "[]"),
+			networkAnswer("version", "", "manager", "", "kernel", "[]"),
 		}, []string{"n1 unsupported", "n2 unsupported"}},
 	}
 	for name, tt := range tests {
@@ -57,7 +65,7 @@ func TestNetworksAreCheckedTogether(t *testing.T) {
 				all = append(all, n)
 			}
 			var got []string
-			for _, f := range cluster.CheckNetworks(all) {
+			for _, f := range cluster.CheckNetworks(running(t, 2, 2, nil).view(t), all) {
 				got = append(got, f.Node+" "+string(f.Code))
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {

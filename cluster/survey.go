@@ -45,7 +45,8 @@ type survey struct {
 	bondModes   map[string]string     // by bond, as /etc/network/interfaces sets them
 	temporary   map[netip.Addr]bool   // IPv6 addresses that the machine replaces after a while
 	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
-	inFile      []interfaces.Finding  // the errors in /etc/network/interfaces
+	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
+	withSources *interfaces.Reading   // that file together with those that it names
 }
 
 // device is a network interface.
@@ -122,7 +123,8 @@ func isLibrary(pkg, lib string) bool {
 // parseInterfaces reads /etc/network/interfaces and the files that it names.
 func (s *survey) parseInterfaces(text []byte) {
 	f := interfaces.Parse(text)
-	for _, i := range f.Read(interfaces.Ifupdown2).Interfaces() {
+	s.withSources = f.Read(interfaces.Ifupdown2)
+	for _, i := range s.withSources.Interfaces() {
 		if mode := i.Value("bond-mode"); mode != "" {
 			s.bondModes[i.Name] = interfaces.BondMode(mode)
 		}
@@ -130,7 +132,8 @@ func (s *survey) parseInterfaces(text []byte) {
 			s.atBoot[p.Addr()] = i.Name
 		}
 	}
-	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool { return f.Severity != interfaces.Bad })
+	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles} // the node may have another
+	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool { return slices.Contains(ofOneProgram, f.Code) })
 }
 
 // interfaceParts returns an interface and all interfaces below it.

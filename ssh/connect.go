@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -29,16 +30,19 @@ const maxRetries = 5
 // hostPort returns the address of e in the form that net.Dial takes.
 func (e Endpoint) hostPort() string { return net.JoinHostPort(e.HostName, strconv.Itoa(e.Port)) }
 
-// dialAddress connects to dest and logs in.
-func (d *Dialer) dialAddress(ctx context.Context, name, dest string) (*Client, *DialError) {
+// Destination returns user@host:port, as Client.Address has it after a dial of e.
+func (e Endpoint) Destination() string { return e.User + "@" + e.hostPort() }
+
+// dialAddress connects to dest and logs in. movedTo is Target.MovedTo.
+func (d *Dialer) dialAddress(ctx context.Context, name, dest string, movedTo netip.Addr) (*Client, *DialError) {
 	if d.opts.Program != "" {
-		return d.launchProgram(ctx, name, dest)
+		return d.launchProgram(ctx, name, dest, movedTo)
 	}
 	e, err := d.endpointOf(dest, false)
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageResolve, Err: err}
 	}
-	route, err := d.routeTo(e)
+	route, err := d.routeTo(e.MovedTo(movedTo))
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageJump, Err: err}
 	}
@@ -68,7 +72,7 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 		began := time.Now()
 		client, stage, err := d.connectOnce(ctx, login, via)
 		if err == nil {
-			client.name, client.address = name, e.User+"@"+e.hostPort()
+			client.name, client.address = name, e.Destination()
 			client.traffic, client.startTimeout = d.trafficOf(name), d.dialTimeout(e.Host)
 			client.traffic.connections.Add(1)
 			d.log.Debug("connected", "target", name, "address", client.address, "jumps", len(hops))

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -218,6 +219,10 @@ func (d *Dialer) Close() error {
 type Target struct {
 	Name      string   // what messages call it
 	Addresses []string // [user@]host[:port], in order of preference; none is the same as Name
+
+	// MovedTo, if it is valid, is the new address of the machine. Addresses then only say how to log in, and which host
+	// key it must have.
+	MovedTo netip.Addr
 }
 
 // Dial returns a connection to t. Calls for an equal target share one for as long as it lives. Addresses are tried in
@@ -230,7 +235,7 @@ func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 	if len(t.Addresses) == 0 {
 		t.Addresses = []string{t.Name}
 	}
-	key := strings.Join(slices.Concat([]string{"target", t.Name}, t.Addresses), "\x00")
+	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String()}, t.Addresses), "\x00")
 	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) { return d.raceAddresses(ctx, t) })
 	if _, ok := errors.AsType[*DialError](err); err != nil && !ok {
 		return nil, fmt.Errorf("%s: connect: %w", t.Name, cmp.Or(ctx.Err(), err))
@@ -305,7 +310,7 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 		index, address := started, t.Addresses[started]
 		started, running = started+1, running+1
 		d.dials.Go(func() {
-			client, err := d.dialAddress(ctx, t.Name, address)
+			client, err := d.dialAddress(ctx, t.Name, address, t.MovedTo)
 			results <- result{client, err, index}
 		})
 	}

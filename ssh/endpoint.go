@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -45,6 +46,15 @@ type Endpoint struct {
 	ProgramOnly  []string // settings of ssh_config by which ssh(1) may log in, and the client here cannot
 
 	Algorithms map[string]string // ssh_config's KexAlgorithms, Ciphers, MACs and HostKeyAlgorithms, where they are set
+}
+
+// MovedTo returns the endpoint of the same host at another address. Its key is still looked up under the old name. The
+// zero Addr changes nothing.
+func (e Endpoint) MovedTo(address netip.Addr) Endpoint {
+	if address.IsValid() {
+		e.HostKeyAlias, e.HostName = e.hostNames()[0], address.WithZone("").String()
+	}
+	return e
 }
 
 // loginMethods returns the ways to log in, in their order.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"strconv"
@@ -25,7 +26,7 @@ type sshProgram struct {
 
 // launchProgram connects by the program of the Options. Only a shell shows whether it can log in. The Client keeps that one for
 // the first who asks for a shell.
-func (d *Dialer) launchProgram(ctx context.Context, name, dest string) (*Client, *DialError) {
+func (d *Dialer) launchProgram(ctx context.Context, name, dest string, movedTo netip.Addr) (*Client, *DialError) {
 	fail := func(stage Stage, address string, err error) (*Client, *DialError) {
 		return nil, &DialError{Target: name, Address: address, Stage: stage, Err: err}
 	}
@@ -33,9 +34,12 @@ func (d *Dialer) launchProgram(ctx context.Context, name, dest string) (*Client,
 	if err != nil {
 		return fail(StageResolve, dest, err)
 	}
-	e := d.Effective(dest) // what messages say; the program finds its own way
+	e := d.Effective(dest).MovedTo(movedTo) // what messages say; the program finds its own way
+	if movedTo.IsValid() {
+		args = append([]string{"-o", "HostName=" + e.HostName, "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias)}, args...)
+	}
 	c := &Client{
-		name: name, address: e.User + "@" + e.hostPort(), dialer: d, traffic: d.trafficOf(name), startTimeout: d.dialTimeout(dest),
+		name: name, address: e.Destination(), dialer: d, traffic: d.trafficOf(name), startTimeout: d.dialTimeout(dest),
 		program:  &sshProgram{command: d.opts.Program, args: args, running: map[*os.Process]bool{}},
 		sessions: make(chan struct{}, maxSessions), gone: make(chan struct{}),
 	}

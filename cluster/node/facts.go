@@ -431,6 +431,7 @@ func parseOps(sec map[string]Section) []Entry {
 			e = Entry{ID: id}
 		}
 		e.Log = parseLog(string(sec["log:"+id].Out))
+		e.Trial = describeTrial(string(sec["trial:"+id].Out), string(sec["keeper:"+id].Out))
 		all = append(all, e)
 	}
 	sortEntries(all)

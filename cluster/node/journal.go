@@ -18,6 +18,8 @@ type Entry struct {
 	Plan    *Plan     `json:"plan"`
 
 	Log []Note `json:"-"` // what happened on the node, in order
+	// Trial says what has become of a new network that the node has tried; "" if it has tried none.
+	Trial string `json:"-"`
 
 	encoded []byte // the entry as JSON, which is the same for all nodes
 }
@@ -101,6 +103,25 @@ func parseLog(text string) []Note {
 		notes = append(notes, n)
 	}
 	return notes
+}
+
+// describeTrial returns the state that a keeper has noted as a sentence: see script/keeper.sh.
+// unit is the state of the keeper's unit.
+func describeTrial(noted, unit string) string {
+	state, reason, _ := strings.Cut(strings.TrimSpace(noted), " ")
+	switch {
+	case state == "":
+		return ""
+	case state == "kept":
+		return "it has kept the new network"
+	case state == "returned":
+		return "it has returned to its old network: " + reason
+	case unit != "active" && unit != "deactivating":
+		return "it was restarted while it tried the new network"
+	case state == "returning":
+		return "it is returning to its old network: " + reason
+	}
+	return "it is trying the new network"
 }
 
 // Touched reports whether the operation may have changed anything on the node.

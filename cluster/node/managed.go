@@ -14,7 +14,7 @@ func managedPaths() []string {
 	paths := []string{
 		ConfPath, KeyPath, CertificatePath, OwedPath, CIBPath,
 		EventTrackingPath, strings.ReplaceAll(RingIDPath, "%v", "*"),
-		PVEDatacenterPath, InterfacesPath,
+		PVEDatacenterPath, InterfacesPath, IPv6Path,
 	}
 	for _, file := range []string{
 		"corosync.conf", "storage.cfg", "replication.cfg", "jobs.cfg", "ha/groups.cfg", "ha/rules.cfg", "ha/resources.cfg", "priv/known_hosts", PVEAuthorizedKeys,
@@ -49,6 +49,9 @@ const RingIDPath = "/var/lib/corosync/ringid_%v" // %v is the node id, or in 2.4
 
 // InterfacesPath is the file that configures the interfaces of a node.
 const InterfacesPath = "/etc/network/interfaces"
+
+// IPv6Path is the file that turns IPv6 off when a node starts.
+const IPv6Path = "/etc/sysctl.d/disable-ipv6.conf"
 
 // EventTrackingPath is where corosync keeps the state of its event service.
 const EventTrackingPath = "/var/lib/corosync/ev_tracking"

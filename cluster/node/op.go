@@ -52,7 +52,10 @@ const (
 	OpWritable OpKind = "writable" // wait until /etc/pve can be written
 	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to cluster.PurgedDir and remove it; refused if it has guests
 	OpOwe      OpKind = "owe"      // remember that the nodes in Name, which left the cluster, still have the key Blob
-	OpTry      OpKind = "try"      // let a unit on the node try Blob as /etc/network/interfaces; it returns to the old network unless OpConfirm comes within N s. With Name, only these interfaces are set up
+	OpTry      OpKind = "try"      // let a unit on the node try Blob as Path; it returns to the old network unless OpConfirm comes within N s. With Name, only these interfaces are set up
+	OpLaunch   OpKind = "launch"   // OpTry for a node that gets another SSH address: the trial begins when the executor has disconnected
+	OpAwait    OpKind = "await"    // wait until the new network is ready for OpConfirm; the executor sends it if it has connected anew during a trial
+	OpPending  OpKind = "pending"  // refuse if Path.new is neither Base nor Blob
 	OpConfirm  OpKind = "confirm"  // put Blob in place, if its trial still runs and the node has all that Name lists; the executor connects anew first
 	OpReturn   OpKind = "return"   // return to the old network, also after OpConfirm. ifupdown sets up only the interfaces in Name
 	OpQuiet    OpKind = "quiet"    // stop Unit, a service of Proxmox VE's HA, after it has frozen its guests
@@ -95,8 +98,11 @@ func (o Op) WritesToPVE() bool { return o.Kind == OpPublish || o.Kind == OpShare
 
 // ChangesNetwork reports whether the operation may disconnect the node for a while.
 func (o Op) ChangesNetwork() bool {
-	return o.Kind == OpTry || o.Kind == OpConfirm || o.Kind == OpReturn
+	return o.BeginsTrial() || o.Kind == OpAwait || o.Kind == OpConfirm || o.Kind == OpReturn
 }
+
+// BeginsTrial reports whether the operation makes a node try a new network.
+func (o Op) BeginsTrial() bool { return o.Kind == OpTry || o.Kind == OpLaunch }
 
 // Absent stands for the hash of a file that does not exist.
 const Absent = "absent"

@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -51,6 +52,18 @@ type Plan struct {
 type PlanNode struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses"` // [user@]host[:port], in order of preference
+
+	// MovesTo is the IP address at which SSH reaches the node once the plan has changed its
+	// network. It is the zero Addr if the old one stays.
+	MovesTo netip.Addr `json:"moves_to,omitzero"`
+	// HasMoved makes a connection go to MovesTo, with the login and the host key of Addresses.
+	HasMoved bool `json:"-"`
+}
+
+// AfterMove returns how to reach the node once the plan has changed its network.
+func (n PlanNode) AfterMove() PlanNode {
+	n.HasMoved = n.MovesTo.IsValid()
+	return n
 }
 
 // Seen is the state of a node that a plan relies on.

@@ -156,7 +156,7 @@ func (p *Plan) TrialTime() time.Duration {
 	longest := time.Duration(0)
 	for _, s := range p.Steps {
 		for _, op := range s.Do.Ops {
-			if op.Kind == OpTry {
+			if op.BeginsTrial() {
 				longest = max(longest, time.Duration(op.N)*time.Second+time.Minute)
 			}
 		}

@@ -18,14 +18,14 @@ var planOps = []OpKind{
 	OpPut, OpStage, OpSwap, OpRestore, OpStart, OpStop, OpEnable, OpReset, OpBoot, OpAgain, OpRevive, OpDisable, OpTest, OpUnstage, OpUnswap, OpAside,
 	OpReload, OpExpect, OpVotes, OpForget, OpOnline, OpIDs, OpWrite, OpRekey, OpHasten, OpReread, OpReach, OpPublish, OpShare, OpPmxcfs, OpWritable, OpPurge, OpOwe,
 	OpQuiet, OpRouse, OpDisarmed, OpCertify, OpUnregister,
-	OpTry, OpConfirm, OpReturn,
+	OpTry, OpLaunch, OpAwait, OpConfirm, OpReturn, OpPending,
 }
 
 var (
 	operationID  = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`) // it names a directory on each node
 	stepID       = regexp.MustCompile(`^[^\s/]+$`)                  // it is a word in the journal
 	contentHash  = regexp.MustCompile(`^(|` + Absent + `|[0-9a-f]{64})$`)
-	networkWords = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#][0-9A-Za-z.:/_-]+( |$))*$`)
+	networkWords = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>][0-9A-Za-z.:/_-]+( |$))*$`)
 	fileMode     = regexp.MustCompile(`^(|0[0-7]{3})$`)
 )
 
@@ -65,7 +65,7 @@ func (o Op) check() error {
 		return fmt.Errorf("%q and %q are not both hashes", o.Blob, o.Base)
 	case !fileMode.MatchString(o.Mode):
 		return fmt.Errorf("%q is no mode of a file", o.Mode)
-	case (o.Kind == OpTry || o.Kind == OpReturn) && slices.ContainsFunc(strings.Fields(o.Name), func(n string) bool { return interfaces.CheckName(n) != nil }):
+	case (o.BeginsTrial() || o.Kind == OpReturn) && slices.ContainsFunc(strings.Fields(o.Name), func(n string) bool { return interfaces.CheckName(n) != nil }):
 		return fmt.Errorf("%q are no interfaces", o.Name) // they are arguments of ifup
 	case o.Kind == OpConfirm && !networkWords.MatchString(o.Name):
 		return fmt.Errorf("%q does not describe interfaces", o.Name) // they name files below /sys

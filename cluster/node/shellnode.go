@@ -47,6 +47,12 @@ var changeScript string
 //go:embed script/keeper.sh
 var keeperScript string
 
+//go:embed script/keeper_network.sh
+var keeperNetworkScript string
+
+//go:embed script/keeper_checks.sh
+var keeperChecksScript string
+
 //go:embed script/lock.sh
 var lockScript string
 
@@ -267,7 +273,7 @@ func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, time
 	}
 	script := changeCall
 	if slices.ContainsFunc(ops, Op.ChangesNetwork) {
-		script = keeperScript + script
+		script = keeperScript + keeperNetworkScript + keeperChecksScript + script
 	}
 	_, err := n.RunScript(ctx, ssh.Command{Script: script, Args: args, Timeout: timeout})
 	if statusOf(err) == statusOver {

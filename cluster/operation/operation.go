@@ -33,6 +33,7 @@ type Operation struct {
 	Nodes   []string // the nodes that take part
 	Remedy  string
 	Command string
+	Trials  map[string]string // by node: what has become of the new network that it has tried
 
 	entry   node.Entry
 	logs    map[string][]node.Note
@@ -66,10 +67,13 @@ func Operations(facts []*node.Facts) []*Operation {
 // operationOf combines the entries of some nodes into their operation. It returns
 // nil if the operation did nothing and no node's entry can be read.
 func operationOf(id string, entries []nodeEntry, running bool) *Operation {
-	o := &Operation{ID: id, logs: map[string][]node.Note{}}
+	o := &Operation{ID: id, Trials: map[string]string{}, logs: map[string][]node.Note{}}
 	touched := false
 	for _, e := range entries {
 		o.logs[e.node] = e.Log
+		if e.Trial != "" {
+			o.Trials[e.node] = e.Trial
+		}
 		touched = touched || e.Touched()
 		if e.Plan == nil {
 			o.damaged = append(o.damaged, e.node)
@@ -237,6 +241,9 @@ func (o *Operation) lastMaybeBegun() int {
 // nodes have not carried it out, or its effect may not have been seen.
 func (o *Operation) firstOpen() int {
 	for i, s := range o.entry.Plan.Steps {
+		if i == o.lastBegun() && i > 0 && s.Do.HasOp(node.OpConfirm) {
+			return i - 1 // the node may have returned to its old network, and then tries the new one again
+		}
 		if i == o.lastBegun() {
 			return i // the last step that was begun: perhaps nobody waited for its effect
 		}
@@ -291,7 +298,9 @@ func (o *Operation) MarshalJSON() ([]byte, error) {
 		Step    string    `json:"step"`
 		Nodes   []string  `json:"nodes"`
 		Remedy  string    `json:"remedy"`
-	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started, o.State, o.Step, o.Nodes, o.Remedy})
+
+		Trials map[string]string `json:"networks,omitempty"`
+	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started, o.State, o.Step, o.Nodes, o.Remedy, o.Trials})
 }
 
 // By returns the user who ran the operation, the machine it was run from, and when

@@ -2,9 +2,6 @@ package operation
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"time"
 
 	"clusterctl/cluster/node"
 )
@@ -18,11 +15,32 @@ func (r *run) node(ctx context.Context, name string) (node.Node, error) {
 	if n != nil {
 		return n, nil
 	}
-	i := slices.IndexFunc(r.entry.Plan.Nodes, func(p node.PlanNode) bool { return p.Name == name })
-	if r.Connect == nil || i < 0 {
+	planned := r.plannedNode(name)
+	n, err := r.connectAndLock(ctx, planned)
+	if err != nil && planned.MovesTo.IsValid() {
+		if moved, err := r.connectAndLock(ctx, planned.AfterMove()); err == nil {
+			return moved, nil
+		}
+	}
+	return n, err
+}
+
+// plannedNode returns the node of the plan with this name; the zero value if there is none.
+func (r *run) plannedNode(name string) node.PlanNode {
+	for _, planned := range r.entry.Plan.Nodes {
+		if planned.Name == name {
+			return planned
+		}
+	}
+	return node.PlanNode{}
+}
+
+// connectAndLock makes the connection that the run uses for a node from now on.
+func (r *run) connectAndLock(ctx context.Context, planned node.PlanNode) (node.Node, error) {
+	if r.Connect == nil || planned.Name == "" {
 		return nil, node.ErrGone
 	}
-	n, err := r.reconnect(ctx, r.entry.Plan.Nodes[i])
+	n, err := r.reconnect(ctx, planned)
 	if err != nil {
 		return nil, err
 	}
@@ -32,26 +50,9 @@ func (r *run) node(ctx context.Context, name string) (node.Node, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.nodes[name] = n
+	r.nodes[planned.Name] = n
 	r.own = append(r.own, n)
 	return n, nil
-}
-
-// connectAnew closes the connection to a node and makes another one. An old connection may
-// survive a change of the network that keeps everybody else out.
-func (r *run) connectAnew(ctx context.Context, name string) (node.Node, error) {
-	r.mu.Lock()
-	if n := r.nodes[name]; n != nil {
-		node.HangUp(n)
-		r.nodes[name] = nil
-	}
-	r.mu.Unlock()
-	for deadline := time.Now().Add(10 * time.Second); ; {
-		n, err := r.node(ctx, name)
-		if _, held := errors.AsType[*node.HeldError](err); !held || time.Now().After(deadline) || !pauseFor(ctx, pollLast) {
-			return n, err // the old shell may hold the lock for a moment longer
-		}
-	}
 }
 
 // isMachineOf reports whether a machine is the node that the plan means by name.

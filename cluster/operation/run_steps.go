@@ -94,10 +94,6 @@ func (r *run) runStep(ctx context.Context, step node.Step) error {
 // carryOut has all nodes of a step carry it out at once. If one node is enough
 // (Act.One), it asks one node after the other, until it has reached one.
 func (r *run) carryOut(ctx context.Context, step node.Step) error {
-	connect := r.node
-	if step.Do.HasOp(node.OpConfirm) {
-		connect = r.connectAnew
-	}
 	limit, nodes := timeLimit(step.Do.Ops)+r.moreTime(), step.Do.Nodes
 	if step.Do.One {
 		nodes = nodes[:min(1, len(nodes))]
@@ -106,9 +102,11 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 	defer stop()
 	do := func(name string) error {
 		defer done(name)
-		n, err := connect(ctx, name)
+		note, ops := node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name)
+		n, err := r.connectFor(ctx, name, ops)
 		if err == nil {
-			err = n.Do(ctx, r.entry.ID, node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name), limit)
+			err = n.Do(ctx, r.entry.ID, note, ops, limit)
+			err = r.followTrial(ctx, name, note, ops, err)
 		}
 		return node.WrapStepError(name, step.What, err)
 	}

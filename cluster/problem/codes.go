@@ -269,7 +269,7 @@ func CodeTable() []CodeInfo {
 		{CodeLatency, Finding, "packets take too long between two nodes"},
 		{CodeMulticast, Finding, "multicast, which the transport needs, does not get from one node to another"},
 		{CodeUnmeasured, Finding, "something that could not be measured"},
-		{CodeInterfaces, Finding, "the node's /etc/network/interfaces has an error; `net check` shows all"},
+		{CodeInterfaces, Finding, "the node's /etc/network/interfaces has a fault; `net check` shows all"},
 		{CodeBond, Finding, "a link goes over a bond in a mode that does not work well with corosync"},
 		{CodeShared, Finding, "a link shares its network interface with other traffic, or with another link"},
 		{CodeMemory, Finding, "there is little memory left, and corosync locks what it uses"},

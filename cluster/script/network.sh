@@ -1,4 +1,4 @@
-# Reads what configures the interfaces of a node, and how they are.
+# Reads what configures the interfaces of a node, and how they are. survey.sh follows, and ends the answer.
 version=$(ifreload -V 2>/dev/null </dev/null) || version=
 [ -n "$version" ] || ! command -v ifup >/dev/null || version=ifupdown
 manager=
@@ -10,9 +10,12 @@ done
 put version 0 "$version"
 put manager 0 "$manager"
 run hooks ls /etc/network/if-pre-up.d
-[ ! -e /etc/network/interfaces ] || file interfaces /etc/network/interfaces
+[ ! -e /etc/network/interfaces ] || file main /etc/network/interfaces
 [ ! -e /etc/network/interfaces.new ] || file pending /etc/network/interfaces.new
-run addrs ip -j -d addr
+run kernel ip -j -d addr
 run routes ip -j route show default
 run routes6 ip -6 -j route show default
-put end 0 ''
+put login 0 "$SSH_CONNECTION"
+[ ! -e /etc/sysctl.d/disable-ipv6.conf ] || file ipv6file /etc/sysctl.d/disable-ipv6.conf
+file ipv6off /proc/sys/net/ipv6/conf/all/disable_ipv6
+run ipv6used ss -6 -Htn state established

@@ -36,14 +36,17 @@ const monitor = `while :; do
 done 2>/dev/null | grep --line-buffered -E "Quorate:|Total votes:"`
 
 // watch begins to watch nodes that are members now.
-func (s *site) watch(nodes ...string) []*watcher {
+func (s *site) watch(nodes ...string) []*watcher { s.t.Helper(); return s.watchWith(monitor, nodes) }
+
+// watchWith is watch with a script that prints what monitor prints.
+func (s *site) watchWith(script string, nodes []string) []*watcher {
 	s.t.Helper()
 	var all []*watcher
 	for _, node := range nodes {
 		w := &watcher{s: s, node: node}
 		w.cursor = strings.TrimPrefix(strings.TrimSpace(s.on(node, "journalctl -q -u corosync -n 0 --show-cursor")), "-- cursor: ")
 		ctx, cancel := context.WithCancel(s.t.Context())
-		cmd := s.Node(node).Command(ctx, "bash", "-c", monitor)
+		cmd := s.Node(node).Command(ctx, "bash", "-c", script)
 		cmd.Stdout = &w.reports
 		if err := cmd.Start(); err != nil {
 			s.t.Fatal(err)

@@ -86,3 +86,31 @@ func (a *app) checkKnownName(conn *cluster.Connector, v *cluster.View, nodes []c
 	}
 	return nil
 }
+
+// rememberMoves writes down the new SSH addresses that a finished plan has given to nodes.
+func (a *app) rememberMoves(ctx context.Context, plan *cluster.Plan) {
+	contacts := a.contacts()
+	names, err := contacts.Names(plan.Cluster)
+	if err != nil || !slices.ContainsFunc(plan.Nodes, func(n cluster.PlanNode) bool { return n.MovesTo.IsValid() }) {
+		return
+	}
+	known, err := a.connector(ctx, contacts.Path(plan.Cluster))
+	if err != nil {
+		return // ssh cannot read the file, so the name leads nowhere
+	}
+	ends, hasChanged := make([]ssh.Endpoint, len(names)), false
+	for i, name := range names {
+		ends[i] = known.Dialer.Effective(name)
+		for _, n := range plan.Nodes { // the file may be that of another cluster with this name
+			if n.Name == name && n.MovesTo.IsValid() && slices.Contains(n.Addresses, ends[i].Destination()) {
+				ends[i], hasChanged = ends[i].MovedTo(n.MovesTo), true
+			}
+		}
+	}
+	if !hasChanged {
+		return
+	}
+	if err := contacts.Write(plan.Cluster, names, ends); err != nil {
+		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
+	}
+}

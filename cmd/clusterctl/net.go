@@ -28,7 +28,7 @@ func (a *app) netCmd() *cobra.Command {
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(a.netListCmd(), a.netCheckCmd(), a.netAddCmd(), a.netSetCmd(), a.netRemoveCmd(), a.netApplyCmd())
+	c.AddCommand(a.netListCmd(), a.netCheckCmd(), a.netAddCmd(), a.netSetCmd(), a.netRemoveCmd(), a.netApplyCmd(), a.netIPv6Cmd())
 	return c
 }
 
@@ -43,6 +43,9 @@ with which an interface does not work or disturbs others.
 ifupdown, ifupdown2 and Proxmox VE read this file each by its own rules. What
 they read differently is found, too. On a node, the programs that it has count.
 For a plain file, all of them do.
+
+On the nodes it also finds addresses that two of them have, MTUs that differ in
+one network, and bonds or other traffic under the links of corosync.
 
 Exit code 0: no errors, perhaps warnings. 3: errors.`,
 		Example: `  # the files of all nodes
@@ -90,11 +93,11 @@ func (a *app) netCheckFile(ctx context.Context, path string) error {
 }
 
 func (a *app) netCheck(ctx context.Context) error {
-	all, err := a.lookAtNetworks(ctx)
+	v, all, err := a.lookAtNetworks(ctx)
 	if err != nil {
 		return err
 	}
-	return a.printNetFindings(cluster.InterfacesPath, fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(all), "node")), cluster.CheckNetworks(all))
+	return a.printNetFindings(cluster.InterfacesPath, fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(all), "node")), cluster.CheckNetworks(v, all))
 }
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
@@ -132,7 +135,7 @@ func (a *app) printNetFindings(path, title string, found []cluster.NetworkFindin
 }
 
 // lookAtNetworks reads the networks of the nodes of the cluster.
-func (a *app) lookAtNetworks(ctx context.Context) ([]cluster.NodeNetwork, error) {
+func (a *app) lookAtNetworks(ctx context.Context) (*cluster.View, []cluster.NodeNetwork, error) {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	p := a.progress()
@@ -141,12 +144,12 @@ func (a *app) lookAtNetworks(ctx context.Context) ([]cluster.NodeNetwork, error)
 	v, nodes, err := a.look(ctx)
 	if err != nil {
 		failStep(t, err)
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { cluster.CloseAll(nodes) }()
 	all := cluster.Networks(ctx, v, nodes)
 	t.Clear()
-	return all, nil
+	return v, all, nil
 }
 
 func (a *app) netListCmd() *cobra.Command {
@@ -177,7 +180,7 @@ type interfaceInfo struct {
 }
 
 func (a *app) netList(ctx context.Context) error {
-	all, err := a.lookAtNetworks(ctx)
+	_, all, err := a.lookAtNetworks(ctx)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,8 @@ func (a *app) netSetCmd() *cobra.Command {
 given stays as it is.
 ` + cidrHelp + `
 An address that corosync uses cannot be changed here: move its link to another
-network first, with clusterctl link set.
+network first, with clusterctl link set. If the address changes at which you
+reach a node, clusterctl follows it there.
 ` + howNetworksChange,
 		Example: `  # larger packets, also on the ports of the bridge
   clusterctl net set vmbr0 --mtu 9000
@@ -94,7 +95,7 @@ func (s *netSettings) addressFlags(c *cobra.Command) {
 	f.SortFlags = false
 	f.StringArrayVar(&s.addresses, "address", nil, "the address of one node, as `NODE=ADDR/LENGTH`; repeat it for more nodes")
 	f.StringVar(&s.gateway, "gateway", "", "default gateway, an `address`; no other interface keeps one")
-	f.StringArrayVar(&s.Ports, "port", nil, "`interface` that is a port of the bridge or bond; repeat it for more")
+	f.StringArrayVar(&s.Ports, "port", nil, "`interface` that is a port of the bridge or bond, or NODE=INTERFACE for one node; repeat it for more")
 }
 
 func (s *netSettings) optionFlags(c *cobra.Command) {
@@ -131,22 +132,32 @@ func (a *app) netSettings(ctx context.Context, s netSettings, list []string) err
 
 func (a *app) netRemoveCmd() *cobra.Command {
 	s := cluster.NetworkChange{Action: cluster.RemoveInterface}
+	var address string
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove an interface from the nodes' networks",
 		Long: `Remove an interface from ` + cluster.InterfacesPath + ` of all nodes, and take it
-down. This is refused while something uses it: corosync, guests, another
-interface, the default gateway, or clusterctl itself.
+down. This is refused while something uses it: corosync, guests, storage,
+migrations, another interface, the default gateway, or clusterctl itself.
 ` + howNetworksChange,
 		Example: `  # remove a private network for guests
-  clusterctl net remove vmbr1`,
+  clusterctl net remove vmbr1
+  # keep a bridge, but not the nodes' own addresses on it
+  clusterctl net remove vmbr2 --address 10.0.5.0/24`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
 			s.Name = list[0]
+			if c.Flags().Changed("address") {
+				var err error
+				if s.Network, err = parseNetwork(address); err != nil {
+					return err
+				}
+			}
 			return a.netChange(c.Context(), s)
 		},
 	}
 	c.Flags().SortFlags = false
+	c.Flags().StringVar(&address, "address", "", "keep the interface, and remove only its address in the network `CIDR`")
 	netChangeFlags(c, &s)
 	return c
 }
@@ -184,6 +195,9 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 	}
 	what := map[cluster.NetworkAction]string{cluster.AddInterface: "up", cluster.SetInterface: "changed", cluster.RemoveInterface: "removed"}[s.Action]
 	done := fmt.Sprintf("%s is %s", s.Name, what)
+	if s.Action == cluster.RemoveInterface && s.Network.IsValid() {
+		done = "the address of " + done
+	}
 	if s.Stage {
 		done = "the change waits for clusterctl net apply"
 	}
@@ -197,7 +211,7 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 func (a *app) changeNetworks(ctx context.Context, name, done string, plan func(*cluster.View, []cluster.NodeNetwork) (*cluster.Plan, error)) error {
 	c, err := a.changeClusterWith(ctx, func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
 		return plan(v, cluster.Networks(ctx, v, nodes))
-	}, func(changeResult) string { return "" }, nil)
+	}, func(changeResult) string { return "" }, func(_ *cluster.Connector, c changeResult) { a.rememberMoves(ctx, c.plan) })
 	if err != nil || a.dryRun {
 		return err
 	}
@@ -243,6 +257,41 @@ With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
 			}
 			return a.changeNetworks(c.Context(), "", "the new network is in use", func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
 				return cluster.PlanNetworkFile(s, v, all)
+			})
+		},
+	}
+	c.Flags().SortFlags = false
+	trialFlags(c, &s.Nodes, &s.Confirm)
+	return c
+}
+
+func (a *app) netIPv6Cmd() *cobra.Command {
+	var s cluster.IPv6Change
+	c := &cobra.Command{
+		Use:   "ipv6 on|off",
+		Short: "Turn IPv6 on or off on the nodes",
+		Long: `Turn IPv6 on or off on all nodes, now and at each start. The setting is in
+` + cluster.IPv6Path + `.
+
+IPv6 is not turned off while corosync or a connection uses it, or while
+` + cluster.InterfacesPath + ` has an IPv6 address. Each node returns to its old
+setting unless clusterctl reaches it anew within --confirm.`,
+		Example: `  # no IPv6 on any node
+  clusterctl net ipv6 off
+  # on again, on one node
+  clusterctl net ipv6 on --node n2`,
+		ValidArgs: []string{"on", "off"},
+		Args:      args(cobra.ExactArgs(1)),
+		RunE: func(c *cobra.Command, list []string) error {
+			if s.Off = list[0] == "off"; !s.Off && list[0] != "on" {
+				return usageText("net ipv6 %q: use on or off", list[0])
+			}
+			if err := s.Check(); err != nil {
+				return err
+			}
+			done := map[bool]string{false: "IPv6 is enabled", true: "IPv6 is disabled"}[s.Off]
+			return a.changeNetworks(c.Context(), "", done, func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
+				return cluster.PlanIPv6(s, v, all)
 			})
 		},
 	}

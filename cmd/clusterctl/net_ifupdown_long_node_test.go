@@ -45,7 +45,7 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	s.must(cli.ExitFailed, "net", "add", "vmbr2", "10.10.20.1/24", "--run", "post-up exit 1")
 	s.hasSetUp("vmbr2", "")
 	s.onEach("printf '\\niface eth9 inet manual\\n' >>" + cluster.InterfacesPath)
-	if r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9"); !strings.Contains(r.err, "eth9@vmbr2 is missing") {
+	if r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9"); !strings.Contains(r.err, "eth9 has not become a port of vmbr2") {
 		t.Errorf("it is not said that the port is missing: %s", r.err)
 	}
 	s.hasSetUp("vmbr2", "")
@@ -56,13 +56,9 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	s.hasSetUp("vmbr1", "10.10.10.1")
 
 	// clusterctl is killed when n1 has kept its new network.
-	cmd := s.command(t.Context(), "net", "set", "vmbr1", "10.10.40.1/24")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	s.on("n2", "until grep -qs waiting /var/lib/clusterctl/op/*/trial; do sleep 0.05; done")
-	_ = cmd.Process.Kill()
-	_ = cmd.Wait()
+	run := s.background("net", "set", "vmbr1", "10.10.40.1/24")
+	s.awaitTrial("n1", "kept")
+	run.kill()
 	s.must(cli.ExitOK, "op", "undo", "--yes")
 	s.hasSetUp("vmbr1", "10.10.10.1")
 

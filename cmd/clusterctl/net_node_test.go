@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
@@ -16,7 +18,7 @@ import (
 // interfaces. link2 is free.
 func newNetSite(t *testing.T) *site {
 	t.Helper()
-	return newNetSiteWith(t, "ifreload -a", "ifupdown2")
+	return newNetSiteWith(t, "ifreload -a", "ifupdown2", "iptables")
 }
 
 // newNetSiteWith is newNetSite with other packages. They read the file with a command.
@@ -50,52 +52,49 @@ func (s *site) has(node, device string, link int) {
 	}
 }
 
-// Networks are changed while the cluster runs, and it keeps its quorum. What nobody
-// confirms is taken back by the nodes.
+// networks returns the network of each node: in the kernel, and in the file.
+func (s *site) networks() map[string]string {
+	s.t.Helper()
+	return s.readEach(`ip -o addr show scope global | awk '{print $2, $4}' | sort; ip route | sort; ls /sys/class/net
+ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + cluster.InterfacesPath)
+}
+
+// hasNetworks checks that the nodes have the networks that they had.
+func (s *site) hasNetworks(before map[string]string) {
+	s.t.Helper()
+	if diff := cmp.Diff(before, s.networks()); diff != "" {
+		s.t.Fatalf("the networks are not as before (-before +now):\n%s", diff)
+	}
+}
+
+// failsAndReturns checks that a change fails with a message, and leaves all networks as they were.
+func (s *site) failsAndReturns(message string, args ...string) {
+	s.t.Helper()
+	before := s.networks()
+	if r := s.must(cli.ExitFailed, append(args, "--confirm", "15s")...); !strings.Contains(r.err, message) {
+		s.t.Errorf("the message lacks %q: %v", message, r)
+	}
+	s.hasNetworks(before)
+}
+
+// Networks are changed while the cluster runs, and it keeps its quorum. A change that does not work
+// on one node is undone on all.
 func TestNodeNetworks(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
-	names := s.names()
-	watchers := s.watch(names...)
-	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String())
-	s.must(cli.ExitOK, "net", "add", "vmbr0", "--take", "link0")
-	for _, n := range names {
+	watchers := s.watch(s.names()...)
+	s.on("n2", "touch /run/broken")
+	s.failsAndReturns("test ! -e /run/broken", "net", "add", "vmbr0", "--take", "link0", "--run", "post-up test ! -e /run/broken")
+	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--stage")
+	s.must(cli.ExitOK, "net", "add", "vmbr0", "--take", "link0", "--stage")
+	s.must(cli.ExitOK, "net", "apply")
+	s.onEach("test ! -e " + cluster.PendingPath)
+	for _, n := range s.names() {
 		s.has(n, "link2", 2)
 		s.has(n, "vmbr0", 0)
 	}
 	s.must(cli.ExitOK, "net", "check")
-
-	// What corosync uses is changed, too, and changes may be gathered first.
-	s.must(cli.ExitOK, "net", "set", "vmbr0", "--gateway", "10.99.10.254")
-	s.must(cli.ExitOK, "net", "set", "link2", "10.99.77.0/24", "--stage")
-	s.must(cli.ExitFailed, "net", "set", "vmbr0", "10.99.78.0/24")
-	s.must(cli.ExitOK, "net", "apply")
-	for _, n := range names {
-		now := s.on(n, "ip route show default; ip -o -4 addr show dev link2; ls /etc/network")
-		if !strings.Contains(now, "default via 10.99.10.254 dev vmbr0") || !strings.Contains(now, "10.99.77.1") || strings.Count(now, "inet ") != 1 || strings.Contains(now, "interfaces.new") {
-			t.Errorf("%s has another network than it should: %s", n, now)
-		}
-	}
-
-	// ifupdown2 cannot set an MTU in the lab, and says that all is well.
-	if r := s.must(cli.ExitFailed, "net", "set", "vmbr0", "--mtu", "1600"); !strings.Contains(r.err, "vmbr0#1600 is missing") {
-		t.Errorf("it is not said that the MTU is missing: %s", r.err)
-	}
-
-	// clusterctl is killed while n1 tries another network.
-	cmd := s.command(t.Context(), "net", "add", "vmbr1", "--take", "link1", "--confirm", "15s")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	s.on("n1", "until grep -qs waiting /var/lib/clusterctl/op/*/trial; do sleep 0.05; done")
-	_ = cmd.Process.Kill()
-	_ = cmd.Wait()
-	s.on("n1", "until grep -qs returned /var/lib/clusterctl/op/*/trial; do sleep 0.1; done")
-	s.has("n1", "link1", 1)
-	s.must(cli.ExitOK, "op", "undo", "--yes")
-	for _, n := range names {
-		s.has(n, "link1", 1)
-	}
+	s.failsAndReturns("link 0 of corosync uses", "net", "set", "vmbr0", "10.99.78.0/24")
 	for _, w := range watchers {
 		w.unbroken(t)
 	}

@@ -97,7 +97,13 @@ func (a *app) opList(ctx context.Context) error {
 		return err
 	}
 	for _, o := range ops {
-		fmt.Fprintf(a.streams.Out, "\n%s: %s\n  -> %s\n", o.ID, cli.Lines(o.Command), cli.Lines(o.Remedy))
+		fmt.Fprintf(a.streams.Out, "\n%s: %s\n", o.ID, cli.Lines(o.Command))
+		for _, name := range o.Nodes {
+			if trial := o.Trials[name]; trial != "" {
+				fmt.Fprintf(a.streams.Out, "  %s\n", cli.Lines(name+": "+trial))
+			}
+		}
+		fmt.Fprintf(a.streams.Out, "  -> %s\n", cli.Lines(o.Remedy))
 	}
 	return nil
 }
@@ -209,6 +215,9 @@ func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string) erro
 	}
 	if err := a.endOperation(ctx, conn, o, verb == "undo", nodes); err != nil {
 		return err
+	}
+	if verb == "resume" {
+		a.rememberMoves(ctx, o.Plan())
 	}
 	if a.json() {
 		return cli.JSON(a.streams.Out, map[string]any{"schema": 1, "changed": true, "id": o.ID})

@@ -1,10 +1,5 @@
 package main
 
-import (
-	"net"
-	"strconv"
-)
-
 // noteAddress notes at which address a node was reached.
 func (a *app) noteAddress(name, address string) {
 	if a.reachedAt == nil {
@@ -22,8 +17,7 @@ func (a *app) hostFor(name string) string {
 	if address == "" || len(a.dialers) == 0 {
 		return name
 	}
-	e := a.dialers[0].Effective(name)
-	isByName := e.User+"@"+net.JoinHostPort(e.HostName, strconv.Itoa(e.Port)) == address
+	isByName := a.dialers[0].Effective(name).Destination() == address
 	if isByName && a.cluster == "" { // -H does not read the ssh_config of the cluster, which -c reads
 		return name
 	}

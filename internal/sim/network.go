@@ -61,14 +61,25 @@ func (sh *shell) opTry(o cluster.Op) error {
 	return nil
 }
 
+func (sh *shell) opAwait(o cluster.Op) error {
+	if sh.m.trial == nil && sh.fileHash(o.Path) != o.Blob {
+		return errors.New("the node has returned to its old network")
+	}
+	return nil
+}
+
+func (sh *shell) opPending(o cluster.Op) error {
+	if sh.fileHash(o.Path+".new") == o.Blob {
+		return nil
+	}
+	return sh.checkUnchanged(o.Path+".new", o.Base)
+}
+
 func (sh *shell) opConfirm(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.dropPending(o)
 	}
-	if sh.m.trial == nil {
-		return errors.New("the node has returned to its old network")
-	}
-	err := runAll(func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.keepFile(o.Path) },
+	err := runAll(func() error { return sh.opAwait(o) }, func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.keepFile(o.Path) },
 		func() error { return sh.installFile(o.Blob, o.Path, "0644") }, func() error { return sh.dropPending(o) })
 	if err == nil {
 		sh.m.trial = nil

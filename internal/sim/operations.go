@@ -142,6 +142,9 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpUnregister: func(sh *shell, o cluster.Op) error { return sh.stopUnit(o.Unit) },
 
 	cluster.OpTry:     (*shell).opTry,
+	cluster.OpLaunch:  (*shell).opTry,
+	cluster.OpAwait:   (*shell).opAwait,
+	cluster.OpPending: (*shell).opPending,
 	cluster.OpConfirm: (*shell).opConfirm,
 	cluster.OpReturn:  (*shell).opReturn,
 

@@ -138,7 +138,7 @@ managed_path() {
   case $1 in
   */corosync/ringid_*/*) ;;
   '' | /etc/corosync/corosync.conf | /etc/corosync/authkey | /etc/corosync/qdevice/net/nssdb | /var/lib/clusterctl/keyowed | /var/lib/pacemaker/cib) return 0 ;;
-  /etc/network/interfaces) return 0 ;;
+  /etc/network/interfaces | /etc/sysctl.d/disable-ipv6.conf) return 0 ;;
   /var/lib/corosync/ev_tracking | /var/lib/corosync/ringid_*) return 0 ;;
   /etc/pve/corosync.conf | /etc/pve/datacenter.cfg | /etc/pve/storage.cfg | /etc/pve/replication.cfg | /etc/pve/jobs.cfg) return 0 ;;
   /etc/pve/ha/groups.cfg | /etc/pve/ha/rules.cfg | /etc/pve/ha/resources.cfg | /etc/pve/priv/known_hosts | /etc/pve/priv/authorized_keys) return 0 ;;
@@ -233,6 +233,7 @@ op_write() {
   is "$path" "$blob" && return
   unchanged "$path" "$base" && install_file "$E/blobs/$blob" "$path.new" "$mode"
 }
+op_pending() { is "$path.new" "$blob" || unchanged "$path.new" "$base"; }
 op_stage() {
   op_write || return
   [ "$sum" = "$blob" ] || check "$path.new"
@@ -262,9 +263,10 @@ op_restore() { # does nothing if the unit has been started since, because it run
   esac
   restore "$path"
 }
-restore() { # PATH
+restore() { restore_each "$1" "$1.new" "$1.bak"; }
+restore_each() { # FILE...: all are in one directory
   local file was
-  for file in "$1" "$1.new" "$1.bak"; do
+  for file; do
     was=$E/before$file
     rm -rf "$file.tmp" || return
     if [ ! -e "$was" ]; then

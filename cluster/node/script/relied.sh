@@ -7,6 +7,7 @@ for dir in /var/lib/clusterctl/op/*/; do
   [ "$id" = '*' ] && continue
   file "op:$id" "$dir/op.json"
   file "log:$id" "$dir/log"
+  [ ! -e "$dir/trial" ] || { file "trial:$id" "$dir/trial"; run "keeper:$id" systemctl is-active "clusterctl-net-$id"; }
 done
 # How the last operations ended, for nodes that missed the end.
 ended=

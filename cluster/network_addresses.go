@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
+)
+
+// deviceAddress is an address, and the interface that has it.
+type deviceAddress struct {
+	netip.Prefix
+	device string
+}
+
+// findGained finds the addresses that the node gets. Those on a bridge without ports do not count.
+func (c *nodeChange) findGained() {
+	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+		isInner := i.Kind == interfaces.Loopback || i.Kind == interfaces.Bridge && len(i.Ports) == 0
+		if isInner || !i.Auto || !slices.Contains(c.changed, i.Name) {
+			continue
+		}
+		device, _, _ := strings.Cut(i.Name, ":")
+		for _, p := range i.Addresses {
+			if !p.Addr().IsLinkLocalUnicast() && !slices.ContainsFunc(c.Devices, func(d Device) bool { return slices.Contains(d.Addresses, p) }) {
+				c.gained = append(c.gained, deviceAddress{p, device})
+			}
+		}
+	}
+}
+
+// checkNewAddresses refuses addresses that another node has, or gets too. The trial finds other
+// machines that have them.
+func checkNewAddresses(ps *Problems, changes []*nodeChange, networks []NodeNetwork) {
+	owners := map[netip.Addr]string{}
+	for k := range networks {
+		for _, p := range networks[k].outerAddresses() {
+			owners[p.Addr()] = networks[k].Node
+		}
+	}
+	for _, c := range changes {
+		for _, a := range c.gained {
+			if other := owners[a.Addr()]; other != "" && other != c.Node {
+				ps.Add(CodeNetwork, c.Node, "give each node an address of its own, with --address", "%s would get %s, the address of node %s", a.device, a.Addr(), other)
+			}
+			owners[a.Addr()] = c.Node
+		}
+	}
+}
+
+// noteLoss refuses to take an address from an interface if something needs it. If clusterctl logs
+// in there, the interface must get another one, at which the node is reached afterwards.
+func (c *nodeChange) noteLoss(device string, a netip.Addr) error {
+	i := slices.IndexFunc(c.gained, func(g deviceAddress) bool { return g.device == device && g.Addr().Is6() == a.Is6() })
+	if a == c.loginAddress() && i >= 0 && !c.view.Local {
+		c.movesTo = c.gained[i].Addr()
+		return c.checkNoService(a)
+	}
+	return c.checkAddressUnused(a)
+}
+
+// checkAddressUnused refuses to take an address from the node that a service or clusterctl uses.
+func (c *nodeChange) checkAddressUnused(a netip.Addr) error {
+	switch err := c.checkNoService(a); {
+	case err != nil || a != c.loginAddress():
+		return err
+	case c.view.Local:
+		return c.refuse("run this on another machine, or log in at another address", "you are logged in at its address %s", a)
+	}
+	return c.refuse("reach it at another address, with -H", "clusterctl reaches the node at its address %s", a)
+}
+
+// checkNoService refuses to take an address from the node that corosync, storage or migrations use.
+func (c *nodeChange) checkNoService(a netip.Addr) error {
+	for link := range MaxLink + 1 {
+		if c.isLinkAddress(link, a) {
+			number := strconv.Itoa(link)
+			return c.refuse("move the link to another network first: "+problem.ToolCommand("link", "set", number, "--network", "CIDR")+", or remove it: "+problem.ToolCommand("link", "remove", number),
+				"link %d of corosync uses its address %s", link, a)
+		}
+	}
+	if c.survey.storage[a] {
+		return c.refuse("move the storage to another network first", "connections to storage use its address %s", a)
+	}
+	if network := c.survey.migration; network.Contains(a) && !slices.ContainsFunc(c.gained, func(g deviceAddress) bool { return network.Contains(g.Addr()) }) {
+		return c.refuse("choose another network first: "+problem.ToolCommand("pve", "migration", "set", "--network", "CIDR"), "migrations use its address %s", a)
+	}
+	return nil
+}
+
+// isLinkAddress reports whether corosync uses an address on a link. corosync.conf may have a name
+// for it, which may even stand for another address by now.
+func (c *nodeChange) isLinkAddress(link int, a netip.Addr) bool {
+	ring := c.view.Conf.Addrs[link]
+	used, _ := c.view.Facts.OldAddress(c.view.Conf.ID, link, ring)
+	return used == a || c.view.Facts.IsRingAddress(ring, a)
+}
+
+// loginAddress returns the node's end of the SSH connection; the zero Addr if it is not known.
+func (c *nodeChange) loginAddress() netip.Addr {
+	if c.Login.IsValid() || len(c.view.Reach.Addresses) == 0 {
+		return c.Login
+	}
+	dialled, _ := netip.ParseAddr(node.HostOf(c.view.Reach.Addresses[0])) // sudo hides what sshd says
+	return dialled
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"fmt"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// planStage returns the step that leaves the new files for net apply, or for Proxmox VE's GUI.
+func planStage(p *Plan, changes []*nodeChange) []Step {
+	if len(changes) == 0 {
+		return nil
+	}
+	var do Act
+	for _, c := range changes {
+		do.Nodes = append(do.Nodes, c.Node)
+		do.Ops = append(do.Ops, c.guardPending(node.Hash(c.file.Bytes())), c.planStaging(p))
+	}
+	return []Step{{
+		ID: "stage", Class: ClassPrepare, What: fmt.Sprintf("write %s on %s", PendingPath, problem.NamesOrCount(do.Nodes)),
+		Do: do, Undo: []Act{node.ActOn(do.Nodes, node.RestoreFile(InterfacesPath))},
+	}}
+}
+
+// planUnstage returns the step that removes files at PendingPath which would change nothing.
+func planUnstage(undone []*nodeChange) []Step {
+	if len(undone) == 0 {
+		return nil
+	}
+	var nodes []string
+	var guards []Op
+	for _, c := range undone {
+		nodes, guards = append(nodes, c.Node), append(guards, c.guardPending(Absent))
+	}
+	return []Step{{
+		ID: "unstage", Class: ClassPrepare, What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
+		Do: node.ActOn(nodes, append(guards, Op{Kind: node.OpUnstage, Path: InterfacesPath})...), Undo: []Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
+	}}
+}
+
+// planStaging returns the operation that writes the new file to PendingPath. It adds the file to
+// the plan.
+func (c *nodeChange) planStaging(p *Plan) Op {
+	path := c.Node + ":" + PendingPath
+	p.Diff += corosyncconf.UnifiedDiff(c.Node+":"+InterfacesPath, path, c.File.Bytes(), c.file.Bytes())
+	return Op{Kind: OpWrite, Path: InterfacesPath, Blob: p.AddBlob(c.file.Bytes()), Base: node.Hash(c.File.Bytes()), Mode: "0644", Node: c.Node}
+}
+
+// guardPending returns the operation that refuses if the file at PendingPath was changed since the
+// plan was made, as by Proxmox VE's GUI. planned is the hash that the plan gives it.
+func (c *nodeChange) guardPending(planned string) Op {
+	op := Op{Kind: OpPending, Path: InterfacesPath, Blob: planned, Base: Absent, Node: c.Node}
+	if c.Pending != nil {
+		op.Base = node.Hash(c.Pending.Bytes())
+	}
+	return op
+}

@@ -1,0 +1,201 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/interfaces"
+)
+
+// planTrials returns the steps in which the nodes try their new networks and keep them.
+func (v *View) planTrials(ps *Problems, p *Plan, changes []*nodeChange, confirm time.Duration) []Step {
+	links := v.connectedLinks(v.runningMembers(nil))
+	atRisk := v.checkDisconnections(ps, p, changes, links)
+	steps, after := v.aroundPlan(atRisk)
+	var earlier []*nodeChange
+	for i, group := range groupChanges(changes) {
+		var trials []nodeTrial
+		for _, c := range group {
+			trials = append(trials, c.planTrial(p, confirm, earlier))
+			earlier = append(earlier, c)
+		}
+		try, keep := v.trialSteps(i+1, trials, confirm)
+		if c := group[0]; len(c.touched) > 0 { // then it is the only one
+			try.Do.Carry = c.linksThatStay(links)
+			if slices.Contains(atRisk, c.Node) {
+				v.checkBeforeStop(&try)
+			}
+			if c.movesTo.IsValid() {
+				keep.What = fmt.Sprintf("reach %s anew at %s, and keep the new network", c.Node, c.movesTo)
+			}
+		}
+		steps = append(steps, try, keep)
+	}
+	return append(steps, after...)
+}
+
+// groupChanges returns the nodes that try their networks at the same time, in their order. First
+// come all on which nothing that is in use changes. Then one follows the other. This machine comes
+// last, since it has to reach the others.
+func groupChanges(changes []*nodeChange) [][]*nodeChange {
+	var together []*nodeChange
+	var single, local [][]*nodeChange
+	for _, c := range changes {
+		switch {
+		case len(c.touched) == 0:
+			together = append(together, c)
+		case c.view.Local:
+			local = append(local, []*nodeChange{c})
+		default:
+			single = append(single, []*nodeChange{c})
+		}
+	}
+	if len(together) > 0 {
+		single = slices.Insert(single, 0, together)
+	}
+	return append(single, local...)
+}
+
+// checkDisconnections returns the nodes that may be without quorum for a moment. It refuses if
+// something would fence them that cannot be stopped before. It notes the votes that are left.
+// links are those that connect all members.
+func (v *View) checkDisconnections(ps *Problems, p *Plan, changes []*nodeChange, links []int) (atRisk []string) {
+	conf := v.effectiveConfig()
+	_, voting := v.votingNow(conf)
+	members, isAllAtRisk := v.runningMembers(nil), false
+	for _, c := range changes {
+		switch {
+		case !c.view.isActive() || !slices.ContainsFunc(conf.Links(), c.interrupts):
+			continue
+		case conf.Totem.Transport != "knet":
+			ps.Add(CodeNetwork, c.Node, problem.ToolCommand("stop", c.Node)+", change it with --node "+c.Node+", and start it again",
+				"corosync uses this interface with transport %s, which does not recover from an interface that goes down", conf.Totem.Transport)
+			continue
+		case len(c.linksThatStay(links)) > 0:
+			continue
+		}
+		atRisk = append(atRisk, c.Node)
+		left := voting.Without(c.view.Conf.ID).Tally()
+		if left.Votes-left.Quorum < p.Quorum.Lowest.Votes-p.Quorum.Lowest.Quorum {
+			p.Quorum.Lowest = quorumPoint(left)
+		}
+		if !left.Quorate {
+			isAllAtRisk = true
+			ps.Warn(CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first", "corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
+		}
+	}
+	if isAllAtRisk {
+		atRisk = node.MemberNames(members)
+	}
+	for _, name := range atRisk {
+		v.checkFencingAtStop(ps, v.node(name))
+	}
+	return atRisk
+}
+
+// nodeTrial has the operations with which a node tries a new file, keeps it, and returns to the
+// old one.
+type nodeTrial struct{ try, keep, back Op }
+
+// newTrial adds a node's new file to the plan. base is the hash of the old one, or Absent.
+func newTrial(p *Plan, nodeName, path, base string, old, text []byte, confirm time.Duration) nodeTrial {
+	p.Diff += corosyncconf.UnifiedDiff(nodeName+":"+path, nodeName+":"+path, old, text)
+	op := Op{Path: path, Blob: p.AddBlob(text), Base: base, Node: nodeName}
+	t := nodeTrial{op, op, op}
+	t.try.Kind, t.keep.Kind, t.back.Kind = OpTry, OpConfirm, OpReturn
+	t.try.N = uint32(confirm / time.Second)
+	return t
+}
+
+// trialSteps returns the two steps of nodes that try their networks at the same time.
+func (v *View) trialSteps(number int, trials []nodeTrial, confirm time.Duration) (tryStep, keepStep Step) {
+	var nodes []string
+	var try, keep, back []Op
+	for _, t := range trials {
+		nodes = append(nodes, t.try.Node)
+		try, keep, back = append(try, t.try), append(keep, t.keep), append(back, t.back)
+	}
+	members := v.runningMembers(nil)
+	want := &Want{Members: members, Quorate: true, Links: v.connectedLinks(members), Deadline: confirm - leastConfirm/2}
+	return Step{
+			ID: fmt.Sprintf("try-%d", number), Class: ClassSwitch,
+			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s", problem.NamesOrCount(nodes), confirm),
+			Do:   Act{Nodes: nodes, Ops: try, Want: want}, Undo: []Act{{Nodes: nodes, Ops: back}},
+		}, Step{
+			ID: fmt.Sprintf("keep-%d", number), Class: ClassSwitch, What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
+			Do: Act{Nodes: nodes, Ops: keep},
+		}
+}
+
+// planTrial adds the node's new interfaces file to the plan. earlier are the nodes that have their
+// new networks when this one keeps its own.
+func (c *nodeChange) planTrial(p *Plan, confirm time.Duration, earlier []*nodeChange) nodeTrial {
+	t := newTrial(p, c.Node, InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
+	names := strings.Join(c.changed, " ")
+	hasAlias := strings.Contains(names, ":") // eth0:1 is only another address of eth0
+	switch {
+	case c.Programs[0] == interfaces.Ifupdown:
+		t.try.Name = strings.Join(c.switchedInterfaces(), " ")
+		t.back.Name = t.try.Name
+	case len(c.touched) == 0 && !c.isGone && !hasAlias:
+		t.try.Name = names // the others need not be set up again
+	}
+	if c.movesTo.IsValid() {
+		t.try.Kind = OpLaunch
+		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
+	}
+	t.keep.Name = strings.Join(append(c.describePlanned(), c.describeNeighbours(earlier)...), " ")
+	return t
+}
+
+// describePlanned returns what the node must have before the new network is kept, as has_planned
+// in node/script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU and
+// gateway=ADDRESS.
+func (c *nodeChange) describePlanned() []string {
+	var words []string
+	is := c.file.Read(c.Programs[0])
+	for _, name := range c.changed {
+		i := is.Interface(name)
+		if i == nil || !i.Auto {
+			continue
+		}
+		device, _, _ := strings.Cut(name, ":")
+		for _, p := range i.Addresses {
+			if !p.Addr().IsLinkLocalUnicast() {
+				words = append(words, device+"="+p.String())
+			}
+		}
+		for _, port := range i.Ports {
+			if c.FindDevice(port) != nil || is.Interface(port) != nil { // else it is a pattern
+				words = append(words, port+"@"+name)
+			}
+		}
+		if i.MTU() > 0 {
+			words = append(words, fmt.Sprintf("%s#%d", name, i.MTU()))
+		}
+		for _, g := range i.Gateways {
+			words = append(words, "gateway="+g.String())
+		}
+	}
+	return words
+}
+
+// describeNeighbours returns DEVICE>ADDRESS for each new network of the node that an earlier node
+// has got too. The address is that node's, and must answer.
+func (c *nodeChange) describeNeighbours(earlier []*nodeChange) []string {
+	var words []string
+	for _, own := range c.gained {
+		for _, other := range slices.Backward(earlier) {
+			if i := slices.IndexFunc(other.gained, func(a deviceAddress) bool { return a.Masked() == own.Masked() }); i >= 0 {
+				words = append(words, own.device+">"+other.gained[i].Addr().String())
+				break
+			}
+		}
+	}
+	return words
+}

@@ -1,0 +1,135 @@
+package cluster_test
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/corosyncconf"
+)
+
+const twoCards = "auto eno1\niface eno1 inet static\n\taddress 10.0.0.1/24\n\nauto eno2\niface eno2 inet static\n\taddress 10.0.7.1/24\n"
+
+// firstNetwork returns the network of n1, whose second card corosync does not use. more are other
+// parts of the node's answer.
+func firstNetwork(t *testing.T, more ...string) []cluster.NodeNetwork {
+	t.Helper()
+	n, err := cluster.ParseNetwork(networkAnswer(append([]string{"version", "ifupdown2:3.0.0", "main", twoCards,
+		"kernel", "[" + device("eno1", "", "", "10.0.0.1") + "," + device("eno2", "", "", "10.0.7.1") + "]"}, more...)...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Node = "n1"
+	return []cluster.NodeNetwork{n}
+}
+
+func onFirstNode(action cluster.NetworkAction, name string) cluster.NetworkChange {
+	return cluster.NetworkChange{Action: action, Name: name, Nodes: []string{"n1"}, Confirm: 30 * time.Second}
+}
+
+func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
+	for want, tt := range map[string]struct {
+		name string
+		more []string
+	}{
+		"link 0 of corosync uses":     {"eno1", nil}, // corosync.conf has a name for it
+		"connections to storage":      {"eno2", []string{"storage", "0 0 10.0.7.1:700 10.0.7.9:2049\n"}},
+		"migrations use":              {"eno2", []string{"datacenter", "migration: secure,network=10.0.7.0/24\n"}},
+		"clusterctl reaches the node": {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
+		"read by a source line":       {"eno2", []string{"interfaces", twoCards + "iface eno2 inet6 manual\n"}},
+	} {
+		_, err := cluster.PlanNetwork(onFirstNode(cluster.RemoveInterface, tt.name), byName(t, "10.0.0.2"), firstNetwork(t, tt.more...))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error %v, want one with %q", err, want)
+		}
+	}
+}
+
+func TestThePlanFollowsANodeToItsNewAddress(t *testing.T) {
+	s := onFirstNode(cluster.SetInterface, "eno2")
+	s.Network = netip.MustParsePrefix("10.0.8.0/24")
+	p, err := cluster.PlanNetwork(s, byName(t, "10.0.0.2"), firstNetwork(t, "login", "10.0.7.9 40000 10.0.7.1 22"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p.Nodes[0].MovesTo.String() != "10.0.8.1" || !p.Steps[0].Do.HasOp(cluster.OpLaunch) || p.Check() != nil {
+		t.Errorf("nodes %v, steps %+v, %v", p.Nodes, p.Steps, p.Check())
+	}
+}
+
+// HA stops on every node that may be without quorum while the only link is interrupted.
+func TestHAStopsBeforeTheOnlyLinkIsInterrupted(t *testing.T) {
+	for members, want := range map[int][]string{3: {"n1"}, 2: {"n1", "n2"}} {
+		w := guarded(t)
+		p, err := cluster.PlanConf(cluster.ConfSpec{What: "one link", Edit: oneLink}, w.view(t))
+		w.goes(t, p, err)
+		if members == 2 {
+			p, err = haPlans["stop"](w.view(t))
+			w.goes(t, p, err)
+		}
+		s := onFirstNode(cluster.SetInterface, "eno1")
+		s.MTU = 9000
+		if p, err = cluster.PlanNetwork(s, w.view(t), firstNetwork(t)); err != nil {
+			t.Fatal(err)
+		}
+		first, last := p.Steps[0].Do, p.Steps[len(p.Steps)-1].Do
+		if !first.HasOp(cluster.OpQuiet) || !last.HasOp(cluster.OpRouse) || !slices.Equal(first.Nodes, want) {
+			t.Errorf("%d members: the plan begins with %+v, and ends with %+v", members, first, last)
+		}
+	}
+}
+
+func TestOnlyKnetMayBeInterrupted(t *testing.T) {
+	v := running(t, 3, 3, func(f *corosyncconf.File) error {
+		if err := oneLink(f); err != nil {
+			return err
+		}
+		return f.Root().Section("totem").Set("transport", "udpu")
+	}).view(t)
+	for name, isRefused := range map[string]bool{"eno1": true, "eno2": false} {
+		s := onFirstNode(cluster.SetInterface, name)
+		s.MTU = 9000
+		if _, err := cluster.PlanNetwork(s, v, firstNetwork(t)); isRefused != (err != nil) || isRefused && !strings.Contains(err.Error(), "transport udpu") {
+			t.Errorf("%s: error %v", name, err)
+		}
+	}
+}
+
+func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
+	const off = "net.ipv6.conf.all.disable_ipv6 = 1\nnet.ipv6.conf.default.disable_ipv6 = 1\n"
+	v := running(t, 3, 3, nil).view(t)
+	for name, tt := range map[string]struct {
+		off       bool
+		node      []string
+		file, err string
+	}{
+		"off":                    {true, []string{"ipv6off", "0\n", "ipv6used", "0 0 [::ffff:10.0.0.1]:8006 [::ffff:10.0.0.9]:4000\n"}, off, ""},
+		"off already":            {true, []string{"ipv6off", "1\n", "ipv6file", off}, "", ""},
+		"on already":             {false, []string{"ipv6off", "0\n"}, "", ""},
+		"other lines stay":       {false, []string{"ipv6off", "1\n", "ipv6file", "net.ipv6.conf.all.disable_ipv6=1\r\n# mine"}, "# mine\n" + strings.ReplaceAll(off, "1", "0"), ""},
+		"a kernel without IPv6":  {false, nil, "", "runs without IPv6"},
+		"the file has no effect": {true, []string{"ipv6off", "0\n", "ipv6file", off}, "", "has changed the setting"},
+		"a connection":           {true, []string{"ipv6off", "0\n", "ipv6used", "0 0 [fe80::1]%eno1:22 [fe80::9]:4000\n"}, "", "with [fe80::9]:4000"},
+		"an address":             {true, []string{"ipv6off", "0\n", "interfaces", "iface eno1 inet6 static\n\taddress fd00::1/64\n"}, "", "eno1 has an IPv6 address"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, err := cluster.PlanIPv6(cluster.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}, v, firstNetwork(t, tt.node...))
+			if err != nil {
+				if tt.err == "" || !strings.Contains(err.Error(), tt.err) {
+					t.Errorf("error %v, want %q", err, tt.err)
+				}
+				return
+			}
+			file := ""
+			for _, text := range p.Blobs {
+				file = string(text)
+			}
+			if file != tt.file || tt.err != "" || p.Check() != nil {
+				t.Errorf("file %q (%v), want %q or the error %q", file, p.Check(), tt.file, tt.err)
+			}
+		})
+	}
+}
