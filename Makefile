@@ -7,7 +7,7 @@ LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
 # So the programs and all tests are made of the same compiled packages.
 export CGO_ENABLED := 0
 
-.PHONY: build demo test test-long test-all unit race api fuzz sim faults bench bench-peers bench-scale scale oracle lint cross packages install docs setup clean
+.PHONY: build demo test test-long test-all unit race api fuzz sim faults bench bench-peers bench-steps bench-scale scale oracle lint cross packages install docs setup clean
 
 build:
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
@@ -82,6 +82,10 @@ bench: setup build
 # The same beside pcs, on nodes that have it: docs/dev/performance.md. Half an hour.
 bench-peers: setup build
 	$(GO) run ./internal/bench --peers --json dist/bench-peers.json
+
+# Where the time of the slower commands goes, step by step; five minutes.
+bench-steps: setup build
+	$(GO) run ./internal/bench --steps
 
 # What clusters of 2 to 16 real nodes cost; ten minutes.
 bench-scale: setup build

@@ -140,11 +140,30 @@ func (w *floorWorker) addNode(ctx context.Context, nodes []*lab.Node, another *l
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n+1, n+1)), none}})
 }
 
+func (w *floorWorker) addAndWait(ctx context.Context, nodes []*lab.Node, another *lab.Node) error {
+	return w.addNode(ctx, nodes, another) // the floor has no pacemaker to wait for
+}
+
+// removeNode sends a new key together with the shorter list.
 func (w *floorWorker) removeNode(ctx context.Context, nodes []*lab.Node, other *lab.Node) error {
+	key := make([]byte, 256)
+	rand.Read(key)
+	if err := w.writeFile("key", key); err != nil {
+		return err
+	}
+	return w.removeWith(ctx, nodes, other, putBoth, key)
+}
+
+func (w *floorWorker) removeKeepingKey(ctx context.Context, nodes []*lab.Node, other *lab.Node) error {
+	return w.removeWith(ctx, nodes, other, putConf, nil)
+}
+
+// removeWith removes a node. The script put gets the key, if any, and the last configuration.
+func (w *floorWorker) removeWith(ctx context.Context, nodes []*lab.Node, other *lab.Node, put string, key []byte) error {
 	if err := w.writeFile("listed", w.writeConf(nodes, other)); err != nil {
 		return err
 	}
-	if err := w.writeFile("without", w.writeConf(nodes, nil)); err != nil {
+	if err := w.writeFile("without", key, w.writeConf(nodes, nil)); err != nil {
 		return err
 	}
 	n := len(nodes)
@@ -152,7 +171,7 @@ func (w *floorWorker) removeNode(ctx context.Context, nodes []*lab.Node, other *
 		sameCalls(append(slices.Clone(nodes), other), putConf, "listed"),
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n+1, n)), none}},
 		[]call{{other, lockOut, none}},
-		sameCalls(nodes, putConf, "without"),
+		sameCalls(nodes, put, "without"),
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n, n)), none}})
 }
 

@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"clusterctl/internal/lab"
-	"clusterctl/ssh"
 )
 
 func main() {
@@ -32,6 +31,7 @@ func main() {
 	flag.StringVar(&o.suite, "suite", "bookworm", "the Debian release on the nodes: bookworm or trixie")
 	flag.BoolVar(&o.peers, "peers", false, "also measure pcs and crmsh, on nodes that have pacemaker")
 	flag.BoolVar(&o.scale, "scale", false, "measure clusters of 2 to 16 nodes instead")
+	flag.BoolVar(&o.steps, "steps", false, "measure each step of the commands that take seconds instead")
 	flag.StringVar(&o.json, "json", "", "also write the results to a `file`, as JSON")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -43,9 +43,9 @@ func main() {
 }
 
 type options struct {
-	repetitions       int
-	tool, suite, json string
-	peers, scale      bool
+	repetitions         int
+	tool, suite, json   string
+	peers, scale, steps bool
 }
 
 func runBench(ctx context.Context, o options) (err error) {
@@ -66,6 +66,9 @@ func runBench(ctx context.Context, o options) (err error) {
 	if o.scale {
 		with.Nodes = slices.Max(sizes)
 	}
+	if o.steps {
+		with.Nodes, with.Links = 4, 3
+	}
 	l, err := lab.Up(ctx, with)
 	if err != nil {
 		return fmt.Errorf("start a lab: %w", err)
@@ -73,13 +76,21 @@ func runBench(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, l.Down(context.WithoutCancel(ctx))) }()
 
 	b := &bench{Lab: l, options: o, report: newReport()}
+	b.Startup = startup
 	if err := b.keepPristine(ctx); err != nil {
 		return err
 	}
-	b.Startup = startup
+	return b.measureAll(ctx)
+}
+
+// measureAll measures what the options ask for, and prints the results.
+func (b *bench) measureAll(ctx context.Context) (err error) {
+	o := b.options
 	sides, live, write := []side{clusterctl, floor}, b.measureLife, b.printTables
 	if o.scale {
 		live, write = b.measureSizes, b.printScale
+	} else if o.steps {
+		sides, live, write = []side{clusterctl}, b.measureSteps, b.printSteps
 	} else if o.peers {
 		if err := b.preparePcs(ctx); err != nil {
 			return err
@@ -145,12 +156,12 @@ func (b *bench) workerFor(s side) worker {
 
 // measureChange measures an operation that changes the cluster, and waits until the
 // cluster is healthy again.
-func (b *bench) measureChange(ctx context.Context, what string, s side, members []*lab.Node, do func(context.Context) error) error {
-	if err := b.measureOperation(ctx, what, s, members, do); err != nil {
+func (b *bench) measureChange(ctx context.Context, what string, s side, do func(context.Context) error) error {
+	if err := b.measureOperation(ctx, what, s, do); err != nil {
 		return err
 	}
 	if s == paced {
-		if err := b.disableFencing(ctx); err != nil {
+		if err := b.settlePacemaker(ctx); err != nil {
 			return err
 		}
 	}
@@ -165,15 +176,14 @@ const looks = 3
 func (b *bench) measureLife(ctx context.Context, s side) error {
 	work := b.workerFor(s)
 	three, eight, fourth := b.Nodes()[:3], b.Nodes(), b.Nodes()[3]
-	four := append(slices.Clone(three), fourth)
 	fresh := func() error { return work.resetNodes(ctx, eight) }
-	change := func(what string, members []*lab.Node, do func(context.Context) error) func() error {
-		return func() error { return b.measureChange(ctx, what, s, members, do) }
+	change := func(what string, do func(context.Context) error) func() error {
+		return func() error { return b.measureChange(ctx, what, s, do) }
 	}
 	lookBy := func(s side, what string, do func(context.Context) error) func() error {
 		return func() error {
 			for range looks {
-				if err := b.measureOperation(ctx, what, s, nil, do); err != nil {
+				if err := b.measureOperation(ctx, what, s, do); err != nil {
 					return err
 				}
 			}
@@ -183,26 +193,32 @@ func (b *bench) measureLife(ctx context.Context, s side) error {
 	look := func(what string, do func(context.Context) error) func() error { return lookBy(s, what, do) }
 	steps := []func() error{
 		fresh,
-		change("create of 3", three, func(ctx context.Context) error { return work.createCluster(ctx, three) }),
+		change("create of 3", func(ctx context.Context) error { return work.createCluster(ctx, three) }),
 		look("status of 3", func(ctx context.Context) error { return work.showStatus(ctx, three) }),
-		change("add of 1 to 3", four, func(ctx context.Context) error { return work.addNode(ctx, three, fourth) }),
-		change("delnode of 1 of 4", three, func(ctx context.Context) error { return work.removeNode(ctx, three, fourth) }),
+		change("add of 1 to 3", func(ctx context.Context) error { return work.addNode(ctx, three, fourth) }),
+		change("delnode of 1 of 4", func(ctx context.Context) error { return work.removeNode(ctx, three, fourth) }),
+	}
+	if variants, ok := work.(variantWorker); ok {
+		steps = append(steps,
+			change("add --wait", func(ctx context.Context) error { return variants.addAndWait(ctx, three, fourth) }),
+			change("delnode --keep-key", func(ctx context.Context) error { return variants.removeKeepingKey(ctx, three, fourth) }))
 	}
 	if b.peers {
 		steps = append(steps,
-			change("link remove, of 3", nil, func(ctx context.Context) error { return work.removeLink(ctx, three) }),
-			change("link add, of 3", nil, func(ctx context.Context) error { return work.addLink(ctx, three) }),
+			change("link remove, of 3", func(ctx context.Context) error { return work.removeLink(ctx, three) }),
+			change("link add, of 3", func(ctx context.Context) error { return work.addLink(ctx, three) }),
 			look("configuration shown", func(ctx context.Context) error { return work.showConf(ctx, three) }))
 	}
 	if s == pcs { // with what it has made, crmsh can work as well
-		steps = append(steps, lookBy(crmsh, "status of 3", b.runCrm("status", "quorum")), lookBy(crmsh, "configuration shown", b.runCrm("show")))
+		steps = append(steps, look("quorum of one node", (&pcsWorker{b}).showQuorum),
+			lookBy(crmsh, "quorum of one node", b.runCrm("status", "quorum")), lookBy(crmsh, "configuration shown", b.runCrm("show")))
 	}
 	for _, step := range append(steps, fresh) {
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	err := b.measureChange(ctx, "create of 8", s, eight, func(ctx context.Context) error { return work.createCluster(ctx, eight) })
+	err := b.measureChange(ctx, "create of 8", s, func(ctx context.Context) error { return work.createCluster(ctx, eight) })
 	if err != nil && s == pcs && ctx.Err() == nil { // where eight nodes share few processors its own limits of time are too short
 		b.addFailure(err)
 		return nil
@@ -227,36 +243,23 @@ type worker interface {
 	setToken(ctx context.Context, nodes []*lab.Node) error // another token timeout
 }
 
-// measureOperation measures the wall-clock time of an operation. If members are given, it
-// also measures when they were quorate, although the program still runs. pcs and pacemaker
-// return late. clusterctl removes a node from the list when the others already do without
-// it.
-func (b *bench) measureOperation(ctx context.Context, what string, s side, members []*lab.Node, do func(context.Context) error) error {
-	quorate := make(chan error, 1)
-	watched := members != nil && (s == pcs || s == paced || s == clusterctl && strings.HasPrefix(what, "delnode"))
-	began := time.Now()
-	var formed time.Duration
-	if watched {
-		go func() {
-			_, err := members[0].Run(ctx, "timeout 120 sh -c "+ssh.Quote(awaitMembers(len(members), len(members))))
-			formed = time.Since(began)
-			quorate <- err
-		}()
-	}
+// variantWorker also does what clusterctl does with other flags than its defaults.
+type variantWorker interface {
+	addAndWait(ctx context.Context, nodes []*lab.Node, another *lab.Node) error
+	removeKeepingKey(ctx context.Context, nodes []*lab.Node, other *lab.Node) error
+}
+
+// measureOperation measures the wall-clock time of an operation.
+// Nothing watches the nodes meanwhile, since that would take processor time from them.
+func (b *bench) measureOperation(ctx context.Context, what string, s side, do func(context.Context) error) error {
 	b.what, b.by = what, s
+	began := time.Now()
 	if err := do(ctx); err != nil {
 		return fmt.Errorf("%s by %s: %w", what, s, err)
 	}
 	took := time.Since(began)
 	logf("%-20s %-26s %.3f s", what, s, took.Seconds())
 	b.addTime(what, s, took)
-	if watched {
-		if err := <-quorate; err != nil {
-			return fmt.Errorf("%s by %s: not quorate: %w", what, s, err)
-		}
-		logf("%-20s %-26s %.3f s", "", "... quorate", formed.Seconds())
-		b.addTime(what+", quorate", s, formed)
-	}
 	return nil
 }
 
@@ -366,7 +369,15 @@ func (w *toolWorker) addNode(ctx context.Context, _ []*lab.Node, another *lab.No
 }
 
 func (w *toolWorker) removeNode(ctx context.Context, _ []*lab.Node, other *lab.Node) error {
-	return w.runCommand(ctx, "delnode", "--keep-key", other.Name()) // as the floor does
+	return w.runCommand(ctx, "delnode", other.Name())
+}
+
+func (w *toolWorker) addAndWait(ctx context.Context, _ []*lab.Node, another *lab.Node) error {
+	return w.runCommand(ctx, "add", "--wait", another.Name())
+}
+
+func (w *toolWorker) removeKeepingKey(ctx context.Context, _ []*lab.Node, other *lab.Node) error {
+	return w.runCommand(ctx, "delnode", "--keep-key", other.Name())
 }
 
 func (w *toolWorker) showStatus(ctx context.Context, _ []*lab.Node) error {

@@ -68,8 +68,10 @@ func (w *pcsWorker) removeNode(ctx context.Context, _ []*lab.Node, other *lab.No
 }
 
 func (w *pcsWorker) showStatus(ctx context.Context, _ []*lab.Node) error {
-	return w.runPcs(ctx, "quorum", "status")
+	return w.runPcs(ctx, "status")
 }
+
+func (w *pcsWorker) showQuorum(ctx context.Context) error { return w.runPcs(ctx, "quorum", "status") }
 
 func (w *pcsWorker) removeLink(ctx context.Context, _ []*lab.Node) error {
 	return w.runPcs(ctx, "cluster", "link", "remove", "1")
@@ -102,10 +104,12 @@ func (w *pacedWorker) resetNodes(ctx context.Context, nodes []*lab.Node) error {
 		"until crm_mon -1 | grep -q Online; do sleep 0.2; done")
 }
 
-// disableFencing turns fencing off. With fencing, clusterctl stops no node on which
-// pacemaker runs, and pcs does.
-func (b *bench) disableFencing(ctx context.Context) error {
-	_, err := b.Nodes()[0].Run(ctx, "crm_attribute -q -n stonith-enabled -v false")
+// settlePacemaker waits until pacemaker has all members, as it has when pcs returns. It also turns
+// fencing off. With fencing, clusterctl stops no node on which pacemaker runs, and pcs does.
+func (b *bench) settlePacemaker(ctx context.Context) error {
+	const script = `until [ "$(cibadmin -Q -o status | grep -c 'join="member"')" = "$(corosync-quorumtool -s | sed -n 's/^Nodes: *//p')" ]; do sleep 0.5; done
+crm_attribute -q -n stonith-enabled -v false`
+	_, err := b.Nodes()[0].Run(ctx, "timeout 120 sh -c "+ssh.Quote(script))
 	return err
 }
 

@@ -101,9 +101,6 @@ func (r *report) allResults() []result {
 	var rows []result
 	for _, what := range r.order {
 		base := r.times[what][clusterctl]
-		if base == nil { // "..., quorate": clusterctl returns when it is
-			base = r.times[strings.TrimSuffix(what, ", quorate")][clusterctl]
-		}
 		for _, s := range sidesOf(r.times[what]) {
 			t := r.times[what][s]
 			row := result{what, s, len(t), medianTime(t).Seconds(), slices.Min(t).Seconds(), slices.Max(t).Seconds(), 0}

@@ -26,7 +26,7 @@ func (b *bench) measureSizes(ctx context.Context, s side) error {
 		}
 		named := func(what string) string { return fmt.Sprintf("%s of %d", what, n) }
 		create := func(ctx context.Context) error { return work.createCluster(ctx, nodes) }
-		if err := b.measureChange(ctx, named("create"), s, nil, create); err != nil {
+		if err := b.measureChange(ctx, named("create"), s, create); err != nil {
 			return err
 		}
 		status := func(ctx context.Context) error { return work.showStatus(ctx, nodes) }
@@ -41,7 +41,7 @@ func (b *bench) measureSizes(ctx context.Context, s side) error {
 				return err
 			}
 		}
-		if err := b.measureChange(ctx, named("conf set"), s, nil, func(ctx context.Context) error { return work.setToken(ctx, nodes) }); err != nil {
+		if err := b.measureChange(ctx, named("conf set"), s, func(ctx context.Context) error { return work.setToken(ctx, nodes) }); err != nil {
 			return err
 		}
 	}
@@ -55,7 +55,7 @@ func (b *bench) measureProcessor(ctx context.Context, what string, s side, nodes
 		if err != nil {
 			return err
 		}
-		if err := b.measureOperation(ctx, what, s, nil, do); err != nil {
+		if err := b.measureOperation(ctx, what, s, do); err != nil {
 			return err
 		}
 		after, err := b.processorTime(ctx, nodes)
