@@ -107,8 +107,8 @@ func (c *Connector) connectLocally(ctx context.Context, n PlanNode) (Node, error
 // connectRemotely connects to a node over SSH.
 func (c *Connector) connectRemotely(ctx context.Context, n PlanNode) (Node, error) {
 	target := ssh.Target{Name: n.Name, Addresses: c.namedFirst(n)}
-	if n.HasMoved {
-		target.MovedTo = n.MovesTo
+	if n.IsChanged {
+		target.MovedTo, target.Unshared = n.MovesTo, true
 	}
 	client, err := c.dialerFor(n).Dial(ctx, target)
 	if err != nil {

@@ -30,10 +30,10 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 		for _, p := range l.namedNodes() {
 			switch {
 			case slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts != nil && is(p, v.Facts) }):
-			case !l.hasMissed(p):
+			case !l.wasUnreachable(p):
 				more = append(more, p)
-			case !l.hasMissed(p.AfterMove()):
-				more = append(more, p.AfterMove())
+			case p.MovesTo.IsValid() && !l.wasUnreachable(p.AfterChange()):
+				more = append(more, p.AfterChange())
 			}
 		}
 		if len(more) == 0 {
@@ -67,9 +67,9 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 	return operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts()), nodes, warnings, nil
 }
 
-// hasMissed reports whether a node was asked in this way, and has not answered.
-func (l *looker) hasMissed(p PlanNode) bool {
-	return slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.HasMoved == p.HasMoved })
+// wasUnreachable reports whether a node was asked in this way, and has not answered.
+func (l *looker) wasUnreachable(p PlanNode) bool {
+	return slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged })
 }
 
 // nameIn returns the name that open operations give to a machine. isMeant is false

@@ -52,15 +52,38 @@ func checkNewAddresses(ps *Problems, changes []*nodeChange, networks []NodeNetwo
 	}
 }
 
-// noteLoss refuses to take an address from an interface if something needs it. If clusterctl logs
-// in there, the interface must get another one, at which the node is reached afterwards.
-func (c *nodeChange) noteLoss(device string, a netip.Addr) error {
-	i := slices.IndexFunc(c.gained, func(g deviceAddress) bool { return g.device == device && g.Addr().Is6() == a.Is6() })
-	if a == c.loginAddress() && i >= 0 && !c.view.Local {
-		c.movesTo = c.gained[i].Addr()
-		return c.checkNoService(a)
+// lostAddresses returns the addresses of a device that the node does not have with the new file.
+// One that neither file has stays, unless the interface goes or no longer has addresses.
+func (c *nodeChange) lostAddresses(d *Device) []netip.Addr {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	old, now := was.Interface(d.Name), is.Interface(d.Name)
+	var lost []netip.Addr
+	for _, p := range d.Addresses {
+		a := p.Addr()
+		wasConfigured := givesAddress(was, a) || old == nil || old.IsDynamic(a.Is6())
+		stays := now != nil && (now.IsDynamic(a.Is6()) || !wasConfigured && len(now.Addresses) > 0)
+		if !stays && !givesAddress(is, a) {
+			lost = append(lost, a)
+		}
 	}
-	return c.checkAddressUnused(a)
+	return lost
+}
+
+// givesAddress reports whether a file gives an address to some interface.
+func givesAddress(file *interfaces.Reading, a netip.Addr) bool {
+	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {
+		return slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr() == a })
+	})
+}
+
+// findMove finds the address that replaces the one at which clusterctl logs in.
+func (c *nodeChange) findMove() {
+	login := c.loginAddress()
+	for _, g := range slices.Backward(c.gained) {
+		if d := c.FindDevice(g.device); d != nil && !c.view.Local && g.Addr().Is6() == login.Is6() && slices.Contains(c.lostAddresses(d), login) {
+			c.movesTo = g.Addr()
+		}
+	}
 }
 
 // checkAddressUnused refuses to take an address from the node that a service or clusterctl uses.
@@ -105,6 +128,6 @@ func (c *nodeChange) loginAddress() netip.Addr {
 	if c.Login.IsValid() || len(c.view.Reach.Addresses) == 0 {
 		return c.Login
 	}
-	dialled, _ := netip.ParseAddr(node.HostOf(c.view.Reach.Addresses[0])) // sudo hides what sshd says
+	dialled, _ := netip.ParseAddr(node.HostOf(c.view.Reach.Addresses[0]))
 	return dialled
 }

@@ -25,11 +25,14 @@ const (
 
 // NetworkChange is the request of net add, net set and net remove. What is not given stays
 // as it is, or is as usual for a new interface.
+//
+// In Network, each node gets the host part of its address on link 0. If Network is an address,
+// all nodes get that. With RemoveInterface, only the addresses in Network go.
 type NetworkChange struct {
 	Action  NetworkAction
-	Name    string                  // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a network card
-	Nodes   []string                // names or node ids; empty: all nodes
-	Network netip.Prefix            // a network, in which each node gets the host part of its address on link 0; or an address, which all nodes get. With RemoveInterface: only the addresses in it go
+	Name    string   // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a network card
+	Nodes   []string // names or node ids; empty: all nodes
+	Network netip.Prefix
 	Addrs   map[string]netip.Prefix // addresses by node
 	Gateway netip.Addr              // the default gateway; no other interface keeps one
 	Ports   []string                // of a bridge or a bond; NODE=NAME is for one node, in place of those without a node
@@ -254,7 +257,7 @@ func (v *View) chooseNetworks(ps *Problems, t networkTask, networks []NodeNetwor
 // planNetworks plans new networks for nodes. change edits the file of one of them.
 func (v *View) planNetworks(t networkTask, networks []NodeNetwork, change func(*nodeChange) error) (*Plan, error) {
 	var ps Problems
-	var changes, undone []*nodeChange // undone: nothing is left of the changes that wait there
+	var changes, emptyPending []*nodeChange // emptyPending: nothing is left of the changes that wait there
 	for _, c := range v.chooseNetworks(&ps, t, networks) {
 		if t.stage && c.Pending != nil {
 			c.file = c.Pending.Clone()
@@ -267,16 +270,16 @@ func (v *View) planNetworks(t networkTask, networks []NodeNetwork, change func(*
 			changes = append(changes, c)
 			c.warnOfEffects(&ps)
 		case c.Pending != nil:
-			undone = append(undone, c)
+			emptyPending = append(emptyPending, c)
 		}
 	}
 	checkNewAddresses(&ps, changes, networks)
 	p := v.plan()
 	p.Quorum = v.unchangedQuorum(v.Conf.Config())
 	if t.stage {
-		p.Steps = slices.Concat(planStage(p, changes), planUnstage(undone))
+		p.Steps = slices.Concat(planStage(p, changes), planUnstage(emptyPending))
 	} else {
-		p.Steps = slices.Concat(planUnstage(undone), v.planTrials(&ps, p, changes, t.confirm))
+		p.Steps = slices.Concat(planUnstage(emptyPending), v.planTrials(&ps, p, changes, t.confirm))
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err

@@ -21,6 +21,9 @@ func networksOf(text string) []cluster.NodeNetwork {
 	for i := range 3 {
 		own := netip.MustParsePrefix(fmt.Sprintf("10.0.0.%d/24", i+1))
 		devices := []cluster.Device{{Name: "eno1", Addresses: []netip.Prefix{own}}, {Name: "eno2"}, {Name: "eno3"}}
+		if strings.Contains(text, "fd00::@") {
+			devices[0].Addresses = append(devices[0].Addresses, netip.MustParsePrefix(fmt.Sprintf("fd00::%d/64", i+1)))
+		}
 		if strings.Contains(text, "bridge-ports eno1") {
 			devices[0] = cluster.Device{Name: "eno1", Master: "vmbr0"}
 			devices = append(devices, cluster.Device{Name: "vmbr0", Kind: "bridge", Addresses: []netip.Prefix{own}})
@@ -79,7 +82,7 @@ func TestNetworksArePlanned(t *testing.T) {
 			plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tbond-slaves eno2\n\nauto vmbr1\niface vmbr1 inet manual\n\tbridge-ports bond0\n\tbridge-stp off\n\tbridge-fd 0\n"},
 		"a gateway that the network announces": {strings.Replace(plainNetwork, "\tgateway 10.0.0.254\n", "", 1), cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000}, one,
 			strings.Replace(plainNetwork, "\tgateway 10.0.0.254\n", "\tmtu 9000\n", 1)},
-		"a route": {plainNetwork, cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", Run: []string{"post-up ip route replace 10.9.0.0/16 via 10.0.0.9"}}, all,
+		"a route": {plainNetwork, cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", Run: []string{"post-up ip route replace 10.9.0.0/16 via 10.0.0.9"}}, one,
 			plainNetwork + "\tpost-up ip route replace 10.9.0.0/16 via 10.0.0.9\n"},
 		"a bond with another mode": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tbond-slaves eno2 eno3\n\tbond-miimon 100\n\tbond-mode 802.3ad\n\tbond-lacp-rate fast\n",
 			cluster.NetworkChange{Action: cluster.SetInterface, Name: "bond0", Mode: "active-backup"}, all,
@@ -162,9 +165,19 @@ func TestNetworksThatWouldNotWorkAreRefused(t *testing.T) {
 		"a bridge that is not there":               {plainNetwork, cluster.NetworkChange{Name: "bond0", Ports: []string{"eno2"}, Under: "vmbr7"}, nil, "there is no bridge vmbr7"},
 		"routes that would stay on the port":       {plainNetwork + "\tup ip route add 10.9.0.0/16 via 10.0.0.9\n", cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil, "eno1 sets routes"},
 		"Open vSwitch":                             {plainNetwork, cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000}, func(n *cluster.NodeNetwork) { n.Devices[0].Kind = "openvswitch" }, "Open vSwitch"},
-		"no file":                                  {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.File = nil }, "there is no /etc/network/interfaces"},
-		"netplan":                                  {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Manager = "netplan" }, "configured by netplan"},
-		"changes of the GUI":                       {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Pending = interfaces.Parse(nil) }, "clusterctl net apply"},
+		"NAT that would stay on the port":          {plainNetwork + "\tup iptables -t nat -A POSTROUTING -o eno1 -j MASQUERADE\n", cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil, "name eno1"},
+		"an MTU that was set by hand":              {plainNetwork, cluster.NetworkChange{Name: "vmbr1"}, func(n *cluster.NodeNetwork) { n.Devices[0].MTU = 9000 }, "its MTU is 9000, not 1500"},
+		"a file that was edited, and not loaded":   {strings.Replace(plainNetwork, "0.@", "0.1@", 1), cluster.NetworkChange{Name: "vmbr1"}, nil, "it lacks the address"},
+		"a card that a reload leaves out":          {strings.Replace(plainNetwork, "auto", "allow-hotplug", 1), cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", MTU: 9000}, nil, "eno1"},
+		"the address of a service": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, func(n *cluster.NodeNetwork) {
+			n.Devices[0].Addresses = append(n.Devices[0].Addresses, netip.MustParsePrefix("10.0.0.99/24"))
+		}, "would lose 10.0.0.99"},
+		"guests in VLANs on plain Debian": {plainNetwork + "\nauto vmbr1\niface vmbr1 inet manual\n\tbridge-ports none\n\tbridge-vlan-aware yes\n", cluster.NetworkChange{Name: "vmbr2"}, func(n *cluster.NodeNetwork) {
+			n.Devices = append(n.Devices, cluster.Device{Name: "tap1", Master: "vmbr1"})
+		}, "out of their VLANs"},
+		"no file":            {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.File = nil }, "there is no /etc/network/interfaces"},
+		"netplan":            {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Manager = "netplan" }, "configured by netplan"},
+		"changes of the GUI": {plainNetwork, cluster.NetworkChange{Name: "vmbr0"}, func(n *cluster.NodeNetwork) { n.Pending = interfaces.Parse(nil) }, "clusterctl net apply"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -219,7 +232,7 @@ func TestIfupdownChangesWhatIsFree(t *testing.T) {
 		"guests have ports":                  {private, cluster.NetworkChange{Action: set, Name: "vmbr1", STP: "on"}, has(bridge, cluster.Device{Name: "tap100i0", Master: "vmbr1"}), "", "cannot change vmbr1"},
 		"a VLAN is built on it":              {free, cluster.NetworkChange{Action: set, Name: "eno2", Network: network}, has(card, cluster.Device{Name: "eno2.5", Parent: "eno2"}), "", "cannot change eno2"},
 		"the default route":                  {free, cluster.NetworkChange{Action: set, Name: "eno2", Network: network}, has(cluster.Device{Name: "eno2", Addresses: address, Gateways: []netip.Addr{address[0].Addr()}}), "", "cannot change eno2"},
-		"a card that was brought up by hand": {strings.Replace(free, "auto eno2\n", "", 1), cluster.NetworkChange{Action: set, Name: "eno2", Network: network}, has(card), "", "cannot change eno2"},
+		"a card that was brought up by hand": {strings.Replace(free, "auto eno2\n", "", 1), cluster.NetworkChange{Action: remove, Name: "eno2"}, has(card), "", "cannot change eno2"},
 		"a port with an address set by hand": {plainNetwork, cluster.NetworkChange{Action: add, Name: "vmbr1", Ports: []string{"eno2"}}, has(card), "", "cannot change eno2"},
 		"a port that a VLAN is built on":     {plainNetwork + "\niface eno2 inet manual\n", cluster.NetworkChange{Action: add, Name: "vmbr1", Ports: []string{"eno2"}}, has(cluster.Device{Name: "eno2.5", Parent: "eno2", Addresses: address}), "", "cannot change eno2"},
 		"no program for bridges":             {plainNetwork, cluster.NetworkChange{Action: add, Name: "vmbr1"}, func(n *cluster.NodeNetwork) { n.Hooks = nil }, "", "vmbr1: install bridge-utils"},

@@ -7,10 +7,12 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 )
 
-// NetworkFinding is a fault in the network of a node.
+// NetworkFinding is a fault in the network of a node. Its remedy may have commands as data: see
+// problem.CompleteCommands.
 type NetworkFinding struct {
 	interfaces.Finding
 	Node string
@@ -30,7 +32,7 @@ func CheckNetworks(v *View, all []NodeNetwork) []NetworkFinding {
 		}
 		found = append(found, n.findSharedAddresses(owners)...)
 		if n.Pending != nil {
-			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning, "use them with clusterctl net apply, or revert them in the GUI: the next boot activates them",
+			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning, "use them: "+problem.ToolCommand("net", "apply")+"; or revert them in the GUI, since the next boot activates them",
 				"changes wait in %s", PendingPath))
 		}
 		if n.File == nil {

@@ -101,7 +101,9 @@ func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) err
 	case taken == nil || len(taken.Addresses) == 0:
 		return fmt.Errorf("%s has no fixed address in %s", name, InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
-		return c.refuseEdit("%s has several addresses", name)
+		return c.refuseEdit("%s has several addresses of one family, or one that is not fixed", name)
+	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(name) + `[\s/]`).Match(c.file.Bytes()):
+		return c.refuseEdit("commands for NAT or routing name %s, and would not work without its address", name)
 	case taken.Value("pointopoint") != "" || slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
 		return c.refuseEdit("%s sets routes, which would not work without its address", name)
 	}
@@ -336,7 +338,9 @@ func forwardingEdits(s NetworkChange, address netip.Prefix, hasFirewall bool) []
 			{Name: "post-up", Value: "iptables -t nat -C " + rule + " || iptables -t nat -A " + rule},
 			{Name: "post-down", Value: "iptables -t nat -D " + rule}}})
 	}
-	if s.NAT != "" && hasFirewall { // else Linux has seen their packets before, and skips NAT. The rule serves all bridges, so it stays
+	if s.NAT != "" && hasFirewall {
+		// Linux skips NAT for a connection that the firewall has seen, unless that was in another
+		// zone. This rule serves all bridges, so no post-down removes it.
 		const rule = "PREROUTING -i fwbr+ -j CT --zone 1"
 		edits = append(edits, interfaces.Edit{Name: s.Name, Add: []interfaces.Option{{Name: "post-up", Value: "iptables -t raw -C " + rule + " || iptables -t raw -I " + rule}}})
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 
 	"clusterctl/cluster/problem"
@@ -13,13 +14,13 @@ import (
 // nodeChange is the change of one node's network.
 type nodeChange struct {
 	*NodeNetwork
-	view    *ViewNode
-	file    *interfaces.File // the new one
-	changed []string         // interfaces that are new, differ, or go
-	touched []string         // those among them that are in use now
-	isGone  bool             // one of them goes
-	gained  []deviceAddress  // new addresses by which the node reaches other machines
-	movesTo netip.Addr       // where SSH reaches the node afterwards; the zero Addr: where it does now
+	view       *ViewNode
+	file       *interfaces.File // the new one
+	changed    []string         // interfaces that are new, differ, or go
+	touched    []string         // those among them that are in use now
+	hasRemoval bool             // one of them goes
+	gained     []deviceAddress  // new addresses by which the node reaches other machines
+	movesTo    netip.Addr       // where SSH reaches the node afterwards; the zero Addr: where it does now
 }
 
 // prepare makes the new file of a node, and checks it. change edits it.
@@ -41,13 +42,13 @@ func (c *nodeChange) prepare(change func(*nodeChange) error) error {
 	}
 	c.findChanged()
 	c.findGained()
-	if err := c.checkKnownKinds(); err != nil {
-		return err
+	c.findMove()
+	for _, check := range []func() error{c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkRunsAsWritten, c.checkTrialShowsAll, c.checkGuestVLANs} {
+		if err := check(); err != nil {
+			return err
+		}
 	}
-	if err := c.checkLosses(); err != nil || c.Programs[0] != interfaces.Ifupdown {
-		return err
-	}
-	return c.checkIfupdown()
+	return nil
 }
 
 // refuse returns an error with a remedy that may contain commands.
@@ -73,17 +74,32 @@ func (c *nodeChange) refuseForPending() error {
 	return c.refuse("use them: "+problem.ToolCommand("net", "apply")+", or remove that file", "changes wait in %s", PendingPath)
 }
 
-// checkFaults refuses a new file with errors that the old one does not have.
-func (c *nodeChange) checkFaults() error {
+// newFaults returns the faults of the new file that the old one does not have.
+func (c *nodeChange) newFaults() []interfaces.Finding {
 	target := interfaces.Target{Programs: c.Programs}
 	known := c.File.Check(target)
-	for _, f := range c.file.Check(target) {
-		isKnown := slices.ContainsFunc(known, func(k interfaces.Finding) bool { return k.Code == f.Code && k.Message == f.Message })
-		if f.Severity == interfaces.Bad && !isKnown {
-			return fmt.Errorf("%s: %s", f.Message, f.Remedy)
+	return slices.DeleteFunc(c.file.Check(target), func(f interfaces.Finding) bool {
+		return slices.ContainsFunc(known, func(k interfaces.Finding) bool { return k.Code == f.Code && k.Message == f.Message })
+	})
+}
+
+// checkFaults refuses a new file with new errors.
+func (c *nodeChange) checkFaults() error {
+	for _, f := range c.newFaults() {
+		if f.Severity == interfaces.Bad {
+			return c.refuse(f.Remedy, "%s", f.Message)
 		}
 	}
 	return nil
+}
+
+// enablesForwarding matches the commands that --routed adds. They interrupt nothing. Any other
+// command may.
+var enablesForwarding = regexp.MustCompile(`^echo 1 > /proc/sys/net/ipv4/(ip_forward|conf/\S+/proxy_arp)$`)
+
+func withoutForwarding(i interfaces.Interface) *interfaces.Interface {
+	i.Options = slices.DeleteFunc(slices.Clone(i.Options), func(o interfaces.Option) bool { return enablesForwarding.MatchString(o.Value) })
+	return &i
 }
 
 // findChanged finds the interfaces that differ between the old and the new file, and those
@@ -101,7 +117,7 @@ func (c *nodeChange) findChanged() {
 			continue
 		}
 		c.changed = append(c.changed, i.Name)
-		if old == nil || !old.EqualBut(&i, "post-up", "post-down") {
+		if old == nil || !withoutForwarding(*old).Equal(withoutForwarding(i)) {
 			noteUse(i.Name)
 		}
 		for _, port := range i.Ports {
@@ -113,7 +129,7 @@ func (c *nodeChange) findChanged() {
 	for _, i := range was.Interfaces() {
 		if is.Interface(i.Name) == nil {
 			c.changed = append(c.changed, i.Name)
-			c.isGone = true
+			c.hasRemoval = true
 			noteUse(i.Name)
 		}
 	}
@@ -169,78 +185,11 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 	return slices.DeleteFunc(slices.Clone(links), c.interrupts)
 }
 
-// checkLosses refuses a new file without something that is in use: an address, the default
-// gateway, or a bridge with guests.
-func (c *nodeChange) checkLosses() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
-	kept := map[netip.Addr]bool{}
-	gateways := map[bool]bool{} // by whether it is IPv6
-	for _, i := range is.Interfaces() {
-		for _, p := range i.Addresses {
-			kept[p.Addr()] = true
-		}
-		for _, g := range i.Gateways {
-			gateways[g.Is6()] = true
-		}
-	}
-	for _, name := range c.changed {
-		d, now := c.FindDevice(name), is.Interface(name)
-		if d == nil {
-			continue
-		}
-		isDynamic := func(a netip.Addr) bool { return now != nil && now.IsDynamic(a.Is6()) }
-		for _, p := range d.Addresses {
-			if !kept[p.Addr()] && !isDynamic(p.Addr()) {
-				if err := c.noteLoss(name, p.Addr()); err != nil {
-					return err
-				}
-			}
-		}
-		var had []netip.Addr // gateways that the network itself has announced stay
-		if old := was.Interface(name); old != nil {
-			had = old.Gateways
-		}
-		if now == nil {
-			had = slices.Concat(had, d.Gateways)
-		}
-		if slices.ContainsFunc(had, func(g netip.Addr) bool { return !gateways[g.Is6()] && !isDynamic(g) }) {
-			return fmt.Errorf("%s has the default gateway, and no other interface gets one", name)
-		}
-		if guests := c.guestsOn(name); len(guests) > 0 && (now == nil || now.Kind != interfaces.Bridge) {
-			return fmt.Errorf("guests use %s: %s", name, problem.NamesOrCount(guests))
-		}
-	}
-	return nil
-}
-
-// checkKnownKinds refuses to touch what clusterctl cannot check or return from.
-func (c *nodeChange) checkKnownKinds() error {
-	for _, name := range slices.Concat(c.changed, c.touched) {
-		for _, d := range c.devicesOn(name) {
-			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
-				return c.refuse("change it by hand", "%s belongs to %s, which clusterctl does not change", name, kind)
-			}
-		}
-	}
-	return nil
-}
-
-// checkNotSourced refuses interfaces with a stanza in another file, which an edit would not see.
-func (c *nodeChange) checkNotSourced(names []string) error {
-	if c.survey.withSources == nil {
-		return nil
-	}
-	main := c.File.Read(interfaces.Ifupdown2)
-	for _, name := range names {
-		if all, own := c.survey.withSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
-			return c.refuse("move its lines into "+InterfacesPath+" first", "%s is configured in a file that is read by a source line", name)
-		}
-	}
-	return nil
-}
-
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *Problems) {
+	for _, f := range c.newFaults() {
+		ps.Warn(CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
+	}
 	if c.movesTo.IsValid() {
 		ps.Warn(CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config", "SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
 	}
@@ -255,35 +204,4 @@ func (c *nodeChange) warnOfEffects(ps *Problems) {
 			}
 		}
 	}
-}
-
-// checkNotBuiltOn refuses to remove an interface that another one is built on.
-func (c *nodeChange) checkNotBuiltOn(name string) error {
-	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
-		if slices.Contains(i.Ports, name) || i.Parent == name {
-			return fmt.Errorf("%s is used by %s", name, i.Name)
-		}
-	}
-	return nil
-}
-
-// checkCards refuses a new file with network cards and ports that the node does not have.
-func (c *nodeChange) checkCards() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
-	for _, i := range is.Interfaces() {
-		isMissing := func(name string) bool {
-			return c.FindDevice(name) == nil && was.Interface(name) == nil && (is.Interface(name) == nil || is.Interface(name).Kind == interfaces.NIC)
-		}
-		missing := slices.DeleteFunc(slices.Clone(i.Ports), func(port string) bool { return !isMissing(port) })
-		if len(i.Ports) > 0 && slices.Contains([]string{"regex", "glob", "all"}, i.Ports[0]) {
-			missing = nil
-		}
-		if i.Kind == interfaces.NIC && isMissing(i.Name) {
-			missing = append(missing, i.Name)
-		}
-		if len(missing) > 0 {
-			return fmt.Errorf("there is no network card %s; if it gets this name when the node starts, restart the node instead", missing[0])
-		}
-	}
-	return nil
 }

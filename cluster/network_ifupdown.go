@@ -14,6 +14,9 @@ import (
 // checkIfupdown refuses a change of a node with ifupdown that needs ifupdown2, or a package that
 // is not there.
 func (c *nodeChange) checkIfupdown() error {
+	if c.Programs[0] != interfaces.Ifupdown {
+		return nil
+	}
 	is := c.file.Read(interfaces.Ifupdown)
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		isPort := !slices.Contains(c.changed, name) // it is in use, and becomes one

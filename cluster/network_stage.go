@@ -25,13 +25,13 @@ func planStage(p *Plan, changes []*nodeChange) []Step {
 }
 
 // planUnstage returns the step that removes files at PendingPath which would change nothing.
-func planUnstage(undone []*nodeChange) []Step {
-	if len(undone) == 0 {
+func planUnstage(emptyPending []*nodeChange) []Step {
+	if len(emptyPending) == 0 {
 		return nil
 	}
 	var nodes []string
 	var guards []Op
-	for _, c := range undone {
+	for _, c := range emptyPending {
 		nodes, guards = append(nodes, c.Node), append(guards, c.guardPending(Absent))
 	}
 	return []Step{{

@@ -109,6 +109,7 @@ func newTrial(p *Plan, nodeName, path, base string, old, text []byte, confirm ti
 	t := nodeTrial{op, op, op}
 	t.try.Kind, t.keep.Kind, t.back.Kind = OpTry, OpConfirm, OpReturn
 	t.try.N = uint32(confirm / time.Second)
+	t.back.N = t.try.N
 	return t
 }
 
@@ -121,7 +122,7 @@ func (v *View) trialSteps(number int, trials []nodeTrial, confirm time.Duration)
 		try, keep, back = append(try, t.try), append(keep, t.keep), append(back, t.back)
 	}
 	members := v.runningMembers(nil)
-	want := &Want{Members: members, Quorate: true, Links: v.connectedLinks(members), Deadline: confirm - leastConfirm/2}
+	want := &Want{Members: members, Quorate: true, Links: v.connectedLinks(members), Device: v.hasDeviceVotes(), Deadline: confirm - leastConfirm/2}
 	return Step{
 			ID: fmt.Sprintf("try-%d", number), Class: ClassSwitch,
 			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s", problem.NamesOrCount(nodes), confirm),
@@ -142,14 +143,14 @@ func (c *nodeChange) planTrial(p *Plan, confirm time.Duration, earlier []*nodeCh
 	case c.Programs[0] == interfaces.Ifupdown:
 		t.try.Name = strings.Join(c.switchedInterfaces(), " ")
 		t.back.Name = t.try.Name
-	case len(c.touched) == 0 && !c.isGone && !hasAlias:
+	case len(c.touched) == 0 && !c.hasRemoval && !hasAlias:
 		t.try.Name = names // the others need not be set up again
 	}
 	if c.movesTo.IsValid() {
 		t.try.Kind = OpLaunch
 		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
 	}
-	t.keep.Name = strings.Join(append(c.describePlanned(), c.describeNeighbours(earlier)...), " ")
+	t.keep.Name = strings.Join(slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier)), " ")
 	return t
 }
 
@@ -180,6 +181,20 @@ func (c *nodeChange) describePlanned() []string {
 		}
 		for _, g := range i.Gateways {
 			words = append(words, "gateway="+g.String())
+		}
+	}
+	return words
+}
+
+// describeDropped returns DEVICE~ADDRESS for each address that an interface must no longer have.
+func (c *nodeChange) describeDropped() []string {
+	var words []string
+	is := c.file.Read(c.Programs[0])
+	for _, old := range c.File.Read(c.Programs[0]).Interfaces() {
+		for _, p := range old.Addresses {
+			if now := is.Interface(old.Name); now == nil || !slices.Contains(now.Addresses, p) {
+				words = append(words, old.Name+"~"+p.String())
+			}
 		}
 	}
 	return words

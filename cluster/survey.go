@@ -132,7 +132,8 @@ func (s *survey) parseInterfaces(text []byte) {
 			s.atBoot[p.Addr()] = i.Name
 		}
 	}
-	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles} // the node may have another
+	// These faults depend on the program that reads the file, which only net check knows.
+	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles}
 	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool { return slices.Contains(ofOneProgram, f.Code) })
 }
 

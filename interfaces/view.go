@@ -67,16 +67,11 @@ func (i *Interface) MTU() int {
 }
 
 // Equal reports whether the program would set up both interfaces in the same way.
-func (i *Interface) Equal(other *Interface) bool { return i.EqualBut(other) }
-
-// EqualBut is Equal, but ignores some options.
-func (i *Interface) EqualBut(other *Interface, options ...string) bool {
+func (i *Interface) Equal(other *Interface) bool {
 	text := func(i *Interface) string {
 		all := fmt.Sprint(i.Auto, i.Methods)
 		for _, o := range i.Options {
-			if !slices.Contains(options, o.Name) {
-				all += fmt.Sprintf("\n%s %q", o.Name, o.Value)
-			}
+			all += fmt.Sprintf("\n%s %q", o.Name, o.Value)
 		}
 		return all
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -33,16 +32,25 @@ func (e Endpoint) hostPort() string { return net.JoinHostPort(e.HostName, strcon
 // Destination returns user@host:port, as Client.Address has it after a dial of e.
 func (e Endpoint) Destination() string { return e.User + "@" + e.hostPort() }
 
-// dialAddress connects to dest and logs in. movedTo is Target.MovedTo.
-func (d *Dialer) dialAddress(ctx context.Context, name, dest string, movedTo netip.Addr) (*Client, *DialError) {
+// onlyKnownKeys is the Endpoint.NewHostKeys of a host that has moved. It refuses even with Options.AcceptNew, since another
+// machine may have the new address.
+const onlyKnownKeys = "known"
+
+// dialAddress connects to dest, which is one of the target's addresses, and logs in.
+func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (*Client, *DialError) {
+	name := t.Name
 	if d.opts.Program != "" {
-		return d.launchProgram(ctx, name, dest, movedTo)
+		return d.launchProgram(ctx, t, dest)
 	}
 	e, err := d.endpointOf(dest, false)
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageResolve, Err: err}
 	}
-	route, err := d.routeTo(e.MovedTo(movedTo))
+	if t.MovedTo.IsValid() {
+		e = e.MovedTo(t.MovedTo)
+		e.NewHostKeys = onlyKnownKeys
+	}
+	route, err := d.routeTo(e)
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageJump, Err: err}
 	}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -489,4 +490,19 @@ func TestJump(t *testing.T) {
 			return err == nil
 		})
 	})
+}
+
+// A host that has moved must have the key that is known under its old address.
+func TestAMovedHostMustHaveItsOldKey(t *testing.T) {
+	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "id"), "")
+	server := sshtest.New(t, sshtest.Config{Keys: []gossh.PublicKey{public}})
+	known := filepath.Join(t.TempDir(), "known_hosts")
+	write(t, known, strings.ReplaceAll(server.KnownHosts(), "127.0.0.1", "127.0.0.2"))
+	d := newDialer(t, ssh.Options{Identities: []string{key}, KnownHosts: []string{known}, AcceptNew: true})
+	for old, want := range map[string]error{"127.0.0.2": nil, "127.0.0.3": ssh.ErrUnknownHostKey} {
+		target := ssh.Target{Name: "n1", Addresses: []string{strings.Replace(server.Addr(), "127.0.0.1", old, 1)}, MovedTo: netip.MustParseAddr("127.0.0.1")}
+		if _, err := d.Dial(t.Context(), target); !errors.Is(err, want) {
+			t.Errorf("moved from %s: error %v, want %v", old, err, want)
+		}
+	}
 }

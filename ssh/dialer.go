@@ -223,6 +223,8 @@ type Target struct {
 	// MovedTo, if it is valid, is the new address of the machine. Addresses then only say how to log in, and which host
 	// key it must have.
 	MovedTo netip.Addr
+	// Unshared keeps Options.Program from using a connection that ssh(1) holds open (ControlMaster).
+	Unshared bool
 }
 
 // Dial returns a connection to t. Calls for an equal target share one for as long as it lives. Addresses are tried in
@@ -310,7 +312,7 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 		index, address := started, t.Addresses[started]
 		started, running = started+1, running+1
 		d.dials.Go(func() {
-			client, err := d.dialAddress(ctx, t.Name, address, t.MovedTo)
+			client, err := d.dialAddress(ctx, t, address)
 			results <- result{client, err, index}
 		})
 	}

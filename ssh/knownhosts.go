@@ -276,7 +276,7 @@ func (d *Dialer) verifyHost(ctx context.Context, e Endpoint, key gossh.PublicKey
 		}
 		return nil
 	}
-	isAccepted := d.opts.AcceptNew || e.NewHostKeys == "accept"
+	isAccepted := d.opts.AcceptNew && e.NewHostKeys != onlyKnownKeys || e.NewHostKeys == "accept"
 	if !isAccepted && e.NewHostKeys == "" && d.opts.Ask != nil && !e.BatchMode {
 		if isAccepted, err = d.isTrusted(ctx, e, key); err != nil {
 			return err

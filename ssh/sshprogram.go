@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"os/exec"
 	"strconv"
@@ -26,7 +25,8 @@ type sshProgram struct {
 
 // launchProgram connects by the program of the Options. Only a shell shows whether it can log in. The Client keeps that one for
 // the first who asks for a shell.
-func (d *Dialer) launchProgram(ctx context.Context, name, dest string, movedTo netip.Addr) (*Client, *DialError) {
+func (d *Dialer) launchProgram(ctx context.Context, t Target, dest string) (*Client, *DialError) {
+	name := t.Name
 	fail := func(stage Stage, address string, err error) (*Client, *DialError) {
 		return nil, &DialError{Target: name, Address: address, Stage: stage, Err: err}
 	}
@@ -34,9 +34,12 @@ func (d *Dialer) launchProgram(ctx context.Context, name, dest string, movedTo n
 	if err != nil {
 		return fail(StageResolve, dest, err)
 	}
-	e := d.Effective(dest).MovedTo(movedTo) // what messages say; the program finds its own way
-	if movedTo.IsValid() {
-		args = append([]string{"-o", "HostName=" + e.HostName, "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias)}, args...)
+	e := d.Effective(dest).MovedTo(t.MovedTo) // what messages say; the program finds its own way
+	if t.MovedTo.IsValid() {
+		args = append([]string{"-o", "HostName=" + e.HostName, "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias), "-o", "StrictHostKeyChecking=yes"}, args...)
+	}
+	if t.Unshared {
+		args = append([]string{"-o", "ControlPath=none"}, args...)
 	}
 	c := &Client{
 		name: name, address: e.Destination(), dialer: d, traffic: d.trafficOf(name), startTimeout: d.dialTimeout(dest),

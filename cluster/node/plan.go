@@ -56,13 +56,14 @@ type PlanNode struct {
 	// MovesTo is the IP address at which SSH reaches the node once the plan has changed its
 	// network. It is the zero Addr if the old one stays.
 	MovesTo netip.Addr `json:"moves_to,omitzero"`
-	// HasMoved makes a connection go to MovesTo, with the login and the host key of Addresses.
-	HasMoved bool `json:"-"`
+	// IsChanged asks for a connection that shows that the new network works. It is a new one. It
+	// goes to MovesTo, if that is set, with the login and the host key of Addresses.
+	IsChanged bool `json:"-"`
 }
 
-// AfterMove returns how to reach the node once the plan has changed its network.
-func (n PlanNode) AfterMove() PlanNode {
-	n.HasMoved = n.MovesTo.IsValid()
+// AfterChange returns how to reach the node once the plan has changed its network.
+func (n PlanNode) AfterChange() PlanNode {
+	n.IsChanged = true
 	return n
 }
 

@@ -25,7 +25,7 @@ var (
 	operationID  = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`) // it names a directory on each node
 	stepID       = regexp.MustCompile(`^[^\s/]+$`)                  // it is a word in the journal
 	contentHash  = regexp.MustCompile(`^(|` + Absent + `|[0-9a-f]{64})$`)
-	networkWords = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>][0-9A-Za-z.:/_-]+( |$))*$`)
+	networkWords = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A-Za-z.:/_-]+( |$))*$`)
 	fileMode     = regexp.MustCompile(`^(|0[0-7]{3})$`)
 )
 

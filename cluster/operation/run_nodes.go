@@ -18,7 +18,7 @@ func (r *run) node(ctx context.Context, name string) (node.Node, error) {
 	planned := r.plannedNode(name)
 	n, err := r.connectAndLock(ctx, planned)
 	if err != nil && planned.MovesTo.IsValid() {
-		if moved, err := r.connectAndLock(ctx, planned.AfterMove()); err == nil {
+		if moved, err := r.connectAndLock(ctx, planned.AfterChange()); err == nil {
 			return moved, nil
 		}
 	}

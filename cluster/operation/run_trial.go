@@ -54,7 +54,7 @@ func (r *run) connectAnew(ctx context.Context, name string, patience time.Durati
 	}
 	r.mu.Unlock()
 	for deadline, pause := time.Now().Add(patience), pollLast; ; pause = min(2*pause, 2*time.Second) {
-		n, err := r.connectAndLock(ctx, r.plannedNode(name).AfterMove())
+		n, err := r.connectAndLock(ctx, r.plannedNode(name).AfterChange())
 		if err == nil || !node.MayWorkLater(err) || time.Now().After(deadline) || !pauseFor(ctx, pause) {
 			return n, err
 		}

@@ -15,7 +15,12 @@ run hooks ls /etc/network/if-pre-up.d
 run kernel ip -j -d addr
 run routes ip -j route show default
 run routes6 ip -6 -j route show default
-put login 0 "$SSH_CONNECTION"
+login=$SSH_CONNECTION pid=$PPID
+while [ -z "$login" ] && [ "${pid:-1}" -gt 1 ]; do # sudo hides it, but a process above has it
+  login=$(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^SSH_CONNECTION=//p')
+  pid=$(sed -n 's/^PPid:[[:blank:]]*//p' "/proc/$pid/status")
+done 2>/dev/null
+put login 0 "$login"
 [ ! -e /etc/sysctl.d/disable-ipv6.conf ] || file ipv6file /etc/sysctl.d/disable-ipv6.conf
 file ipv6off /proc/sys/net/ipv6/conf/all/disable_ipv6
 run ipv6used ss -6 -Htn state established

@@ -104,6 +104,7 @@ func (a *app) netCheck(ctx context.Context) error {
 func (a *app) printNetFindings(path, title string, found []cluster.NetworkFinding) error {
 	findings := make([]corosyncconf.Finding, len(found))
 	for i, f := range found {
+		f.Remedy = a.withFlags(f.Remedy)
 		findings[i] = asConfFinding(f.Finding)
 	}
 	var err error

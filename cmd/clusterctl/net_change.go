@@ -199,7 +199,7 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 		done = "the address of " + done
 	}
 	if s.Stage {
-		done = "the change waits for clusterctl net apply"
+		done = "the change waits"
 	}
 	return a.changeNetworks(ctx, s.Name, done, func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
 		return cluster.PlanNetwork(s, v, all)
@@ -221,6 +221,9 @@ func (a *app) changeNetworks(ctx context.Context, name, done string, plan func(*
 	text := "nothing to change: the networks are as asked for"
 	if c.done {
 		text = fmt.Sprintf("%s on %s", done, problem.NamesOrCount(c.plan.ChangedNodes()))
+		if c.plan.Steps[0].Do.HasOp(cluster.OpWrite) {
+			text += a.withFlags("; to use it: " + proposal("net", "apply"))
+		}
 	}
 	_, err = fmt.Fprintln(a.env.Out, text)
 	return err

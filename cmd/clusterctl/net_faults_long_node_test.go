@@ -162,12 +162,13 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 			s.on("n1", "grep theirs "+cluster.InterfacesPath+" && sed -i /theirs/d "+cluster.InterfacesPath)
 		}},
 		{"another reload runs", func(s *site) {
-			s.on("n1", "rm -f /run/held; touch /run/hold; systemd-run ifreload -a")
+			s.on("n1", "rm -f /run/held; touch /run/hold; systemd-run --unit other ifreload -a")
 			s.awaitOn("n1", "test -e /run/held")
 			run := s.background(takeLink...)
-			s.awaitTrial("n1", "returning")
-			s.on("n1", "rm /run/hold")
 			run.failsWith("another ifreload runs")
+			s.on("n1", "rm /run/hold")
+			s.awaitOn("n1", "! systemctl -q is-active other")
+			s.on("n1", "ip link set veth-guest master vmbr9 up") // that reload has unplugged it
 		}},
 	})
 }
@@ -177,6 +178,9 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 	surviveFaults(t, []networkFault{
 		{"a command hangs", func(s *site) {
 			s.failsAndReturns("may hang: sleep 1000", slices.Concat(takeLink, []string{"--run", "post-up sleep 1000"})...)
+		}},
+		{"a command keeps new connections out", func(s *site) {
+			s.failsAndReturns("connection refused", "net", "set", "mgmt0", "--run", "post-up iptables -I INPUT -p tcp --syn -j REJECT")
 		}},
 		{"the gateway is not there", func(s *site) {
 			s.failsAndReturns("gateway 10.99.11.254 does not answer", "net", "set", "link1", "--gateway", "10.99.11.254")
@@ -188,6 +192,11 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 		}},
 		{"ifupdown2 cannot set an MTU in the lab, and reports success", func(s *site) {
 			s.failsAndReturns("link1 has not got the MTU 1600", "net", "set", "link1", "--mtu", "1600")
+		}},
+		{"a cable is out", func(s *site) {
+			try(s, s.Node("n2").Cut(s.t.Context(), 2))
+			s.failsAndReturns("link2 has no carrier", "net", "add", "vmbr2", "--port", "link2")
+			try(s, s.Node("n2").Heal(s.t.Context(), 2))
 		}},
 		{"another machine has the address", func(s *site) {
 			s.beside("ip addr add 10.99.12.12/24 dev link2; ip addr add fd99::12/64 dev link2 nodad")

@@ -4,7 +4,9 @@
 # next boot reads stays the old one until then. $E/trial has the state of the trial:
 # starting, trying, waiting, returning, kept or returned, and why.
 # keeper_network.sh changes the network, and keeper_checks.sh checks it.
-trial() { printf '%s\n' "$*" >"$E/trial.tmp" && sync "$E/trial.tmp" && mv -f "$E/trial.tmp" "$E/trial" && sync "$E"; }
+# $path is the file, $blob and $base are its new and old content, and $n is --confirm in seconds.
+# $name has the interfaces to set up; for op_confirm it has what must be there.
+note_trial() { printf '%s\n' "$*" >"$E/trial.tmp" && sync "$E/trial.tmp" && mv -f "$E/trial.tmp" "$E/trial" && sync "$E"; }
 read_trial() { state= reason=; { read -r state reason; } 2>/dev/null <"$E/trial"; }
 keeper_runs() { case $(systemctl is-active "clusterctl-net-${E##*/}") in active | activating | deactivating) ;; *) return 1 ;; esac; }
 
@@ -14,7 +16,7 @@ start_keeper() {
   await_trial || return # the keeper of an earlier trial may be about to end
   { declare -f; printf '%s=%q\n' E "$E" J "$J" path "$path" blob "$blob" base "$base" name "$name" n "$n"
     printf 'export LC_ALL=C PATH=%q\numask 022\n"$@"\n' "$PATH:/usr/sbin:/sbin"; } >"$E/keeper" && sync "$E/keeper" || return
-  rm -f "$E/answer" && mkfifo "$E/answer" && trial starting || return
+  rm -f "$E/answer" && mkfifo "$E/answer" && note_trial starting || return
   systemd-run -q --collect --unit="$unit" -p KillMode=process -p TimeoutStopSec=300 -p ExecStopPost="/bin/bash $E/keeper end_trial" /bin/bash "$E/keeper" "$1"
 }
 # await_trial STATE...: waits until the trial is in one of the states, or its keeper has ended.
@@ -65,11 +67,16 @@ try_after_logout() { # a shell whose address goes away would hold the lock for h
 }
 try_network() {
   local word= why fd
-  save_network || { trial returned "its state cannot be saved, so nothing was tried"; return; }
-  trial trying
-  why=$({ start_network && check_network; } 2>&1) || { return_network "${why//$'\n'/ }"; return; }
+  save_network || { note_trial returned "its state cannot be saved, so nothing was tried"; return; }
+  note_trial trying
+  why=$({ start_network && check_network; } 2>&1)
+  case $? in
+  0) ;;
+  89) note_trial returned "another ifreload runs, so nothing was tried"; return ;;
+  *) return_network "${why//$'\n'/ }"; return ;;
+  esac
   exec {fd}<>"$E/answer"
-  trial waiting
+  note_trial waiting
   read -r -t "$n" -u "$fd" word
   case $word in
   keep) why=$(keep_network 2>&1) || return_file "${why//$'\n'/ }" ;;
@@ -78,8 +85,10 @@ try_network() {
   esac
 }
 keep_network() {
+  local lock=${path%/*}/.pve-interfaces.lock # Proxmox VE's GUI writes under it
+  [ ! -e "$lock" ] || { exec 8<"$lock" && flock -w 10 8; } || { fail "someone holds $lock"; return; }
   ! has_other_changes || { fail "someone has written $path.new meanwhile"; return; }
-  digest "$path" && unchanged "$path" "$base" && keep "$path" && install_file "$E/blobs/$blob" "$path" 0644 && drop_pending && trial kept
+  digest "$path" && unchanged "$path" "$base" && keep "$path" && install_file "$E/blobs/$blob" "$path" 0644 && drop_pending && note_trial kept
 }
 drop_pending() { ! is "$path.new" "$blob" || { rm -f "$path.new" && sync "${path%/*}"; }; } # it is in use now
 return_file() { # [REASON]: the old file comes back first, if the new one is in place
@@ -91,15 +100,16 @@ return_file() { # [REASON]: the old file comes back first, if the new one is in 
 end_trial() { # also when the keeper was killed
   read_trial
   case $state in kept | returned) return ;; esac
-  if is "$path" "$blob"; then trial kept; else return_network "${reason:-the unit that tried the new one was killed}"; fi
+  if is "$path" "$blob"; then note_trial kept; else return_network "${reason:-the unit that tried the new one was killed}"; fi
 }
-# return_network REASON: the old file is read, which is in place. Then this undoes what that
-# leaves.
+# return_network REASON: sets the network up from the old file, which is in place. Then it
+# restores what the file does not say.
 return_network() {
-  trial returning "$1"
-  follow_others
+  local wait=$((n < 60 ? n : 60)) fault
+  note_trial returning "$1"
+  adopt_outside_changes
   "return_$(network_program)" >/dev/null 2>&1 </dev/null
   restore_network
-  await_links $((SECONDS + 10)) 2>/dev/null # the next node may return as soon as this one has
-  trial returned "$1"
+  fault=$(await_links $((SECONDS + wait)) 2>&1) # the next node returns as soon as this one has
+  note_trial returned "$1${fault:+; and with the old network, $fault}"
 }

@@ -3,15 +3,25 @@
 
 check_network() { # what the keeper checks by itself
   local end=$((SECONDS + (n < 120 ? n : 120)))
-  check_duplicates && await_links "$end" && await_gateways "$end"
+  await_carriers "$end" && await_links "$end" && await_gateways "$end" && check_duplicates
 }
 
-new_commands() { without "$path" <"$E/blobs/$blob" | sed -En 's/^[[:blank:]]*(pre-|post-)?up[[:blank:]]+(.*[^[:blank:]])[[:blank:]]*$/\2/p'; } 2>/dev/null
+await_carriers() { # END: of new ports of bridges, and of other interfaces with a new address
+  local device
+  for device in $(ports | without "$E/network/ports"; addresses | without "$E/network/addresses" | cut -d ' ' -f 1); do
+    device=${device##*/}
+    is_guest "$device" || [ -e "/sys/class/net/$device/bridge" ] || until grep -qs 1 "/sys/class/net/$device/carrier"; do
+      [ "$SECONDS" -lt "$1" ] || { fail "$device has no carrier: check its cable, and the port of the switch"; return; }
+      sleep 0.2
+    done
+  done
+}
+
 # check_commands OUTPUT: ifupdown2 only warns of a command that fails. Old commands do not
 # count, because many of them fail at each reload.
 check_commands() {
   local line
-  ! line=$(grep -m 1 -Ff <(new_commands | sed "s/.*/cmd '&' failed/") "$1") || fail "${line#warning: }"
+  ! line=$(grep -m 1 -Ff <(new_commands up | cut -d ' ' -f 2- | sed "s/.*/cmd '&' failed/") "$1") || fail "${line#warning: }"
 }
 
 check_duplicates() { # of the addresses that are new on this node
@@ -71,7 +81,7 @@ links() { # as node2.link0; the node's own links get no pongs
     case $key:$value in
     stats.knet.*.connected:*) connected=$value ;;
     *.rx_pong_packets:0) ;;
-    stats.knet.*.rx_pong_packets:*) key=${key#stats.knet.} && [ "$connected" = 0 ] || echo "${key%.*}" ;;
+    stats.knet.*.rx_pong_packets:*) key=${key#stats.knet.}; [ "$connected" = 0 ] || echo "${key%.*}" ;;
     esac
   done
 } 2>/dev/null
@@ -105,12 +115,13 @@ await_gateways() { # END: a gateway that was silent before need not answer
 has_planned() { # the words in $name are those of describePlanned in cluster/network_trial.go
   local word device value is
   for word in $name; do
-    device=${word%%[=@#>]*} value=${word#*[=@#>]}
+    device=${word%%[=@#>~]*} value=${word#*[=@#>~]}
     case $word in
     gateway=*) [[ $(ip route show default; ip -6 route show default) == *" via $value "* ]] || fail "there is no default route over $value" ;;
     *=*) addresses | grep -qxF -e "$device $value" -e "$device ${value%/*}" || fail "$device has not got the address $value" ;; # with pointopoint it has no length
     *@*) is=$(readlink "/sys/class/net/$device/master") && [ "${is##*/}" = "$value" ] || fail "$device has not become a port of $value" ;;
     *#*) { read -r is <"/sys/class/net/$device/mtu"; } 2>/dev/null && [ "$is" = "$value" ] || fail "$device has not got the MTU $value" ;;
+    *'~'*) ! addresses | grep -qxF "$device $value" || fail "$device still has the address $value" ;;
     *'>'*) await_neighbour "$device" "$value" ;;
     esac || return
   done

@@ -9,17 +9,27 @@ start_network() {
   program=$(network_program)
   "start_$program" >"$output" 2>&1 </dev/null # no pipe: a daemon that it starts would keep that open
   status=$?
+  [ "$status" != 89 ] || return 89 # another one runs
   plug_guests
   keep_routes
   write_lists "$E/network/tried"
   case $status in
   0) check_commands "$output" ;;
-  89) fail "another ifreload runs" ;;
-  124 | 137) fail "$program has not ended after $limit s$(new_commands | sed 's/^/; this command may hang: /')" ;;
+  124 | 137) fail "$program has not ended after $limit s$(new_commands up | cut -d ' ' -f 2- | sed 's/^/; this command may hang: /')" ;;
   *) fail "$program fails with the new configuration: $(grep ^error: "$output" || tail -n 3 "$output")" ;;
   esac
 }
-in_time() { timeout -k 10 "${limit:-60}" "$@"; } # TERM ends only the command that ifupdown2 runs just then
+# in_time COMMAND...: ends it after the limit of start_network, or else after 60 s. That may take a
+# KILL, because ifupdown2 passes a TERM on to the command that it runs.
+in_time() { timeout -k 10 "${limit:-60}" "$@"; }
+
+# commands_of FILE up|down: prints INTERFACE COMMAND for each command of that kind.
+commands_of() {
+  awk -v kind="$2" '$1 == "iface" { device = $2 }
+    $1 ~ "^(pre-|post-)?" kind "$" { sub(/^[ \t]*[^ \t]+[ \t]+/, ""); sub(/[ \t\r]+$/, ""); print device, $0 }' "$1" 2>/dev/null
+}
+new_commands() { commands_of "$E/blobs/$blob" "$1" | without <(commands_of "$path" "$1"); } # up|down
+has_stanza() { grep -q "^[[:blank:]]*iface[[:blank:]]\+$2\([[:blank:]]\|$\)" "$1"; }       # FILE INTERFACE
 
 start_ifupdown2() { # the interfaces in $name are set up; without any, ifreload does all
   if [ -n "$name" ]; then
@@ -29,7 +39,10 @@ start_ifupdown2() { # the interfaces in $name are set up; without any, ifreload 
   fi
 }
 return_ifupdown2() {
-  local end=$((SECONDS + 150))
+  local end=$((SECONDS + 150)) device command
+  new_commands down | while read -r device command; do # ifreload runs none for an interface that stays
+    ! has_stanza "$path" "$device" || IFACE=$device timeout -k 1 10 sh -c "$command" </dev/null
+  done
   while in_time ifreload -a; [ $? = 89 ] && [ "$SECONDS" -lt "$end" ]; do sleep 1; done # another one runs
 }
 start_ifupdown() { switch_interfaces "$path" "$E/blobs/$blob"; }
@@ -45,11 +58,15 @@ switch_interfaces() {
   in_time ifup --allow=auto -i "$2" $name
 }
 start_sysctl() { # only the two settings of net ipv6, whatever else the file has
-  local group value
+  local group value device
   for group in all default; do
     value=$(sed -n "s/^net.ipv6.conf.$group.disable_ipv6 = //p" "$E/blobs/$blob")
     echo "$value" >"/proc/sys/net/ipv6/conf/$group/disable_ipv6" || return
   done
+  for device in $(ports; compgen -G '/sys/class/net/fwbr*'); do # or guests could reach the node there
+    echo 1 >"/proc/sys/net/ipv6/conf/${device##*/}/disable_ipv6"
+  done
+  return 0
 }
 return_sysctl() { :; } # restore_network does it
 
@@ -61,10 +78,13 @@ ports() { compgen -G '/sys/class/net/*/brif/*'; }
 devices() { (cd /sys/class/net && printf '%s\n' *); }
 routes() { ip route show | sed 's/ linkdown//'; }
 routes6() { ip -6 route show proto boot | sed 's/ linkdown//'; }
+rules() { ip rule show | sed 's/^\([0-9]*\):/pref \1/; s/ \[detached\]//'; }
+filters() { iptables-save | awk '/^\*/ { table = $0 } /^-A/ { print table, $0 }'; }
+devices_up() { ip -o link show up | awk -F '[:@] ?' '{ print $2 }'; }
 write_lists() { # DIRECTORY
   local list
   mkdir -p "$1" || return
-  for list in addresses ports devices routes routes6; do "$list" >"$1/$list"; done 2>/dev/null
+  for list in addresses ports devices devices_up routes routes6 rules filters; do "$list" >"$1/$list"; done 2>/dev/null
   echo whole >"$1/whole"
 }
 without() { grep -vxFf "$1"; } # FILE: leaves out the lines that it has
@@ -76,9 +96,9 @@ save_network() {
   silent_gateways >"$new/silent"
   write_lists "$new" && mv "$new" "$E/network"
 }
-# follow_others: what others have changed since the trial began stays as it is. A guest may have
+# adopt_outside_changes: what others have changed since the trial began stays as it is. A guest may have
 # started, or pacemaker may have moved an address to another node.
-follow_others() {
+adopt_outside_changes() {
   local was=$E/network file list
   [ -s "$was/tried/whole" ] && write_lists "$was/now" || return 0
   for file in "$was"/tried/*; do
@@ -89,34 +109,38 @@ follow_others() {
   done
   rm -rf "$was/tried"
 }
+is_guest() { case $1 in tap* | veth* | vnet* | fwpr* | fwln* | vif*) ;; *) return 1 ;; esac; } # as isGuestInterface in cluster/survey.go
 plug_guests() { # Debian's ifupdown2 takes the guests' interfaces out of the bridge
   local port bridge
   while IFS=/ read -r _ _ _ _ bridge _ port; do
-    case $port in tap* | veth* | fwpr* | vnet*) [ -e "/sys/class/net/$port/master" ] || [ ! -e "/sys/class/net/$port" ] || ip link set "$port" master "$bridge" up ;; esac
+    ! is_guest "$port" || [ -e "/sys/class/net/$port/master" ] || [ ! -e "/sys/class/net/$port" ] || ip link set "$port" master "$bridge" up
   done <"$E/network/ports"
 }
-keep_routes() { # a route that was set by hand is lost when its address moves to a bridge
-  local target word gateway rest
-  cat "$E/network"/routes{,6} | without <(routes; routes6) | while read -r target word gateway _ _ rest; do
-    [ "$target" = default ] || [ "$word" != via ] || ip route add "$target" via "$gateway" $rest
+keep_routes() { # a route that was set by hand is lost when its interface becomes a port
+  local route device master
+  cat "$E/network"/routes{,6} | grep -v -e ^default -e 'proto kernel' | without <(routes; routes6) | while read -r route; do
+    device=${route#* dev } device=${device%% *}
+    ! master=$(readlink "/sys/class/net/$device/master") || ip route add ${route/ dev $device/ dev ${master##*/}}
   done
 } 2>/dev/null
 restore_network() {
-  local was=$E/network line file device address
+  local was=$E/network line file device address table
   [ -e "$was" ] || return 0
   for device in $(devices | without "$was/devices"); do # an ifreload that was killed does not know what it has made
-    ! grep -q "^[[:blank:]]*iface[[:blank:]]\+$device[[:blank:]]" "$E/blobs/$blob" || ip link del "$device"
+    ! has_stanza "$E/blobs/$blob" "$device" || ip link del "$device"
   done
+  without <(devices_up) <"$was/devices_up" | while read -r device; do ip link set "$device" up; done
   plug_guests
   while IFS=: read -r file line; do [ "$(<"$file")" = "$line" ] || echo "$line" >"$file"; done <"$was/settings"
   addresses | without "$was/addresses" | while read -r device address; do ip addr del "$address" dev "$device"; done
   without <(addresses) <"$was/addresses" | while read -r device address; do ip addr add "$address" dev "$device"; done
-  restore_routes routes -4
-  restore_routes routes6 -6
+  restore_list routes ip route
+  restore_list routes6 ip -6 route
+  restore_list rules ip rule
+  filters | without "$was/filters" | while read -r table _ line; do printf '%s\n-D %s\nCOMMIT\n' "$table" "$line" | iptables-restore -n; done
 } 2>/dev/null
-restore_routes() { # LIST FAMILY
+restore_list() { # LIST COMMAND...: the command deletes and adds the lines
   local line
-  [ -e "$E/network/$1" ] || return 0
-  "$1" | without "$E/network/$1" | while read -r line; do ip "$2" route del $line; done
-  without <("$1") <"$E/network/$1" | while read -r line; do ip "$2" route add $line; done
+  "$1" | without "$E/network/$1" | while read -r line; do "${@:2}" del $line; done
+  without <("$1") <"$E/network/$1" | while read -r line; do "${@:2}" add $line; done
 }

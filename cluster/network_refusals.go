@@ -1,0 +1,197 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
+)
+
+// checkLosses refuses a new file without something that is in use: an address, the default
+// gateway, or a bridge with guests.
+func (c *nodeChange) checkLosses() error {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	gateways := map[bool]bool{} // by whether it is IPv6
+	for _, i := range is.Interfaces() {
+		for _, g := range i.Gateways {
+			gateways[g.Is6()] = true
+		}
+	}
+	for _, name := range c.changed {
+		d, now := c.FindDevice(name), is.Interface(name)
+		if d == nil {
+			continue
+		}
+		isDynamic := func(a netip.Addr) bool { return now != nil && now.IsDynamic(a.Is6()) }
+		for _, a := range c.lostAddresses(d) {
+			check := c.checkAddressUnused
+			if c.movesTo.IsValid() { // clusterctl follows the node
+				check = c.checkNoService
+			}
+			if err := check(a); err != nil {
+				return err
+			}
+		}
+		var had []netip.Addr // gateways that the network itself has announced stay
+		if old := was.Interface(name); old != nil {
+			had = old.Gateways
+		}
+		if now == nil {
+			had = slices.Concat(had, d.Gateways)
+		}
+		if slices.ContainsFunc(had, func(g netip.Addr) bool { return !gateways[g.Is6()] && !isDynamic(g) }) {
+			return fmt.Errorf("%s has the default gateway, and no other interface gets one", name)
+		}
+		if guests := c.guestsOn(name); len(guests) > 0 && (now == nil || now.Kind != interfaces.Bridge) {
+			return fmt.Errorf("guests use %s: %s", name, problem.NamesOrCount(guests))
+		}
+	}
+	return nil
+}
+
+// checkKnownKinds refuses to touch what clusterctl cannot check or return from.
+func (c *nodeChange) checkKnownKinds() error {
+	for _, name := range slices.Concat(c.changed, c.touched) {
+		for _, d := range c.devicesOn(name) {
+			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
+				return c.refuse("change it by hand", "%s belongs to %s, which clusterctl does not change", name, kind)
+			}
+		}
+	}
+	return nil
+}
+
+// checkNotSourced refuses interfaces with a stanza in another file, which an edit would not see.
+func (c *nodeChange) checkNotSourced(names []string) error {
+	if c.survey.withSources == nil {
+		return nil
+	}
+	main := c.File.Read(interfaces.Ifupdown2)
+	for _, name := range names {
+		if all, own := c.survey.withSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
+			return c.refuse("move its lines into "+InterfacesPath+" first", "%s is configured in a file that is read by a source line", name)
+		}
+	}
+	return nil
+}
+
+// checkNotBuiltOn refuses to remove an interface that another one is built on.
+func (c *nodeChange) checkNotBuiltOn(name string) error {
+	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+		if slices.Contains(i.Ports, name) || i.Parent == name {
+			return fmt.Errorf("%s is used by %s", name, i.Name)
+		}
+	}
+	return nil
+}
+
+// checkCards refuses a new file with network cards and ports that the node does not have.
+func (c *nodeChange) checkCards() error {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, i := range is.Interfaces() {
+		isMissing := func(name string) bool {
+			name, _, _ = strings.Cut(name, ".") // a VLAN is made when it is needed
+			return c.FindDevice(name) == nil && was.Interface(name) == nil && (is.Interface(name) == nil || is.Interface(name).Kind == interfaces.NIC)
+		}
+		missing := slices.DeleteFunc(slices.Clone(i.Ports), func(port string) bool { return !isMissing(port) })
+		if len(i.Ports) > 0 && slices.Contains([]string{"regex", "glob", "all"}, i.Ports[0]) {
+			missing = nil
+		}
+		if i.Kind == interfaces.NIC && isMissing(i.Name) {
+			missing = append(missing, i.Name)
+		}
+		if len(missing) > 0 {
+			return fmt.Errorf("there is no network card %s; if it gets this name when the node starts, restart the node instead", missing[0])
+		}
+	}
+	return nil
+}
+
+// checkRunsAsWritten refuses if an interface that corosync or clusterctl needs is not as the file
+// says. Each reload would change it, even the one by which the node returns.
+func (c *nodeChange) checkRunsAsWritten() error {
+	if c.Programs[0] == interfaces.Ifupdown {
+		return nil // it has no reload
+	}
+	isNeeded := func(d *Device) bool {
+		return slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return c.checkAddressUnused(p.Addr()) != nil })
+	}
+	for _, i := range c.File.Read(c.Programs[0]).Interfaces() {
+		if !i.Auto || !slices.ContainsFunc(c.devicesOn(i.Name), isNeeded) {
+			continue
+		}
+		if difference := c.findDrift(i); difference != "" {
+			return c.refuse("make the file say what runs, since a node returns to that file", "%s is not as %s says: %s", i.Name, InterfacesPath, difference)
+		}
+	}
+	return nil
+}
+
+// findDrift returns how an interface that exists differs from the file, or "".
+func (c *nodeChange) findDrift(i interfaces.Interface) string {
+	d := c.FindDevice(i.Name)
+	for _, p := range i.Addresses {
+		if !p.Addr().IsLinkLocalUnicast() && !slices.ContainsFunc(d.Addresses, func(has netip.Prefix) bool { return has.Addr() == p.Addr() }) {
+			return "it lacks the address " + p.String()
+		}
+	}
+	for _, name := range i.Ports {
+		if port := c.FindDevice(name); port != nil && port.Master != i.Name {
+			return "it lacks the port " + name
+		}
+	}
+	mtu := i.MTU()
+	isByCommand := slices.ContainsFunc(i.Options, func(o interfaces.Option) bool { return strings.Contains(o.Value, "mtu") })
+	if i.Kind == interfaces.NIC && len(i.Addresses) > 0 { // others get their MTU from somewhere
+		mtu = cmp.Or(mtu, 1500)
+	}
+	if mtu > 0 && d.MTU > 0 && d.MTU != mtu && !isByCommand {
+		return fmt.Sprintf("its MTU is %d, not %d", d.MTU, mtu)
+	}
+	return ""
+}
+
+// checkTrialShowsAll refuses changes whose effect clusterctl cannot see, and the next boot would.
+func (c *nodeChange) checkTrialShowsAll() error {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, name := range c.changed {
+		if i := is.Interface(name); i != nil && !i.Auto && len(i.Addresses) > 0 {
+			return c.refuse("write auto "+name+" above its iface line", "%s has no auto line, so the change cannot be tried", name)
+		}
+		if d := c.FindDevice(name); d != nil {
+			old := was.Interface(name)
+			for _, a := range c.lostAddresses(d) {
+				if old != nil && a.Is4() && !old.IsDynamic(false) && len(d.Addresses) > len(old.Addresses) && !givesAddress(was, a) {
+					return c.refuse("move it to another node first, or remove it", "%s would lose %s, which is not in the file; it may belong to a service", name, a)
+				}
+			}
+		}
+	}
+	if c.survey.withSources == nil || len(c.survey.withSources.Stanzas) <= len(was.Stanzas) {
+		return nil
+	}
+	for _, source := range was.Sources {
+		if !slices.ContainsFunc(is.Sources, func(o interfaces.Option) bool { return o.Value == source.Value }) {
+			return c.refuse("keep that line", "the new file no longer reads %s, which may have interfaces that are in use", source.Value)
+		}
+	}
+	return nil
+}
+
+// checkGuestVLANs refuses if a reload would take guests out of their VLANs. Debian's ifupdown2
+// unplugs all guests. The node plugs them in again, but does not know their VLANs.
+func (c *nodeChange) checkGuestVLANs() error {
+	if c.Programs[0] != interfaces.Ifupdown2 || strings.Contains(c.Version, "pmx") || strings.Contains(c.Version, "pve") {
+		return nil
+	}
+	for _, i := range c.File.Read(c.Programs[0]).Interfaces() {
+		if i.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
+			return c.refuse("add this line to the bridge: bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)", "a reload would take the guests on %s out of their VLANs", i.Name)
+		}
+	}
+	return nil
+}
