@@ -39,7 +39,7 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 
 		entry.Log = []cluster.Note{{Phase: cluster.Doing, Step: entry.Plan.Steps[0].ID}}
 		ops := cluster.Operations([]*cluster.Facts{{Node: "n1", Ops: []cluster.Entry{entry}}})
-		if len(ops) != 1 || ops[0].State != cluster.StateInterrupted || ops[0].Command != entry.Plan.Command {
+		if len(ops) != 1 || ops[0].Check() != nil || ops[0].State != cluster.StateInterrupted || ops[0].Command != entry.Plan.Command {
 			t.Errorf("%s: operations %+v", name, ops)
 		}
 	}

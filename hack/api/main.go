@@ -1,6 +1,6 @@
 // Command api writes a Go file that uses everything that a released package exports. If
 // the file compiles with the package of today, so does every program that was written for
-// the release.
+// the release. When the file is run, it checks that the fields have their names in JSON.
 //
 //	api DIR PACKAGE
 //
@@ -13,6 +13,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -24,7 +25,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	u := &uses{pkg: pkg, imports: map[string]bool{pkg.Path(): true}}
+	u := &uses{pkg: pkg, imports: map[string]bool{pkg.Path(): true, "reflect": true, "strings": true}}
 	for _, name := range pkg.Scope().Names() {
 		if o := pkg.Scope().Lookup(name); o.Exported() {
 			u.useObject(o)
@@ -34,8 +35,20 @@ func main() {
 	for path := range u.imports {
 		fmt.Printf("\t%q\n", path)
 	}
-	fmt.Printf(")\n\nfunc main() {}\n\n%s", u.text.String())
+	fmt.Printf(")\n%s\n%s", helpers, u.text.String())
 }
+
+const helpers = `
+func main() {}
+
+func hasJSONName[T any](field, name string) bool {
+	f, _ := reflect.TypeFor[T]().FieldByName(field)
+	if now, _, _ := strings.Cut(f.Tag.Get("json"), ","); now != name {
+		panic(reflect.TypeFor[T]().String() + "." + field + " is no longer " + name + " in JSON")
+	}
+	return true
+}
+`
 
 // uses collects the uses of a package.
 type uses struct {
@@ -76,7 +89,11 @@ func (u *uses) useType(name string, t types.Type) {
 		u.line("var _ = []%s{%s(nil)}", name, u.typeText(under))
 		return
 	case *types.Struct:
-		for f := range under.Fields() {
+		for i := range under.NumFields() {
+			f := under.Field(i)
+			if key, _, _ := strings.Cut(reflect.StructTag(under.Tag(i)).Get("json"), ","); key != "" {
+				u.line("var _ = hasJSONName[%s](%q, %q)", name, f.Name(), key)
+			}
 			if f.Exported() {
 				u.line("func _(v %s) { _ = %s{%s: v} }", u.typeText(f.Type()), name, f.Name())
 				u.line("func _(v %s) %s { return v.%s }", name, u.typeText(f.Type()), f.Name())
