@@ -495,7 +495,7 @@ func TestJump(t *testing.T) {
 // A host that has moved must have the key that is known under its old address.
 func TestAMovedHostMustHaveItsOldKey(t *testing.T) {
 	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "id"), "")
-	server := sshtest.New(t, sshtest.Config{Keys: []gossh.PublicKey{public}})
+	server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
 	known := filepath.Join(t.TempDir(), "known_hosts")
 	write(t, known, strings.ReplaceAll(server.KnownHosts(), "127.0.0.1", "127.0.0.2"))
 	d := newDialer(t, ssh.Options{Identities: []string{key}, KnownHosts: []string{known}, AcceptNew: true})
