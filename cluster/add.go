@@ -259,7 +259,7 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 		}
 	}
 	if len(running) > 0 {
-		a.plan.Steps = append(a.plan.Steps, stopDefault(running))
+		a.plan.Steps = append(a.plan.Steps, planDefaultStop(running))
 	}
 	a.plan.Steps = append(a.plan.Steps, a.join.beforeJoin(&a.plan.Notes)...)
 	listed := listedAsBefore(nodes, a.returning)
@@ -511,7 +511,7 @@ func (a *adding) unlistFirst(start *Step, gone *Want) {
 	at := findReload(swap.Undo)
 	swap.Undo[at].Want.Gone = gone.Gone
 	slices.Reverse(swap.Undo[at].Nodes)
-	expect := Act{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []Op{tryExpected(a.v.Conf.Config().ExpectedVotes())}}
+	expect := Act{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []Op{node.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())}}
 	swap.Undo, start.Undo = append(slices.Insert(swap.Undo, at+1, expect), start.Undo...), nil
 }
 
@@ -545,7 +545,7 @@ func namesOf(nodes []corosyncconf.Node) []string {
 // cluster does not encrypt, or has its key in corosync.conf.
 func SharedKey(ctx context.Context, v *View, nodes map[string]Node) ([]byte, error) {
 	totem := v.effectiveConfig().Totem
-	if !totem.Encrypted() || v.keyInConf() {
+	if !totem.Encrypted() || v.hasKeyInConf() {
 		return nil, nil
 	}
 	if totem.KeyFile != KeyPath {

@@ -84,8 +84,8 @@ func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
 	defer stop()
 	lines := bufio.NewReader(session)
 	for _, step := range []struct {
-		told string
-		do   func() error
+		expectedLine string
+		do           func() error
 	}{
 		{"send", func() error { _, err := session.Write(packed); return err }},
 		{"started", func() error { return nil }},
@@ -93,7 +93,7 @@ func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
 		said, err := lines.ReadSlice('\n') // a node may send an endless line; ReadSlice stops when the reader's buffer is full
 		line := strings.TrimSpace(string(said))
 		switch {
-		case err == nil && line == step.told:
+		case err == nil && line == step.expectedLine:
 			err = step.do()
 		case err == nil:
 			err = errors.New(line)

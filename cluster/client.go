@@ -178,7 +178,12 @@ func (c *Client) Status(ctx context.Context, seeds []PlanNode) (*Status, error) 
 		return nil, err
 	}
 	CloseAll(nodes)
-	return NewStatus(v), nil
+	v.EachReached(c.noteReached)
+	status := NewStatus(v)
+	if c.Complete != nil {
+		status.Problems = status.Problems.WithCommands(c.Complete)
+	}
+	return status, nil
 }
 
 // carryOut carries out the plan of a task if it is approved.

@@ -17,6 +17,14 @@ import (
 // belong to units in node/facts.go and to managed_unit in node/script/change.sh. What status
 // and doctor say of it is in their own files.
 type companion interface {
+	stopMoments
+	confMoments
+	joinMoments
+	leaveMoments
+}
+
+// stopMoments are those at which corosync stops and starts on a node.
+type stopMoments interface {
 	// units returns the units that only have to stop before corosync, and to start
 	// after it. v is nil for a new cluster.
 	units(v *View) []string
@@ -39,10 +47,16 @@ type companion interface {
 	// still have the node fenced.
 	stopOps(v *View, nodes []string) (quiet, check []Op)
 
+	// warnOfStop warns of what the companion no longer does while corosync stays off on nodes.
+	warnOfStop(ps *Problems, v *View, nodes []string)
+
 	// afterStart returns the steps after nodes were started. quorate reports whether the
 	// cluster has quorum by then. The companion may be off on nodes that ran before.
 	afterStart(v *View, nodes, started []string, quorate bool) []Step
+}
 
+// confMoments are those at which corosync.conf changes.
+type confMoments interface {
 	// checkConfChange refuses a new corosync.conf if the companion cannot take it now.
 	checkConfChange(ps *Problems, v *View)
 
@@ -50,6 +64,9 @@ type companion interface {
 	// the file too. All nodes have the file by then. conf is its hash, and old is that of
 	// the file that it replaces. If old is "", any file may be there.
 	changeConf(r *rollout, id, conf, old string) []Step
+
+	// beforeRename returns the steps before all nodes restart under a new cluster name.
+	beforeRename(v *View, nodes []string, name string) []Step
 
 	// syncConf makes the companion have the corosync.conf that the cluster runs already.
 	syncConf(v *View, p *Plan, conf *corosyncconf.File)
@@ -65,6 +82,12 @@ type companion interface {
 	// avoidsTwoNode reports whether the companion does not support two_node. It is then
 	// set only while it keeps the cluster quorate during a change.
 	avoidsTwoNode(v *View) bool
+}
+
+// joinMoments are those at which nodes join a cluster, or form a new one.
+type joinMoments interface {
+	// needsQuorumToJoin reports whether the companion can join only members that have quorum.
+	needsQuorumToJoin(v *View) bool
 
 	// adaptRequest adapts the request for a new cluster to the companion.
 	adaptRequest(ps *Problems, s *CreateSpec, facts []*Facts)
@@ -81,7 +104,10 @@ type companion interface {
 
 	// afterJoin returns the steps when all new nodes have joined.
 	afterJoin(ps *Problems, j *joining) []Step
+}
 
+// leaveMoments are those at which nodes leave a cluster.
+type leaveMoments interface {
 	// checkLeave refuses to remove a node that the companion still needs.
 	checkLeave(ps *Problems, v *View, n *ViewNode)
 
@@ -92,6 +118,9 @@ type companion interface {
 
 	// forgetNodes returns the steps on the other nodes when nodes have left the cluster.
 	forgetNodes(v *View, gone []corosyncconf.Node) []Step
+
+	// separateNode returns what matters to the companion if a node continues by itself.
+	separateNode(v *View, n *ViewNode) separation
 
 	// leaveByHand returns the commands that end the membership of a node which clusterctl
 	// cannot reach, or "" if it is enough to remove corosync's files there.
@@ -111,11 +140,19 @@ type leftovers interface {
 	// warnOfRemains warns of everything that stays. Without purge, that is everything.
 	warnOfRemains(ps *Problems, purge bool)
 
-	// purgeStep returns the step that removes what can be removed, when the nodes are out.
-	purgeStep(p *Plan) []Step
+	// planPurgeStep returns the step that removes what can be removed, when the nodes are out.
+	planPurgeStep(p *Plan) []Step
 
-	// purgeAlone returns the steps of a purge for nodes that left earlier.
-	purgeAlone(p *Plan) []Step
+	// planLatePurge returns the steps of a purge for nodes that left earlier.
+	planLatePurge(p *Plan) []Step
+}
+
+// separation is what a companion needs if a node continues by itself.
+type separation struct {
+	warnings       Problems // what the admin must take care of before
+	paths          []string // the companion's state on the node, which is set aside
+	disableStorage string   // the commands that disable shared storage, as the end of a sentence
+	leftToDo       []string // what only the admin can do afterwards
 }
 
 // joining describes nodes that join a cluster.
@@ -196,6 +233,10 @@ func (quietCompanion) joinCluster(*joining, []string, string, node.PlannedFile) 
 func (quietCompanion) afterJoin(*Problems, *joining) []Step                            { return nil }
 func (quietCompanion) leaveCluster(*View) (_, _, _ []Op)                               { return nil, nil, nil }
 func (quietCompanion) forgetNodes(*View, []corosyncconf.Node) []Step                   { return nil }
+func (quietCompanion) warnOfStop(*Problems, *View, []string)                           {}
+func (quietCompanion) beforeRename(*View, []string, string) []Step                     { return nil }
+func (quietCompanion) needsQuorumToJoin(*View) bool                                    { return false }
+func (quietCompanion) separateNode(*View, *ViewNode) separation                        { return separation{} }
 func (quietCompanion) leaveByHand(*View) string                                        { return "" }
 func (quietCompanion) findLeftovers(*View, []string) leftovers                         { return nil }
 func (quietCompanion) formerNodes(*View, []string) []string                            { return nil }

@@ -46,9 +46,15 @@ func (highAvailability) stopOps(v *View, nodes []string) (quiet, check []Op) {
 	return quiet, check
 }
 
+func (ha highAvailability) warnOfStop(ps *Problems, v *View, nodes []string) {
+	if rest, _ := ha.aroundPlan(v, nodes); len(rest) > 0 {
+		ps.Warn(CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too", "HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
+	}
+}
+
 // afterStart starts HA where it is off.
 func (highAvailability) afterStart(v *View, nodes, _ []string, _ bool) []Step {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !v.haOff(v.node(name).Facts) })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !v.isHAOff(v.node(name).Facts) })
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -75,10 +81,10 @@ func haResets(ps *Problems, f *Facts, name string) {
 		"HA holds its watchdog, which resets the node when it has been without quorum for a minute, and with it all its guests")
 }
 
-// haOff reports whether HA is stopped on a node, although it starts at boot on
+// isHAOff reports whether HA is stopped on a node, although it starts at boot on
 // that node or another one. On a node that left and returned, it may not start
 // at boot.
-func (v *View) haOff(f *Facts) bool {
+func (v *View) isHAOff(f *Facts) bool {
 	off := func(unit string) bool { u := f.Units[unit]; return u.Loaded && !u.Running() && v.startsAtBoot(unit) }
 	return f.PVE != nil && (off(lrmUnit) || off(crmUnit))
 }

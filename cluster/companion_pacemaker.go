@@ -152,7 +152,17 @@ func (pacemaker) forgetNodes(v *View, gone []corosyncconf.Node) []Step {
 	}
 	forget := Act{Nodes: with, Soft: true}
 	for _, n := range gone {
-		forget.Ops = append(forget.Ops, Op{Kind: OpForget, Name: n.Label(), N: n.ID})
+		forget.Ops = append(forget.Ops, node.ForgetNode(n.Label(), n.ID))
 	}
 	return []Step{{ID: "forget", What: "have pacemaker forget " + problem.AndList(namesOf(gone)) + " (cannot be undone)", Class: ClassPrepare, Do: forget}}
+}
+
+func (pacemaker) separateNode(_ *View, n *ViewNode) (s separation) {
+	if n.Facts != nil && n.Facts.CIB {
+		s.paths = []string{CIBPath}
+	}
+	if n.Facts != nil && n.Facts.Units["pacemaker"].Loaded {
+		s.leftToDo = []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; pacemaker's configuration is " + CIBPath + ".bak"}
+	}
+	return s
 }

@@ -328,3 +328,5 @@ func (v *View) catchUp(id string, names []string) []Step {
 
 // restartPmxcfs restarts pmxcfs as OpPmxcfs describes. conf is the hash of corosync.conf.
 func restartPmxcfs(how, conf string) Op { return Op{Kind: OpPmxcfs, Name: how, Blob: conf} }
+
+func (pmxcfs) needsQuorumToJoin(v *View) bool { return v.isPVE() }

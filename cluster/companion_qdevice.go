@@ -156,3 +156,11 @@ func warnOfOddNodes(ps *Problems, device *corosyncconf.Device, nodes int) {
 			"the quorum device gains nothing with %d nodes, and while its host is down one node less may fail", nodes)
 	}
 }
+
+// beforeRename gets new certificates. The arbiter knows the cluster by the name in them.
+func (qdevice) beforeRename(v *View, nodes []string, name string) []Step {
+	if !v.hasDevice() {
+		return nil
+	}
+	return []Step{certifyStep(nodes, name)}
+}

@@ -380,8 +380,10 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
 	back.Links, back.Version = r.linked, c.old.ConfigVersion()
 	stage, swap := r.installSteps(what, c)
 	p.Steps = append(p.Steps, stage)
-	if name := c.conf.Config().Totem.ClusterName; v.hasDevice() && name != c.old.Config().Totem.ClusterName {
-		p.Steps = append(p.Steps, certifyStep(r.nodes, name)) // the host of the device knows the cluster by the name in its certificates
+	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
+		for _, beside := range companions {
+			p.Steps = append(p.Steps, beside.beforeRename(v, r.nodes, name)...)
+		}
 	}
 	first, last := v.aroundPlan(names)
 	before, after := v.aroundStop(serviceStop{nodes: names, id: fmt.Sprint(r.count)}) // changeConf waits for the quorum that a companion needs

@@ -69,7 +69,7 @@ func PlanCreate(s CreateSpec, facts []*Facts, key []byte) (*Plan, error) {
 		}
 	}
 	if len(running) > 0 {
-		p.Steps = append(p.Steps, stopDefault(running))
+		p.Steps = append(p.Steps, planDefaultStop(running))
 	}
 	j := newJoining(nil, facts)
 	p.Steps = append(p.Steps, j.beforeJoin(&p.Notes)...)
@@ -127,9 +127,9 @@ func (s CreateSpec) checkNodes(ps *Problems, facts []*Facts) (CreateSpec, []coro
 	return s, s.placeNodes(ps, facts)
 }
 
-// stopDefault returns the step that stops corosync and its companions on nodes that
+// planDefaultStop returns the step that stops corosync and its companions on nodes that
 // run another configuration, such as the distribution's default.
-func stopDefault(nodes []string) Step {
+func planDefaultStop(nodes []string) Step {
 	var none *View // that configuration has no quorum device
 	return Step{
 		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + ", which runs another configuration", Class: ClassStop,

@@ -103,7 +103,7 @@ func (v *View) warnNotStopped(ps *Problems, leaving []*ViewNode) {
 func (d *deleting) planPurge(remains []leftovers) {
 	p, steps := d.plan, []Step(nil)
 	for _, l := range remains {
-		steps = append(steps, l.purgeStep(p)...)
+		steps = append(steps, l.planPurgeStep(p)...)
 	}
 	at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Stands != "" })
 	if at < 0 {
@@ -132,7 +132,7 @@ func planPurge(left []string, s DeleteSpec, v *View) (*Plan, error) {
 	p.Notes = ps
 	p.Quorum = v.unchangedQuorum(v.Conf.Config())
 	for _, l := range remains {
-		p.Steps = append(p.Steps, l.purgeAlone(p)...)
+		p.Steps = append(p.Steps, l.planLatePurge(p)...)
 	}
 	return p, nil
 }

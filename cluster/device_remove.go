@@ -61,7 +61,7 @@ func (r *rollout) planNoDevice() error {
 	off := node.ActOn(r.nodes, node.DisableUnit(qdeviceUnit), unregisterDevice(), node.MoveAside(CertificatePath))
 	swap := r.lastStep("swap")
 	if at := findReload(swap.Undo); at >= 0 { // members that were apart may expect the votes of offline nodes again
-		swap.Undo = slices.Insert(swap.Undo, at, Act{Nodes: node.MemberNames(r.members), One: true, Ops: []Op{tryExpected(present)}})
+		swap.Undo = slices.Insert(swap.Undo, at, Act{Nodes: node.MemberNames(r.members), One: true, Ops: []Op{node.TryExpectVotes(present)}})
 	}
 	swap.Undo = append(swap.Undo, off)
 	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {

@@ -2,8 +2,8 @@
 // cluster are, plans a change, carries the plan out, and rolls it back if a step
 // fails.
 //
-// A program that uses this package begins with a Client. It has one method for each
-// task, such as Create and Add.
+// A program that uses this package begins with a Client. Each task is one call: Create,
+// Add, Status, or Change with a planner such as PlanDelete.
 //
 // These nouns appear in most files:
 //
@@ -37,7 +37,7 @@
 //	rollout.go                         brings a new corosync.conf to all nodes
 //	link*.go                           links and rings, and nodes whose addresses have changed
 //	device_*.go                        quorum devices
-//	network*.go                        the nodes' own networks
+//	network*.go                        the nodes' own networks; network_trial.go has the order of the nodes
 //	prepare.go preparation.go          packages and open ports of new machines
 //	companion*.go                      services beside corosync; whether a stop would fence a node
 //

@@ -232,8 +232,7 @@ func (d *diagnosis) fixBySync(c *Cause, n *ViewNode) {
 		return
 	}
 	f := fix{verb: fixSync}
-	if n != nil && n.isActive() && n.Facts.Conf.Err == nil && n.Facts.Runtime.Err == nil && n.Facts.Conf.File != nil &&
-		slices.Contains(d.parts[0].seen, n) && n.Facts.Conf.File.ConfigVersion() == n.Facts.SeenState().Version && !d.v.hasClusterFile(n.Facts) {
+	if slices.Contains(d.parts[0].seen, n) && isRunningOwnFile(n.Facts) && !d.v.hasClusterFile(n.Facts) {
 		for _, o := range d.parts[0].seen {
 			if d.v.hasClusterFile(o.Facts) && f.from == "" {
 				f.from = o.Name

@@ -144,7 +144,7 @@ func planKeyMode(names []string, v *View) (*Plan, error) {
 		nodes := with[hash]
 		p.Steps = append(p.Steps, Step{
 			ID: fmt.Sprintf("keymode-%d", i+1), What: "let only root read the key on " + problem.AndList(nodes), Class: ClassPrepare,
-			Do:   Act{Nodes: nodes, Ops: []Op{{Kind: OpPut, Path: KeyPath, Blob: hash, Base: hash, Mode: "0400"}}},
+			Do:   node.ActOn(nodes, node.ProtectKey(hash)),
 			Undo: []Act{node.ActOn(nodes, node.RestoreFile(KeyPath))},
 		})
 	}
@@ -198,7 +198,7 @@ func PlanMend(v *View) (*Plan, error) {
 		Undo:   []Act{node.ActOn(names, node.RestoreFile(ConfPath))},
 		Stands: "all have a corosync.conf that corosync takes",
 	})
-	p.Steps = append(p.Steps, startAll(names, Want{Members: members, Quorate: t.Quorate, Links: monitoredLinks(conf), Soft: true, Deadline: formTime(len(names))}, nil)...)
+	p.Steps = append(p.Steps, planStartOfAll(names, Want{Members: members, Quorate: t.Quorate, Links: monitoredLinks(conf), Soft: true, Deadline: formTime(len(names))}, nil)...)
 	return p, nil
 }
 

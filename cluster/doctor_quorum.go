@@ -38,7 +38,7 @@ func (d *diagnosis) findQuorumLoss() {
 	if len(startable) > 0 {
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	}
-	if d.deeperGivesQuorum(q) || len(d.parts) > 1 {
+	if d.canDeeperFixGiveQuorum(q) || len(d.parts) > 1 {
 		c.rank = rankNode // the causes that keep the other nodes out come first
 	}
 }
@@ -74,9 +74,9 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 	return away, startable
 }
 
-// deeperGivesQuorum tells whether fixing other causes would give quorum: the missing nodes
+// canDeeperFixGiveQuorum tells whether fixing other causes would give quorum: the missing nodes
 // that have such a cause have enough votes.
-func (d *diagnosis) deeperGivesQuorum(q quorum.Status) bool {
+func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 	votes := q.Total
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
@@ -100,9 +100,9 @@ func (d *diagnosis) wayBack(code Code, q quorum.Status, startable []string) stri
 		}
 	}
 	away, _ := d.offlineNodes()
-	apart := slices.DeleteFunc(slices.Clone(away), func(name string) bool { return !d.isRunning(name) })
-	if len(apart) > 0 { // lowering the expected votes would make two clusters
-		text := "fix what keeps " + problem.AndList(apart) + ", where corosync runs, apart from the others"
+	separatedNodes := slices.DeleteFunc(slices.Clone(away), func(name string) bool { return !d.isRunning(name) })
+	if len(separatedNodes) > 0 { // lowering the expected votes would make two clusters
+		text := "fix what keeps " + problem.AndList(separatedNodes) + ", where corosync runs, apart from the others"
 		if len(startable) > 0 {
 			text += "; start " + problem.AndList(startable)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/sim"
+	"clusterctl/ssh"
 )
 
 // threeMachines returns a Client for simulated machines. A program that manages
@@ -75,4 +76,20 @@ func ExampleClient_Change() {
 	}
 	fmt.Println("changed:", task.Done)
 	// Output: changed: true
+}
+
+// Real machines are reached as ssh(1) reaches them.
+func ExampleClient_Status() {
+	dialer, err := ssh.NewDialer(ssh.Options{Login: "root"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = dialer.Close() }()
+	client := &cluster.Client{Connector: &cluster.Connector{Dialer: dialer}}
+	status, err := client.Status(context.Background(), []cluster.PlanNode{{Name: "n1"}})
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	fmt.Println("quorate:", status.Quorum.Quorate)
 }

@@ -41,6 +41,12 @@ func (v *View) hasClusterFile(f *Facts) bool {
 	return f.Conf.Hash == node.Hash(v.Conf.Bytes()) && f.Conf.Err == nil
 }
 
+// isRunningOwnFile reports whether corosync runs the version of the node's own corosync.conf, which
+// need not be the cluster's.
+func isRunningOwnFile(f *Facts) bool {
+	return f.Conf.File != nil && f.Conf.Err == nil && f.Conf.File.ConfigVersion() == f.SeenState().Version
+}
+
 // verdict judges the file of one node.
 func (j fileJudge) verdict(f *Facts) fileVerdict {
 	switch c := f.Conf; {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/node"
@@ -155,7 +154,7 @@ func (v *View) checkRekeyable(ps *Problems, leaving []*ViewNode) (away []*ViewNo
 	case conf.Totem.KeyFile != KeyPath:
 		ps.Add(CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload", "totem.keyfile says that the key is %s; only %s is changed", conf.Totem.KeyFile, KeyPath)
 		return nil
-	case v.keyInConf():
+	case v.hasKeyInConf():
 		ps.Add(CodeKeyElsewhere, "", "move it to "+KeyPath+" on every node first", "the key stands in corosync.conf itself, as totem.key")
 		return nil
 	}
@@ -261,12 +260,12 @@ func (r *rollout) stageEarly() {
 // with it. The reload is not guarded: if members have fallen out, it brings them back. key is
 // the hash of the key, and how is Op.Name.
 func (r *rollout) planReread(reload *Act, key, how string) {
-	reload.One, reload.Conf, reload.Ops = false, "", []Op{{Kind: OpReread, Path: KeyPath, Blob: key, N: r.members[0].ID, Name: how}}
+	reload.One, reload.Conf, reload.Ops = false, "", []Op{node.RereadKey(key, r.members[0].ID, how)}
 }
 
-// keyInConf reports whether corosync.conf itself contains the key, as
+// hasKeyInConf reports whether corosync.conf itself contains the key, as
 // totem.key.
-func (v *View) keyInConf() bool {
+func (v *View) hasKeyInConf() bool {
 	return slices.ContainsFunc(v.Conf.Root().Sections("totem"), func(s *corosyncconf.Section) bool { _, there := s.Get("key"); return there })
 }
 
@@ -294,7 +293,7 @@ func (d *deleting) lockOutByKey(key []byte) error {
 	// The note is written before the nodes are off the list, and they are out for good after
 	// the last step so far.
 	stage := d.roll.lastStep("stage")
-	stage.Do.Ops = append(stage.Do.Ops, Op{Kind: OpOwe, Path: OwedPath, Blob: d.roll.keyHash(), Name: strings.Join(viewNames(leaving), " ")})
+	stage.Do.Ops = append(stage.Do.Ops, node.NoteOldKey(d.roll.keyHash(), viewNames(leaving)))
 	stage.Undo[0].Ops = append(stage.Undo[0].Ops, node.RestoreFile(OwedPath))
 	d.plan.Steps[len(d.plan.Steps)-1].Stands = d.whatIsReached()
 	if len(away) == 0 {

@@ -559,7 +559,7 @@ func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
 	}
 	r.plan.Steps = append(r.plan.Steps, Step{
 		ID: fmt.Sprintf("reach-%d", link), What: "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link), Class: ClassPrepare,
-		Do: Act{Nodes: r.nodes, Ops: []Op{{Kind: OpReach, Name: strings.Join(list, " ")}}},
+		Do: node.ActOn(r.nodes, node.ReachAddresses(list)),
 	})
 }
 

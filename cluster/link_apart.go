@@ -28,16 +28,16 @@ type linkPlanner func(s LinkChange, v *View) (*Plan, error)
 // planReunion calls plan for a change of addresses. Nodes that are cut off because of their
 // old addresses get extra steps, which bring them back.
 func planReunion(s LinkChange, v *View, plan linkPlanner) (*Plan, error) {
-	apart := v.separatedBy(s)
-	if len(apart) == 0 {
+	separatedNodes := v.separatedBy(s)
+	if len(separatedNodes) == 0 {
 		return plan(s, v)
 	}
-	p, err := plan(s, v.withStopped(apart))
+	p, err := plan(s, v.withStopped(separatedNodes))
 	if err != nil {
 		return nil, err
 	}
 	var ps Problems
-	for _, name := range apart {
+	for _, name := range separatedNodes {
 		v.checkFencingAtStop(&ps, v.node(name))
 	}
 	if err := ps.Err(); err != nil {
@@ -46,14 +46,14 @@ func planReunion(s LinkChange, v *View, plan linkPlanner) (*Plan, error) {
 	p.Notes = append(p.Notes, ps...)
 	p.RelyOn(v.ReachedFacts()...)
 
-	stop := unitStep("stop-apart", OpStop, "corosync", apart)
-	stop.What += fmt.Sprintf(", %s apart from the others", singularOrPlural(len(apart), "which is", "which are"))
+	stop := unitStep("stop-apart", OpStop, "corosync", separatedNodes)
+	stop.What += fmt.Sprintf(", %s apart from the others", singularOrPlural(len(separatedNodes), "which is", "which are"))
 	v.checkBeforeStop(&stop)
-	start := unitStep("start-apart", OpStart, "corosync", apart)
-	start.Undo = []Act{node.ActOn(apart, append(v.onCompanions(node.StopUnit), node.StopUnit("corosync"))...)} // undoing the step stop-apart starts corosync again
+	start := unitStep("start-apart", OpStart, "corosync", separatedNodes)
+	start.Undo = []Act{node.ActOn(separatedNodes, append(v.onCompanions(node.StopUnit), node.StopUnit("corosync"))...)} // undoing the step stop-apart starts corosync again
 	conf := v.effectiveConfig()
 	start.Do.Want = &Want{Members: v.runningMembers(nil), Quorate: true, Deadline: formTime(len(conf.Nodes))}
-	before, after := v.aroundStop(serviceStop{apart, "apart", true})
+	before, after := v.aroundStop(serviceStop{separatedNodes, "apart", true})
 	first := 1 + lastStanding(p.Steps) // a rollback ends at a step that stands, and would leave these nodes stopped
 	p.Steps = slices.Concat(p.Steps[:first], before, []Step{stop}, p.Steps[first:], []Step{start}, after)
 	return p, nil
@@ -78,19 +78,19 @@ func (v *View) separatedBy(s LinkChange) []string {
 	if len(stays) != 1 {
 		return nil
 	}
-	var apart []string
+	var separatedNodes []string
 	for _, p := range partitions(v) {
 		if slices.Equal(p.ids, stays[0].ids) {
 			continue
 		}
-		if !v.allMove(s, p) {
+		if !v.isMoveOfAll(s, p) {
 			return nil
 		}
 		for _, n := range p.seen {
-			apart = append(apart, n.Name)
+			separatedNodes = append(separatedNodes, n.Name)
 		}
 	}
-	return apart
+	return separatedNodes
 }
 
 // quorateBefore returns the partitions that have quorum and keep it while s is carried out.
@@ -100,15 +100,15 @@ func (v *View) separatedBy(s LinkChange) []string {
 // node, both are returned.
 func (v *View) quorateBefore(s LinkChange) []*partition {
 	all := slices.DeleteFunc(partitions(v), func(p *partition) bool { return !p.isQuorate() })
-	stay := slices.DeleteFunc(slices.Clone(all), func(p *partition) bool { return v.allMove(s, p) })
+	stay := slices.DeleteFunc(slices.Clone(all), func(p *partition) bool { return v.isMoveOfAll(s, p) })
 	if len(all) > 1 && len(stay) > 0 {
 		return stay
 	}
 	return all[:min(1, len(all))]
 }
 
-// allMove tells whether s gives every node of a partition another address.
-func (v *View) allMove(s LinkChange, p *partition) bool {
+// isMoveOfAll tells whether s gives every node of a partition another address.
+func (v *View) isMoveOfAll(s LinkChange, p *partition) bool {
 	return !slices.ContainsFunc(p.seen, func(n *ViewNode) bool { return !v.getsOtherAddress(s, n) })
 }
 

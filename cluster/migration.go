@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
@@ -45,7 +46,7 @@ func (s MigrationSpec) Check() error {
 	if s.Type != "" && !slices.Contains(migrationTypes, s.Type) {
 		ps.Add(CodeBadOption, "", "", "--type %s: use secure or insecure", s.Type)
 	}
-	if s.Network != "" && !migrationNetwork(s.Network) {
+	if s.Network != "" && !isMigrationNetwork(s.Network) {
 		ps.Add(CodeBadLink, "", networkRemedy(s.Network, "write it with its prefix length, as in 10.0.0.0/24"), "--network %q is not a network", s.Network)
 	}
 	return ps.Err()
@@ -53,9 +54,9 @@ func (s MigrationSpec) Check() error {
 
 var migrationTypes = []string{"secure", "insecure"}
 
-// migrationNetwork tells whether Proxmox VE accepts text as a network (JSONSchema.pm,
+// isMigrationNetwork tells whether Proxmox VE accepts text as a network (JSONSchema.pm,
 // pve_verify_cidr).
-func migrationNetwork(text string) bool {
+func isMigrationNetwork(text string) bool {
 	p, err := netip.ParsePrefix(text)
 	return err == nil && p.Bits() >= 8
 }
@@ -119,7 +120,7 @@ func parseMigration(text string) (typ, network string, err error) {
 			return "", "", fmt.Errorf("it has an option %q", key)
 		case key == "type" && !slices.Contains(migrationTypes, value):
 			return "", "", fmt.Errorf("its type is %q", value)
-		case key == "network" && !migrationNetwork(value):
+		case key == "network" && !isMigrationNetwork(value):
 			return "", "", fmt.Errorf("its network is %q", value)
 		}
 		given[key] = value
@@ -284,7 +285,7 @@ func (v *View) Migration() (Migration, Problems, error) {
 // networkGiven returns the valid network in Text, even if Proxmox VE ignores Text.
 func (m Migration) networkGiven() string {
 	for part := range strings.SplitSeq(m.Text, ",") {
-		if key, value, _ := strings.Cut(part, "="); strings.TrimSpace(key) == "network" && migrationNetwork(strings.TrimSpace(value)) {
+		if key, value, _ := strings.Cut(part, "="); strings.TrimSpace(key) == "network" && isMigrationNetwork(strings.TrimSpace(value)) {
 			return strings.TrimSpace(value)
 		}
 	}
@@ -386,8 +387,8 @@ func PlanMigration(s MigrationSpec, v *View) (*Plan, Migration, error) {
 	nodes, after := v.writableMembers(), p.AddBlob(text)
 	p.Steps = []Step{{
 		ID: "migration", What: "put it into " + PVEDatacenterPath, Class: ClassSwitch,
-		Do:   Act{Nodes: nodes, One: true, Ops: []Op{{Kind: OpShare, Path: PVEDatacenterPath, Blob: after, Base: before}}},
-		Undo: []Act{{Nodes: nodes, One: true, Ops: []Op{{Kind: OpShare, Path: PVEDatacenterPath, Blob: before, Base: after, Name: "back"}}}},
+		Do:   Act{Nodes: nodes, One: true, Ops: []Op{node.ShareFile(PVEDatacenterPath, before, after)}},
+		Undo: []Act{{Nodes: nodes, One: true, Ops: []Op{node.UndoShareFile(PVEDatacenterPath, before, after)}}},
 	}}
 	return p, now, nil
 }

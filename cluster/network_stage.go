@@ -45,7 +45,9 @@ func planUnstage(emptyPending []*nodeChange) []Step {
 func (c *nodeChange) planStaging(p *Plan) Op {
 	path := c.Node + ":" + PendingPath
 	p.Diff += corosyncconf.UnifiedDiff(c.Node+":"+InterfacesPath, path, c.File.Bytes(), c.file.Bytes())
-	return Op{Kind: OpWrite, Path: InterfacesPath, Blob: p.AddBlob(c.file.Bytes()), Base: node.Hash(c.File.Bytes()), Mode: "0644", Node: c.Node}
+	op := p.InterfacesFile(c.file.Bytes()).Write(node.Hash(c.File.Bytes()))
+	op.Node = c.Node
+	return op
 }
 
 // guardPending returns the operation that refuses if the file at PendingPath was changed since the

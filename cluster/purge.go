@@ -282,10 +282,10 @@ func (l *pveLeftovers) warnOfRemains(ps *Problems, purge bool) {
 	}
 }
 
-// purgeStep returns the step that removes everything except guests, or nil if
+// planPurgeStep returns the step that removes everything except guests, or nil if
 // there is nothing. Files come before directories, because a node that has left
 // is recognized by its directory.
-func (l *pveLeftovers) purgeStep(p *Plan) []Step {
+func (l *pveLeftovers) planPurgeStep(p *Plan) []Step {
 	files, dirs := l.purgeOps(p)
 	if len(files)+len(dirs) == 0 {
 		return nil
@@ -315,7 +315,7 @@ func (l *pveLeftovers) purgeWords(dirs bool) []string {
 func (l *pveLeftovers) purgeOps(p *Plan) (files, dirs []Op) {
 	for _, file := range slices.Sorted(maps.Keys(l.files)) {
 		if was, is := l.pve.Files[file], l.files[file]; was != is {
-			files = append(files, Op{Kind: OpShare, Path: "/etc/pve/" + file, Blob: p.AddBlob([]byte(is)), Base: node.Hash([]byte(was))})
+			files = append(files, node.ShareFile("/etc/pve/"+file, node.Hash([]byte(was)), p.AddBlob([]byte(is))))
 		}
 	}
 	for _, name := range l.names {
@@ -326,17 +326,17 @@ func (l *pveLeftovers) purgeOps(p *Plan) (files, dirs []Op) {
 	return files, dirs
 }
 
-// purgeAlone returns the steps of a purge for nodes that left earlier. The
+// planLatePurge returns the steps of a purge for nodes that left earlier. The
 // files come first, and are restored if that step fails. Then each directory
 // has a step of its own, which cannot be undone.
-func (l *pveLeftovers) purgeAlone(p *Plan) []Step {
+func (l *pveLeftovers) planLatePurge(p *Plan) []Step {
 	var steps []Step
 	on := []string{l.on}
 	files, dirs := l.purgeOps(p)
 	if len(files) > 0 {
 		back := Act{Nodes: on}
 		for _, o := range slices.Backward(files) {
-			back.Ops = append(back.Ops, Op{Kind: OpShare, Path: o.Path, Blob: p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), Base: o.Blob, Name: "back"})
+			back.Ops = append(back.Ops, node.UndoShareFile(o.Path, p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), o.Blob))
 		}
 		steps = append(steps, Step{
 			ID: "purge", What: fmt.Sprintf("take %s out of /etc/pve: %s (each file is kept beside as .bak)", problem.AndList(l.names), problem.AndList(l.purgeWords(false))), Class: ClassPrepare,

@@ -304,7 +304,7 @@ func regainOps(from, to corosyncconf.Config) []Op {
 	for _, n := range to.Nodes {
 		for _, old := range from.Nodes {
 			if old.ID == n.ID && n.Votes > old.Votes {
-				ops = append(ops, Op{Kind: OpVotes, N: n.ID, Name: strconv.Itoa(n.Votes)})
+				ops = append(ops, node.GiveVotes(n.ID, n.Votes))
 			}
 		}
 	}
@@ -319,11 +319,8 @@ func expectFewer(from, to corosyncconf.Config) []Op {
 	if to.DeviceVotes() == 0 || to.DeviceVotes() >= from.DeviceVotes() {
 		return nil
 	}
-	return []Op{tryExpected(to.ExpectedVotes())}
+	return []Op{node.TryExpectVotes(to.ExpectedVotes())}
 }
-
-// tryExpected makes the partition expect so many votes, if corosync accepts that.
-func tryExpected(votes int) Op { return Op{Kind: OpExpect, N: uint32(votes), Name: "try"} }
 
 // findReload returns the index of the act that reloads.
 func findReload(acts []Act) int {

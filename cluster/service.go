@@ -175,7 +175,7 @@ func PlanStart(s ServiceSpec, v *View) (*Plan, error) {
 	p.Quorum = QuorumRange{Before: before, Lowest: before, After: quorumPoint(after)}
 	if len(names) > 0 {
 		for _, n := range v.Nodes { // nodes that run already must see the new members
-			if n.isActive() && n.Conf != nil && n.Facts.Conf.Hash == files.hash {
+			if n.isActive() && n.Conf != nil && v.hasClusterFile(n.Facts) {
 				members = append(members, Member{Name: n.Name, ID: n.Conf.ID})
 			}
 		}
@@ -189,26 +189,26 @@ func PlanStart(s ServiceSpec, v *View) (*Plan, error) {
 			before.Votes, before.Expected, problem.AndList(v.nodesWithout(running)))
 	}
 	seen := &Want{Members: members, Quorate: after.Quorate, Links: monitoredLinks(conf), Soft: true, Deadline: formTime(len(conf.Nodes))}
-	companions, last := v.afterStart(nodes, names, after.Quorate)
+	companionSteps, last := v.afterStart(nodes, names, after.Quorate)
 	switch {
 	case len(names) > 0 && (s.All || s.Each):
-		p.Steps = startAll(names, *seen, companions)
+		p.Steps = planStartOfAll(names, *seen, companionSteps)
 	case len(names) > 0:
 		start := unitStep("start", OpStart, "corosync", names)
 		start.Do.Want = seen
-		p.Steps = append([]Step{start}, companions...)
+		p.Steps = append([]Step{start}, companionSteps...)
 	default:
-		p.Steps = companions
+		p.Steps = companionSteps
 	}
 	p.Steps = append(p.Steps, last...)
 	return p, nil
 }
 
-// startAll returns the steps that start everything that can be started, as
+// planStartOfAll returns the steps that start everything that can be started, as
 // after a power cut. A node that does not start must not keep the others down,
 // so nothing is undone. At the end, missing nodes or missing quorum are an
 // error. The companions start before that.
-func startAll(names []string, seen Want, companions []Step) []Step {
+func planStartOfAll(names []string, seen Want, companionSteps []Step) []Step {
 	const stands = "what could be started runs"
 	start := unitStep("start", OpStart, "corosync", names)
 	start.Do.Soft, start.Stands = true, stands
@@ -216,10 +216,10 @@ func startAll(names []string, seen Want, companions []Step) []Step {
 	most.Most, all.Quorate, all.Deadline = true, true, 10*time.Second
 	form := Step{ID: "form", What: "wait until they form one cluster", Class: ClassStart, Do: Act{Nodes: names, Soft: true, Want: &most}}
 	rest := Step{ID: "rest", What: "check that all came up", Class: ClassStart, Do: Act{Nodes: names, Ops: []Op{node.StartUnit("corosync")}, Want: &all}}
-	for i := range companions {
-		companions[i].Do.Soft, companions[i].Stands = true, stands
+	for i := range companionSteps {
+		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, stands
 	}
-	return slices.Concat([]Step{start, form}, companions, []Step{rest})
+	return slices.Concat([]Step{start, form}, companionSteps, []Step{rest})
 }
 
 // PlanStop plans the stop of nodes. A plan without steps means that none of
@@ -261,17 +261,17 @@ func PlanStop(s ServiceSpec, v *View) (*Plan, error) {
 		return p, nil
 	}
 	p.Steps, _ = v.aroundPlan(names)
-	if len(p.Steps) > 0 {
-		p.Notes.Warn(CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too", "HA does not watch over the guests on %s until it is started again", problem.AndList(names))
+	for _, c := range companions {
+		c.warnOfStop(&p.Notes, v, names)
 	}
-	companions, _ := v.aroundStop(serviceStop{nodes: names})
+	companionSteps, _ := v.aroundStop(serviceStop{nodes: names})
 	stop := unitStep("stop", OpStop, "corosync", names)
 	stop.Do.Want = &Want{Members: v.runningMembers(names), Gone: ids, Quorate: after.Quorate, Deadline: formTime(len(conf.Nodes))}
 	if !s.All {
 		stop.Do.Leave = ids
 	}
 	v.checkBeforeStop(&stop)
-	p.Steps = append(append(p.Steps, companions...), stop)
+	p.Steps = append(append(p.Steps, companionSteps...), stop)
 	return p, nil
 }
 

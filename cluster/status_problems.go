@@ -270,7 +270,7 @@ func diagnosePmxcfs(ps *Problems, v *View, n *ViewNode) {
 	p := n.Facts.PVE
 	switch {
 	case !v.checkPVEConf(ps, n):
-	case v.haOff(n.Facts) && n.Facts.Holder == nil:
+	case v.isHAOff(n.Facts) && n.Facts.Holder == nil:
 		remedy := problem.ToolCommand("start", n.Name)
 		if !n.Facts.Units[lrmUnit].Enabled || !n.Facts.Units[crmUnit].Enabled {
 			remedy = n.commandOnNode("systemctl enable --now pve-ha-crm pve-ha-lrm")

@@ -71,7 +71,7 @@ func newSyncing(v *View) *syncing {
 	}
 	for _, n := range sy.mainPartition().seen {
 		c := n.Facts.Conf
-		if c.File == nil || c.Err != nil || c.File.ConfigVersion() != n.Facts.SeenState().Version {
+		if !isRunningOwnFile(n.Facts) {
 			continue
 		}
 		if !slices.ContainsFunc(sy.runs, func(f *ViewNode) bool { return f.Facts.Conf.Hash == c.Hash }) {
@@ -196,13 +196,13 @@ func (n *ViewNode) checkUnlisted(ps *Problems) {
 // into effect.
 func (sy *syncing) checkReload(ps *Problems, truth *corosyncconf.File) {
 	sy.view.checkRingNames(ps)
-	apart := slices.DeleteFunc(slices.Clone(sy.keys), func(name string) bool { return !sy.view.node(name).isActive() })
+	separatedNodes := slices.DeleteFunc(slices.Clone(sy.keys), func(name string) bool { return !sy.view.node(name).isActive() })
 	switch {
 	case len(sy.parts) > 1:
 		ps.Add(CodePartition, "", "fix the network between them first; "+problem.ToolCommand("status")+" shows it",
 			"the cluster is split into %d partitions that run different configurations", len(sy.parts))
-	case len(apart) > 0:
-		ps.Add(CodeKeyDrift, "", "stop "+problem.AndList(apart)+" first, then run this again", "a reload would cut off %s, whose authkey is another", problem.AndList(apart))
+	case len(separatedNodes) > 0:
+		ps.Add(CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again", "a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
 	}
 	if len(sy.runs) == 1 { // it is known which file runs
 		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, truth, node.OldestRelease(sy.view.ReachedFacts())) {

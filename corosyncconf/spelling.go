@@ -12,7 +12,7 @@ func closestWord(word string, words []string) string {
 	}
 	best, nearest := "", min(2, len(word)/3)+1
 	for _, w := range words {
-		if apart := len(w) - len(word); max(apart, -apart) >= nearest {
+		if lengthGap := len(w) - len(word); max(lengthGap, -lengthGap) >= nearest {
 			continue // at least so many letters are added or left out
 		}
 		if d := editDistance(word, w); d < nearest {

@@ -1,7 +1,8 @@
 // Package node describes one machine of a cluster, and what is done there.
 //
 //   - Facts are what clusterctl has read from a machine.
-//   - An Identity decides which node of the cluster a machine is.
+//   - An Identity decides which node of the cluster a machine is. During an operation,
+//     Entry.IsMachineOf does.
 //   - A Plan has Steps, a Step has Acts, and an Act has Ops. An Op is one action on one node.
 //   - A Want is the state of the cluster that an Act waits for.
 //   - An Entry is one operation in the journal of a node.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"clusterctl/corosyncconf"
 )
@@ -44,7 +46,7 @@ const (
 	OpWrite    OpKind = "write"    // write Blob to Path.new with the mode Mode
 	OpRekey    OpKind = "rekey"    // refuse if the running corosync accepts a new key only when it starts
 	OpHasten   OpKind = "hasten"   // make corosync ask for a message that it missed at the first token, until the next reload
-	OpReread   OpKind = "reread"   // make corosync run its corosync.conf, with the key Blob from Path; node id N requests a reload at once, other nodes only if that reload does not reach them; Name is RereadFirst, RereadAgain or ""
+	OpReread   OpKind = "reread"   // reload with a new key: see RereadKey
 	OpReach    OpKind = "reach"    // check that each address in Name answers
 	OpPublish  OpKind = "publish"  // put Blob into /etc/pve, if it is the node's own corosync.conf; refused if the file there is not Base
 	OpShare    OpKind = "share"    // put Blob into /etc/pve as Path; if the file there is not Base, this is refused, or skipped with Name "back"
@@ -140,6 +142,49 @@ func RestartAfter(step, unit string) Op { return Op{Kind: OpAgain, Unit: unit, N
 // ExpectVotes makes the node's partition expect so many votes.
 func ExpectVotes(votes int) Op { return Op{Kind: OpExpect, N: uint32(votes)} }
 
+// TryExpectVotes is ExpectVotes, but it is no error if corosync refuses.
+func TryExpectVotes(votes int) Op { return Op{Kind: OpExpect, N: uint32(votes), Name: "try"} }
+
+// GiveVotes gives a member so many votes until the next reload.
+func GiveVotes(member ID, votes int) Op {
+	return Op{Kind: OpVotes, N: member, Name: strconv.Itoa(votes)}
+}
+
+// ForgetNode makes pacemaker forget a node.
+func ForgetNode(name string, id ID) Op { return Op{Kind: OpForget, Name: name, N: id} }
+
+// ReachAddresses checks that each address answers.
+func ReachAddresses(addresses []string) Op {
+	return Op{Kind: OpReach, Name: strings.Join(addresses, " ")}
+}
+
+// RereadKey makes corosync run its corosync.conf with the key that has this hash. The member
+// requester asks for a reload at once. The others do so only if that reload does not reach them.
+// round is RereadFirst, RereadAgain or "".
+func RereadKey(hash string, requester ID, round string) Op {
+	return Op{Kind: OpReread, Path: KeyPath, Blob: hash, N: requester, Name: round}
+}
+
+// NoteOldKey remembers that nodes which have left still have the key with this hash.
+func NoteOldKey(hash string, nodes []string) Op {
+	return Op{Kind: OpOwe, Path: OwedPath, Blob: hash, Name: strings.Join(nodes, " ")}
+}
+
+// ProtectKey lets only root read the key, which must have this hash.
+func ProtectKey(hash string) Op {
+	return Op{Kind: OpPut, Path: KeyPath, Blob: hash, Base: hash, Mode: "0400"}
+}
+
+// ShareFile replaces a file in /etc/pve. before and after are hashes, or Absent.
+func ShareFile(path, before, after string) Op {
+	return Op{Kind: OpShare, Path: path, Blob: after, Base: before}
+}
+
+// UndoShareFile undoes ShareFile, unless someone has changed the file since.
+func UndoShareFile(path, before, after string) Op {
+	return Op{Kind: OpShare, Path: path, Blob: before, Base: after, Name: "back"}
+}
+
 // MoveAside renames a file or a directory to path.bak.
 func MoveAside(path string) Op { return Op{Kind: OpAside, Path: path} }
 
@@ -165,6 +210,11 @@ func (p *Plan) ConfFile(conf *corosyncconf.File) PlannedFile {
 
 // KeyFile adds an authkey to the plan.
 func (p *Plan) KeyFile(key []byte) PlannedFile { return PlannedFile{KeyPath, "0400", p.AddBlob(key)} }
+
+// InterfacesFile adds a node's /etc/network/interfaces to the plan.
+func (p *Plan) InterfacesFile(text []byte) PlannedFile {
+	return PlannedFile{InterfacesPath, "0644", p.AddBlob(text)}
+}
 
 // Put installs the file, whatever was there before.
 func (f PlannedFile) Put() Op { return Op{Kind: OpPut, Path: f.Path, Blob: f.Hash, Mode: f.mode} }

@@ -87,7 +87,7 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 // Each key that something goes by is among those that a node is asked for: what a reload can change, or it could not be
 // awaited, and what corosync says of itself.
 func TestKeysThatAReloadChangesAreRead(t *testing.T) {
-	_, asked, _ := strings.Cut(node.RuntimeScript, "begin cmap corosync-cmapctl ")
+	_, asked, _ := strings.Cut(node.RuntimeScript, "start_tool cmap corosync-cmapctl ")
 	asked, _, _ = strings.Cut(strings.ReplaceAll(asked, "\\\n", ""), "\n")
 	read := func(key string) bool {
 		return slices.ContainsFunc(strings.Fields(asked), func(prefix string) bool { return strings.HasPrefix(key, prefix) })

@@ -8,6 +8,9 @@
 // has what the journals say about one operation. A journal reserves space, so a rollback works on a full disk.
 //
 //	exec.go run_*.go       carry a plan out: lock, journal, guards, steps
+//	run_steps.go           one step after the other, and what happens if one fails
+//	run_nodes.go           connect again, and check that the machine is still the node
+//	run_trial.go           find a node again whose network changes
 //	want.go                wait for the effect of a step
 //	undo.go                roll a plan back
 //	undo_decide.go         decide what a rollback does, from what the nodes report

@@ -73,7 +73,7 @@ func timeLimit(ops []node.Op) time.Duration {
 // moreTime returns how much longer than usual each wait for corosync may take.
 func (r *run) moreTime() time.Duration { return time.Duration(r.more.Load()) }
 
-// noteTimeouts raises MoreTime if a member runs with longer timeouts than those
+// noteTimeouts raises moreTime if a member runs with longer timeouts than those
 // seen so far.
 func (r *run) noteTimeouts(rt *node.Runtime) {
 	for was, is := r.more.Load(), int64(rt.MoreTime()); is > was && !r.more.CompareAndSwap(was, is); {

@@ -43,14 +43,14 @@ func (r *run) lockAfter(ctx context.Context, op *Operation) error {
 	}
 	deadline := time.Now().Add(patience)
 	ended := func(error) {}
-	for told := false; ; told = true {
+	for isReported := false; ; isReported = true {
 		err := r.lock(ctx)
 		held, ok := errors.AsType[*node.HeldError](err)
 		if !ok || held.Holder.Command != op.Command || time.Now().After(deadline) {
 			ended(err)
 			return err
 		}
-		if !told {
+		if !isReported {
 			ended = r.report("wait for the interrupted run to let go of the nodes")
 		}
 		select {

@@ -69,13 +69,18 @@ func (a *app) findStatus(ctx context.Context) (*cluster.Status, error) {
 	p := a.progress()
 	defer p.Close()
 	t := p.Start("ask the nodes")
-	view, err := a.lookBriefly(ctx)
+	var status *cluster.Status
+	conn, seeds, err := a.seeds(ctx)
+	if err == nil {
+		conn.Brief = true
+		status, err = a.client(conn, p, nil).Status(ctx, seeds)
+	}
 	if err != nil {
 		failStep(t, err)
 		return nil, err
 	}
 	t.Clear()
-	return a.newStatus(view), nil
+	return status, nil
 }
 
 // newStatus returns the status of a cluster. Its remedies have the flags that lead to the cluster.

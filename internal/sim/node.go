@@ -268,8 +268,8 @@ func (k *call) endCall(out any, err error) {
 		return
 	}
 	k.reply <- answer{out, err}
-	if c.w.told != nil {
-		c.w.told(k, err)
+	if c.w.logCallResult != nil {
+		c.w.logCallResult(k, err)
 	}
 	if c.w.trace != nil {
 		*c.w.trace = append(*c.w.trace, k.Call)

@@ -206,7 +206,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	p.missed = map[*Machine]bool{}
 	w.trace = &o.Trace
 	if s.Verbose {
-		w.told = p.logCall
+		w.logCallResult = p.logCall
 	}
 	w.Time(s.Seed)
 	defer w.Close()

@@ -37,17 +37,17 @@ type World struct {
 	bubble time.Time // when the bubble's clock was looked at first; zero: there is none
 	closed bool
 
-	machines map[string]*Machine
-	all      []*Machine // by name
-	rings    int
-	faults   []*Fault
-	trace    *[]Call
-	calls    map[string]int
-	configs  map[string]*config
-	entries  map[string]*cluster.Entry
-	rival    func()
-	told     func(*call, error)
-	watch    watch
+	machines      map[string]*Machine
+	all           []*Machine // by name
+	rings         int
+	faults        []*Fault
+	trace         *[]Call
+	calls         map[string]int
+	configs       map[string]*config
+	entries       map[string]*cluster.Entry
+	rival         func()
+	logCallResult func(*call, error)
+	watch         watch
 }
 
 // Defect is something that can be broken on purpose.

@@ -3,18 +3,18 @@
 # look_member HOST PORT: a node of the cluster
 look_member() {
   local db=/etc/corosync/qdevice/net/nssdb file
-  begin daemon corosync-qdevice-tool -sv
-  begin certificate certutil -L -d "$db" -n 'Cluster Cert'
-  begin valid certutil -V -d "$db" -n 'Cluster Cert' -u C
-  begin authority certutil -L -d "$db" -n 'QNet CA' -a
+  start_tool daemon corosync-qdevice-tool -sv
+  start_tool certificate certutil -L -d "$db" -n 'Cluster Cert'
+  start_tool valid certutil -V -d "$db" -n 'Cluster Cert' -u C
+  start_tool authority certutil -L -d "$db" -n 'QNet CA' -a
   [ -z "$1" ] || run reach timeout 5 bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2"
   for file in /etc/default/sbd /etc/sysconfig/sbd; do
     [ ! -r "$file" ] || run sbd sed -n 's/^\(SBD_[A-Z_]*\)=["'\'']*\([^"'\'']*\).*/\1=\2/p' "$file"
   done
-  tell daemon
-  tell certificate
-  tell valid
-  tell authority
+  put_tool daemon
+  put_tool certificate
+  put_tool valid
+  put_tool authority
 }
 
 # look_arbiter: the host of corosync-qnetd

@@ -13,12 +13,12 @@ file os /etc/os-release
 run synchronized timeout 10 timedatectl show -p NTPSynchronized --value
 ! selinuxenabled 2>/dev/null || run labels timeout 60 restorecon -nrv /etc/corosync /var/lib/corosync
 if active firewalld; then
-  begin zone timeout 30 firewall-cmd --get-default-zone
-  begin zones timeout 30 firewall-cmd --list-all-zones
-  begin lasting timeout 30 firewall-cmd --permanent --list-all-zones
-  tell zone
-  tell zones
-  tell lasting
+  start_tool zone timeout 30 firewall-cmd --get-default-zone
+  start_tool zones timeout 30 firewall-cmd --list-all-zones
+  start_tool lasting timeout 30 firewall-cmd --permanent --list-all-zones
+  put_tool zone
+  put_tool zones
+  put_tool lasting
 fi
 if command -v ufw >/dev/null; then
   run ufw timeout 30 ufw status

@@ -1,8 +1,8 @@
 # Reads the facts of a node. Arguments: the units to show, then names to resolve.
 put clock 0 "${EPOCHREALTIME:-$(date +%s.%6N)}"
-begin corosync corosync -v
-begin addrs ip -o addr show up
-begin disk df -Pk /etc /var/lib
+start_tool corosync corosync -v
+start_tool addrs ip -o addr show up
+start_tool disk df -Pk /etc /var/lib
 # systemd needs time for each unit, even for one that does not exist. So it is asked only about units that have a file
 # or a process.
 present=() absent=
@@ -12,7 +12,7 @@ for unit in $1; do
   done
   absent+=$'\n\n'"Id=$unit"$'\n'LoadState=not-found$'\n'ActiveState=inactive
 done
-[ ${#present[@]} = 0 ] || begin units systemctl show -p Id,LoadState,ActiveState,UnitFileState "${present[@]}"
+[ ${#present[@]} = 0 ] || start_tool units systemctl show -p Id,LoadState,ActiveState,UnitFileState "${present[@]}"
 if [ -r /proc/sys/kernel/hostname ]; then file hostname /proc/sys/kernel/hostname; else run hostname uname -n; fi
 put uid 0 "$EUID"
 file machine /etc/machine-id
@@ -60,7 +60,7 @@ else
   put pve 1 ''
 fi
 out=
-[ ${#present[@]} = 0 ] || told units
+[ ${#present[@]} = 0 ] || read_tool units
 units=$out$absent
 put units 0 "$units"
 running=' '
@@ -82,12 +82,12 @@ resolve "${@:2}"
 file ids /var/lib/clusterctl/ids
 file keyowed /var/lib/clusterctl/keyowed
 if active pacemaker; then
-  begin fencing timeout 3 crm_attribute -t crm_config -n fencing-enabled -q -d unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
-  begin stonith timeout 3 crm_attribute -t crm_config -n stonith-enabled -q -d true
-  begin maintenance timeout 3 crm_attribute -t crm_config -n maintenance-mode -q -d false
-  tell fencing
-  tell stonith
-  tell maintenance
+  start_tool fencing timeout 3 crm_attribute -t crm_config -n fencing-enabled -q -d unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
+  start_tool stonith timeout 3 crm_attribute -t crm_config -n stonith-enabled -q -d true
+  start_tool maintenance timeout 3 crm_attribute -t crm_config -n maintenance-mode -q -d false
+  put_tool fencing
+  put_tool stonith
+  put_tool maintenance
 fi
 set -- /var/lib/pacemaker/cib/*
 [ -e "$1" ]; put cib $? ''
@@ -98,7 +98,7 @@ set -- /etc/corosync/qdevice/net/nssdb/key*.db
 if [ -s /var/lib/clusterctl/holder ] && ! flock -s -n /var/lib/clusterctl/lock true 2>/dev/null; then
   file holder /var/lib/clusterctl/holder
 fi
-tell corosync
-tell addrs
-tell disk
+put_tool corosync
+put_tool addrs
+put_tool disk
 file conf /etc/corosync/corosync.conf

@@ -2,11 +2,11 @@
 # that takes as long as another tool. After facts.sh it is known already whether it runs.
 if [[ ! -v running ]] || active corosync; then
   pids=() began=$SECONDS
-  begin quorum corosync-quorumtool -si # -i: looking up names takes the square of their number, and may ask DNS
-  begin links corosync-cfgtool -s
+  start_tool quorum corosync-quorumtool -si # -i: looking up names takes the square of their number, and may ask DNS
+  start_tool links corosync-cfgtool -s
   # Each key takes time, so this does not read all. It reads those that corosync.conf sets, their values in effect, and
   # the members. The last group always exists: without totem.version the output is incomplete.
-  begin cmap corosync-cmapctl config. nodelist. quorum. logging. system. resources. nozzle. \
+  start_tool cmap corosync-cmapctl config. nodelist. quorum. logging. system. resources. nozzle. \
     runtime.config. runtime.members. runtime.totem. runtime.votequorum. totem.
   # A tool that takes longer is ended. Its output may be incomplete, and is dropped.
   limit=5
@@ -17,10 +17,10 @@ if [[ ! -v running ]] || active corosync; then
       read -r name <"/proc/$pid/comm" && [[ $name == corosync-* ]] && kill "$pid"
     done
   )
-  heard() { told "$1"; ((SECONDS - began < limit)) || out=; }
-  heard quorum; quorum=$out
-  heard links; links=$out
-  heard cmap; cmap=$out
+  read_in_time() { read_tool "$1"; ((SECONDS - began < limit)) || out=; }
+  read_in_time quorum; quorum=$out
+  read_in_time links; links=$out
+  read_in_time cmap; cmap=$out
   exec {watch}>&-
   if [ -n "$quorum" ] || active corosync; then
     put quorum 0 "$quorum"

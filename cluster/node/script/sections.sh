@@ -8,24 +8,25 @@ run() {
   out=$("$@" 2>/dev/null </dev/null)
   put "$name" $? "$out"
 }
-# Tools that work at the same time: each is begun, and told of later. One that is not there has nothing to tell.
+# Tools run at the same time: start_tool starts one, and put_tool later makes a record of its output. A missing tool
+# has no output.
 declare -A tools=()
 pids=()
-begin() { # NAME COMMAND...
+start_tool() { # NAME COMMAND...
   local fd pid
   exec {fd}< <(echo "$BASHPID"; exec "${@:2}" 2>/dev/null </dev/null)
   IFS= read -r -u "$fd" pid
   tools[$1]=$fd pids+=("$pid")
 }
-told() { # NAME: what it tells, to its end, into out
+read_tool() { # NAME: sets out to the whole output of the tool
   local fd=${tools[$1]}
   IFS= read -r -N 1000000000 -u "$fd" out # not -d or -t, which read byte by byte (bash 4.2 always does)
   exec {fd}<&-
   out=${out%$'\n'}
 }
-tell() { # NAME
+put_tool() { # NAME
   local out
-  told "$1"
+  read_tool "$1"
   put "$1" 0 "$out"
 }
 # Whether a unit is active.
