@@ -209,8 +209,10 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 			s.failsAndReturns("10.99.12.12 does not answer", "net", "add", "link2", s.Net(2).String())
 			try(s, s.Node("n3").Drop(s.t.Context(), 2, 0))
 		}},
-		{"the address of corosync goes to the wrong card", func(s *site) {
+		{"the address of corosync goes to a card that reaches nobody", func(s *site) {
+			try(s, s.Node("n1").Drop(s.t.Context(), 2, 100))
 			s.failsAndReturns("corosync gets no answer", slices.Concat(takeLink, []string{"--port", "link2"})...)
+			try(s, s.Node("n1").Drop(s.t.Context(), 2, 0))
 		}},
 		{"an interface has IPv4 and IPv6", func(s *site) {
 			s.must(cli.ExitOK, "net", "add", "link2", "10.99.12.11/24", "--node", "n1")

@@ -81,6 +81,7 @@ func TestNodeTasksPage(t *testing.T) {
 	n3, n4, n5 := s.Node("n3"), s.Node("n4"), s.Node("n5")
 
 	run(s, "clusterctl check n1 n2 n3 --link 10.0.0.0/24", "--quick")
+	plan("clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --prepare")
 	try("clusterctl create prod n1 n2 n3 --link 10.0.0.0/24", "clusterctl status", "clusterctl nodes", "clusterctl doctor", "clusterctl doctor --fix")
 	run(s.elsewhere(), "clusterctl -H n1 status")
 	try("clusterctl link add 1 10.0.1.0/24", "clusterctl conf set totem.token 5000", "clusterctl conf history")
@@ -118,7 +119,9 @@ func TestNodeTasksPage(t *testing.T) {
 
 	// n3 has failed, and a new machine has its name.
 	s.reinstall("n3", "rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh")
-	try("ssh-keygen -R n3", "clusterctl add n3", "clusterctl status")
+	try("ssh-keygen -R n3")
+	plan("clusterctl add n3")
+	try("clusterctl add n3 --prepare", "clusterctl status")
 
 	// Most of the nodes are destroyed.
 	must(n3.Kill(t.Context()), n4.Kill(t.Context()), n5.Kill(t.Context()))
