@@ -29,7 +29,11 @@ _answer() {
 	local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input=$5 _text _args=() _at=0 _n _status
 	local _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
 	shift 5
-	IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
+	if ((_bytes < 2048)); then
+		IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
+	else # read takes each byte by itself, which costs more than two processes
+		_text=$(timeout -k 5 "$_silence" head -c "$_bytes" && echo .) && ((${#_text} > _bytes)) || exit
+	fi
 	for _n; do
 		_args+=("${_text:_at:_n}")
 		((_at += _n))

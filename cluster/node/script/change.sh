@@ -35,7 +35,7 @@ retire() {
   managed_id "$1" || return
   [ -d "$entry" ] || return 0
   [ ! -s "$entry/log" ] || over "$entry" || { fail "operation $1 is not over"; return; }
-  rm -rf "$entry"/{blobs,reserve,keeper,answer,network,now} "$entry/before/etc/corosync"/{authkey*,qdevice} "$J/done/$1" &&
+  rm -rf "$entry"/{blobs,reserve,keeper,answer,network,tokens} "$entry/before/etc/corosync"/{authkey*,qdevice} "$J/done/$1" &&
     mv "$entry" "$J/done/$1" && sync "$J/op" "$J/done" || return
   set -- "$J"/done/*
   while [ $# -gt 50 ]; do rm -rf "$1"; shift; done
@@ -412,7 +412,7 @@ op_rekey() { # the corosync that runs must have this function of knet, or the re
 }
 op_hasten() {
   local out
-  ! systemctl -q is-active corosync || out=$(corosync-cmapctl -s totem.miss_count_const u32 1 2>&1) || fail "corosync-cmapctl -s totem.miss_count_const: $out"
+  out=$(corosync-cmapctl -s totem.miss_count_const u32 1 2>&1) || ! systemctl -q is-active corosync || fail "corosync-cmapctl -s totem.miss_count_const: $out"
 }
 op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog running, which then resets the node
   case $(systemctl is-active "$unit") in active | activating | reloading | deactivating) ;; *) return 0 ;; esac
@@ -570,7 +570,7 @@ op_reread() {
   totem || systemctl -q is-active corosync || return 0
   late=$((SECONDS + 8)) end=$((SECONDS + 60 + more)) members=$joined
   while read -r key value; do [ "$key" != config_version: ] || file=$value; done </etc/corosync/corosync.conf
-  [ "$name" != again ] || tokens=$(received_tokens) # before the reload, whose message makes the token come round at once
+  [ "$name" != again ] || { read -r tokens <"$E/tokens"; } 2>/dev/null # from before the reload, whose message makes the token come round at once
   until [ "$now" = "$file" ] && [ -z "$error" ]; do
     [ $SECONDS -lt $end ] || { fail "it runs config_version $now, not $file"; return; }
     # In a partition of its own, or after a reload that failed, the node asks for a
@@ -579,7 +579,7 @@ op_reread() {
       [ -n "$name" ] || settled
       op_reload || return
     else
-      sleep 0.1
+      sleep 0.03
     fi
     totem
   done
@@ -587,10 +587,12 @@ op_reread() {
   # Members that do not hear each other lose the token at once. It comes round again
   # when those that hear each other have formed a membership. Until then everything
   # looks as before.
-  [ "$name" != first ] && [ "$members" != 1 ] || return 0
+  [ "$members" != 1 ] || return 0
+  [ "$name" != first ] || { received_tokens >"$E/tokens"; return 0; }
   [ -n "$tokens" ] || tokens=$(received_tokens)
   end=$((SECONDS + 30 + more))
-  until [ $(($(received_tokens) - ${tokens:-0})) -ge 2 ]; do
+  until value=$(received_tokens) && ((value - tokens >= 2)); do
+    ((${value:-tokens} >= tokens)) || tokens=0 # corosync was restarted
     [ $SECONDS -lt $end ] || { fail "no token has come round since it took the key: some member has another one"; return; }
     sleep 0.1
   done
@@ -598,7 +600,7 @@ op_reread() {
 received_tokens() { cmap -m stats -g stats.srp.orf_token_rx; }
 answers() { # ADDRESS: a ping, or TCP port 22, which may be closed
   local out
-  ping -q -c 3 -i 0.2 -W 2 "$1" && return
+  ping -q -c 1 -i 0.2 -w 3 "$1" && return
   out=$(timeout 2 bash -c ': <"/dev/tcp/$0/22"' "$1" 2>&1) || [[ $out == *refused* ]]
 } >/dev/null 2>&1 </dev/null
 op_reach() {
