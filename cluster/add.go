@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -246,6 +247,8 @@ type adding struct {
 	join  *joining // what the companions have to know
 
 	returning []*corosyncconf.Node // for each node its entry in the nodelist if the node returns; nil for a new node
+
+	withoutPings *corosyncconf.File // the configuration planned last, before pingQuickly changed it; nil if it has not
 }
 
 // planAll plans that the nodes join. While the cluster has at most two voters,
@@ -380,19 +383,26 @@ func (a *adding) testMeanwhile(next int) {
 
 // planVotes plans the reload that gives new members their votes.
 func (a *adding) planVotes(nodes []corosyncconf.Node) error {
-	if !slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.Votes > 0 }) {
+	if !hasVotes(nodes) {
 		return nil
 	}
 	what := "give " + problem.AndList(namesOf(nodes)) + " " + singularOrPlural(len(nodes), "its vote", "their votes")
-	return a.roll.planEdit(what, func(f *corosyncconf.File) error {
-		before := f.Config()
-		for _, n := range nodes {
-			if err := setVotes(f, n); err != nil {
-				return err
-			}
+	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
+	a.withoutPings = nil
+	before := f.Config()
+	for _, n := range nodes {
+		if err := setVotes(f, n); err != nil {
+			return fmt.Errorf("edit corosync.conf: %w", err)
 		}
-		return a.settleVotes(f, nodes, before)
-	})
+	}
+	if err := a.settleVotes(f, nodes, before); err != nil {
+		return fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return a.roll.planReplacement(what, f)
+}
+
+func hasVotes(nodes []corosyncconf.Node) bool {
+	return slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.Votes > 0 })
 }
 
 // settleVotes adjusts expected_votes and two_node in f after the nodes were
@@ -452,6 +462,9 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 		}
 		if equal {
 			return a.settleVotes(f, nodes, a.roll.conf.Config())
+		}
+		if hasVotes(nodes) {
+			return a.pingQuickly(f)
 		}
 		return nil
 	})

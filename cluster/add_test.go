@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,5 +99,25 @@ func TestAddToAClusterThatCannotCarryAnotherVoteIsRefused(t *testing.T) {
 	_, err := w.planAdd(t, "n4")
 	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeQuorum || !strings.Contains(ps[0].Remedy, "delnode --offline n3") {
 		t.Errorf("error: %v", err)
+	}
+}
+
+// A new node starts with more pings, and the last reload takes them away. An admin's own interval stays.
+func TestOnlyTheFirstConfigurationOfAnAddHasMorePings(t *testing.T) {
+	for own, want := range map[string][]int{"": {2, 0}, "700": {0, 0}} {
+		w := running(t, 3, 4, setPath(t, "totem.interface[0].knet_ping_interval", own).Edit)
+		p, err := w.planAdd(t, "n4")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var quickLinks []int
+		for _, s := range p.Steps {
+			if s.Class == cluster.ClassReload {
+				quickLinks = append(quickLinks, strings.Count(string(p.Blobs[s.Do.Conf]), "knet_ping_interval: 200"))
+			}
+		}
+		if !slices.Equal(quickLinks, want) || strings.Contains(p.Diff, "+    interface") {
+			t.Errorf("own interval %q: links with more pings in each reload: %v, want %v\n%s", own, quickLinks, want, p.Diff)
+		}
 	}
 }

@@ -207,9 +207,14 @@ func (r *rollout) nextConf(conf *corosyncconf.File) (c confChange, err error) {
 // one writes it beside the old file and tests it. The second one puts it in place. What
 // its undo does depends on what runs by then.
 func (r *rollout) installSteps(what string, c confChange) (stage, swap Step) {
+	ops := []Op{r.view.rememberIDs(c.old, r.top)}
+	// Later ways back have been tested as the configuration before, but for their version.
+	if r.count == 1 || c.undo.Config().Quorum.TwoNode != c.old.Config().Quorum.TwoNode {
+		ops = append(ops, c.back.Test())
+	}
 	return Step{
 			ID: r.stepID("stage"), What: "test the new corosync.conf: " + what, Class: ClassPrepare,
-			Do:   node.ActOn(r.nodes, r.view.rememberIDs(c.old, r.top), c.back.Test(), c.is.Stage(c.was.Hash)),
+			Do:   node.ActOn(r.nodes, append(ops, c.is.Stage(c.was.Hash))...),
 			Undo: []Act{node.ActOn(r.nodes, c.is.Unstage())}, Stands: r.forward,
 		}, Step{
 			ID: r.stepID("swap"), What: "put it in place", Class: ClassSwitch,

@@ -12,7 +12,7 @@ J=/var/lib/clusterctl
 
 fail() { echo "$*" >&2; return 1; }
 # digest FILE: sets sum to its SHA-256, or to absent.
-digest() { if [ -e "$1" ]; then sum=$(sha256sum <"$1") && sum=${sum%% *}; else sum=absent; fi; }
+digest() { if [ -e "$1" ]; then sum=$(exec sha256sum <"$1") && sum=${sum%% *}; else sum=absent; fi; }
 # is FILE DIGEST: reports whether FILE has this digest, and sets sum.
 is() { digest "$1" && [ "$sum" = "$2" ]; }
 # note WORDS: writes one line to the journal. It is on the disk when this returns.
@@ -221,7 +221,7 @@ check() { # FILE
   : "${own_version:=$(corosync -v)}"
   case $own_version in
   *"version '2."*) out=$(COROSYNC_MAIN_CONFIG_FILE=$1 corosync -t 2>&1) ;;
-  *) out=$(corosync -t -c "$1" 2>&1) ;;
+  *) out=$(exec corosync -t -c "$1" 2>&1) ;;
   esac || fail "corosync -t refuses the new configuration: $out"
 }
 
@@ -328,7 +328,7 @@ op_revive() { ! ran "$unit" || systemctl -q is-active "$unit" || start "$unit"; 
 totem() { # sets what corosync runs with: now (its config_version), own (its node id), error (of the last reload), joined (how many members it sees); and more, the seconds that a change may take longer than usual, as Runtime.MoreTime
   local out key value token=0 consensus=0
   now= own= error= joined=0
-  out=$(corosync-cmapctl config.reload_error_message totem.config_version runtime.config.totem. runtime.members. runtime.votequorum. 2>/dev/null)
+  out=$(exec corosync-cmapctl config.reload_error_message totem.config_version runtime.config.totem.{token,consensus} runtime.members. runtime.votequorum.this_node_id 2>/dev/null)
   while read -r key _ _ value; do
     case $key in
     totem.config_version) now=$value ;;
