@@ -5,7 +5,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -75,20 +74,19 @@ func TestNodeKeyRotateWithALateNode(t *testing.T) {
 func TestNodeRemovalsKeepTheOthersTogether(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2})
-	s.must(cli.ExitOK, s.createOf("n1", "n2", "n3", "n4")...)
+	s.must(cli.ExitOK, append(s.create(), "--token", "3000")...) // the polls take processor time from corosync
 	for range rounds(t, 1) {
-		watchers := s.watch("n1", "n2")
-		for _, leaving := range []string{"n4", "n3"} {
-			began := time.Now()
-			s.must(cli.ExitOK, "-H", "n1", "delnode", leaving)
-			t.Logf("delnode %s: %.1f s", leaving, time.Since(began).Seconds())
-		}
-		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "n4")
-		for _, w := range watchers {
-			w.unbroken(t)
-			if journal := w.journal(); strings.Count(journal, "Members left") != 2 {
-				t.Errorf("%s did not see exactly two nodes leave:\n%s", w.node, journal)
+		for _, staying := range []int{3, 2} {
+			watchers := s.poll(s.names()[:staying]...)
+			s.must(cli.ExitOK, "-H", "n1", "delnode", s.names()[staying])
+			for _, w := range watchers {
+				w.unbroken(t)
+				if journal := w.journal(); strings.Count(journal, "Members left") != 1 {
+					t.Errorf("%s did not see exactly one node leave:\n%s", w.node, journal)
+				}
 			}
 		}
+		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "n4")
+		s.onEach("corosync-cmapctl -g runtime.config.totem.interface.0.knet_ping_interval | grep ' 1075$'") // corosync's own again
 	}
 }

@@ -106,6 +106,7 @@ func situations(n1, n2, n3 string) []situation {
 			readdressed(n3, 0)(s)
 			s.onEach(fmt.Sprintf("sed 's/^%s c2$/%s c2/' /etc/hosts >/root/hosts; cat /root/hosts >/etc/hosts", s.Node(n3).Addr(0), s.newAddress(n3, 0)))
 			s.on(n3, "systemctl restart corosync")
+			s.await(n3+" is back over link 1", func() bool { return s.membersOf(n3).Nodes == 3 })
 		}, until: "link", ask: "doctor", spoils: true, end: func(s *site) { s.must(cli.ExitOK, "status") }},
 		{name: "sshd listens on another port", plant: func(s *site) {
 			s.onEach("echo Port 2222 >/etc/ssh/sshd_config.d/port.conf; systemctl restart ssh")
