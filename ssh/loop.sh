@@ -27,26 +27,24 @@ _load() {
 # INPUT bytes for the script's standard input.
 _answer() {
 	local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input=$5 _text _args=() _at=0 _n _status
-	local _all=$_dir/$1.all _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
+	local _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
 	shift 5
-	if ((_bytes < 2048 && !_input)); then
+	if ((_input)); then
+		# A file and not a pipe, for a script may leave its input unread. One head takes the script too, since it may read
+		# ahead. A slow line has a second for each 16 KiB.
+		_in=$_dir/$_id.in
+		timeout -k 5 $((_silence + _input / 16384)) head -c $((_bytes + _input)) >"$_in.all" || exit
+		IFS= read -r -N "$_bytes" _text <"$_in.all" && tail -c +$((_bytes + 1)) "$_in.all" >"$_in" && : >"$_in.all" || exit
+		[[ $(stat -c %s "$_in") = "$_input" ]] || exit # the client has gone: never start with half of the input
+	elif ((_bytes < 2048)); then
 		IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
-	else
-		# With a time limit, read takes each byte by itself, which costs more than two processes. One head takes all that
-		# follows, since it may read ahead. A slow line has a second for each 16 KiB.
-		timeout -k 5 $((_silence + _input / 16384)) head -c $((_bytes + _input)) >"$_all" || exit
-		IFS= read -r -N "$_bytes" _text <"$_all" || exit
+	else # with a time limit, read takes each byte by itself, which costs more than two processes
+		_text=$(timeout -k 5 "$_silence" head -c "$_bytes" && echo .) && ((${#_text} > _bytes)) || exit
 	fi
 	for _n; do
 		_args+=("${_text:_at:_n}")
 		((_at += _n))
 	done
-	if ((_input)); then
-		# A file and not a pipe, for a script may leave its input unread.
-		_in=$_dir/$_id.in
-		tail -c +$((_bytes + 1)) "$_all" >"$_in" || exit
-		[[ $(stat -c %s "$_in") = "$_input" ]] || exit # the client has gone: never start with half of the input
-	fi
 	if [[ $_mode = s ]]; then
 		_eval "${_args[@]}" <"$_in" >"$_out" 2>"$_err"
 	else
