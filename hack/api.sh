@@ -44,7 +44,7 @@ flags() {
 }
 # json_keys DIR: prints the keys of the documents that the commands put together themselves.
 json_keys() {
-	grep -rhE --include='*.go' --exclude='*_test.go' 'json:"|map\[string\]any\{' "$1/cmd/clusterctl" "$1/cluster" |
+	grep -rhE --include='*.go' --exclude='*_test.go' 'json:"|map\[string\]any\{|"schema": 1|^\s+"[a-z_]+": .*, "[a-z_]+": ' "$1/cmd/clusterctl" "$1/cluster" |
 		grep -oE 'json:"[a-z0-9_]+|"[a-z0-9_]+":' | sed 's/^json://; s/[":]//g; s/^/JSON key /'
 }
 (cd "$old" && "$go" build -trimpath -buildvcs=false -o released ./cmd/clusterctl)
@@ -57,4 +57,8 @@ if grep -vxFf "$old/kept" "$old/promised"; then
 	echo "commit $released had the commands, flags or JSON keys above, and they are gone"
 	broken=1
 fi
+# Completion offers neither aliases nor the hidden flags of pvecm.
+for command in remove rm 'link rm' 'create --link7 x --ring7_addr x --bindnet1_addr x' 'join --link7 x'; do
+	"$old/today" $command --help | grep -q -e 'Aliases:' -e '--nodeid' || { echo "clusterctl $command is gone"; broken=1; }
+done
 exit "$broken"
