@@ -53,15 +53,15 @@ func checkNewAddresses(ps *Problems, changes []*nodeChange, networks []NodeNetwo
 }
 
 // lostAddresses returns the addresses of a device that the node does not have with the new file.
-// One that neither file has stays, unless the interface goes or no longer has addresses.
+// ifupdown2 leaves one that neither file has, unless the interface goes or no longer has addresses.
 func (c *nodeChange) lostAddresses(d *Device) []netip.Addr {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	old, now := was.Interface(d.Name), is.Interface(d.Name)
 	var lost []netip.Addr
 	for _, p := range d.Addresses {
 		a := p.Addr()
-		wasConfigured := givesAddress(was, a) || old == nil || old.IsDynamic(a.Is6())
-		stays := now != nil && (now.IsDynamic(a.Is6()) || !wasConfigured && len(now.Addresses) > 0)
+		isTakenOff := givesAddress(was, a) || old == nil || old.IsDynamic(a.Is6()) || c.Programs[0] == interfaces.Ifupdown
+		stays := now != nil && (now.IsDynamic(a.Is6()) || !isTakenOff && len(now.Addresses) > 0)
 		if !stays && !givesAddress(is, a) {
 			lost = append(lost, a)
 		}

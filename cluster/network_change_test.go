@@ -235,6 +235,7 @@ func TestIfupdownChangesWhatIsFree(t *testing.T) {
 		"a card that was brought up by hand": {strings.Replace(free, "auto eno2\n", "", 1), cluster.NetworkChange{Action: remove, Name: "eno2"}, has(card), "", "cannot change eno2"},
 		"a port with an address set by hand": {plainNetwork, cluster.NetworkChange{Action: add, Name: "vmbr1", Ports: []string{"eno2"}}, has(card), "", "cannot change eno2"},
 		"a port that a VLAN is built on":     {plainNetwork + "\niface eno2 inet manual\n", cluster.NetworkChange{Action: add, Name: "vmbr1", Ports: []string{"eno2"}}, has(cluster.Device{Name: "eno2.5", Parent: "eno2", Addresses: address}), "", "cannot change eno2"},
+		"the address of a service":           {free, cluster.NetworkChange{Action: set, Name: "eno2", MTU: 9000}, has(cluster.Device{Name: "eno2", Addresses: []netip.Prefix{netip.MustParsePrefix("10.0.7.2/24"), address[0]}}), "", "would lose 10.10.10.1"},
 		"no program for bridges":             {plainNetwork, cluster.NetworkChange{Action: add, Name: "vmbr1"}, func(n *cluster.NodeNetwork) { n.Hooks = nil }, "", "vmbr1: install bridge-utils"},
 		"no program for bonds":               {plainNetwork, cluster.NetworkChange{Action: add, Name: "bond0", Ports: []string{"eno2"}}, nil, "", "bond0: install ifenslave"},
 	}

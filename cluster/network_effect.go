@@ -43,7 +43,7 @@ func (c *nodeChange) prepare(change func(*nodeChange) error) error {
 	c.findChanged()
 	c.findGained()
 	c.findMove()
-	for _, check := range []func() error{c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkRunsAsWritten, c.checkTrialShowsAll, c.checkGuestVLANs} {
+	for _, check := range []func() error{c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkRunsAsWritten, c.checkTrialShowsAll, c.checkOtherAddresses, c.checkGuestVLANs} {
 		if err := check(); err != nil {
 			return err
 		}

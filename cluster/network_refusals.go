@@ -159,16 +159,8 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 func (c *nodeChange) checkTrialShowsAll() error {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	for _, name := range c.changed {
-		if i := is.Interface(name); i != nil && !i.Auto && len(i.Addresses) > 0 {
+		if i := is.Interface(name); i != nil && !i.Auto && (len(i.Addresses) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
 			return c.refuse("write auto "+name+" above its iface line", "%s has no auto line, so the change cannot be tried", name)
-		}
-		if d := c.FindDevice(name); d != nil {
-			old := was.Interface(name)
-			for _, a := range c.lostAddresses(d) {
-				if old != nil && a.Is4() && !old.IsDynamic(false) && len(d.Addresses) > len(old.Addresses) && !givesAddress(was, a) {
-					return c.refuse("move it to another node first, or remove it", "%s would lose %s, which is not in the file; it may belong to a service", name, a)
-				}
-			}
 		}
 	}
 	if c.survey.withSources == nil || len(c.survey.withSources.Stanzas) <= len(was.Stanzas) {
@@ -188,9 +180,28 @@ func (c *nodeChange) checkGuestVLANs() error {
 	if c.Programs[0] != interfaces.Ifupdown2 || strings.Contains(c.Version, "pmx") || strings.Contains(c.Version, "pve") {
 		return nil
 	}
-	for _, i := range c.File.Read(c.Programs[0]).Interfaces() {
-		if i.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, i := range slices.Concat(was.Interfaces(), is.Interfaces()) { // a return reloads the old file
+		old := was.Interface(i.Name)
+		if old != nil && old.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
 			return c.refuse("add this line to the bridge: bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)", "a reload would take the guests on %s out of their VLANs", i.Name)
+		}
+	}
+	return nil
+}
+
+// checkOtherAddresses refuses to take away an IPv4 address that a service or an admin has added.
+func (c *nodeChange) checkOtherAddresses() error {
+	was := c.File.Read(c.Programs[0])
+	for _, name := range c.changed {
+		d, old := c.FindDevice(name), was.Interface(name)
+		if d == nil || old == nil || old.IsDynamic(false) || len(d.Addresses) <= len(old.Addresses) {
+			continue
+		}
+		for _, a := range c.lostAddresses(d) {
+			if a.Is4() && !givesAddress(was, a) {
+				return c.refuse("move it to another node first, or remove it", "%s would lose %s, which is not in the file; it may belong to a service", name, a)
+			}
 		}
 	}
 	return nil

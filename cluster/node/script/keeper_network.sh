@@ -40,7 +40,9 @@ start_ifupdown2() { # the interfaces in $name are set up; without any, ifreload 
 }
 return_ifupdown2() {
   local end=$((SECONDS + 150)) device command
-  new_commands down | while read -r device command; do # ifreload runs none for an interface that stays
+  # ifreload runs no down command for an interface that stays. restore_network knows better which
+  # rules of iptables are new.
+  new_commands down | grep -vw iptables | while read -r device command; do
     ! has_stanza "$path" "$device" || IFACE=$device timeout -k 1 10 sh -c "$command" </dev/null
   done
   while in_time ifreload -a; [ $? = 89 ] && [ "$SECONDS" -lt "$end" ]; do sleep 1; done # another one runs
@@ -79,7 +81,7 @@ devices() { (cd /sys/class/net && printf '%s\n' *); }
 routes() { ip route show | sed 's/ linkdown//'; }
 routes6() { ip -6 route show proto boot | sed 's/ linkdown//'; }
 rules() { ip rule show | sed 's/^\([0-9]*\):/pref \1/; s/ \[detached\]//'; }
-filters() { iptables-save | awk '/^\*/ { table = $0 } /^-A/ { print table, $0 }'; }
+filters() { { iptables-save && echo whole; } | awk '/^whole/; /^\*/ { table = $0 } /^-A/ { print table, $0 }'; }
 devices_up() { ip -o link show up | awk -F '[:@] ?' '{ print $2 }'; }
 write_lists() { # DIRECTORY
   local list
@@ -116,11 +118,12 @@ plug_guests() { # Debian's ifupdown2 takes the guests' interfaces out of the bri
     ! is_guest "$port" || [ -e "/sys/class/net/$port/master" ] || [ ! -e "/sys/class/net/$port" ] || ip link set "$port" master "$bridge" up
   done <"$E/network/ports"
 }
-keep_routes() { # a route that was set by hand is lost when its interface becomes a port
-  local route device master
+keep_routes() { # a route that was set by hand is lost when its address moves to another interface
+  local route device address now
   cat "$E/network"/routes{,6} | grep -v -e ^default -e 'proto kernel' | without <(routes; routes6) | while read -r route; do
     device=${route#* dev } device=${device%% *}
-    ! master=$(readlink "/sys/class/net/$device/master") || ip route add ${route/ dev $device/ dev ${master##*/}}
+    address=$(grep -m 1 "^$device " "$E/network/addresses") && now=$(addresses | grep -m 1 -F " ${address#* }") || continue
+    [ "${now% *}" = "$device" ] || ip route add ${route/ dev $device/ dev ${now% *}}
   done
 } 2>/dev/null
 restore_network() {
@@ -137,6 +140,7 @@ restore_network() {
   restore_list routes ip route
   restore_list routes6 ip -6 route
   restore_list rules ip rule
+  grep -qx whole "$was/filters" || return 0 # else old rules would count as new
   filters | without "$was/filters" | while read -r table _ line; do printf '%s\n-D %s\nCOMMIT\n' "$table" "$line" | iptables-restore -n; done
 } 2>/dev/null
 restore_list() { # LIST COMMAND...: the command deletes and adds the lines
