@@ -38,7 +38,7 @@ commands() {
 # flags PROGRAM: prints each released command with each flag that it has in the program.
 flags() {
 	while read -r command; do
-		"$1" $command --help 2>/dev/null | grep -q "^  clusterctl $command" || continue
+		"$1" $command --help 2>/dev/null | grep -q -e "^  clusterctl $command" -e "^  clusterctl ${command% *} .*|${command#* }" || continue
 		words "$1" __complete $command - | sed "s/^/clusterctl $command /"
 	done <"$old/commands"
 }
@@ -58,7 +58,13 @@ if grep -vxFf "$old/kept" "$old/promised"; then
 	broken=1
 fi
 # Completion offers neither aliases nor the hidden flags of pvecm.
-for command in remove rm 'link rm' 'create --link7 x --ring7_addr x --bindnet1_addr x' 'join --link7 x'; do
-	"$old/today" $command --help | grep -q -e 'Aliases:' -e '--nodeid' || { echo "clusterctl $command is gone"; broken=1; }
-done
+while IFS=: read -r typed meant; do
+	[ "$("$old/today" $typed --help)" = "$("$old/today" $meant --help)" ] || { echo "clusterctl $typed is gone"; broken=1; }
+done <<'END'
+remove:delnode
+rm:delnode
+link rm:link remove
+create --link7 x --ring7_addr x --bindnet1_addr x:create
+join --link7 x:join
+END
 exit "$broken"
