@@ -119,7 +119,7 @@ type leaveMoments interface {
 	// forgetNodes returns the steps on the other nodes when nodes have left the cluster.
 	forgetNodes(v *View, gone []corosyncconf.Node) []Step
 
-	// separateNode returns what matters to the companion if a node continues by itself.
+	// separateNode returns what matters to the companion if a node continues alone.
 	separateNode(v *View, n *ViewNode) separation
 
 	// leaveByHand returns the commands that end the membership of a node which clusterctl
@@ -147,7 +147,7 @@ type leftovers interface {
 	planLatePurge(p *Plan) []Step
 }
 
-// separation is what a companion needs if a node continues by itself.
+// separation is what a companion needs if a node continues alone.
 type separation struct {
 	warnings       Problems // what the admin must take care of before
 	paths          []string // the companion's state on the node, which is set aside

@@ -175,14 +175,14 @@ func (c *nodeChange) carriesLink(name string, link int) bool {
 	})
 }
 
-// interrupts reports whether a link of corosync goes over an interface that the change touches.
-func (c *nodeChange) interrupts(link int) bool {
+// isLinkInterrupted reports whether a link of corosync goes over an interface that the change touches.
+func (c *nodeChange) isLinkInterrupted(link int) bool {
 	return slices.ContainsFunc(c.touched, func(name string) bool { return c.carriesLink(name, link) })
 }
 
 // linksThatStay returns those links of corosync that the change does not interrupt.
 func (c *nodeChange) linksThatStay(links []int) []int {
-	return slices.DeleteFunc(slices.Clone(links), c.interrupts)
+	return slices.DeleteFunc(slices.Clone(links), c.isLinkInterrupted)
 }
 
 // warnOfEffects warns of what the admin has to know about a change that is accepted.

@@ -70,7 +70,7 @@ func (v *View) checkDisconnections(ps *Problems, p *Plan, changes []*nodeChange,
 	members, isAllAtRisk := v.runningMembers(nil), false
 	for _, c := range changes {
 		switch {
-		case !c.view.isActive() || !slices.ContainsFunc(conf.Links(), c.interrupts):
+		case !c.view.isActive() || !slices.ContainsFunc(conf.Links(), c.isLinkInterrupted):
 			continue
 		case conf.Totem.Transport != "knet":
 			ps.Add(CodeNetwork, c.Node, problem.ToolCommand("stop", c.Node)+", change it with --node "+c.Node+", and start it again",

@@ -44,15 +44,16 @@ func (r *backgroundRun) failsWith(message string) {
 	}
 }
 
-func (s *site) awaitTrial(node, state string) {
+// awaitTrial waits for a state of the trial on n1, which is changed first.
+func (s *site) awaitTrial(state string) {
 	s.t.Helper()
-	s.awaitOn(node, "grep -qs ^"+state+" /var/lib/clusterctl/op/*/trial")
+	s.awaitOn("grep -qs ^"+state+" /var/lib/clusterctl/op/*/trial")
 }
 
-// awaitOn waits until a command succeeds on a node.
-func (s *site) awaitOn(node, command string) {
+// awaitOn waits until a command succeeds on n1.
+func (s *site) awaitOn(command string) {
 	s.t.Helper()
-	s.on(node, "timeout 60 sh -c 'until "+command+"; do sleep 0.05; done'")
+	s.on("n1", "timeout 60 sh -c 'until "+command+"; do sleep 0.05; done'")
 }
 
 // holdReloads is a hook that keeps ifreload from ending while /run/hold exists.
@@ -71,7 +72,7 @@ func (s *site) whileReloading() *backgroundRun {
 	s.t.Helper()
 	s.on("n1", "rm -f /run/held; touch /run/hold")
 	run := s.background(takeLink...)
-	s.awaitOn("n1", "test -e /run/held")
+	s.awaitOn("test -e /run/held")
 	return run
 }
 
@@ -81,7 +82,7 @@ func (s *site) whileWaiting() *backgroundRun {
 	run := s.whileReloading()
 	run.signal(syscall.SIGSTOP)
 	s.on("n1", "rm /run/hold")
-	s.awaitTrial("n1", "waiting")
+	s.awaitTrial("waiting")
 	return run
 }
 
@@ -120,7 +121,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 		{"clusterctl is killed", func(s *site) {
 			before := s.networks()
 			s.whileWaiting().kill()
-			s.awaitTrial("n1", "returned")
+			s.awaitTrial("returned")
 			s.hasNetworks(before)
 			if r := s.must(cli.ExitOK, "op", "list"); !strings.Contains(r.out, "n1: it has returned to its old network") {
 				s.t.Error(r)
@@ -129,7 +130,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 		}},
 		{"its machine sleeps", func(s *site) {
 			run := s.whileWaiting()
-			s.awaitTrial("n1", "returned")
+			s.awaitTrial("returned")
 			run.signal(syscall.SIGCONT)
 			run.failsWith("undone")
 		}},
@@ -149,7 +150,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 			run := s.whileWaiting()
 			s.on("n1", "rm /run/held; touch /run/hold; echo '# theirs' >"+cluster.PendingPath)
 			run.signal(syscall.SIGCONT)
-			s.awaitOn("n1", "test -e /run/held")
+			s.awaitOn("test -e /run/held")
 			s.on("n1", killKeeper+"; rm /run/hold")
 			run.failsWith("someone has written")
 			s.on("n1", "grep theirs "+cluster.PendingPath+" && rm "+cluster.PendingPath)
@@ -163,11 +164,11 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 		}},
 		{"another reload runs", func(s *site) {
 			s.on("n1", "rm -f /run/held; touch /run/hold; systemd-run --unit other ifreload -a")
-			s.awaitOn("n1", "test -e /run/held")
+			s.awaitOn("test -e /run/held")
 			run := s.background(takeLink...)
 			run.failsWith("another ifreload runs")
 			s.on("n1", "rm /run/hold")
-			s.awaitOn("n1", "! systemctl -q is-active other")
+			s.awaitOn("! systemctl -q is-active other")
 			s.on("n1", "ip link set veth-guest master vmbr9 up") // that reload has unplugged it
 		}},
 	})
@@ -241,7 +242,7 @@ func TestNodeNetworkAfterAPowerCut(t *testing.T) {
 	whileReturning := func() *backgroundRun {
 		run := s.whileWaiting()
 		s.on("n1", "rm /run/held; touch /run/hold; "+killKeeper)
-		s.awaitOn("n1", "test -e /run/held")
+		s.awaitOn("test -e /run/held")
 		return run
 	}
 	for _, moment := range []func() *backgroundRun{s.whileReloading, whileReturning} {
@@ -252,7 +253,7 @@ func TestNodeNetworkAfterAPowerCut(t *testing.T) {
 	}
 
 	run := s.background(takeLink...)
-	s.awaitTrial("n1", "kept")
+	s.awaitTrial("kept")
 	run.kill()
 	s.cutPower()
 	s.has("n1", "vmbr1", 1)

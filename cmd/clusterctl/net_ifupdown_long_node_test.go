@@ -57,7 +57,7 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 
 	// clusterctl is killed when n1 has kept its new network.
 	run := s.background("net", "set", "vmbr1", "10.10.40.1/24")
-	s.awaitTrial("n1", "kept")
+	s.awaitTrial("kept")
 	run.kill()
 	s.must(cli.ExitOK, "op", "undo", "--yes")
 	s.hasSetUp("vmbr1", "10.10.10.1")

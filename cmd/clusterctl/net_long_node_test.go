@@ -99,7 +99,7 @@ func TestNodeNetworkOfTheAdminMoves(t *testing.T) {
 	// clusterctl is killed when n1 has moved. The journal says where it is.
 	s.beside("ip addr add 10.99.1.1/24 dev mgmt0")
 	run := s.background("net", "set", "mgmt0", "10.99.1.0/24")
-	s.awaitTrial("n1", "kept")
+	s.awaitTrial("kept")
 	run.kill()
 	s.must(cli.ExitOK, "op", "resume")
 	s.onEach("ip -o -4 addr show dev mgmt0 | grep -F 10.99.1. && ! ip addr | grep -F 10.99.0.")
