@@ -44,7 +44,7 @@ func newLoginSite(t *testing.T) *loginSite {
 		s.on(n.Name(), `chpasswd </root/passwords && rm /root/passwords /root/.ssh/authorized_keys /home/admin/.ssh/authorized_keys
 echo 'PermitRootLogin yes' >/etc/ssh/sshd_config.d/password.conf
 echo 'admin ALL=(ALL) ALL' >/etc/sudoers.d/admin
-systemctl reload ssh`)
+systemctl restart ssh`)
 	}
 	return s
 }
