@@ -47,7 +47,7 @@ func (r *backgroundRun) failsWith(message string) {
 // awaitTrial waits for a state of the trial on n1, which is changed first.
 func (s *site) awaitTrial(state string) {
 	s.t.Helper()
-	s.awaitOn("grep -qs ^"+state+" /var/lib/clusterctl/op/*/trial")
+	s.awaitOn("grep -qs ^" + state + " /var/lib/clusterctl/op/*/trial")
 }
 
 // awaitOn waits until a command succeeds on n1.
