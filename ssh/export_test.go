@@ -47,15 +47,20 @@ func ParseConfig(text string) error {
 	return err
 }
 
-// EncodeRequest returns the whole frame.
-func EncodeRequest(id uint64, c Command) ([]byte, error) {
-	head, err := requestHead(id, c)
-	if err != nil {
-		return nil, err
+// EncodeRequest returns the frames that a new shell gets for the commands. The first has this id.
+func EncodeRequest(id uint64, commands ...Command) ([]byte, error) {
+	var frames bytes.Buffer
+	kept := keptScripts{}
+	for i, c := range commands {
+		r, err := newRequest(id+uint64(i), c, kept)
+		if err == nil {
+			err = writeRequest(&frames, r)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	var frame bytes.Buffer
-	err = writeRequest(&frame, head, c)
-	return frame.Bytes(), err
+	return frames.Bytes(), nil
 }
 
 // Bootstrap returns the command that starts a shell, and what is then written to it before any request.

@@ -18,6 +18,9 @@ import (
 //	<SIZE bytes>                           script and arguments, whose lengths are the LENGTHs
 //	<INPUT bytes>                          the script's standard input
 //
+// A long script is sent only once. With +LENGTH in place of its length, the shell keeps it. A later request has @ID
+// there, with the ID of the earlier one, and leaves the script out.
+//
 // Any other line is a heartbeat. Heartbeats are only sent while no request is unanswered: head(1), which takes the
 // input off the shell's standard input, may then read ahead without harm. An answer is
 //
@@ -44,52 +47,66 @@ func (c Command) inputSize() int {
 	return n
 }
 
-// requestHead returns the first line of the frame for c.
-func requestHead(id uint64, c Command) (string, error) {
+// The shell keeps up to maxKept scripts of at least longScript bytes. To read a long script costs it three processes.
+const (
+	longScript = 1 << 10
+	maxKept    = 16
+)
+
+// keptScripts has the scripts that a shell keeps, each with the ID of the request that brought it.
+type keptScripts map[string]uint64
+
+// request is one request frame.
+type request struct {
+	head  string   // its first line
+	texts []string // the script, unless the shell has it, and the arguments
+	input [][]byte
+}
+
+// newRequest returns the frame for c. The caller must send it, because later frames may refer to it.
+func newRequest(id uint64, c Command, kept keptScripts) (request, error) {
+	texts := append([]string{c.Script}, c.Args...)
+	var lengths []string
+	size := 0
+	for _, text := range texts {
+		if strings.ContainsRune(text, 0) {
+			return request{}, errors.New("script or argument holds a NUL")
+		}
+		if len(text) > maxArgument {
+			return request{}, fmt.Errorf("script or argument of %d bytes: %d is the limit; put it in Stdin", len(text), maxArgument)
+		}
+		lengths = append(lengths, strconv.Itoa(len(text)))
+		size += len(text)
+	}
+	if size == 0 {
+		return request{}, errors.New("empty script")
+	}
+	if earlier, isKept := kept[c.Script]; isKept {
+		lengths[0], texts, size = fmt.Sprintf("@%d", earlier), texts[1:], size-len(c.Script)
+	} else if len(c.Script) >= longScript && len(kept) < maxKept {
+		lengths[0], kept[c.Script] = "+"+lengths[0], id
+	}
 	mode := "c"
 	if c.InShell {
 		mode = "s"
 	}
-	var lengths strings.Builder
-	size := 0
-	for i := range 1 + len(c.Args) {
-		part := c.textPart(i)
-		if strings.ContainsRune(part, 0) {
-			return "", errors.New("script or argument holds a NUL")
-		}
-		if len(part) > maxArgument {
-			return "", fmt.Errorf("script or argument of %d bytes: %d is the limit; put it in Stdin", len(part), maxArgument)
-		}
-		fmt.Fprintf(&lengths, " %d", len(part))
-		size += len(part)
-	}
-	if size == 0 {
-		return "", errors.New("empty script")
-	}
 	limit := strconv.FormatFloat(c.timeLimit().Seconds(), 'f', -1, 64)
-	return fmt.Sprintf("r %d %s %s %d %d%s\n", id, mode, limit, size, c.inputSize(), lengths.String()), nil
-}
-
-// textPart returns the script for 0, and the arguments for 1 and higher.
-func (c Command) textPart(i int) string {
-	if i == 0 {
-		return c.Script
-	}
-	return c.Args[i-1]
+	head := fmt.Sprintf("r %d %s %s %d %d %s\n", id, mode, limit, size, c.inputSize(), strings.Join(lengths, " "))
+	return request{head, texts, c.Stdin}, nil
 }
 
 // maxWrite is how much is written at once: a connection keeps buffers of that size for as long as it lives.
 const maxWrite = 1 << 10
 
-// writeRequest writes the frame for c, whose first line is head. It has no more than maxWrite of it in memory: hundreds of
+// writeRequest writes a frame. It has no more than maxWrite of it in memory: hundreds of
 // nodes may be sent the same long script at once.
-func writeRequest(w io.Writer, head string, c Command) error {
+func writeRequest(w io.Writer, r request) error {
 	b := bufio.NewWriterSize(w, maxWrite)
-	writeText(b, head)
-	for i := range 1 + len(c.Args) {
-		writeText(b, c.textPart(i))
+	writeText(b, r.head)
+	for _, text := range r.texts {
+		writeText(b, text)
 	}
-	for _, piece := range c.Stdin {
+	for _, piece := range r.input {
 		for part := range slices.Chunk(piece, maxWrite) {
 			_, _ = b.Write(part)
 		}

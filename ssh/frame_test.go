@@ -71,6 +71,14 @@ func TestRequestFrame(t *testing.T) {
 	}
 }
 
+func TestALongScriptIsSentOnce(t *testing.T) {
+	script := strings.Repeat("#", 2000)
+	got, err := ssh.EncodeRequest(7, ssh.Command{Script: script}, ssh.Command{Script: script, Args: []string{"abc"}})
+	if want := "r 7 c 60 2000 0 +2000\n" + script + "r 8 c 60 3 0 @7 3\nabc"; err != nil || string(got) != want {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestRequestsThatCannotBeSent(t *testing.T) {
 	for _, tt := range []struct {
 		name    string

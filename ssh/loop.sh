@@ -4,6 +4,7 @@ export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/b
 unset BASH_ENV CDPATH TMOUT
 _dir=$(mktemp -d /run/clusterctl.XXXXXXXXXX 2>/dev/null) || _dir=$(mktemp -d /tmp/clusterctl.XXXXXXXXXX) || exit
 trap 'rm -rf "$_dir"' EXIT
+_scripts=() # those that are kept, by the ID of their request
 
 _eval() {
 	local _script=$1
@@ -34,13 +35,18 @@ _answer() {
 		# ahead. A slow line has a second for each 16 KiB.
 		_in=$_dir/$_id.in
 		timeout -k 5 $((_silence + _input / 16384)) head -c $((_bytes + _input)) >"$_in.all" || exit
-		IFS= read -r -N "$_bytes" _text <"$_in.all" && tail -c +$((_bytes + 1)) "$_in.all" >"$_in" && : >"$_in.all" || exit
+		((_bytes == 0)) || IFS= read -r -N "$_bytes" _text <"$_in.all" || exit
+		tail -c +$((_bytes + 1)) "$_in.all" >"$_in" && : >"$_in.all" || exit
 		[[ $(stat -c %s "$_in") = "$_input" ]] || exit # the client has gone: never start with half of the input
 	elif ((_bytes < 2048)); then
-		IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
+		((_bytes == 0)) || IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
 	else # with a time limit, read takes each byte by itself, which costs more than two processes
 		_text=$(timeout -k 5 "$_silence" head -c "$_bytes" && echo .) && ((${#_text} > _bytes)) || exit
 	fi
+	case $1 in
+	+*) _scripts[_id]=${_text:0:${1#+}} ;;
+	@*) _args=("${_scripts[${1#@}]}") && shift ;;
+	esac
 	for _n; do
 		_args+=("${_text:_at:_n}")
 		((_at += _n))
@@ -58,7 +64,8 @@ _answer() {
 	# head and not cat, for something that the script left running may still be writing.
 	if [[ $_out_whole ]]; then printf %s "$_out_text"; else head -c "$_out_size" "$_out"; fi
 	if [[ $_whole ]]; then printf %s "$_text"; else head -c "$_size" "$_err"; fi
-	rm -f "$_dir/$_id".*
+	# To empty the files costs no process, so they are removed only now and then.
+	if ((_input || _id % 32 == 0)); then rm -f "$_dir"/*; else : >"$_out" 2>"$_err"; fi
 	echo # by now the answer is on its way, and this comes in a packet of its own: the client keeps the last one in memory
 }
 

@@ -58,6 +58,7 @@ type Shell struct {
 	turn       chan struct{} // holds an element while Run runs
 	lastID     uint64        // of the last request sent; for the holder of turn
 	unanswered bool          // it has not been answered; for the holder of turn
+	scripts    keptScripts   // for the holder of turn
 	answers    chan answer
 
 	write sync.Mutex  // serialises writes to p.stdin
@@ -101,7 +102,7 @@ func startShell(ctx context.Context, host string, p *process, t timing, sudo boo
 	s := &Shell{
 		host: host, p: p, timing: t, lost: lost, traffic: counted,
 		turn: make(chan struct{}, 1), answers: make(chan answer, 1), ended: make(chan struct{}),
-		heard: heard, stalled: make(chan struct{}),
+		heard: heard, stalled: make(chan struct{}), scripts: keptScripts{},
 	}
 	s.closing = sync.OnceFunc(p.close)
 	beats := repeatEvery(t.heartbeat, s.sendHeartbeat)
@@ -210,7 +211,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 		return fail(ctx.Err())
 	default:
 	}
-	head, err := requestHead(s.lastID+1, c)
+	frame, err := newRequest(s.lastID+1, c, s.scripts)
 	if err != nil {
 		return fail(err)
 	}
@@ -218,7 +219,7 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 	s.unanswered = true
 	s.busy.Store(true)
 	s.traffic.countCommand(c)
-	go s.sendRequest(head, c)
+	go s.sendRequest(frame)
 
 	lost := func(why error) (Result, error) { return Result{}, &LostError{Host: s.host, Sent: true, Err: why} }
 	late := time.NewTimer(c.timeLimit() + time.Duration(c.inputSize()/slowest)*time.Second + answerGrace)
@@ -248,10 +249,10 @@ func (s *Shell) Run(ctx context.Context, c Command) (Result, error) {
 }
 
 // sendRequest writes a whole frame, also after Run has gone, or the next one would be taken for its rest.
-func (s *Shell) sendRequest(head string, c Command) {
+func (s *Shell) sendRequest(frame request) {
 	s.write.Lock()
 	defer s.write.Unlock()
-	if err := writeRequest(s.p.stdin, head, c); err != nil {
+	if err := writeRequest(s.p.stdin, frame); err != nil {
 		s.closing() // read says why
 	}
 }

@@ -184,6 +184,41 @@ func TestACommandDoesNotStartWithHalfOfItsInput(t *testing.T) {
 	}
 }
 
+// There are more scripts than the shell keeps.
+func TestALongScriptRunsAgainWithOtherArgumentsAndInput(t *testing.T) {
+	bothHosts(t, func(t *testing.T, h ssh.Host) {
+		s := openShell(t, h)
+		for _, c := range []struct {
+			args  []string
+			input string
+		}{{[]string{"first"}, ""}, {}, {nil, "input"}, {[]string{"", "@1"}, "input"}, {[]string{strings.Repeat("é", 3000)}, ""}} {
+			for i := range 20 {
+				script := fmt.Sprintf("#%s\necho %d $# \"$*\"; cat", strings.Repeat("ü", 600*(i+1)), i)
+				got := run(t, s, ssh.Command{Script: script, Args: c.args, Stdin: [][]byte{[]byte(c.input)}})
+				if want := fmt.Sprintln(i, len(c.args), strings.Join(c.args, " ")) + c.input; string(got.Stdout) != want {
+					t.Fatalf("script %d with %d arguments and input %q: %s", i, len(c.args), c.input, short(got))
+				}
+			}
+		}
+	})
+}
+
+func TestEarlierAnswersDoNotStayOnTheHost(t *testing.T) {
+	bothHosts(t, func(t *testing.T, h ssh.Host) {
+		s := openShell(t, h)
+		dir := directory(t, s)
+		for range 70 {
+			run(t, s, ssh.Command{Script: "echo secret; echo secret >&2"})
+		}
+		if got := run(t, s, ssh.Command{Script: `find "$1" -type f ! -empty`, Args: []string{dir}}); len(got.Stdout) > 0 || got.Status != 0 {
+			t.Errorf("files with content: %s", short(got))
+		}
+		if files, err := os.ReadDir(dir); err != nil || len(files) > 64 {
+			t.Errorf("%d files, %v", len(files), err)
+		}
+	})
+}
+
 func TestStateOfTheShellStaysAndThatOfAChildDoesNot(t *testing.T) {
 	bothHosts(t, func(t *testing.T, h ssh.Host) {
 		s := openShell(t, h)

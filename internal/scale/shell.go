@@ -24,6 +24,7 @@ func (n *node) serveShell(_ string, stdin io.Reader, stdout, _ io.Writer) uint32
 	}
 	marker, _, _ := strings.Cut(program, "\n")
 	fmt.Fprintf(stdout, "\n%s\n", strings.TrimPrefix(marker, "_marker="))
+	kept := map[string]string{}
 	for {
 		line, err := r.ReadString('\n')
 		if err != nil {
@@ -43,11 +44,18 @@ func (n *node) serveShell(_ string, stdin io.Reader, stdout, _ io.Writer) uint32
 		}
 		var args []string
 		for _, word := range words[6:] {
+			if script, isKept := kept[word]; isKept {
+				args = append(args, script)
+				continue
+			}
 			size, err := strconv.Atoi(word)
 			if err != nil || size > len(body) {
 				return 1
 			}
 			args, body = append(args, body[:size]), body[size:]
+		}
+		if strings.HasPrefix(words[6], "+") {
+			kept["@"+words[1]] = args[0]
 		}
 		out, status := n.runScript(args[0], args[1:], input)
 		if _, err := io.WriteString(stdout, fmt.Sprintf("a %s %d %d 0\n", words[1], status, len(out))+out); err != nil {
