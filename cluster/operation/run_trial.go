@@ -55,8 +55,13 @@ func (r *run) connectAnew(ctx context.Context, name string, patience time.Durati
 	r.mu.Unlock()
 	for deadline, pause := time.Now().Add(patience), pollLast; ; pause = min(2*pause, 2*time.Second) {
 		n, err := r.connectAndLock(ctx, r.plannedNode(name).AfterChange())
-		if err == nil || !node.MayWorkLater(err) || time.Now().After(deadline) || !pauseFor(ctx, pause) {
+		if err == nil || !node.MayWorkLater(err) || isRefusedLogin(err) || time.Now().After(deadline) || !pauseFor(ctx, pause) {
 			return n, err
 		}
 	}
+}
+
+// isRefusedLogin reports whether a node has refused the login. More tries could lock the account.
+func isRefusedLogin(err error) bool {
+	return problem.ProblemsOf(err)[0].Code == problem.CodeAuth
 }
