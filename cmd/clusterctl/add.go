@@ -248,6 +248,6 @@ func (a *app) rememberView(conn *cluster.Connector, v *cluster.View, came []clus
 		err = a.rememberCluster(conn, name, nodes)
 	}
 	if err != nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
+		a.warnNotRemembered(err)
 	}
 }

@@ -154,7 +154,7 @@ func (a *app) changeConf(ctx context.Context, s cluster.ConfSpec) error {
 func (a *app) runConfPlan(ctx context.Context, plan planMaker, question func(changeResult) string) error {
 	c, err := a.changeClusterWith(ctx, plan, question, func(_ *cluster.Connector, c changeResult) {
 		if err := a.contacts().Rename(c.plan.Cluster, c.plan.NewName()); err != nil {
-			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
+			a.warnNotRemembered(err)
 		}
 	})
 	if err != nil || a.dryRun {

@@ -221,7 +221,7 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 		return a.printCreated(spec.Name, names, false, nil)
 	}
 	if err := a.rememberCluster(conn, spec.Name, t.Plan.Nodes); err != nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
+		a.warnNotRemembered(err)
 	}
 	return a.printCreated(spec.Name, names, true, t.Plan)
 }

@@ -111,6 +111,11 @@ func (a *app) rememberMoves(ctx context.Context, plan *cluster.Plan) {
 		return
 	}
 	if err := contacts.Write(plan.Cluster, names, ends); err != nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
+		a.warnNotRemembered(err)
 	}
+}
+
+// warnNotRemembered warns that the contacts file of a cluster was not written.
+func (a *app) warnNotRemembered(err error) {
+	a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}})
 }
