@@ -62,7 +62,7 @@ fuzz:
 # Random schedules of faults in the simulator, and every single fault.
 SEEDS ?= 100000
 sim:
-	$(GO) test ./internal/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 60m -args -seeds $(SEEDS) -whole
+	$(GO) test ./internal/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.

@@ -110,6 +110,7 @@ func Scenarios() []Scenario {
 		{Name: "device-remove-lone", Machines: 2, Members: 2, Device: "ffsplit", Lone: true, Plan: RemoveDevice},
 		{Name: "device-remove-lms-dead", Machines: 3, Members: 3, Device: "lms", Dead: []string{"n3"}, Plan: RemoveDevice},
 		{Name: "device-add-2-3", Machines: 3, Members: 2, Device: "ffsplit", Plan: Add("n3")},
+		{Name: "device-add-2-4", Machines: 4, Members: 2, Device: "ffsplit", Plan: Add("n3", "n4")},
 		{Name: "device-delnode-4-3", Machines: 4, Members: 4, Device: "ffsplit", Plan: Remove("n4")},
 		{Name: "device-delnode-3-2-dead", Machines: 3, Members: 3, Device: "ffsplit", Dead: []string{"n3"}, Plan: RemoveDead("n3")},
 		{Name: "device-lms-add-2-3", Machines: 3, Members: 2, Device: "lms", Plan: Add("n3")},
