@@ -67,7 +67,7 @@ func runBench(ctx context.Context, o options) (err error) {
 		with.Nodes = slices.Max(sizes)
 	}
 	if o.steps {
-		with.Nodes, with.Links = 4, 3
+		with.Nodes, with.Links = 5, 3
 	}
 	l, err := lab.Up(ctx, with)
 	if err != nil {
