@@ -128,7 +128,7 @@ func (highAvailability) leaveCluster(v *View) (stop, off, undo []Op) {
 }
 
 // checkHAStays refuses to stop corosync if HA cannot be stopped before, as op_quiet
-// in script/change.sh does. pve-ha-lrm ends only when all its guests are
+// in script/companions.sh does. pve-ha-lrm ends only when all its guests are
 // frozen.
 func (v *View) checkHAStays(ps *Problems, n *ViewNode) {
 	f := n.Facts

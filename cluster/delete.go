@@ -471,12 +471,12 @@ func voteChange(nodes []*ViewNode) int {
 // them gone. with are all members before the stop.
 func (d *deleting) planStop(nodes []*ViewNode, with []Member, force bool) {
 	names := viewNames(nodes)
-	gone := d.roll.wantAfter(d.roll.conf)
+	gone := d.roll.wantMembers()
 	for _, n := range nodes {
 		gone.Gone = append(gone.Gone, n.Conf.ID)
 	}
 	back := *gone
-	back.Members, back.Gone, back.Version = with, nil, 0
+	back.Members, back.Gone = with, nil
 	var voting []ID // with last_man_standing the nodes keep their votes until they are off the list
 	for _, n := range d.roll.conf.Config().Nodes {
 		if n.Votes > 0 && !force && slices.Contains(gone.Gone, n.ID) {

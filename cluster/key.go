@@ -218,7 +218,11 @@ func (r *rollout) planRekey(key []byte) error {
 	}
 
 	stage.Do.Ops = append([]Op{{Kind: OpRekey}}, stage.Do.Ops...)
-	stage.Do.Want = r.wantAfter(before) // an absent member would miss the reload
+	// An absent member would miss the reload, and one whose last reload has failed may fail again.
+	stage.Do.Want = r.wantAfter(before)
+	if r.count > 1 { // an earlier reload of this plan has shown that reloads work
+		stage.Do.Want = r.wantMembers()
+	}
 	if hasty {
 		swap.Do.Ops = append(swap.Do.Ops, Op{Kind: OpHasten})
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/sim"
+	"clusterctl/quorum"
 )
 
 // newKey is what keys are changed to.
@@ -73,6 +75,23 @@ func TestRotateGivesEveryNodeTheNewKey(t *testing.T) {
 		if open := w.open(); len(open) > 0 {
 			t.Errorf("still open on %v", open)
 		}
+	}
+}
+
+// A member whose reload fails with the new key breaks the ring for all.
+func TestRotateStopsBeforeTheSwapIfTheLastReloadHasFailed(t *testing.T) {
+	w := running(t, 3, 3, nil)
+	stage, rt := planRotate(t, w).Steps[0], w.Machine("n2").Runtime()
+	if missing := stage.Do.Want.WhatIsMissing(rt); missing != "" {
+		t.Fatal(missing)
+	}
+	failed, err := quorum.ParseCmap([]byte("config.reload_status (u32) = 2\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(rt.Cmap, failed)
+	if missing := stage.Do.Want.WhatIsMissing(rt); !strings.Contains(missing, "reload ended with error 2") {
+		t.Errorf("the step %q misses %q", stage.What, missing)
 	}
 }
 

@@ -379,6 +379,14 @@ func (r *rollout) wantAfter(conf *corosyncconf.File) *Want {
 	}
 }
 
+// wantMembers returns what must be seen after a step that changes no configuration: the members
+// are together, and have not lost quorum.
+func (r *rollout) wantMembers() *Want {
+	want := r.wantAfter(r.conf)
+	want.Links, want.Version = nil, 0
+	return want
+}
+
 // checkSettled makes the checks of checkUnchanged, and checks that the ring
 // addresses are still right. Changes of links do without the second part,
 // because they can fix such addresses.

@@ -9,7 +9,8 @@
 //   - A Node is a connected machine. NewShellNode returns the one that clusterctl uses. It
 //     runs the scripts in script/, and parses their answers.
 //
-// The scripts that read facts are facts.sh, relied.sh and runtime.sh. change.sh does the Ops.
+// The scripts that read facts are facts.sh, relied.sh and runtime.sh. change.sh does the Ops,
+// and companions.sh those for the services beside corosync.
 // keeper.sh runs on the node while its network changes, even if clusterctl is gone. It brings the
 // old network back if clusterctl does not confirm the new one in time.
 //

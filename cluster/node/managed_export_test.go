@@ -4,5 +4,7 @@ package node
 var (
 	ManagedPaths = managedPaths
 	ManagedUnits = managedUnits
+	PlanOps      = planOps
+	ScriptFor    = scriptFor
 	IsManaged    = Op.isManaged
 )

@@ -29,7 +29,7 @@ func Knocks(i, n int) (to []int) {
 
 // FactsScript reads what a node is, DoctorScript its signs of trouble, RuntimeScript
 // what corosync says there, and ChangeScript changes it.
-var FactsScript, DoctorScript, RuntimeScript, ChangeScript = factsScript, doctorScript, runtimeScript, changeScript
+var FactsScript, DoctorScript, RuntimeScript, ChangeScript = factsScript, doctorScript, runtimeScript, companionsScript + changeScript
 
 // EquipmentScript reads what a machine has before it becomes a node, and PrepareScript
 // changes it.

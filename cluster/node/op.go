@@ -15,7 +15,7 @@ type OpKind string
 // done again, or undone again.
 //
 // A new kind also needs:
-//   - the function op_KIND in script/change.sh
+//   - the function op_KIND in script/change.sh, or in script/companions.sh
 //   - an entry in planOps (plancheck.go). Without it, op resume and op undo refuse the plan
 //   - an alias in cluster/names.go
 //   - an entry in operations (internal/sim/operations.go)

@@ -13,7 +13,7 @@ import (
 // A plan in a journal may come from an attacker who has taken over a node. It is carried
 // out on all nodes. So it may do only what the plans of clusterctl do.
 
-// planOps are the operations that script/change.sh has.
+// planOps are the operations that the scripts have.
 var planOps = []OpKind{
 	OpPut, OpStage, OpSwap, OpRestore, OpStart, OpStop, OpEnable, OpReset, OpBoot, OpAgain, OpRevive, OpDisable, OpTest, OpUnstage, OpUnswap, OpAside,
 	OpReload, OpExpect, OpVotes, OpForget, OpOnline, OpIDs, OpWrite, OpRekey, OpHasten, OpReread, OpReach, OpPublish, OpShare, OpPmxcfs, OpWritable, OpPurge, OpOwe,

@@ -44,6 +44,9 @@ var historyScript string
 //go:embed script/change.sh
 var changeScript string
 
+//go:embed script/companions.sh
+var companionsScript string
+
 //go:embed script/keeper.sh
 var keeperScript string
 
@@ -64,7 +67,21 @@ var (
 	reliedCall  = SectionsScript + reliedScript + runtimeScript
 	runtimeCall = SectionsScript + runtimeScript
 	changeCall  = changeScript + "\n\"$@\"\n" // calls the function that the arguments name
+
+	companionsCall = companionsScript + changeCall
+	networkCall    = keeperScript + keeperNetworkScript + keeperChecksScript + companionsCall
 )
+
+// scriptFor returns the shortest script that has the functions for the operations.
+func scriptFor(ops []Op) string {
+	switch {
+	case slices.ContainsFunc(ops, Op.ChangesNetwork):
+		return networkCall
+	case slices.ContainsFunc(ops, func(o Op) bool { return strings.Contains(companionsScript, "\nop_"+string(o.Kind)+"()") }):
+		return companionsCall
+	}
+	return changeCall
+}
 
 // Exit statuses of script/change.sh and script/lock.sh.
 const (
@@ -271,11 +288,7 @@ func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, time
 	for _, o := range ops {
 		args = append(args, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit, o.Name, strconv.FormatUint(uint64(o.N), 10), strconv.FormatUint(o.Version, 10))
 	}
-	script := changeCall
-	if slices.ContainsFunc(ops, Op.ChangesNetwork) {
-		script = keeperScript + keeperNetworkScript + keeperChecksScript + script
-	}
-	_, err := n.RunScript(ctx, ssh.Command{Script: script, Args: args, Timeout: timeout})
+	_, err := n.RunScript(ctx, ssh.Command{Script: scriptFor(ops), Args: args, Timeout: timeout})
 	if statusOf(err) == statusOver {
 		return ErrOver
 	}

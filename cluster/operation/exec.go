@@ -79,6 +79,9 @@ func (r *run) noteTimeouts(rt *node.Runtime) {
 	for was, is := r.more.Load(), int64(rt.MoreTime()); is > was && !r.more.CompareAndSwap(was, is); {
 		was = r.more.Load()
 	}
+	if rt.Err == nil {
+		r.knowsTimeouts.Store(true)
+	}
 }
 
 // undoLimit returns how long the rollback of steps may take. more is how much
@@ -110,6 +113,8 @@ type run struct {
 	ended map[string]node.Phase  // other operations that are done, although some journals do not say so
 	op    *Operation             // the operation that was interrupted; nil: this run began it
 	more  atomic.Int64           // how much longer than usual each wait may take, as a time.Duration: see Runtime.MoreTime
+
+	knowsTimeouts atomic.Bool // whether more comes from a node
 }
 
 // Run carries plan out on nodes, which must contain every node of the plan. If it

@@ -37,7 +37,7 @@ func (r *run) guardReload(ctx context.Context, a node.Act) error {
 		return err
 	}
 	return node.Each(a.Nodes, func(name string) error {
-		rt, err := r.readRuntime(ctx, name)
+		rt, err := r.readWith(ctx, name, r.votesOf)
 		if err != nil {
 			return node.WrapError(name, err)
 		}
@@ -106,14 +106,35 @@ func runtimeOf(ctx context.Context, n node.Node) (*node.Runtime, error) {
 	return rt, err
 }
 
+// votesOf is like runtimeOf, but the result may have only members and votes. It reads
+// everything if the timeouts of the cluster are not known yet. It also does so if the node sees
+// no other member, because then corosync may hang, be stopped or run with the package's file.
+func (r *run) votesOf(ctx context.Context, n node.Node) (*node.Runtime, error) {
+	if reader, ok := n.(node.VotesReader); ok && r.knowsTimeouts.Load() {
+		status, err := reader.Votes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if len(status.Members) > 1 {
+			return &node.Runtime{Quorum: status}, nil
+		}
+	}
+	return runtimeOf(ctx, n)
+}
+
 // readRuntime reads what corosync reports on a node. It fails if corosync does not
 // run there.
 func (r *run) readRuntime(ctx context.Context, name string) (*node.Runtime, error) {
+	return r.readWith(ctx, name, runtimeOf)
+}
+
+// readWith is readRuntime with runtimeOf or votesOf.
+func (r *run) readWith(ctx context.Context, name string, read func(context.Context, node.Node) (*node.Runtime, error)) (*node.Runtime, error) {
 	n, err := r.node(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	rt, err := runtimeOf(ctx, n)
+	rt, err := read(ctx, n)
 	switch {
 	case err != nil:
 		return nil, err

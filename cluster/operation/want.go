@@ -147,6 +147,18 @@ func (a *awaiting) whatIsMissing() string {
 
 func (a *awaiting) seesAll(m node.Member) bool { return a.unseen[m.Name] == "" }
 
+// askMember reads what a member sees. The first question may be only about votes. If the
+// member has to be waited for, its timeouts are needed too.
+func (a *awaiting) askMember(ctx context.Context, m node.Member, n node.Node) (*node.Runtime, error) {
+	a.mu.Lock()
+	_, wasAsked := a.unseen[m.Name]
+	a.mu.Unlock()
+	if !wasAsked && a.NeedsOnlyVotes() {
+		return a.votesOf(ctx, n)
+	}
+	return runtimeOf(ctx, n)
+}
+
 // lookAtMembers asks members what they see. If it fails, there is no use in waiting
 // longer.
 func (a *awaiting) lookAtMembers(ctx context.Context, members []node.Member) error {
@@ -155,13 +167,14 @@ func (a *awaiting) lookAtMembers(ctx context.Context, members []node.Member) err
 		if err != nil {
 			return node.WrapError(m.Name, err)
 		}
-		rt, err := runtimeOf(ctx, n)
+		rt, err := a.askMember(ctx, m, n)
 		a.mu.Lock()
 		missing := cmp.Or(a.unseen[m.Name], "corosync has not answered")
 		a.mu.Unlock()
 		more := time.Duration(0)
 		if rt != nil {
 			more = rt.MoreTime()
+			a.noteTimeouts(rt)
 		}
 		switch {
 		case node.LostConnection(err) || err != nil && ctx.Err() == nil:

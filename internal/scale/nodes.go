@@ -100,6 +100,8 @@ func (n *node) answerScript(script string, args []string, input string) (string,
 	switch {
 	case is("Takes the lock of the node."):
 		return "", 0
+	case is("Reads members and votes.") && n.version > 0:
+		return n.quorumText(), 0
 	case is("Changes a node."):
 		if err := n.answerChange(args, input); err != nil {
 			return err.Error(), 1
@@ -189,21 +191,7 @@ func (n *node) answerFacts(a *answers) {
 // testdata.
 func (n *node) answerRuntime(a *answers, script string) {
 	var b strings.Builder
-	count := len(n.members)
-	fmt.Fprintf(&b, "Quorum information\n------------------\nDate:             Sat Nov 21 21:05:10 2026\nQuorum provider:  corosync_votequorum\n"+
-		"Nodes:            %d\nNode ID:          %d\nRing ID:          1.9\nQuorate:          Yes\n\nVotequorum information\n----------------------\n"+
-		"Expected votes:   %d\nHighest expected: %d\nTotal votes:      %d\nQuorum:           %d  \nFlags:            %sQuorate %s\n\n"+
-		"Membership information\n----------------------\n    Nodeid      Votes Name\n", count, n.id, count, count, count, n.neededVotes(), n.twoNode("2Node "), n.twoNode("WaitForAll "))
-	for _, m := range n.members {
-		local := ""
-		if m == n {
-			local = " (local)"
-		}
-		fmt.Fprintf(&b, "%10d %10d %s%s\n", m.id, 1, m.linkAddress(0), local)
-	}
-	a.putAnswer("quorum", 0, b.String())
-
-	b.Reset()
+	a.putAnswer("quorum", 0, n.quorumText())
 	fmt.Fprintf(&b, "Local node ID %d, transport knet\n", n.id)
 	for link := range n.links {
 		fmt.Fprintf(&b, "LINK ID %d udp\n\taddr\t= %s\n\tstatus:\n", link, n.linkAddress(link))
@@ -338,4 +326,22 @@ func (n *node) reloadConf() {
 func hashText(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
+}
+
+// quorumText returns what corosync-quorumtool -si prints.
+func (n *node) quorumText() string {
+	var b strings.Builder
+	count := len(n.members)
+	fmt.Fprintf(&b, "Quorum information\n------------------\nDate:             Sat Nov 21 21:05:10 2026\nQuorum provider:  corosync_votequorum\n"+
+		"Nodes:            %d\nNode ID:          %d\nRing ID:          1.9\nQuorate:          Yes\n\nVotequorum information\n----------------------\n"+
+		"Expected votes:   %d\nHighest expected: %d\nTotal votes:      %d\nQuorum:           %d  \nFlags:            %sQuorate %s\n\n"+
+		"Membership information\n----------------------\n    Nodeid      Votes Name\n", count, n.id, count, count, count, n.neededVotes(), n.twoNode("2Node "), n.twoNode("WaitForAll "))
+	for _, m := range n.members {
+		local := ""
+		if m == n {
+			local = " (local)"
+		}
+		fmt.Fprintf(&b, "%10d %10d %s%s\n", m.id, 1, m.linkAddress(0), local)
+	}
+	return b.String()
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/quorum"
 )
 
 // How long the two ends of a connection take to find out that the other is away.
@@ -359,6 +360,14 @@ func (c *conn) Runtime(ctx context.Context) (*cluster.Runtime, error) {
 	})
 	r, _ := out.(*cluster.Runtime)
 	return r, err
+}
+
+func (c *conn) Votes(ctx context.Context) (quorum.Status, error) {
+	rt, err := c.Runtime(ctx)
+	if rt == nil || rt.Err != nil {
+		return quorum.Status{}, err
+	}
+	return rt.Quorum, err
 }
 
 func (c *conn) Lock(ctx context.Context, h cluster.Holder) error {

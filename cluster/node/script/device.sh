@@ -6,7 +6,7 @@ ca_name='QNet CA'
 
 fail() { echo "$*" >&2; return 1; }
 
-# request CLUSTER <CA: makes a new key and prints the request for its certificate, in base64. op_certify in change.sh
+# request CLUSTER <CA: makes a new key and prints the request for its certificate, in base64. op_certify in companions.sh
 # puts both in place.
 request() {
   local new=/var/lib/clusterctl/request out

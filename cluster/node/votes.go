@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"clusterctl/quorum"
+	"clusterctl/ssh"
+)
+
+// VotesReader is a Node that can report members and votes alone. That takes the machine
+// less than half the time of Node.Runtime.
+type VotesReader interface {
+	// Votes returns a status without members if corosync does not answer at once.
+	// Node.Runtime tells why.
+	Votes(ctx context.Context) (quorum.Status, error)
+}
+
+// votesScript prints nothing if the tool was ended. The tool's own exit status depends on quorum
+// and on its version.
+const votesScript = `# Reads members and votes.
+out=$(exec timeout 1 corosync-quorumtool -si)
+[ $? -ge 124 ] || printf '%s\n' "$out"`
+
+func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error) {
+	err = n.runLong(ctx, ssh.Command{Script: votesScript, Look: true}, func(out []byte, _, _ time.Time) error {
+		if parsed, err := quorum.ParseStatus(out); err == nil {
+			status = parsed
+		}
+		return nil
+	})
+	if err != nil {
+		return status, fmt.Errorf("read runtime state: %w", err)
+	}
+	return status, nil
+}
+
+// NeedsOnlyVotes reports whether members and votes show all that w wants.
+func (w Want) NeedsOnlyVotes() bool {
+	return w.Version == 0 && len(w.Links) == 0 && len(w.Cmap) == 0 && !w.Device
+}
