@@ -339,3 +339,19 @@ echo $?`, nil)
 		t.Errorf("ended, and status: %q", got)
 	}
 }
+
+// A corosync that was started between the swaps of file and key runs the new version with the old key.
+func TestANewKeyIsReloadedAlthoughTheNewVersionRuns(t *testing.T) {
+	conf := filepath.Join(t.TempDir(), "corosync.conf")
+	if err := os.WriteFile(conf, []byte("config_version: 4\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	script := strings.ReplaceAll(node.ChangeScript, node.ConfPath, conf) + `name=first n=1 path= blob=absent op_reread && cat "$ASKED"`
+	out := nodetest.RunScript(t, script, map[string]string{
+		"corosync-cfgtool": `echo "$@" >>"$ASKED"`,
+		"corosync-cmapctl": `printf '%s\n' 'totem.config_version (u64) = 4' 'runtime.votequorum.this_node_id (u32) = 1' 'runtime.members.1.status (str) = joined'`,
+	})
+	if string(out) != "-R\n" {
+		t.Errorf("corosync-cfgtool was called with %q", out)
+	}
+}

@@ -453,12 +453,13 @@ func (sh *shell) opReread(o cluster.Op) error {
 	if c == nil {
 		return nil
 	}
-	for late, end := sh.w.now+2*time.Second, sh.w.now+time.Minute; ; {
+	mustReload := o.Name == node.RereadFirst && c.id == o.N
+	for late, end := sh.w.now+2*time.Second, sh.w.now+time.Minute; ; mustReload = false {
 		text, _ := sh.m.disk.readFile(cluster.ConfPath)
 		if !c.isAlive() {
 			return nil
 		}
-		if c.conf.configVersion() == sh.w.parseConfig(text).configVersion() && c.failed == "" {
+		if c.conf.configVersion() == sh.w.parseConfig(text).configVersion() && c.failed == "" && !mustReload {
 			break
 		}
 		if sh.w.now >= end {

@@ -386,6 +386,8 @@ op_reread() {
   late=$((SECONDS + 8)) end=$((SECONDS + 60 + more)) members=$joined
   while read -r key value; do [ "$key" != config_version: ] || file=$value; done </etc/corosync/corosync.conf
   [ "$name" != again ] || { read -r tokens <"$E/tokens"; } 2>/dev/null # from before the reload, whose message makes the token come round at once
+  # A corosync that was started between the two swaps has the new version, but the old key.
+  [ "$name:$own" != "first:$n" ] || now=
   until [ "$now" = "$file" ] && [ -z "$error" ]; do
     [ $SECONDS -lt $end ] || { fail "it runs config_version $now, not $file"; return; }
     # In a partition of its own, or after a reload that failed, the node asks for a
