@@ -231,8 +231,8 @@ func (u *undoState) mayLostNodeRun(seen sighting) bool {
 }
 
 // mayHaveQuorumElsewhere reports whether the nodes that are left out could have quorum
-// on their own, with one of the plan's configurations. If the plan has none, the answer
-// is yes.
+// on their own, with one of the plan's configurations. A quorum device may vote for them. If the
+// plan has no configuration, the answer is yes.
 func (u *undoState) mayHaveQuorumElsewhere() bool {
 	known := false
 	for _, text := range u.plan.Blobs {
@@ -247,6 +247,9 @@ func (u *undoState) mayHaveQuorumElsewhere() bool {
 				votes += n.Votes
 				nodes++
 			}
+		}
+		if nodes > 0 {
+			votes += conf.DeviceVotes()
 		}
 		needed := quorum.Needed(conf.ExpectedVotes(), votes, nodes, conf.Quorum.TwoNode)
 		if votes > 0 && (votes >= needed || conf.Quorum.AutoTieBreaker && 2*votes >= conf.ExpectedVotes()) {
