@@ -55,7 +55,7 @@ func Diagnose(v *View) []Cause {
 	for _, rule := range []func(*diagnosis){
 		(*diagnosis).findLoginFaults, (*diagnosis).findReinstalled, (*diagnosis).findHeldNodes, (*diagnosis).findOpenOperations, (*diagnosis).findFullDisks, (*diagnosis).findKeyFaults, (*diagnosis).findBadFiles,
 		(*diagnosis).findFirewalls, (*diagnosis).findInterfaceFaults, (*diagnosis).findNameFaults, (*diagnosis).oldAddresses,
-		(*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults, (*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
+		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults, (*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
 	} {
 		rule(d)
 	}

@@ -131,6 +131,14 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) string {
 	return ""
 }
 
+// findOutdatedApart finds nodes that have missed a change, and run on their own.
+func (d *diagnosis) findOutdatedApart() {
+	for _, n := range outdatedApart(d.parts) {
+		d.add(rankVersion, CodeBehind, n, howToRejoin(d.parts), "it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
+			explaining(notThere...).explaining(CodeConfigDrift, CodeVersionDrift)
+	}
+}
+
 // findOtherVersions finds nodes whose file is older or newer than the cluster's.
 func (d *diagnosis) findOtherVersions() {
 	files := d.v.newFileJudge()

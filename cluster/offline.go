@@ -15,7 +15,7 @@ func syncFirst(node string) string {
 
 // warnOffline warns that a node is offline and does not get a change.
 func (v *View) warnOffline(ps *Problems, node string) {
-	ps.Warn(CodeOwed, node, syncFirst(node), "it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others%s",
+	ps.Warn(CodeOwed, node, syncFirst(node), "it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others, or cannot join them%s",
 		orNothing("; ", v.oldFileDanger()))
 }
 
@@ -60,4 +60,40 @@ func (v *View) oldFileDanger() string {
 		return "danger for the whole cluster: if corosync starts there with the old file, /etc/pve can block on all nodes, until HA resets them"
 	}
 	return "danger for the whole cluster: if corosync starts there with the old file, programs that use corosync, such as dlm, can block on all nodes"
+}
+
+// outdatedApart returns the nodes without quorum that run an older config_version than the
+// quorate partition. Corosync ends itself there only when it has joined the others. It may never
+// get so far, because it does not know new nodes, keys or addresses.
+func outdatedApart(parts []*partition) []*ViewNode {
+	if len(parts) < 2 || !parts[0].isQuorate() {
+		return nil
+	}
+	var nodes []*ViewNode
+	for _, p := range parts[1:] {
+		for _, n := range p.seen {
+			if !p.isQuorate() && n.Conf != nil && n.Facts.SeenState().Version < parts[0].seen[0].Facts.SeenState().Version {
+				nodes = append(nodes, n)
+			}
+		}
+	}
+	return nodes
+}
+
+// howToRejoin returns the remedy for the nodes of outdatedApart, or "" if there are none.
+func howToRejoin(parts []*partition) string {
+	names := viewNames(outdatedApart(parts))
+	if len(names) == 0 {
+		return ""
+	}
+	return "bring " + problem.AndList(names) + " up to date: " + problem.ToolCommand(append([]string{"stop"}, names...)...) +
+		"; then: " + problem.ToolCommand("conf", "sync") + "; then: " + problem.ToolCommand(append([]string{"start"}, names...)...)
+}
+
+// howToEndSplit returns the remedy for a command that a split cluster refuses.
+func howToEndSplit(parts []*partition) string {
+	if remedy := howToRejoin(parts); remedy != "" {
+		return remedy
+	}
+	return "fix the network between them first; " + problem.ToolCommand("status") + " shows it"
 }

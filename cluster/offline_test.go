@@ -3,6 +3,8 @@ package cluster_test
 import (
 	"strings"
 	"testing"
+
+	"clusterctl/cluster"
 )
 
 // A node that misses a change can harm all the others when it boots. Both commands that
@@ -28,6 +30,28 @@ func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 					t.Errorf("it warns: %s", text)
 				}
 			})
+		}
+	}
+}
+
+func TestANodeThatRunsApartWithAnOldFileIsNotBlamedOnTheNetwork(t *testing.T) {
+	w := running(t, 3, 3, nil)
+	w.Trouble = nil
+	w.Machine("n3").Side(1)
+	w.Settle()
+	replacing(w, "config_version: 1", "config_version: 2", "n1", "n2")
+	w.Machine("n1").Reload()
+	w.Settle()
+	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3"
+	if ps := cluster.NewStatus(w.view(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
+		t.Errorf("status: %v", ps)
+	}
+	if causes := cluster.Diagnose(w.view(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
+		t.Errorf("doctor: %+v", causes)
+	}
+	for _, command := range []string{"conf set", "conf sync"} {
+		if _, err := changing(t)[command](w.view(t)); err == nil || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("%s: %v", command, err)
 		}
 	}
 }

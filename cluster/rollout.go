@@ -452,7 +452,7 @@ func checkOnePartition(ps *Problems, parts []*partition) bool {
 	case 1:
 		return true
 	default:
-		ps.Add(CodePartition, "", "fix the network between them first; "+problem.ToolCommand("status")+" shows it", "the cluster is split into %d partitions", len(parts))
+		ps.Add(CodePartition, "", howToEndSplit(parts), "the cluster is split into %d partitions", len(parts))
 	}
 	return false
 }

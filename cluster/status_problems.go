@@ -90,7 +90,7 @@ func diagnoseSplit(ps *Problems, s *Status, parts []*partition) {
 	for _, p := range s.Partitions {
 		texts = append(texts, plusList(p))
 	}
-	remedy := "check the network between them; " + problem.ToolCommand("doctor") + " looks for the cause"
+	remedy := cmp.Or(howToRejoin(parts), "check the network between them; "+problem.ToolCommand("doctor")+" looks for the cause")
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
 		remedy = "the others do not have " + problem.AndList(viewNames(gone)) + " in their configuration (any more), and corosync is to be stopped there"
 		for _, n := range gone {

@@ -199,7 +199,7 @@ func (sy *syncing) checkReload(ps *Problems, truth *corosyncconf.File) {
 	separatedNodes := slices.DeleteFunc(slices.Clone(sy.keys), func(name string) bool { return !sy.view.node(name).isActive() })
 	switch {
 	case len(sy.parts) > 1:
-		ps.Add(CodePartition, "", "fix the network between them first; "+problem.ToolCommand("status")+" shows it",
+		ps.Add(CodePartition, "", howToEndSplit(sy.parts),
 			"the cluster is split into %d partitions that run different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
 		ps.Add(CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again", "a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))

@@ -248,7 +248,7 @@ func CodeTable() []CodeInfo {
 		{CodeEditedConfig, Finding, "a node listed in corosync.conf belongs to no or another cluster"},
 		{CodeReinstalled, Finding, "a node was installed anew: it has nothing of the cluster"},
 		{CodeOldAddress, Finding, "corosync uses an address that the name in corosync.conf no longer stands for"},
-		{CodeBehind, Finding, "a node came up with an older corosync.conf than the others run, and so ended"},
+		{CodeBehind, Finding, "a node came up with an older corosync.conf than the others run, and so ended or stays apart"},
 		{CodeAhead, Finding, "a node has a newer corosync.conf than the cluster runs: after a start of all nodes the others would end"},
 		{CodeDisabled, Finding, "corosync is not started when a node boots, and on others it is"},
 		{CodeMasked, Finding, "corosync's unit is masked on a node, so that it cannot be started"},
