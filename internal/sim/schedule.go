@@ -391,7 +391,41 @@ func (p *player) playSchedule(ctx context.Context) {
 		p.synced = true // also of what it is owed
 		p.syncConf(ctx)
 	}
+	if p.openOperations() == "" {
+		p.syncLeftOut(ctx)
+	}
 	p.judgeCluster(ctx)
+}
+
+// syncLeftOut does what status advises for machines that were offline during a command. They are
+// stopped if they run on their own. Then they get the newest file, as they do if nobody has quorum.
+func (p *player) syncLeftOut(ctx context.Context) {
+	p.mu.Lock()
+	version := func(m *Machine) uint64 { return p.parseConfig(m.File(cluster.ConfPath)).configVersion() }
+	newest := slices.MaxFunc(p.all, func(a, b *Machine) int { return cmp.Compare(version(a), version(b)) })
+	isQuorate := slices.ContainsFunc(p.all, func(m *Machine) bool { return m.corosync != nil && m.corosync.shown })
+	var commands []Command
+	isBehind := false
+	for _, m := range p.all {
+		if !p.missed[m] || slices.Contains(p.sc.Dead, m.name) || version(m) == version(newest) {
+			continue
+		}
+		if isBehind = true; m.corosync != nil {
+			commands = append(commands, Change("clusterctl stop "+m.name, func(v *cluster.View) (*cluster.Plan, error) {
+				return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{m.name}}, v)
+			}))
+		}
+	}
+	p.mu.Unlock()
+	if !isBehind || isQuorate && len(commands) == 0 {
+		return
+	}
+	p.synced = true
+	for i, command := range append(commands, Sync(newest.name)) {
+		if err := p.Admin(30+i).Run(ctx, command); err != nil {
+			p.reportTrouble("for a machine that was offline: %v", err)
+		}
+	}
 }
 
 // syncConf gives all members the same file, as an admin does. If it is not clear which
@@ -538,6 +572,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		err = newExecutor(a, conn).Undo(ctx, op, nodes)
 	} else {
 		err = newExecutor(a, conn).Resume(ctx, op, nodes)
+		if op.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
+			p.done = false // no node had noted the end, and the last step has failed now
+		}
 	}
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, op.State, op.Step, from, err)
 	return false
