@@ -381,20 +381,20 @@ settled() { # knet may stall for ten seconds if the key changes while it looks f
   while [ "$SECONDS" -lt "$end" ] && journalctl -q -o cat --since -3s _SYSTEMD_UNIT=corosync.service + _COMM=corosync 2>/dev/null | grep -q 'Config reload requested'; do sleep 0.3; done
 }
 op_reread() {
-  local file='' now own error joined more members tokens='' late end key value
+  local file='' now own error joined more members tokens='' reloaded='' late end key value
   totem || systemctl -q is-active corosync || return 0
   late=$((SECONDS + 8)) end=$((SECONDS + 60 + more)) members=$joined
   while read -r key value; do [ "$key" != config_version: ] || file=$value; done </etc/corosync/corosync.conf
   [ "$name" != again ] || { read -r tokens <"$E/tokens"; } 2>/dev/null # from before the reload, whose message makes the token come round at once
   # A corosync that was started between the two swaps has the new version, but the old key.
-  [ "$name:$own" != "first:$n" ] || now=
-  until [ "$now" = "$file" ] && [ -z "$error" ]; do
+  until [ "$now" = "$file" ] && [ -z "$error" ] && [[ $reloaded || $name:$own != "first:$n" ]]; do
     [ $SECONDS -lt $end ] || { fail "it runs config_version $now, not $file"; return; }
     # In a partition of its own, or after a reload that failed, the node asks for a
     # reload itself.
     if [ "$own" = "$n" ] || [ $SECONDS -ge $late ]; then
       [ -n "$name" ] || settled
       op_reload || return
+      reloaded=yes
     else
       sleep 0.03
     fi
