@@ -215,8 +215,12 @@ func (u *undoState) checkLostNodes(seen sighting) error {
 		return nil
 	}
 	names := u.plan.NodeNames()
+	remedy := "bring it back, or stop it, and undo again"
+	if !seen.seesMember(u.leftOutIDs()) {
+		remedy = "bring it back, and undo again; if it is dead for good, the others need quorum first: start corosync there with systemctl"
+	}
 	return &problem.NodeError{Node: names[slices.IndexFunc(names, func(name string) bool { return u.leftOut[name] })], Code: problem.CodeUnreachable,
-		Remedy: "bring it back, or stop it, and undo again",
+		Remedy: remedy,
 		Err:    errors.New("it does not answer, and may run as a member with what is taken back")}
 }
 
@@ -248,7 +252,7 @@ func (u *undoState) mayHaveQuorumElsewhere() bool {
 				nodes++
 			}
 		}
-		if nodes > 0 {
+		if nodes > 0 && !u.plan.StopsAll() { // or one dead node would keep the whole cluster stopped
 			votes += conf.DeviceVotes()
 		}
 		needed := quorum.Needed(conf.ExpectedVotes(), votes, nodes, conf.Quorum.TwoNode)
