@@ -62,8 +62,8 @@ func (v *View) oldFileDanger() string {
 	return "danger for the whole cluster: if corosync starts there with the old file, programs that use corosync, such as dlm, can block on all nodes"
 }
 
-// outdatedApart returns the nodes without quorum that run an older config_version than the
-// quorate partition. Corosync ends itself there only when it has joined the others. It may never
+// outdatedApart returns the nodes outside the quorate partition if all of them run an older
+// config_version. Corosync ends itself there only when it has joined the others. It may never
 // get so far, because it does not know new nodes, keys or addresses.
 func outdatedApart(parts []*partition) []*ViewNode {
 	if len(parts) < 2 || !parts[0].isQuorate() {
@@ -72,9 +72,10 @@ func outdatedApart(parts []*partition) []*ViewNode {
 	var nodes []*ViewNode
 	for _, p := range parts[1:] {
 		for _, n := range p.seen {
-			if !p.isQuorate() && n.Conf != nil && n.Facts.SeenState().Version < parts[0].seen[0].Facts.SeenState().Version {
-				nodes = append(nodes, n)
+			if p.isQuorate() || n.Conf == nil || n.Facts.SeenState().Version >= parts[0].seen[0].Facts.SeenState().Version {
+				return nil
 			}
+			nodes = append(nodes, n)
 		}
 	}
 	return nodes
@@ -87,7 +88,8 @@ func howToRejoin(parts []*partition) string {
 		return ""
 	}
 	return "bring " + problem.AndList(names) + " up to date: " + problem.ToolCommand(append([]string{"stop"}, names...)...) +
-		"; then: " + problem.ToolCommand("conf", "sync") + "; then: " + problem.ToolCommand(append([]string{"start"}, names...)...)
+		"; then: " + problem.ToolCommand("conf", "sync") + "; then: " + problem.ToolCommand(append([]string{"start"}, names...)...) +
+		"; if that fails, check the network between them"
 }
 
 // howToEndSplit returns the remedy for a command that a split cluster refuses.

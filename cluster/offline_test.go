@@ -34,7 +34,7 @@ func TestWhatAnOfflineNodeCanDoIsSaidBeforeAChange(t *testing.T) {
 	}
 }
 
-func TestANodeThatRunsApartWithAnOldFileIsNotBlamedOnTheNetwork(t *testing.T) {
+func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 	w := running(t, 3, 3, nil)
 	w.Trouble = nil
 	w.Machine("n3").Side(1)
@@ -42,7 +42,7 @@ func TestANodeThatRunsApartWithAnOldFileIsNotBlamedOnTheNetwork(t *testing.T) {
 	replacing(w, "config_version: 1", "config_version: 2", "n1", "n2")
 	w.Machine("n1").Reload()
 	w.Settle()
-	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3"
+	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3; if that fails, check the network between them"
 	if ps := cluster.NewStatus(w.view(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
 		t.Errorf("status: %v", ps)
 	}
