@@ -176,7 +176,7 @@ func (p *player) asPlanned(after *config) {
 // checkBackup checks that a member whose file has changed has the old one beside it.
 func (p *player) checkBackup(m *Machine) {
 	i := slices.Index(p.all, m)
-	if i >= p.sc.Members || p.synced || m.name == cmp.Or(p.sc.Ahead, p.sc.Down) || slices.Contains(p.sc.Dead, m.name) || m.File(cluster.ConfPath) == p.before || m.pve != nil && m.pve.copied {
+	if i >= p.sc.Members || p.synced || p.caughtUp && p.missed[m] || m.name == cmp.Or(p.sc.Ahead, p.sc.Down) || slices.Contains(p.sc.Dead, m.name) || m.File(cluster.ConfPath) == p.before || m.pve != nil && m.pve.copied {
 		return
 	}
 	if bak := m.File(cluster.ConfPath + ".bak"); withoutVersion(bak) != withoutVersion(p.before) && m.File(cluster.ConfPath) != "" {

@@ -152,6 +152,8 @@ type player struct {
 	done   bool              // the command was carried out at once
 	synced bool              // ... and what was left of it was put right by another one
 	undone bool              // ... or taken back at once, all of it
+
+	caughtUp bool // the machines that missed a command have got its files since
 }
 
 func runSchedule(t *testing.T, s Schedule) Outcome {
@@ -395,37 +397,6 @@ func (p *player) playSchedule(ctx context.Context) {
 		p.syncLeftOut(ctx)
 	}
 	p.judgeCluster(ctx)
-}
-
-// syncLeftOut does what status advises for machines that were offline during a command. They are
-// stopped if they run on their own. Then they get the newest file, as they do if nobody has quorum.
-func (p *player) syncLeftOut(ctx context.Context) {
-	p.mu.Lock()
-	version := func(m *Machine) uint64 { return p.parseConfig(m.File(cluster.ConfPath)).configVersion() }
-	newest := slices.MaxFunc(p.all, func(a, b *Machine) int { return cmp.Compare(version(a), version(b)) })
-	isQuorate := slices.ContainsFunc(p.all, func(m *Machine) bool { return m.corosync != nil && m.corosync.shown })
-	var commands []Command
-	isBehind := false
-	for _, m := range p.all {
-		if !p.missed[m] || slices.Contains(p.sc.Dead, m.name) || version(m) == version(newest) {
-			continue
-		}
-		if isBehind = true; m.corosync != nil {
-			commands = append(commands, Change("clusterctl stop "+m.name, func(v *cluster.View) (*cluster.Plan, error) {
-				return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{m.name}}, v)
-			}))
-		}
-	}
-	p.mu.Unlock()
-	if !isBehind || isQuorate && len(commands) == 0 {
-		return
-	}
-	p.synced = true
-	for i, command := range append(commands, Sync(newest.name)) {
-		if err := p.Admin(30+i).Run(ctx, command); err != nil {
-			p.reportTrouble("for a machine that was offline: %v", err)
-		}
-	}
 }
 
 // syncConf gives all members the same file, as an admin does. If it is not clear which
