@@ -350,7 +350,8 @@ func (s *site) follow(ask, choose string) string {
 			s.t.Fatalf("a loop: %s is to be run again, and nothing has changed", line)
 		}
 		said := s.run(line)
-		begun[now.text+line] = !strings.Contains(said.text, "run the command again")
+		// The members may be apart for a moment while they change to another link. A split that lasts uses up all rounds.
+		begun[now.text+line] = !strings.Contains(said.text, "run the command again") && !strings.Contains(said.text, "the cluster is split")
 		for _, next := range said.commands {
 			s.run(next)
 		}
