@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"clusterctl/internal/cli"
@@ -17,6 +18,31 @@ func TestNodeCheckFindsMore(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
 	s.checksMore([]string{"n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String()})
 	s.checksCluster()
+}
+
+// Linux repeats a request for a hardware address only after a second. One lost answer must not
+// look like a second of lost packets, or like a broken cable.
+func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
+	try(s, s.Node("n2").Drop(t.Context(), 1, 100))
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "nobody there answers for the address") {
+		t.Errorf("with a broken cable: %v", r)
+	}
+	try(s, s.Node("n2").Drop(t.Context(), 1, 0))
+
+	const dropFirstReply = `table arp lossy { chain in { type filter hook input priority 0; iifname link1 arp operation reply numgen inc mod 1000 0 counter drop; }; }`
+	for _, args := range [][]string{{"check", "n1", "n2", "--link", s.Net(1).String(), "--quick"}, s.create()} {
+		for _, n := range []string{"n1", "n2"} {
+			s.on(n, "ip neigh flush dev link1 && nft flush ruleset && nft '"+dropFirstReply+"'")
+		}
+		if r := s.ctl(args...); r.code != cli.ExitOK || strings.Contains(r.out, "lost") || strings.Contains(r.err, "get through") {
+			t.Error(r)
+		}
+		if rules := s.on("n1", "nft list ruleset") + s.on("n2", "nft list ruleset"); !strings.Contains(rules, "counter packets 1 ") {
+			t.Errorf("%s has lost no reply:\n%s", args[0], rules)
+		}
+	}
 }
 
 // checksMore checks faults of single paths.

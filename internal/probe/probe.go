@@ -165,8 +165,7 @@ const (
 
 // The kinds of packets.
 const (
-	kindWarm  = iota + 1 // has the machines find each other's hardware address; not counted as a probe
-	kindProbe            // to be echoed
+	kindProbe = iota + 1 // to be echoed
 	kindEcho
 	kindSize // of the size that is tried
 	kindFits // says that it came

@@ -174,6 +174,14 @@ func TestLossIsCountedForEachDirection(t *testing.T) {
 	}
 }
 
+// A path loses its first packets while Linux asks for the peer's hardware address.
+func TestCountingStartsWhenThePeerHasAnswered(t *testing.T) {
+	a, b := across(t, 100, func(end, before, _ int) bool { return end == 0 && before < 20 })
+	if got(a) != 100 || got(b) != 100 {
+		t.Errorf("of 100, a got %d and b got %d", got(a), got(b))
+	}
+}
+
 func TestAOneWayPathIsSeenFromBothEnds(t *testing.T) {
 	a, b := across(t, 100, func(end, _, _ int) bool { return end == 0 })
 	if got(b) != 0 || got(a) != 100 {

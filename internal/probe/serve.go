@@ -381,11 +381,11 @@ func (a *agent) newHeader(kind byte, link int, seq int) header {
 }
 
 const (
-	warmUps  = 3
-	warmTime = 30 * time.Millisecond  // from one to the next
-	linger   = 300 * time.Millisecond // for the last echoes
-	tick     = time.Millisecond       // at least; what is due in it goes at once
-	maxBurst = 64                     // packets that are caught up with after a pause
+	joinTime   = 90 * time.Millisecond   // for switches to learn who has joined a multicast group
+	answerTime = 2500 * time.Millisecond // for a first answer; Linux asks for a hardware address three times, a second apart
+	linger     = 300 * time.Millisecond  // for the last echoes
+	tick       = time.Millisecond        // at least; what is due in it goes at once
+	maxBurst   = 64                      // packets that are caught up with after a pause
 )
 
 // runProbes carries out a Run.
@@ -410,13 +410,9 @@ func (a *agent) runProbes(ctx context.Context, r Run) {
 	}
 	paths := a.paths
 	a.mu.Unlock()
-	for range warmUps {
-		for _, p := range paths {
-			_ = p.end.sendPacket(a.newHeader(kindWarm, p.Link, 0), packetSize, p.Addr)
-		}
-		if !sleepFor(ctx, warmTime) {
-			return
-		}
+	awaitPeers(ctx, paths)
+	if !sleepFor(ctx, joinTime) {
+		return
 	}
 	for _, p := range paths {
 		others.Go(func() {
@@ -428,6 +424,24 @@ func (a *agent) runProbes(ctx context.Context, r Run) {
 	}
 	a.streamProbes(ctx, r, paths)
 	sleepFor(ctx, linger)
+}
+
+// awaitPeers waits until every peer has answered a packet, or answerTime is over. Until Linux has
+// a peer's hardware address, it holds packets back or drops them. That must not count against the network.
+func awaitPeers(ctx context.Context, paths []*path) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	var waits sync.WaitGroup
+	for _, p := range paths {
+		waits.Go(func() {
+			for !p.canPass(ctx, packetSize) {
+				if !sleepFor(ctx, tick) {
+					return
+				}
+			}
+		})
+	}
+	waits.Wait()
 }
 
 // streamProbes sends the probes to one path after the other, evenly spread over the time.

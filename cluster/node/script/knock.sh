@@ -8,8 +8,21 @@ try() {
   { exec 3<>"/dev/udp/$1/$2" && printf x >&3 && IFS= read -r -t 0.3 -N 1 -u 3; } 2>&1
 }
 
+# has_no_neighbour ADDRESS reports whether Linux finds no hardware address for it. Linux asks three
+# times, a second apart, so one lost answer proves nothing.
+has_no_neighbour() {
+  for _ in {1..14}; do
+    case $(ip -o neigh show to "$1" 2>/dev/null) in
+    *lladdr*) return 1 ;;
+    *INCOMPLETE*) sleep 0.25 ;;
+    *FAILED*) return 0 ;;
+    *) return 1 ;;
+    esac
+  done
+}
+
 knock() {
-  local key=$1 address=$2 port=$3 other=$4 text neighbour
+  local key=$1 address=$2 port=$3 other=$4 text
   for _ in 1 2; do # the first packet may get lost while the hardware address is asked for
     text=$(try "$address" "$port")
     case $text in
@@ -18,15 +31,19 @@ knock() {
     *' host'* | *unreachable*) echo "$key no route"; return ;;
     esac
   done
-  neighbour=$(ip -o neigh show to "$address" 2>/dev/null)
-  case $neighbour in
-  *INCOMPLETE* | *FAILED*) echo "$key no neighbour"; return ;;
-  esac
+  if has_no_neighbour "$address"; then
+    echo "$key no neighbour"
+    return
+  fi
   # A kernel answers a sender about once a second. Only if it does so for another port, and never for this one, is it sure that
   # packets to this one are held back; else it may be the answers that are.
   for _ in 1 2; do
     sleep 1.1
-    if [[ -n $(try "$address" "$port") || $(try "$address" "$other") != *'Connection refused'* ]]; then
+    text=$(try "$address" "$port")
+    if [[ $text == *'Connection refused'* ]]; then
+      echo "$key there"
+      return
+    elif [[ -n $text || $(try "$address" "$other") != *'Connection refused'* ]]; then
       echo "$key silent"
       return
     fi
