@@ -186,6 +186,7 @@ func TestSignsOfAFirewall(t *testing.T) {
 		{"a rule of iptables for another port", "-P INPUT ACCEPT\n-A INPUT -p udp -m multiport --dports 53,123 -j REJECT", false},
 		{"a policy of iptables", "-P INPUT DROP\n-A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\n-A INPUT -i lo -j ACCEPT", true},
 		{"a policy of iptables with an exception", "-P INPUT DROP\n-A INPUT -p udp -m multiport --dports 5405:5412 -j ACCEPT", false},
+		{"a table for ARP", strings.Replace(chain("input", "drop", "arp operation reply drop # handle 2"), "inet", "arp", 1), false},
 		{"what is forwarded", chain("forward", "drop"), false},
 		{"a reject with an ICMP message", chain("input", "accept", "udp dport 5405 reject with icmp port-unreachable # handle 2"), true},
 		{"a reject of what is left", chain("input", "accept", "tcp dport 22 accept # handle 2", "reject with icmpx admin-prohibited # handle 3"), true},

@@ -63,7 +63,7 @@ func ParseFilter(out string) []Filter {
 	chains := read(out)
 	var all []Filter
 	for _, c := range chains {
-		if c.hook == "" {
+		if c.hook == "" || c.family == "arp" { // no UDP packet passes a table for ARP
 			continue
 		}
 		w := &filterWalk{chains: chains, base: c, left: 20000}
