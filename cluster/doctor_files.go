@@ -133,9 +133,10 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) string {
 
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
 func (d *diagnosis) findOutdatedApart() {
+	remedy := howToRejoin(d.parts)
 	for _, n := range outdatedApart(d.parts) {
-		d.add(rankVersion, CodeBehind, n, howToRejoin(d.parts), "it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
-			explaining(notThere...).explaining(CodeConfigDrift, CodeVersionDrift)
+		d.add(rankVersion, CodeBehind, n, remedy, "it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
+			explaining(notThere...).explaining(CodeConfigDrift, CodeVersionDrift, CodeKeyDrift)
 	}
 }
 

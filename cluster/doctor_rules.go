@@ -129,6 +129,7 @@ func (d *diagnosis) findKeyFaults() {
 	if !d.conf.Totem.Encrypted() {
 		return
 	}
+	outdated := outdatedApart(d.parts)
 	others := map[string]int{}
 	d.eachExamined(func(n *ViewNode, _ *Signs) { others[n.Facts.Key.Hash]++ })
 	d.eachExamined(func(n *ViewNode, s *Signs) {
@@ -141,6 +142,7 @@ func (d *diagnosis) findKeyFaults() {
 		}
 		const remedy = "put the cluster's key there again"
 		switch {
+		case slices.Contains(outdated, n): // the remedy of findOutdatedApart brings the key too
 		case s.KeyMode == "":
 			bad(CodeKeyMissing, remedy, "there is no %s", KeyPath)
 		case s.KeySize < MinKeySize && f.Corosync.Major >= 3:
@@ -153,7 +155,7 @@ func (d *diagnosis) findKeyFaults() {
 			bad(CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
 			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
-		if others[f.Key.Hash] > 1 {
+		if others[f.Key.Hash] > 1 && !slices.Contains(outdated, n) {
 			d.findUnusedKey(n, s)
 		}
 		d.findReadableKey(n, s)

@@ -69,10 +69,11 @@ func outdatedApart(parts []*partition) []*ViewNode {
 	if len(parts) < 2 || !parts[0].isQuorate() {
 		return nil
 	}
+	current := parts[0].seen[0].Facts.SeenState().Version
 	var nodes []*ViewNode
 	for _, p := range parts[1:] {
 		for _, n := range p.seen {
-			if p.isQuorate() || n.Conf == nil || n.Facts.SeenState().Version >= parts[0].seen[0].Facts.SeenState().Version {
+			if p.isQuorate() || n.Conf == nil || n.Facts.SeenState().Version >= current {
 				return nil
 			}
 			nodes = append(nodes, n)

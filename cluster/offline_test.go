@@ -49,6 +49,10 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 	if causes := cluster.Diagnose(w.view(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
 		t.Errorf("doctor: %+v", causes)
 	}
+	w.Machine("n3").SetFile(cluster.KeyPath, "the key from before the change")
+	if causes := cluster.Diagnose(w.patient(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {
+		t.Errorf("doctor, with an old key too:\n%s", describe(causes))
+	}
 	for _, command := range []string{"conf set", "conf sync"} {
 		if _, err := changing(t)[command](w.view(t)); err == nil || !strings.Contains(err.Error(), remedy) {
 			t.Errorf("%s: %v", command, err)
