@@ -144,9 +144,6 @@ func ProblemsOf(err error) Problems {
 	}](err); ok {
 		return several.Problems()
 	}
-	if ps, ok := errors.AsType[Problems](err); ok {
-		return slices.Clone(ps)
-	}
 	if me, ok := errors.AsType[interface {
 		error
 		WrappedErrors() []error
@@ -156,6 +153,9 @@ func ProblemsOf(err error) Problems {
 			out = append(out, ProblemsOf(e)...)
 		}
 		return out
+	}
+	if ps, ok := errors.AsType[Problems](err); ok {
+		return slices.Clone(ps)
 	}
 	if ne, ok := errors.AsType[*NodeError](err); ok {
 		return Problems{ne.problem()}

@@ -1,0 +1,19 @@
+package problem_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/hashicorp/go-multierror"
+
+	"clusterctl/cluster/problem"
+)
+
+func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
+	refusal := problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "", "it would cost quorum")}
+	lost := &problem.NodeError{Node: "n3", Code: problem.CodeUnreachable, Err: errors.New("it does not answer")}
+	ps := problem.ProblemsOf(multierror.Append(nil, refusal, lost))
+	if len(ps) != 2 || !ps.HasCode(problem.CodeQuorum, "") || !ps.HasCode(problem.CodeUnreachable, "n3") {
+		t.Errorf("got %v", ps)
+	}
+}
