@@ -8,6 +8,16 @@ try() {
   { exec 3<>"/dev/udp/$1/$2" && printf x >&3 && IFS= read -r -t 0.3 -N 1 -u 3; } 2>&1
 }
 
+# tell_result KEY TEXT prints the answer that a text of try stands for. It fails if the text proves nothing.
+tell_result() {
+  case $2 in
+  *'Connection refused'*) echo "$1 there" ;;
+  *'Operation not permitted'*) echo "$1 no firewall" ;;
+  *' host'* | *unreachable*) echo "$1 no route" ;;
+  *) return 1 ;;
+  esac
+}
+
 # has_no_neighbour ADDRESS reports whether Linux finds no hardware address for it. Linux asks three
 # times, a second apart, so one lost answer proves nothing.
 has_no_neighbour() {
@@ -25,11 +35,7 @@ knock() {
   local key=$1 address=$2 port=$3 other=$4 text
   for _ in 1 2; do # the first packet may get lost while the hardware address is asked for
     text=$(try "$address" "$port")
-    case $text in
-    *'Connection refused'*) echo "$key there"; return ;;
-    *'Operation not permitted'*) echo "$key no firewall"; return ;;
-    *' host'* | *unreachable*) echo "$key no route"; return ;;
-    esac
+    tell_result "$key" "$text" && return
   done
   if has_no_neighbour "$address"; then
     echo "$key no neighbour"
@@ -40,10 +46,8 @@ knock() {
   for _ in 1 2; do
     sleep 1.1
     text=$(try "$address" "$port")
-    if [[ $text == *'Connection refused'* ]]; then
-      echo "$key there"
-      return
-    elif [[ -n $text || $(try "$address" "$other") != *'Connection refused'* ]]; then
+    tell_result "$key" "$text" && return
+    if [[ -n $text || $(try "$address" "$other") != *'Connection refused'* ]]; then
       echo "$key silent"
       return
     fi
