@@ -131,7 +131,11 @@ func (d *diagnosis) findKeyFaults() {
 	}
 	outdated := outdatedApart(d.parts)
 	others := map[string]int{}
-	d.eachExamined(func(n *ViewNode, _ *Signs) { others[n.Facts.Key.Hash]++ })
+	d.eachExamined(func(n *ViewNode, _ *Signs) {
+		if !slices.Contains(outdated, n) {
+			others[n.Facts.Key.Hash]++
+		}
+	})
 	d.eachExamined(func(n *ViewNode, s *Signs) {
 		f := n.Facts
 		if f.UID != 0 || f.PVE != nil {
@@ -147,7 +151,7 @@ func (d *diagnosis) findKeyFaults() {
 			bad(CodeKeyMissing, remedy, "there is no %s", KeyPath)
 		case s.KeySize < MinKeySize && f.Corosync.Major >= 3:
 			bad(CodeKeyMissing, remedy, "its authkey has %d bytes, and corosync takes no less than %d", s.KeySize, MinKeySize)
-		case 2*others[f.Key.Hash] <= len(d.v.ReachedFacts()) && len(others) > 1:
+		case 2*others[f.Key.Hash] <= len(d.v.ReachedFacts())-len(outdated) && len(others) > 1:
 			how := ""
 			if len(lastLogLines(s, "igest does not match", "invalid digest")) > 0 || n.seesNobodyElse() {
 				how = ", so that it does not understand them"
