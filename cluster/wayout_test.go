@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"clusterctl/cluster"
 )
@@ -54,6 +55,33 @@ func TestResumeWithANodeAwayKeepsTheJournals(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.settledOn(t, "n1", "n2", "n3")
+}
+
+// The undo must restart n1, and quorum does not allow that without n3.
+func TestAnUndoNamesItsLastResortOnlyIfANodeIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := running(t, 3, 3, nil)
+		p, err := cluster.PlanConf(restartsEach, w.view(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		killed(t, w, p, "n2", "stop-2")
+		undo := func() string {
+			nodes := w.nodes()
+			defer cluster.CloseAll(nodes)
+			delete(nodes, "n3")
+			return cluster.ProblemsOf(w.executor().Undo(t.Context(), w.only(t), nodes)).Error()
+		}
+		w.Machine("n3").Deaf = true
+		if said := undo(); !strings.Contains(said, "bring it back, or stop it") || strings.Contains(said, "last resort") {
+			t.Errorf("while n3 is a member: %s", said)
+		}
+		w.die("n3")
+		w.Settle()
+		if said := undo(); !strings.Contains(said, "switch off n3 for good") || !strings.Contains(said, "on n1 and n2: mv /var/lib/clusterctl/op/"+w.only(t).ID) {
+			t.Errorf("when n3 is dead: %s", said)
+		}
+	})
 }
 
 // A member that dies for good in the middle of a change does not block the

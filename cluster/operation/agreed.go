@@ -31,11 +31,6 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 		}
 		return &p
 	}
-	// setAside returns a remedy that moves the entry out of the open operations. The files
-	// that the entry has saved stay in it.
-	setAside := func(nodes []string) string {
-		return fmt.Sprintf("on %s: mv %s/op/%s %s/%s.aside; then %s shows what is left to fix", problem.AndList(nodes), node.JournalDir, id, node.JournalDir, id, problem.ToolCommand("doctor"))
-	}
 
 	var plans [][]nodeEntry // the entries, grouped by plan
 	var damaged []string
@@ -56,7 +51,7 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 		plans[same] = append(plans[same], e)
 	}
 	if len(plans) == 0 {
-		return node.Entry{ID: id}, disagree(damaged, setAside(damaged), "the journal of operation %s is damaged", id)
+		return node.Entry{ID: id}, disagree(damaged, howToSetAside(id, damaged), "the journal of operation %s is damaged", id)
 	}
 	slices.SortStableFunc(plans, func(a, b []nodeEntry) int { return len(b) - len(a) })
 	entry := plans[0][0].Entry
@@ -65,11 +60,11 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 		for _, like := range plans[1:] {
 			others = append(others, nodesWith(like)...)
 		}
-		return entry, disagree(others, "find out who changed it there; "+setAside(others), "the journal has another plan of operation %s than that of %s", id, problem.AndList(nodesWith(plans[0])))
+		return entry, disagree(others, "find out who changed it there; "+howToSetAside(id, others), "the journal has another plan of operation %s than that of %s", id, problem.AndList(nodesWith(plans[0])))
 	}
 	if err := entry.Plan.Check(); err != nil {
 		nodes := nodesWith(plans[0])
-		return entry, disagree(nodes, "find out who wrote it; "+setAside(nodes), "the plan of operation %s is not one of clusterctl: %v", id, err)
+		return entry, disagree(nodes, "find out who wrote it; "+howToSetAside(id, nodes), "the plan of operation %s is not one of clusterctl: %v", id, err)
 	}
 	return entry, nil
 }
@@ -80,4 +75,10 @@ func nodesWith(entries []nodeEntry) []string {
 		names[i] = e.node
 	}
 	return names
+}
+
+// howToSetAside returns a remedy that moves an entry out of the open operations. The files
+// that the entry has saved stay in it.
+func howToSetAside(id string, nodes []string) string {
+	return fmt.Sprintf("on %s: mv %s/op/%s %s/%s.aside; then %s shows what is left to fix", problem.AndList(nodes), node.JournalDir, id, node.JournalDir, id, problem.ToolCommand("doctor"))
 }

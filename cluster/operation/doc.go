@@ -14,6 +14,7 @@
 //	want.go                wait for the effect of a step
 //	undo.go                roll a plan back
 //	undo_decide.go         decide what a rollback does, from what the nodes report
+//	undo_last_resort.go    say how to give up if a rollback needs a dead node
 //	sighting.go            what the nodes report at one moment
 //	operation.go agreed.go what the journals say of an operation
 package operation

@@ -224,16 +224,16 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 	}
 	last := op.lastMaybeBegun()
 	if first, stood := op.entry.Plan.FirstToUndo(last); last > op.lastBegun() && first > op.lastBegun() { // only a node whose journal was not read can have passed this milestone
-		return r.unfinishedError(errors.New("the operation was interrupted"), &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
+		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
 			Err: fmt.Errorf("only its journal tells whether it stands that %s", stood), Remedy: "bring it back, and undo again"}, "")
 	}
 	if last > op.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
-		return r.unfinishedError(errors.New("the operation was interrupted"), &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
-			Err: errors.New("it may be a step ahead, and none of the others has quorum"), Remedy: "bring it back, and undo again"}, "")
+		return r.failedUndoError(ctx, (&problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
+			Err: errors.New("it may be a step ahead, and none of the others has quorum")}).Advise(backOrQuorum), "")
 	}
 	if err := r.undoSteps(ctx, last, owed); err != nil {
 		_, stood := op.entry.Plan.FirstToUndo(last)
-		return r.unfinishedError(errors.New("the operation was interrupted"), err, stood)
+		return r.failedUndoError(ctx, err, stood)
 	}
 	return nil
 }

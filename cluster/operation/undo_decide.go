@@ -209,6 +209,9 @@ func changesConfOrKey(ops []node.Op) bool {
 	})
 }
 
+// backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
+var backOrQuorum = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " + problem.ToolCommand("doctor")
+
 // checkLostNodes refuses to continue if a node that is left out may still run as a member.
 func (u *undoState) checkLostNodes(seen sighting) error {
 	if !u.mayLostNodeRun(seen) {
@@ -217,11 +220,10 @@ func (u *undoState) checkLostNodes(seen sighting) error {
 	names := u.plan.NodeNames()
 	remedy := "bring it back, or stop it, and undo again"
 	if !seen.seesMember(u.leftOutIDs()) {
-		remedy = "bring it back, and undo again; if it is dead for good, the others need quorum first: start corosync there with systemctl"
+		remedy = backOrQuorum
 	}
-	return &problem.NodeError{Node: names[slices.IndexFunc(names, func(name string) bool { return u.leftOut[name] })], Code: problem.CodeUnreachable,
-		Remedy: remedy,
-		Err:    errors.New("it does not answer, and may run as a member with what is taken back")}
+	return (&problem.NodeError{Node: names[slices.IndexFunc(names, func(name string) bool { return u.leftOut[name] })], Code: problem.CodeUnreachable,
+		Err: errors.New("it does not answer, and may run as a member with what is taken back")}).Advise(remedy)
 }
 
 // mayLostNodeRun reports whether a node that is left out of the rollback may still run

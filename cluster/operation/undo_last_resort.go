@@ -1,0 +1,56 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/go-multierror"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// failedUndoError reports that Undo has stopped. If it needs members that may never return, the
+// error names a last resort. The open operation would otherwise keep delnode from removing them.
+func (r *run) failedUndoError(ctx context.Context, err error, stood string) error {
+	unread := r.unreadNodes()
+	present := withoutNames(r.names(), unread)
+	if isForLackOf(unread, err) {
+		if gone := r.askNodes(ctx, present).goneMembers(r.entry.Plan, unread); len(gone) > 0 {
+			err = multierror.Append(&multierror.Error{ErrorFormat: node.OnePerLine}, err, howToGiveUp(r.entry.ID, gone, withoutNames(present, r.op.missing)))
+		}
+	}
+	return r.unfinishedError(errors.New("the operation was interrupted"), err, stood)
+}
+
+// isForLackOf reports whether the absence of these nodes explains all of err.
+func isForLackOf(absent []string, err error) bool {
+	return len(absent) > 0 && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
+		return p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
+	})
+}
+
+// goneMembers returns the members of a plan among the absent nodes. The result is empty if
+// another node still sees one of them, or does not answer.
+func (s sighting) goneMembers(plan *node.Plan, absent []string) []string {
+	var names []string
+	var ids []node.ID
+	for _, m := range plan.AwaitedMembers() {
+		if slices.Contains(absent, m.Name) && !slices.Contains(names, m.Name) {
+			names, ids = append(names, m.Name), append(ids, m.ID)
+		}
+	}
+	if s.seesMember(ids) || len(s.silentNodes()) > 0 {
+		return nil
+	}
+	return names
+}
+
+// howToGiveUp returns a warning that says how to end an operation by hand.
+func howToGiveUp(id string, gone, present []string) problem.Problems {
+	names := problem.AndList(gone)
+	remedy := "switch off " + names + " for good, because two clusters at once destroy data; save the output of " + problem.ToolCommand("op", "show") + "; " + howToSetAside(id, present)
+	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
+		"if you can never bring back %s, the last resort is to leave the operation half done; stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart", names)}
+}
