@@ -141,12 +141,15 @@ func (d *diagnosis) findKeyFaults() {
 		if f.UID != 0 || f.PVE != nil {
 			return
 		}
+		d.findReadableKey(n, s)
+		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart brings the key too
+			return
+		}
 		bad := func(code Code, remedy, format string, args ...any) {
 			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).explaining(CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
 		}
 		const remedy = "put the cluster's key there again"
 		switch {
-		case slices.Contains(outdated, n): // the remedy of findOutdatedApart brings the key too
 		case s.KeyMode == "":
 			bad(CodeKeyMissing, remedy, "there is no %s", KeyPath)
 		case s.KeySize < MinKeySize && f.Corosync.Major >= 3:
@@ -159,10 +162,9 @@ func (d *diagnosis) findKeyFaults() {
 			bad(CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
 			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
-		if others[f.Key.Hash] > 1 && !slices.Contains(outdated, n) {
+		if others[f.Key.Hash] > 1 {
 			d.findUnusedKey(n, s)
 		}
-		d.findReadableKey(n, s)
 	})
 }
 

@@ -29,6 +29,7 @@ has_no_neighbour() {
     *) return 1 ;;
     esac
   done
+  return 0 # other packets have made Linux start again
 }
 
 knock() {
