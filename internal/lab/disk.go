@@ -9,6 +9,14 @@ import (
 	"os"
 )
 
+// sharedProcessors is a drop-in that denies corosync its real-time priority. With that priority, corosync's threads
+// spin on locks and stall all nodes of all labs: docs/dev/lab.md. A corosync that is denied the priority would leave
+// the control group of its unit, so the drop-in prevents that too.
+const sharedProcessors = `[Service]
+RestrictRealtime=yes
+ProtectControlGroups=yes
+`
+
 // writeSeed makes the layer with the files that are the node's own.
 func (n *Node) writeSeed() error {
 	key, err := os.ReadFile(n.lab.file("home", ".ssh", "id_ed25519.pub"))
@@ -30,6 +38,10 @@ func (n *Node) writeSeed() error {
 		{"etc/hosts", 0o644, 0, []byte(hosts(n.lab.options.Nodes, 0) + n.lab.arbiterHost(0))},
 		{"etc/machine-id", 0o444, 0, []byte(random(16) + "\n")},
 		{"etc/ssh", fs.ModeDir | 0o755, 0, nil},
+		{"etc/systemd", fs.ModeDir | 0o755, 0, nil},
+		{"etc/systemd/system", fs.ModeDir | 0o755, 0, nil},
+		{"etc/systemd/system/corosync.service.d", fs.ModeDir | 0o755, 0, nil},
+		{"etc/systemd/system/corosync.service.d/lab.conf", 0o644, 0, []byte(sharedProcessors)},
 		{"root", fs.ModeDir | 0o700, 0, nil},
 		{"root/.ssh", fs.ModeDir | 0o700, 0, nil},
 		{"root/.ssh/authorized_keys", 0o600, 0, key},
@@ -50,10 +62,6 @@ func (n *Node) writeSeed() error {
 	if n.lab.options.Bare {
 		entries = append(entries, entry{"etc/apt", fs.ModeDir | 0o755, 0, nil}, entry{"etc/apt/sources.list", 0o644, 0, []byte(stockSource)})
 	}
-	masked := n.maskedUnits()
-	if len(masked) > 0 {
-		entries = append(entries, entry{"etc/systemd", fs.ModeDir | 0o755, 0, nil}, entry{"etc/systemd/system", fs.ModeDir | 0o755, 0, nil})
-	}
 	for _, e := range entries {
 		name := n.seed(e.name)
 		if e.mode.IsDir() {
@@ -71,7 +79,7 @@ func (n *Node) writeSeed() error {
 			return err
 		}
 	}
-	for _, unit := range masked {
+	for _, unit := range n.maskedUnits() {
 		if err := os.Symlink("/dev/null", n.seed("etc/systemd/system/"+unit+".service")); err != nil {
 			return err
 		}

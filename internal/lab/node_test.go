@@ -65,6 +65,20 @@ func TestNodesAreMachinesOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestNodeCorosyncSharesTheProcessorsAndStaysInItsUnit(t *testing.T) {
+	for _, suite := range []string{"bookworm", "trixie"} {
+		t.Run(suite, func(t *testing.T) {
+			n := lab.Start(t, lab.Options{Nodes: 1, Suite: suite}).Node("n1")
+			if got := strings.TrimSpace(run(t, n, "ps -L -o cls= -C corosync | sort -u")); got != "TS" {
+				t.Errorf("scheduling classes of corosync's threads: got %q, want TS", got)
+			}
+			if got := run(t, n, "grep ^0: /proc/$(pidof corosync)/cgroup"); got != "0::/system.slice/corosync.service\n" {
+				t.Errorf("control group of corosync: %q", got)
+			}
+		})
+	}
+}
+
 func TestNodeMorePackagesAreOnTheNodesOfThatLabOnly(t *testing.T) {
 	more, usual := lab.Start(t, lab.Options{Nodes: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}}), lab.Start(t, lab.Options{Nodes: 1})
 	if got := run(t, more.Node("n1"), "systemctl is-enabled pacemaker; systemctl is-active pacemaker; systemctl is-system-running"); got != "enabled\nactive\nrunning\n" {
