@@ -239,7 +239,7 @@ func PlanStop(s ServiceSpec, v *View) (*Plan, error) {
 			continue
 		}
 		v.checkFencingAtStop(&ps, n)
-		if n.Facts.Units["corosync"].Running() {
+		if n.Facts.MayRunCorosync() {
 			names = append(names, n.Name)
 			ids = append(ids, n.Conf.ID)
 		}

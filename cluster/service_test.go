@@ -65,6 +65,20 @@ func TestStartRefusesANodeThatWouldDisturb(t *testing.T) {
 	}
 }
 
+func TestStopIncludesANodeOnWhichCorosyncIsAboutToRestart(t *testing.T) {
+	for state, wantStop := range map[string]bool{"active": true, "activating": true, "failed": false, "inactive": false} {
+		v := withN3Stopped(t).view(t)
+		v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: state}
+		p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if stops := slices.Contains(p.ChangedNodes(), "n3"); stops != wantStop {
+			t.Errorf("corosync-qdevice is %s: the plan stops n3: %t", state, stops)
+		}
+	}
+}
+
 func TestStopKeepsQuorum(t *testing.T) {
 	w := running(t, 3, 3, nil)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, w.view(t))

@@ -173,6 +173,12 @@ func (u Unit) Running() bool {
 	return u.Active == "active" || u.Active == "activating" || u.Active == "reloading"
 }
 
+// MayRunCorosync reports whether corosync runs, or may start by itself at any moment.
+// corosync-qdevice fails when corosync ends. systemd then restarts it, and corosync with it.
+func (f *Facts) MayRunCorosync() bool {
+	return f.Units["corosync"].Running() || f.Units["corosync-qdevice"].Running()
+}
+
 // The units that matter to a cluster node.
 var units = []string{
 	"corosync.service", "corosync-qdevice.service", "pacemaker.service", "sbd.service", "dlm.service",

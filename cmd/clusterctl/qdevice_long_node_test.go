@@ -76,18 +76,39 @@ func TestNodeQuorumDeviceLeavesTheLastNodeQuorate(t *testing.T) {
 	s.lose("n3", "n1", "n2")
 	s.lose("n2", "n1")
 	s.change([]string{"n1"}, "--connect-timeout", "1s", "delnode", "--offline", "n3")
-	// n2 has its old file, so corosync ends there when it meets n1. For a while, corosync-qdevice starts it again.
+	// n2 has its old file, so corosync ends there when it meets n1. corosync-qdevice starts it again and again.
 	s.keepQuorum(func() {
 		power(true, "n2")(s)
-		s.await("corosync stays off on n2", func() bool {
-			return s.on("n2", "journalctl -q -b -u corosync-qdevice | grep -q 'repeated too quickly' && ! systemctl -q is-active corosync && echo off; true") == "off\n"
-		})
+		s.holdBetweenRestarts("n2")
 	}, "n1")
+	s.change([]string{"n1"}, "stop", "n2")
+	if s.awaitsRestart("n2") {
+		t.Error("n2 was stopped, but corosync-qdevice will start corosync again")
+	}
 	s.change([]string{"n1"}, "conf", "sync")
 	s.change([]string{"n1"}, "start", "n2")
 	s.voting("n1", "n2")
 	s.change([]string{"n1", "n2"}, "qdevice", "remove")
 	s.withoutDevice("n1", "n2")
+}
+
+// holdBetweenRestarts waits until corosync-qdevice has started corosync again on a node. When both end
+// the next time, systemd waits for an hour before it starts them.
+func (s *site) holdBetweenRestarts(node string) {
+	s.t.Helper()
+	s.await("a restart of corosync-qdevice on "+node, func() bool {
+		return s.on(node, "systemctl show --value -p NRestarts corosync-qdevice") != "0\n"
+	})
+	s.on(node, `d=/run/systemd/system/corosync-qdevice.service.d; mkdir $d && printf '[Service]\nRestartSec=1h\n' >$d/hold.conf && systemctl daemon-reload`)
+	s.await("the end of corosync on "+node, func() bool {
+		return s.awaitsRestart(node) && s.on(node, "pidof corosync; true") == ""
+	})
+}
+
+// awaitsRestart reports whether systemd is about to start corosync-qdevice again on a node.
+func (s *site) awaitsRestart(node string) bool {
+	s.t.Helper()
+	return s.on(node, "systemctl show --value -p SubState corosync-qdevice") == "auto-restart\n"
 }
 
 // A quorum device that pvecm or pcs has set up is as good as one of clusterctl's: all nodes

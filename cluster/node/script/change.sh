@@ -290,7 +290,10 @@ restore_votes() { # systemd ends corosync-qdevice with corosync, but does not st
   ! { systemctl -q is-enabled corosync-qdevice || ran corosync-qdevice; } 2>/dev/null || systemctl -q is-active corosync-qdevice || start corosync-qdevice || :
 }
 stop() { # UNIT
-  case $(systemctl is-active "$1") in active | activating | reloading | deactivating) systemctl stop "$1" ;; esac
+  case $(systemctl is-active "$1") in
+  active | activating | reloading | deactivating) systemctl stop "$1" ;;
+  *) [ "$1" != corosync ] || ! command -v corosync-qdevice >/dev/null || systemctl stop corosync ;; # also stops corosync-qdevice, which would start it again
+  esac
 }
 ran() { grep -q "^$1 active " "$E/units"; } # UNIT: reports whether it ran when the operation began
 op_start() { start "$unit"; }
