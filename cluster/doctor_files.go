@@ -136,7 +136,7 @@ func (d *diagnosis) findOutdatedApart() {
 	remedy := howToRejoin(d.parts)
 	for _, n := range outdatedApart(d.parts) {
 		d.add(rankVersion, CodeBehind, n, remedy, "it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
-			explaining(notThere...).explaining(CodeConfigDrift, CodeVersionDrift, CodeKeyDrift)
+			explaining(notThere...).explaining(CodeConfigDrift, CodeVersionDrift, CodeKeyDrift, CodeDeviceSilent)
 	}
 }
 

@@ -129,13 +129,7 @@ func (d *diagnosis) findKeyFaults() {
 	if !d.conf.Totem.Encrypted() {
 		return
 	}
-	outdated := outdatedApart(d.parts)
-	others := map[string]int{}
-	d.eachExamined(func(n *ViewNode, _ *Signs) {
-		if !slices.Contains(outdated, n) {
-			others[n.Facts.Key.Hash]++
-		}
-	})
+	outdated, odd, keys := outdatedApart(d.parts), d.v.namesWithOddKey(), d.v.namesByKey()
 	d.eachExamined(func(n *ViewNode, s *Signs) {
 		f := n.Facts
 		if f.UID != 0 || f.PVE != nil {
@@ -154,7 +148,7 @@ func (d *diagnosis) findKeyFaults() {
 			bad(CodeKeyMissing, remedy, "there is no %s", KeyPath)
 		case s.KeySize < MinKeySize && f.Corosync.Major >= 3:
 			bad(CodeKeyMissing, remedy, "its authkey has %d bytes, and corosync takes no less than %d", s.KeySize, MinKeySize)
-		case 2*others[f.Key.Hash] <= len(d.v.ReachedFacts())-len(outdated) && len(others) > 1:
+		case slices.Contains(odd, n.Name):
 			how := ""
 			if len(lastLogLines(s, "igest does not match", "invalid digest")) > 0 || n.seesNobodyElse() {
 				how = ", so that it does not understand them"
@@ -162,7 +156,7 @@ func (d *diagnosis) findKeyFaults() {
 			bad(CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
 			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
-		if others[f.Key.Hash] > 1 {
+		if len(keys[f.Key.Hash]) > 1 {
 			d.findUnusedKey(n, s)
 		}
 	})
@@ -253,7 +247,11 @@ func (d *diagnosis) findDeviceFaults() {
 	if d.conf.Quorum.Device == nil {
 		return
 	}
+	outdated := outdatedApart(d.parts)
 	d.eachExamined(func(n *ViewNode, signs *Signs) {
+		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart starts its device too
+			return
+		}
 		if u := n.Facts.Units[qdeviceUnit]; n.isActive() && !u.Running() && signs.Device == nil {
 			d.add(rankHung, CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended", "a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(CodeDeviceSilent).
 				command = n.commandOnNode("systemctl start corosync-qdevice")

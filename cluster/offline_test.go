@@ -59,3 +59,23 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 		}
 	}
 }
+
+// With a quorum device, half of the nodes can be outdated. Their key and their silent device are no further causes.
+func TestDoctorBlamesOnlyTheOldFileOfAnOutdatedHalf(t *testing.T) {
+	w := running(t, 2, 2, nil)
+	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	w.Trouble = nil
+	w.Machine("n2").Side(1)
+	w.Settle()
+	replacing(w, "config_version: ", "config_version: 1", "n1")
+	w.Machine("n1").Reload()
+	w.Settle()
+	w.Machine("n2").SetFile(cluster.KeyPath, "the key from before the change")
+	v := w.patient(t)
+	v.Nodes[1].Facts.Signs.Device = &cluster.DeviceMember{Reached: true}
+	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != cluster.CodeBehind || causes[0].Node != "n2" {
+		t.Errorf("doctor:\n%s", describe(causes))
+	}
+}

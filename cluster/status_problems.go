@@ -223,6 +223,32 @@ func diagnoseMembers(ps *Problems, v *View, s *Status, names map[ID]string, part
 	}
 }
 
+// namesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
+// a change do not count for a majority.
+func (v *View) namesWithOddKey() []string {
+	keys := v.namesByKey()
+	if len(keys) < 2 {
+		return nil
+	}
+	outdated := viewNames(outdatedApart(partitions(v)))
+	counts, total := map[string]int{}, 0
+	for hash, names := range keys {
+		for _, name := range names {
+			if !slices.Contains(outdated, name) {
+				counts[hash]++
+				total++
+			}
+		}
+	}
+	var odd []string
+	for _, hash := range slices.Sorted(maps.Keys(keys)) {
+		if 2*counts[hash] <= total {
+			odd = append(odd, keys[hash]...)
+		}
+	}
+	return odd
+}
+
 // diagnoseConfig finds files that differ between nodes, and files that differ from the
 // running configuration.
 func diagnoseConfig(ps *Problems, v *View, s *Status, conf corosyncconf.Config) {
@@ -241,13 +267,9 @@ func diagnoseConfig(ps *Problems, v *View, s *Status, conf corosyncconf.Config) 
 		}
 	}
 	diagnoseVersions(ps, v, s)
-	if keys := v.namesByKey(); conf.Totem.Encrypted() && !v.isPVE() && len(keys) > 1 {
-		for _, hash := range slices.Sorted(maps.Keys(keys)) {
-			if nodes := keys[hash]; 2*len(nodes) <= len(v.ReachedFacts()) {
-				for _, name := range nodes {
-					ps.Add(CodeKeyDrift, name, problem.ToolCommand("conf", "sync"), "its authkey is not that of the other nodes")
-				}
-			}
+	if conf.Totem.Encrypted() && !v.isPVE() {
+		for _, name := range v.namesWithOddKey() {
+			ps.Add(CodeKeyDrift, name, problem.ToolCommand("conf", "sync"), "its authkey is not that of the other nodes")
 		}
 	}
 	if gone := nodesWithOldKey(v); len(gone) > 0 {
