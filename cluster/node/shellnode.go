@@ -392,7 +392,7 @@ func (n *shellNode) Tail(ctx context.Context, unit string, lines int) (string, e
 		Script: `journalctl -q -o cat --no-pager -n "$2" _SYSTEMD_UNIT="$1.service" + UNIT="$1.service" + _COMM="$1"`,
 		Args:   []string{unit, strconv.Itoa(lines)},
 	})
-	return strings.TrimSpace(string(out)), err
+	return strings.TrimRight(string(out), "\n"), err
 }
 
 // HangUp closes the connection to a node that is not needed any more.

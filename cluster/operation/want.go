@@ -261,5 +261,5 @@ func (r *run) notFormed(n node.Node, waited time.Duration, missing string) error
 		text += "\n    corosync's journal ends:\n      " + strings.ReplaceAll(tail, "\n", "\n      ")
 	}
 	return &problem.NodeError{Node: n.Name(), Code: problem.CodeNotFormed, Err: fmt.Errorf("%s", text),
-		Remedy: "check that the nodes reach each other on every link (UDP 5405 and up)"}
+		Remedy: "check that the nodes reach each other on every link (UDP 5405 and up), and that none is short of processor time"}
 }
