@@ -116,7 +116,7 @@ func (c *Client) Invite(ctx context.Context, seeds []PlanNode, inv *Invitation, 
 	line, err = inv.begin(ctx, host, others, nodes, p)
 	end(err)
 	if err != nil {
-		return "", errors.Join(err, c.endInvitation(context.WithoutCancel(ctx), inv, t.View))
+		return "", node.JoinErrors(err, c.endInvitation(context.WithoutCancel(ctx), inv, t.View))
 	}
 	return line, nil
 }
@@ -317,7 +317,7 @@ func (i *Invitation) end(ctx context.Context, nodes map[string]Node) error {
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(nodes)), func(name string) bool { return name == i.Host })
 	err := node.Each(others, endOn)
 	if nodes[i.Host] != nil {
-		err = errors.Join(err, endOn(i.Host))
+		err = node.JoinErrors(err, endOn(i.Host))
 	}
 	return err
 }
@@ -352,7 +352,7 @@ func (c *Client) Invitations(ctx context.Context, seeds []PlanNode, forNode stri
 	slices.SortFunc(all, func(a, b Invitation) int { return a.Expires.Compare(b.Expires) })
 	for _, i := range all {
 		if end {
-			err = errors.Join(err, i.end(ctx, nodes))
+			err = node.JoinErrors(err, i.end(ctx, nodes))
 		}
 	}
 	return all, err

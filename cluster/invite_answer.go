@@ -30,7 +30,7 @@ func (c *Client) Answer(ctx context.Context, seeds []PlanNode, id string, in io.
 	}
 	t, err := c.addGuest(ctx, seeds, inv, in, out)
 	if err != nil || !t.Done {
-		return t, errors.Join(err, release())
+		return t, node.JoinErrors(err, release())
 	}
 	return t, c.endInvitation(ctx, inv, t.View)
 }
@@ -53,7 +53,7 @@ func claim(id string) (_ *Invitation, release func() error, err error) {
 		err = json.Unmarshal(text, inv)
 	}
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("read the invitation: %w", err), release())
+		return nil, nil, node.JoinErrors(fmt.Errorf("read the invitation: %w", err), release())
 	}
 	return inv, release, nil
 }

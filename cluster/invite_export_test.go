@@ -4,3 +4,6 @@ package cluster
 const GuestAddress = guestAddress
 
 var CheckGuest = (*Invitation).checkGuest
+
+// EndInvitation removes an invitation from nodes.
+var EndInvitation = (*Invitation).end

@@ -37,3 +37,11 @@ func TestCheckGuest(t *testing.T) {
 		})
 	}
 }
+
+func TestEveryNodeThatKeepsAnInvitationIsNamed(t *testing.T) {
+	type withoutShell struct{ cluster.Node }
+	err := cluster.EndInvitation(&cluster.Invitation{Host: "n1"}, t.Context(), map[string]cluster.Node{"n1": withoutShell{}, "n2": withoutShell{}})
+	if ps := cluster.ProblemsOf(err); !ps.Mentions("n1", "n2") {
+		t.Errorf("got %v", ps)
+	}
+}

@@ -67,17 +67,17 @@ func Each[T any](items []T, f func(T) error) error {
 		wg.Go(func() { errs[i] = f(item) })
 	}
 	wg.Wait()
-	all := &multierror.Error{ErrorFormat: OnePerLine}
-	for _, err := range errs {
-		if err != nil {
-			all = multierror.Append(all, err)
-		}
-	}
-	return all.ErrorOrNil()
+	return JoinErrors(errs...)
 }
 
-// OnePerLine returns the errors as text, one on each line.
-func OnePerLine(errs []error) string {
+// JoinErrors returns all errors that are not nil together, or nil. Unlike with errors.Join,
+// problem.ProblemsOf lists each of them.
+func JoinErrors(errs ...error) error {
+	return multierror.Append(&multierror.Error{ErrorFormat: onePerLine}, errs...).ErrorOrNil()
+}
+
+// onePerLine returns the errors as text, one on each line.
+func onePerLine(errs []error) string {
 	s := ""
 	for i, err := range errs {
 		if i > 0 {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hashicorp/go-multierror"
-
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -76,11 +74,7 @@ func (r *run) undoSteps(ctx context.Context, last int, late []string) error {
 
 // withLostNodes adds to err the nodes that were lost during the rollback.
 func (u *undoing) withLostNodes(err error) error {
-	all := &multierror.Error{ErrorFormat: node.OnePerLine}
-	if err != nil {
-		all = multierror.Append(all, err)
-	}
-	return multierror.Append(all, u.lost...).ErrorOrNil()
+	return node.JoinErrors(append([]error{err}, u.lost...)...)
 }
 
 func (u *undoing) undoStep(ctx context.Context, step node.Step) error {

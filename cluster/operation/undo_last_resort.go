@@ -5,8 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hashicorp/go-multierror"
-
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -18,7 +16,7 @@ func (r *run) failedUndoError(ctx context.Context, err error, stood string) erro
 	present := withoutNames(r.names(), unread)
 	if isForLackOf(unread, err) {
 		if gone := r.askNodes(ctx, present).goneMembers(r.entry.Plan, unread); len(gone) > 0 {
-			err = multierror.Append(&multierror.Error{ErrorFormat: node.OnePerLine}, err, howToGiveUp(r.entry.ID, gone, withoutNames(present, r.op.missing)))
+			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, withoutNames(present, r.op.missing)))
 		}
 	}
 	return r.unfinishedError(errors.New("the operation was interrupted"), err, stood)
