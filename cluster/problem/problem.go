@@ -141,7 +141,7 @@ func ProblemsOf(err error) Problems {
 	if several, ok := errors.AsType[interface {
 		error
 		Problems() Problems
-	}](err); ok {
+	}](err); ok && !isErrorList(err) {
 		return several.Problems()
 	}
 	if me, ok := errors.AsType[interface {
@@ -161,6 +161,12 @@ func ProblemsOf(err error) Problems {
 		return Problems{ne.problem()}
 	}
 	return Problems{{Severity: Error, Code: CodeFailed, Message: err.Error()}}
+}
+
+// isErrorList reports whether err itself is a list of errors, not whether it wraps one.
+func isErrorList(err any) bool {
+	_, is := err.(interface{ WrappedErrors() []error })
+	return is
 }
 
 // HasCode tells whether there is a problem with that code about that node.

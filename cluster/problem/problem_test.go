@@ -17,3 +17,17 @@ func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
 		t.Errorf("got %v", ps)
 	}
 }
+
+// listingError lists its problems itself, as the error of an unfinished operation does.
+type listingError struct{ error }
+
+func (listingError) Problems() problem.Problems {
+	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "", "it would cost quorum")}
+}
+
+func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {
+	ps := problem.ProblemsOf(multierror.Append(nil, listingError{errors.New("unfinished")}, errors.New("the disk is full")))
+	if len(ps) != 2 || !ps.HasCode(problem.CodeQuorum, "") || !ps.HasCode(problem.CodeFailed, "") {
+		t.Errorf("got %v", ps)
+	}
+}
