@@ -272,7 +272,26 @@ func PlanStop(s ServiceSpec, v *View) (*Plan, error) {
 	}
 	v.checkBeforeStop(&stop)
 	p.Steps = append(append(p.Steps, companionSteps...), stop)
+	v.keepOutdatedOff(p.Steps, names)
 	return p, nil
+}
+
+// keepOutdatedOff changes the undo of steps that stop nodes. It then starts nothing on those nodes
+// that have another corosync.conf and are outside the main partition.
+func (v *View) keepOutdatedOff(steps []Step, stopped []string) {
+	parts := partitions(v)
+	staysOff := func(name string) bool {
+		n := v.node(name)
+		return slices.Contains(stopped, name) && !v.hasClusterFile(n.Facts) && len(parts) > 0 && !slices.Contains(parts[0].seen, n)
+	}
+	for i, step := range steps {
+		steps[i].Undo = nil
+		for _, act := range step.Undo {
+			if act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), staysOff); len(act.Nodes) > 0 {
+				steps[i].Undo = append(steps[i].Undo, act)
+			}
+		}
+	}
 }
 
 // votingNow returns the votes of the main partition: first as figures, then as

@@ -79,6 +79,26 @@ func TestStopIncludesANodeOnWhichCorosyncIsAboutToRestart(t *testing.T) {
 	}
 }
 
+func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
+	w := withN3Stopped(t)
+	replacing(w, "config_version: 1", "config_version: 2", "n1", "n2")
+	w.Machine("n1").Reload()
+	w.Settle()
+	v := w.view(t)
+	v.Nodes[2].Facts.Units["corosync-qdevice"] = cluster.Unit{Loaded: true, Active: "activating"}
+	const remedy = "clusterctl stop n3; then: clusterctl conf sync; then: clusterctl start n3"
+	if ps := cluster.NewStatus(v).Problems; len(ps) == 0 || ps[0].Remedy != remedy {
+		t.Errorf("status: %v", ps)
+	}
+	p, err := cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Steps[0].Undo[0].Nodes; !slices.Equal(got, []string{"n1", "n2"}) {
+		t.Errorf("an undo starts corosync on %v", got)
+	}
+}
+
 func TestStopKeepsQuorum(t *testing.T) {
 	w := running(t, 3, 3, nil)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, w.view(t))

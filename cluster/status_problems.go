@@ -174,10 +174,14 @@ func diagnoseNode(ps *Problems, v *View, n *ViewNode, s StatusNode) {
 // cluster's, it first fetches that.
 func (v *View) startAgain(n *ViewNode) string {
 	start := problem.ToolCommand("start", n.Name)
-	if v.isQuorate() && !v.hasClusterFile(n.Facts) {
-		return problem.ToolCommand("conf", "sync") + "; then: " + start
+	if !v.isQuorate() || v.hasClusterFile(n.Facts) {
+		return start
 	}
-	return start
+	syncAndStart := problem.ToolCommand("conf", "sync") + "; then: " + start
+	if n.Facts.MayRunCorosync() {
+		return problem.ToolCommand("stop", n.Name) + "; then: " + syncAndStart
+	}
+	return syncAndStart
 }
 
 // NodeProblem makes a Problem of the error with which a node failed.

@@ -173,7 +173,7 @@ func (u Unit) Running() bool {
 	return u.Active == "active" || u.Active == "activating" || u.Active == "reloading"
 }
 
-// MayRunCorosync reports whether corosync runs, or may start by itself at any moment.
+// MayRunCorosync reports whether corosync runs, or may be started again at any moment.
 // corosync-qdevice fails when corosync ends. systemd then restarts it, and corosync with it.
 func (f *Facts) MayRunCorosync() bool {
 	return f.Units["corosync"].Running() || f.Units["corosync-qdevice"].Running()

@@ -26,7 +26,7 @@ const (
 	OpSwap     OpKind = "swap"     // rename Path.new to Path; the old file becomes Path.bak; refused if the old file is not Base
 	OpRestore  OpKind = "restore"  // restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
 	OpStart    OpKind = "start"    // start Unit
-	OpStop     OpKind = "stop"     // stop Unit if it runs; with Name "off", also disable its start at boot
+	OpStop     OpKind = "stop"     // stop Unit if it runs or is about to restart; with Name "off", also disable its start at boot
 	OpEnable   OpKind = "enable"   // enable the start of Unit at boot
 	OpReset    OpKind = "reset"    // start or stop, enable or disable Unit, as it was when the operation began
 	OpBoot     OpKind = "boot"     // enable or disable Unit, as it was when the operation began

@@ -73,9 +73,11 @@ func TestNodeQuorumDeviceLeavesTheLastNodeQuorate(t *testing.T) {
 	s.change([]string{"n1", "n2"}, "qdevice", "add", "q1", "--algorithm", "lms")
 	s.change([]string{"n1", "n2"}, "add", "n3")
 	s.voting("n1", "n2", "n3")
+	// With the short timeouts of a test, systemd might otherwise give up the restarts below.
+	s.on("n2", "echo DefaultStartLimitIntervalSec=0 >>/etc/systemd/system.conf")
 	s.lose("n3", "n1", "n2")
 	s.lose("n2", "n1")
-	s.change([]string{"n1"}, "--connect-timeout", "1s", "delnode", "--offline", "n3")
+	s.change([]string{"n1"}, "delnode", "--offline", "n3")
 	// n2 has its old file, so corosync ends there when it meets n1. corosync-qdevice starts it again and again.
 	s.keepQuorum(func() {
 		power(true, "n2")(s)
@@ -85,6 +87,7 @@ func TestNodeQuorumDeviceLeavesTheLastNodeQuorate(t *testing.T) {
 	if s.awaitsRestart("n2") {
 		t.Error("n2 was stopped, but corosync-qdevice will start corosync again")
 	}
+	s.on("n2", "rm -r /run/systemd/system/corosync-qdevice.service.d && systemctl daemon-reload")
 	s.change([]string{"n1"}, "conf", "sync")
 	s.change([]string{"n1"}, "start", "n2")
 	s.voting("n1", "n2")

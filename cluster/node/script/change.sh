@@ -289,11 +289,13 @@ restore_votes() { # systemd ends corosync-qdevice with corosync, but does not st
   command -v corosync-qdevice >/dev/null || return 0
   ! { systemctl -q is-enabled corosync-qdevice || ran corosync-qdevice; } 2>/dev/null || systemctl -q is-active corosync-qdevice || start corosync-qdevice || :
 }
+is_up() { case $(systemctl is-active "$1") in active | activating | reloading | deactivating) ;; *) return 1 ;; esac; } # UNIT
 stop() { # UNIT
-  case $(systemctl is-active "$1") in
-  active | activating | reloading | deactivating) systemctl stop "$1" ;;
-  *) [ "$1" != corosync ] || ! command -v corosync-qdevice >/dev/null || systemctl stop corosync ;; # also stops corosync-qdevice, which would start it again
-  esac
+  if is_up "$1"; then
+    systemctl stop "$1"
+  elif [ "$1" = corosync ] && command -v corosync-qdevice >/dev/null; then # it would start corosync again, and may just have done so
+    stop corosync-qdevice && { ! is_up corosync || systemctl stop corosync; }
+  fi
 }
 ran() { grep -q "^$1 active " "$E/units"; } # UNIT: reports whether it ran when the operation began
 op_start() { start "$unit"; }
