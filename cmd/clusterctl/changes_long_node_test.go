@@ -241,7 +241,7 @@ func (s *site) separates() {
 	if out := s.on("n3", "ls /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/ringid_3 2>/dev/null; systemctl is-active corosync; systemctl is-enabled corosync; true"); strings.Fields(out)[0] != "inactive" || strings.Fields(out)[1] != "disabled" {
 		t.Errorf("n3 still has of the cluster: %s", out)
 	}
-	if st := s.status("-H", "n1"); len(st.Problems) > 0 || len(st.Nodes) != 2 {
+	if st := s.goodStatus("-H", "n1"); len(st.Problems) > 0 || len(st.Nodes) != 2 {
 		t.Errorf("the rest: %+v", st)
 	}
 	s.must(cli.ExitOK, "create", "solo", "n3", "--link", s.Net(0).String())

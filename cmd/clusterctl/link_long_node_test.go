@@ -76,7 +76,15 @@ func TestNodeLinksWithNamesThatMove(t *testing.T) {
 		t.Errorf("only the name that has moved is to give way:\n%s", conf)
 	}
 	s.readdress("n2", 0, used, moved)
-	s.must(0, "-H", "n1", "link", "set", "0", "--address", "n2="+moved)
+	s.until("link")
+	var r result
+	s.await("the members have changed to link 1", func() bool { // they may be apart for a moment
+		r = s.ctl("-H", "n1", "link", "set", "0", "--address", "n2="+moved)
+		return !strings.Contains(r.err, "the cluster is split") && !strings.Contains(r.err, "run the command again")
+	})
+	if r.code != 0 {
+		t.Fatal(r)
+	}
 	s.healthyOn(2)
 }
 

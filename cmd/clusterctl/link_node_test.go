@@ -24,7 +24,11 @@ func (s *site) links() []cluster.LinkInfo {
 func (s *site) linked(networks map[int]int) {
 	s.t.Helper()
 	s.healthyOn(len(networks))
-	links := s.links()
+	var links []cluster.LinkInfo
+	s.await("link list shows all peers connected, with MTU and latency", func() bool {
+		links = s.links()
+		return isEveryPeerMeasured(links)
+	})
 	if len(links) != len(networks) {
 		s.t.Errorf("there are %d links: %+v", len(links), links)
 	}
@@ -38,13 +42,21 @@ func (s *site) linked(networks map[int]int) {
 			if len(n.Peers) != len(s.names())-1 {
 				s.t.Errorf("link %d of %s: %+v", l.Number, n.Name, n.Peers)
 			}
-			for peer, p := range n.Peers {
+		}
+	}
+}
+
+func isEveryPeerMeasured(links []cluster.LinkInfo) bool {
+	for _, l := range links {
+		for _, n := range l.Nodes {
+			for _, p := range n.Peers {
 				if p.State != "connected" || p.MTU == 0 || p.Latency == 0 {
-					s.t.Errorf("link %d from %s to %s: %+v", l.Number, n.Name, peer, p)
+					return false
 				}
 			}
 		}
 	}
+	return true
 }
 
 func (s *site) network(err error) {

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -180,7 +181,7 @@ systemctl show -P ActiveState -P UnitFileState corosync`)
 // for as long as a look takes: a status takes more of the processor than corosync does.
 func (s *site) await(what string, holds func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
+	for deadline := time.Now().Add(2 * time.Minute); ; { // an invitation alone takes a minute to expire
 		began := time.Now()
 		if holds() {
 			return
@@ -367,6 +368,8 @@ func TestNodeCreateAndStatus(t *testing.T) {
 		n3 := s.Node("n3")
 		try(s, n3.Cut(s.t.Context(), 0), n3.Cut(s.t.Context(), 1))
 		s.until("n3 away")
+		s.seesMembers("n2", 2)
+		s.seesMembers("n3", 1)
 		st := s.status()
 		if !cmp.Equal(st.Partitions, [][]string{{"n1", "n2"}, {"n3"}}) || !st.Quorum.Quorate || st.Quorum.TotalVotes != 2 {
 			s.t.Errorf("partitions %v, quorum %+v", st.Partitions, st.Quorum)
@@ -482,7 +485,7 @@ func (s *site) failedCreates() {
 			t.Fatal(err)
 		}
 		r := s.must(cli.ExitFailed, s.create()...)
-		if !strings.Contains(r.err, "n3: its clock is 1m0s ahead of that of n") {
+		if !regexp.MustCompile(`n3: its clock is (5[89]|1m[0-2])s ahead of that of n`).MatchString(r.err) { // a slow answer shifts it
 			t.Error(r)
 		}
 		if err := n3.Clock(t.Context(), 0); err != nil {

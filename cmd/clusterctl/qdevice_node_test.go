@@ -68,7 +68,7 @@ func (s *site) seesMembers(node string, count int) {
 func (s *site) sameQuorum(nodes ...string) {
 	s.t.Helper()
 	s.await(fmt.Sprintf("status and corosync-quorumtool agree on %v", nodes), func() bool {
-		said := s.status("-H", nodes[0], "--connect-timeout", "1s").Quorum
+		said := s.status("-H", nodes[0]).Quorum
 		for _, own := range s.ownViews(nodes...) {
 			if q := own.quorum; !q.Quorate || !said.Quorate || q.Total != said.TotalVotes || q.Expected != said.ExpectedVotes || q.Quorum != said.Quorum {
 				return false

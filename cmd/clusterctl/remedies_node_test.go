@@ -91,7 +91,7 @@ func situations(n1, n2, n3 string) []situation {
 			s.must(cli.ExitOK, "delnode", "--offline", n3, "--yes")
 			power(true, n3)(s)
 		}, ask: "status", spoils: true, end: func(s *site) {
-			if st := s.status("-H", n1); len(st.Nodes) != 2 || len(st.Problems) > 0 {
+			if st := s.goodStatus("-H", n1); len(st.Nodes) != 2 || len(st.Problems) > 0 {
 				s.t.Errorf("the rest of the cluster: %+v", st)
 			}
 		}},
@@ -107,7 +107,7 @@ func situations(n1, n2, n3 string) []situation {
 			s.onEach(fmt.Sprintf("sed 's/^%s c2$/%s c2/' /etc/hosts >/root/hosts; cat /root/hosts >/etc/hosts", s.Node(n3).Addr(0), s.newAddress(n3, 0)))
 			s.on(n3, "systemctl restart corosync")
 			s.await(n3+" is back over link 1", func() bool { return s.membersOf(n3).Nodes == 3 })
-		}, until: "link", ask: "doctor", spoils: true, end: func(s *site) { s.must(cli.ExitOK, "status") }},
+		}, until: "link", ask: "doctor", spoils: true, end: func(s *site) { s.goodStatus() }},
 		{name: "sshd listens on another port", plant: func(s *site) {
 			s.onEach("echo Port 2222 >/etc/ssh/sshd_config.d/port.conf; systemctl restart ssh")
 			s.on(n3, stop)

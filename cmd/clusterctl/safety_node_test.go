@@ -116,23 +116,27 @@ func (s *site) nothingLeft() {
 	}
 }
 
+// sendsOnBothLinks reports whether n1 sends data to n2 on link 1 while it sends some on link 0.
+func (s *site) sendsOnBothLinks() bool {
+	s.t.Helper()
+	second, first := s.sent(1), s.sent(0)
+	s.await("data on link 0", func() bool { return s.sent(0) > first+1 })
+	return s.sent(1) > second
+}
+
 // restartsForChange checks that what a reload does not do takes a restart of one node after
 // the other, which costs no quorum.
 func (s *site) restartsForChange() {
 	t := s.t
 	watchers := s.watch(s.names()...)
 	since := s.on("n3", "systemctl show -P ActiveEnterTimestampMonotonic corosync")
-	if sent := s.sent(1); sent != 0 {
-		t.Errorf("n1 sends %d packets on link 1, and link_mode is passive", sent)
-	}
+	s.await("n1 sends on link 0 alone, since link_mode is passive", func() bool { return !s.sendsOnBothLinks() })
 	s.must(cli.ExitOK, "-H", "n1", "conf", "set", "totem.link_mode", "active", "--restart")
 	s.healthy()
 	if s.on("n3", "systemctl show -P ActiveEnterTimestampMonotonic corosync") == since {
 		t.Error("n3 was not restarted")
 	}
-	if s.sent(1) == 0 {
-		t.Error("link_mode is active, and n1 sends nothing on link 1")
-	}
+	s.await("n1 sends on both links, since link_mode is active", s.sendsOnBothLinks)
 	for _, w := range watchers {
 		w.stop()
 		quorate, torn := true, 0

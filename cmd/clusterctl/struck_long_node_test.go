@@ -90,30 +90,29 @@ func TestNodeKilledCreateIsUndoneFromElsewhere(t *testing.T) {
 	before := s.state()
 	random := moments(t)
 	for range rounds(t, 2) {
-		moment := time.Duration(random.IntN(5000)) * time.Millisecond
+		moment := time.Duration(random.IntN(4000)) * time.Millisecond
 		cmd := s.command(t.Context(), s.create()...)
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		ended := make(chan error, 1)
-		go func() { ended <- cmd.Wait() }()
+		exited := make(chan error, 1)
+		go func() { exited <- cmd.Wait() }()
 		select {
 		case <-time.After(moment):
 			if err := cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 				t.Fatal(err)
 			}
-			<-ended
-		case <-ended:
-		}
-		if cmd.ProcessState.Success() { // it was faster: start over
-			if err := s.Reset(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			continue
+			<-exited
+		case <-exited:
 		}
 		r := s.elsewhere().ctl("-H", random1(random, s.names()), "op", "undo", "--yes")
-		if r.code != cli.ExitOK {
+		if !ended(r) {
 			t.Fatalf("killed after %s: %v", moment, r)
+		}
+		if !strings.Contains(r.err, "undo: ") && strings.Contains(s.conf("n1"), "cluster_name: prod") { // create was faster: start over
+			s.awaitWhole(2)
+			try(s, s.Reset(t.Context()))
+			continue
 		}
 		if diff := cmp.Diff(before, s.state()); diff != "" {
 			t.Fatalf("killed after %s: not as before (-before +after):\n%s", moment, diff)

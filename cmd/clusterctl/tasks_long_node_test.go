@@ -125,7 +125,7 @@ func TestNodeTasksPage(t *testing.T) {
 
 	// Most of the nodes are destroyed.
 	must(n3.Kill(t.Context()), n4.Kill(t.Context()), n5.Kill(t.Context()))
-	s.await("n1 has no quorum", func() bool { return !s.status("-H", "n1", "--connect-timeout", "1s").Quorum.Quorate })
+	s.await("n1 has no quorum", func() bool { return !s.status("-H", "n1").Quorum.Quorate })
 	try("clusterctl expected 2", "clusterctl delnode --offline n3 n4 n5", "clusterctl status")
 
 	for _, command := range shown {
