@@ -141,6 +141,17 @@ const (
 	CodeInterfaces  Code = "interfaces"
 	CodeShared      Code = "shared-interface"
 	CodeMemory      Code = "memory"
+
+	CodeTwoNode      Code = "two-node"
+	CodeNotRestored  Code = "not-restored"
+	CodeNoAnswer     Code = "no-answer"
+	CodeCannotStart  Code = "cannot-start"
+	CodeNotWritable  Code = "not-writable"
+	CodeManaged      Code = "managed-file"
+	CodeNeighbour    Code = "arp-entry"
+	CodeRoute        Code = "route"
+	CodeCertificate  Code = "certificate"
+	CodeBondDegraded Code = "bond-degraded"
 )
 
 // CodeInfo is one row of CodeTable.
@@ -273,6 +284,16 @@ func CodeTable() []CodeInfo {
 		{CodeBond, Finding, "a link goes over a bond in a mode that does not work well with corosync"},
 		{CodeShared, Finding, "a link shares its network interface with other traffic, or with another link"},
 		{CodeMemory, Finding, "there is little memory left, and corosync locks what it uses"},
+		{CodeTwoNode, Finding, "with two voting nodes, one failure can cause a split brain or reset the node that survives"},
+		{CodeNotRestored, Refused, "a rollback ended, and the cluster is not as it was before"},
+		{CodeNoAnswer, Finding, "corosync's tools did not answer in time on a node, so its state is unknown"},
+		{CodeCannotStart, Refused, "corosync could not start again on a node, so it is not stopped there"},
+		{CodeNotWritable, Refused, "a file that has to be replaced is a mount point, immutable, read-only or no plain file"},
+		{CodeManaged, Finding, "configuration management, such as Ansible or Puppet, also writes corosync.conf"},
+		{CodeNeighbour, Finding, "a node has a wrong ARP or neighbour entry for another node"},
+		{CodeRoute, Finding, "a node has no route to another node, or one through the wrong interface"},
+		{CodeCertificate, Finding, "the arbiter and a node do not trust the same certificate authority"},
+		{CodeBondDegraded, Finding, "a bond has a port without carrier, or no LACP partner"},
 	}
 }
 
