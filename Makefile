@@ -46,7 +46,7 @@ race:
 	sh hack/setup.sh race
 	CGO_ENABLED=1 $(GO) test -race ./cluster/... ./ssh
 
-# What programs were written against: the exported Go API of the first release.
+# What programs and scripts were written against: the Go API, commands, flags and JSON of the releases.
 api:
 	GO="$(GO)" sh hack/api.sh
 

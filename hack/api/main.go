@@ -1,10 +1,10 @@
-// Command api writes a Go file that uses everything that a released package exports. If
-// the file compiles with the package of today, so does every program that was written for
-// the release. When the file is run, it checks that the fields have their names in JSON.
+// Command api writes a Go program that uses everything that released packages export. If
+// the program compiles with the packages of today, so does every program that was written for
+// the release. When it is run, it checks that the fields have their names in JSON.
 //
-//	api DIR PACKAGE
+//	api PACKAGE...
 //
-// DIR has the source of the release.
+// The working directory has the source of the release.
 package main
 
 import (
@@ -20,22 +20,29 @@ import (
 
 func main() {
 	released := importer.ForCompiler(token.NewFileSet(), "source", nil).(types.ImporterFrom)
-	pkg, err := released.ImportFrom(os.Args[2], os.Args[1], 0)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	u := &uses{pkg: pkg, imports: map[string]bool{pkg.Path(): true, "reflect": true, "strings": true}}
-	for _, name := range pkg.Scope().Names() {
-		if o := pkg.Scope().Lookup(name); o.Exported() {
-			u.useObject(o)
+	u := &uses{imports: map[string]bool{"reflect": true, "strings": true}}
+	for _, path := range os.Args[1:] {
+		pkg, err := released.ImportFrom(path, ".", 0)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		for _, name := range pkg.Scope().Names() {
+			if o := pkg.Scope().Lookup(name); o.Exported() {
+				u.useObject(o)
+			}
 		}
 	}
 	fmt.Println("package main\n\nimport (")
 	for path := range u.imports {
-		fmt.Printf("\t%q\n", path)
+		fmt.Printf("\t%s %q\n", importName(path), path)
 	}
 	fmt.Printf(")\n%s\n%s", helpers, u.text.String())
+}
+
+// importName returns a name for a package that no other package has. Two of them are called ssh.
+func importName(path string) string {
+	return strings.NewReplacer("/", "_", ".", "_", "-", "_").Replace(path)
 }
 
 const helpers = `
@@ -50,25 +57,30 @@ func hasJSONName[T any](field, name string) bool {
 }
 `
 
-// uses collects the uses of a package.
+// uses collects the uses of packages.
 type uses struct {
-	pkg     *types.Package
 	imports map[string]bool
 	text    strings.Builder
 }
 
 func (u *uses) line(format string, args ...any) { fmt.Fprintf(&u.text, format+"\n", args...) }
 
-// typeText writes a type as another package does.
+// typeText writes a type as another package does. That cannot name an unexported type.
 func (u *uses) typeText(t types.Type) string {
-	return types.TypeString(t, func(p *types.Package) string {
-		u.imports[p.Path()] = true
-		return p.Name()
-	})
+	if named, ok := t.(*types.Named); ok && named.Obj().Pkg() != nil && !named.Obj().Exported() {
+		t = t.Underlying()
+	}
+	return types.TypeString(t, u.usePackage)
+}
+
+// usePackage imports a package, and returns its name in the program.
+func (u *uses) usePackage(p *types.Package) string {
+	u.imports[p.Path()] = true
+	return importName(p.Path())
 }
 
 func (u *uses) useObject(o types.Object) {
-	name := u.pkg.Name() + "." + o.Name()
+	name := u.usePackage(o.Pkg()) + "." + o.Name()
 	switch o := o.(type) {
 	case *types.Const: // the map has a key twice, and does not compile, unless the value is the same
 		u.line("var _ %s = %s", u.typeText(types.Default(o.Type())), name)
@@ -76,10 +88,24 @@ func (u *uses) useObject(o types.Object) {
 	case *types.Var:
 		u.line("var _ %s = %s", u.typeText(o.Type()), name)
 	case *types.Func:
-		u.line("var _ %s = %s", u.typeText(o.Type()), name)
+		u.useFunction(name, o.Signature())
 	case *types.TypeName:
 		u.useType(name, o.Type())
 	}
+}
+
+// useFunction uses a function as a value. A generic one is used with its type parameters.
+func (u *uses) useFunction(name string, sig *types.Signature) {
+	if sig.TypeParams().Len() == 0 {
+		u.line("var _ %s = %s", u.typeText(sig), name)
+		return
+	}
+	var params []string
+	for p := range sig.TypeParams().TypeParams() {
+		params = append(params, p.Obj().Name()+" "+u.typeText(p.Constraint()))
+	}
+	plain := types.NewSignatureType(nil, nil, nil, sig.Params(), sig.Results(), sig.Variadic())
+	u.line("func _[%s]() { var _ %s = %s }", strings.Join(params, ", "), u.typeText(plain), name)
 }
 
 func (u *uses) useType(name string, t types.Type) {
