@@ -1,0 +1,50 @@
+package operation_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+)
+
+// Each folder in testdata/journal has the op.json files that the commit of that name wrote on lab nodes.
+func TestAReleasedJournalIsReadInFull(t *testing.T) {
+	for _, name := range []string{
+		"00212f6/add", "00212f6/delnode",
+		"313e1d1/add", "313e1d1/create", "313e1d1/delnode", "313e1d1/net-add", "313e1d1/restart",
+	} {
+		t.Run(name, func(t *testing.T) {
+			written, err := os.ReadFile(filepath.Join("testdata", "journal", name+".json"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			entry := decode[node.Entry](t, written)
+			read, err := json.Marshal(entry)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(decode[any](t, written), decode[any](t, read)); diff != "" {
+				t.Errorf("what is lost or added (-written +read):\n%s", diff)
+			}
+
+			entry.Log = []node.Note{{Phase: node.Doing, Step: entry.Plan.Steps[0].ID}}
+			ops := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})
+			if len(ops) != 1 || ops[0].Check() != nil || ops[0].State != operation.StateInterrupted || ops[0].Command != entry.Plan.Command {
+				t.Errorf("operations %+v", ops)
+			}
+		})
+	}
+}
+
+func decode[T any](t *testing.T, text []byte) (value T) {
+	t.Helper()
+	if err := json.Unmarshal(text, &value); err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
