@@ -3,12 +3,13 @@ package interfaces
 import (
 	"math/bits"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // stanzaAddresses returns the addresses that a program sets because of the stanzas of one
-// interface. What is no address is left out.
+// interface. What is no address is left out, and so are 0.0.0.0 and ::, which mean none.
 func stanzaAddresses(p Program, stanzas []Stanza) []netip.Prefix {
 	var found []netip.Prefix
 	for _, s := range stanzas {
@@ -24,9 +25,9 @@ func stanzaAddresses(p Program, stanzas []Stanza) []netip.Prefix {
 		}
 	}
 	if p == ProxmoxVE {
-		return lastAddresses(stanzas)
+		found = lastAddresses(stanzas)
 	}
-	return found
+	return slices.DeleteFunc(found, func(p netip.Prefix) bool { return p.Addr().IsUnspecified() })
 }
 
 // firstAddress returns the address that ifupdown sets. Its netmask counts before the

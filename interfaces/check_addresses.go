@@ -1,132 +1,283 @@
 package interfaces
 
 import (
+	"cmp"
+	"encoding/binary"
 	"net/netip"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"unique"
 )
 
 // Codes of faults in addresses and routes.
 const (
-	CodeBadValue       Code = "bad-value"
 	CodeAddressTwice   Code = "address-twice"
 	CodeOverlap        Code = "networks-overlap"
+	CodeNetworkAddress Code = "network-address"
 	CodeGatewayTwice   Code = "gateway-twice"
 	CodeGatewayOutside Code = "gateway-outside"
 )
 
 var addressCodes = []CodeInfo{
-	{CodeBadValue, Bad, "a value that the option does not take"},
-	{CodeAddressTwice, Bad, "two interfaces have the same address"},
-	{CodeOverlap, Bad, "the networks of two interfaces overlap, so packets leave by the wrong one"},
-	{CodeGatewayTwice, Bad, "there are two default gateways for IPv4, or for IPv6"},
-	{CodeGatewayOutside, Bad, "the gateway is not in the network of its interface"},
+	{CodeAddressTwice, Bad, "two interfaces have the same address, and no route chooses between them"},
+	{CodeOverlap, Bad, "two interfaces are in one network, so packets leave by the wrong one; a warning for nested networks"},
+	{CodeNetworkAddress, Warning, "an address is that of its network, or the broadcast address"},
+	{CodeGatewayTwice, Bad, "there are two default gateways with the same metric for IPv4, or for IPv6"},
+	{CodeGatewayOutside, Warning, "the gateway is not in the network of its interface"},
 }
 
-// bondModes are the modes of a bond, in the order of their numbers.
-var bondModes = []string{"balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"}
+var (
+	joinsVRF   = regexp.MustCompile(`\bip\s+link\s+set\s.*\s(?:vrf|master)\s+(\S+)`)
+	addsRoute  = regexp.MustCompile(`\b(?:ip\s+(?:-[46]\s+)?r(?:o|oute)?|route(?:\s+-\S+|\s+inet6?)*)\s+(?:a|add|replace)\s`)
+	hasNextHop = regexp.MustCompile(`\s(?:via|gw)\s`)
+	usesPolicy = regexp.MustCompile(`\bip\s+(?:-[46]\s+)?(?:rule\s|r.*\stable\s)`)
+)
 
-// BondMode returns the name of a bond's mode, which may be given as a number; "" if there is
-// no such mode. A bond without a mode has balance-rr.
-func BondMode(text string) string {
-	if text == "" {
-		return bondModes[0]
-	}
-	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n < len(bondModes) {
-		return bondModes[n]
-	}
-	if slices.Contains(bondModes, text) {
-		return text
-	}
-	return ""
+// routing is how packets find a device.
+type routing struct {
+	vrf unique.Handle[string] // "" is the main table
+	// hasOwnRoutes says that host routes, routing rules or a peer choose the device. Then its
+	// network does not have to.
+	hasOwnRoutes bool
 }
 
-// valueRules say which values an option takes.
-var valueRules = map[string]struct {
-	isValid func(string) bool
-	takes   string
-}{
-	"address":     {isAddress, "an address with its length, as in 10.0.0.1/24"},
-	"netmask":     {func(v string) bool { _, ok := maskLength(v); return ok }, "a length or a mask, as in 24 or 255.255.255.0"},
-	"gateway":     {func(v string) bool { _, err := netip.ParseAddr(v); return err == nil }, "an address"},
-	"mtu":         {isBetween(68, 65520), "a number from 68 to 65520"},
-	"vlan-id":     {isBetween(1, 4094), "a number from 1 to 4094"},
-	"bond-mode":   {func(v string) bool { return BondMode(v) != "" }, "one of " + strings.Join(bondModes, ", ")},
-	"bond-miimon": {isBetween(0, 1<<31-1), "a number of milliseconds"},
-}
-
-func isAddress(text string) bool {
-	address, length, ok := strings.Cut(text, "/")
-	a, err := netip.ParseAddr(address)
-	if err != nil || !ok {
-		return err == nil
+// routings returns the routing of each device.
+func (c *checker) routings() map[*entry]routing {
+	all := map[*entry]routing{}
+	for _, e := range c.entries {
+		if e.device != e {
+			continue
+		}
+		vrf, hasOwnRoutes := e.Value("vrf"), e.has("pointopoint")
+		if e.has("vrf-table") {
+			vrf = e.Name
+		}
+		for _, o := range e.commands() {
+			if m := joinsVRF.FindStringSubmatch(o.Value); m != nil {
+				vrf = m[1]
+			}
+			isOnLink := addsRoute.MatchString(o.Value) && !hasNextHop.MatchString(o.Value)
+			hasOwnRoutes = hasOwnRoutes || isOnLink || usesPolicy.MatchString(o.Value)
+		}
+		all[e] = routing{unique.Make(vrf), hasOwnRoutes}
 	}
-	n, valid := maskLength(length)
-	return valid && n <= a.BitLen()
+	return all
 }
 
-func isBetween(low, high int) func(string) bool {
-	return func(text string) bool {
-		n, err := strconv.Atoi(text)
-		return err == nil && n >= low && n <= high
+// isProfile reports whether the interface is one of several alternatives, which are never up
+// together.
+func (c *checker) isProfile(e *entry) bool { return c.outline.hasProfiles && !e.comesUp }
+
+// entriesByBoot returns the interfaces that come up at boot, and then the others. So a conflict
+// between two of the first kind is not hidden by one of the second.
+func (c *checker) entriesByBoot() []*entry {
+	var up, down []*entry
+	for _, e := range c.entries {
+		if e.comesUp {
+			up = append(up, e)
+		} else if !c.isProfile(e) {
+			down = append(down, e)
+		}
 	}
+	return append(up, down...)
 }
 
-// checkValues reports values that an option does not take.
-func (c *checker) checkValues() {
-	for _, i := range c.interfaces {
-		for _, o := range i.Options {
-			rule, known := valueRules[o.Name]
-			if known && !rule.isValid(o.Value) && !strings.Contains(o.Value, "$") {
-				c.report(CodeBadValue, o.Line, "set it to "+rule.takes, "%s: %s cannot be %s", i.Name, o.Name, quote(o.Value))
+// addressLines returns the line of each address.
+func (e *entry) addressLines() map[netip.Addr]int {
+	lines := map[netip.Addr]int{}
+	for _, o := range e.Options {
+		if o.Name == "address" {
+			text, _, _ := strings.Cut(o.Value, "/")
+			if a, err := netip.ParseAddr(text); err == nil {
+				lines[a.WithZone("")] = o.Line
 			}
 		}
 	}
+	return lines
 }
 
-// ownedPrefix is an address and its interface.
-type ownedPrefix struct {
-	netip.Prefix
-	owner *Interface
+// routedPrefix is an address or a network in one VRF.
+type routedPrefix struct {
+	vrf    unique.Handle[string]
+	prefix netip.Prefix
 }
 
-// checkAddresses reports addresses that are there twice, and networks that overlap.
+// ownedNetwork is a network, and the first interface in it.
+type ownedNetwork struct {
+	routedPrefix
+	owner *entry
+	line  int
+}
+
+// checkAddresses reports addresses and networks that two interfaces have. Each is compared with
+// the first interface that has it. A single address (/32, /128) adds no route, and a link-local
+// one belongs to its interface, so these may be anywhere.
 func (c *checker) checkAddresses() {
-	var earlier []ownedPrefix
-	for k := range c.interfaces {
-		i := &c.interfaces[k]
-		for _, p := range i.Addresses {
-			for _, e := range earlier {
-				switch {
-				case e.Addr() == p.Addr():
-					c.report(CodeAddressTwice, i.lineOf("address"), "give one of them another address", "%s has the address %s, and so has %s", i.Name, p.Addr(), e.owner.Name)
-				case e.owner != i && e.Overlaps(p) && !e.IsSingleIP() && !p.IsSingleIP():
-					c.report(CodeOverlap, i.lineOf("address"), "use networks that do not overlap, or move the address to the other interface",
-						"%s is in the network %s, which overlaps %s of %s", i.Name, p.Masked(), e.Masked(), e.owner.Name)
-				}
-			}
-			earlier = append(earlier, ownedPrefix{p, i})
+	routings := c.routings()
+	owners := map[routedPrefix]*entry{}
+	var networks []ownedNetwork
+	for _, e := range c.entriesByBoot() {
+		r := routings[e.device]
+		if r.hasOwnRoutes {
+			continue
 		}
-	}
-}
-
-// checkGateways reports a second gateway of a family, and one that cannot be reached.
-func (c *checker) checkGateways() {
-	first := map[bool]*Interface{} // by whether it is IPv6
-	for k := range c.interfaces {
-		i := &c.interfaces[k]
-		for _, g := range i.Gateways {
-			if other := first[g.Is6()]; other != nil {
-				c.report(CodeGatewayTwice, i.lineOf("gateway"), "keep one of them; for other networks, add a route with post-up ip route replace", "%s has a gateway, and so has %s", i.Name, other.Name)
+		lines := e.addressLines()
+		for _, p := range e.Addresses {
+			if p.IsSingleIP() || p.Addr().IsLinkLocalUnicast() {
 				continue
 			}
-			first[g.Is6()] = i
-			isNear := func(p netip.Prefix) bool { return p.Contains(g) || p.IsSingleIP() }
-			sameFamily := slices.DeleteFunc(slices.Clone(i.Addresses), func(p netip.Prefix) bool { return p.Addr().Is6() != g.Is6() })
-			if len(sameFamily) > 0 && !g.IsLinkLocalUnicast() && !slices.ContainsFunc(sameFamily, isNear) {
-				c.report(CodeGatewayOutside, i.lineOf("gateway"), "correct the gateway, or the length of the address", "%s: the gateway %s is not in %s", i.Name, g, sameFamily[0].Masked())
+			line := lines[p.Addr()]
+			address, network := routedPrefix{r.vrf, netip.PrefixFrom(p.Addr(), p.Addr().BitLen())}, routedPrefix{r.vrf, p.Masked()}
+			if other := owners[address]; other != nil {
+				c.report(CodeAddressTwice, line, "give one of them another address",
+					"%s has the address %s, and so has %s", e.Name, p.Addr(), other.Name).
+					about(e.Name, other.Name).errorIf(e.comesUp && other.device != e.device)
+				continue
+			}
+			owners[address] = e
+			if other := owners[network]; other == nil {
+				owners[network] = e
+				networks = append(networks, ownedNetwork{network, e, line})
+			} else if other.device != e.device {
+				c.reportOverlap(ownedNetwork{network, e, line}, network.prefix, other).errorIf(e.comesUp && !canShareNetwork(e, other))
 			}
 		}
+	}
+	c.checkNested(networks, owners)
+}
+
+// canShareNetwork reports whether two interfaces work in one network: a metric chooses between
+// them, or they have the same gateway, and so are on one link.
+func canShareNetwork(a, b *entry) bool {
+	hasSameGateway := len(a.Gateways) > 0 && len(b.Gateways) > 0 && a.Gateways[0] == b.Gateways[0]
+	return hasSameGateway || a.has("metric") || b.has("metric")
+}
+
+// checkNested warns of a network inside that of another interface. It works, because the longest
+// prefix wins. For the guests behind a bridge without ports it is the usual way.
+func (c *checker) checkNested(networks []ownedNetwork, owners map[routedPrefix]*entry) {
+	isForGuests := func(e *entry) bool { return e.device.Kind == Bridge && len(e.device.Ports) == 0 }
+	var hasLength [129]bool
+	for _, n := range networks {
+		hasLength[n.prefix.Bits()] = true
+	}
+	for _, n := range networks {
+		for bits := n.prefix.Bits() - 1; bits >= 0 && !isForGuests(n.owner); bits-- {
+			if !hasLength[bits] {
+				continue
+			}
+			outer := netip.PrefixFrom(n.prefix.Addr(), bits).Masked()
+			if other := owners[routedPrefix{n.vrf, outer}]; other != nil && other.device != n.owner.device && !isForGuests(other) {
+				c.reportOverlap(n, outer, other).errorIf(false)
+				break
+			}
+		}
+	}
+}
+
+func (c *checker) reportOverlap(n ownedNetwork, theirs netip.Prefix, other *entry) *Finding {
+	return c.report(CodeOverlap, n.line, "use networks that do not overlap, or move the address to the other interface",
+		"%s is in the network %s, which overlaps %s of %s", n.owner.Name, n.prefix, theirs, other.Name).
+		about(n.owner.Name, other.Name)
+}
+
+// checkHostParts reports the first and the last address of an IPv4 network. Linux sets them, but
+// other machines may not reach them.
+func (c *checker) checkHostParts() {
+	for _, e := range c.entries {
+		lines := e.addressLines()
+		for _, p := range e.Addresses {
+			if !p.Addr().Is4() || p.Bits() >= 31 {
+				continue
+			}
+			last := ^uint32(0) >> p.Bits()
+			if host := binary.BigEndian.Uint32(p.Addr().AsSlice()) & last; host == 0 || host == last {
+				what := "network"
+				if host == last {
+					what = "broadcast"
+				}
+				c.report(CodeNetworkAddress, lines[p.Addr()], "use the address of a host in that network, or correct the prefix length",
+					"%s: %s is the %s address of %s", e.Name, p.Addr(), what, p.Masked()).about(e.Name, "")
+			}
+		}
+	}
+}
+
+// defaultRoute is the route that a gateway line adds.
+type defaultRoute struct {
+	gateway netip.Addr
+	metric  string
+	line    int
+	owner   *entry
+}
+
+// defaultRoutes returns the routes that the program adds for the gateway lines.
+func (e *entry) defaultRoutes() []defaultRoute {
+	var all []defaultRoute
+	for _, s := range e.stanzas {
+		if s.Method == "dhcp" || e.program == Ifupdown && s.Method == "manual" {
+			continue
+		}
+		metrics := append(optionValues(s, "metric"), "")
+		metric, _ := cutComment(metrics[0])
+		for _, o := range s.Options {
+			if o.Name != "gateway" {
+				continue
+			}
+			if gateway, err := netip.ParseAddr(o.Value); err == nil && !gateway.IsUnspecified() {
+				usual := "0"
+				if gateway.Is6() {
+					usual = "1024"
+				}
+				all = append(all, defaultRoute{gateway, cmp.Or(shorten(metric), usual), o.Line, e})
+			}
+		}
+	}
+	return all
+}
+
+// checkGateways reports a second gateway with the same family, VRF and metric, and a gateway
+// outside of its interface's network.
+func (c *checker) checkGateways() {
+	type slot struct {
+		vrf    unique.Handle[string]
+		isIPv6 bool
+		metric string
+	}
+	routings := c.routings()
+	first := map[slot]defaultRoute{}
+	for _, e := range c.entriesByBoot() {
+		var isChecked []bool // the families
+		for _, r := range e.defaultRoutes() {
+			s := slot{routings[e.device].vrf, r.gateway.Is6(), r.metric}
+			if other, isTaken := first[s]; isTaken {
+				c.report(CodeGatewayTwice, r.line,
+					"keep one of them, or give them different metrics; for other networks, add a route with post-up ip route replace",
+					"%s has a gateway, and so has %s", e.Name, other.owner.Name).
+					about(e.Name, other.owner.Name).errorIf(e.comesUp && r.gateway != other.gateway)
+				continue
+			}
+			first[s] = r
+			if !slices.Contains(isChecked, s.isIPv6) {
+				isChecked = append(isChecked, s.isIPv6)
+				c.checkGatewayIsNear(r)
+			}
+		}
+	}
+}
+
+// checkGatewayIsNear warns of a gateway outside of the network. It may be a slip, but both
+// programs add the route with onlink, so it works if the gateway is on the link.
+func (c *checker) checkGatewayIsNear(r defaultRoute) {
+	e := r.owner
+	sameFamily := slices.DeleteFunc(slices.Clone(e.Addresses),
+		func(p netip.Prefix) bool { return p.Addr().Is6() != r.gateway.Is6() })
+	isNear := func(p netip.Prefix) bool { return p.Contains(r.gateway) || p.IsSingleIP() }
+	isPeer := slices.ContainsFunc(e.Options,
+		func(o Option) bool { return o.Name == "pointopoint" && o.Value == r.gateway.String() })
+	if len(sameFamily) > 0 && !isPeer && !r.gateway.IsLinkLocalUnicast() && !slices.ContainsFunc(sameFamily, isNear) {
+		c.report(CodeGatewayOutside, r.line, "correct the gateway or the prefix length, unless your provider gave you these",
+			"%s: the gateway %s is not in %s", e.Name, r.gateway, sameFamily[0].Masked()).about(e.Name, "")
 	}
 }

@@ -2,11 +2,8 @@ package interfaces
 
 import (
 	"bytes"
-	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 // Codes of what the programs read, and how.
@@ -16,177 +13,207 @@ const (
 	CodeDiffers  Code = "read-differently"
 	CodeLoose    Code = "loose-line"
 	CodeTemplate Code = "template"
+	CodeEmpty    Code = "no-interfaces"
+	CodeNoStanza Code = "auto-without-iface"
 )
 
 var readingCodes = []CodeInfo{
-	{CodeEncoding, Bad, "the file is not saved as UTF-8 without a byte order mark"},
-	{CodeRefused, Bad, "a line that a program refuses"},
+	{CodeEncoding, Bad, "the file is not plain UTF-8, or has an invisible character such as a no-break space"},
+	{CodeRefused, Bad, "a line that a program refuses; a warning for a plain file that another program accepts"},
 	{CodeDiffers, Warning, "a setting that the programs read differently; an error on a node that has these programs"},
 	{CodeLoose, Warning, "a line that Proxmox VE moves to another place when its GUI changes the network"},
 	{CodeTemplate, Warning, "a line that ifupdown2 takes for a template if Mako is installed"},
+	{CodeEmpty, Warning, "the file has no interface and no source line"},
+	{CodeNoStanza, Warning, "an auto line names an interface that has no iface stanza"},
 }
 
-// checkEncoding reports an encoding that the programs cannot read. Nothing else is checked
-// then.
-func (c *checker) checkEncoding() bool {
-	data := c.file.Bytes()
-	const remedy = "save it as plain UTF-8, for example with: iconv -f %s -t UTF-8"
-	switch {
-	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
-		c.report(CodeEncoding, 0, "save it as UTF-8 without a byte order mark", "the file begins with a byte order mark, and the first line is refused")
-	case bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) || bytes.Count(data, []byte{0}) > len(data)/4:
-		c.report(CodeEncoding, 0, fmt.Sprintf(remedy, "UTF-16"), "the file is saved as UTF-16, which no program reads")
-	case bytes.IndexByte(data, 0) >= 0:
-		line := bytes.Count(data[:bytes.IndexByte(data, 0)], []byte("\n")) + 1
-		c.report(CodeEncoding, line, "remove the line, which may be left from a crash", "the line contains a NUL byte")
-	case !utf8.Valid(data):
-		line := slices.IndexFunc(c.file.lines, func(l line) bool { return !utf8.ValidString(l.text) }) + 1
-		c.report(CodeEncoding, line, fmt.Sprintf(remedy, "ISO-8859-1"), "the line is not UTF-8, and ifupdown2 does not read the file")
-	case strings.Contains(strings.ReplaceAll(string(data), "\r\n", "\n"), "\r"):
-		c.report(CodeEncoding, 0, "end each line with a line feed", "the file has a carriage return inside of a line, which only ifupdown2 takes for a line end")
-	default:
-		return false
-	}
-	return true
-}
+const remedyComment = "move the comment to a line of its own"
 
-// checkRefused reports the lines that a program refuses.
+// checkRefused reports the lines that a program refuses. They are errors for the program that
+// configures the interfaces.
 func (c *checker) checkRefused() {
+	isError := map[int]bool{}
+	for _, fault := range c.refusals {
+		isError[fault.Line] = true
+	}
+	refusedByIfupdown2 := map[int]bool{}
+	for _, fault := range c.file.Read(Ifupdown2).Faults {
+		refusedByIfupdown2[fault.Line] = true
+	}
 	found := map[int]int{} // by line: the index of its finding
-	for _, r := range c.readings {
-		for _, fault := range r.Faults {
-			if fault.Loose {
-				continue
-			}
+	for _, s := range c.setups {
+		faults := s.refusals
+		if s.Program == Ifupdown2 && c.target.isPlainFile() {
+			faults = s.Faults // it may have any version
+		}
+		for _, fault := range faults {
 			if _, also := found[fault.Line]; !also {
 				found[fault.Line] = len(c.findings)
-				c.report(CodeRefused, fault.Line, "correct the line, or remove it", "%s", fault.Message)
+				isByBoth := refusedByIfupdown2[fault.Line] && c.outline.refusedByIfupdown[fault.Line]
+				c.reportRefusal(s.Program, fault, isByBoth).errorIf(isError[fault.Line])
 			}
 			f := &c.findings[found[fault.Line]]
-			f.RefusedBy = append(f.RefusedBy, r.Program)
+			f.RefusedBy = append(f.RefusedBy, s.Program)
 		}
 	}
 }
 
-// checkLoose reports options that belong to no interface for Proxmox VE: the first one of
-// each interface.
+// reportRefusal reports a line that a program refuses. If the other one accepts the line, the
+// finding names the program.
+func (c *checker) reportRefusal(p Program, fault Fault, isByBoth bool) *Finding {
+	text, hasComment := cutComment(strings.TrimLeft(c.file.lines[fault.Line-1].text, blanks))
+	words := append(strings.Fields(text), "", "", "")
+	message, remedy := fault.Message, "correct the line, or remove it"
+	switch {
+	case words[0] == "iface" && words[3] == "" && hasComment:
+		message, remedy = "there are no comments at the end of an iface line", remedyComment
+	case isByBoth:
+	case p == Ifupdown:
+		message = "ifupdown refuses the file: " + message
+	case words[0] == "source-directory":
+		message, remedy = "ifupdown2 3.0 does not know source-directory",
+			"write: source "+shorten(strings.TrimRight(words[1], "/"))+"/*"
+	case newerSyntax.MatchString(text):
+		message, remedy = "ifupdown2 3.0 does not know the method auto", "write inet6 manual, and leave SLAAC to the kernel"
+	case words[0] == "iface":
+		message = "ifupdown2 does not know " + quote(words[2]+" "+words[3])
+	default:
+		message = "ifupdown2 does not know " + quote(words[0]) + " outside of an iface stanza"
+	}
+	if !isByBoth && c.target.isPlainFile() {
+		remedy = "if the machine has " + string(p) + ", " + remedy
+	}
+	return c.report(CodeRefused, fault.Line, remedy, "%s", message).about("", strings.Join(strings.Fields(text), " "))
+}
+
+// checkLoose reports lines that belong to no interface for Proxmox VE: the first one of each
+// interface.
 func (c *checker) checkLoose() {
-	seen := map[string]bool{"": true}
-	for _, r := range c.readings {
-		for _, fault := range r.Faults {
-			if owner := c.ownerOf(fault.Line); fault.Loose && !seen[owner] {
-				seen[owner] = true
-				c.report(CodeLoose, fault.Line, "remove the blank line or the backslash above it",
-					"for Proxmox VE this line does not belong to %s, and moves away when its GUI changes the network", owner)
-			}
-		}
+	proxmox := c.setupOf(ProxmoxVE)
+	if proxmox == nil {
+		return
 	}
-}
-
-// ownerOf returns the interface that has an option on the line; "" if none has.
-func (c *checker) ownerOf(line int) string {
-	for _, i := range c.interfaces {
-		if slices.ContainsFunc(i.Options, func(o Option) bool { return o.Line == line }) {
-			return i.Name
-		}
-	}
-	return ""
-}
-
-// setting is a part of an interface, in words that can be compared.
-type setting struct{ name, value, remedy string }
-
-// comparedOptions are the options that matter to all programs. Others are for hook scripts,
-// or for one program only.
-var comparedOptions = []string{"mtu", "bridge-stp", "bridge-vlan-aware", "bond-mode", "bond-miimon", "bond-xmit-hash-policy", "bond-primary", "hwaddress"}
-
-// settings returns what a program makes of an interface.
-func (i *Interface) settings() []setting {
-	const once = "write the option once, without blank lines and backslashes in the stanza"
-	auto := "no start at boot"
-	if i.Auto {
-		auto = "start at boot"
-	}
-	all := []setting{
-		{"", auto, "write auto " + i.Name + " on a line above its iface line"},
-		{"method", strings.Join(i.Methods, ", "), "write a family and a method, without inherits"},
-		{"address", joined(i.Addresses), "write one address of each family, with its length, as in 10.0.0.1/24"},
-		{"gateway", joined(i.Gateways), once},
-		{"ports", strings.Join(i.Ports, " "), "name the ports once, with bridge-ports or bond-slaves"},
-		{"vlan-raw-device", i.Parent, once},
-	}
-	for _, name := range comparedOptions {
-		all = append(all, setting{name, i.Value(name), once})
-	}
-	for _, name := range commandOptions {
-		var values []string
-		for _, o := range i.Options {
-			if o.Name == name {
-				values = append(values, strings.Join(strings.Fields(o.Value), " "))
-			}
-		}
-		all = append(all, setting{name, strings.Join(values, "; "), "write the command on one line, without a backslash"})
-	}
-	return all
-}
-
-func joined[T netip.Prefix | netip.Addr](all []T) string {
-	return strings.Trim(fmt.Sprint(all), "[]")
-}
-
-// checkDifferences reports settings that two programs read differently. The first program
-// is compared with each other one that accepts the file.
-func (c *checker) checkDifferences() {
-	seen := map[string]bool{}
-	for _, r := range c.readings[1:] {
-		moved := map[string]bool{}
-		refused := false
-		for _, fault := range r.Faults {
-			refused = refused || !fault.Loose
-			moved[c.ownerOf(fault.Line)] = true
-		}
-		if refused {
+	seen := map[*entry]bool{nil: true}
+	for _, fault := range proxmox.Faults {
+		owner := c.owners[fault.Line]
+		if seen[owner] {
 			continue
 		}
-		others := r.Interfaces()
-		for _, i := range c.interfaces {
-			k := slices.IndexFunc(others, func(o Interface) bool { return o.Name == i.Name })
-			if k < 0 || moved[i.Name] || i.Kind == Loopback {
+		seen[owner] = true
+		text, hasComment := cutComment(strings.TrimLeft(c.file.lines[fault.Line-1].text, blanks))
+		remedy := "remove the blank line or the backslash above it"
+		message := "for Proxmox VE this line does not belong to %s, and moves away when its GUI changes the network"
+		if word, _ := cutWord(text); word == "iface" && hasComment {
+			remedy, message = remedyComment, "Proxmox VE does not read this stanza of %s, because a comment follows on its iface line"
+		} else if word == "iface" {
+			remedy, message = "write it as in: iface NAME inet manual",
+				"Proxmox VE does not read this stanza of %s, because of its iface line"
+		}
+		c.report(CodeLoose, fault.Line, remedy, message, owner.Name).about(owner.Name, "")
+	}
+}
+
+// checkDifferences reports settings that two programs read differently. The program that
+// configures the interfaces is compared with each other one that accepts the file.
+func (c *checker) checkDifferences() {
+	type part struct {
+		owner   *entry
+		setting string
+	}
+	seen := map[part]bool{}
+	for _, other := range c.setups {
+		if other == c.setup || len(other.refusals) > 0 {
+			continue
+		}
+		hasLooseLines := map[*entry]bool{}
+		for _, fault := range other.Faults {
+			hasLooseLines[c.owners[fault.Line]] = true
+		}
+		for _, e := range c.entries {
+			theirs := other.byName[e.Name]
+			if theirs == nil || hasLooseLines[e] || e.Kind == Loopback {
 				continue
 			}
-			theirs := others[k].settings()
-			for n, s := range i.settings() {
-				if id := i.Name + " " + s.name; s.value != theirs[n].value && !seen[id] {
-					seen[id] = true
-					f := c.report(CodeDiffers, i.lineOf(s.name), s.remedy, "%s: %s reads %s, and %s reads %s", i.Name,
-						c.readings[0].Program, s.inWords(), r.Program, theirs[n].inWords())
-					if len(c.target.Programs) > 0 {
-						f.Severity = Bad
-					}
+			for _, d := range differences(e, theirs) {
+				if !seen[part{e, d.name}] {
+					seen[part{e, d.name}] = true
+					f := c.report(CodeDiffers, e.lineOf(d.name), d.remedy, "").about(e.Name, d.name)
+					f.Message = d.message
+					f.errorIf(!c.target.isPlainFile())
 				}
 			}
 		}
 	}
 }
 
-// inWords returns the setting as it is shown.
-func (s setting) inWords() string {
-	if s.value == "" {
-		return "no " + s.name
+// checkUnreadPorts reports ports of a bond that ifupdown2 misses, because the file names them as
+// only ifupdown reads them. On a node with ifupdown2, no comparison of programs shows that.
+func (c *checker) checkUnreadPorts() {
+	if c.Program != Ifupdown2 || c.target.has(Ifupdown) || c.target.isPlainFile() && len(c.outline.refusedByIfupdown) == 0 {
+		return
 	}
-	return strings.TrimSpace(s.name + " " + s.value)
+	members := c.bondMembers()
+	for _, e := range c.entries {
+		option, meant := "bond-master", members[e.Name]
+		if len(meant) == 0 && e.has("slaves") && c.setupOf(ProxmoxVE) == nil { // Proxmox VE reads slaves
+			option, meant = "slaves", strings.Fields(e.Value("slaves"))
+		}
+		isKnown := map[string]bool{"none": true}
+		for _, port := range e.ports {
+			isKnown[port] = true
+		}
+		if slices.ContainsFunc(meant, func(port string) bool { return !isKnown[port] }) {
+			c.report(CodeDiffers, e.Line, remedyPorts,
+				"%s: ifupdown2 does not know %s, and leaves out the ports that it names", e.Name, option).
+				about(e.Name, "ports").errorIf(true)
+		}
+	}
 }
 
 // checkTemplates reports what ifupdown2 gives to Mako. It does so if the file has a %.
 func (c *checker) checkTemplates() {
-	if c.readings[0].Program != Ifupdown2 || !bytes.ContainsRune(c.file.Bytes(), '%') {
+	if c.Program != Ifupdown2 || !bytes.ContainsRune(c.file.Bytes(), '%') {
 		return
 	}
 	for k, l := range c.file.lines {
 		text := strings.TrimLeft(l.text, blanks)
 		isControl := strings.HasPrefix(text, "%") || strings.HasPrefix(text, "##")
 		if isControl || strings.Contains(text, "${") {
-			c.report(CodeTemplate, k+1, "write the line without ${, ## and a % at its beginning", "ifupdown2 changes the line if Mako is installed, because the file contains a %%")
+			c.report(CodeTemplate, k+1, "write the line without ${, ## and a % at its beginning",
+				"ifupdown2 changes the line if Mako is installed, because the file contains a %%").about("", text)
+		}
+	}
+}
+
+// checkEmpty reports a file that configures nothing.
+func (c *checker) checkEmpty() {
+	hasStanza := slices.ContainsFunc(c.Stanzas, func(s Stanza) bool { return s.Line > 0 })
+	if !hasStanza && !c.outline.hasSources && len(c.Faults) == 0 {
+		c.report(CodeEmpty, 0, "restore the file, unless another program configures the network",
+			"the file has no interface and no source line")
+	}
+}
+
+// checkAutoLines reports names in auto and allow- lines that have no stanza: the first one of
+// each line.
+func (c *checker) checkAutoLines() {
+	if len(c.refusals) > 0 {
+		return
+	}
+	isUnknown := func(name string) bool {
+		isPattern := name == "all" || strings.ContainsAny(name, "[/$")
+		return c.byName[name] == nil && name != "lo" && !isPattern && !c.outline.hasSources && !c.outline.hasProfiles
+	}
+	for _, l := range c.outline.bootLines {
+		text, hasComment := cutComment(l.Value)
+		names := strings.Fields(text)
+		if k := slices.IndexFunc(names, isUnknown); k >= 0 {
+			c.report(CodeNoStanza, l.Line, "correct the name here or in its iface line",
+				"%s is to come up at boot, but has no iface stanza", names[k]).
+				about(names[k], "")
+		} else if hasComment {
+			c.report(CodeNoStanza, l.Line, remedyComment,
+				"there are no comments at the end of a line: these words are read as names of interfaces")
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package interfaces
 
 import (
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -24,18 +26,25 @@ var (
 	masquerade = regexp.MustCompile(`\s-o\s+(\S+)\s.*\b(?:MASQUERADE|SNAT)\b`)
 )
 
-// checkCommands reports firewall rules that pile up: ifupdown2 runs every post-up again at
-// each reload.
+// checkCommands reports firewall rules that pile up, once for each interface: ifupdown2 runs
+// every post-up again at each reload.
 func (c *checker) checkCommands() {
-	if c.readings[0].Program != Ifupdown2 {
+	if c.Program != Ifupdown2 {
 		return
 	}
-	for _, i := range c.interfaces {
-		for _, o := range i.Options {
-			if o.Name == "post-up" && addsRule.MatchString(o.Value) && !hasRule.MatchString(o.Value) {
-				c.report(CodeRulePiles, o.Line, "ask for the rule first: iptables ... -C RULE || iptables ... -A RULE", "%s: each reload of the network adds this rule once more", i.Name)
-			}
+	for _, e := range c.entries {
+		rules := slices.DeleteFunc(e.commands(), func(o Option) bool {
+			return o.Name != "post-up" || !addsRule.MatchString(o.Value) || hasRule.MatchString(o.Value)
+		})
+		if len(rules) == 0 {
+			continue
 		}
+		what := "this rule"
+		if len(rules) > 1 {
+			what = fmt.Sprintf("its %d firewall rules", len(rules))
+		}
+		c.report(CodeRulePiles, rules[0].Line, "ask for the rule first: iptables ... -C RULE || iptables ... -A RULE",
+			"%s: each reload of the network adds %s once more", e.Name, what).about(e.Name, "")
 	}
 }
 
@@ -43,12 +52,10 @@ func (c *checker) checkCommands() {
 // gateway is.
 func (c *checker) checkForwarding() {
 	forwards, routed := false, Option{}
-	for _, i := range c.interfaces {
-		for _, o := range i.Options {
+	for _, e := range c.entries {
+		forwards = forwards || e.has("ip-forward")
+		for _, o := range e.commands() {
 			m := masquerade.FindStringSubmatch(o.Value)
-			if o.Name != "post-up" && o.Name != "pre-up" {
-				continue
-			}
 			forwards = forwards || strings.Contains(o.Value, "ip_forward") || strings.Contains(o.Value, "forwarding")
 			if routed.Line == 0 && (m != nil || strings.Contains(o.Value, "proxy_arp")) {
 				routed = o
@@ -56,8 +63,9 @@ func (c *checker) checkForwarding() {
 			if m == nil {
 				continue
 			}
-			if out := c.find(m[1]); out != nil && len(out.Gateways) == 0 && len(out.Addresses) > 0 {
-				c.report(CodeNATInterface, o.Line, "name the interface with the gateway after -o", "%s: packets are to leave by %s, which has no gateway", i.Name, out.Name)
+			if out := c.byName[m[1]]; out != nil && len(out.Gateways) == 0 && len(out.Addresses) > 0 {
+				c.report(CodeNATInterface, o.Line, "name the interface with the gateway after -o",
+					"%s: packets are to leave by %s, which has no gateway", e.Name, out.Name).about(e.Name, out.Name)
 			}
 		}
 	}

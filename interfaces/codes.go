@@ -16,7 +16,7 @@ type CodeInfo struct {
 // CodeTable lists every Code.
 func CodeTable() []CodeInfo { return slices.Clone(codeTable) }
 
-var codeTable = slices.Concat(readingCodes, addressCodes, portCodes, routeCodes, machineCodes)
+var codeTable = slices.Concat(readingCodes, optionCodes, addressCodes, portCodes, routeCodes, machineCodes)
 
 // Codes of what only the machine shows. Package cluster finds these.
 const (

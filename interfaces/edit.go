@@ -3,6 +3,7 @@ package interfaces
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -47,72 +48,109 @@ func CheckName(name string) error {
 // Afterwards, all programs read these interfaces alike. Apply returns an error if lines that
 // it leaves alone prevent that, or if ifupdown refuses the file as it is: then it is not
 // clear what belongs to which interface.
-func (f *File) Apply(edits ...Edit) error {
-	if err := f.checkReadable(); err != nil {
+func (f *File) Apply(edits ...Edit) error { return f.ApplyFor(Target{}, edits...) }
+
+// ApplyFor is Apply for a machine: only the programs of the target have to accept the file, and
+// to read the interfaces alike.
+func (f *File) ApplyFor(t Target, edits ...Edit) error {
+	if t.isPlainFile() {
+		t.Programs = []Program{Ifupdown2, Ifupdown, ProxmoxVE}
+	}
+	before, err := f.readForEdit(t)
+	if err != nil {
 		return err
 	}
-	after := f.Clone()
+	edited := f.Clone()
 	for _, e := range edits {
-		if err := after.applyOne(e); err != nil {
+		if err := edited.applyOne(e); err != nil {
+			return err
+		}
+		if err := edited.checkInEffect(t.Programs[0], e); err != nil {
 			return err
 		}
 	}
-	if err := after.checkReadable(); err != nil {
+	after, err := edited.readForEdit(t)
+	if err != nil {
 		return err
 	}
 	for _, e := range edits {
-		if difference := after.findDifference(e.Name); difference != "" {
+		if difference := findDifference(after, e.Name); difference != "" {
 			return fmt.Errorf("%s: correct that first, since a change would not mean the same to both", difference)
 		}
 	}
-	if changed := findSideEffect(f, after, edits); changed != "" {
+	if changed := findSideEffect(before, after, edits); changed != "" {
 		return fmt.Errorf("the change would also change %s, which inherits from another interface or has lines in a wrong place: correct that first", changed)
 	}
-	f.lines = after.lines
+	f.lines = edited.lines
+	return nil
+}
+
+// readForEdit returns the setup of each program. It returns an error if it is not clear which
+// line belongs to which interface. A line that only ifupdown2 refuses leaves that clear.
+func (f *File) readForEdit(t Target) ([]*setup, error) {
+	c := &checker{file: f, target: t}
+	if c.checkEncoding() {
+		fault := c.findings[slices.IndexFunc(c.findings, func(f Finding) bool { return f.Severity == Bad })]
+		return nil, errors.New(fault.Message + ": " + fault.Remedy)
+	}
+	c.readSetups()
+	for _, s := range c.setups {
+		for _, fault := range s.refusals {
+			if c.outline.refusedByIfupdown[fault.Line] {
+				return nil, fmt.Errorf("line %d is refused: %s", fault.Line, fault.Message)
+			}
+		}
+	}
+	return c.setups, nil
+}
+
+// checkInEffect returns an error if the program does not read an option as the edit sets it,
+// because another line overrides it.
+func (f *File) checkInEffect(p Program, e Edit) error {
+	wanted := map[string]string{}
+	for _, o := range e.Set {
+		wanted[commonName(p, o.Name)] = strings.Trim(o.Value, blanks)
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	i := f.Read(p).Interface(e.Name)
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		isSet := func(o Option) bool { return o.Name == name && o.Value == wanted[name] }
+		isInherited := func(o Option) bool { return o.Name == name && o.Line < i.Line }
+		if i == nil || wanted[name] != "" && !slices.ContainsFunc(i.Options, isSet) || slices.ContainsFunc(i.Options, isInherited) {
+			return fmt.Errorf("%s would not read the new %s of %s, because of inherits or a backslash: correct that first", p, name,
+				e.Name)
+		}
+	}
 	return nil
 }
 
 // findSideEffect returns an interface that is not in the edits, but that some program reads
 // differently after them; "" if there is none.
-func findSideEffect(before, after *File, edits []Edit) string {
-	for _, p := range Programs() {
-		was, is := before.Read(p).Interfaces(), after.Read(p)
-		for _, i := range was {
-			isEdited := slices.ContainsFunc(edits, func(e Edit) bool { return e.Name == i.Name })
-			if now := is.Interface(i.Name); !isEdited && (now == nil || !slices.Equal(now.settings(), i.settings())) {
-				return i.Name
+func findSideEffect(before, after []*setup, edits []Edit) string {
+	isEdited := map[string]bool{}
+	for _, e := range edits {
+		isEdited[e.Name] = true
+	}
+	for k, s := range before {
+		for _, was := range s.entries {
+			if now := after[k].byName[was.Name]; !isEdited[was.Name] && (now == nil || len(differences(was, now)) > 0) {
+				return was.Name
 			}
 		}
 	}
 	return ""
 }
 
-// checkReadable returns an error if it is not clear which line belongs to which interface.
-func (f *File) checkReadable() error {
-	c := &checker{file: f}
-	if c.checkEncoding() {
-		return errors.New(c.findings[0].Message + ": " + c.findings[0].Remedy)
-	}
-	for _, fault := range f.Read(Ifupdown).Faults {
-		return fmt.Errorf("line %d is refused: %s", fault.Line, fault.Message)
-	}
-	return nil
-}
-
 // findDifference returns how two programs read an interface differently; "" if they do not.
-func (f *File) findDifference(name string) string {
-	first := f.Read(Ifupdown2)
-	ours := first.Interface(name)
-	for _, p := range []Program{Ifupdown, ProxmoxVE} {
-		theirs := f.Read(p).Interface(name)
-		if ours == nil || theirs == nil {
-			return fmt.Sprintf("not every program finds %s in the file", name)
-		}
-		others := theirs.settings()
-		for n, s := range ours.settings() {
-			if s.value != others[n].value {
-				return fmt.Sprintf("%s: %s reads %s, and %s reads %s", name, Ifupdown2, s.inWords(), p, others[n].inWords())
-			}
+func findDifference(setups []*setup, name string) string {
+	if slices.ContainsFunc(setups, func(s *setup) bool { return s.byName[name] == nil }) {
+		return fmt.Sprintf("not every program finds %s in the file", name)
+	}
+	for _, other := range setups[1:] {
+		if found := differences(setups[0].byName[name], other.byName[name]); len(found) > 0 {
+			return found[0].message
 		}
 	}
 	return ""
@@ -133,7 +171,7 @@ func (f *File) applyOne(e Edit) error {
 	b := f.findBlock(e.Name, e.Family)
 	if b == nil {
 		f.addStanza(e)
-	} else if e.Method != "" && e.Method != b.words[3] {
+	} else if e.Method != "" && e.Method != b.words[3] && b.words[2] != "" { // ifupdown2 needs no method
 		f.lines[b.from].text = strings.Join([]string{"iface", e.Name, e.Family, e.Method}, " ")
 	}
 	for _, o := range e.Set {
@@ -161,24 +199,52 @@ func (f *File) addStanza(e Edit) {
 	f.insertLines(len(f.lines), strings.Join([]string{"iface", e.Name, e.Family, e.Method}, " "))
 }
 
-// setOption replaces all lines of an option by one.
+// setOption replaces all lines of an option by one. Addresses and gateways of the other family
+// stay, since ifupdown2 takes both in one stanza. An option of the device itself, such as its
+// MTU, also goes from its other stanzas.
 func (f *File) setOption(e Edit, o Option) {
-	replaced := []string{o.Name}
-	if o.Name == "address" {
-		replaced = append(replaced, "netmask", "broadcast")
+	own := f.findBlock(e.Name, e.Family)
+	at, indent := own.end(f), own.indent(f)
+	replaced := own.linesOf(o.Name, e.Family)
+	if len(replaced) > 0 {
+		at = replaced[0].num - 1
 	}
-	b := f.findBlock(e.Name, e.Family)
-	at, indent := b.end(f), b.indent(f)
-	for _, l := range slices.Backward(b.options) {
-		word, _ := cutWord(l.text)
-		if slices.Contains(replaced, commonName(Ifupdown, word)) {
-			f.lines = slices.Delete(f.lines, l.num-1, l.last)
-			at = l.num - 1
+	if slices.Contains(comparedOptions, o.Name) || o.Name == "bridge-ports" || o.Name == "bond-slaves" {
+		for _, b := range f.blocks() {
+			if b.words[1] == e.Name && b.from != own.from {
+				replaced = append(replaced, b.linesOf(o.Name, e.Family)...)
+			}
 		}
 	}
+	for _, l := range replaced {
+		if l.num <= own.from {
+			at -= l.last - l.num + 1
+		}
+	}
+	f.deleteLines(replaced)
 	if o.Value != "" {
 		f.insertLines(at, indent+o.Name+" "+o.Value)
 	}
+}
+
+// linesOf returns the lines that set an option for a family. Those of an address include its
+// netmask and broadcast address.
+func (b *block) linesOf(option, family string) []sourceLine {
+	var found []sourceLine
+	isOfFamily := true // the last address or gateway
+	for _, l := range b.options {
+		word, value := cutWord(l.text)
+		name := commonName(Ifupdown2, commonName(Ifupdown, word))
+		if name == option && (name == "address" || name == "gateway") {
+			address, _ := cutWord(value)
+			isOfFamily = strings.Contains(address, ":") == (family == "inet6")
+		}
+		isPart := option == "address" && (name == "netmask" || name == "broadcast")
+		if isOfFamily && (name == option || isPart) {
+			found = append(found, l)
+		}
+	}
+	return found
 }
 
 // setAuto takes an interface out of all auto and allow lines. If it is to come up at boot,
@@ -188,18 +254,19 @@ func (f *File) setAuto(name string, auto bool) {
 	if auto && first != nil && first.Auto {
 		return
 	}
-	for _, l := range slices.Backward(ifupdownLines(f)) {
+	var gone []sourceLine
+	for _, l := range ifupdownLines(f) {
 		words := strings.Fields(l.text)
-		if words[0] != "auto" && !strings.HasPrefix(words[0], "allow-") || !slices.Contains(words[1:], name) {
+		if len(words) == 0 || words[0] != "auto" && !strings.HasPrefix(words[0], "allow-") || !slices.Contains(words[1:], name) {
 			continue
 		}
-		if words = slices.DeleteFunc(words, func(w string) bool { return w == name }); len(words) == 1 {
-			f.lines = slices.Delete(f.lines, l.num-1, l.last)
-			continue
+		if words = slices.DeleteFunc(words, func(w string) bool { return w == name }); len(words) > 1 {
+			f.lines[l.num-1].text = strings.Join(words, " ")
+			l.num++ // only its continuations go
 		}
-		f.lines[l.num-1].text = strings.Join(words, " ")
-		f.lines = slices.Delete(f.lines, l.num, l.last)
+		gone = append(gone, l)
 	}
+	f.deleteLines(gone)
 	if !auto {
 		return
 	}
@@ -215,22 +282,29 @@ func (f *File) setAuto(name string, auto bool) {
 // bonds keep its name among their ports.
 func (f *File) Remove(name string) {
 	f.setAuto(name, false)
+	isBlank := func(l line) bool { return strings.Trim(l.text, blanks) == "" }
+	above := f.lines
+	var below []line // from the last line upwards
 	for _, b := range slices.Backward(f.blocks()) {
 		if b.words[1] != name {
 			continue
 		}
-		from, to := b.from, b.to
-		for from > 0 && strings.HasPrefix(strings.TrimLeft(f.lines[from-1].text, blanks), "#") {
+		for ; len(above) > b.to; above = above[:len(above)-1] {
+			below = append(below, above[len(above)-1])
+		}
+		from := b.from
+		for from > 0 && strings.HasPrefix(strings.TrimLeft(above[from-1].text, blanks), "#") {
 			from--
 		}
-		isBlank := func(k int) bool { return strings.Trim(f.lines[k].text, blanks) == "" }
-		if to < len(f.lines) && isBlank(to) {
-			to++
-		} else if to == len(f.lines) && from > 0 && isBlank(from-1) {
+		if n := len(below); n > 0 && isBlank(below[n-1]) {
+			below = below[:n-1]
+		} else if n == 0 && from > 0 && isBlank(above[from-1]) {
 			from--
 		}
-		f.lines = slices.Delete(f.lines, from, to)
+		above = above[:from]
 	}
+	slices.Reverse(below)
+	f.lines = append(above, below...)
 }
 
 // block is an iface stanza with its place in the file.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -117,7 +118,15 @@ func checkEdit(t *testing.T, data []byte) {
 	if !bytes.Equal(before.Bytes(), data) {
 		t.Fatal("the bytes are not what was parsed")
 	}
-	before.Check(interfaces.Target{})
+	for _, programs := range [][]interfaces.Program{plainFile, ifupdown, ifupdown2, proxmox} {
+		target := interfaces.Target{Programs: programs}
+		before.Check(target)
+		after := before.Clone()
+		err := after.ApplyFor(target, interfaces.Edit{Name: "eno1", Set: []interfaces.Option{{Name: "mtu", Value: "1400"}}})
+		if err == nil && len(programs) > 0 && after.Read(programs[0]).Interface("eno1").MTU() != 1400 {
+			t.Errorf("%v: the new MTU is not read in:\n%s", programs, after.Bytes())
+		}
+	}
 	for _, name := range []string{"eno1", "vmbr0", "new0"} {
 		after := before.Clone()
 		edit := interfaces.Edit{Name: name, Method: "static", Auto: interfaces.AutoBoot, Set: []interfaces.Option{{Name: "address", Value: "172.16.0.1/24"}, {Name: "mtu", Value: "1400"}}}
@@ -126,7 +135,8 @@ func checkEdit(t *testing.T, data []byte) {
 		}
 		for _, p := range interfaces.Programs() {
 			changed := after.Read(p).Interface(name)
-			if changed == nil || !changed.Auto || fmt.Sprint(changed.Addresses) != "[172.16.0.1/24]" || changed.MTU() != 1400 {
+			if changed == nil || !changed.Auto || !slices.Contains(changed.Addresses, netip.MustParsePrefix("172.16.0.1/24")) ||
+				changed.MTU() != 1400 {
 				t.Errorf("%s does not read the edit of %s in:\n%s", p, name, after.Bytes())
 			}
 			if refuses(before, p) { // the edit has corrected the line

@@ -64,3 +64,20 @@ func (f *File) insertLines(i int, texts ...string) {
 	}
 	f.lines = slices.Insert(f.lines, i, added...)
 }
+
+// deleteLines removes lines with their continuations, in one pass over the file.
+func (f *File) deleteLines(lines []sourceLine) {
+	isGone := make([]bool, len(f.lines))
+	for _, l := range lines {
+		for k := l.num - 1; k < l.last; k++ {
+			isGone[k] = true
+		}
+	}
+	kept := f.lines[:0]
+	for k, l := range f.lines {
+		if !isGone[k] {
+			kept = append(kept, l)
+		}
+	}
+	f.lines = kept
+}

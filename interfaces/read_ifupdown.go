@@ -1,6 +1,7 @@
 package interfaces
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,24 +15,43 @@ var ifupdownMethods = map[string][]string{
 	"can":   {"static"},
 }
 
+// mostInheritedBytes limits what inherits copies in one file. Without a limit, a file of 1 MB
+// can stand for gigabytes of options.
+const mostInheritedBytes = 4 << 20
+
 // ifupdownReader reads a file as ifupdown does.
 type ifupdownReader struct {
 	*Reading
 	inStanza  bool
 	inMapping bool
-	scripted  bool // the mapping has its script
+	scripted  bool             // the mapping has its script
+	templates map[template]int // the index of the first such stanza
+	inherited int              // bytes that were copied
 }
+
+// template is what a stanza asks for with inherits. An empty family stands for any.
+type template struct{ name, family string }
 
 // readIfupdown reads the file as ifupdown does. It stops at the first fault.
 func readIfupdown(f *File) *Reading {
-	r := ifupdownReader{Reading: &Reading{Program: Ifupdown, Auto: []string{"lo"}}}
-	for _, l := range ifupdownLines(f) {
-		if message := r.readLine(l); message != "" {
-			return &Reading{Program: Ifupdown, Faults: []Fault{{Line: l.num, Message: message}}}
-		}
+	r := readPastFaults(f)
+	if len(r.Faults) > 0 {
+		return &Reading{Program: Ifupdown, Faults: r.Faults[:1:1]}
 	}
 	if !slices.ContainsFunc(r.Stanzas, func(s Stanza) bool { return s.Method == "loopback" }) {
 		r.Stanzas = append([]Stanza{{Name: "lo", Family: "inet", Method: "loopback"}}, r.Stanzas...)
+	}
+	return r
+}
+
+// readPastFaults reads the file by the grammar of ifupdown, and finds every line that it
+// refuses.
+func readPastFaults(f *File) *Reading {
+	r := ifupdownReader{Reading: &Reading{Program: Ifupdown, Auto: []string{"lo"}}, templates: map[template]int{}}
+	for _, l := range ifupdownLines(f) {
+		if message := r.readLine(l); message != "" {
+			r.fail(l.num, message)
+		}
 	}
 	return r.Reading
 }
@@ -40,21 +60,23 @@ func readIfupdown(f *File) *Reading {
 // with the next one, even if that is a comment.
 func ifupdownLines(f *File) []sourceLine {
 	var all []sourceLine
+	var text []byte
 	for i := 0; i < len(f.lines); i++ {
-		l := sourceLine{text: strings.TrimLeft(f.lines[i].text, blanks), num: i + 1}
-		if strings.HasPrefix(l.text, "#") {
+		l := sourceLine{num: i + 1}
+		text = append(text[:0], strings.TrimLeft(f.lines[i].text, blanks)...)
+		if len(text) == 0 || text[0] == '#' {
 			continue
 		}
-		for strings.HasSuffix(l.text, `\`) && f.lines[i].end != "\r\n" {
-			l.text = strings.TrimSuffix(l.text, `\`)
+		for len(text) > 0 && text[len(text)-1] == '\\' && f.lines[i].end != "\r\n" {
+			text = text[:len(text)-1]
 			if i+1 == len(f.lines) {
 				break
 			}
 			i++
-			l.text += f.lines[i].text
+			text = append(text, f.lines[i].text...)
 		}
 		l.last = i + 1
-		if l.text = strings.TrimRight(l.text, blanks); l.text != "" {
+		if l.text = strings.TrimRight(string(text), blanks); l.text != "" {
 			all = append(all, l)
 		}
 	}
@@ -68,7 +90,10 @@ func (r *ifupdownReader) readLine(l sourceLine) string {
 	switch {
 	case word == "iface":
 		r.inStanza, r.inMapping = true, false
-		return r.readIface(l.num, rest)
+		s := Stanza{Line: l.num}
+		message := r.readIface(&s, rest)
+		r.addStanza(s)
+		return message
 	case word == "mapping":
 		r.inStanza, r.inMapping, r.scripted = false, true, false
 		return ""
@@ -102,14 +127,22 @@ func (r *ifupdownReader) readOption(o Option) string {
 	return ""
 }
 
+func (r *ifupdownReader) addStanza(s Stanza) {
+	for _, t := range []template{{s.Name, s.Family}, {s.Name, ""}} {
+		if _, known := r.templates[t]; !known {
+			r.templates[t] = len(r.Stanzas)
+		}
+	}
+	r.Stanzas = append(r.Stanzas, s)
+}
+
 // readIface reads what follows the word iface: NAME [FAMILY METHOD] [inherits NAME].
-func (r *ifupdownReader) readIface(num int, rest string) string {
+func (r *ifupdownReader) readIface(s *Stanza, rest string) string {
 	words := strings.Fields(rest)
 	if len(words) == 0 {
 		return "iface has no name"
 	}
-	s := Stanza{Name: words[0], Line: num}
-	words = words[1:]
+	s.Name, words = words[0], words[1:]
 	if len(words) > 0 && words[0] != "inherits" {
 		s.Family, words = words[0], words[1:]
 		if ifupdownMethods[s.Family] == nil {
@@ -127,11 +160,8 @@ func (r *ifupdownReader) readIface(num int, rest string) string {
 	case !inherits && (s.Family == "" || s.Method == ""):
 		return "iface needs an address family and a method, as in: iface NAME inet manual"
 	case inherits:
-		if message := r.inherit(&s, words[1:]); message != "" {
-			return message
-		}
+		return r.inherit(s, words[1:])
 	}
-	r.Stanzas = append(r.Stanzas, s)
 	return ""
 }
 
@@ -140,17 +170,18 @@ func (r *ifupdownReader) inherit(s *Stanza, names []string) string {
 	if len(names) == 0 {
 		return "inherits has no name"
 	}
-	for _, from := range r.Stanzas {
-		if from.Name == names[0] && (s.Family == "" || s.Family == from.Family) {
-			if s.Family == "" {
-				s.Family = from.Family
-			}
-			if s.Method == "" {
-				s.Method = from.Method
-			}
-			s.Options = slices.Clone(from.Options)
-			return ""
+	k, known := r.templates[template{names[0], s.Family}]
+	if !known {
+		return fmt.Sprintf("inherits %s: there is no such stanza before it", quote(names[0]))
+	}
+	from := r.Stanzas[k]
+	s.Family, s.Method = from.Family, cmp.Or(s.Method, from.Method)
+	for _, o := range from.Options {
+		const perOption = 40 // what an Option takes without its text
+		if r.inherited += perOption + len(o.Name) + len(o.Value); r.inherited > mostInheritedBytes {
+			return fmt.Sprintf("inherits copies more than %d MiB of options, which is too much to check", mostInheritedBytes>>20)
 		}
 	}
-	return fmt.Sprintf("inherits %s: there is no such stanza before it", quote(names[0]))
+	s.Options = slices.Clone(from.Options)
+	return ""
 }

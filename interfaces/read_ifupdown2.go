@@ -10,16 +10,18 @@ import (
 var ifupdown2Methods = []string{"static", "manual", "loopback", "dhcp", "dhcp6", "ppp", "tunnel"}
 
 // readIfupdown2 reads the file as ifupdown2 does. It continues after a fault.
-func readIfupdown2(f *File) *Reading {
+// ifupdown2 takes the stanza of eth0:1 for one more of eth0. With keepAliases it keeps its name.
+func readIfupdown2(f *File, keepAliases bool) *Reading {
 	r := &Reading{Program: Ifupdown2}
-	var names []string // that stand after auto so far
-	all, inStanza := false, false
+	isAuto := map[string]bool{} // by the auto lines so far
+	inStanza := false
 	for _, l := range ifupdown2Lines(string(f.Bytes())) {
 		word, rest := cutWord(l.text)
 		switch {
 		case word == "auto":
-			names = append(names, strings.Fields(rest)...)
-			all = all || slices.Contains(names, "all")
+			for name := range strings.FieldsSeq(rest) {
+				isAuto[name] = true
+			}
 			inStanza = false
 		case word == "source":
 			r.Sources = append(r.Sources, Option{word, rest, l.num})
@@ -29,8 +31,12 @@ func readIfupdown2(f *File) *Reading {
 			if message != "" {
 				r.fail(l.num, message)
 			}
+			device := deviceName(s.Name)
+			if !keepAliases {
+				s.Name = device
+			}
 			r.Stanzas = append(r.Stanzas, s)
-			if all || slices.Contains(names, s.Name) {
+			if isAuto["all"] || isAuto[device] {
 				r.Auto = append(r.Auto, s.Name)
 			}
 			inStanza = true
@@ -52,10 +58,9 @@ func readIfupdown2(f *File) *Reading {
 // are ignored.
 func ifupdown2Stanza(num int, rest string) (s Stanza, message string) {
 	words := append(strings.Fields(rest), "", "", "")
-	s = Stanza{Line: num, Family: words[1], Method: words[2]}
-	s.Name, _, _ = strings.Cut(words[0], ":")
+	s = Stanza{Name: words[0], Line: num, Family: words[1], Method: words[2]}
 	switch {
-	case s.Name == "":
+	case deviceName(s.Name) == "":
 		return s, "iface has no name"
 	case s.Family == "":
 		return s, ""
@@ -78,12 +83,14 @@ func ifupdown2Lines(text string) []sourceLine {
 	var all []sourceLine
 	var current strings.Builder
 	num, start := 1, 1
+	isBlank := true // current has no word yet
 	flush := func() {
 		l := strings.Trim(current.String(), blanks)
 		if l != "" && l[0] != '#' {
 			all = append(all, sourceLine{text: l, num: start})
 		}
 		current.Reset()
+		isBlank = true
 	}
 	for i, piece := range strings.Split(text, `\`) {
 		if i > 0 {
@@ -99,8 +106,8 @@ func ifupdown2Lines(text string) []sourceLine {
 				flush()
 				num++
 			}
-			if strings.Trim(current.String(), blanks) == "" {
-				start = num
+			if isBlank {
+				start, isBlank = num, strings.Trim(part, blanks) == ""
 			}
 			current.WriteString(part)
 		}

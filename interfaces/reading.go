@@ -58,7 +58,7 @@ func (f *File) Read(p Program) *Reading {
 	case Ifupdown:
 		return readIfupdown(f)
 	case Ifupdown2:
-		return readIfupdown2(f)
+		return readIfupdown2(f, false)
 	}
 	return readProxmox(f)
 }
@@ -82,6 +82,17 @@ func cutWord(text string) (word, rest string) {
 		return text, ""
 	}
 	return text[:i], strings.TrimLeft(text[i:], blanks)
+}
+
+// cutComment returns a line without what its author meant as a comment at its end. No program
+// knows such comments.
+func cutComment(text string) (before string, found bool) {
+	for k := 1; k < len(text); k++ {
+		if text[k] == '#' && strings.IndexByte(blanks, text[k-1]) >= 0 {
+			return strings.TrimRight(text[:k], blanks), true
+		}
+	}
+	return text, false
 }
 
 // blanks are the characters between words, those of isspace(3).

@@ -1,7 +1,6 @@
 package interfaces
 
 import (
-	"fmt"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -31,23 +30,30 @@ type Interface struct {
 	Methods   []string // family and method of each stanza, as "inet static"
 	Addresses []netip.Prefix
 	Gateways  []netip.Addr
-	Ports     []string // of a bridge or a bond
+	Ports     []string // of a bridge or a bond, as the file lists them; see NamedPorts
 	Parent    string   // of a VLAN
 	// Options has all lines of the stanzas. Names with "_" and other names for the same
 	// option are replaced: slaves is bond-slaves, and up is post-up.
 	Options []Option
 
 	program Program
+	stanzas []Stanza
 }
 
 // Value returns the value of an option that is set once; "" if it is not set. If several
 // lines set it, ifupdown2 takes the first value, Proxmox VE the last, and ifupdown all.
+// ifupdown reads each stanza by itself, so a value that another stanza repeats counts once.
 func (i *Interface) Value(name string) string {
 	var values []string
+	var previous Option
 	for _, o := range i.Options {
-		if o.Name == name {
+		if o.Name != name {
+			continue
+		}
+		if o.Value != previous.Value || i.stanzaIndex(o.Line) == i.stanzaIndex(previous.Line) {
 			values = append(values, o.Value)
 		}
+		previous = o
 	}
 	switch {
 	case len(values) == 0:
@@ -60,6 +66,35 @@ func (i *Interface) Value(name string) string {
 	return strings.Join(values, " ")
 }
 
+// stanzaIndex returns how many stanzas of the interface begin above a line.
+func (i *Interface) stanzaIndex(line int) int {
+	k, _ := slices.BinarySearchFunc(i.stanzas, line, func(s Stanza, line int) int { return s.Line - line })
+	return k
+}
+
+// NamedPorts returns the ports that the file gives by name. Unlike Ports, it leaves out the
+// keywords all, regex and glob with their patterns.
+func (i *Interface) NamedPorts() []string {
+	var names []string
+	inPattern := false
+	for _, word := range i.Ports {
+		switch {
+		case strings.HasPrefix(word, "#"): // meant as a comment
+			return names
+		case slices.Contains(portKeywords, word):
+			inPattern = word == "regex" || word == "glob"
+		case inPattern:
+			inPattern = i.program == Ifupdown // its hook takes patterns up to noregex
+		default:
+			names = append(names, word)
+		}
+	}
+	return names
+}
+
+// portKeywords are the words in a list of ports that are no names.
+var portKeywords = []string{"all", "regex", "noregex", "glob", "noglob"}
+
 // MTU returns the MTU that is set, or 0.
 func (i *Interface) MTU() int {
 	n, _ := strconv.Atoi(i.Value("mtu"))
@@ -68,14 +103,8 @@ func (i *Interface) MTU() int {
 
 // Equal reports whether the program would set up both interfaces in the same way.
 func (i *Interface) Equal(other *Interface) bool {
-	text := func(i *Interface) string {
-		all := fmt.Sprint(i.Auto, i.Methods)
-		for _, o := range i.Options {
-			all += fmt.Sprintf("\n%s %q", o.Name, o.Value)
-		}
-		return all
-	}
-	return text(i) == text(other)
+	isSame := func(a, b Option) bool { return a.Name == b.Name && a.Value == b.Value }
+	return i.Auto == other.Auto && slices.Equal(i.Methods, other.Methods) && slices.EqualFunc(i.Options, other.Options, isSame)
 }
 
 // IsDynamic reports whether the network gives the interface its IPv4 or its IPv6 address.
@@ -105,9 +134,14 @@ func (r *Reading) Interfaces() []Interface {
 		}
 		stanzas[s.Name] = append(stanzas[s.Name], s)
 	}
+	isAuto := map[string]bool{}
+	for _, name := range r.Auto {
+		isAuto[name] = true
+	}
+	members := r.bondMembers()
 	all := make([]Interface, len(names))
 	for k, name := range names {
-		all[k] = r.newInterface(stanzas[name])
+		all[k] = r.newInterface(stanzas[name], isAuto[name], members[name])
 	}
 	return all
 }
@@ -123,13 +157,25 @@ func (r *Reading) Interface(name string) *Interface {
 	if len(stanzas) == 0 {
 		return nil
 	}
-	i := r.newInterface(stanzas)
+	i := r.newInterface(stanzas, slices.Contains(r.Auto, name), r.bondMembers()[name])
 	return &i
 }
 
-func (r *Reading) newInterface(stanzas []Stanza) Interface {
-	i := Interface{Name: stanzas[0].Name, Line: stanzas[0].Line, program: r.Program}
-	i.Auto = slices.Contains(r.Auto, i.Name)
+// bondMembers returns the interfaces that name a bond with bond-master, by bond.
+func (r *Reading) bondMembers() map[string][]string {
+	members := map[string][]string{}
+	for _, s := range r.Stanzas {
+		k := slices.IndexFunc(s.Options, func(o Option) bool { return o.Name == "bond-master" || o.Name == "bond_master" })
+		if k >= 0 {
+			members[s.Options[k].Value] = append(members[s.Options[k].Value], s.Name)
+		}
+	}
+	return members
+}
+
+// newInterface joins the stanzas of one name. Only ifupdown takes members for ports.
+func (r *Reading) newInterface(stanzas []Stanza, isAuto bool, members []string) Interface {
+	i := Interface{Name: stanzas[0].Name, Line: stanzas[0].Line, Auto: isAuto, program: r.Program, stanzas: stanzas}
 	i.Addresses = stanzaAddresses(r.Program, stanzas)
 	for _, s := range stanzas {
 		i.Methods = append(i.Methods, strings.TrimSpace(s.Family+" "+s.Method))
@@ -150,14 +196,32 @@ func (r *Reading) newInterface(stanzas []Stanza) Interface {
 			}
 		}
 	}
+	if r.Program == Ifupdown && len(members) > 0 {
+		i.Ports = distinct(append(i.Ports, members...))
+	}
 	i.Kind, i.Parent = i.findKind()
 	return i
 }
 
+// distinct returns names without repetitions, in their order.
+func distinct(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		isRepeated := seen[name]
+		seen[name] = true
+		return isRepeated
+	})
+}
+
+// deviceName returns the interface that an alias is on: eth0 for eth0:1. Other names stay.
+func deviceName(name string) string {
+	device, _, _ := strings.Cut(name, ":")
+	return device
+}
+
 var (
-	vlanName  = regexp.MustCompile(`^(.+)\.(\d+)$`)
-	aliasName = regexp.MustCompile(`^(.+):\d+$`)
-	bondName  = regexp.MustCompile(`^bond\d+$`)
+	vlanName = regexp.MustCompile(`^(.+)\.(\d+)$`)
+	bondName = regexp.MustCompile(`^bond\d+$`)
 )
 
 // findKind returns the kind of the interface, and the parent of a VLAN.
@@ -171,9 +235,9 @@ func (i *Interface) findKind() (kind Kind, parent string) {
 		return Loopback, ""
 	case has("bridge-ports"):
 		return Bridge, ""
-	case has("bond-slaves") || bondName.MatchString(i.Name):
+	case has("bond-slaves") || len(i.Ports) > 0 || bondName.MatchString(i.Name):
 		return Bond, ""
-	case aliasName.MatchString(i.Name):
+	case deviceName(i.Name) != i.Name:
 		return Alias, ""
 	case has("vlan-raw-device"):
 		return VLAN, i.Value("vlan-raw-device")

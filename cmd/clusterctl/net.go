@@ -42,7 +42,8 @@ with which an interface does not work or disturbs others.
 
 ifupdown, ifupdown2 and Proxmox VE read this file each by its own rules. What
 they read differently is found, too. On a node, the programs that it has count.
-For a plain file, all of them do.
+For a plain file, a finding is an error only if neither ifupdown nor ifupdown2
+can work with it.
 
 On the nodes it also finds addresses that two of them have, MTUs that differ in
 one network, and bonds or other traffic under the links of corosync.

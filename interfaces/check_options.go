@@ -1,0 +1,150 @@
+package interfaces
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Codes of faults in single options.
+const (
+	CodeBadValue      Code = "bad-value"
+	CodeUnknownOption Code = "unknown-option"
+	CodeNoAddress     Code = "static-without-address"
+)
+
+var optionCodes = []CodeInfo{
+	{CodeBadValue, Bad, "a value that the option does not take, or a comment after it"},
+	{CodeUnknownOption, Warning, "an option that looks like a misspelling of a known one"},
+	{CodeNoAddress, Warning, "the method is static, and there is no address; an error on a node whose programs fail at that"},
+}
+
+// bondModes are the modes of a bond, in the order of their numbers.
+var bondModes = []string{"balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"}
+
+// BondMode returns the name of a bond's mode, which may be given as a number; "" if there is
+// no such mode. A bond without a mode has balance-rr.
+func BondMode(text string) string {
+	if text == "" {
+		return bondModes[0]
+	}
+	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n < len(bondModes) {
+		return bondModes[n]
+	}
+	if slices.Contains(bondModes, text) {
+		return text
+	}
+	return ""
+}
+
+// valueRules say which values an option takes.
+var valueRules = map[string]struct {
+	isValid func(string) bool
+	takes   string
+}{
+	"address":     {isAddress, "an address with its length, as in 10.0.0.1/24"},
+	"netmask":     {func(v string) bool { _, ok := maskLength(v); return ok }, "a length or a mask, as in 24 or 255.255.255.0"},
+	"gateway":     {func(v string) bool { _, err := netip.ParseAddr(v); return err == nil }, "an address"},
+	"mtu":         {isBetween(68, 65536), "a number from 68 to 65536"},
+	"vlan-id":     {isBetween(1, 4094), "a number from 1 to 4094"},
+	"bond-mode":   {func(v string) bool { return BondMode(v) != "" }, "one of " + strings.Join(bondModes, ", ")},
+	"bond-miimon": {isBetween(0, 1<<31-1), "a number of milliseconds"},
+}
+
+func isAddress(text string) bool {
+	address, length, ok := strings.Cut(text, "/")
+	a, err := netip.ParseAddr(address)
+	if err != nil || !ok {
+		return err == nil
+	}
+	n, valid := maskLength(length)
+	return valid && n <= a.BitLen()
+}
+
+func isBetween(low, high int) func(string) bool {
+	return func(text string) bool {
+		n, err := strconv.Atoi(text)
+		return err == nil && n >= low && n <= high
+	}
+}
+
+// checkValues reports values that an option does not take.
+func (c *checker) checkValues() {
+	for _, e := range c.entries {
+		for _, o := range e.Options {
+			rule, hasRule := valueRules[o.Name]
+			_, hasComment := cutComment(o.Value)
+			switch {
+			case c.owners[o.Line] != e || strings.Contains(o.Value, "$"): // it is inherited, or a variable
+			case hasComment && slices.Contains(commonOptions, o.Name) && !IsCommand(o.Name):
+				c.report(CodeBadValue, o.Line, remedyComment, "%s: there are no comments after a value, so %s is read as %s",
+					e.Name, o.Name, quote(o.Value)).about(e.Name, o.Name).errorIf(c.isBrokenByComment(o))
+			case hasRule && !rule.isValid(o.Value):
+				c.report(CodeBadValue, o.Line, "set it to "+rule.takes, "%s: %s cannot be %s", e.Name, o.Name, quote(o.Value)).
+					about(e.Name, o.Name)
+			}
+		}
+	}
+}
+
+// isBrokenByComment reports whether an option fails because a comment follows its value. ifupdown
+// pastes values into shell commands, where a comment only cuts off the rest of the command.
+func (c *checker) isBrokenByComment(o Option) bool {
+	value, _ := cutComment(o.Value)
+	rule, hasRule := valueRules[o.Name]
+	switch {
+	case !hasRule:
+		return c.target.has(Ifupdown2) && (o.Name == "bridge-ports" || o.Name == "bond-slaves")
+	case c.target.has(Ifupdown) && rule.isValid(value):
+		hasOwnLength := strings.Contains(value, "/") && !strings.Contains(value, ":")
+		return o.Name == "mtu" || o.Name == "address" && !hasOwnLength
+	}
+	return true
+}
+
+// checkSpelling reports options that are nearly a known one. Hook scripts add options, so other
+// unknown names may be right.
+func (c *checker) checkSpelling() {
+	for _, e := range c.entries {
+		for _, o := range e.Options {
+			if meant := meantOption(o.Name); meant != "" && c.owners[o.Line] == e {
+				c.report(CodeUnknownOption, o.Line, "write "+meant+", unless a hook script reads this option",
+					"%s: %s is not a known option, and is ignored; did you mean %s?", e.Name, quote(o.Name), meant).about(e.Name, o.Name)
+			}
+		}
+	}
+}
+
+// checkStatic reports stanzas with the method static and no address. ifupdown2 accepts them.
+func (c *checker) checkStatic() {
+	const remedy = "add an address, or change static to manual"
+	isPort := map[string]bool{}
+	for _, e := range c.entries {
+		for _, port := range e.ports {
+			isPort[port] = isPort[port] || e.Kind == Bridge
+		}
+	}
+	ifupdown := c.setupOf(Ifupdown)
+	for _, e := range c.entries {
+		k := slices.IndexFunc(e.stanzas, lacksAddress)
+		if ifupdown != nil && ifupdown.byName[e.Name] != nil {
+			theirs := ifupdown.byName[e.Name] // with what it inherits
+			if n := slices.IndexFunc(theirs.stanzas, lacksAddress); n >= 0 && theirs.atBoot {
+				c.report(CodeNoAddress, theirs.stanzas[n].Line, remedy,
+					"%s is static and has no address, so ifupdown fails to bring it up", e.Name).
+					about(e.Name, "").errorIf(c.target.has(Ifupdown))
+				continue
+			}
+		}
+		if k >= 0 && isPort[e.Name] && c.setupOf(ProxmoxVE) != nil {
+			c.report(CodeNoAddress, e.stanzas[k].Line, "change static to manual",
+				"%s is a port of a bridge and is static, so Proxmox VE's GUI cannot save the network", e.Name).
+				about(e.Name, "").errorIf(c.target.has(ProxmoxVE))
+		}
+	}
+}
+
+func lacksAddress(s Stanza) bool {
+	return s.Method == "static" && strings.HasPrefix(s.Family, "inet") && len(optionValues(s, "address")) == 0
+}

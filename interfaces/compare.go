@@ -1,0 +1,88 @@
+package interfaces
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// setting is a part of an interface, in words that can be compared.
+type setting struct{ name, value, remedy string }
+
+// comparedOptions are the options that matter to all programs. Others are for hook scripts,
+// or for one program only.
+var comparedOptions = []string{"mtu", "bridge-stp", "bridge-vlan-aware", "bond-mode", "bond-miimon", "bond-xmit-hash-policy",
+	"bond-primary", "hwaddress"}
+
+const remedyPorts = "name the ports once, with bridge-ports or bond-slaves"
+
+// settings returns what a program makes of an interface. What has no order is sorted.
+func (e *entry) settings() []setting {
+	const once = "write the option once, without blank lines and backslashes in the stanza"
+	auto := "no start at boot"
+	if e.atBoot {
+		auto = "start at boot"
+	}
+	all := []setting{
+		{"", auto, "write auto " + shorten(e.Name) + " on a line above its iface line"},
+		{"method", asSet(e.Methods, ", "), "write a family and a method, without inherits"},
+		{"address", asSet(texts(e.Addresses), " "), "write one address of each family, with its length, as in 10.0.0.1/24"},
+		{"gateway", asSet(texts(e.Gateways), " "), once},
+		{"ports", asSet(e.Ports, " "), remedyPorts},
+		{"vlan-raw-device", e.Parent, once},
+	}
+	for _, name := range comparedOptions {
+		all = append(all, setting{name, e.Value(name), once})
+	}
+	for _, name := range commandOptions {
+		var values []string
+		for _, o := range e.Options {
+			if o.Name == name {
+				values = append(values, strings.Join(strings.Fields(o.Value), " "))
+			}
+		}
+		all = append(all, setting{name, strings.Join(values, "; "), "write the command on one line, without a backslash"})
+	}
+	return all
+}
+
+// asSet joins values in sorted order, each once.
+func asSet(values []string, separator string) string {
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(values))), separator)
+}
+
+func texts[T netip.Prefix | netip.Addr](all []T) []string {
+	var found []string
+	for _, value := range all {
+		found = append(found, fmt.Sprint(value))
+	}
+	return found
+}
+
+// inWords returns the setting as it is shown.
+func (s setting) inWords() string {
+	if s.value == "" {
+		return "no " + s.name
+	}
+	return strings.TrimSpace(s.name + " " + shorten(s.value))
+}
+
+// difference is a setting of an interface that two programs read differently.
+type difference struct {
+	setting
+	message string
+}
+
+// differences compares what two programs make of one interface.
+func differences(ours, theirs *entry) []difference {
+	var all []difference
+	others := theirs.settings()
+	for k, s := range ours.settings() {
+		if s.value != others[k].value {
+			all = append(all, difference{s, fmt.Sprintf("%s: %s reads %s, and %s reads %s",
+				shorten(ours.Name), ours.program, s.inWords(), theirs.program, others[k].inWords())})
+		}
+	}
+	return all
+}
