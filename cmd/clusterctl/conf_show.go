@@ -3,12 +3,14 @@ package main
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
@@ -48,6 +50,11 @@ release of corosync that it assumes.`,
 			if r > corosyncconf.V24 {
 				a.warnOfErrors(f)
 			}
+			if !hasSetting.Match(f.data) {
+				a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
+					Message: f.displayName() + " is empty, so these are only the defaults of corosync",
+					Remedy:  "write a corosync.conf, or copy that of another node"}})
+			}
 			if a.json() {
 				return cli.JSON(a.env.Out, newConfJSON(f.path, f.ConfigIn(r), r))
 			}
@@ -78,7 +85,7 @@ func (a *app) printConf(c corosyncconf.Config, r corosyncconf.Release) error {
 	printHeading(w, "Quorum information")
 	a.printFileField("Provider", orDash(c.Quorum.Provider))
 	a.printFileField("Expected votes", strconv.Itoa(c.ExpectedVotes()))
-	a.printFileField("Flags", orDash(strings.Join(quorumFlags(c.Quorum), " ")))
+	a.printFileField("Flags", orDash(strings.Join(quorumFlags(quorumInEffect(c)), " ")))
 	if d := c.Quorum.Device; d != nil {
 		votes := "votes by its algorithm"
 		if d.Votes >= 0 {
@@ -103,6 +110,29 @@ func (a *app) printConf(c corosyncconf.Config, r corosyncconf.Release) error {
 
 // printFileField prints a value of the file.
 func (a *app) printFileField(name, value string) { printField(a.env.Out, name, cli.Clean(value)) }
+
+var (
+	// hasSetting matches a file with more than blank lines and comments.
+	hasSetting = regexp.MustCompile(`(?m)^\s*[^#\s]`)
+	// namesTieBreaker matches the values of auto_tie_breaker_node that votequorum can read.
+	namesTieBreaker = regexp.MustCompile(`^(lowest|highest|[-+]?0*[1-9].*|)$`)
+)
+
+// quorumInEffect returns the quorum section without the options that corosync switches off when it
+// reads the file (votequorum_readconfig).
+func quorumInEffect(c corosyncconf.Config) corosyncconf.Quorum {
+	q := c.Quorum
+	q.AutoTieBreaker = q.AutoTieBreaker && namesTieBreaker.MatchString(q.AutoTieBreakerNode)
+	q.TwoNode = q.TwoNode && !q.AutoTieBreaker
+	votes := 0
+	for _, n := range c.Nodes {
+		votes += n.Votes
+	}
+	if votes%2 != 0 && !q.WaitForAll {
+		q.AutoTieBreaker = false
+	}
+	return q
+}
 
 // quorumFlags returns the flags of votequorum, in the words of corosync-quorumtool.
 func quorumFlags(q corosyncconf.Quorum) []string {
@@ -257,7 +287,7 @@ func interfacesJSON(c corosyncconf.Config, r corosyncconf.Release) []interfaceJS
 }
 
 func newConfJSON(file string, c corosyncconf.Config, r corosyncconf.Release) confJSON {
-	t, q := c.Totem, c.Quorum
+	t, q := c.Totem, quorumInEffect(c)
 	cipher, hash := t.Crypto()
 	out := confJSON{
 		Schema: 1, File: file, Release: r.String(),
