@@ -144,7 +144,7 @@ func TestWhatACheckFinds(t *testing.T) {
 		{name: "a bond that is active-backup until the next boot", says: edits{1: {
 			looking("devices", "bond0 1500 active-backup eno1 eno2\neth1 1500 -\n"), looking("interfaces", "auto bond0\niface bond0 inet static\n\tbond-mode 4\n"),
 			looking("addrs", "2: bond0    inet 10.0.0.1/24 scope global bond0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},
-			want: []string{"warning interfaces n1: /etc/network/interfaces: bond0 does not notice that a port has no carrier", "warning bond-mode n1: link 0 goes over the bond bond0 in mode 802.3ad"}},
+			want: []string{"warning bond-mode n1: link 0 goes over the bond bond0 in mode 802.3ad"}},
 		{name: "a bridge that was renamed, but not for the next boot", says: edits{1: {
 			looking("devices", "br0 1500 - eth0\neth0 1500 -\neth1 1500 -\n"), looking("interfaces", "auto vmbr0\niface vmbr0 inet static\n\taddress 10.0.0.1/24\n\tbridge-ports eth0\n"),
 			looking("addrs", "2: br0    inet 10.0.0.1/24 scope global br0\n3: eth1    inet 10.0.1.1/24 scope global eth1\n")}},

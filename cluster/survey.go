@@ -133,8 +133,11 @@ func (s *survey) parseInterfaces(text []byte) {
 		}
 	}
 	// These faults depend on the program that reads the file, which only net check knows.
-	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles}
-	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool { return slices.Contains(ofOneProgram, f.Code) })
+	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles,
+		interfaces.CodeEmpty, interfaces.CodeNoAddress}
+	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool {
+		return slices.Contains(ofOneProgram, f.Code) || f.Code == interfaces.CodeRefused && f.Severity != interfaces.Bad
+	})
 }
 
 // interfaceParts returns an interface and all interfaces below it.
