@@ -181,7 +181,7 @@ func PlanNetwork(s NetworkChange, v *View, networks []NodeNetwork) (*Plan, error
 		}
 		edits, err := c.edits(own, v)
 		if err == nil {
-			err = c.file.Apply(edits...)
+			err = c.file.ApplyFor(interfaces.Target{Programs: c.Programs}, edits...)
 		}
 		return err
 	})

@@ -148,7 +148,7 @@ func TestNetworksThatWouldNotWorkAreRefused(t *testing.T) {
 		"a card that is not there":                 {plainNetwork, cluster.NetworkChange{Name: "eth7"}, nil, "there is no network card eth7"},
 		"a card that is in use":                    {plainNetwork, cluster.NetworkChange{Name: "eno1"}, nil, "eno1 is in use"},
 		"a port that is not there":                 {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eth7"}}, nil, "there is no interface eth7"},
-		"a network that another one is in":         {plainNetwork, cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.0.128/25")}, nil, "overlaps"},
+		"a network that another one is in":         {plainNetwork, cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.0.0/24")}, nil, "and so has eno1"},
 		"one address for all nodes":                {plainNetwork, cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.7.5/24")}, nil, "all nodes would have it"},
 		"a port with an address":                   {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}}, nil, "eno1 has an address, and is a port of vmbr0"},
 		"the interface of corosync goes":           {plainNetwork, cluster.NetworkChange{Name: "eno1", Action: cluster.RemoveInterface}, nil, "link 0 of corosync uses"},

@@ -115,7 +115,7 @@ func (n *NodeNetwork) findSharedAddresses(owners map[netip.Addr]string) []Networ
 // compareInterface compares an interface of the file with what the node has.
 func (n *NodeNetwork) compareInterface(i interfaces.Interface) []NetworkFinding {
 	var found []NetworkFinding
-	for _, port := range i.Ports {
+	for _, port := range i.NamedPorts() {
 		if n.FindDevice(port) == nil {
 			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad, "correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist", i.Name, port))
 		}

@@ -150,7 +150,7 @@ func (c *nodeChange) removeInterface(name string, network netip.Prefix) error {
 	case len(addresses) > 1:
 		return c.refuseEdit("%s has several addresses", name)
 	}
-	return c.file.Apply(withoutAddress(name, addresses[0]))
+	return c.file.ApplyFor(interfaces.Target{Programs: c.Programs}, withoutAddress(name, addresses[0]))
 }
 
 // beginEdit returns the edit of the interface as far as it does not depend on settings, and

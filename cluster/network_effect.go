@@ -79,7 +79,10 @@ func (c *nodeChange) newFaults() []interfaces.Finding {
 	target := interfaces.Target{Programs: c.Programs}
 	known := c.File.Check(target)
 	return slices.DeleteFunc(c.file.Check(target), func(f interfaces.Finding) bool {
-		return slices.ContainsFunc(known, func(k interfaces.Finding) bool { return k.Code == f.Code && k.Message == f.Message })
+		return slices.ContainsFunc(known, func(k interfaces.Finding) bool {
+			isNoWorse := k.Severity == interfaces.Bad || f.Severity != interfaces.Bad
+			return k.Code == f.Code && k.Interface == f.Interface && k.Subject == f.Subject && isNoWorse
+		})
 	})
 }
 
