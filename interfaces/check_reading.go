@@ -165,7 +165,7 @@ func (c *checker) checkUnreadPorts() {
 		if slices.ContainsFunc(meant, func(port string) bool { return !isKnown[port] }) {
 			c.report(CodeDiffers, e.Line, remedyPorts,
 				"%s: ifupdown2 does not know %s, and leaves out the ports that it names", e.Name, option).
-				about(e.Name, "ports").errorIf(true)
+				about(e.Name, "ports").errorIf(!c.target.isPlainFile())
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (c *checker) checkCommands() {
 func (c *checker) checkForwarding() {
 	forwards, routed := false, Option{}
 	for _, e := range c.entries {
-		forwards = forwards || e.has("ip-forward")
+		forwards = forwards || e.has("ip-forward") || e.has("ip6-forward")
 		for _, o := range e.commands() {
 			m := masquerade.FindStringSubmatch(o.Value)
 			forwards = forwards || strings.Contains(o.Value, "ip_forward") || strings.Contains(o.Value, "forwarding")

@@ -115,6 +115,8 @@ func TestOnlyWhatCannotWorkIsAnError(t *testing.T) {
 			verdicts{"warning refused, error refused", "error refused", "error refused", "error refused"}},
 		"lines for both programs": {"iface a\n\niface b inet ipv4ll\n",
 			verdicts{"warning refused, error refused", "error refused", "error refused", "error refused"}},
+		"a template for Mako": {"<% n = 1 %>\niface a inet manual\n",
+			verdicts{"warning refused", "error refused", "error refused", "error refused"}},
 		"allow-auto": {"allow-auto a\niface a inet manual\n", verdicts{plain: "warning read-differently"}},
 		"allow-hotplug below the stanza": {"iface a inet manual\nallow-hotplug a\n",
 			verdicts{plain: "warning read-differently", proxmox: "error read-differently"}},

@@ -17,6 +17,8 @@ type outline struct {
 	// hasProfiles says that stanzas may be alternatives, of which a mapping or wpa_supplicant
 	// picks one for a NIC.
 	hasProfiles bool
+	// isTemplate says that the file has code for Mako, which ifupdown2 runs before it reads it.
+	isTemplate bool
 	// refusedByIfupdown has all lines that ifupdown refuses. A Reading has only the first.
 	refusedByIfupdown map[int]bool
 }
@@ -32,6 +34,8 @@ func newOutline(f *File, t Target) *outline {
 			o.hasSources = true
 		case word == "mapping" || word == "wpa-roam":
 			o.hasProfiles = true
+		case word == "%for" || word == "%if" || word == "%" || strings.HasPrefix(word, "<%"):
+			o.isTemplate = true
 		}
 	}
 	for _, fault := range readPastFaults(f).Faults {
@@ -114,7 +118,7 @@ var newerSyntax = regexp.MustCompile(`^\s*(source-directory\s|iface\s+\S+\s+inet
 func (o *outline) mayAccept(line int) bool {
 	text := o.file.lines[line-1].text
 	if o.target.isPlainFile() {
-		return newerSyntax.MatchString(text) || strings.HasPrefix(strings.TrimLeft(text, blanks), "%")
+		return newerSyntax.MatchString(text) || o.isTemplate
 	}
 	return o.target.has(ProxmoxVE) && newerSyntax.MatchString(text)
 }
