@@ -183,7 +183,7 @@ func TestOnlyWhatCannotWorkIsAnError(t *testing.T) {
 		"a VLAN of one port": {manual("eno1", "bridge-vids 40") + aware + static("vmbr0.40", "10.0.0.2/24"),
 			verdicts{}},
 
-		"options of hook scripts": {manual("a", "wpa-ssid x", "dns-nameserver 10.0.0.1", "bridge_hw b", "offload-tso off",
+		"options of hook scripts": {manual("a", "wpa-ssid x", "dns-nameserver 10.0.0.1", "dns-options rotate", "bridge_hw b", "offload-tso off",
 			"post_up x"), verdicts{}},
 		"a capital letter":          {manual("a", "MTU 9000"), everywhere("warning unknown-option")},
 		"a missing letter":          {manual("a", "bridge_port b"), everywhere("warning unknown-option")},

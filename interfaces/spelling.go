@@ -18,7 +18,7 @@ var misspeltWords = append([]string{"auto", "iface", "source", "allow-hotplug"},
 
 // similarOptions are real options of the programs and their hook scripts that are close to a
 // common one.
-var similarOptions = strings.Fields(`dns-nameserver bridge-hw vxlan-id clag-id`)
+var similarOptions = strings.Fields(`dns-nameserver dns-options bridge-hw vxlan-id clag-id`)
 
 // meantOption returns the word that an unknown option is a misspelling of; "" if there is none.
 func meantOption(name string) string {
