@@ -148,10 +148,12 @@ func (c *checker) checkAddresses() {
 }
 
 // canShareNetwork reports whether two interfaces work in one network: a metric chooses between
-// them, or they have the same gateway, and so are on one link.
+// them, or they have the same gateway, and so are on one link. Wi-Fi beside a cable is often
+// used in place of it.
 func canShareNetwork(a, b *entry) bool {
 	hasSameGateway := len(a.Gateways) > 0 && len(b.Gateways) > 0 && a.Gateways[0] == b.Gateways[0]
-	return hasSameGateway || a.has("metric") || b.has("metric")
+	isWireless := strings.HasPrefix(a.Name, "wl") || strings.HasPrefix(b.Name, "wl")
+	return hasSameGateway || isWireless || a.has("metric") || b.has("metric")
 }
 
 // checkNested warns of a network inside that of another interface. It works, because the longest

@@ -66,7 +66,7 @@ func (c *checker) checkPortAddress(port, master *entry) {
 	case port.usesDHCP:
 		c.report(CodePortAddress, port.Line, "change dhcp to manual; if DHCP is needed, use it on "+shorten(master.Name),
 			"%s gets an address by DHCP, and is a port of %s", port.Name, master.Name).about(port.Name, master.Name).
-			errorIf(isInEffect)
+			errorIf(isInEffect && !master.usesDHCP) // if the master asks too, the machine gets its address there
 	}
 }
 
