@@ -2,7 +2,11 @@
 # for $_silence seconds. Names that begin with _ are its own; scripts run in it (mode s) must leave them alone.
 export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin${PATH:+:$PATH}"
 unset BASH_ENV CDPATH TMOUT
-_dir=$(mktemp -d /run/clusterctl.XXXXXXXXXX 2>/dev/null) || _dir=$(mktemp -d /tmp/clusterctl.XXXXXXXXXX) || exit
+# A full tmpfs still takes a directory, but no output.
+if ! { _dir=$(mktemp -d /run/clusterctl.XXXXXXXXXX) && printf '%65536s' '' >"$_dir/room" && : >"$_dir/room"; } 2>/dev/null; then
+	[[ -z $_dir ]] || rm -rf "$_dir"
+	_dir=$(mktemp -d /tmp/clusterctl.XXXXXXXXXX) || exit
+fi
 trap 'rm -rf "$_dir"' EXIT
 _scripts=() # those that are kept, by the ID of their request
 
