@@ -41,6 +41,10 @@ type Plan struct {
 	// The Executor gets them before it begins the journal, so nobody asks the host again.
 	Arbiter PlanNode `json:"-"`
 
+	// UntestedArbiter is set if corosync-qnetd did not run when the plan was made. It is the
+	// HOST:PORT that the nodes must reach once the Executor has started it.
+	UntestedArbiter string `json:"-"`
+
 	// Blobs are the new contents of files, by their SHA-256 in hex. The journal
 	// keeps them beside the plan and never inside it, because one of them may be
 	// the key.
