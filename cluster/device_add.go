@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -59,13 +61,13 @@ func PlanDevice(s DeviceSpec, v *View, arbiter *Arbiter, seen map[string]*Device
 	v.checkSettled(&ps, false)
 	v.checkForDevice(&ps, s)
 	s.checkArbiter(&ps, v, arbiter)
-	s.checkMembers(&ps, v, seen)
+	s.checkMembers(&ps, v, arbiter, seen)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.plan()
-		p.Notes = slices.Clone(ps)
+		p.Notes, p.UntestedArbiter = slices.Clone(ps), s.untestedAddress(v, arbiter)
 		r := newRollout(v, p, rollouts)
 		if err := r.planDevice(s); err != nil {
 			return r, err
@@ -75,8 +77,24 @@ func PlanDevice(s DeviceSpec, v *View, arbiter *Arbiter, seen map[string]*Device
 	})
 }
 
-// planMissing plans what nodes lack for the device that the cluster has: a valid
-// certificate, or a daemon that runs.
+// qnetdPort returns the TCP port at which the nodes reach corosync-qnetd.
+func qnetdPort(v *View) int {
+	if v.hasDevice() {
+		return v.Conf.Config().Quorum.Device.Port
+	}
+	return node.QnetdPort
+}
+
+// untestedAddress returns the value of Plan.UntestedArbiter.
+func (s DeviceSpec) untestedAddress(v *View, arbiter *Arbiter) string {
+	if arbiter.Active {
+		return ""
+	}
+	return net.JoinHostPort(s.Address, strconv.Itoa(qnetdPort(v)))
+}
+
+// planMissing plans what is missing for the device that the cluster has: valid certificates,
+// and daemons that run. That also repairs an arbiter that was reinstalled.
 func (s DeviceSpec) planMissing(v *View, arbiter *Arbiter, seen map[string]*DeviceMember) (*Plan, error) {
 	var ps Problems
 	d := v.Conf.Config().Quorum.Device
@@ -92,8 +110,9 @@ func (s DeviceSpec) planMissing(v *View, arbiter *Arbiter, seen map[string]*Devi
 			continue
 		}
 		state := n.deviceNode(seen[n.Name], arbiter)
-		bad := d.TLS != "off" && state.Certificate != "valid"
-		if bad {
+		// corosync-qnetd is started when it is asked for certificates.
+		awaitsQnetd := !arbiter.Active && seen[n.Name] != nil && !seen[n.Name].Reached
+		if d.TLS != "off" && state.Certificate != "valid" || awaitsQnetd {
 			lack = append(lack, n.Name)
 		}
 		if n.isActive() && !state.Voting {
@@ -101,17 +120,23 @@ func (s DeviceSpec) planMissing(v *View, arbiter *Arbiter, seen map[string]*Devi
 			off = append(off, n.Name)
 		}
 	}
+	if len(lack) > 0 {
+		s.TLS = d.TLS
+		s.checkArbiter(&ps, v, arbiter)
+	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	p := v.plan()
+	p.UntestedArbiter = s.untestedAddress(v, arbiter)
 	p.Notes, p.Quorum, p.Arbiter = ps, v.unchangedQuorum(v.Conf.Config()), s.Host
 	if len(lack) > 0 {
 		p.Steps = append(p.Steps, certifyStep(lack, v.Conf.Config().Totem.ClusterName))
 	}
 	if len(off) > 0 {
 		start := unitStep("qdevice", OpStart, qdeviceUnit, off)
-		start.Do.Ops = []Op{node.StopUnit(qdeviceUnit), node.StartUnit(qdeviceUnit), node.EnableUnit(qdeviceUnit)} // it reads its certificate when it starts
+		start.Do.Ops = []Op{node.StopUnit(qdeviceUnit), node.StartUnit(qdeviceUnit)} // it reads its certificate when it starts
+		start.Do.Ops = append(start.Do.Ops, enableDevice(v, off)...)
 		start.Do.Want = wantDevice(v.asMembers(off), false)
 		p.Steps = append(p.Steps, start)
 	}
@@ -139,9 +164,10 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	// An undo takes the device out of corosync.conf first. The other way round, the last
 	// node that is left would lose quorum in between.
 	swap.Undo = append(swap.Undo, node.ActOn(members, unregisterDevice(), node.ResetBoot(qdeviceUnit)))
+	start := append([]Op{node.StartUnit(qdeviceUnit)}, enableDevice(r.view, members)...)
 	p.Steps = append(p.Steps, Step{
 		ID: "device", What: "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote", Class: ClassStart,
-		Do: Act{Nodes: members, Ops: []Op{node.StartUnit(qdeviceUnit), node.EnableUnit(qdeviceUnit)}, Want: r.wantDevice(r.members)},
+		Do: Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
 	})
 	r.device = true
 	if s.Algorithm != "lms" {
@@ -152,6 +178,23 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 		f.Root().Section("quorum").Section("device").Unset("votes")
 		return nil
 	})
+}
+
+// enableDevice returns the operations that start corosync-qdevice at boot, on those of the
+// nodes where corosync starts at boot. Elsewhere its unit would pull corosync in.
+func enableDevice(v *View, nodes []string) []Op {
+	var ops []Op
+	for _, name := range nodes {
+		if v.node(name).Facts.Units["corosync"].Enabled {
+			op := node.EnableUnit(qdeviceUnit)
+			op.Node = name
+			ops = append(ops, op)
+		}
+	}
+	if len(ops) == len(nodes) {
+		return []Op{node.EnableUnit(qdeviceUnit)}
+	}
+	return ops
 }
 
 // wantDevice is the state in which the quorum device votes on members.
@@ -262,17 +305,37 @@ func (s DeviceSpec) checkArbiter(ps *Problems, v *View, q *Arbiter) {
 		ps.Add(CodeNotInstalled, host, "install it: "+installHint(q.Facts.OS, "corosync-qnetd"), "corosync-qnetd is not installed there")
 		return
 	}
+	s.checkQnetdStart(ps, q)
 	switch {
-	case q.Authority == "":
-		ps.Warn(CodeDevice, host, "", "corosync-qnetd has no certificates there yet, and gets them now")
-	case !q.Active:
-		ps.Warn(CodeDevice, host, "", "corosync-qnetd does not run there, and is started and enabled now")
 	case q.TLS == "Unsupported" && s.TLS == "required":
 		ps.Add(CodeDevice, host, "set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off", "corosync-qnetd runs there without TLS")
 	case q.TLS == "Required" && s.TLS == "off":
 		ps.Add(CodeDevice, host, "leave out --tls off", "corosync-qnetd accepts only connections with TLS there")
 	}
 	s.checkNamesake(ps, v, q)
+}
+
+// checkQnetdStart warns that corosync-qnetd gets a database or is started, and refuses if
+// clusterctl cannot do that.
+func (s DeviceSpec) checkQnetdStart(ps *Problems, q *Arbiter) {
+	host := s.Host.Name
+	hasLostDatabase := q.Active && q.Authority == "" && q.TLS != "Unsupported"
+	switch {
+	case q.NoUnit && !q.Active:
+		remedy := "start corosync-qnetd there, or its container; if its unit is masked: systemctl unmask corosync-qnetd"
+		if q.Authority == "" {
+			remedy = "make its database there with corosync-qnetd-certutil -i, then " + remedy
+		}
+		ps.Add(CodeDevice, host, remedy, "corosync-qnetd does not answer there, and systemd cannot start it")
+	case hasLostDatabase && (q.NoUnit || len(q.Clusters) > 0):
+		ps.Add(CodeDevice, host,
+			"restore /etc/corosync/qnetd/nssdb there, or stop corosync-qnetd: then all its clusters need new certificates",
+			"corosync-qnetd runs there with a certificate authority that is not in its database")
+	case q.Authority == "":
+		ps.Warn(CodeDevice, host, "", "corosync-qnetd has no certificates there yet, and gets them now")
+	case !q.Active:
+		ps.Warn(CodeDevice, host, "", "corosync-qnetd does not run there, and is started and enabled now")
+	}
 }
 
 // checkNamesake refuses an arbiter that already serves another cluster of this name: it
@@ -292,8 +355,9 @@ func (s DeviceSpec) checkNamesake(ps *Problems, v *View, q *Arbiter) {
 	}
 }
 
-// checkMembers checks that the nodes can use the device.
-func (s DeviceSpec) checkMembers(ps *Problems, v *View, seen map[string]*DeviceMember) {
+// checkMembers checks that the nodes can use the device. If corosync-qnetd does not run yet,
+// the Executor tests the connection after it has started it.
+func (s DeviceSpec) checkMembers(ps *Problems, v *View, arbiter *Arbiter, seen map[string]*DeviceMember) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf == nil || n.Facts == nil {
@@ -304,7 +368,7 @@ func (s DeviceSpec) checkMembers(ps *Problems, v *View, seen map[string]*DeviceM
 		if m == nil {
 			continue
 		}
-		if !m.Reached {
+		if !m.Reached && arbiter.Active {
 			ps.Add(CodeDevice, n.Name, fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR", node.QnetdPort, s.Host.Name),
 				"it does not reach corosync-qnetd at %s, port %d", s.Address, node.QnetdPort)
 		}
@@ -352,5 +416,5 @@ func (c *Connector) PlanDevice(ctx context.Context, s DeviceSpec, v *View, nodes
 	if err != nil {
 		return nil, err
 	}
-	return PlanDevice(s, v, arbiter, lookAtMembers(ctx, v, nodes, s.Address, node.QnetdPort))
+	return PlanDevice(s, v, arbiter, lookAtMembers(ctx, v, nodes, s.Address, qnetdPort(v)))
 }

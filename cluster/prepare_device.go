@@ -39,7 +39,7 @@ func (c *Client) AddDevice(ctx context.Context, seeds []PlanNode, s DeviceSpec) 
 	if err != nil {
 		return t, err
 	}
-	seen := lookAtMembers(ctx, t.View, nodes, s.Address, node.QnetdPort)
+	seen := lookAtMembers(ctx, t.View, nodes, s.Address, qnetdPort(t.View))
 	if p.isNeeded() { // the plan is a forecast, as in carryOutOn
 		arbiter.Installed = true
 		for _, m := range seen {

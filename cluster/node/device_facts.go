@@ -90,7 +90,8 @@ type DeviceMember struct {
 type Arbiter struct {
 	Facts     *Facts
 	Installed bool
-	Active    bool   // corosync-qnetd runs
+	Active    bool   // corosync-qnetd runs, as a unit of systemd or otherwise
+	NoUnit    bool   // corosync-qnetd is installed, and systemd is absent or cannot start it
 	Version   string // of corosync-qnetd
 	TLS       string // Supported, Unsupported or Required; "": it does not run
 	Authority string // the certificate with which it signs; "": it has none yet
@@ -177,6 +178,8 @@ func parseArbiter(sec map[string]Section) *Arbiter {
 		Authority: strings.TrimSpace(string(sec["authority"].Out)), Clusters: ParseClients(string(sec["clusters"].Out)),
 	}
 	q.TLS, _, _ = strings.Cut(parseLabels(string(sec["summary"].Out))["TLS"], " ")
+	q.Active = q.Active || q.TLS != "" // it answers
+	q.NoUnit = q.Installed && strings.TrimSpace(string(sec["unit"].Out)) != "loaded"
 	if fields := strings.Fields(string(sec["version"].Out)); len(fields) > 0 { // "Corosync Qdevice Network Daemon, version '3.0.3'"
 		for i, word := range fields[:len(fields)-1] {
 			if word == "version" {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // getCertificates has the nodes make keys, and has the host of the quorum device sign
@@ -45,6 +48,9 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 	if err != nil {
 		return "", node.WrapError(name, err)
 	}
+	if err := r.checkArbiterReached(ctx, nodes); err != nil {
+		return "", err
+	}
 	var mu sync.Mutex
 	requests := map[string]string{}
 	err = node.Each(nodes, func(name string) error {
@@ -74,4 +80,31 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 		fmt.Fprintf(&lines, "%s %s\n", node.Hash(data), certificates[i])
 	}
 	return lines.String(), nil
+}
+
+// checkArbiterReached checks that the nodes reach a corosync-qnetd that has only just been
+// started. Before that, a closed port proved nothing.
+func (r *run) checkArbiterReached(ctx context.Context, nodes []string) error {
+	plan := r.entry.Plan
+	if plan.UntestedArbiter == "" {
+		return nil
+	}
+	host, portText, err := net.SplitHostPort(plan.UntestedArbiter)
+	if err != nil {
+		return fmt.Errorf("address of the arbiter: %w", err)
+	}
+	port, err := strconv.Atoi(portText)
+	if err != nil {
+		return fmt.Errorf("port of the arbiter: %w", err)
+	}
+	return node.Each(nodes, func(name string) error {
+		m, err := node.DeviceMachineOf(r.nodes[name]).LookAtMember(ctx, host, port)
+		if err != nil || m.Reached {
+			return node.WrapError(name, err)
+		}
+		remedy := fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR",
+			port, plan.Arbiter.Name)
+		return problem.Problems{problem.New(problem.Error, problem.CodeDevice, name, remedy,
+			"it does not reach corosync-qnetd at %s, port %d, which runs there now", host, port)}
+	})
 }

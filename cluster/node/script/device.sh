@@ -19,17 +19,39 @@ request() {
   rm -f "$new/noise.txt" "$new/ca.pem" && base64 -w 0 "$new/qdevice-net-node.crq"
 }
 
-# authority: prints the certificate of the authority of corosync-qnetd on this host. A host that has none gets one.
+# Whether corosync-qnetd runs. In a container it has no unit.
+qnetd_runs() { timeout 5 corosync-qnetd-tool -s >/dev/null 2>&1 || systemctl -q is-active corosync-qnetd 2>/dev/null; }
+
+# make_authority DB: makes the database of corosync-qnetd, with a new certificate authority.
+make_authority() {
+  local db=$1 out user
+  out=$(corosync-qnetd-certutil -i 2>&1 </dev/null) || { fail "corosync-qnetd-certutil -i: $out"; return; }
+  # The database gets the owner of its directory. On Debian that is root, and the daemon could not read it.
+  user=$(systemctl show -p User --value corosync-qnetd 2>/dev/null)
+  if [ -n "$user" ] && [ "$(stat -c %U "$db")" != "$user" ]; then
+    chgrp "$(id -g "$user")" "$db" "$db"/*.db || return
+    chmod -R g-w "$db" || return
+  fi
+  # A daemon that uses TLS would go on presenting the certificate that it read when it started.
+  if timeout 5 corosync-qnetd-tool -s 2>/dev/null | grep -Eq '^TLS:[[:space:]]*(Supported|Required)'; then
+    systemctl stop corosync-qnetd
+  fi
+}
+
+# authority: prints the certificate of the authority of corosync-qnetd on this host. A host that has none gets one, and
+# a daemon that does not run is started.
 authority() {
-  local out dir=/etc/corosync/qnetd db
+  local dir=/etc/corosync/qnetd db
   db=$dir/nssdb
   command -v corosync-qnetd-certutil >/dev/null || { fail "corosync-qnetd is not installed"; return; }
+  mkdir -p "$dir" || return
   exec 8<"$dir" && flock -w 60 8 || { fail "$dir stays locked"; return; }
-  if ! compgen -G "$db/cert*.db" >/dev/null; then
-    out=$(corosync-qnetd-certutil -i 2>&1 </dev/null) || { fail "corosync-qnetd-certutil -i: $out"; return; }
+  compgen -G "$db/cert*.db" >/dev/null || make_authority "$db" || return
+  if ! qnetd_runs; then
+    systemctl reset-failed corosync-qnetd 2>/dev/null # without a database, it may have hit its start limit
+    systemctl enable --now corosync-qnetd >/dev/null 2>&1 ||
+      { fail "corosync-qnetd does not start; its journal ends: $(journalctl -q -o cat --no-pager -n 5 -u corosync-qnetd)"; return; }
   fi
-  systemctl -q is-active corosync-qnetd || systemctl enable --now corosync-qnetd >/dev/null 2>&1 ||
-    { fail "corosync-qnetd does not start; its journal ends: $(journalctl -q -o cat --no-pager -n 5 -u corosync-qnetd)"; return; }
   certutil -L -d "$db" -n "$ca_name" -a
 }
 

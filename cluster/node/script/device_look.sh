@@ -21,8 +21,9 @@ look_member() {
 look_arbiter() {
   command -v corosync-qnetd >/dev/null; put installed $? ''
   active corosync-qnetd; put active $? ''
+  run unit systemctl show -p LoadState --value corosync-qnetd
   run version corosync-qnetd -v
-  run summary corosync-qnetd-tool -s
-  run clusters corosync-qnetd-tool -lv
+  run summary timeout 5 corosync-qnetd-tool -s
+  run clusters timeout 5 corosync-qnetd-tool -lv
   run authority certutil -L -d /etc/corosync/qnetd/nssdb -n 'QNet CA' -a
 }
