@@ -46,7 +46,7 @@ var (
 	}
 	redhat = packaging{
 		program:     "dnf",
-		download:    [][]string{{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "--downloadonly", "install"}},
+		download:    [][]string{{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install", "--downloadonly"}},
 		install:     []string{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install"},
 		synchronize: "dnf install chrony && systemctl enable --now chronyd",
 		filterFile:  "/etc/sysconfig/nftables.conf",
@@ -83,6 +83,7 @@ func distributions() []Distribution {
 		{"AlmaLinux 9 and 10", "almalinux", anyRelease, Version{3, 1, 9}, &redhat, haRepository, enableClone},
 		{"Rocky Linux 9 and 10", "rocky", anyRelease, Version{3, 1, 9}, &redhat, haRepository, enableClone},
 		{"CentOS Stream 9 and 10", "centos", anyRelease, Version{3, 1, 9}, &redhat, haRepository, enableClone},
+		{"Fedora", "fedora", anyRelease, Version{3, 1, 9}, &redhat, nothing, nothing},
 		{"SUSE Linux Enterprise Server 15", "sles", "15", Version{2, 4, 6}, &suse, haExtension, enableSUSE},
 		{"SUSE Linux Enterprise Server 16", "sles", "16", Version{3, 1, 9}, &suse, haExtension, enableSUSE},
 		{"SUSE Linux Enterprise Server for SAP 15", "sles_sap", "15", Version{2, 4, 6}, &suse, nothing, nothing}, // has the extension
@@ -99,7 +100,9 @@ func findDistribution(release map[string]string) *Distribution {
 	version, _, _ := strings.Cut(release["VERSION_ID"], ".")
 	all := distributions()
 	slices.Reverse(all)
-	for _, id := range append([]string{release["ID"]}, strings.Fields(release["ID_LIKE"])...) {
+	// Oracle Linux and Amazon Linux call themselves like Fedora, and have none of its repositories.
+	like := slices.DeleteFunc(strings.Fields(release["ID_LIKE"]), func(id string) bool { return id == "fedora" })
+	for _, id := range append([]string{release["ID"]}, like...) {
 		var found *Distribution
 		for i, d := range all {
 			if d.ID == id && (found == nil || d.Release == version) {

@@ -93,6 +93,7 @@ func TestEachDistributionIsPreparedWithItsOwnTools(t *testing.T) {
 		{"AlmaLinux 9, repository not enabled", "ID=\"almalinux\"\nID_LIKE=\"rhel centos fedora\"\nVERSION_ID=\"9.4\"\n", nil, with(firewalld, "dnf", "cat <<'END'\n"+base+"END")},
 		{"Rocky Linux 9", "ID=\"rocky\"\nID_LIKE=\"rhel centos fedora\"\nVERSION_ID=\"9.4\"\n", nil, with(firewalld, "dnf", enabled)},
 		{"CentOS Stream 10, nftables", "ID=\"centos\"\nID_LIKE=\"rhel fedora\"\nVERSION_ID=\"10\"\n", map[string]string{"/etc/sysconfig/nftables.conf": ""}, with(nftables, "dnf", enabled)},
+		{"Fedora", "ID=fedora\nVERSION_ID=43\n", nil, with(firewalld, "dnf", "")},
 		{"SLES 15, extension not registered", "ID=\"sles\"\nID_LIKE=\"suse\"\nVERSION_ID=\"15.6\"\n", nil, firewalld},
 		{"SLES 16", "ID=\"sles\"\nID_LIKE=\"suse\"\nVERSION_ID=\"16.0\"\n", map[string]string{"/etc/products.d/sle-ha.prod": ""}, firewalld},
 		{"openSUSE Leap 15", "ID=\"opensuse-leap\"\nID_LIKE=\"suse opensuse\"\nVERSION_ID=\"15.6\"\n", nil, firewalld},
@@ -214,6 +215,7 @@ seq 20 >&2; echo "SAYS" >&2; exit 100`
 		"apt-get, for a minute":     {"apt-get", apt, "1000", "2", "14\n15\n16\n17\n18\n19\n20\n" + apt + "\n"},
 		"apt-get, until it is free": {"apt-get", apt, "1", "60", ""},
 		"dnf, until it is free":     {"dnf", "RPMDB already locked by 4711", "1", "60", ""},
+		"dnf 5, until it is free":   {"dnf", "Transaction failed: Failed to obtain rpm transaction lock. Another transaction is in progress.", "1", "60", ""},
 		"zypper, until it is free":  {"zypper", "System management is locked by the application with pid 4711 (zypper).", "1", "60", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -253,5 +255,21 @@ func TestRulesAreKeptForTheNextBoot(t *testing.T) {
 				t.Errorf("mode %v, and %v is left", info.Mode(), left)
 			}
 		})
+	}
+}
+
+// zypper's exit code 106 means that it has done its work without a repository that is broken.
+// needrestart must not restart corosync after apt-get.
+func TestPackageManagersAreRunSafely(t *testing.T) {
+	for name, c := range map[string]struct{ program, does, want string }{
+		"a broken repository":     {"zypper", "exit 106", "0\n"},
+		"a package that is gone":  {"zypper", "exit 104", "104\n"},
+		"needrestart after a run": {"apt-get", `[ -n "$NEEDRESTART_SUSPEND" ]`, "0\n"},
+	} {
+		script := "(" + node.PrepareScript + "\n); echo $?"
+		out := nodetest.RunScript(t, script, map[string]string{c.program: c.does}, "4", "packages", c.program, "install", "corosync")
+		if string(out) != c.want {
+			t.Errorf("%s: exit code %s", name, out)
+		}
 	}
 }

@@ -1,8 +1,10 @@
 # Prepares a machine. Arguments: for each command the number of its words, and then the words. A command is a program or
 # a function below. The first that fails ends this, and the end of all output is printed.
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive
+export NEEDRESTART_SUSPEND=1 # needrestart would restart corosync after apt-get, on all nodes at once
 patience=60 # seconds to wait while another package manager works; a new machine often updates itself
-locked='Could not get lock|Unable to lock|(is|already) locked by' # as apt-get, dnf (dnf/lock.py) and zypper say
+# What apt-get, dnf 4 (dnf/lock.py), zypper and dnf 5 say then.
+locked='Could not get lock|Unable to lock|(is|already) locked by|Failed to obtain rpm transaction lock'
 
 # packages PROGRAM...: runs a package manager. It waits while another one works.
 packages() {
@@ -11,7 +13,7 @@ packages() {
     out=$("$@" 2>&1 </dev/null)
     code=$?
     case ${1##*/}:$code in
-    *:0 | zypper:10[23]) code=0 ;; # installed; a reboot or a restart of zypper is due
+    *:0 | zypper:10[236]) code=0 ;; # installed; a reboot or a restart of zypper is due, or another repository is broken
     *) [[ $SECONDS -ge $patience || ! $out =~ $locked ]] || { sleep 1; continue; } ;;
     esac
     printf '%s\n' "$out"
