@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +17,7 @@ type Filter struct {
 	Hook                 string // input, output, prerouting, ...
 	Rule                 string // with its handle in nftables; for a chain its policy
 
+	program string     // iptables-legacy or ip6tables-legacy; "": nft or iptables
 	base    string     // the chain at the hook, from which jumps lead to Chain; "": Chain itself
 	way     []string   // the rules that a packet must match: those that lead to Chain, then Rule; nil: only Rule
 	accepts [][]string // like way, for each earlier rule that accepts packets
@@ -53,9 +56,38 @@ type filterChain struct {
 	rules               []string
 }
 
-// ParseFilter reads `nft -a list ruleset`, or `iptables -S` if there is no nft. It returns
-// what drops or rejects packets in chains at a hook, and in those that they jump to.
+// ParseFilter reads `nft -a list ruleset`, or `iptables -S` if there is no nft. The rules of the
+// legacy iptables may follow, after a line "# rules of PROGRAM". It returns what drops or rejects
+// packets in chains at a hook, and in those that they jump to.
 func ParseFilter(out string) []Filter {
+	parts := strings.Split("\n"+out, "\n# rules of ")
+	all := parseRuleset(strings.TrimSpace(parts[0]))
+	for _, part := range parts[1:] {
+		program, rules, _ := strings.Cut(part, "\n")
+		for _, f := range parseRuleset(rules) {
+			f.program = program
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// AppliesTo reports whether the filter sees packets of the address's IP version.
+func (f Filter) AppliesTo(a netip.Addr) bool {
+	switch {
+	case f.Family == "ip6", strings.HasPrefix(f.program, "ip6"):
+		return a.Is6()
+	case f.Family == "ip", f.Family == "":
+		return a.Is4()
+	}
+	return true
+}
+
+// iptablesProgram returns the program that has the rule, if that is not nft.
+func (f Filter) iptablesProgram() string { return cmp.Or(f.program, "iptables") }
+
+// parseRuleset is ParseFilter for the output of one program.
+func parseRuleset(out string) []Filter {
 	read := parseNft
 	if strings.HasPrefix(out, "-") {
 		read = parseIptables
@@ -270,7 +302,7 @@ func setElements(set string) []string {
 // String is the filter as it is shown in evidence.
 func (f Filter) String() string {
 	if f.Family == "" {
-		return fmt.Sprintf("iptables: chain %s: %s", f.Chain, f.Rule)
+		return fmt.Sprintf("%s: chain %s: %s", f.iptablesProgram(), f.Chain, f.Rule)
 	}
 	return fmt.Sprintf("nft: table %s %s, chain %s: %s", f.Family, f.Table, f.Chain, f.Rule)
 }

@@ -27,8 +27,9 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 		return Opening{ByHand: fmt.Sprintf("add the line %q below [RULES] in /etc/pve/firewall/cluster.fw", fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to)))}
 	case f.Family == "":
 		return Opening{
-			Commands: []string{fmt.Sprintf("iptables -I %s -p udp --dport %s -j ACCEPT", cmp.Or(f.base, f.Chain), portRange(from, ":", to))},
-			ByHand:   "keep it for the next boot: netfilter-persistent save on Debian, service iptables save on Red Hat",
+			Commands: []string{fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",
+				f.iptablesProgram(), cmp.Or(f.base, f.Chain), portRange(from, ":", to))},
+			ByHand: "keep it for the next boot: netfilter-persistent save on Debian, service iptables save on Red Hat",
 		}
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))

@@ -82,11 +82,13 @@ func (e *Equipment) HasFirewall() bool {
 // BlockedBy returns a rule that keeps packets away from the ports, and that OpenPorts cannot
 // change. It returns nil if there is none.
 func (e *Equipment) BlockedBy(p Ports) *Filter {
-	if e.firewalld != nil || e.hasUFW || e.filterRuns {
+	if e.firewalld != nil || e.hasUFW {
 		return nil
 	}
-	if blocking := e.blockingFilters(p); len(blocking) > 0 {
-		return &blocking[0]
+	for _, f := range e.blockingFilters(p) {
+		if !e.filterRuns || f.Family == "" { // nftables.service does not load the rules of iptables
+			return &f
+		}
 	}
 	return nil
 }
@@ -185,7 +187,7 @@ func (e *Equipment) openFilter(p Ports) Change {
 	for _, f := range e.blockingFilters(p) {
 		chain := []string{f.Family, f.Table, cmp.Or(f.base, f.Chain)}
 		insert := strings.Join(append([]string{"insert rule"}, append(slices.Clone(chain), rule)...), " ")
-		if slices.Contains(done, insert) {
+		if f.Family == "" || slices.Contains(done, insert) { // BlockedBy reports the rules of iptables
 			continue
 		}
 		done = append(done, insert)
@@ -211,7 +213,7 @@ func (e *Equipment) blockingFilters(p Ports) []Filter {
 				return strings.Contains(rule, "saddr") && !strings.Contains(rule, "saddr "+p.source()+" ") || strings.Contains(rule, "iif")
 			})
 		})
-		if f.Hook == "input" && f.Blocks(p.From) {
+		if f.Hook == "input" && f.AppliesTo(p.Network.Addr()) && f.Blocks(p.From) {
 			blocking = append(blocking, f)
 		}
 	}

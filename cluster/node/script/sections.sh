@@ -50,11 +50,22 @@ resolve() {
     put "resolve:$name" $? "$out"
   done
 }
-# The rules of the packet filter.
+# The rules of the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's firewall uses.
 filter() {
-  if command -v nft >/dev/null; then run filter timeout 5 nft -a list ruleset
-  elif command -v iptables >/dev/null; then run filter timeout 5 iptables -S
+  local rules='' family program
+  if command -v nft >/dev/null; then
+    rules=$(timeout 5 nft -a list ruleset 2>/dev/null </dev/null)
+  elif command -v iptables >/dev/null; then
+    rules=$(timeout 5 iptables -S 2>/dev/null </dev/null)
   fi
+  for family in ip ip6; do
+    program=${family}tables-legacy
+    command -v "$program" >/dev/null || continue
+    # Asking for a table that is not in use would load its kernel module.
+    grep -qsx filter "/proc/net/${family}_tables_names" || continue
+    rules+=$'\n'"# rules of $program"$'\n'$(timeout 5 "$program" -w -S 2>/dev/null </dev/null)
+  done
+  put filter 0 "$rules"
 }
 # A whole file; a NUL in it ends it early, which its hash then gives away.
 file() {
