@@ -188,6 +188,7 @@ func PlanMend(v *View) (*Plan, error) {
 		return nil, err
 	}
 	p.Notes = ps
+	warnOfManagedConf(p, v.Conf)
 	conf := good.Config()
 	t := votesAfter(conf, members).Tally()
 	p.Quorum = QuorumRange{Before: QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, Lowest: QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, After: quorumPoint(t)}
