@@ -91,6 +91,7 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*Plan, error) {
 	p.Quorum.Before, _ = v.votingNow(v.Conf.Config())
 	p.Quorum.After = quorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
 	v.warnMixedVersions(p)
+	warnOfManagedConf(p, v.Conf)
 	return p, nil
 }
 

@@ -50,6 +50,7 @@ func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) {
 	} else {
 		sy.planFiles(p, truth)
 	}
+	warnOfManagedConf(p, truth)
 	return p, err
 }
 
