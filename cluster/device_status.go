@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"maps"
 	"slices"
@@ -115,7 +118,7 @@ func newDeviceStatus(v *View, seen map[string]*DeviceMember, arbiter *Arbiter, e
 		state := n.deviceNode(seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if n.isActive() && !state.Voting {
-			s.Problems = append(s.Problems, n.deviceProblem(state, seen[n.Name], d.Host))
+			s.Problems = append(s.Problems, deviceProblem(v, n, seen[n.Name], arbiter, err))
 		}
 	}
 	if arbiter == nil {
@@ -155,7 +158,7 @@ func (n *ViewNode) deviceNode(m *DeviceMember, arbiter *Arbiter) DeviceNode {
 		d.Certificate = "missing"
 	case !m.Valid:
 		d.Certificate = "invalid"
-	case arbiter != nil && arbiter.Authority != "" && arbiter.Authority != m.Authority:
+	case hasOtherAuthority(arbiter, m):
 		d.Certificate = "foreign"
 	default:
 		d.Certificate = "valid"
@@ -163,18 +166,76 @@ func (n *ViewNode) deviceNode(m *DeviceMember, arbiter *Arbiter) DeviceNode {
 	return d
 }
 
-// deviceProblem says why the device does not vote on a node.
-func (n *ViewNode) deviceProblem(d DeviceNode, m *DeviceMember, host string) Problem {
-	again := problem.ToolCommand("qdevice", "remove") + ", then: " + problem.ToolCommand("qdevice", "add", host)
+// hasOtherAuthority reports whether the arbiter has lost the certificate authority that a node
+// trusts. An authority that cannot be read may still exist: the login may not be root, or
+// corosync-qnetd may run in a container on that host.
+func hasOtherAuthority(arbiter *Arbiter, m *DeviceMember) bool {
+	switch {
+	case arbiter == nil:
+		return false
+	case arbiter.Authority != "":
+		return arbiter.Authority != m.Authority
+	}
+	return arbiter.Facts.UID == 0 && !m.Reached
+}
+
+// describeAuthority tells certificate authorities apart, which all have the same name.
+func describeAuthority(certificate string) string {
+	block, _ := pem.Decode([]byte(certificate))
+	if block == nil {
+		return "unreadable"
+	}
+	text := "SHA-256 " + node.Hash(block.Bytes)[:12]
+	if parsed, err := x509.ParseCertificate(block.Bytes); err == nil {
+		text += ", created " + parsed.NotBefore.UTC().Format("2006-01-02 15:04 UTC")
+	}
+	return text
+}
+
+// repairDeviceCommand returns the command that gives the arbiter and the nodes what they lack
+// for the configured quorum device.
+func repairDeviceCommand(v *View, arbiter *Arbiter) string {
+	words := []string{"qdevice", "add", strings.TrimPrefix(v.arbiterTarget().Addresses[0], "root@"), "--if-missing"}
+	if algorithm := v.Conf.Config().Quorum.Device.Algorithm; algorithm != "ffsplit" {
+		words = append(words, "--algorithm", algorithm)
+	}
+	if arbiter != nil && !arbiter.Installed {
+		words = append(words, "--prepare")
+	}
+	return problem.ToolCommand(words...)
+}
+
+// deviceProblem says why the device does not vote on a node. arbiter is nil if it was not asked
+// or does not answer, and arbiterErr is the reason.
+func deviceProblem(v *View, n *ViewNode, m *DeviceMember, arbiter *Arbiter, arbiterErr error) Problem {
+	conf, d := v.Conf.Config().Quorum.Device, n.deviceNode(m, arbiter)
+	host, repair := conf.Host, repairDeviceCommand(v, arbiter)
 	const silent = "the quorum device does not vote there: "
 	silently := func(remedy, format string, args ...any) Problem {
 		return problem.New(Error, CodeDeviceSilent, n.Name, remedy, silent+format, args...)
 	}
+	untrusted := func(remedy, format string, args ...any) Problem {
+		return problem.New(Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
+	}
+	usesTLS := conf.TLS != "off"
+	failsHandshake := usesTLS && m != nil && m.Reached && d.State != "stopped" && d.State != "connected"
 	switch {
-	case d.Certificate == "missing" || d.Certificate == "invalid":
-		return silently(problem.ToolCommand("qdevice", "add", host, "--if-missing"), "its certificate is %s", d.Certificate)
-	case d.Certificate == "foreign":
-		return silently(again, "its certificate is not from %s, which has other certificates by now", host)
+	case usesTLS && (d.Certificate == "missing" || d.Certificate == "invalid"):
+		return silently(repair, "its certificate is %s", d.Certificate)
+	case usesTLS && d.Certificate == "foreign" && arbiter.Authority == "":
+		return untrusted(repair,
+			"%s has lost the certificate authority that signed its certificate, as after a reinstallation", host)
+	case usesTLS && d.Certificate == "foreign":
+		return untrusted(repair,
+			"%s has a new certificate authority (%s), as after a reinstallation; the node trusts the old one (%s)",
+			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
+	case failsHandshake && arbiterErr != nil:
+		login := NodeProblem(host, arbiterErr)
+		return untrusted("make the login work ("+cmp.Or(login.Advice(), "by SSH")+"), then: "+repair,
+			"corosync-qnetd answers, but the connection fails, as when %s was reinstalled and has a new certificate authority; "+
+				"clusterctl cannot log in there to check: %s", host, login.Message)
+	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
+		return silently(repair, "corosync-qnetd does not run on %s", host)
 	case m != nil && !m.Reached:
 		return silently(fmt.Sprintf("check that corosync-qnetd runs on %s, and that its TCP port is open there", host), "it does not reach corosync-qnetd at %s", host)
 	case d.State == "stopped":

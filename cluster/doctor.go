@@ -36,7 +36,7 @@ type rank int
 const (
 	rankRunning rank = iota // an operation is running, or the login is not root: other faults may only seem to exist
 	rankOpen                // an operation was interrupted
-	rankDisk                // a disk is full
+	rankDisk                // a file system is full or read-only
 	rankFile                // corosync refuses its file, or has none
 	rankKey                 // corosync refuses its key, or the key differs
 	rankNetwork             // packets do not arrive
@@ -50,11 +50,16 @@ const (
 // Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
 // most likely cause comes first. Problems that follow from a cause become its evidence. The
 // result is empty if nothing is wrong.
-func Diagnose(v *View) []Cause {
-	d := &diagnosis{v: v, conf: v.effectiveConfig(), status: NewStatus(v), parts: partitions(v)}
+func Diagnose(v *View) []Cause { return diagnose(v, followUp{}) }
+
+func diagnose(v *View, asked followUp) []Cause {
+	d := &diagnosis{v: v, asked: asked, conf: v.effectiveConfig(), status: NewStatus(v), parts: partitions(v)}
 	for _, rule := range []func(*diagnosis){
+		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
 		(*diagnosis).findLoginFaults, (*diagnosis).findReinstalled, (*diagnosis).findHeldNodes, (*diagnosis).findOpenOperations, (*diagnosis).findFullDisks, (*diagnosis).findKeyFaults, (*diagnosis).findBadFiles,
+		(*diagnosis).findPathFaults,
 		(*diagnosis).findFirewalls, (*diagnosis).findInterfaceFaults, (*diagnosis).findNameFaults, (*diagnosis).oldAddresses,
+		(*diagnosis).findBootFaults,
 		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults, (*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
 	} {
 		rule(d)
@@ -82,12 +87,15 @@ func (c Cause) WithCommands(complete CompleteCommand) Cause {
 // one subject.
 type diagnosis struct {
 	v      *View
+	asked  followUp
 	conf   corosyncconf.Config
 	status *Status
 	parts  []*partition
 	causes []*Cause
 
 	mendable *Problems // the errors with which PlanMend refuses; nil: not tried yet
+
+	overwritten []string // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
 }
 
 // add adds a cause for a node. If n is nil, the cause concerns the whole cluster.
@@ -228,7 +236,7 @@ func (d *diagnosis) causeOfProblem(p Problem) *Cause {
 // runs. If a member has a different file under the same version, the file that most nodes
 // have is used.
 func (d *diagnosis) fixBySync(c *Cause, n *ViewNode) {
-	if len(d.parts) == 0 || !d.parts[0].isQuorate() {
+	if len(d.parts) == 0 || !d.parts[0].isQuorate() || len(d.overwritten) > 0 {
 		return
 	}
 	f := fix{verb: fixSync}

@@ -44,7 +44,7 @@ func (d *diagnosis) findBadFiles() {
 				break // further checks need a file that the parser accepts
 			}
 		}
-		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists && n.Facts.UID == 0 && n.Facts.FreeKB["/var/lib"] >= minFree && !d.hasCause(rankKey, n) {
+		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists && n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
 			d.addRefusedFile(n, CodeConfigInvalid, s.Test[0], "corosync -t there says what is wrong").addEvidence(d.testOutput(s)...)
 		}
 	})
@@ -146,6 +146,9 @@ func (d *diagnosis) findOtherVersions() {
 	var pending []string
 	runs := d.status.Cluster.ConfigVersion
 	d.eachExamined(func(n *ViewNode, s *Signs) {
+		if slices.Contains(d.overwritten, n.Name) {
+			return
+		}
 		verdict := files.verdict(n.Facts)
 		if verdict == filePending {
 			pending = append(pending, n.Name)

@@ -17,11 +17,15 @@ import (
 
 // addressOnLink is the address of the node on a link, as the node itself resolves it.
 func (n *ViewNode) addressOnLink(link int) (netip.Addr, bool) {
-	text := n.Conf.Addrs[link]
+	return resolveOn(n.Facts, n.Conf.Addrs[link])
+}
+
+// resolveOn is the address that a ring address stands for on a node.
+func resolveOn(f *Facts, text string) (netip.Addr, bool) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return a.Unmap().WithZone(""), true
 	}
-	if all := n.Facts.Resolved[text]; len(all) > 0 {
+	if all := f.Resolved[text]; len(all) > 0 {
 		return all[0].Unmap(), true
 	}
 	return netip.Addr{}, false
@@ -62,7 +66,7 @@ func (d *diagnosis) findInterfaceFaults() {
 		said[key{code, n.Name}] = c
 		return c
 	}
-	mtus := map[int]map[int][]string{}
+	working := map[int][]linkInterface{}
 	d.eachExamined(func(n *ViewNode, s *Signs) {
 		for _, link := range d.conf.Links() {
 			a, ok := n.addressOnLink(link)
@@ -115,14 +119,11 @@ func (d *diagnosis) findInterfaceFaults() {
 			case !i.Carrier:
 				add(CodeNoCarrier, n, link, "look after the cable, or the switch port or bridge that it ends in"+d.moveLink(n, link), "its interface %s, with %s, has no carrier", i.Name, a)
 			default:
-				if mtus[link] == nil {
-					mtus[link] = map[int][]string{}
-				}
-				mtus[link][i.MTU] = append(mtus[link][i.MTU], n.Name)
+				working[link] = append(working[link], linkInterface{n, i, configuredInterface(s, i.Name)})
 			}
 		}
 	})
-	d.findMTUFaults(mtus)
+	d.findMTUFaults(working)
 }
 
 // moveLink is the second half of a remedy. It says how a node can keep its present address
@@ -151,46 +152,14 @@ func (d *diagnosis) isPluggedIn(link int) bool {
 	return found
 }
 
-// findMTUFaults finds links whose interfaces have different MTUs, and nodes whose log says
-// that packets as large as the MTU do not arrive.
-func (d *diagnosis) findMTUFaults(mtus map[int]map[int][]string) {
-	for _, link := range d.conf.Links() {
-		if len(mtus[link]) < 2 {
-			continue
-		}
-		least, most := 0, 0
-		for mtu, names := range mtus[link] {
-			if least == 0 || len(names) < len(mtus[link][least]) || len(names) == len(mtus[link][least]) && mtu < least {
-				least = mtu
-			}
-			if len(names) > len(mtus[link][most]) || len(names) == len(mtus[link][most]) && mtu > most {
-				most = mtu
-			}
-		}
-		for _, name := range mtus[link][least] {
-			n := d.v.node(name)
-			c := d.add(rankNetwork, CodeMTU, n, "set the same MTU on every node, and on what is between them", "link %d: the MTU of its interface is %d, that of the others %d", link, least, most).
-				asWarning().explaining(CodeLinkDown)
-			if a, ok := n.addressOnLink(link); ok {
-				c.command = n.commandOnNode(ssh.Quote("ip", "link", "set", n.Facts.Signs.OnLink(a).Name, "mtu", strconv.Itoa(most)))
-			}
-		}
-	}
-	d.eachExamined(func(n *ViewNode, s *Signs) {
-		if lines := lastLogLines(s, "possible MTU misconfiguration"); len(lines) > 0 && !d.hasCause(rankNetwork, n) {
-			d.add(rankNetwork, CodeMTU, nil, "set the MTU of the interfaces to what the network carries, or totem.knet_mtu",
-				"packets as large as the interfaces send do not get through").addEvidence(n.Name + ": " + lines[0]).asWarning()
-		}
-	})
-}
-
 // findFirewalls finds packet filters that block links which are down.
 func (d *diagnosis) findFirewalls() {
 	d.eachExamined(func(n *ViewNode, s *Signs) {
 		for _, f := range s.Filter {
 			for _, link := range d.conf.Links() {
 				p := node.LinkPort(d.conf, link)
-				if !f.Blocks(p) || !d.hasLinkDown(n, link) {
+				a, known := n.addressOnLink(link)
+				if known && !f.AppliesTo(a) || !f.Blocks(p) || !d.hasLinkDown(n, link) {
 					continue
 				}
 				way := "incoming"
@@ -198,7 +167,7 @@ func (d *diagnosis) findFirewalls() {
 					way = "outgoing"
 				}
 				device := ""
-				if a, ok := n.addressOnLink(link); ok && s.OnLink(a) != nil {
+				if known && s.OnLink(a) != nil {
 					device = s.OnLink(a).Name
 				}
 				from, to := node.PortsToOpen(p)

@@ -67,6 +67,7 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 		}
 		away = append(away, n.Name)
 		if n.Facts != nil && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
+			!d.hasOutdatedClusterFile() &&
 			d.v.hasClusterFile(n.Facts) && !d.hasCause(rankFile, n) && !d.hasCause(rankKey, n) && !d.hasCause(rankDisk, n) {
 			startable = append(startable, n.Name)
 		}

@@ -67,19 +67,6 @@ func (d *diagnosis) findOpenOperations() {
 	}
 }
 
-func (d *diagnosis) findFullDisks() {
-	d.eachExamined(func(n *ViewNode, s *Signs) {
-		for _, path := range []string{"/etc", "/var/lib"} {
-			if free, known := n.Facts.FreeKB[path]; known && free < minFree {
-				c := d.add(rankDisk, CodeDiskFull, n, "make room there, at least "+strconv.Itoa(minFree/1024)+" MiB; du -xm / | sort -n | tail shows what takes it", "the disk is full").
-					addEvidence(fmt.Sprintf("df: %s has %d KiB left", path, free)).explaining(notThere...).explaining(CodeConfigInvalid, CodeConfigDrift)
-				c.addEvidence(lastLogLines(s, "No space left")...)
-				return
-			}
-		}
-	})
-}
-
 // hasCause tells whether a cause of that rank concerns the node.
 func (d *diagnosis) hasCause(r rank, n *ViewNode) bool {
 	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == r && slices.Contains(c.nodes, n.Name) })
@@ -190,15 +177,9 @@ func (n *ViewNode) seesNobodyElse() bool {
 	return n.isActive() && n.Facts.Runtime.Err == nil && len(n.Facts.Runtime.Quorum.Members) == 1
 }
 
-// findUnitFaults finds services that are masked, stopped, failed or disabled. It runs after
+// findUnitFaults finds services that are masked, stopped or failed. It runs after
 // the rules that find the deeper reasons why a node does not start.
 func (d *diagnosis) findUnitFaults() {
-	enabled := 0
-	d.eachExamined(func(n *ViewNode, _ *Signs) {
-		if n.Facts.Units["corosync"].Enabled {
-			enabled++
-		}
-	})
 	d.eachExamined(func(n *ViewNode, s *Signs) {
 		u := n.Facts.Units["corosync"]
 		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n)
@@ -217,15 +198,41 @@ func (d *diagnosis) findUnitFaults() {
 				c.addEvidence(line.String())
 			}
 			d.fixByStart(c, n)
+		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
 		case n.isActive() && n.Facts.Runtime.Err != nil && !n.lacksProvider():
 			d.add(rankHung, CodeHung, n, "its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+n.commandOnNode("systemctl restart corosync"), "corosync runs and does not answer").
 				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...)
 		}
-		if !u.Masked && !u.Enabled && u.Loaded && enabled > 0 {
-			d.add(rankRisk, CodeDisabled, n, "let it start at boot, as on the other nodes", "corosync does not start when it boots").asWarning().
-				fixedByCommand(d.v, fix{verb: fixEnable, nodes: []string{n.Name}})
+	})
+}
+
+// findBootFaults finds nodes that differ from the others in whether corosync starts at boot.
+// Many clusters disable it on purpose, so that a fenced node does not rejoin. So --fix
+// enables it only where most nodes have it enabled.
+func (d *diagnosis) findBootFaults() {
+	var enabled, disabled []string
+	d.eachExamined(func(n *ViewNode, _ *Signs) {
+		switch u := n.Facts.Units["corosync"]; {
+		case u.Enabled:
+			enabled = append(enabled, n.Name)
+		case u.Loaded && !u.Masked:
+			disabled = append(disabled, n.Name)
 		}
 	})
+	switch {
+	case len(enabled) == 0 || len(disabled) == 0:
+	case 2*len(enabled) > len(d.conf.Nodes):
+		for _, name := range disabled {
+			d.add(rankRisk, CodeDisabled, d.v.node(name), "let it start at boot, as on the other nodes",
+				"corosync does not start when it boots").
+				asWarning().fixedByCommand(d.v, fix{verb: fixEnable, nodes: []string{name}})
+		}
+	default:
+		remedy := "if it is disabled on purpose: " + problem.ToolCommand(append([]string{"disable"}, enabled...)...) +
+			"; if not: " + problem.ToolCommand(append([]string{"enable"}, disabled...)...)
+		d.add(rankRisk, CodeDisabled, nil, remedy, "corosync starts at boot on %s, but not on %s",
+			problem.AndList(enabled), problem.AndList(disabled)).asWarning()
+	}
 }
 
 func orNothing(head, text string) string {
@@ -237,7 +244,7 @@ func orNothing(head, text string) string {
 
 // fixByStart makes --fix start a node, if the node has the cluster's file.
 func (d *diagnosis) fixByStart(c *Cause, n *ViewNode) {
-	if d.v.hasClusterFile(n.Facts) {
+	if d.v.hasClusterFile(n.Facts) && !d.hasOutdatedClusterFile() {
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: []string{n.Name}})
 	}
 }
@@ -257,8 +264,14 @@ func (d *diagnosis) findDeviceFaults() {
 				command = n.commandOnNode("systemctl start corosync-qdevice")
 		}
 		if n.isActive() && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
-			p := n.deviceProblem(n.deviceNode(signs.Device, nil), signs.Device, d.conf.Quorum.Device.Host)
-			d.add(rankHung, CodeDevice, n, p.Advice(), "%s", p.Message).explaining(CodeDeviceSilent)
+			p := deviceProblem(d.v, n, signs.Device, d.asked.arbiter, d.asked.arbiterErr)
+			c := d.add(rankHung, CodeDevice, n, p.Advice(), "%s", p.Message).explaining(CodeDeviceSilent)
+			if p.Code == problem.CodeCertificate {
+				c.Code = p.Code
+			}
+			if repair := repairDeviceCommand(d.v, d.asked.arbiter); c.remedy == repair {
+				c.remedy, c.command = "get new certificates from the arbiter, and start the daemons with them", repair
+			}
 		}
 	})
 	if len(d.parts) == 0 {

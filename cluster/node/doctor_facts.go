@@ -28,6 +28,38 @@ type Signs struct {
 	KeyTime    time.Time     // when the authkey was changed
 	Kept       [][]byte      // earlier contents of corosync.conf, newest first
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
+
+	FileSystems    []FileSystem // those that corosync and clusterctl write to
+	InterfacesFile []byte       // the content of InterfacesPath; nil: neither ifupdown nor ifupdown2 reads one
+}
+
+// FileSystem is the file system that holds a directory.
+type FileSystem struct {
+	Directory  string
+	Mount      string
+	IsForLog   bool // the directory is that of corosync's log file
+	ReadOnly   bool // root cannot write to the directory
+	FreeKB     int64
+	FreeInodes int64 // -1: it has no fixed number of inodes
+}
+
+// parseFileSystem reads the output of file_system in script/doctor.sh.
+func parseFileSystem(out string) (FileSystem, bool) {
+	lines := strings.Split(out, "\n")
+	if len(lines) != 5 { // purpose, directory, access, and two lines of df
+		return FileSystem{}, false
+	}
+	fs := FileSystem{IsForLog: lines[0] == "log", Directory: lines[1], ReadOnly: lines[2] == "read-only", FreeInodes: -1}
+	fields := strings.Fields(lines[4])
+	if len(fields) < 4 {
+		return fs, false
+	}
+	if total, _ := strconv.ParseInt(fields[1], 10, 64); total > 0 {
+		fs.FreeInodes, _ = strconv.ParseInt(fields[2], 10, 64)
+	}
+	free, err := strconv.ParseInt(fields[0], 10, 64)
+	fs.FreeKB, fs.Mount = free, strings.Join(fields[3:], " ")
+	return fs, err == nil
 }
 
 // LogLine is one line of a log.
@@ -45,6 +77,7 @@ type Interface struct {
 	Up      bool // the interface is enabled
 	Carrier bool // the interface has a carrier, such as a connected cable
 	MTU     int
+	MAC     string // "": it is no Ethernet interface
 	Addrs   []netip.Prefix
 }
 
@@ -81,6 +114,12 @@ func parseSigns(sec map[string]Section) *Signs {
 		changed, _ := strconv.ParseInt(f[3], 10, 64)
 		s.KeyTime = time.Unix(changed, 0)
 	}
+	for i := 0; len(sec[fmt.Sprintf("space:%d", i)].Out) > 0; i++ {
+		if fs, ok := parseFileSystem(string(sec[fmt.Sprintf("space:%d", i)].Out)); ok {
+			s.FileSystems = append(s.FileSystems, fs)
+		}
+	}
+	s.InterfacesFile = slices.Clone(sec["interfacesfile"].Out)
 	for i := range 6 {
 		if k, ok := sec[fmt.Sprintf("kept:%d", i)]; ok && k.status == 0 {
 			s.Kept = append(s.Kept, slices.Clone(k.Out)) // the copy lets go of the rest of the answer in memory
@@ -151,6 +190,9 @@ func parseInterfaces(links, addrs string) []Interface {
 		i := Interface{Name: name, Up: slices.Contains(flags, "UP"), Carrier: slices.Contains(flags, "LOWER_UP")}
 		if at := slices.Index(fields, "mtu"); at > 0 && at+1 < len(fields) {
 			i.MTU, _ = strconv.Atoi(fields[at+1])
+		}
+		if at := slices.Index(fields, "link/ether"); at > 0 && at+1 < len(fields) {
+			i.MAC = fields[at+1]
 		}
 		all = append(all, i)
 	}

@@ -225,3 +225,20 @@ func TestNoSignsWithoutAnExamination(t *testing.T) {
 		t.Errorf("%v, %v", f.Signs, err)
 	}
 }
+
+// Some file systems, such as Btrfs, have no fixed number of inodes, and report 0 free ones.
+func TestSignsOfFileSystems(t *testing.T) {
+	const head = "  Avail Inodes IFree Mounted on\n"
+	s := examined(t,
+		"space:0", "state\n/dev/shm\nwritable\n"+head+"0 409600 409583 /dev/shm",
+		"space:1", "state\n/run\nwritable\n",
+		"space:2", "log\n/var/log/my logs\nread-only\n"+head+"129276 0 0 /var/log/my logs",
+	)
+	want := []node.FileSystem{
+		{Directory: "/dev/shm", Mount: "/dev/shm", FreeInodes: 409583},
+		{Directory: "/var/log/my logs", Mount: "/var/log/my logs", IsForLog: true, ReadOnly: true, FreeKB: 129276, FreeInodes: -1},
+	}
+	if diff := cmp.Diff(want, s.FileSystems); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

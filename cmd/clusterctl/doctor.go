@@ -73,12 +73,13 @@ func (a *app) examineNodes(ctx context.Context) (*cluster.Connector, *cluster.Vi
 func (a *app) diagnose(ctx context.Context) error {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
-	_, v, nodes, err := a.examineNodes(ctx)
+	conn, v, nodes, err := a.examineNodes(ctx)
 	if err != nil {
 		return err
 	}
+	causes := conn.Diagnose(ctx, v, nodes)
 	cluster.CloseAll(nodes)
-	return a.printCauses(cluster.Diagnose(v))
+	return a.printCauses(causes)
 }
 
 // printCauses prints causes. If there are any, it returns the error for exit code 3.
@@ -150,7 +151,7 @@ func (a *app) fixCauses(ctx context.Context, examine examineFunc) error {
 		if err != nil {
 			return err
 		}
-		causes := cluster.Diagnose(v)
+		causes := conn.Diagnose(ctx, v, nodes)
 		i := slices.IndexFunc(causes, func(c cluster.Cause) bool {
 			return c.Fixable() && !slices.Contains(seen, string(c.Code)+c.Command)
 		})

@@ -13,6 +13,30 @@ run ifaces ip -o link show
 run ifaddrs ip -o addr show
 filter
 run keystat stat -Lc '%a %U %s %Y' /etc/corosync/authkey
+! command -v ifup >/dev/null || file interfacesfile /etc/network/interfaces
+# file_system PURPOSE DIRECTORY: the free space and inodes where a directory is, or would be made.
+file_systems=0
+file_system() {
+  local existing=$2 access=writable usage
+  while [ ! -d "$existing/" ]; do
+    existing=${existing%/*}
+  done
+  [ -w "$existing/" ] || [ "$EUID" != 0 ] || access=read-only
+  usage=$(timeout 5 df -k --output=avail,itotal,iavail,target "$existing/" 2>/dev/null </dev/null)
+  put "space:$((file_systems++))" 0 "$1"$'\n'"$2"$'\n'"$access"$'\n'"$usage"
+}
+# corosync's own come first, because each file system is reported only once.
+for directory in /dev/shm /run /var/lib/corosync /etc/corosync /var/lib/clusterctl; do
+  file_system state "$directory"
+done
+log_file='' logs_to_file=''
+while read -r key value; do
+  case $key$value in
+  logfile:/*) log_file=$value ;;
+  to_logfile:yes) logs_to_file=1 ;;
+  esac
+done 2>/dev/null </etc/corosync/corosync.conf
+[ -z "$log_file" ] || [ -z "$logs_to_file" ] || file_system log "${log_file%/*}"
 # Names of nodes, by which corosync finds its own.
 set --
 while read -r key value; do

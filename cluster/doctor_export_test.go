@@ -1,0 +1,13 @@
+package cluster
+
+// DiagnoseWithArbiter is Diagnose with what the arbiter says, or with the reason why it says nothing.
+func DiagnoseWithArbiter(v *View, arbiter *Arbiter, err error) []Cause {
+	return diagnose(v, followUp{arbiter: arbiter, arbiterErr: err})
+}
+
+// DiagnoseWithPaths is Diagnose with what script/paths.sh prints on one node.
+func DiagnoseWithPaths(v *View, name, answer string) ([]Cause, error) {
+	paths := lostPaths(v)[name]
+	err := parsePaths([]byte(answer), paths)
+	return diagnose(v, followUp{paths: paths}), err
+}

@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/node"
+)
+
+// followUp has the answers to what doctor asks only after it has seen a symptom.
+type followUp struct {
+	arbiter    *Arbiter    // nil: it was not asked, or does not answer
+	arbiterErr error       // why it does not answer
+	paths      []*peerPath // from nodes to the peers that they have lost
+	lastChange *Entry      // the operation that wrote the corosync.conf that runs, if that was overwritten
+}
+
+// Diagnose is the function Diagnose with follow-up questions. It asks the arbiter if the quorum device
+// does not vote, and reads the routes and ARP entries of nodes that have lost a peer. nodes are the
+// connected nodes of v.
+func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]Node) []Cause {
+	var asked followUp
+	var wg sync.WaitGroup
+	if v.hasDevice() && !v.hasDeviceVotes() {
+		wg.Go(func() { asked.arbiter, asked.arbiterErr = c.lookAtArbiter(ctx, v.arbiterTarget()) })
+	}
+	asked.paths = readLostPaths(ctx, v, nodes)
+	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {
+		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
+	}
+	wg.Wait()
+	return diagnose(v, asked)
+}
+
+// findChangeTo returns the operation that activated a config_version, or nil if the node's journal
+// does not have it.
+func findChangeTo(ctx context.Context, n Node, version uint64) *node.Entry {
+	past, _ := n.Past(ctx) // it is only evidence
+	activates := func(s Step) bool { return s.Do.Want != nil && s.Do.Want.Version == version && s.Do.HasOp(OpReload) }
+	for _, p := range past {
+		if p.Entry.Plan != nil && slices.ContainsFunc(p.Entry.Plan.Steps, activates) {
+			return &p.Entry
+		}
+	}
+	return nil
+}
