@@ -111,7 +111,7 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 			v := running(t, 3, 3, nil).patient(t)
 			for i, n := range v.Nodes {
 				s := n.Facts.Signs
-				s.Interfaces[0].MTU = tt.running[i]
+				s.Interfaces[0].MTU, s.HasIfupdown2 = tt.running[i], true
 				if tt.file[i] != absent {
 					s.InterfacesFile = []byte("auto eth0\niface eth0 inet manual\n")
 				}
@@ -122,6 +122,15 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 			wantCause(t, cluster.Diagnose(v), cluster.CodeMTU, tt.command, tt.says)
 		})
 	}
+}
+
+// ifupdown cannot change an interface that is in use, so net set would refuse.
+func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
+	v := running(t, 3, 3, nil).patient(t)
+	s := v.Nodes[2].Facts.Signs
+	s.Interfaces[0].MTU, s.InterfacesFile = 1400, []byte("iface eth0 inet manual\n\tmtu 1400\n")
+	wantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "ssh root@n3 ip link set eth0 mtu 1500",
+		`write "mtu 1500" for eth0 into /etc/network/interfaces`)
 }
 
 // n1 does not reach n3, whose MAC address ends in 03.

@@ -67,7 +67,7 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 	})
 }
 
-// addWrongMTU adds the cause that an interface does not have the MTU want. The command leaves the
+// addWrongMTU adds the cause that an interface does not have the MTU want. The remedy leaves the
 // interface and the node's interfaces file in agreement.
 func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	n, name := i.node, i.running.Name
@@ -81,7 +81,10 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	switch {
 	case i.configured == nil:
 		c.remedy += "; the command lasts until a reboot, so also set it in the node's network configuration"
-	case i.configuredMTU() != want:
+	case i.configuredMTU() == want:
+	case !n.Facts.Signs.HasIfupdown2: // net set would refuse
+		c.remedy += fmt.Sprintf(`; the command lasts until a reboot, so also write "mtu %d" for %s into %s`, want, name, InterfacesPath)
+	default:
 		c.command = problem.ToolCommand("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
 	}
 }

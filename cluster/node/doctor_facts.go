@@ -31,6 +31,7 @@ type Signs struct {
 
 	FileSystems    []FileSystem // those that corosync and clusterctl write to
 	InterfacesFile []byte       // the content of InterfacesPath; nil: neither ifupdown nor ifupdown2 reads one
+	HasIfupdown2   bool         // it can change an interface that is in use
 }
 
 // FileSystem is the file system that holds a directory.
@@ -119,7 +120,7 @@ func parseSigns(sec map[string]Section) *Signs {
 			s.FileSystems = append(s.FileSystems, fs)
 		}
 	}
-	s.InterfacesFile = slices.Clone(sec["interfacesfile"].Out)
+	s.InterfacesFile, s.HasIfupdown2 = slices.Clone(sec["interfacesfile"].Out), len(sec["ifreload"].Out) > 0
 	for i := range 6 {
 		if k, ok := sec[fmt.Sprintf("kept:%d", i)]; ok && k.status == 0 {
 			s.Kept = append(s.Kept, slices.Clone(k.Out)) // the copy lets go of the rest of the answer in memory

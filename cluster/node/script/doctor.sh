@@ -14,6 +14,7 @@ run ifaddrs ip -o addr show
 filter
 run keystat stat -Lc '%a %U %s %Y' /etc/corosync/authkey
 ! command -v ifup >/dev/null || file interfacesfile /etc/network/interfaces
+put ifreload 0 "$(command -v ifreload)"
 # file_system PURPOSE DIRECTORY: the free space and inodes where a directory is, or would be made.
 file_systems=0
 file_system() {
