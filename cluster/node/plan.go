@@ -80,11 +80,13 @@ type Seen struct {
 	Quorate bool   `json:"quorate"`
 	Members []ID   `json:"-"`                 // the members that it sees, sorted; not in the journal, where the lists of all nodes would be long
 	Machine string `json:"machine,omitempty"` // the machine id, which identifies the node later
+
+	Baseline *Baseline `json:"baseline,omitempty"` // nil in the journals of older versions
 }
 
 // SeenState returns the state of the node that a plan relies on.
 func (f *Facts) SeenState() Seen {
-	s := Seen{Conf: f.Conf.Hash, Key: f.Key.Hash, Machine: f.Machine}
+	s := Seen{Conf: f.Conf.Hash, Key: f.Key.Hash, Machine: f.Machine, Baseline: f.baseline()}
 	if rt := f.Runtime; rt != nil && rt.Err == nil {
 		s.Active, s.Quorate = true, rt.Quorum.Quorate
 		s.Version, _ = rt.Cmap.Uint("totem.config_version")

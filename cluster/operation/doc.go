@@ -5,7 +5,8 @@
 //
 // The journal of each node has the plan with all its undo acts, what was done there, and the
 // files from before. So an operation can be resumed or undone from any machine. An Operation
-// has what the journals say about one operation. A journal reserves space, so a rollback works on a full disk.
+// has what the journals say about one operation. A journal reserves space for its own notes.
+// Putting a file back needs more, so a full disk can stop a rollback.
 //
 //	exec.go run_*.go       carry a plan out: lock, journal, guards, steps
 //	run_steps.go           one step after the other, and what happens if one fails
@@ -15,6 +16,7 @@
 //	undo.go                roll a plan back
 //	undo_decide.go         decide what a rollback does, from what the nodes report
 //	undo_last_resort.go    say how to give up if a rollback needs a dead node
+//	restored*.go           check after a rollback that the cluster is as it was
 //	sighting.go            what the nodes report at one moment
 //	operation.go agreed.go what the journals say of an operation
 package operation

@@ -25,7 +25,8 @@ type Executor struct {
 	// User and Host are the person and the machine that run clusterctl. The lock
 	// and the journal name them.
 	User, Host string
-	// Grace is how long a rollback waits for a lost node. 0 means 30 s.
+	// Grace is how long a rollback waits for a lost node, and at its end for members, links
+	// and quorum to return. 0 means 30 s.
 	Grace time.Duration
 	// Patience is how long Resume and Undo wait for locks that the interrupted run
 	// still holds. 0 means 45 s, which is longer than a shell waits for its client.
@@ -120,8 +121,9 @@ type run struct {
 // Run carries plan out on nodes, which must contain every node of the plan. If it
 // returns nil, every step was carried out and verified.
 //
-// With *UndoneError, the operation failed and was rolled back. With
-// *UnfinishedOpError, it could not be rolled back everywhere. With any other error
+// With *UndoneError, the operation failed and was rolled back, and the nodes were seen to be
+// as before. With *UnfinishedOpError, it could not be rolled back everywhere, or the
+// cluster is not as it was in spite of the rollback. With any other error
 // nothing was changed, unless the error says that another clusterctl has ended the
 // operation.
 func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
@@ -202,7 +204,7 @@ func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]n
 // and then decides by what their journals say. It can be repeated.
 //
 // Problems with CodeFinished mean that the operation was already complete. Undo has
-// then only closed its journal.
+// then only closed its journal. With *UnfinishedOpError, the cluster is not as it was.
 func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]node.Node) error {
 	r, op, err := x.reopen(ctx, op, nodes)
 	if err != nil {
@@ -217,7 +219,10 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 	}
 	owed := op.owedNodes()
 	if owed != nil && len(owed) == 0 { // only its journal is still open
-		return r.endJournal(ctx, node.Undone, nil)
+		if err := r.newUndoing(op.lastBegun(), owed).finish(ctx); err != nil {
+			return r.failedUndoError(ctx, err, op.Stood())
+		}
+		return nil
 	}
 	if err := r.loadBlobs(ctx); err != nil {
 		return err
@@ -262,6 +267,8 @@ func (x *Executor) newRun(e node.Entry, nodes map[string]node.Node) *run {
 
 func (r *run) unfinishedError(cause, undo error, stood string) error {
 	e := &UnfinishedOpError{ID: r.entry.ID, Node: r.names()[0], Cause: cause, Undo: undo, Stood: stood}
+	isOther := func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored }
+	e.NotRestored = undo != nil && !slices.ContainsFunc(problem.ProblemsOf(undo), isOther)
 	for _, name := range r.names() {
 		if r.nodes[name] != nil {
 			e.Node = name

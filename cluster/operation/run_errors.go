@@ -8,16 +8,24 @@ import (
 )
 
 // UnfinishedOpError reports that an operation stopped midway and could not be
-// rolled back on every node. The nodes keep the journal of the operation.
+// rolled back on every node. The nodes keep the journal of the operation, unless
+// NotRestored is set.
 type UnfinishedOpError struct {
 	ID    string
 	Node  string // a node that took part, for the option -H
 	Cause error  // why the operation stopped
 	Undo  error  // why the rollback failed; nil if it was not tried
 	Stood string // the milestone that the rollback kept, see Step.Stands; "": none
+
+	// NotRestored is set if the rollback ran to its end, but the cluster is not as it was. Undo
+	// then lists what differs, with remedies. The operation no longer blocks other changes.
+	NotRestored bool
 }
 
 func (e *UnfinishedOpError) Error() string {
+	if e.NotRestored {
+		return fmt.Sprintf("%v\nthe rollback has not restored the cluster: %v", e.Cause, e.Undo)
+	}
 	s := fmt.Sprintf("stopped midway: %v", e.Cause)
 	if e.Undo != nil {
 		s += fmt.Sprintf("\nnot undone everywhere: %v", e.Undo)
@@ -39,7 +47,7 @@ func (e *UnfinishedOpError) Problems() problem.Problems {
 }
 
 // UndoneError reports that an operation failed and was rolled back, to its last
-// milestone if it had reached one.
+// milestone if it had reached one. The nodes were read afterwards, and are as they were.
 type UndoneError struct {
 	Cause error
 	Stood string // the milestone that the rollback kept, see Step.Stands; "": everything was rolled back

@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -58,6 +59,21 @@ func (s sighting) quorumStatus(node string) quorum.Status {
 		return rt.Quorum
 	}
 	return quorum.Status{}
+}
+
+// checkAnswered returns an error for the first of the nodes whose corosync runs, but did not answer.
+func (s sighting) checkAnswered(nodes []string) error {
+	for _, name := range nodes {
+		if rt := s[name].rt; rt != nil && rt.Err != nil {
+			return noAnswer(name, rt.Err)
+		}
+	}
+	return nil
+}
+
+func noAnswer(name string, why error) error {
+	return &problem.NodeError{Node: name, Code: problem.CodeNoAnswer, Remedy: "check the load there, and journalctl -u corosync",
+		Err: fmt.Errorf("corosync did not answer, so its quorum is unknown: %w", why)}
 }
 
 func (s sighting) isRunning(node string) bool { return s[node].rt != nil }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ import (
 // A node that does not answer is waited for, and then left out. The others are rolled
 // back without it if it cannot run as a member meanwhile. In any other case that is
 // not safe the rollback stops, and `op undo` continues when the nodes are back.
+//
+// At the end the nodes are compared with their state from before: see restored.go.
 
 // undoing is a run that is being rolled back.
 type undoing struct {
@@ -31,7 +34,8 @@ type undoing struct {
 }
 
 // undoSteps rolls back the steps from index last down to the last milestone
-// (Step.Stands), and then closes the journal. It has a deadline of its own.
+// (Step.Stands), and then closes the journal. It has a deadline of its own. It returns nil
+// only if it has seen that the cluster is as it was.
 //
 // If late is not nil, the other nodes were rolled back before, and only these nodes
 // get back their files. Corosync is not started on them, since the cluster may have a
@@ -44,16 +48,7 @@ func (r *run) undoSteps(ctx context.Context, last int, late []string) error {
 	first, _ := plan.FirstToUndo(last)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoLimit(plan.Steps[first:last+1], r.moreTime()))
 	defer cancel()
-	u := &undoing{run: r, grace: r.Grace, undoState: undoState{plan: plan, last: last, logs: r.logs, late: late, leftOut: map[string]bool{}}}
-	if u.grace == 0 {
-		u.grace = 30 * time.Second
-	}
-	u.grace += plan.TrialTime()
-	if r.logs != nil {
-		for _, name := range r.unreadNodes() {
-			u.leftOut[name] = true
-		}
-	}
+	u := r.newUndoing(last, late)
 	for i := last; i >= first; i-- {
 		ended := r.report("undo: " + plan.Steps[i].What)
 		err := u.undoStep(ctx, plan.Steps[i])
@@ -66,10 +61,44 @@ func (r *run) undoSteps(ctx context.Context, last int, late []string) error {
 	if err := u.checkLostNodes(seen); err != nil { // a member was not rolled back, so the journal stays open
 		return u.withLostNodes(err)
 	}
-	for _, name := range u.stoppedMembers(seen) {
-		r.warn(name + ": corosync does not run there; " + problem.ToolCommand("start", name))
+	return u.finish(ctx)
+}
+
+func (r *run) newUndoing(last int, late []string) *undoing {
+	plan := r.entry.Plan
+	state := undoState{plan: plan, last: last, logs: r.logs, late: late, leftOut: map[string]bool{}}
+	u := &undoing{run: r, grace: r.grace() + plan.TrialTime(), undoState: state}
+	if r.logs != nil {
+		for _, name := range r.unreadNodes() {
+			u.leftOut[name] = true
+		}
 	}
-	return u.withLostNodes(r.endJournal(ctx, node.Undone, u.leftOut))
+	return u
+}
+
+// grace returns Executor.Grace, or its default.
+func (r *run) grace() time.Duration { return cmp.Or(r.Grace, 30*time.Second) }
+
+// finish compares the nodes with their state from before, and closes the journal. It closes the
+// journal also if they differ: there is nothing left to undo, and an open operation would block
+// the commands that repair the cluster.
+func (u *undoing) finish(ctx context.Context) error {
+	differences := u.findDifferences(ctx)
+	if err := u.run.endJournal(ctx, node.Undone, u.leftOut); err != nil || len(u.lost) > 0 {
+		return u.withLostNodes(node.JoinErrors(err, differences.Err()))
+	}
+	for _, name := range withoutNames(u.plan.NodeNames(), u.presentNodes()) {
+		differences.Add(problem.CodeNotRestored, name, u.howToRollBackLater(name), "it does not answer, so it was not rolled back")
+	}
+	return differences.Err()
+}
+
+func (u *undoing) howToRollBackLater(name string) string {
+	remedy := "when it is back: " + problem.ToolCommand("op", "undo", u.run.entry.ID)
+	if was := u.plan.Seen[name]; was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster {
+		remedy += "; if it is dead for good: " + problem.ToolCommand("delnode", "--offline", name)
+	}
+	return remedy
 }
 
 // withLostNodes adds to err the nodes that were lost during the rollback.
@@ -89,6 +118,9 @@ func (u *undoing) undoStep(ctx context.Context, step node.Step) error {
 // actName returns the name of an undo act in the journal.
 func actName(step node.Step, i int) string { return fmt.Sprintf("%s/%d", step.ID, i) }
 
+// errUndoTimeout reports that a rollback has reached its deadline: see undoLimit.
+var errUndoTimeout = errors.New("the rollback has timed out")
+
 // maxLosses is how often an act may lose connections before these nodes are left out.
 const maxLosses = 3
 
@@ -101,6 +133,9 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 	var done []string // nodes that have carried it out
 	for losses := 0; ; {
 		seen := u.lookAtNodes(ctx)
+		if ctx.Err() != nil { // nodes that had no time to answer look as if nothing were left to do there
+			return errUndoTimeout
+		}
 		left := u.remainingAct(name, act, seen)
 		left.Nodes = withoutNames(left.Nodes, done)
 		err := u.checkAct(act, left, seen)
@@ -123,7 +158,7 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 			return err
 		}
 		if !pauseFor(ctx, pollLast) {
-			return err
+			return cmp.Or(err, errUndoTimeout)
 		}
 	}
 }
@@ -213,7 +248,11 @@ func (u *undoing) awaitEffect(ctx context.Context, act node.Act) error {
 		return nil
 	}
 	for {
-		err := u.run.await(ctx, u.remainingWant(*act.Want, u.lookAtNodes(ctx)))
+		seen := u.lookAtNodes(ctx)
+		if ctx.Err() != nil { // without answers, no member would be left to wait for
+			return errUndoTimeout
+		}
+		err := u.run.await(ctx, u.remainingWant(*act.Want, seen))
 		if len(node.LostNodes(err))+len(node.StoppedNodes(err)) == 0 || ctx.Err() != nil {
 			return err
 		}

@@ -195,7 +195,13 @@ func (u *undoState) checkReload(act node.Act, seen sighting) error {
 	if err := seen.checkReloadQuorum(conf, act.Waits, act.Nodes, u.leftOutIDs()); err != nil {
 		return err
 	}
-	if !u.noQuorum && !seen.hasQuorum(act.Nodes...) { // nodes that were started a moment ago may still join
+	if seen.hasQuorum(act.Nodes...) {
+		return nil
+	}
+	if err := seen.checkAnswered(act.Nodes); err != nil { // such a node may have quorum to lose
+		return err
+	}
+	if !u.noQuorum { // nodes that were started a moment ago may still join
 		return errNoQuorum
 	}
 	return nil
@@ -275,15 +281,6 @@ func (u *undoState) leftOutIDs() []node.ID {
 		}
 	}
 	return ids
-}
-
-// stoppedMembers returns the members that ran corosync before the operation, and do not
-// run it now.
-func (u *undoState) stoppedMembers(seen sighting) []string {
-	return slices.DeleteFunc(u.presentNodes(), func(name string) bool {
-		was := u.plan.Seen[name]
-		return !was.Active || was.Version == 0 || !seen.isStopped(name)
-	})
 }
 
 // withoutStart returns ops without those that start a unit.

@@ -25,7 +25,7 @@ func (r *run) failedUndoError(ctx context.Context, err error, stood string) erro
 // isForLackOf reports whether the absence of these nodes explains all of err.
 func isForLackOf(absent []string, err error) bool {
 	return len(absent) > 0 && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
-		return p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
+		return p.Code == problem.CodeNotRestored || p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
 	})
 }
 

@@ -62,6 +62,9 @@ func (a *app) reportError(ctx context.Context, err error) int {
 			verb = "undo"
 		}
 		head = a.withFlags(fmt.Sprintf("operation %s stopped midway; when the cause is fixed: %s", open.ID, proposal("-H", open.Node, "op", verb)))
+		if open.NotRestored {
+			head = "the rollback has ended, but the cluster is not as it was before"
+		}
 		if open.Stood != "" {
 			head = open.Stood + "; " + head
 		}

@@ -30,11 +30,12 @@ type Admin struct {
 	barred map[string]bool // machines that it does not reach
 	cancel context.CancelCauseFunc
 	conns  []*conn
+	saw    map[string]truth // each machine as it was when the admin last read its facts, unless a step has run since
 }
 
 // Admin returns an admin. The number tells admins apart.
 func (w *World) Admin(number int) *Admin {
-	return &Admin{w: w, name: fmt.Sprintf("admin%d", number), number: number, barred: map[string]bool{}}
+	return &Admin{w: w, name: fmt.Sprintf("admin%d", number), number: number, barred: map[string]bool{}, saw: map[string]truth{}}
 }
 
 // Nodes returns connections to all machines, as if all of them had answered.
@@ -345,6 +346,7 @@ func (c *conn) Facts(ctx context.Context, _ []string) (*cluster.Facts, error) {
 		if err := sh.takeStep(10*time.Millisecond, 40*time.Millisecond); err != nil {
 			return nil, err
 		}
+		c.a.saw[c.m.name] = c.m.readTruth()
 		return sh.m.Facts(), nil
 	})
 	f, _ := out.(*cluster.Facts)
@@ -419,6 +421,7 @@ func (c *conn) Do(ctx context.Context, op string, note cluster.Note, ops []clust
 		if err := sh.checkLock(); err != nil {
 			return nil, err
 		}
+		clear(c.a.saw)
 		return nil, sh.runStep(op, note, ops)
 	})
 	return err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
@@ -153,6 +154,8 @@ type player struct {
 	synced bool              // ... and what was left of it was put right by another one
 	undone bool              // ... or taken back at once, all of it
 
+	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
+
 	caughtUp bool // the machines that missed a command have got its files since
 }
 
@@ -205,7 +208,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	for _, f := range s.Faults {
 		w.faults = append(w.faults, &f)
 	}
-	p.missed = map[*Machine]bool{}
+	p.missed, p.plannedFrom = map[*Machine]bool{}, map[string]map[string]truth{}
 	w.trace = &o.Trace
 	if s.Verbose {
 		w.logCallResult = p.logCall
@@ -425,6 +428,7 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 	if err != nil {
 		return fmt.Errorf("refused: %w", err)
 	}
+	p.notePlanned(a, plan)
 	shortenDeadlines(plan)
 	p.spoilPlan(plan)
 	p.mu.Lock()
@@ -446,7 +450,11 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 		}
 		p.Guard(p.before, cmp.Or(string(finalConf(plan)), p.before), steps...)
 	}
-	return newExecutor(a, conn).Run(ctx, plan, nodes)
+	err = newExecutor(a, conn).Run(ctx, plan, nodes)
+	if isError[*cluster.UndoneError](err) {
+		p.judgeUndone(a, a.name, cluster.Stood(err))
+	}
+	return err
 }
 
 // Run makes the admin run a command.
@@ -480,6 +488,12 @@ func shortenDeadlines(p *cluster.Plan) {
 func (p *player) spoilPlan(plan *cluster.Plan) {
 	if p.Broken[NoLook] {
 		plan.Seen = nil
+	}
+	if p.Broken[NoCompare] {
+		for name, was := range plan.Seen {
+			was.Baseline = &node.Baseline{Content: was.Baseline.Content, Enabled: was.Baseline.Enabled, Running: was.Baseline.Running}
+			plan.Seen[name] = was
+		}
 	}
 	for i := range plan.Steps {
 		s := &plan.Steps[i]
@@ -546,6 +560,10 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		if op.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
 			p.done = false // no node had noted the end, and the last step has failed now
 		}
+	}
+	if verb == "undo" && err == nil && op.State != cluster.StateBegun || isError[*cluster.UndoneError](err) {
+		_, planner, _ := op.By()
+		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), op.Stood()))
 	}
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, op.State, op.Step, from, err)
 	return false

@@ -44,6 +44,7 @@ type World struct {
 	trace         *[]Call
 	calls         map[string]int
 	configs       map[string]*config
+	contents      map[string]string
 	entries       map[string]*cluster.Entry
 	rival         func()
 	logCallResult func(*call, error)
@@ -69,13 +70,14 @@ const (
 	NoTest        Defect = "corosync is not asked whether it takes a file"
 	NoUndo        Defect = "nothing is taken back"
 	NoRevive      Defect = "what was stopped is not started again"
+	NoCompare     Defect = "members and links are not compared after a rollback"
 	NoReturn      Defect = "a node does not return from a network that nobody has confirmed"
 )
 
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
-		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoReturn}
+		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn}
 }
 
 // New returns a world of machines without a cluster, for plain tests.
@@ -83,6 +85,7 @@ func New(names ...string) *World {
 	w := &World{
 		rng: rand.New(rand.NewPCG(1, 2)), machines: map[string]*Machine{}, calls: map[string]int{}, Broken: map[Defect]bool{},
 		configs: map[string]*config{}, entries: map[string]*cluster.Entry{}, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		contents: map[string]string{},
 	}
 	for i, name := range names {
 		m := newMachine(w, name, i+1)

@@ -1,0 +1,134 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster"
+)
+
+// truth lists what holds on a machine, as sentences such as "corosync runs". It is read from the
+// simulated world, and not from what clusterctl is told.
+type truth struct {
+	files   []string // a change that stands may have changed these
+	service []string
+	peers   map[string][]string // by the name of another member
+}
+
+func (m *Machine) readTruth() truth {
+	t := truth{peers: map[string][]string{}}
+	if !m.up {
+		return t
+	}
+	for _, path := range []string{cluster.ConfPath, cluster.KeyPath, cluster.InterfacesPath} {
+		text := m.File(path)
+		if path == cluster.ConfPath {
+			text = m.w.contentOf(text)
+		}
+		t.files = append(t.files, fmt.Sprintf("%s is %.8s", path, cluster.Hash([]byte(text))))
+	}
+	if text := m.Published(); text != "" && text == m.File(cluster.ConfPath) && m.corosync != nil {
+		t.files = append(t.files, "/etc/pve has its corosync.conf")
+	}
+	for name, u := range m.units {
+		t.files = append(t.files, fmt.Sprintf("%s is enabled: %v", name, u.enabled))
+		if u.active == "active" {
+			t.service = append(t.service, name+" runs")
+		}
+	}
+	c := m.corosync
+	if c == nil {
+		return t
+	}
+	t.files = append(t.files, fmt.Sprintf("corosync runs with the file %.8s and the key %.8s",
+		cluster.Hash([]byte(m.w.contentOf(c.conf.text))), cluster.Hash([]byte(c.key))))
+	if c.shown && c.quorate {
+		t.service = append(t.service, "it has quorum")
+	}
+	if c.hasDeviceVote {
+		t.service = append(t.service, qdevice+" votes")
+	}
+	for _, o := range c.members {
+		t.peers[o.m.name] = []string{"it sees " + o.m.name}
+		for _, link := range c.conf.links {
+			if peer := o.m.corosync; peer != nil && peer != c && c.sharesLink(peer, link) && !c.isCutFrom(peer, link, true) && c.isInContact(peer) {
+				t.peers[o.m.name] = append(t.peers[o.m.name], fmt.Sprintf("link %d reaches %s", link, o.m.name))
+			}
+		}
+	}
+	return t
+}
+
+// contentOf is withoutVersion, once for each text.
+func (w *World) contentOf(conf string) string {
+	if _, isKnown := w.contents[conf]; !isKnown {
+		w.contents[conf] = withoutVersion(conf)
+	}
+	return w.contents[conf]
+}
+
+// sentences returns all that holds. If a milestone stands, that is only what no milestone changes
+// on the nodes that stay.
+func (t truth) sentences(hasMilestone bool, stays func(name string) bool) []string {
+	all := slices.Clone(t.service)
+	if hasMilestone {
+		all = slices.DeleteFunc(all, func(s string) bool { return strings.HasPrefix(s, qdevice) })
+	} else {
+		all = append(all, t.files...)
+	}
+	for name, about := range t.peers {
+		if stays(name) {
+			all = append(all, about...)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// notePlanned remembers how the machines of a plan were when the admin made it.
+func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	was := maps.Clone(a.saw)
+	maps.DeleteFunc(was, func(name string, _ truth) bool { return !slices.Contains(plan.NodeNames(), name) })
+	p.plannedFrom[a.name] = was
+}
+
+// judgeUndone checks a report that an operation of planner was undone, except for stood. All that
+// held before must hold now. A fault may strike after the last look, so it is also enough that it
+// held when a read the machine after the last step of the rollback.
+func (p *player) judgeUndone(a *Admin, planner, stood string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	stays := func(name string) bool { return !strings.Contains(stood, name) } // a milestone names the nodes that left
+	for _, m := range p.all {
+		was, tookPart := p.plannedFrom[planner][m.name]
+		if !tookPart || !stays(m.name) || m.hasOperationAfter(planner) {
+			continue
+		}
+		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
+		for _, sentence := range was.sentences(stood != "", stays) {
+			if !slices.Contains(holds, sentence) {
+				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))
+				break
+			}
+		}
+	}
+}
+
+// hasOperationAfter reports whether another admin has begun an operation on the machine since that of planner.
+func (m *Machine) hasOperationAfter(planner string) bool {
+	var own, latest string
+	for _, i := range m.disk.files {
+		switch {
+		case i.entry == nil:
+		case m.w.entries[i.entry.id].Host == planner:
+			own = i.entry.id
+		default:
+			latest = max(latest, i.entry.id)
+		}
+	}
+	return own != "" && latest > own
+}
