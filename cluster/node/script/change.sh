@@ -10,6 +10,22 @@ umask 077
 J=/var/lib/clusterctl
 
 fail() { echo "$*" >&2; return 1; }
+# sync FILE...: flushes the files or directories. Only the sync of GNU does just that. That of uutils flushes all file
+# systems, and would hang on a dead NFS mount, so it is told to flush only those that have the files. Its option -d is not
+# enough, because it may lose the mode of a key.
+sync() {
+  find_sync_option
+  command sync ${sync_option:+"$sync_option"} "$@"
+}
+sync_tree() { # DIRECTORY
+  find_sync_option
+  find "$1" -depth -exec sync ${sync_option:+"$sync_option"} {} +
+}
+find_sync_option() {
+  [ -z "${sync_option+known}" ] || return 0
+  sync_option=-f
+  [[ $(exec sync --version 2>&1) != *'(GNU coreutils)'* ]] || sync_option=
+}
 # digest FILE: sets sum to its SHA-256, or to absent.
 digest() { if [ -e "$1" ]; then sum=$(exec sha256sum <"$1") && sum=${sum%% *}; else sum=absent; fi; }
 # is FILE DIGEST: reports whether FILE has this digest, and sets sum.
@@ -100,7 +116,7 @@ fill() { # the arguments of begin, from ID on
       esac
     done <<<"$units"
   fi
-  find "$new" -depth -exec sync {} + && mv "$new" "$J/op/$id" && sync "$J/op"
+  sync_tree "$new" && mv "$new" "$J/op/$id" && sync "$J/op"
 }
 
 # journal ID: prints the entry, its log, and where they are: op, done or none.
@@ -272,7 +288,7 @@ restore_each() { # FILE...: all are in one directory
     if [ ! -e "$was" ]; then
       rm -rf "$file" || return
     elif [ -d "$was" ]; then
-      cp -a "$was" "$file.tmp" && find "$file.tmp" -exec sync {} + && rm -rf "$file" && mv "$file.tmp" "$file" || return
+      cp -a "$was" "$file.tmp" && sync_tree "$file.tmp" && rm -rf "$file" && mv "$file.tmp" "$file" || return
     elif ! cmp -s "$was" "$file" || [ "$(stat -c %a:%u:%g "$was")" != "$(stat -c %a:%u:%g "$file")" ]; then
       cp -a "$was" "$file.tmp" && sync "$file.tmp" && mv -f "$file.tmp" "$file" || return
     fi

@@ -10,7 +10,7 @@ op_certify() { # the blob has a line for each node: the SHA-256 of its request, 
     line=$(grep "^$sum " "$E/blobs/$blob") || { fail "its request for a certificate has been replaced meanwhile"; return 77; }
     out=$({ base64 -d <<<"${line#* }" >"$new/certificate" && certutil -A -d "$new" -f "$new/pwdfile.txt" -t u,u,u -n 'Cluster Cert' -i "$new/certificate" &&
       certutil -V -d "$new" -n 'Cluster Cert' -u C; } 2>&1) || { fail "its new certificate is not valid: $out"; return; }
-    rm -rf "$path.tmp" && mkdir -p "${path%/*}" && cp -a "$new" "$path.tmp" && find "$path.tmp" -exec sync {} + && op_aside && mv "$path.tmp" "$path" && sync "${path%/*}" || return
+    rm -rf "$path.tmp" && mkdir -p "${path%/*}" && cp -a "$new" "$path.tmp" && sync_tree "$path.tmp" && op_aside && mv "$path.tmp" "$path" && sync "${path%/*}" || return
     ! command -v restorecon >/dev/null || restorecon -R "$path"
   fi
   rm -rf "$new"
@@ -91,7 +91,7 @@ purge() { # DIRECTORY KEPT
   writable || { fail "$1 cannot be removed: pmxcfs has no quorum, or does not run"; return; }
   [ -e "$1" ] || return 0
   ! compgen -G "$1/qemu-server/*" >/dev/null && ! compgen -G "$1/lxc/*" >/dev/null || { fail "there are guests in $1: move them first"; return 77; }
-  [ -e "$2/$name" ] || { mkdir -p "$2" && rm -rf "$2/$name.tmp" && cp -a "$1" "$2/$name.tmp" && find "$2/$name.tmp" -depth -exec sync {} + && mv "$2/$name.tmp" "$2/$name" && sync "$2"; } || return
+  [ -e "$2/$name" ] || { mkdir -p "$2" && rm -rf "$2/$name.tmp" && cp -a "$1" "$2/$name.tmp" && sync_tree "$2/$name.tmp" && mv "$2/$name.tmp" "$2/$name" && sync "$2"; } || return
   # Files of guests stay, even if they came meanwhile. Then rmdir fails, because the
   # directory is not empty.
   find "$1" ! -type d ! -path "$1/qemu-server/*" ! -path "$1/lxc/*" -delete && find "$1" -depth -type d -exec rmdir {} +
