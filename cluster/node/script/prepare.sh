@@ -27,14 +27,14 @@ refresh() { packages "$@" || :; }
 keep_rule() {
   set -- "$(readlink -f "$1")" "$2"
   cp -a "$1" "$1.new" && { [ -z "$(tail -c 1 "$1")" ] || echo >>"$1.new"; } && printf '%s\n' "$2" >>"$1.new" &&
-    { echo 'flush ruleset'; cat "$1.new"; } | nft -c -f - && sync "$1.new" && mv -f "$1.new" "$1" && return
+    { echo 'flush ruleset'; cat "$1.new"; } | nft -c -f - && sync -f "$1.new" && mv -f "$1.new" "$1" && return
   rm -f "$1.new"
   return 1
 }
 # forget_rule FILE LINE: removes the line again.
 forget_rule() {
   set -- "$(readlink -f "$1")" "$2"
-  cp -a "$1" "$1.new" && { grep -vxF -e "$2" "$1" >"$1.new" || [ $? = 1 ]; } && sync "$1.new" && mv -f "$1.new" "$1"
+  cp -a "$1" "$1.new" && { grep -vxF -e "$2" "$1" >"$1.new" || [ $? = 1 ]; } && sync -f "$1.new" && mv -f "$1.new" "$1"
 }
 # delete_rule FAMILY TABLE CHAIN RULE: removes a rule that runs.
 delete_rule() {
