@@ -51,7 +51,12 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
 }
 op_rouse() { # if the unit is still stopping, it starts after that
   ran "$unit" || return 0
-  timeout 60 systemctl start "$unit" || [ $? = 124 ] || fail "systemctl start $unit failed: HA does not watch over the guests there"
+  timeout 60 systemctl start "$unit"
+  case $? in
+  0) ;;
+  124) fail "$unit has not started after a minute: HA does not watch over the guests there until it has (systemctl status $unit)" ;;
+  *) fail "systemctl start $unit failed: HA does not watch over the guests there" ;;
+  esac
 }
 op_disarmed() { # the marker disappears a moment after the last client
   local end=$((SECONDS + 5))
