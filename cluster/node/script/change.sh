@@ -436,15 +436,29 @@ op_reread() {
   done
 }
 received_tokens() { cmap -m stats -g stats.srp.orf_token_rx; }
-answers() { # ADDRESS: a ping, or TCP port 22, which may be closed
+answers() { # ADDRESS: a ping, ARP, or TCP port 22, which may be closed
   local out
   ping -q -c 1 -i 0.2 -w 3 "$1" && return
-  out=$(timeout 2 bash -c ': <"/dev/tcp/$0/22"' "$1" 2>&1) || [[ $out == *refused* ]]
+  out=$(timeout 2 bash -c ': <"/dev/tcp/$0/22"' "$1" 2>&1) && return
+  [[ $out == *refused* ]] || has_answered_arp "$1"
 } >/dev/null 2>&1 </dev/null
+# has_answered_arp ADDRESS: reports whether the machine has answered ARP, or the like for IPv6, when packets were just sent to
+# it. The firewall of Proxmox VE drops everything else in a network until corosync.conf has a link there.
+has_answered_arp() {
+  local end=$((SECONDS + 6))
+  while [ "$SECONDS" -lt "$end" ]; do
+    case $(ip neigh show to "$1") in
+    *REACHABLE*) return 0 ;;
+    *DELAY* | *PROBE*) sleep 0.2 ;; # Linux checks an old entry five seconds after it was used
+    *) return 1 ;;
+    esac
+  done
+  return 1
+}
 op_reach() {
   local addr silent
   silent=$(for addr in $name; do answers "$addr" || echo "$addr" & done; wait)
-  [ -z "$silent" ] || fail "no answer from" $silent "(ping, TCP port 22): check the network, and what a firewall lets through"
+  [ -z "$silent" ] || fail "no answer from" $silent "(ping, ARP, TCP port 22): check the network, and what a firewall lets through"
 }
 op_owe() {
   local hash names one
