@@ -42,7 +42,7 @@ func (r *run) guardReload(ctx context.Context, a node.Act) error {
 			return node.WrapError(name, err)
 		}
 		if rt.Err != nil {
-			return nil // corosync does not answer; the reload shows whether it works
+			return noAnswer(name, rt.Err)
 		}
 		// The others learn of the new votes at different moments.
 		votes := countReloadVotes(rt.Quorum, conf, a.Waits, func(m quorum.Member, planned int) int { return min(m.Votes, planned) })
