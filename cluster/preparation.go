@@ -196,7 +196,7 @@ func (p *preparation) run(ctx context.Context, report Reporter) error {
 		})
 		end(err)
 		if err != nil {
-			return p.undo(ctx, report, i+1, err)
+			return p.undo(ctx, i+1, err)
 		}
 	}
 	return nil
@@ -236,10 +236,11 @@ func packageRemedy(said string) string {
 
 // undo rolls the first stages back, since the operation failed with cause. It returns an error
 // that also says which packages stay.
-func (p *preparation) undo(ctx context.Context, report Reporter, stages int, cause error) error {
+func (p *preparation) undo(ctx context.Context, stages int, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), packagesLimit) // an installation that was interrupted goes on to its end
 	defer cancel()
 	stood := ""
+	var left Problems
 	for _, s := range slices.Backward(slices.Concat(p.stages[:stages]...)) {
 		stood = cmp.Or(s.Stands, stood)
 		err := node.Each(s.Do.Nodes, func(name string) error {
@@ -248,9 +249,12 @@ func (p *preparation) undo(ctx context.Context, report Reporter, stages int, cau
 			}
 			return node.WrapStepError(name, "undo: "+s.What, node.PreparedMachineOf(p.nodes[name]).RunCommands(ctx, s.changes[name].Undo, s.limit))
 		})
-		for _, problem := range ProblemsOf(err) {
-			report.Warn(problem.String())
+		for _, failed := range ProblemsOf(err) {
+			left.Add(problem.CodeNotRestored, failed.Node, "revert that step by hand there", "%s", failed.Message)
 		}
+	}
+	if len(left) > 0 {
+		return &UnfinishedOpError{Cause: cause, Undo: left, Stood: stood, NotRestored: true}
 	}
 	if stood == "" {
 		return cause

@@ -226,5 +226,5 @@ func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, 
 	if _, isOpen := errors.AsType[*UnfinishedOpError](err); err == nil || isOpen {
 		return err
 	}
-	return c.runChange(func() error { return p.undo(ctx, c.reporter(), len(p.stages), err) })
+	return c.runChange(func() error { return p.undo(ctx, len(p.stages), err) })
 }
