@@ -238,5 +238,9 @@ func (a *app) fixOperation(ctx context.Context, conn *cluster.Connector, op *clu
 	if err := a.askToFix(ctx, question); err != nil {
 		return err
 	}
-	return a.endOperation(ctx, conn, op, undo, nodes)
+	err := a.endOperation(ctx, conn, op, undo, nodes)
+	if left, ok := errors.AsType[*cluster.UnfinishedOpError](err); ok && undo && left.NotRestored {
+		return &notFixedError{left.Undo} // doctor looks again, and fixes what it can of that
+	}
+	return err
 }
