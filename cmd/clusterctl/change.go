@@ -54,6 +54,7 @@ func (a *app) changeClusterWith(ctx context.Context, makePlan planMaker, questio
 // client returns what carries out whole tasks. ask is called when a plan is finished and its
 // warnings are printed. With --dry-run, the plan is printed instead of being carried out.
 func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.Context, *cluster.Task) error) *cluster.Client {
+	var view *cluster.View
 	return &cluster.Client{
 		Complete:  a.complete,
 		Connector: conn,
@@ -61,7 +62,7 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.
 		Reached:   a.noteAddress,
 		Changing:  a.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
-			t.Plan.Command = a.commandLine()
+			t.Plan.Command, view = a.commandLine(), t.View
 			if !a.dryRun {
 				// The warnings come before the question, since the answer depends on them.
 				printWarnings(p, t.Plan.Notes.WithCommands(a.complete))
@@ -78,6 +79,7 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.
 			return true, nil
 		},
 		Execute: func(ctx context.Context, plan *cluster.Plan, nodes map[string]cluster.Node) error {
+			view.Planned()
 			return a.runChange(func() error { return a.newExecutor(conn, p).Run(ctx, plan, nodes) })
 		},
 	}
