@@ -206,12 +206,11 @@ func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]Node) er
 	if len(t.Plan.Steps) == 0 {
 		return nil
 	}
-	if t.View != nil {
-		t.View.Planned()
-	}
 	execute := c.Execute
 	if execute == nil {
-		execute = NewExecutor(c.Connector, c.Report).Run
+		x := NewExecutor(c.Connector, c.Report)
+		x.Complete = c.Complete
+		execute = x.Run
 	}
 	err := execute(ctx, t.Plan, nodes)
 	t.Done = err == nil

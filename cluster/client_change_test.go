@@ -1,0 +1,45 @@
+package cluster_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+)
+
+// keptWarnings is a Reporter that keeps the warnings.
+type keptWarnings struct{ texts []string }
+
+func (*keptWarnings) Start(string) func(error) { return func(error) {} }
+func (k *keptWarnings) Warn(text string)       { k.texts = append(k.texts, text) }
+
+func changeToken(t *testing.T, w *world, c *cluster.Client) *cluster.Task {
+	t.Helper()
+	c.Connector = &cluster.Connector{Connect: w.admin.Connect}
+	seeds := []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+	task, err := c.Change(t.Context(), seeds, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
+		return cluster.PlanConf(setPath(t, "totem.token", "5000"), v)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return task
+}
+
+func TestTheViewOfATaskIsTheClusterBeforeTheChange(t *testing.T) {
+	task := changeToken(t, running(t, 3, 3, nil), &cluster.Client{})
+	if status := cluster.NewStatus(task.View); status.Cluster.ConfigVersion != 1 || len(status.Problems) > 0 {
+		t.Errorf("version %d, problems: %v", status.Cluster.ConfigVersion, status.Problems)
+	}
+}
+
+func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
+	w := running(t, 3, 3, nil)
+	w.Machine("n2").MissEnd = true
+	report := &keptWarnings{}
+	changeToken(t, w, &cluster.Client{Report: report, Complete: func(cluster.Command) cluster.Command { return cluster.Command{Script: "COMPLETED"} }})
+	if text := strings.Join(report.texts, "\n"); !strings.Contains(text, "later: COMPLETED") {
+		t.Errorf("warnings: %q", text)
+	}
+}
