@@ -291,14 +291,17 @@ func (d *deleting) lockOutByKey(key []byte) error {
 			d.plan.Notes.Warn(CodeKeyOwed, p.Node, p.Advice(), "the key stays the one that %s %s: %s", names, singularOrPlural(len(leaving), "has", "have"), p.Message)
 		}
 	}
-	if len(ps) > 0 {
+	if ps.HasCode(CodeKeyUnused, "") {
 		return nil
 	}
 	// The note is written before the nodes are off the list, and they are out for good after
 	// the last step so far.
 	stage := d.roll.lastStep("stage")
-	stage.Do.Ops = append(stage.Do.Ops, node.NoteOldKey(d.roll.keyHash(), viewNames(leaving)))
+	stage.Do.Ops = append(stage.Do.Ops, node.NoteOldKey(cmp.Or(markOfOtherKey(d.v.Conf), d.roll.keyHash()), viewNames(leaving)))
 	stage.Undo[0].Ops = append(stage.Undo[0].Ops, node.RestoreFile(OwedPath))
+	if len(ps) > 0 {
+		return nil
+	}
 	d.plan.Steps[len(d.plan.Steps)-1].Stands = d.whatIsReached()
 	if len(away) == 0 {
 		return d.roll.planRekey(key)
@@ -311,11 +314,41 @@ func (d *deleting) lockOutByKey(key []byte) error {
 // nodesWithOldKey returns the nodes that left with the key that the cluster still has.
 func nodesWithOldKey(v *View) []string {
 	var gone []string
+	other := markOfOtherKey(v.Conf)
 	for _, f := range v.ReachedFacts() {
-		if f.Key.Exists && f.Owed.Hash == f.Key.Hash {
+		if mark := cmp.Or(other, f.Key.Hash); mark != Absent && f.Owed.Hash == mark {
 			gone = append(gone, f.Owed.Nodes...)
 		}
 	}
 	slices.Sort(gone)
 	return slices.Compact(gone)
+}
+
+// markOfOtherKey returns the hash that stands for the cluster's key if that is not in KeyPath, and
+// else "". clusterctl does not read the file that totem.keyfile names, so its name stands for it.
+func markOfOtherKey(conf *corosyncconf.File) string {
+	if file := conf.Config().Totem.KeyFile; file != KeyPath {
+		return Hash([]byte(file))
+	}
+	for _, totem := range conf.Root().Sections("totem") {
+		if key, isSet := totem.Get("key"); isSet {
+			return Hash([]byte(key))
+		}
+	}
+	return ""
+}
+
+// howToReplaceKey returns the remedy for a key that a removed node still has.
+func howToReplaceKey(v *View) string {
+	if file := v.effectiveConfig().Totem.KeyFile; file != KeyPath {
+		return "put a new key into " + file + " on all nodes and reload; then on each: rm " + OwedPath
+	}
+	if v.hasKeyInConf() {
+		return "write a new totem.key into corosync.conf on all nodes, and reload"
+	}
+	var ps Problems
+	if v.checkRekeyable(&ps, nil); ps.HasCode(CodeVersion, "") {
+		return ps[len(ps)-1].Advice()
+	}
+	return "once every node is there: " + problem.ToolCommand("key", "rotate")
 }

@@ -1,0 +1,35 @@
+package cluster_test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/corosyncconf"
+)
+
+func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
+	for option, c := range map[string]struct{ old, next, remedy string }{
+		"keyfile": {"/etc/corosync/own.key", "/etc/corosync/next.key", "rm " + cluster.OwedPath},
+		"key":     {strings.Repeat("a", 128), strings.Repeat("b", 128), "a new totem.key"},
+	} {
+		t.Run(option, func(t *testing.T) {
+			w := running(t, 4, 4, func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(option, c.old) })
+			if err := w.carryOut(t, planDelete(t, w.view(t))); err != nil {
+				t.Fatal(err)
+			}
+			if said := cluster.NewStatus(w.view(t)).Problems.Error(); !w.owesKey(t) || !strings.Contains(said, c.remedy) {
+				t.Errorf("status says: %s", said)
+			}
+			w.Trouble = nil // an edit by hand keeps the version
+			for _, name := range []string{"n1", "n2", "n4"} {
+				m := w.Machine(name)
+				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), c.old, c.next, 1))
+			}
+			w.Machine("n1").Reload()
+			if w.owesKey(t) {
+				t.Error("status still warns, although the key is another one")
+			}
+		})
+	}
+}
