@@ -277,7 +277,7 @@ func diagnoseConfig(ps *Problems, v *View, s *Status, conf corosyncconf.Config) 
 		}
 	}
 	if gone := nodesWithOldKey(v); len(gone) > 0 {
-		ps.Warn(CodeKeyOwed, "", "once every node is there: "+problem.ToolCommand("key", "rotate"), "the key is still the one that %s %s, which left", problem.AndList(gone), singularOrPlural(len(gone), "has", "have"))
+		ps.Warn(CodeKeyOwed, "", howToReplaceKey(v), "the key is still the one that %s %s, which left", problem.AndList(gone), singularOrPlural(len(gone), "has", "have"))
 	}
 	if parts := partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].quorumStatus()
