@@ -74,7 +74,7 @@ var exitCodes = []exitCodeMeaning{
 	{cli.ExitFailed, "failed; nothing changed, or all of it was undone (config_version aside). start --all and doctor --fix keep what has worked, and the message says what that is. conf get: the key is not set"},
 	{cli.ExitBad, "problems found: by status, doctor, check or conf check. conf diff: there is a difference"},
 	{cli.ExitUnreachable, "a node could not be reached: it is offline, refuses the login, or its host key is not known. Nothing changed"},
-	{cli.ExitPartial, "stopped midway and not undone: see clusterctl op list"},
+	{cli.ExitPartial, "stopped midway and not undone: see clusterctl op list. Or the cluster is not as it was after a rollback: the message says what differs"},
 	{cli.ExitUsage, "the command line is wrong. Nothing changed"},
 	{cli.ExitInterrupted, "interrupted, as by Ctrl-C; the message says what was undone"},
 }
