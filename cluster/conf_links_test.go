@@ -207,9 +207,8 @@ func TestConfIsTakenBackWherePacemakerStaysDown(t *testing.T) {
 			}
 			return nil
 		}
-		var undone *cluster.UndoneError
-		if err := w.carryOut(t, p); !errors.As(err, &undone) {
-			t.Fatalf("%s: %v", path, err)
+		if said := notRestored(t, w.carryOut(t, p)); !strings.HasPrefix(said, "n2: pacemaker ran before") {
+			t.Fatalf("%s: %s", path, said)
 		}
 		for _, m := range w.Machines() {
 			is := parsed(m.Running())
@@ -237,8 +236,7 @@ func TestARestartThatFailsIsOver(t *testing.T) {
 		}
 		return nil
 	}
-	var undone *cluster.UndoneError
-	if err := w.carryOut(t, p); !errors.As(err, &undone) || len(w.open()) > 0 {
-		t.Errorf("%v; open on %v", err, w.open())
+	if said := notRestored(t, w.carryOut(t, p)); !strings.HasSuffix(said, "clusterctl start n2") || len(w.open()) > 0 {
+		t.Errorf("%s; open on %v", said, w.open())
 	}
 }

@@ -439,8 +439,8 @@ func TestConfInTurnIsTakenBackOnceWhereANodeMissedTheEnd(t *testing.T) {
 	}
 	n1.Deaf = false
 	n1.Side(0)
-	if err := w.undo(t); err != nil {
-		t.Error(err)
+	if said := notRestored(t, w.undo(t)); !strings.HasPrefix(said, "n2: corosync ran before") {
+		t.Error(said)
 	}
 	if open := w.open(); len(open) > 0 || restarts != 1 {
 		t.Errorf("restarted once more: %d times; open on %q", restarts, open)

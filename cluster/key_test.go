@@ -216,10 +216,7 @@ func TestARotationIsNotBegunWhenAMemberHasGoneMeanwhile(t *testing.T) {
 		}
 		return nil
 	}
-	err := w.carryOut(t, planRotate(t, w))
-	if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
-		t.Fatalf("error is %T: %v", err, err)
-	}
+	notRestored(t, w.carryOut(t, planRotate(t, w))) // n3 stays stopped
 	w.haveKey(t, key, "n1", "n2", "n3")
 	if v := parsed(w.Machine("n1").Running()).Totem.ConfigVersion; v != 1 {
 		t.Errorf("it was reloaded: config_version is %d", v)
@@ -371,7 +368,7 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 		{"corosync cannot", func(_ *world, v *cluster.View) {
 			v.Nodes[0].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		},
-			"the key stays the one that n3 has: corosync 3.0.4 takes a new key only when it starts; clusterctl stop --all; on n1: corosync-keygen; then: clusterctl conf sync --from n1, and: clusterctl start --all", false},
+			"the key stays the one that n3 has: corosync 3.0.4 takes a new key only when it starts; clusterctl stop --all; on n1: corosync-keygen; then: clusterctl conf sync --from n1, and: clusterctl start --all", true},
 		{"no encryption", func(w *world, _ *cluster.View) {
 			for _, m := range w.Machines() {
 				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), "crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none", 1))

@@ -35,6 +35,16 @@ func (p *Plan) Check() error {
 	if len(names) == 0 {
 		return errors.New("it names no node")
 	}
+	for _, was := range p.Seen {
+		if was.Baseline == nil {
+			continue
+		}
+		for _, unit := range slices.Concat(was.Baseline.Running, was.Baseline.Enabled) { // remedies name them in commands
+			if !slices.Contains(managedUnits(), unit) {
+				return fmt.Errorf("clusterctl does not manage %q", unit)
+			}
+		}
+	}
 	for _, s := range p.Steps {
 		if !stepID.MatchString(s.ID) {
 			return fmt.Errorf("it has a step %q", s.ID)

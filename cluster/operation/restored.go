@@ -20,7 +20,7 @@ import (
 // findDifferences returns what is not as it was before the operation. Members, links and votes
 // take a while to return, so it waits for them.
 func (u *undoing) findDifferences(ctx context.Context) problem.Problems {
-	if u.last < 0 && u.late == nil || len(u.plan.Seen) == 0 { // nothing was begun, or there is nothing to compare with
+	if len(u.plan.Seen) == 0 { // a plan that no planner has made: there is nothing to compare with
 		return nil
 	}
 	deadline := time.Now().Add(u.run.grace() + u.run.moreTime())
@@ -72,7 +72,8 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	if err != nil {
 		return nodeState{err: err}
 	}
-	state := nodeState{Seen: f.SeenState(), isSuperseded: u.late != nil && hasLaterOperation(f, u.run.entry.ID)}
+	hasBlockedOthers := u.late == nil && u.last >= 0
+	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}
@@ -85,14 +86,14 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 }
 
 // hasLaterOperation reports whether a node's journal has an operation that began after the one
-// with this id, or in the same second.
+// with this id. Ids sort by the second in which they began.
 func hasLaterOperation(f *node.Facts, id string) bool {
 	second, _, _ := strings.Cut(id, "-")
 	ids := slices.Collect(maps.Keys(f.Ended))
 	for _, e := range f.Ops {
 		ids = append(ids, e.ID)
 	}
-	return slices.ContainsFunc(ids, func(other string) bool { return other != id && other >= second })
+	return slices.ContainsFunc(ids, func(other string) bool { return other > id && !strings.HasPrefix(other, second) })
 }
 
 // problemsOf returns one problem for each difference, which names all nodes that have it. What

@@ -115,7 +115,7 @@ func (c *comparison) compareNode(name string) {
 	}
 	c.compareUnits(name, was.Baseline, is)
 	if was.Active && is.Active {
-		c.compareLoaded(name, was.Baseline, is.Baseline)
+		c.compareLoaded(name, was, is.Seen)
 		c.compareMembers(name, was.Baseline, is.Seen)
 		c.compareVotes(name, was, is.Seen)
 	}
@@ -124,9 +124,9 @@ func (c *comparison) compareNode(name string) {
 // guessBaseline stands in for the baseline that the journal of an older clusterctl lacks. Such a
 // journal has only the hashes of the files, whether corosync ran, and whether it had quorum.
 func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
-	b := &node.Baseline{IsInCluster: was.Version > 0, Enabled: is.Baseline.Enabled}
+	b := &node.Baseline{IsInCluster: was.Version > 0, IsLoaded: is.Baseline.IsLoaded, Enabled: is.Baseline.Enabled}
 	if c.putsBack(is.Conf) {
-		b.Content = is.Baseline.Content
+		b.Content, b.IsLoaded = is.Baseline.Content, true
 	}
 	b.Running = withoutNames(is.Baseline.Running, []string{"corosync"})
 	if was.Active {
@@ -155,10 +155,14 @@ func (c *comparison) compareFiles(name string, was, is node.Seen) {
 }
 
 // compareLoaded checks that corosync and pmxcfs have taken the node's corosync.conf.
-func (c *comparison) compareLoaded(name string, was, is *node.Baseline) {
+func (c *comparison) compareLoaded(name string, before, now node.Seen) {
+	was, is := before.Baseline, now.Baseline
 	sync := "when the cluster has quorum: " + problem.ToolCommand("conf", "sync")
 	if was.IsLoaded && !is.IsLoaded {
 		c.addPassing(name, sync, "corosync runs another config_version than its corosync.conf has")
+	}
+	if !was.IsLoaded && before.Version != now.Version && !c.hasMilestone {
+		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
 	}
 	switch {
 	case was.IsMounted && !is.IsMounted:

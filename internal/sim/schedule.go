@@ -491,7 +491,7 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 	}
 	if p.Broken[NoCompare] {
 		for name, was := range plan.Seen {
-			was.Baseline = &node.Baseline{Content: was.Baseline.Content, Enabled: was.Baseline.Enabled, Running: was.Baseline.Running}
+			was.Baseline = &node.Baseline{Content: was.Baseline.Content, IsLoaded: true, Enabled: was.Baseline.Enabled, Running: was.Baseline.Running}
 			plan.Seen[name] = was
 		}
 	}
@@ -561,7 +561,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 			p.done = false // no node had noted the end, and the last step has failed now
 		}
 	}
-	if verb == "undo" && err == nil && op.State != cluster.StateBegun || isError[*cluster.UndoneError](err) {
+	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
 		_, planner, _ := op.By()
 		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), op.Stood()))
 	}
