@@ -81,7 +81,7 @@ func ParseEquipment(out []byte) (*Equipment, error) {
 		return nil, fmt.Errorf("look at its packages and its firewall: %w", err)
 	}
 	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
-	for _, name := range []string{"repositories", "synchronized", "labels", "zone", "zones", "lasting", "ufw", "ufwrules", "filter"} {
+	for _, name := range strings.Fields("repositories synchronized labels zone zones lasting ufw ufwrules filter") {
 		isFirewalld := name == "zone" || name == "zones" || name == "lasting" // these come without an exit status
 		if s, asked := sec[name]; s.status == 124 || asked && isFirewalld && len(s.Out) == 0 {
 			return nil, fmt.Errorf("look at its packages and its firewall: a tool did not answer in time (%s)", name)
