@@ -38,7 +38,8 @@ func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
 	w := running(t, 3, 3, nil)
 	w.Machine("n2").MissEnd = true
 	report := &keptWarnings{}
-	changeToken(t, w, &cluster.Client{Report: report, Complete: func(cluster.Command) cluster.Command { return cluster.Command{Script: "COMPLETED"} }})
+	complete := func(cluster.Command) cluster.Command { return cluster.Command{Script: "COMPLETED"} }
+	changeToken(t, w, &cluster.Client{Report: report, Complete: complete})
 	if text := strings.Join(report.texts, "\n"); !strings.Contains(text, "later: COMPLETED") {
 		t.Errorf("warnings: %q", text)
 	}

@@ -174,7 +174,8 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 
 func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 	if units := withoutNames(was.Enabled, is.Enabled); len(units) > 0 {
-		c.add(name, "run there: systemctl enable "+strings.Join(units, " "), "no longer enabled at boot: %s", problem.AndList(units))
+		c.add(name, "run there: systemctl enable "+strings.Join(units, " "),
+			"no longer enabled at boot: %s", problem.AndList(units))
 	}
 	if units := withoutNames(is.Enabled, was.Enabled); len(units) > 0 {
 		c.add(name, "run there: systemctl disable "+strings.Join(units, " "),
@@ -189,7 +190,8 @@ func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	}
 	for _, addr := range was.Addrs {
 		if !slices.Contains(is.Addrs, addr) {
-			c.addPassing(name, "bring its interface up there with ifup, or reboot the node", "it no longer has the address %s", addr)
+			c.addPassing(name, "bring its interface up there with ifup, or reboot the node",
+				"it no longer has the address %s", addr)
 		}
 	}
 }
@@ -203,7 +205,8 @@ func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState)
 		if len(withoutNames(down, is.starting)) == 0 {
 			add = c.addPassing
 		}
-		add(name, howToStart(name, down, was.IsInCluster), "%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
+		add(name, howToStart(name, down, was.IsInCluster),
+			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
 	}
 	_, touched := c.plan.TouchedBy(name)
 	extra := slices.DeleteFunc(withoutNames(is.Baseline.Running, was.Running), func(unit string) bool {
@@ -237,7 +240,8 @@ func howToStart(name string, units []string, isInCluster bool) string {
 }
 
 // howToReunite is the remedy for members that all run, but no longer meet.
-var howToReunite = problem.ToolCommand("doctor") + " looks for the cause; if a restart has activated an earlier edit of corosync.conf, " +
+var howToReunite = problem.ToolCommand("doctor") + " looks for the cause; " +
+	"if a restart has activated an earlier edit of corosync.conf, " +
 	"either revert the edit and restart that node, or restart all nodes at once: " +
 	problem.ToolCommand("stop", "--all") + ", then " + problem.ToolCommand("start", "--all")
 
@@ -266,7 +270,8 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 	case len(unseen) > 0:
 		c.addPassing(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
 	case hasUnplanned && len(is.Members) < was.Members && !c.hasMilestone:
-		c.addPassing(name, problem.ToolCommand("doctor"), "corosync sees %d of the %d members from before", len(is.Members), was.Members)
+		c.addPassing(name, problem.ToolCommand("doctor"),
+			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
 	}
 	c.compareLinks(name, was, is.Baseline, seen)
 }

@@ -26,8 +26,8 @@ END`
 
 func TestNodeRollbackAndFirewall(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
-	s.must(cli.ExitOK, s.create()...)
+	s := newSite(t, lab.Options{Nodes: 3, Links: 3})
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--link", s.Net(0).String(), "--link", s.Net(1).String())
 
 	t.Run("a restart that leaves a node down says so", func(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
@@ -39,16 +39,15 @@ func TestNodeRollbackAndFirewall(t *testing.T) {
 		}
 		s.on("n1", "rm "+dropIn+"/fail.conf; systemctl daemon-reload")
 		s.must(cli.ExitOK, "start", "n1")
-		s.healthy()
+		s.healthyOn(2)
 	})
 
-	t.Run("a link is added behind a firewall", func(t *testing.T) {
+	t.Run("a link is moved behind a firewall", func(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
-		s.must(cli.ExitOK, "link", "remove", "1")
 		for _, name := range s.names() {
 			s.on(name, likeProxmoxFirewall)
 		}
-		s.must(cli.ExitOK, "link", "add", "1", s.Net(1).String())
-		s.healthy()
+		s.must(cli.ExitOK, "link", "set", "1", "--network", s.Net(2).String())
+		s.healthyOn(2)
 	})
 }

@@ -491,7 +491,8 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 	}
 	if p.Broken[NoCompare] {
 		for name, was := range plan.Seen {
-			was.Baseline = &node.Baseline{Content: was.Baseline.Content, IsLoaded: true, Enabled: was.Baseline.Enabled, Running: was.Baseline.Running}
+			b := was.Baseline
+			was.Baseline = &node.Baseline{Content: b.Content, IsLoaded: true, Enabled: b.Enabled, Running: b.Running}
 			plan.Seen[name] = was
 		}
 	}

@@ -53,7 +53,8 @@ func (m *Machine) readTruth() truth {
 	for _, o := range c.members {
 		t.peers[o.m.name] = []string{"it sees " + o.m.name}
 		for _, link := range c.conf.links {
-			if peer := o.m.corosync; peer != nil && peer != c && c.sharesLink(peer, link) && !c.isCutFrom(peer, link, true) && c.isInContact(peer) {
+			peer := o.m.corosync
+			if peer != nil && peer != c && c.sharesLink(peer, link) && !c.isCutFrom(peer, link, true) && c.isInContact(peer) {
 				t.peers[o.m.name] = append(t.peers[o.m.name], fmt.Sprintf("link %d reaches %s", link, o.m.name))
 			}
 		}

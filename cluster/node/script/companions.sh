@@ -54,7 +54,7 @@ op_rouse() { # if the unit is still stopping, it starts after that
   timeout 60 systemctl start "$unit"
   case $? in
   0) ;;
-  124) fail "$unit has not started after a minute: HA does not watch over the guests there until it has (systemctl status $unit)" ;;
+  124) fail "$unit has not started after a minute: HA does not watch over the guests there (systemctl status $unit)" ;;
   *) fail "systemctl start $unit failed: HA does not watch over the guests there" ;;
   esac
 }
