@@ -213,3 +213,16 @@ func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestALinkToAMemberThatWasNotReachedIsCompared(t *testing.T) {
+	w := running(t, 5, 5, nil)
+	w.Machine("n5").Deaf = true
+	p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n1"}}, w.view(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.failWith(func() { w.Machine("n5").Plug(false, 1) })
+	if said := notRestored(t, w.carryOut(t, p)); !strings.Contains(said, "link 1 no longer reaches node id 5") {
+		t.Error(said)
+	}
+}

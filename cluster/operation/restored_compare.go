@@ -250,13 +250,13 @@ var howToReunite = problem.ToolCommand("doctor") + " looks for the cause; " +
 func (c *comparison) compareMembers(name string, was *node.Baseline, is node.Seen) {
 	var unseen []string
 	var seen []node.Member
-	planned := 0
+	var planned []node.ID
 	for _, other := range c.plan.NodeNames() {
 		peer := c.plan.Seen[other].Baseline
 		if peer == nil || peer.Membership != was.Membership {
 			continue
 		}
-		planned++
+		planned = append(planned, peer.ID)
 		if peer.ID == was.ID || c.left[other] || !c.states[other].Active {
 			continue
 		}
@@ -266,12 +266,19 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 			unseen = append(unseen, other)
 		}
 	}
-	switch hasUnplanned := planned < was.Members; { // members that clusterctl has not reached are known only by their number
+	switch hasUnplanned := len(planned) < was.Members; { // members that clusterctl has not reached are known only by their number
 	case len(unseen) > 0:
 		c.addPassing(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
 	case hasUnplanned && len(is.Members) < was.Members && !c.hasMilestone:
 		c.addPassing(name, problem.ToolCommand("doctor"),
 			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
+	}
+	if was.Membership == is.Baseline.Membership {
+		for _, id := range is.Members {
+			if !slices.Contains(planned, id) {
+				seen = append(seen, node.Member{Name: fmt.Sprint("node id ", id), ID: id})
+			}
+		}
 	}
 	c.compareLinks(name, was, is.Baseline, seen)
 }

@@ -111,7 +111,8 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 		}
 		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
 		for _, sentence := range was.sentences(stood != "", stays) {
-			if !slices.Contains(holds, sentence) {
+			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, cluster.InterfacesPath) // judgeNetworks checks that file
+			if !slices.Contains(holds, sentence) && !mayBeOfRival {
 				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))
 				break
 			}
@@ -122,14 +123,15 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 // hasOperationAfter reports whether another admin has begun an operation on the machine since that of planner.
 func (m *Machine) hasOperationAfter(planner string) bool {
 	var own, latest string
+	for id, e := range m.w.entries {
+		if e.Host == planner {
+			own = id
+		}
+	}
 	for _, i := range m.disk.files {
-		switch {
-		case i.entry == nil:
-		case m.w.entries[i.entry.id].Host == planner:
-			own = i.entry.id
-		default:
+		if i.entry != nil {
 			latest = max(latest, i.entry.id)
 		}
 	}
-	return own != "" && latest > own
+	return latest > own
 }
