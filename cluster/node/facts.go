@@ -49,6 +49,7 @@ type Facts struct {
 	CIB         bool // pacemaker has a configuration there
 	DLM         bool // lockspaces of the distributed lock manager are in use
 	Certified   bool // it has a key and a certificate for a quorum device
+	SBDDisk     bool // the settings of sbd name a shared disk
 
 	Signs *Signs // signs of trouble; nil: the node was not examined
 }
@@ -295,6 +296,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.CIB, f.DLM = sec["cib"].status == 0, sec["dlm"].status == 0
 	certified, asked := sec["certified"]
 	f.Certified = asked && certified.status == 0
+	f.SBDDisk = hasSBDDisk(text("sbd"))
 	f.Holder = parseHolder(sec["holder"].Out)
 	f.Signs = parseSigns(sec)
 	if _, ok := sec["quorum"]; ok {

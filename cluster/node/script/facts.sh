@@ -91,6 +91,11 @@ if active pacemaker; then
 fi
 set -- /var/lib/pacemaker/cib/*
 [ -e "$1" ]; put cib $? ''
+if [ -e /etc/default/sbd ]; then
+  file sbd /etc/default/sbd
+elif [ -e /etc/sysconfig/sbd ]; then
+  file sbd /etc/sysconfig/sbd
+fi
 set -- /sys/kernel/dlm/*/
 [ -d "$1" ]; put dlm $? ''
 set -- /etc/corosync/qdevice/net/nssdb/key*.db

@@ -1,0 +1,32 @@
+package node_test
+
+import (
+	"testing"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/nodetest"
+)
+
+func TestWhetherSBDHasADisk(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"":                                   false,
+		"#SBD_DEVICE=\"/dev/sdb\"\n":         false,
+		"SBD_DEVICE=\"\"\nSBD_OPTS=\n":       false,
+		"SBD_DEVICE=' ; '\n":                 false,
+		"SBD_DEVICE=/dev/sdb\nSBD_DEVICE=\n": false,
+		"SBD_OPTS=\"-n node-d1 -v\"\n":       false,
+		"SBD_DEVICE=/dev/sdb\n":              true,
+		"  SBD_DEVICE=\"/dev/a;/dev/b\"":     true,
+		"SBD_OPTS=\"-d /dev/sdb\"\n":         true,
+	} {
+		answer := nodetest.Section("sbd", 0, settings) + nodetest.Section("end", 0, "")
+		f, err := node.ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f.SBDDisk != want {
+			t.Errorf("%q: has a disk: %t, want %t", settings, f.SBDDisk, want)
+		}
+	}
+}
