@@ -42,17 +42,15 @@ func PlanRestart(s ServiceSpec, v *View) (*Plan, error) {
 // It lowers q.Lowest to the lowest point on the way.
 func (v *View) planRollingRestart(ps *Problems, q *QuorumRange, nodes []*ViewNode) []Step {
 	conf := v.effectiveConfig()
-	_, voting := v.votingNow(conf)
-	quorate := voting.Tally().Quorate
+	quorate := v.isQuorate()
 	members := v.runningMembers(nil)
 	var steps []Step
 	for i, n := range nodes {
-		away := voting.Without(n.Conf.ID).Tally()
-		sure, loses := v.quorumWithoutUnreachable(voting, n.Conf.ID)
+		away, loss := v.quorumAfterStop(n.Conf.ID)
 		alone := len(members) == 1 && away.Votes == 0
-		if quorate && !sure.Quorate && !alone {
+		if loss != "" && !alone {
 			ps.Add(CodeQuorum, n.Name, "bring nodes that are offline back first; "+problem.ToolCommand("stop", "--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
-				"without it the cluster %s: %d of %d votes are left, %d are needed", loses, sure.Votes, sure.Expected, sure.Quorum)
+				"without it the cluster %s", loss)
 		}
 		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
 			q.Lowest = quorumPoint(away)

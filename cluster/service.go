@@ -244,12 +244,11 @@ func PlanStop(s ServiceSpec, v *View) (*Plan, error) {
 			ids = append(ids, n.Conf.ID)
 		}
 	}
-	before, voting := v.votingNow(conf)
-	after := voting.Without(ids...).Tally()
-	sure, loses := v.quorumWithoutUnreachable(voting, ids...)
-	if !s.All && voting.Tally().Quorate && !sure.Quorate && len(names) > 0 {
+	before, _ := v.votingNow(conf)
+	after, loss := v.quorumAfterStop(ids...)
+	if !s.All && loss != "" && len(names) > 0 {
 		ps.Add(CodeQuorum, "", "stop fewer nodes at once, or the whole cluster with: "+problem.ToolCommand("stop", "--all"),
-			"without %s the cluster %s: %d of %d votes are left, %d are needed", problem.AndList(names), loses, sure.Votes, sure.Expected, sure.Quorum)
+			"without %s the cluster %s", problem.AndList(names), loss)
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -316,22 +315,31 @@ func quorumPoint(t quorum.Tally) QuorumPoint {
 	return QuorumPoint{Votes: t.Votes, Expected: t.Expected, Quorum: t.Quorum}
 }
 
-// quorumWithoutUnreachable returns the votes that are left without some nodes.
-// The text says what happens to quorum if they are too few. Members that cannot
-// be reached are not counted, because corosync takes a while to notice that one
-// has died.
-func (v *View) quorumWithoutUnreachable(voting quorum.Votes, without ...ID) (quorum.Tally, string) {
-	var unseen []string
+// quorumAfterStop returns the votes that are left when nodes have stopped. loss is empty if
+// they may stop, and otherwise says what happens to quorum. For that, members that cannot be
+// reached are not counted, because corosync takes a while to notice that one has died.
+func (v *View) quorumAfterStop(ids ...ID) (after quorum.Tally, loss string) {
+	parts := partitions(v)
+	if len(parts) == 0 {
+		return votingRules(v.effectiveConfig()).Tally(), ""
+	}
+	rt := parts[0].seen[0].Facts.Runtime
+	after = rt.QuorumWithout(ids...)
+	gone, unseen := slices.Clone(ids), []string(nil)
 	for _, n := range v.Nodes {
-		if n.Facts == nil && n.Conf != nil && slices.ContainsFunc(partitions(v), func(p *partition) bool { return slices.Contains(p.ids, n.Conf.ID) }) {
-			unseen = append(unseen, n.Name)
-			without = append(without, n.Conf.ID)
+		if n.Facts == nil && n.Conf != nil && v.countsMember(n.Conf.ID) {
+			gone, unseen = append(gone, n.Conf.ID), append(unseen, n.Name)
 		}
 	}
-	if len(unseen) == 0 {
-		return voting.Without(without...).Tally(), "loses quorum"
+	sure := rt.QuorumWithout(gone...)
+	if sure.Quorate || !rt.Quorum.Quorate {
+		return after, ""
 	}
-	return voting.Without(without...).Tally(), "could lose quorum, since " + problem.AndList(unseen) + " cannot be reached"
+	loss = "loses quorum"
+	if len(unseen) > 0 {
+		loss = "could lose quorum, since " + problem.AndList(unseen) + " cannot be reached"
+	}
+	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed", loss, sure.Votes, sure.Expected, sure.Quorum)
 }
 
 // nodesWithout lists the nodes of the nodelist that are not among members.

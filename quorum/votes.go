@@ -7,6 +7,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,6 +58,9 @@ type Votes struct {
 
 	// previous are the members before the last change; nil: those present.
 	previous []uint32
+	// reported is the number of votes that corosync says it needs; 0: it is calculated. If it
+	// is set, the rules are those in force, and Nodes has only the members.
+	reported int
 }
 
 // Voter is one node of a Votes.
@@ -94,7 +98,11 @@ func (v Votes) Tally() Tally {
 		voters++
 		t.Votes += v.Device
 	}
-	t.Quorum = Needed(t.Expected, t.Votes, voters, v.TwoNode && v.AutoTieBreaker == "")
+	twoNode := v.TwoNode && v.AutoTieBreaker == ""
+	t.Quorum = Needed(t.Expected, t.Votes, voters, twoNode)
+	if v.reported > 0 && (!twoNode || voters > 2) { // members that leave do not lower it
+		t.Quorum = v.reported
+	}
 
 	waiting := v.WaitForAll && !v.Quorate && t.Votes != t.Expected
 	if members > 0 && !waiting {
@@ -106,6 +114,24 @@ func (v Votes) Tally() Tally {
 // Without returns the situation after the nodes with these ids have left at once. May
 // these nodes be stopped? The Tally of the result says whether the others keep quorum.
 func (v Votes) Without(ids ...uint32) Votes { return v.withPresence(ids, false) }
+
+// Without returns the votes of a running partition after the members with these ids have left
+// at once. It goes by the rules that corosync reports, which may not be those of its file.
+// tieBreakerNode is quorum.auto_tie_breaker_node, or empty if that is not set.
+func (s Status) Without(tieBreakerNode string, ids ...uint32) Tally {
+	v := Votes{
+		Expected: s.Expected, Quorate: s.Quorate, Device: s.Total, reported: s.Quorum,
+		TwoNode: slices.Contains(s.Flags, "2Node"), WaitForAll: slices.Contains(s.Flags, "WaitForAll"),
+	}
+	if slices.Contains(s.Flags, "AutoTieBreaker") {
+		v.AutoTieBreaker = cmp.Or(tieBreakerNode, "lowest")
+	}
+	for _, m := range s.Members {
+		v.Nodes = append(v.Nodes, Voter{ID: m.NodeID, Votes: m.Votes, Present: true, Device: strings.HasPrefix(m.Qdevice, "A,V")})
+		v.Device -= m.Votes // what remains of the total is the device's
+	}
+	return v.Without(ids...).Tally()
+}
 
 // With returns the situation after the nodes with these ids have started and joined. It is
 // not for partitions that meet again, each with its own history.
@@ -223,7 +249,7 @@ func (v Votes) tieBreaker() bool {
 	for _, n := range v.Nodes {
 		sum += n.Votes
 	}
-	return v.AutoTieBreaker != "" && (v.WaitForAll || sum%2 == 0)
+	return v.AutoTieBreaker != "" && (v.reported > 0 || v.WaitForAll || sum%2 == 0)
 }
 
 // worstFailure returns the situation after the worst single failure. That is one that

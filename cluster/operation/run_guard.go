@@ -182,17 +182,19 @@ func checkVotesWithout(a node.Act, seen sighting) error {
 		return ps
 	}
 	for _, rt := range all {
-		left := rt.Quorum.Total
-		for _, q := range rt.Quorum.Members {
-			if !relied[q.NodeID] {
-				left -= q.Votes
+		var gone []node.ID
+		for _, m := range rt.Quorum.Members {
+			if !relied[m.NodeID] {
+				gone = append(gone, m.NodeID)
 			}
 		}
-		if left >= rt.Quorum.Quorum || slices.Contains(rt.Quorum.Flags, "AutoTieBreaker") {
+		left := rt.QuorumWithout(gone...)
+		if left.Quorate {
 			continue
 		}
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back", "to stop it now would cost quorum: %s of %d would be left, %d needed", problem.CountOf(left, "vote"), rt.Quorum.Expected, rt.Quorum.Quorum)
+		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back",
+			"to stop it now would cost quorum: %s of %d would be left, %d needed", problem.CountOf(left.Votes, "vote"), left.Expected, left.Quorum)
 		return ps
 	}
 	return nil
