@@ -38,6 +38,11 @@ type corosync struct {
 	hasDeviceVote                bool // the quorum device votes here
 	twoNode, waitForAll, waiting bool
 	autoset                      bool // waitForAll follows twoNode
+	lastManStanding              bool
+	tieBreaker, startedWith      string // auto_tie_breaker_node as it is in force, and as it was at the start; "": off
+	lowest, highest              uint32 // of the members when they last had a majority
+	previous                     []*corosync
+	window                       int // counts the timers of last_man_standing; only the last one fires
 	quorum                       int
 	quorate                      bool
 	syncing                      bool
@@ -109,6 +114,10 @@ func (m *Machine) startCorosync() error {
 	if m.balks && (conf.cmap["totem.link_mode"].Text == "active" || conf.cmap["totem.netmtu"].Text == "1400") {
 		m.units["corosync"].active = "failed"
 		return errors.New("it does not start with this")
+	}
+	if q := conf.Quorum; q.AutoTieBreaker && q.LastManStanding && !q.WaitForAll && conf.hasOddVotes() {
+		m.units["corosync"].active = "failed"
+		return errors.New("configuration error: auto_tie_breaker & last_man_standing not available in odd sized cluster")
 	}
 	c := &corosync{m: m, conf: conf, key: key, voters: map[uint32]*voter{}}
 	own, _ := conf.nodeNamed(m.nodelistName(conf))
@@ -287,7 +296,8 @@ func (w *World) joinGroup(group []*corosync) {
 		for _, v := range c.voters {
 			v.member = v.member && slices.ContainsFunc(group, func(o *corosync) bool { return o.id == v.id })
 		}
-		c.members = slices.Clone(group)
+		c.startWindow(group)
+		c.previous, c.members = c.members, slices.Clone(group)
 		c.ring = w.rings
 	}
 	for _, from := range group { // votequorum_sync_process; all have it before any goes on
@@ -312,8 +322,13 @@ func (c *corosync) readQuorumConfig(runtime bool) {
 	if q.Device != nil { // recalculateQuorum adds its votes to those of the members
 		c.us.expected = c.conf.ExpectedVotesWith(0)
 	}
-	c.twoNode = q.TwoNode && !q.AutoTieBreaker
+	if !runtime && q.AutoTieBreaker {
+		c.startedWith = cmp.Or(q.AutoTieBreakerNode, "lowest")
+	}
+	c.tieBreaker = c.startedWith
+	c.twoNode = q.TwoNode && c.tieBreaker == ""
 	if !runtime {
+		c.lastManStanding = q.LastManStanding
 		c.autoset = q.WaitForAll == q.TwoNode
 		c.waitForAll = q.WaitForAll
 		c.waiting = c.waitForAll
@@ -321,6 +336,9 @@ func (c *corosync) readQuorumConfig(runtime bool) {
 		c.waiting = c.waitForAll
 	} else if c.autoset {
 		c.waitForAll = c.twoNode
+	}
+	if c.conf.hasOddVotes() && !c.waitForAll {
+		c.tieBreaker = ""
 	}
 }
 
@@ -356,6 +374,9 @@ func (c *corosync) receiveNodeInfo(info voter) {
 		v.expected = info.expected
 	} else {
 		v.expected = c.us.expected
+	}
+	if v.votes > 1 {
+		c.lastManStanding = false
 	}
 	if !known || v == c.us || old != *v {
 		c.recalculateQuorum(decrease)
@@ -411,6 +432,10 @@ func (c *corosync) recalculateQuorum(decrease bool) {
 		c.waiting = false
 	}
 	c.quorate = total >= c.quorum
+	if c.quorate {
+		c.lowest, c.highest = c.members[0].id, c.members[len(c.members)-1].id
+	}
+	c.quorate = c.quorate || c.winsTie(total)
 	if c.waitForAll {
 		c.waiting = !c.quorate
 	}
@@ -637,13 +662,14 @@ func (c *corosync) readRuntime() *cluster.Runtime {
 	q := &r.Quorum
 	q.Blocked = !c.quorate
 	q.Provider, q.NodeID, q.Quorate, q.Quorum = "corosync_votequorum", c.id, c.shown && !q.Blocked, c.quorum
-	if c.waitForAll {
-		q.Flags = append(q.Flags, "WaitForAll")
-	}
+	q.Flags = c.quorumFlags()
 	q.RingID = fmt.Sprintf("%x.%x", c.members[0].id, c.ring)
 	q.Expected = c.us.expected
 	if c.hasDeviceVote {
 		q.Total += c.conf.deviceVotes()
+	}
+	for id := range c.voters { // corosync remembers every node that has been a member
+		r.Cmap[fmt.Sprintf("runtime.members.%d.status", id)] = quorum.Value{Type: "str", Text: "left"}
 	}
 	for _, o := range c.members {
 		v := c.findVoter(o.id)

@@ -25,6 +25,7 @@ type Scenario struct {
 	PVE      bool     // the machines are of Proxmox VE
 	HA       bool     // ... and HA has guests on each
 	Device   string   // the cluster has a quorum device, with this algorithm
+	Quorum   []string // more lines of its quorum section
 	Lone     bool     // ... whose host is dead
 	OneLink  bool     // its nodes have one link, not two
 	Stops    bool     // the command stops all of it
@@ -128,6 +129,7 @@ func Scenarios() []Scenario {
 			return cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
 		})},
 	}
+	all = append(all, votingScenarios()...)
 	for _, s := range all {
 		switch s.Name {
 		case "add-2-3", "add-3-5", "delnode-3-2", "delnode-3-2-key", "delnode-5-2", "conf-set", "key-rotate", "link-set":
@@ -142,6 +144,42 @@ func Scenarios() []Scenario {
 		}
 	}
 	return all
+}
+
+// votingScenarios are those with auto_tie_breaker and last_man_standing.
+func votingScenarios() []Scenario {
+	lowest := []string{"auto_tie_breaker: 1"}
+	highest := []string{"auto_tie_breaker: 1", "auto_tie_breaker_node: highest"}
+	listed := []string{"auto_tie_breaker: 1", "auto_tie_breaker_node: 2 1"}
+	standing := []string{"last_man_standing: 1", "wait_for_all: 1"}
+	both := append([]string{"auto_tie_breaker: 1"}, standing...)
+	stop := func(name string) Command {
+		return Change("clusterctl stop "+name, func(v *cluster.View) (*cluster.Plan, error) {
+			return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{name}}, v)
+		})
+	}
+	restart := Change("clusterctl restart --all", func(v *cluster.View) (*cluster.Plan, error) {
+		return cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
+	})
+	n4 := []string{"n4"}
+	return []Scenario{
+		{Name: "votes-tie-stop", Machines: 4, Members: 4, Quorum: lowest, Plan: stop("n2")},
+		{Name: "votes-tie-stop-dead", Machines: 4, Members: 4, Quorum: lowest, Dead: n4, Plan: stop("n3")},
+		{Name: "votes-tie-stop-2", Machines: 2, Members: 2, Quorum: lowest, Plan: stop("n2")},
+		{Name: "votes-tie-stop-2-highest", Machines: 2, Members: 2, Quorum: highest, Plan: stop("n2"), Refused: true},
+		{Name: "votes-tie-restart", Machines: 4, Members: 4, Quorum: lowest, Plan: restart},
+		{Name: "votes-tie-restart-listed", Machines: 4, Members: 4, Quorum: listed, Plan: restart},
+		{Name: "votes-tie-conf-set-rolling", Machines: 4, Members: 4, Quorum: highest, Plan: ConfSet("totem", "link_mode", "active")},
+		{Name: "votes-tie-add-2-3", Machines: 3, Members: 2, Quorum: lowest, Plan: Add("n3")},
+		{Name: "votes-tie-delnode-4-3", Machines: 4, Members: 4, Quorum: lowest, Plan: Remove("n4")},
+		{Name: "votes-tie-delnode-3-2", Machines: 3, Members: 3, Quorum: lowest, Plan: Remove("n3")},
+		{Name: "votes-tie-delnode-2-1", Machines: 2, Members: 2, Quorum: lowest, Plan: Remove("n2"), Refused: true},
+		{Name: "votes-tie-delnode-2-1-down", Machines: 2, Members: 2, Quorum: lowest, Down: "n2", Plan: Remove("n2")},
+		{Name: "votes-standing-restart", Machines: 3, Members: 3, Quorum: standing, Plan: restart},
+		{Name: "votes-standing-add-3-4", Machines: 4, Members: 3, Quorum: standing, Plan: Add("n4")},
+		{Name: "votes-standing-delnode-4-3", Machines: 4, Members: 4, Quorum: standing, Plan: Remove("n4")},
+		{Name: "votes-standing-tie-stop", Machines: 4, Members: 4, Quorum: both, Plan: stop("n2")},
+	}
 }
 
 // network is one that no link is in.
@@ -187,21 +225,25 @@ func requestFor(names ...string) cluster.CreateSpec {
 }
 
 // foundingConf returns the corosync.conf of a new cluster of these machines.
-func foundingConf(ms []*Machine, oneLink bool) (string, error) {
+func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 	var list []string
 	var facts []*cluster.Facts
 	for _, m := range ms {
 		list, facts = append(list, m.name), append(facts, m.Facts())
 	}
 	spec := requestFor(list...)
-	if oneLink {
+	if sc.OneLink {
 		spec.Links = spec.Links[:1]
+	}
+	if len(sc.Quorum) > 0 {
+		spec.TwoNode = "no"
 	}
 	p, err := cluster.PlanCreate(spec, facts, clusterKey)
 	if err != nil {
 		return "", err
 	}
-	return string(finalConf(p)), nil
+	options := strings.Join(append([]string{"provider: corosync_votequorum"}, sc.Quorum...), "\n\t")
+	return strings.Replace(string(finalConf(p)), "provider: corosync_votequorum", options, 1), nil
 }
 
 // finalConf returns the corosync.conf that a plan leads to, or nil if the plan does not

@@ -190,6 +190,9 @@ func (w *World) givesQuorum(c *config, side int) bool {
 	if c.Quorum.TwoNode && nodes <= 2 {
 		return votes > 0
 	}
+	if m := w.Machine(c.tieWinner()); m != nil && 2*votes == c.ExpectedVotes() {
+		return w.watch.fit[m] && m.corosync != nil && !w.watch.resting[m] && m.side == side
+	}
 	return votes >= c.ExpectedVotes()/2+1
 }
 
@@ -234,6 +237,9 @@ func (w *World) noteQuorum(c *corosync) {
 		if v.member {
 			total += v.votes
 		}
+	}
+	if c.tieBreaker != "" && 2*total == c.us.expected && c.haveTooManyLeft() {
+		return // a member without a vote has left together with one that failed: no order of steps avoids that
 	}
 	what := fmt.Sprintf("%s is not quorate any more: %d of %d votes, %d needed, with %d members", c.m.name, total, c.us.expected, c.quorum, len(c.members))
 	if w.watch.ends == nil || w.now > w.watch.blind {
