@@ -391,7 +391,6 @@ func (sh *shell) stopUnit(name string) error {
 	if u.active != "active" {
 		return nil
 	}
-	asked := sh.w.now
 	if err := sh.takeStep(50*time.Millisecond, 400*time.Millisecond); err != nil {
 		return err
 	}
@@ -402,7 +401,7 @@ func (sh *shell) stopUnit(name string) error {
 		if sh.m.Active("pacemaker") {
 			sh.w.reportTrouble("corosync is stopped on %s before pacemaker", sh.m.name)
 		}
-		sh.w.noteStop(sh.m, asked, sh.nodes)
+		sh.w.noteStop(sh.m, sh.began, sh.nodes)
 		sh.m.corosync.exitInOrder("inactive")
 	}
 	if name == qdevice {

@@ -223,7 +223,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 // formCluster makes the first machines a cluster, with the scenario's quorum device.
 func (p *player) formCluster() error {
 	members := nodeNames(p.sc.Members)
-	conf, err := foundingConf(p.all[:p.sc.Members], p.sc.OneLink)
+	conf, err := foundingConf(p.all[:p.sc.Members], p.sc)
 	if err == nil {
 		err = p.Form(conf, string(clusterKey), members...)
 	}
