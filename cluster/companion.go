@@ -78,10 +78,6 @@ type confMoments interface {
 	// adaptLinks changes a configuration with other links so that the companion can read
 	// it too.
 	adaptLinks(v *View, conf *corosyncconf.File) error
-
-	// avoidsTwoNode reports whether the companion does not support two_node. It is then
-	// set only while it keeps the cluster quorate during a change.
-	avoidsTwoNode(v *View) bool
 }
 
 // joinMoments are those at which nodes join a cluster, or form a new one.
@@ -224,7 +220,6 @@ func (quietCompanion) checkConfChange(*Problems, *View)                         
 func (quietCompanion) syncConf(*View, *Plan, *corosyncconf.File)                       {}
 func (quietCompanion) replacesConf(*View, *corosyncconf.File) bool                     { return false }
 func (quietCompanion) adaptLinks(*View, *corosyncconf.File) error                      { return nil }
-func (quietCompanion) avoidsTwoNode(*View) bool                                        { return false }
 func (quietCompanion) adaptRequest(*Problems, *CreateSpec, []*Facts)                   {}
 func (quietCompanion) checkJoin(*Problems, *joining)                                   {}
 func (quietCompanion) checkLeave(*Problems, *View, *ViewNode)                          {}
@@ -383,12 +378,6 @@ func (v *View) adaptLinks(conf *corosyncconf.File) error {
 		}
 	}
 	return nil
-}
-
-// dropsTwoNode reports whether two_node has to be off again after a change of the nodes: it
-// was off before, and a companion does not support it.
-func (v *View) dropsTwoNode() bool {
-	return !v.Conf.Config().Quorum.TwoNode && slices.ContainsFunc(companions, func(c companion) bool { return c.avoidsTwoNode(v) })
 }
 
 // checkJoin refuses new nodes on which one of the companions cannot join the cluster.

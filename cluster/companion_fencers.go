@@ -1,13 +1,48 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/quorum"
+)
 
 // otherFencers are sbd and the distributed lock manager, which may have a node fenced
 // without pacemaker.
 type otherFencers struct{ quietCompanion }
 
-func (otherFencers) checkFencing(ps *Problems, _ *View, n *ViewNode, _ bool) {
+func (otherFencers) checkFencing(ps *Problems, v *View, n *ViewNode, inOrder bool) {
+	if inOrder {
+		if reset := resetByStop(v, n); len(reset) > 0 { // then it must not be stopped by hand either
+			ps.Add(CodeFence, n.Name, "bring offline nodes back, or "+addDevice+"; to stop the whole cluster, "+stopAllByHand,
+				"if corosync stops there, sbd without a disk resets %s", problem.AndList(reset))
+			return
+		}
+	}
 	checkOtherFencers(ps, n.Facts, n.Name)
+}
+
+// resetByStop returns the other nodes that sbd resets if corosync stops on a node: they lose
+// quorum, or one is left alone with two_node.
+func resetByStop(v *View, stopped *ViewNode) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Name == stopped.Name || !n.isActive() || !n.Facts.Units["sbd"].Running() || !hasDisklessSBD(n.Facts) {
+			continue
+		}
+		rt := n.Facts.Runtime
+		if !rt.Quorum.Quorate || !slices.ContainsFunc(rt.Quorum.Members, func(m quorum.Member) bool { return m.NodeID == stopped.Conf.ID }) {
+			continue
+		}
+		isPair := len(rt.Quorum.Members) == 2
+		if !isPair && !stopped.Facts.Units["sbd"].Running() {
+			continue // the planners count the votes, and nothing tells the admin to stop it by hand
+		}
+		if !rt.QuorumWithout(stopped.Conf.ID).Quorate || isPair && v.Conf.Config().Quorum.TwoNode {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // checkOtherFencers refuses to stop corosync if sbd or dlm would then fence the node.

@@ -114,10 +114,7 @@ func (pmxcfs) adaptLinks(v *View, conf *corosyncconf.File) error {
 	return conf.EvenInterfaces()
 }
 
-func (pmxcfs) avoidsTwoNode(v *View) bool { return v.isPVE() }
-
-// adaptRequest makes corosync.conf as pvecm writes it, without two_node, which Proxmox VE does
-// not use.
+// adaptRequest makes corosync.conf as pvecm writes it.
 func (pmxcfs) adaptRequest(ps *Problems, s *CreateSpec, facts []*Facts) {
 	if len(facts) == 0 || facts[0].PVE == nil {
 		return
@@ -126,13 +123,6 @@ func (pmxcfs) adaptRequest(ps *Problems, s *CreateSpec, facts []*Facts) {
 	s.tokenCoefficient = 125 // with corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire
 	if s.NoStart {
 		ps.Add(CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
-	}
-	if s.TwoNode != "auto" {
-		return
-	}
-	if s.TwoNode = "no"; len(s.Nodes) == 2 {
-		ps.Warn(CodeQuorum, "", "add a third node, or a quorum device; --two-node yes lets one continue alone, which Proxmox VE does not support",
-			"with two nodes neither is quorate while the other is offline")
 	}
 }
 

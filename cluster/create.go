@@ -55,6 +55,10 @@ func PlanCreate(s CreateSpec, facts []*Facts, key []byte) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	checkFoundingVotes(&ps, facts, conf.Config())
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
 
 	p := &Plan{Cluster: s.Name, Notes: ps, Diff: corosyncconf.UnifiedDiff("/dev/null", ConfPath, nil, conf.Bytes())}
 	p.RelyOn(facts...)
@@ -336,8 +340,11 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*Facts) (*coros
 	}
 	q := f.Root().AddSection("quorum")
 	w.set(q, "provider", "corosync_votequorum")
-	if s.TwoNode == "yes" || s.TwoNode == "auto" && len(nodes) == 2 {
+	switch setup := setupOf(facts); {
+	case s.TwoNode == "yes", s.TwoNode == "auto" && len(nodes) == 2 && !setup.avoidsTwoNode():
 		w.set(q, "two_node", "1")
+	case setup.wantsTieBreaker(f.Config()):
+		w.set(q, "auto_tie_breaker", "1")
 	}
 	logging := f.Root().AddSection("logging")
 	w.set(logging, "to_syslog", "yes")

@@ -306,8 +306,21 @@ func (d *deleting) whatIsReached() string {
 }
 
 // maxStoppable returns how many of the nodes can be stopped at once, with their
-// votes, while the votes that are left still give quorum.
+// votes, while the others keep quorum.
 func (d *deleting) maxStoppable(nodes []*ViewNode) int {
+	voting := d.roll.votesAfter(d.roll.conf.Config(), d.roll.members)
+	var ids []ID
+	for i, n := range nodes {
+		if ids = append(ids, n.Conf.ID); !voting.Without(ids...).Tally().Quorate {
+			return i
+		}
+	}
+	return len(nodes)
+}
+
+// maxVoteless returns how many of the nodes can lose their votes in one reload. That is no
+// stop: they stay members, and the reload may suspend auto_tie_breaker.
+func (d *deleting) maxVoteless(nodes []*ViewNode) int {
 	conf := d.roll.conf.Config()
 	t := d.roll.votesAfter(conf, d.roll.members).Tally()
 	n, left := 0, t.Votes-quorumOf(t.Expected)
@@ -330,7 +343,7 @@ func (d *deleting) finalConf() corosyncconf.Config {
 			conf.Quorum.ExpectedVotes -= n.Conf.Votes
 		}
 	}
-	conf.Quorum.TwoNode = len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.v.dropsTwoNode()
+	conf.Quorum.TwoNode = len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.roll.dropsTwoNode()
 	return conf
 }
 
@@ -374,8 +387,10 @@ func (d *deleting) takeVotes(nodes []*ViewNode, force bool) error {
 	for len(rest) > 0 {
 		conf := d.roll.conf.Config()
 		t := d.roll.votesAfter(conf, d.roll.members).Tally()
-		n := d.maxStoppable(rest)
+		n := d.maxVoteless(rest)
 		switch {
+		case conf.Quorum.AutoTieBreaker && countVoters(conf) == 2 && t.Votes-rest[0].Conf.Votes < t.Quorum && !force:
+			return refuseBesideTieBreaker(rest[0].Name)
 		case n > 0:
 		case countVoters(conf) == 2 && len(d.roll.members) == 2:
 			err := d.roll.planEdit("let one of two nodes continue alone", func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
@@ -400,16 +415,22 @@ func (d *deleting) takeVotes(nodes []*ViewNode, force bool) error {
 			if err := addExpectedVotes(f, voteChange(batch)); err != nil {
 				return err
 			}
-			if now := f.Config(); countVoters(now) == 2 && !now.Quorum.TwoNode && !now.Quorum.AutoTieBreaker {
-				return f.SetTwoNode(true)
-			}
-			return nil
+			return d.roll.setTwoNodeIfWanted(f)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// refuseBesideTieBreaker returns the error that one of two nodes cannot lose its vote while it
+// runs. corosync ignores two_node there, and suspends auto_tie_breaker when one vote is left.
+func refuseBesideTieBreaker(name string) error {
+	var ps Problems
+	ps.Add(CodeQuorum, name, "stop it first: "+problem.ToolCommand("stop", name)+"; --force accepts a moment without quorum",
+		"with auto_tie_breaker, the last node would lose quorum while this one gives up its vote")
+	return ps
 }
 
 // quorumOf returns the votes that are needed for quorum: floor(expected/2)+1.
@@ -434,8 +455,8 @@ func (d *deleting) planUnlisting(nodes []*ViewNode) error {
 		}
 		now := f.Config()
 		switch n := countVoters(now); {
-		case n == 2 && len(voting) > 0 && !now.Quorum.TwoNode && !now.Quorum.AutoTieBreaker && now.Quorum.Device == nil:
-			return f.SetTwoNode(true)
+		case n == 2 && len(voting) > 0:
+			return d.roll.setTwoNodeIfWanted(f)
 		case n != 2 && now.Quorum.TwoNode:
 			return f.SetTwoNode(false)
 		}
@@ -484,6 +505,10 @@ func (d *deleting) planStop(nodes []*ViewNode, with []Member, force bool) {
 		}
 	}
 	d.roll.noteVotes(d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
+	if len(voting) > 0 { // resources can take minutes to move, so the votes are counted after that
+		before, _ := d.v.aroundStop(serviceStop{nodes: names, id: fmt.Sprint(d.roll.count)})
+		d.plan.Steps = append(d.plan.Steps, before...)
+	}
 	step := Step{
 		ID: d.roll.stepID("stop"), What: "stop corosync on " + problem.AndList(names), Class: ClassStop,
 		Do:   Act{Nodes: names, Ops: append(d.v.onCompanions(node.StopUnit), node.StopAndDisable("corosync")), Want: gone, Leave: voting},

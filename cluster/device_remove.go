@@ -53,7 +53,7 @@ func (r *rollout) planNoDevice() error {
 	now := r.conf.Config()
 	present := votesOfMembers(now, r.members) + now.DeviceVotes()
 	r.forward = removed // a single node could not return to the device: it would expect its vote before it has it
-	if err := r.planEdit("remove the quorum device", dropDevice); err != nil {
+	if err := r.planEdit("remove the quorum device", r.dropDevice); err != nil {
 		return err
 	}
 	r.forward = ""
@@ -81,16 +81,17 @@ func (r *rollout) planNoDevice() error {
 }
 
 // dropDevice removes the device from a corosync.conf. Two nodes get two_node in its place.
-func dropDevice(f *corosyncconf.File) error {
+// Where that does harm, they get it only if one of them is alone and needs it for quorum.
+func (r *rollout) dropDevice(f *corosyncconf.File) error {
 	for _, q := range f.Root().Sections("quorum") {
 		for _, device := range q.Sections("device") {
 			q.RemoveSection(device)
 		}
 	}
-	if conf := f.Config(); countVoters(conf) == 2 && !conf.Quorum.TwoNode && !conf.Quorum.AutoTieBreaker {
+	if survivor, _ := loneSurvivor(r.view, f.Config()); survivor != nil && lacksTieBreaker(f.Config()) {
 		return f.SetTwoNode(true)
 	}
-	return nil
+	return r.setTwoNodeIfWanted(f)
 }
 
 // planFewerDeviceVotes plans that the votes of the device go in steps, if they cannot all go

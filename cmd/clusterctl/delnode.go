@@ -24,7 +24,8 @@ func (a *app) delnodeCmd() *cobra.Command {
 		Long: `Remove nodes, named by name or node id, from a running cluster. They lose their
 votes, corosync is stopped on them, and it no longer starts at boot. Their
 corosync.conf and key are kept as .bak. It is refused if the remaining nodes
-would lose quorum.
+would lose quorum, or if two would remain beside an sbd without a disk, whose
+watchdog resets the survivor of the next failure.
 
 The remaining nodes then get a new authkey, so that nobody can use the old one
 (see: clusterctl key rotate). If that is not possible now, a warning says why;
