@@ -76,6 +76,7 @@ func PlanAdd(s AddSpec, v *View, facts []*Facts, key []byte) (*Plan, error) {
 		p.Nodes = append(p.Nodes, waysToNewNodes(s.Nodes, nodes)...)
 		join.added = nil
 		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), facts: facts, key: key, join: join, returning: returning}
+		a.roll.joining = facts
 		for _, link := range monitoredLinks(v.effectiveConfig()) {
 			if len(a.roll.members) > 1 && !slices.Contains(a.roll.links, link) {
 				p.Notes.Warn(CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down", "link %d does not connect all members now, and is not waited for", link)

@@ -42,6 +42,8 @@ type rollout struct {
 	back    uint64 // the version under which the next rollout is undone
 	top     uint64 // the highest version of all, including those for the way back
 	count   int    // number of rollouts planned so far
+
+	joining []*Facts // the machines that become nodes
 }
 
 // newRollout begins to plan for the cluster that v shows. steps is the number
@@ -92,6 +94,9 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*Plan, error) {
 	p.Quorum.After = quorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
 	v.warnMixedVersions(p)
 	warnOfManagedConf(p, v.Conf)
+	if err := r.checkVotes(); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 
@@ -358,7 +363,7 @@ func (r *rollout) wayBack(conf *corosyncconf.File) (*corosyncconf.File, error) {
 // dropTwoNode plans that two_node is off again when nodes have joined or left. It was set
 // while one vote became two, or two became one. There it kept the cluster quorate.
 func (r *rollout) dropTwoNode() error {
-	if !r.conf.Config().Quorum.TwoNode || !r.view.dropsTwoNode() {
+	if !r.conf.Config().Quorum.TwoNode || !r.dropsTwoNode() {
 		return nil
 	}
 	return r.planEdit("remove two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })

@@ -37,6 +37,7 @@ func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) {
 		return nil, err
 	}
 	sy.chooseNodes(&ps, truth, key)
+	newVotes{view: v, after: truth.Config()}.check(&ps)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
