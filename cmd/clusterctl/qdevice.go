@@ -124,7 +124,8 @@ With --host-gone, the cluster need not have quorum: use it if the last node and
 the arbiter's host are left without each other.
 
 WARNING: use --host-gone only if the host is dead for good. If other nodes still
-reach it, there can be two clusters.`,
+reach it, there can be two clusters (split brain). On a terminal, the command
+asks first.`,
 		Example: `  # back to a cluster without an arbiter
   clusterctl qdevice remove
   # the arbiter is lost, and so is quorum
@@ -139,7 +140,7 @@ reach it, there can be two clusters.`,
 func (a *app) qdeviceRemove(ctx context.Context, hostGone bool) error {
 	c, err := a.changeCluster(ctx,
 		func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanNoDevice(hostGone, v) },
-		func(changeResult) string { return "" }, nil)
+		func(c changeResult) string { return a.hostGoneQuestion(hostGone, c) }, nil)
 	if err != nil || a.dryRun {
 		return err
 	}
@@ -152,6 +153,17 @@ func (a *app) qdeviceRemove(ctx context.Context, hostGone bool) error {
 	}
 	_, err = fmt.Fprintf(a.env.Out, text, theCluster(c.plan.Cluster))
 	return err
+}
+
+// hostGoneQuestion returns what is asked before a removal with --host-gone. Without a terminal
+// nothing is asked, because scripts run the command without --yes.
+func (a *app) hostGoneQuestion(hostGone bool, c changeResult) string {
+	device := c.view.Conf.Config().Quorum.Device
+	if !hostGone || device == nil || !a.streams.InTTY || !a.streams.ErrTTY {
+		return ""
+	}
+	return fmt.Sprintf("If other nodes still reach %s, this causes a split brain. Is it dead for good, and should %s continue without it?",
+		cmp.Or(device.Host, "the arbiter"), theCluster(c.plan.Cluster))
 }
 
 func (a *app) qdeviceStatusCmd() *cobra.Command {

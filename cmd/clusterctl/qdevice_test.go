@@ -1,0 +1,24 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/cli"
+)
+
+func TestHostGoneAsksOnlyOnATerminal(t *testing.T) {
+	conf, err := corosyncconf.Parse("", []byte("quorum {\n provider: corosync_votequorum\n device {\n model: net\n net {\n host: q1\n }\n }\n}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := changeResult{plan: &cluster.Plan{Cluster: "prod"}, view: &cluster.View{Conf: conf}}
+	for _, tt := range []struct{ hostGone, terminal, asks bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
+		a := &app{streams: &cli.Streams{InTTY: tt.terminal, ErrTTY: tt.terminal}}
+		if q := a.hostGoneQuestion(tt.hostGone, c); (q != "") != tt.asks || tt.asks && !strings.Contains(q, "q1, this causes a split brain") {
+			t.Errorf("%+v: %q", tt, q)
+		}
+	}
+}
