@@ -31,7 +31,8 @@ func resetByStop(v *View, stopped *ViewNode) []string {
 			continue
 		}
 		rt := n.Facts.Runtime
-		if !rt.Quorum.Quorate || !slices.ContainsFunc(rt.Quorum.Members, func(m quorum.Member) bool { return m.NodeID == stopped.Conf.ID }) {
+		isStopped := func(m quorum.Member) bool { return m.NodeID == stopped.Conf.ID }
+		if !rt.Quorum.Quorate || !slices.ContainsFunc(rt.Quorum.Members, isStopped) {
 			continue
 		}
 		isPair := len(rt.Quorum.Members) == 2

@@ -105,7 +105,7 @@ func (d *deleting) planPurge(remains []leftovers) {
 	for _, l := range remains {
 		steps = append(steps, l.planPurgeStep(p)...)
 	}
-	at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Stands != "" })
+	at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Stands != "" && !s.Do.HasOp(OpStage) })
 	if at < 0 {
 		if at = len(p.Steps) - 1; len(steps) > 0 {
 			p.Steps[at].Stands = d.whatIsReached()
@@ -257,7 +257,7 @@ func (d *deleting) planAll(force bool) error {
 	d.plan.Steps = append(d.plan.Steps, before...)
 	if len(d.down) > 0 {
 		d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *ViewNode) bool { return n.Facts == nil }))
-		if err := d.planUnlisting(d.down); err != nil {
+		if err := d.planUnlistingOfDown(); err != nil {
 			return err
 		}
 	}
@@ -435,6 +435,23 @@ func refuseBesideTieBreaker(name string) error {
 
 // quorumOf returns the votes that are needed for quorum: floor(expected/2)+1.
 func quorumOf(expected int) int { return expected/2 + 1 }
+
+// planUnlistingOfDown plans that the nodes which are down are taken off the list.
+//
+// One of two nodes may have quorum only by auto_tie_breaker, which the reload suspends. So it
+// expects fewer votes first. And it could not return to the old file, so an undo finishes the removal.
+func (d *deleting) planUnlistingOfDown() error {
+	r, conf := d.roll, d.roll.conf.Config()
+	t := r.votesAfter(conf, r.members).Tally()
+	if !conf.Quorum.AutoTieBreaker || len(conf.Nodes) != 2 || !r.quorate || t.Votes >= t.Quorum {
+		return d.planUnlisting(d.down)
+	}
+	r.planExpected(t.Votes)
+	r.forward = d.whatIsReached()
+	err := d.planUnlisting(d.down)
+	d.plan.Steps[len(d.plan.Steps)-1].Stands, r.forward = r.forward, ""
+	return err
+}
 
 // planUnlisting plans that nodes are taken off the list. If they still had
 // votes, the expected votes are lowered too. two_node is set or removed as the

@@ -174,7 +174,8 @@ func checkFoundingVotes(ps *Problems, facts []*Facts, conf corosyncconf.Config) 
 	switch risk := setup.riskOf(conf); risk {
 	case noVoteRisk:
 	case riskTwoNodeReset:
-		ps.Add(problem.CodeTwoNode, "", "leave out --two-node yes: the cluster then gets auto_tie_breaker", "%s", risk.warning().Message)
+		ps.Add(problem.CodeTwoNode, "", "leave out --two-node yes: the cluster then gets auto_tie_breaker",
+			"%s", risk.warning().Message)
 	default:
 		*ps = append(*ps, risk.warning())
 	}

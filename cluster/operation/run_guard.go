@@ -194,7 +194,8 @@ func checkVotesWithout(a node.Act, seen sighting) error {
 		}
 		var ps problem.Problems
 		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back",
-			"to stop it now would cost quorum: %s of %d would be left, %d needed", problem.CountOf(left.Votes, "vote"), left.Expected, left.Quorum)
+			"to stop it now would cost quorum: %s of %d would be left, %d needed",
+			problem.CountOf(left.Votes, "vote"), left.Expected, left.Quorum)
 		return ps
 	}
 	return nil

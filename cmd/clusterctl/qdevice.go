@@ -162,7 +162,8 @@ func (a *app) hostGoneQuestion(hostGone bool, c changeResult) string {
 	if !hostGone || device == nil || !a.streams.InTTY || !a.streams.ErrTTY {
 		return ""
 	}
-	return fmt.Sprintf("If other nodes still reach %s, this causes a split brain. Is it dead for good, and should %s continue without it?",
+	return fmt.Sprintf("If other nodes still reach %s, this causes a split brain. "+
+		"Is it dead for good, and should %s continue without it?",
 		cmp.Or(device.Host, "the arbiter"), theCluster(c.plan.Cluster))
 }
 
