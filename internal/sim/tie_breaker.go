@@ -95,9 +95,10 @@ func (c *config) hasOddVotes() bool {
 	return votes%2 == 1
 }
 
-// tieWinner returns the name of the node whose half wins every tie, or "".
+// tieWinner returns the name of the node whose half wins every tie, or "". With
+// last_man_standing the file does not say how many votes are a tie.
 func (c *config) tieWinner() string {
-	if !c.Quorum.AutoTieBreaker || len(c.Nodes) == 0 {
+	if !c.Quorum.AutoTieBreaker || c.Quorum.LastManStanding || len(c.Nodes) == 0 {
 		return ""
 	}
 	byID := func(a, b corosyncconf.Node) int { return cmp.Compare(a.ID, b.ID) }
