@@ -15,20 +15,26 @@ import (
 // After a reload, db may have values that are not in use yet. These are the values of keys
 // for which Compare names a restart.
 func Running(db map[string]string, r Release) *File {
-	top := &branch{}
 	nodes := slices.ContainsFunc(slices.Collect(maps.Keys(db)), isNodeAddr)
+	return fileOfCmap(db, r, func(key string) bool {
+		ofLink := strings.HasPrefix(key, "totem.interface.")
+		switch key[strings.LastIndex(key, ".")+1:] {
+		case "bindnetaddr": // this node's address (totemconfig.c:config_convert_nodelist_to_interface)
+			return ofLink && nodes
+		case "mcastaddr", "mcastport": // may be made (totem_config_read)
+			return ofLink && db["totem.transport"] == "udp"
+		}
+		return key == "nodelist.local_node_pos" || key == "quorum.cancel_wait_for_all"
+	})
+}
+
+// fileOfCmap returns the settings in a database as a file, without the keys that skip names.
+func fileOfCmap(db map[string]string, r Release, skip func(key string) bool) *File {
+	top := &branch{}
 	for _, key := range slices.SortedFunc(maps.Keys(db), byParts) {
 		parts := strings.Split(key, ".")
 		last := len(parts) - 1
-		ofLink := strings.HasPrefix(key, "totem.interface.")
-		switch {
-		case last == 0 || !slices.Contains([]string{"totem", "nodelist", "quorum", "logging", "system"}, parts[0]):
-			continue
-		case key == "nodelist.local_node_pos" || key == "quorum.cancel_wait_for_all":
-			continue
-		case ofLink && parts[last] == "bindnetaddr" && nodes: // this node's address (totemconfig.c:config_convert_nodelist_to_interface)
-			continue
-		case ofLink && (parts[last] == "mcastaddr" || parts[last] == "mcastport") && db["totem.transport"] == "udp": // may be made (totem_config_read)
+		if last == 0 || !slices.Contains([]string{"totem", "nodelist", "quorum", "logging", "system"}, parts[0]) || skip(key) {
 			continue
 		}
 		b, path := top, ""
