@@ -51,7 +51,12 @@ type Facts struct {
 	Certified   bool // it has a key and a certificate for a quorum device
 	SBDDisk     bool // the settings of sbd name a shared disk
 
+	KeyUnloaded bool // the authkey was written after corosync last read it
+
 	Signs *Signs // signs of trouble; nil: the node was not examined
+
+	obstacles []obstacle // files that cannot be replaced
+	isLate    bool       // a tool timed out
 }
 
 // UsedIDs holds the highest node id that a cluster has used. It also holds the
@@ -241,6 +246,9 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
+	if _, isLate := sec["late:systemd"]; isLate {
+		return nil, fmt.Errorf("%s: systemd does not answer, so it is unknown what runs there", node)
+	}
 	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
 	f := &Facts{Node: node, Hostname: text("hostname"), Machine: text("machine"), Systemd: sec["systemd"].status == 0, PVE: parsePVE(sec)}
 	if _, read := sec["pvehomes"]; read && f.PVE != nil && f.PVE.Homes == nil { // there is no /etc/pve/nodes yet
@@ -302,6 +310,9 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)
 	}
+	_, f.KeyUnloaded = sec["keyunloaded"]
+	f.obstacles = parseObstacles(text("obstacles"))
+	f.isLate = text("late:corosync") != "" || text("late:pacemaker") != ""
 	return f, nil
 }
 
@@ -460,11 +471,14 @@ func parseHolder(out []byte) *Holder {
 // parseRuntime makes a Runtime from the sections quorum, links, cmap and stats. The
 // section stats exists only with corosync 3.0.
 func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
-	r := &Runtime{}
+	r := &Runtime{Err: parseTimeout(sec)}
+	if r.Err != nil {
+		return r
+	}
 	for _, tool := range []struct{ section, command string }{
 		{"quorum", "corosync-quorumtool -s"}, {"links", "corosync-cfgtool -s"}, {"cmap", "corosync-cmapctl"},
 	} {
-		if len(sec[tool.section].Out) == 0 { // the tool has failed, or was ended because it took too long
+		if len(sec[tool.section].Out) == 0 { // the tool has failed
 			r.Err = fmt.Errorf("%s prints nothing", tool.command)
 			return r
 		}

@@ -54,16 +54,17 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	const hang, active = `echo $$ >>"$ASKED"; exec 3<> <(:); read -u 3`, `exit 0` // systemctl is-active
+	const late = "corosync did not answer within 2 s"
 	says := "cat <<'END'\n" + string(status) + "END\n"
 	alone := "printf 'Local node ID 1, transport knet\nLINK ID 0 udp\n\taddr\t= 10.0.0.1\n\tstatus:\n\t\tnodeid:          1:\tlocalhost\n'"
-	script := strings.Replace(node.SectionsScript+node.RuntimeScript, "limit=5", "limit=2", 1)
+	script := "tool_limit=2\n" + node.SectionsScript + node.RuntimeScript
 	for name, c := range map[string]struct {
 		commands map[string]string
 		want     string
 	}{
-		"all":              {map[string]string{"corosync-quorumtool": hang, "corosync-cfgtool": hang, "corosync-cmapctl": hang}, "corosync-quorumtool -s prints nothing"},
-		"after half of it": {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": "echo Local node ID 1, transport knet\n" + hang, "corosync-cmapctl": "exit 1"}, "corosync-cfgtool -s prints nothing"},
-		"the last one":     {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": alone, "corosync-cmapctl": hang}, "corosync-cmapctl prints nothing"},
+		"all":              {map[string]string{"corosync-quorumtool": hang, "corosync-cfgtool": hang, "corosync-cmapctl": hang}, late},
+		"after half of it": {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": "echo Local node ID 1, transport knet\n" + hang, "corosync-cmapctl": "exit 1"}, late},
+		"the last one":     {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": alone, "corosync-cmapctl": hang}, late},
 		"corosync ends": {map[string]string{"corosync-quorumtool": says, "corosync-cfgtool": alone,
 			"corosync-cmapctl": "echo 'totem.config_version (u64) = 3'; exit 1"}, "corosync-cmapctl: the answer breaks off"},
 	} {

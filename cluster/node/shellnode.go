@@ -23,6 +23,9 @@ var SectionsScript string
 //go:embed script/facts.sh
 var factsScript string
 
+//go:embed script/files.sh
+var filesScript string
+
 //go:embed script/relied.sh
 var reliedScript string
 
@@ -62,8 +65,8 @@ var lockScript string
 // These scripts run on all nodes at once. They are put together here, so that all nodes
 // share one text.
 var (
-	factsCall   = SectionsScript + factsScript + reliedScript + runtimeScript
-	examineCall = SectionsScript + factsScript + deviceLookScript + doctorScript + reliedScript + runtimeScript
+	factsCall   = SectionsScript + factsScript + filesScript + reliedScript + runtimeScript
+	examineCall = SectionsScript + factsScript + filesScript + deviceLookScript + doctorScript + reliedScript + runtimeScript
 	reliedCall  = SectionsScript + reliedScript + runtimeScript
 	runtimeCall = SectionsScript + runtimeScript
 	changeCall  = changeScript + "\n\"$@\"\n" // calls the function that the arguments name
@@ -116,7 +119,7 @@ func (n *shellNode) StartProgram(ctx context.Context, script string, args ...str
 
 // RunScript runs a script. It fails if the script does.
 func (n *shellNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	res, err := n.shell.Run(ctx, c)
+	res, err := n.shell.Run(ctx, withToolLimit(ctx, c))
 	if err != nil {
 		if lost, ok := errors.AsType[*ssh.LostError](err); ok {
 			if lost.Sent {
@@ -205,7 +208,16 @@ func (n *shellNode) Relied(ctx context.Context) (*Facts, error) {
 	return n.runFacts(ctx, reliedCall, nil)
 }
 
-func (n *shellNode) runFacts(ctx context.Context, script string, names []string) (f *Facts, err error) {
+// runFacts reads facts. If a tool times out, it tries once more: load comes and goes.
+func (n *shellNode) runFacts(ctx context.Context, script string, names []string) (*Facts, error) {
+	f, err := n.runFactsOnce(ctx, script, names)
+	if err == nil && f.isLate {
+		return n.runFactsOnce(ctx, script, names)
+	}
+	return f, err
+}
+
+func (n *shellNode) runFactsOnce(ctx context.Context, script string, names []string) (f *Facts, err error) {
 	c := ssh.Command{Script: script, Args: factsArgs(names)}
 	err = n.runLong(ctx, c, func(out []byte, sent, received time.Time) error {
 		f, err = parseFacts(n.answers, n.name, out, sent, received)

@@ -1,4 +1,5 @@
 # Reads the facts of a node. Arguments: the units to show, then names to resolve.
+tool_limit=${tool_limit:-5}
 put clock 0 "${EPOCHREALTIME:-$(date +%s.%6N)}"
 start_tool corosync corosync -v
 start_tool addrs ip -o addr show up
@@ -24,7 +25,7 @@ hangs=
 pmxcfs() {
   out='' code=137
   [ -z "$hangs" ] || return
-  out=$(timeout -s KILL 3 "$@" 2>/dev/null </dev/null; echo ".$?") # the output with its last newlines
+  out=$(timeout -s KILL "$tool_limit" "$@" 2>/dev/null </dev/null; echo ".$?") # the output with its last newlines
   code=${out##*.} out=${out%.*}
   [ "$code" != 137 ] || hangs=1
 }
@@ -61,6 +62,8 @@ else
 fi
 out=
 [ ${#present[@]} = 0 ] || read_tool units
+# systemctl prints nothing if it times out. That must not read as "nothing runs".
+[[ -n $out || ${#present[@]} = 0 || $EUID != 0 || ! -d /run/systemd/system ]] || put late:systemd 0 ''
 units=$out$absent
 put units 0 "$units"
 running=' '
@@ -82,12 +85,14 @@ resolve "${@:2}"
 file ids /var/lib/clusterctl/ids
 file keyowed /var/lib/clusterctl/keyowed
 if active pacemaker; then
-  start_tool fencing timeout 3 crm_attribute -t crm_config -n fencing-enabled -q -d unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
-  start_tool stonith timeout 3 crm_attribute -t crm_config -n stonith-enabled -q -d true
-  start_tool maintenance timeout 3 crm_attribute -t crm_config -n maintenance-mode -q -d false
+  asked_at=$SECONDS
+  start_tool fencing timeout "$tool_limit" crm_attribute -t crm_config -n fencing-enabled -q -d unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
+  start_tool stonith timeout "$tool_limit" crm_attribute -t crm_config -n stonith-enabled -q -d true
+  start_tool maintenance timeout "$tool_limit" crm_attribute -t crm_config -n maintenance-mode -q -d false
   put_tool fencing
   put_tool stonith
   put_tool maintenance
+  ((SECONDS - asked_at < tool_limit)) || put late:pacemaker 0 "$tool_limit"
 fi
 set -- /var/lib/pacemaker/cib/*
 [ -e "$1" ]; put cib $? ''
@@ -103,7 +108,9 @@ set -- /etc/corosync/qdevice/net/nssdb/key*.db
 if [ -s /var/lib/clusterctl/holder ] && ! flock -s -n /var/lib/clusterctl/lock true 2>/dev/null; then
   file holder /var/lib/clusterctl/holder
 fi
-put_tool corosync
+read_tool corosync
+corosync_version=$out
+put corosync 0 "$out"
 put_tool addrs
 put_tool disk
 file conf /etc/corosync/corosync.conf

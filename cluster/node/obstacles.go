@@ -1,0 +1,95 @@
+package node
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// obstacle is a file that cannot be replaced, or a directory in which none can.
+type obstacle struct {
+	kind string // as script/files.sh prints it
+	path string // that of a directory ends with a slash
+}
+
+func parseObstacles(text string) []obstacle {
+	var all []obstacle
+	for line := range strings.Lines(text) {
+		if kind, name, ok := strings.Cut(strings.TrimSpace(line), " "); ok {
+			all = append(all, obstacle{kind, name})
+		}
+	}
+	return all
+}
+
+// blocks reports whether the obstacle keeps a file from being replaced. Its .new, .bak and
+// .tmp are replaced too.
+func (o obstacle) blocks(file string) bool {
+	return o.path == file || o.path == path.Dir(file)+"/" || strings.HasPrefix(o.path, file+".")
+}
+
+// explain returns what is wrong with the path, and the shell command that fixes it.
+func (o obstacle) explain() (what, command string) {
+	name, copied := ssh.Quote(o.path), ssh.Quote(o.path+".copy")
+	switch o.kind {
+	case "symlink":
+		return "is a symbolic link, which a new file would replace", "cp -Lp " + name + " " + copied + " && mv " + copied + " " + name
+	case "mount":
+		return "is a mount point (a bind mount), so it cannot be replaced",
+			"cp -p " + name + " " + copied + " && umount " + name + " && mv " + copied + " " + name
+	case "immutable":
+		return "is immutable (chattr +i)", "chattr -i " + name
+	case "append-only":
+		return "is append-only (chattr +a)", "chattr -a " + name
+	case "read-only":
+		return "is on a read-only file system", `mount -o remount,rw "$(findmnt -fno TARGET -T ` + name + `)"`
+	}
+	return "is not a regular file", "mv " + name + " " + ssh.Quote(o.path+".old")
+}
+
+// CheckWritable returns a problem for each file that the plan has to replace on a node and
+// cannot. onNode makes a remedy of a shell command.
+func (p *Plan) CheckWritable(f *Facts, onNode func(script string) string) problem.Problems {
+	if len(f.obstacles) == 0 || len(p.Steps) == 0 || !slices.Contains(p.NodeNames(), f.Node) {
+		return nil
+	}
+	files := append(p.replacedFiles(f), JournalDir, JournalDir+"/lock", JournalDir+"/op/ID", JournalDir+"/done/ID")
+	var ps problem.Problems
+	for _, o := range f.obstacles {
+		if slices.ContainsFunc(files, o.blocks) {
+			what, command := o.explain()
+			ps.Add(problem.CodeNotWritable, f.Node, "unless that is on purpose: "+onNode(command), "%s %s", path.Clean(o.path), what)
+		}
+	}
+	return ps
+}
+
+// replacedFiles returns the files that the plan writes, renames or removes on a node.
+func (p *Plan) replacedFiles(f *Facts) []string {
+	var files []string
+	for _, op := range p.opsOn(f.Node) {
+		switch {
+		case op.Kind == OpIDs:
+			files = append(files, JournalDir+"/ids")
+		case op.Path == "", op.Kind == OpTest, op.Kind == OpReread, op.WritesToPVE():
+		case op.Kind == OpPut && op.Path == KeyPath && op.Blob == f.Key.Hash: // it is there already
+		default:
+			files = append(files, op.Path)
+		}
+	}
+	return files
+}
+
+// opsOn returns the operations that a node carries out if no step fails, in order.
+func (p *Plan) opsOn(node string) []Op {
+	var ops []Op
+	for _, s := range p.Steps {
+		if slices.Contains(s.Do.Nodes, node) {
+			ops = append(ops, s.Do.OpsFor(node)...)
+		}
+	}
+	return ops
+}

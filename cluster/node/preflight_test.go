@@ -1,0 +1,118 @@
+package node_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/nodetest"
+	"clusterctl/ssh"
+)
+
+func factsOf(t *testing.T, sections ...string) *node.Facts {
+	t.Helper()
+	f, err := node.ParseFacts("n1", []byte(strings.Join(sections, "")+nodetest.Section("end", 0, "")), time.Now(), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func planOfOps(ops ...node.Op) *node.Plan {
+	return &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.ActOn([]string{"n1"}, ops...)}}}
+}
+
+func asItIs(script string) string { return script }
+
+func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
+	conf, key := node.Op{Kind: node.OpSwap, Path: node.ConfPath}, node.Op{Kind: node.OpPut, Path: node.KeyPath}
+	for _, c := range []struct {
+		obstacle string
+		op       node.Op
+		want     string
+	}{
+		{"mount /etc/corosync/corosync.conf", conf, "umount /etc/corosync/corosync.conf"},
+		{"mount /etc/corosync/corosync.conf", key, ""},
+		{"mount /etc/corosync/corosync.conf", node.StopUnit("corosync"), ""},
+		{"append-only /etc/corosync/corosync.conf.bak", conf, "chattr -a /etc/corosync/corosync.conf.bak"},
+		{"special /etc/corosync/corosync.conf.new", conf, "is not a regular file"},
+		{"symlink /etc/corosync/authkey", key, "is a symbolic link"},
+		{"symlink /etc/corosync/authkey", conf, ""},
+		{"read-only /etc/corosync/", key, "/etc/corosync is on a read-only file system"},
+		{"read-only /etc/network/", conf, ""},
+		{"immutable /var/lib/clusterctl/op/", node.StopUnit("corosync"), "chattr -i /var/lib/clusterctl/op/"},
+	} {
+		ps := planOfOps(c.op).CheckWritable(factsOf(t, nodetest.Section("obstacles", 0, c.obstacle)), asItIs)
+		if ps.HasCode(problem.CodeNotWritable, "n1") != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
+			t.Errorf("%s, %s %s: got %q, want %q", c.obstacle, c.op.Kind, c.op.Path, ps, c.want)
+		}
+	}
+}
+
+// answering is a node whose scripts all print the same.
+type answering struct {
+	node.Node
+	out string
+}
+
+func (n answering) RunScript(context.Context, ssh.Command) ([]byte, error) { return []byte(n.out), nil }
+
+func TestWhatKeepsCorosyncFromStartingAgain(t *testing.T) {
+	const conf = `totem {
+version: 2
+}
+nodelist {
+node {
+nodeid: 1
+ring0_addr: 10.0.0.1
+ring1_addr: 10.0.1.1
+}
+}
+logging {
+logfile: /var/log/a b/corosync.log
+}
+`
+	section := func(name, out string) string { return nodetest.Section(name, 0, out) }
+	for name, c := range map[string]struct{ answer, more, address, want string }{
+		"nothing":           {answer: section("test", "exit status 0")},
+		"a masked unit":     {answer: section("unit", "LoadState=masked"), want: "systemctl unmask corosync"},
+		"a masked need":     {answer: section("required", "Id=a.target\nLoadState=masked"), want: "requires a.target, which is masked"},
+		"a missing program": {answer: section("missing", "/usr/sbin/corosync"), want: "needs /usr/sbin/corosync"},
+		"nocluster":         {answer: section("conditions", "ConditionKernelCommandLine=!nocluster"), want: "booted with nocluster"},
+		"no shared memory":  {answer: section("free:/dev/shm", "Filesystem\ntmpfs 100 100 0 100% /dev/shm"), want: "/dev/shm is full"},
+		"no log directory": {want: "mkdir -p -- '/var/log/a b'",
+			answer: section("test", "Can't open logfile '/var/log/a b/corosync.log' for reason: No such file or directory\nexit status 7")},
+		"a test that times out": {answer: section("test", "exit status 124"), want: "did not answer in time"},
+		"a fault past the test": {more: "system {\npriority: high\n}\n", want: "priority"},
+		"a lost address":        {address: "10.0.0.9", want: "has its ring address (10.0.0.1, 10.0.1.1)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.address == "" {
+				c.address = "10.0.0.1"
+			}
+			f := factsOf(t, section("conf", conf+c.more), section("corosync", "version '3.1.7'"), section("addrs", "2: eth0 inet "+c.address+"/24"))
+			f.Runtime = &node.Runtime{}
+			f.Runtime.Quorum.NodeID = 1
+			n := answering{out: section("unit", "LoadState=loaded") + c.answer + section("end", "")}
+			ps := planOfOps(node.StopUnit("corosync"), node.StartUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs)
+			if (len(ps) > 0) != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
+				t.Errorf("got %q, want %q", ps, c.want)
+			}
+			if ps := planOfOps(node.StopUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs); len(ps) > 0 {
+				t.Errorf("a stop is refused: %v", ps)
+			}
+		})
+	}
+}
+
+func TestAToolThatTimesOutNeverSaysThatFencingIsOff(t *testing.T) {
+	for _, answers := range [][2]string{{"", "false"}, {"unset", ""}, {"", ""}} {
+		f := factsOf(t, nodetest.Section("fencing", 0, answers[0]), nodetest.Section("stonith", 0, answers[1]), nodetest.Section("maintenance", 0, ""))
+		if f.Fencing != node.FencingUnknown {
+			t.Errorf("fencing-enabled %q, stonith-enabled %q: %q", answers[0], answers[1], f.Fencing)
+		}
+	}
+}

@@ -1,0 +1,215 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/ssh"
+)
+
+//go:embed script/startable.sh
+var startableScript string
+
+// neededKB is the free space without which corosync does not work, in KiB. Each client takes
+// 3 MiB of shared memory, and the pid file is in /run.
+var neededKB = map[string]int64{"/dev/shm": 4096, "/run": 4}
+
+// scriptRunner is a Node with a shell.
+type scriptRunner interface {
+	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
+}
+
+// restart is what a node has when a plan starts corosync there again.
+type restart struct {
+	facts      *Facts
+	conf       []byte
+	hasNewKey  bool // the plan has given it a key by then
+	hasNewAddr bool // the plan has changed its network by then
+	onNode     func(script string) string
+	faults     problem.Problems
+}
+
+// CheckRestart returns what would keep corosync from starting again on a node, if the plan
+// stops and starts it there. Only then is the node asked. onNode makes a remedy of a shell
+// command.
+func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(script string) string) problem.Problems {
+	r := p.restartOf(f)
+	if r == nil {
+		return nil
+	}
+	r.onNode = onNode
+	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
+	if shell, ok := n.(scriptRunner); ok {
+		if err := r.askNode(ctx, shell, file); err != nil {
+			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("test whether corosync can start: %w", err)))
+		}
+	}
+	if len(r.faults) == 0 {
+		r.checkFile(file)
+	}
+	if len(r.faults) == 0 && !r.hasNewAddr {
+		r.checkAddresses(file.Config())
+	}
+	return r.faults
+}
+
+// restartOf returns nil unless the plan stops the cluster's corosync on the node and starts
+// it again.
+func (p *Plan) restartOf(f *Facts) *restart {
+	if f.Runtime == nil || f.RunsDefault() {
+		return nil
+	}
+	r := &restart{facts: f, conf: f.Conf.Bytes}
+	isStopped := false
+	for _, op := range p.opsOn(f.Node) {
+		isInstall := op.Kind == OpPut || op.Kind == OpSwap
+		switch {
+		case isInstall && op.Path == ConfPath:
+			r.conf = p.Blobs[op.Blob]
+		case isInstall && op.Path == KeyPath:
+			r.hasNewKey = true
+		case op.ChangesNetwork():
+			r.hasNewAddr = true
+		case op.Unit != "corosync":
+		case op.Kind == OpStop:
+			isStopped = true
+		case op.Kind == OpAgain, op.Kind == OpStart && isStopped:
+			return r
+		}
+	}
+	return nil
+}
+
+func (r *restart) refuse(remedy, format string, args ...any) {
+	r.faults.Add(problem.CodeCannotStart, r.facts.Node, remedy, "corosync could not start again there: "+format, args...)
+}
+
+// askNode runs script/startable.sh.
+func (r *restart) askNode(ctx context.Context, n scriptRunner, file *corosyncconf.File) error {
+	stateDir, _ := file.Root().Section("system").Get("state_dir")
+	out, err := n.RunScript(ctx, ssh.Command{
+		Script: SectionsScript + startableScript, Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},
+	})
+	if err != nil {
+		return err
+	}
+	sec, err := ParseSections(out)
+	if err != nil {
+		return err
+	}
+	test := strings.TrimSpace(string(sec["test"].Out))
+	if _, isLate := sec["late"]; isLate || strings.HasSuffix(test, "exit status 124") {
+		r.faults.Add(problem.CodeNoAnswer, r.facts.Node,
+			"the node may be overloaded: run the command again with a longer --tool-timeout",
+			"systemd or corosync -t did not answer in time, so it is unknown whether corosync could start again")
+		return nil
+	}
+	r.checkUnit(sec)
+	r.checkSpace(sec)
+	if len(sec["missing"].Out) == 0 && (r.facts.Key.Exists || !r.hasNewKey) {
+		r.checkTest(test, file)
+	}
+	return nil
+}
+
+// checkUnit finds why systemd would not start corosync.
+func (r *restart) checkUnit(sec map[string]Section) {
+	show := "see its unit: " + r.onNode("systemctl cat corosync")
+	unit := parseSettings(string(sec["unit"].Out))
+	switch state := unit["LoadState"]; {
+	case state == "masked":
+		r.refuse(r.onNode("systemctl unmask corosync"), "its unit is masked")
+	case state != "loaded":
+		r.refuse(r.onNode("systemctl status corosync")+" says why", "systemd cannot load its unit (%s)", state)
+	case unit["RefuseManualStart"] == "yes":
+		r.refuse(show, "its unit has RefuseManualStart=yes")
+	}
+	for block := range strings.SplitSeq(string(sec["required"].Out), "\n\n") {
+		if needed := parseSettings(block); needed["LoadState"] == "masked" || needed["LoadState"] == "not-found" {
+			r.refuse(show, "its unit requires %s, which is %s", needed["Id"], needed["LoadState"])
+		}
+	}
+	for name := range strings.Lines(string(sec["missing"].Out)) {
+		r.refuse("install it again, or "+show, "its unit needs %s, which is missing or not executable", strings.TrimSpace(name))
+	}
+	for condition := range strings.Lines(string(sec["conditions"].Out)) {
+		if strings.Contains(condition, "=!nocluster") {
+			r.refuse("reboot the node without that parameter", "the kernel was booted with nocluster")
+		} else {
+			r.refuse(show, "%s in its unit does not hold", strings.TrimSpace(condition))
+		}
+	}
+}
+
+// checkSpace finds files that corosync could not write.
+func (r *restart) checkSpace(sec map[string]Section) {
+	for _, dir := range slices.Sorted(maps.Keys(neededKB)) {
+		_, row, _ := strings.Cut(string(sec["free:"+dir].Out), "\n")
+		if fields := strings.Fields(row); len(fields) >= 4 {
+			if free, err := strconv.ParseInt(fields[3], 10, 64); err == nil && free < neededKB[dir] {
+				r.refuse("make room there; see what takes it: "+r.onNode("du -ak "+dir+" | sort -n | tail"),
+					"%s is full (%d KiB left)", dir, free)
+			}
+		}
+	}
+	for name := range strings.Lines(string(sec["readonly"].Out)) {
+		r.refuse("make it writable: it is immutable, or on a read-only file system", "it cannot write to %s", strings.TrimSpace(name))
+	}
+}
+
+// checkTest reports what corosync -t refuses.
+func (r *restart) checkTest(out string, file *corosyncconf.File) {
+	if out == "" || strings.HasSuffix(out, "exit status 0") {
+		return
+	}
+	reason := strings.Join(parseTest(out), "; ")
+	remedy := "fix that, and test it: " + r.onNode("corosync -t")
+	logFile, _ := file.Root().Section("logging").Get("logfile")
+	if dir, _, ok := CutLast(logFile, "/"); ok && strings.Contains(reason, logFile) && strings.Contains(reason, "No such file") {
+		remedy = "create the directory of its log file: " + r.onNode(ssh.Quote("mkdir", "-p", "--", dir))
+	}
+	r.refuse(remedy, "corosync -t fails: %s", reason)
+}
+
+// checkFile finds settings that pass corosync -t and fail at the start, and those of logging
+// that the test has overridden.
+func (r *restart) checkFile(file *corosyncconf.File) {
+	target := corosyncconf.Target{Release: OldestRelease([]*Facts{r.facts})}
+	for _, f := range file.Check(target) {
+		if f.RefusedBy == corosyncconf.ByStart || f.Code == corosyncconf.CodeLogValue {
+			r.refuse(f.Remedy, "%s:%d: %s", ConfPath, f.Line, f.Message)
+		}
+	}
+}
+
+// checkAddresses finds that the node has none of its ring addresses. With one of them, it
+// starts and joins on that link.
+func (r *restart) checkAddresses(conf corosyncconf.Config) {
+	f := r.facts
+	own := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.ID != 0 && n.ID == f.Runtime.Quorum.NodeID })
+	if own < 0 || len(conf.Nodes[own].Addrs) == 0 {
+		return
+	}
+	addrs := slices.Sorted(maps.Values(conf.Nodes[own].Addrs))
+	mayHave := func(a netip.Addr) bool { return a.IsLinkLocalUnicast() || HasAddress(f, a.Unmap()) } // the facts omit link-local ones
+	for _, addr := range addrs {
+		found := f.Resolved[addr]
+		if a, err := netip.ParseAddr(addr); err == nil {
+			found = []netip.Addr{a}
+		}
+		if len(found) == 0 || slices.ContainsFunc(found, mayHave) { // corosync -t reports a name that does not resolve
+			return
+		}
+	}
+	r.refuse("bring the address back; "+problem.ToolCommand("doctor")+" shows how to move the link instead",
+		"no interface that is up has its ring address (%s)", strings.Join(addrs, ", "))
+}
