@@ -18,6 +18,10 @@ func Changes(old, now *Status) []string {
 		return nil
 	}
 	switch was, is := old.Quorum.Quorate, now.Quorum.Quorate; {
+	case now.Quorum.Unknown:
+		if !old.Quorum.Unknown {
+			say("quorum is unknown")
+		}
 	case was && !is:
 		say("quorum is lost")
 	case !was && is:

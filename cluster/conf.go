@@ -79,7 +79,8 @@ func PlanConf(s ConfSpec, v *View) (*Plan, error) {
 		p := v.plan()
 		p.Notes = ps
 		r := newRollout(v, p, rollouts)
-		if same {
+		// A value that is in the file already may still need its reload.
+		if same && len(findUnloaded(v, syncedMembers(v), v.Conf)) == 0 {
 			p.Quorum.Lowest, _ = v.votingNow(v.Conf.Config())
 			return r, nil
 		}

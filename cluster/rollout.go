@@ -97,6 +97,9 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*Plan, error) {
 	if err := r.checkVotes(); err != nil {
 		return nil, err
 	}
+	if err := r.noteUnloaded(); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 
@@ -409,7 +412,7 @@ func (v *View) checkSettled(ps *Problems, force bool) {
 // checkUnchanged checks that the cluster can take a new configuration. Every
 // member must be reachable, and all must have the same configuration now.
 func (v *View) checkUnchanged(ps *Problems, force bool) {
-	if !v.checkAsked(ps) || !v.checkProvider(ps) {
+	if !v.checkAsked(ps) || !checkAnswered(ps, v) || !v.checkProvider(ps) {
 		return
 	}
 	if parts := partitions(v); checkOnePartition(ps, parts) && !parts[0].isQuorate() && !force {
@@ -490,8 +493,12 @@ func (v *View) checkInSync(ps *Problems, n *ViewNode, files fileJudge) {
 	if !n.isActive() && (n.Facts.Units["corosync"].Running() || v.countsMember(n.Conf.ID)) {
 		ps.Add(CodeCorosync, n.Name, "wait until it has started, or stop it", "corosync is neither up nor down there")
 	}
+	if p := n.Facts.NoAnswer(); p != nil {
+		*ps = append(*ps, *p)
+		return
+	}
 	if n.isActive() && n.Facts.Runtime.Err != nil {
-		ps.Add(CodeCorosync, n.Name, "see why: journalctl -u corosync; if it hangs: systemctl restart corosync", "corosync runs there, but does not answer: %v", n.Facts.Runtime.Err)
+		ps.Add(CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says why", "corosync runs there, but does not answer: %v", n.Facts.Runtime.Err)
 		return
 	}
 	files.checkLoaded(ps, n)

@@ -49,6 +49,10 @@ type StatusQuorum struct {
 	Survives        int      `json:"survives"` // how many more single failures leave the partition quorate
 	Flags           []string `json:"flags"`
 
+	// Unknown is set if no node reports quorum, and corosync did not answer in time on nodes
+	// that may have it. Quorate is false then.
+	Unknown bool `json:"unknown,omitempty"`
+
 	Device *StatusDevice `json:"device,omitempty"` // nil: there is no quorum device
 }
 
@@ -125,6 +129,7 @@ func NewStatus(v *View) *Status {
 		all := WholeQuorum(conf)
 		s.Quorum = StatusQuorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
+	s.Quorum.Unknown = isQuorumUnknown(v)
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &StatusDevice{d.Host, d.Algorithm, votingRules(conf).Device, v.deviceState()}
 	}
@@ -259,6 +264,7 @@ func statusNode(n *ViewNode, conf corosyncconf.Config, names map[ID]string, main
 			rt = f.Runtime
 		}
 		switch u := f.Units["corosync"]; {
+		case f.NoAnswer() != nil: // it stays unknown
 		case u.Running():
 			s.Corosync = "active"
 		case u.Active == "failed":

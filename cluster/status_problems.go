@@ -45,6 +45,7 @@ func findProblems(v *View, s *Status, conf corosyncconf.Config, names map[ID]str
 func diagnoseQuorum(ps *Problems, v *View, s *Status, parts []*partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n ViewNode) bool { return n.isActive() })
 	switch {
+	case len(parts) == 0 && s.Quorum.Unknown: // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.checkProvider(ps): // checkProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(CodeNotQuorate, "", problem.ToolCommand("doctor")+" says why", "corosync runs, and on no node it says who the members are")
@@ -130,7 +131,7 @@ func unlistedPartitions(parts []*partition) []*ViewNode {
 func notQuorateRemedy(v *View, s *Status) string {
 	var down []string
 	for i, n := range s.Nodes {
-		if v.Nodes[i].Facts != nil && v.Nodes[i].Conf != nil && n.Corosync != "active" && !n.Reinstalled {
+		if v.Nodes[i].Facts != nil && v.Nodes[i].Conf != nil && n.Corosync != "active" && n.Corosync != "unknown" && !n.Reinstalled {
 			down = append(down, n.Name)
 		}
 	}
@@ -159,6 +160,15 @@ func diagnoseNode(ps *Problems, v *View, n *ViewNode, s StatusNode) {
 		*ps = append(*ps, v.newMachine(n))
 	case f.Corosync.Major == 0:
 		ps.Add(CodeNotInstalled, n.Name, "install it: "+installHint(f.OS, "corosync"), "corosync is not installed")
+	case f.NoAnswer() != nil:
+		p := *f.NoAnswer()
+		if s.Member {
+			p.Message += " (the other nodes count it as a member)"
+		} else if len(partitions(v)) > 0 {
+			p.Message += " (the nodes that answer do not count it as a member)"
+			p.SetRemedy(p.Advice() + "; " + problem.ToolCommand("doctor") + " says more")
+		}
+		*ps = append(*ps, p)
 	case s.Corosync == "failed":
 		ps.Add(CodeCorosync, n.Name, "start it again: "+v.startAgain(n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")
 	case s.Corosync == "inactive":
@@ -204,7 +214,7 @@ func diagnoseMembers(ps *Problems, v *View, s *Status, names map[ID]string, part
 		if n.ID == 0 || n.Member || slices.ContainsFunc(parts, func(p *partition) bool { return slices.Contains(p.ids, n.ID) }) {
 			continue
 		}
-		if n.Corosync == "unknown" {
+		if !n.Reachable {
 			ps.Add(CodeAbsent, n.Name, "bring it back; only if it will not come back: "+problem.ToolCommand("delnode", "--offline", n.Name), "configured, but not a member")
 		}
 	}
@@ -270,6 +280,7 @@ func diagnoseConfig(ps *Problems, v *View, s *Status, conf corosyncconf.Config) 
 			diagnosePmxcfs(ps, v, n)
 		}
 	}
+	diagnoseUnloaded(ps, v)
 	diagnoseVersions(ps, v, s)
 	if conf.Totem.Encrypted() && !v.isPVE() {
 		for _, name := range v.namesWithOddKey() {

@@ -24,7 +24,7 @@ type SyncSpec struct {
 // without steps means that all nodes are equal.
 func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) {
 	var ps Problems
-	if !v.checkAsked(&ps) {
+	if !v.checkAsked(&ps) || !checkAnswered(&ps, v) {
 		return nil, ps
 	}
 	sy := newSyncing(v)
@@ -64,6 +64,7 @@ type syncing struct {
 	confs  []string    // those of nodes whose corosync.conf is different
 	keys   []string    // those of nodes whose key is different
 	reload bool        // a member runs another configuration, so a reload is needed
+	edits  []unloaded  // what the members have to load
 }
 
 func newSyncing(v *View) *syncing {
@@ -161,7 +162,10 @@ func (sy *syncing) chooseNodes(ps *Problems, truth *corosyncconf.File, key []byt
 	if sy.mainPartition() != nil && (len(sy.runs) != 1 || sy.runs[0].Facts.Conf.Hash != want) {
 		sy.reload = true // this file is not the one that runs, even if it has the same version
 	}
-	if sy.reload {
+	if main := sy.mainPartition(); main != nil {
+		sy.edits = findUnloaded(sy.view, main.seen, truth)
+	}
+	if sy.reload = sy.reload || len(sy.edits) > 0; sy.reload {
 		sy.checkReload(ps, truth)
 	}
 }
@@ -214,13 +218,39 @@ func (sy *syncing) checkReload(ps *Problems, truth *corosyncconf.File) {
 			}
 		}
 	}
+	if !ps.HasCode(CodeNeedsRestart, "") {
+		sy.checkEdits(ps)
+	}
 	for _, n := range sy.view.Nodes {
+		if p := n.Facts.NoAnswer(); p != nil && n.Conf != nil && sy.view.countsMember(n.Conf.ID) {
+			*ps = append(*ps, *p)
+		}
 		if n.Facts == nil && n.Conf != nil && slices.ContainsFunc(sy.parts, func(p *partition) bool { return slices.Contains(p.ids, n.Conf.ID) }) {
 			p := NodeProblem(n.Name, n.Err)
 			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
 			*ps = append(*ps, p)
 		}
 	}
+}
+
+// checkEdits refuses a reload that is not enough for an edit that no member has loaded, or
+// that would take a running member off the nodelist.
+func (sy *syncing) checkEdits(ps *Problems) {
+	if len(sy.edits) != 1 || len(sy.edits[0].nodes) < len(sy.mainPartition().seen) {
+		return // some members run the file, and the others are behind
+	}
+	u := sy.edits[0]
+	if slices.ContainsFunc(u.changes, func(c corosyncconf.Change) bool { return c.Node }) {
+		sy.view.checkNodeIDs(ps)
+	}
+	if u.isReloadable() {
+		return
+	}
+	p := u.asProblem(sy.view, "; a reload is not enough for it")
+	p.Code = CodeNeedsRestart
+	// restart refuses while the files differ, or have a version that does not run. Then the
+	// reload has to come first.
+	ps.Report(!u.splitsCluster() && len(syncedMembers(sy.view)) < len(u.nodes), p)
 }
 
 // aboveCompanions returns the configuration that the nodes get. Normally that is truth. If a
@@ -321,6 +351,12 @@ func (sy *syncing) planReload(p *Plan, truth *corosyncconf.File) error {
 		Do: do, Undo: r.reloadBack(back, sy.nodes, r.members, r.reloadAct(r.members, back.Hash, r.wantAfter(again))),
 	}
 	p.Steps = append(p.Steps, r.withReload(reload, file.Hash, "")...)
+	if len(sy.edits) > 0 {
+		p.Changes = sy.edits[0].changes
+	}
+	if slices.ContainsFunc(p.Changes, func(c corosyncconf.Change) bool { return c.Twice }) {
+		p.ReloadTwice()
+	}
 	return nil
 }
 

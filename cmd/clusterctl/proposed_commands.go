@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -68,6 +69,9 @@ func (a *app) connectionFlags() []string {
 	}
 	all = slices.Concat(all, flagIfSet("-F", a.sshConfig), flagIfSet("-J", a.ssh.Jump), flagIfSet("-l", a.ssh.Login),
 		flagIfSet("--known-hosts", a.knownHosts), flagIfSet("--ssh", a.ssh.Program))
+	if a.toolTimeout > node.DefaultToolTimeout {
+		all = append(all, "--tool-timeout", a.toolTimeout.String())
+	}
 	if a.ssh.Sudo {
 		all = append(all, "--sudo")
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/ssh"
 )
@@ -47,6 +48,7 @@ type app struct {
 	dryRun, yes      bool
 	quiet, verbose   bool
 	timeout, connect time.Duration
+	toolTimeout      time.Duration
 	hasTimeout       bool // --connect-timeout is given
 	ssh              ssh.Options
 	knownHosts       string
@@ -182,6 +184,7 @@ change later: see clusterctl op.`,
 		},
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			a.hasTimeout = c.Flags().Changed("connect-timeout")
+			c.SetContext(node.WithToolTimeout(c.Context(), a.toolTimeout))
 			return a.applyGlobalFlags()
 		},
 	}
@@ -197,6 +200,8 @@ change later: see clusterctl op.`,
 	f.BoolVarP(&a.yes, "yes", "y", false, "answer questions with yes")
 	f.DurationVar(&a.timeout, "timeout", 0, "give up after this `time`, as in 5m (default: never)")
 	f.DurationVar(&a.connect, "connect-timeout", 10*time.Second, "give up on a node that cannot be reached after this `time`")
+	f.DurationVar(&a.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
+		"`time` that corosync's and Pacemaker's tools may take on a node")
 	f.BoolVarP(&a.quiet, "quiet", "q", false, "no progress")
 	f.BoolVarP(&a.verbose, "verbose", "v", false, "log SSH connections and commands")
 	f.StringVar(&a.color, "color", "auto", "`when` to use colours: auto, always or never")
@@ -231,6 +236,9 @@ func (a *app) applyGlobalFlags() error {
 	}
 	if a.connect <= 0 {
 		return usageText("--connect-timeout %s: use a time above 0", a.connect)
+	}
+	if a.toolTimeout < time.Second || a.toolTimeout > time.Hour {
+		return usageText("--tool-timeout %s: use a time from 1s to 1h", a.toolTimeout)
 	}
 	a.openStreams(a.color)
 	a.streams.Dumb = a.streams.Dumb || a.verbose // log lines would break lines that are updated in place

@@ -123,7 +123,11 @@ func (a *app) printStatus(s *cluster.Status) error {
 	printHeading(w, "Quorum information")
 	printField(w, "Quorate", a.quorumVerdict(q))
 	printField(w, "Expected votes", q.ExpectedVotes)
-	printField(w, "Total votes", q.TotalVotes)
+	if q.Unknown && len(s.Partitions) == 0 {
+		printField(w, "Total votes", "?")
+	} else {
+		printField(w, "Total votes", q.TotalVotes)
+	}
 	printField(w, "Quorum", q.Quorum)
 	printField(w, "Ring ID", orDash(q.RingID))
 	printField(w, "Flags", orDash(strings.Join(q.Flags, " ")))
@@ -163,6 +167,9 @@ func configVersion(s *cluster.Status) string {
 	for _, n := range s.Nodes {
 		highest = max(highest, n.ConfigVersionFile)
 	}
+	if s.Quorum.Unknown {
+		return fmt.Sprintf("%d (in the file)", highest)
+	}
 	return fmt.Sprintf("%d (not running)", highest)
 }
 
@@ -170,6 +177,8 @@ func configVersion(s *cluster.Status) string {
 // survives.
 func (a *app) quorumVerdict(q cluster.StatusQuorum) string {
 	switch {
+	case q.Unknown:
+		return a.streams.Style(cli.Warn, "Unknown") + ", corosync did not answer in time"
 	case !q.Quorate:
 		return a.streams.Style(cli.Bad, "No")
 	case q.Survives == 0:
@@ -215,6 +224,8 @@ func membershipCell(n cluster.StatusNode) cli.Cell {
 		return cli.Styled(cli.Bad, "apart")
 	case !n.Reachable:
 		return cli.Styled(cli.Bad, "unreachable")
+	case n.Corosync == "unknown":
+		return cli.Styled(cli.Warn, "unknown")
 	}
 	return cli.Styled(cli.Bad, "absent")
 }

@@ -50,7 +50,7 @@ func (a *app) watchStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pool := cluster.NewPool(ctx, conn, watchWait)
+	pool := cluster.NewPool(ctx, conn, watchWait+2*max(0, a.toolTimeout-watchWait))
 	defer pool.Close()
 	conn.Connect = pool.Connect
 	w := &statusWatch{app: a, conn: conn, seeds: seeds}
