@@ -18,7 +18,7 @@ import (
 // 2.4.6 and 3.0.4.) Both are checked here for all versions.
 func PlanExpected(votes int, v *View) (*Plan, error) {
 	var ps Problems
-	if !v.checkAsked(&ps) || !v.checkProvider(&ps) {
+	if !v.checkAsked(&ps) || !checkAnswered(&ps, v) || !v.checkProvider(&ps) {
 		return nil, ps
 	}
 	conf := v.effectiveConfig()

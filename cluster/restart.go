@@ -27,6 +27,7 @@ func PlanRestart(s ServiceSpec, v *View) (*Plan, error) {
 	}
 	v.checkSameKey(&ps, conf)
 	v.checkNothingPending(&ps)
+	checkStartBeside(&ps, v, viewNames(chosen))
 	p := v.plan()
 	p.Quorum = v.unchangedQuorum(conf)
 	before, after := v.aroundPlan(viewNames(chosen))

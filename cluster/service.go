@@ -27,6 +27,9 @@ func (s ServiceSpec) chooseNodes(ps *Problems, v *View, verb string) []*ViewNode
 	if !v.checkAsked(ps) {
 		return nil
 	}
+	if needsVotes := verb == "start" || verb == "restart" || verb == "stop" && !s.All; needsVotes && !checkAnswered(ps, v) {
+		return nil
+	}
 	if s.All && len(s.Nodes) > 0 {
 		ps.Add(CodeBadOption, "", "give one or the other", "--all and %s exclude each other", problem.AndList(s.Nodes))
 		return nil
@@ -161,6 +164,7 @@ func PlanStart(s ServiceSpec, v *View) (*Plan, error) {
 		names = append(names, n.Name)
 		members = append(members, Member{Name: n.Name, ID: n.Conf.ID})
 	}
+	checkStartBeside(&ps, v, names)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
