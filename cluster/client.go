@@ -188,6 +188,9 @@ func (c *Client) Status(ctx context.Context, seeds []PlanNode) (*Status, error) 
 
 // carryOut carries out the plan of a task if it is approved.
 func (c *Client) carryOut(ctx context.Context, t *Task, nodes map[string]Node) error {
+	if err := t.Preflight(ctx, nodes); err != nil {
+		return err
+	}
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err
 	}

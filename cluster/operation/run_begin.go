@@ -48,6 +48,9 @@ func (r *run) lookAgain(ctx context.Context) error {
 		if err != nil {
 			return node.WrapError(name, err)
 		}
+		if p := f.NoAnswer(); p != nil && r.entry.Plan.Seen[name].Active {
+			return &problem.NodeError{Node: name, Code: p.Code, Remedy: p.Remedy, Err: f.Runtime.Err}
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		facts[name], seen[name] = f, f.SeenState()
