@@ -189,7 +189,7 @@ func (d *diagnosis) findUnitFaults() {
 				command = n.commandOnNode("systemctl unmask corosync")
 		case s.Stopped:
 			d.add(rankHung, CodeHung, n, "let it continue; its log may say why it was stopped", "corosync's process is stopped, as by SIGSTOP or a debugger").
-				addEvidence("State: T (stopped)").explaining(notThere...).command = n.commandOnNode("systemctl kill --signal=CONT corosync")
+				addEvidence("State: T (stopped)").explaining(notThere...).explaining(problem.CodeNoAnswer).command = n.commandOnNode("systemctl kill --signal=CONT corosync")
 		case n.Facts.Corosync.Major == 0:
 			d.add(rankFile, CodeNotInstalled, n, "install it: "+installHint(n.Facts.OS, "corosync"), "corosync is not installed").explaining(notThere...).explaining(CodeNotInstalled)
 		case u.Active == "failed" && !deeper:
@@ -199,9 +199,11 @@ func (d *diagnosis) findUnitFaults() {
 			}
 			d.fixByStart(c, n)
 		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
+		case n.Facts.NoAnswer() != nil && (!d.v.isQuorate() || d.v.countsMember(n.Conf.ID)):
+			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case n.isActive() && n.Facts.Runtime.Err != nil && !n.lacksProvider():
 			d.add(rankHung, CodeHung, n, "its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+n.commandOnNode("systemctl restart corosync"), "corosync runs and does not answer").
-				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...)
+				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
 		}
 	})
 }
