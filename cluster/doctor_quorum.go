@@ -13,6 +13,9 @@ import (
 // findQuorumLoss finds that quorum is lost because nodes are missing, and says how to get
 // it back.
 func (d *diagnosis) findQuorumLoss() {
+	if len(d.parts) == 0 && d.status.Quorum.Unknown {
+		return
+	}
 	if len(d.parts) == 0 {
 		d.findColdCluster()
 		return

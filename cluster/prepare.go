@@ -210,6 +210,9 @@ func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]Node, m
 // it. planAgain makes the plan from what the machines are then. If the plan fails, the ports
 // are closed again, unless someone still has to finish or undo it.
 func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, nodes map[string]Node, planAgain func() error) error {
+	if err := t.Preflight(ctx, nodes); err != nil {
+		return err
+	}
 	t.Plan = p.showIn(t.Plan)
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err

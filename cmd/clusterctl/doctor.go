@@ -205,6 +205,9 @@ func (a *app) fixCause(ctx context.Context, conn *cluster.Connector, c *cluster.
 		return a.fixOperation(ctx, conn, op, undo, nodes)
 	}
 	plan, err := cluster.PlanFix(ctx, c, v, nodes)
+	if err == nil {
+		err = (&cluster.Task{Plan: plan, View: v}).Preflight(ctx, nodes)
+	}
 	if err != nil {
 		return &notFixedError{err}
 	}

@@ -39,7 +39,7 @@ resolve() {
   for name; do
     [ -z "$name" ] || [ -n "${asked[$name]}" ] && continue
     asked[$name]=1
-    exec {fd}< <(exec timeout 5 getent ahosts "$name" 2>/dev/null </dev/null)
+    exec {fd}< <(exec timeout "${tool_limit:-5}" getent ahosts "$name" 2>/dev/null </dev/null)
     names+=("$name") fds+=("$fd")
   done
   for name in "${names[@]}"; do
