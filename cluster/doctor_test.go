@@ -360,6 +360,7 @@ func TestNamesWithDomainsAreTheMachines(t *testing.T) {
 		replacing(w, "name: n3", "name: n3.example.com", "n1", "n2", "n3")
 		v := w.patient(t)
 		for i := range v.Nodes {
+			v.Nodes[i].Facts.Runtime.Cmap["nodelist.node.2.name"] = quorum.Value{Type: "str", Text: "n3.example.com"}
 			if f := v.Nodes[i].Facts; f.Hostname == "n3.example" {
 				f.Hostname = hostname
 			}
