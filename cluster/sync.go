@@ -354,9 +354,6 @@ func (sy *syncing) planReload(p *Plan, truth *corosyncconf.File) error {
 	if len(sy.edits) > 0 {
 		p.Changes = sy.edits[0].changes
 	}
-	if slices.ContainsFunc(p.Changes, func(c corosyncconf.Change) bool { return c.Twice }) {
-		p.ReloadTwice()
-	}
 	return nil
 }
 

@@ -28,6 +28,9 @@ func findUnloaded(v *View, nodes []*ViewNode, file *corosyncconf.File) []unloade
 	index, seed := map[uint64]int{}, maphash.MakeSeed()
 	keyChange := findUnloadedKey(v, nodes)
 	for _, n := range nodes {
+		if _, isWhole := n.Facts.Runtime.CmapValue("totem.version"); !isWhole {
+			continue
+		}
 		release := node.OldestRelease([]*Facts{n.Facts})
 		db, sum := map[string]string{}, uint64(release)
 		for key, value := range n.Facts.Runtime.CmapValues() {
@@ -137,7 +140,8 @@ func (u unloaded) asProblem(v *View, more string) Problem {
 		"corosync on %s has not loaded an edit of its files (%s)%s", problem.NamesOrCount(u.nodes), u.describe(), more)
 }
 
-// diagnoseUnloaded finds edits that corosync has not loaded.
+// diagnoseUnloaded finds edits that corosync has not loaded. Those that cannot split the
+// cluster are warnings.
 func diagnoseUnloaded(ps *Problems, v *View) {
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *Facts) bool { return f.Holder != nil }) {
 		return // an operation may be between writing a file and loading it
@@ -147,7 +151,7 @@ func diagnoseUnloaded(ps *Problems, v *View) {
 		if u.splitsCluster() && len(v.Nodes) > 1 {
 			more = "; a node that restarts or reboots now may be cut off from the others"
 		}
-		*ps = append(*ps, u.asProblem(v, more))
+		ps.Report(!u.splitsCluster(), u.asProblem(v, more))
 	}
 }
 

@@ -1,4 +1,5 @@
 # Finds out whether the files that clusterctl replaces can be replaced, and whether corosync has read its key.
+# shellcheck disable=SC2154 # facts.sh sets corosync_version and tool_limit
 
 # list_obstacles PATH...: prints "KIND PATH" for each path that cannot be replaced. Directories end with a slash: files are
 # created and renamed in them. Only lsattr costs a process.
