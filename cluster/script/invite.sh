@@ -10,7 +10,13 @@ keys_file() { # root's authorized_keys
   [[ $file = /* ]] || file=$HOME/$file
   readlink -m "$file"
 }
-sshd_settings() { sshd -T -C user=root,host=localhost,addr=127.0.0.1; }
+sshd_settings() { # with the keywords in lower case, as before OpenSSH 10.4
+  local settings keyword value
+  settings=$(sshd -T -C user=root,host=localhost,addr=127.0.0.1) || return
+  while read -r keyword value; do
+    printf '%s %s\n' "${keyword,,}" "$value"
+  done <<<"$settings"
+}
 
 login() { # how others log in to root here: the port, then the public host keys
   local settings file
