@@ -168,9 +168,10 @@ func startError(p *process, sudo bool, said string) error {
 		text = text[i+1:]
 	}
 	text = cmp.Or(text, said, "no message")
+	program, reason, _ := strings.Cut(text, ": ")
 	switch {
-	case sudo && strings.HasPrefix(text, "sudo: "):
-		return &remedyError{fmt.Errorf("%w: %s", errSudoRefused, strings.TrimPrefix(text, "sudo: ")),
+	case sudo && (program == "sudo" || program == "sudo-rs"): // sudo-rs has its own name there up to 0.2.10
+		return &remedyError{fmt.Errorf("%w: %s", errSudoRefused, reason),
 			"allow the user sudo without a password (NOPASSWD: ALL) and without a terminal, or log in as root"}
 	case status == 127:
 		return &remedyError{fmt.Errorf("command not found: %s", text), "install bash (and sudo, with --sudo) on the host"}
