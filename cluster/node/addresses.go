@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // IsRingAddress reports whether a ring address stands for the node's address a.
@@ -44,4 +46,24 @@ func (f *Facts) OldAddress(member ID, link int, name string) (netip.Addr, bool) 
 // HasAddress reports whether the machine has the address.
 func HasAddress(f *Facts, a netip.Addr) bool {
 	return slices.ContainsFunc(f.Addrs, func(p netip.Prefix) bool { return p.Addr() == a })
+}
+
+// parseMTUs returns the MTU for each address in `ip -o addr show up`. mtus has lines of the form
+// DEVICE=MTU. The MTU of lo says nothing about the path to an address on it.
+func parseMTUs(addrs, mtus string) map[netip.Addr]int {
+	var found map[netip.Addr]int
+	byDevice := parseSettings(mtus)
+	for line := range strings.Lines(addrs) {
+		fields, prefixes := strings.Fields(line), ParseAddrs(line)
+		if len(prefixes) == 0 || fields[1] == "lo" {
+			continue
+		}
+		if mtu, err := strconv.Atoi(byDevice[fields[1]]); err == nil {
+			if found == nil {
+				found = map[netip.Addr]int{}
+			}
+			found[prefixes[0].Addr()] = mtu
+		}
+	}
+	return found
 }

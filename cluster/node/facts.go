@@ -21,7 +21,7 @@ import (
 type Facts struct {
 	Node     string // as the admin named it
 	Hostname string // uname -n
-	Machine  string // machine id, by which two names of one machine are recognized
+	Machine  string // machine id; clones of one image share it
 	OS       string // PRETTY_NAME of os-release
 	UID      int    // user id of the login, after sudo; changes need 0
 	Systemd  bool
@@ -34,6 +34,7 @@ type Facts struct {
 	Key      FileState
 	Units    map[string]Unit
 	Addrs    []netip.Prefix          // addresses of all interfaces that are up, including loopback
+	MTUs     map[netip.Addr]int      // the MTU of the interface that has an address
 	Resolved map[string][]netip.Addr // the addresses that this node finds for names
 	FreeKB   map[string]int64        // free space in KiB, by path
 	PVE      *PVE                    // nil: not a node of Proxmox VE
@@ -282,6 +283,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	}
 	f.Units = parseUnits(text("units"))
 	f.Addrs = ParseAddrs(text("addrs"))
+	f.MTUs = parseMTUs(text("addrs"), text("mtus"))
 	f.Resolved = map[string][]netip.Addr{}
 	for name, s := range sec {
 		if host, ok := strings.CutPrefix(name, "resolve:"); ok {

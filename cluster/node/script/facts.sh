@@ -111,6 +111,12 @@ fi
 read_tool corosync
 corosync_version=$out
 put corosync 0 "$out"
-put_tool addrs
+read_tool addrs
+put addrs 0 "$out"
+mtus=
+while read -r _ device _; do
+  { read -r mtu <"/sys/class/net/$device/mtu"; } 2>/dev/null && mtus+="$device=$mtu"$'\n'
+done <<<"$out"
+put mtus 0 "$mtus"
 put_tool disk
 file conf /etc/corosync/corosync.conf
