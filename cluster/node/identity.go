@@ -167,3 +167,19 @@ func (id Identity) isMemberElsewhere(f *Facts) bool {
 		return !isCounted || f.Runtime.Quorum.RingID != known.Runtime.Quorum.RingID // the ids are alike, and the memberships are not
 	})
 }
+
+// isOfMachine reports whether s was seen on this machine. The machine id alone proves nothing:
+// clones of one image share it. But older journals have nothing else.
+func (s Seen) isOfMachine(f *Facts) bool {
+	return s.Machine != "" && s.Machine == f.Machine && (s.AddrsHash == "" || s.AddrsHash == f.addrsHash())
+}
+
+// addrsHash returns a short text that changes with the machine's addresses, but not with their order.
+func (f *Facts) addrsHash() string {
+	var texts []string
+	for _, p := range f.Addrs {
+		texts = append(texts, p.Addr().String())
+	}
+	slices.Sort(texts)
+	return Hash([]byte(strings.Join(texts, " ")))[:16]
+}

@@ -73,13 +73,14 @@ func (n PlanNode) AfterChange() PlanNode {
 
 // Seen is the state of a node that a plan relies on.
 type Seen struct {
-	Conf    string `json:"conf"` // hash of corosync.conf
-	Key     string `json:"key"`  // hash of the authkey
-	Active  bool   `json:"active"`
-	Version uint64 `json:"version"` // the config_version that corosync runs
-	Quorate bool   `json:"quorate"`
-	Members []ID   `json:"-"`                 // the members that it sees, sorted; not in the journal, where the lists of all nodes would be long
-	Machine string `json:"machine,omitempty"` // the machine id, which identifies the node later
+	Conf      string `json:"conf"` // hash of corosync.conf
+	Key       string `json:"key"`  // hash of the authkey
+	Active    bool   `json:"active"`
+	Version   uint64 `json:"version"` // the config_version that corosync runs
+	Quorate   bool   `json:"quorate"`
+	Members   []ID   `json:"-"`                    // the members that it sees, sorted; not in the journal, where the lists of all nodes would be long
+	Machine   string `json:"machine,omitempty"`    // the machine id, which clones share
+	AddrsHash string `json:"addrs_hash,omitempty"` // of the machine's addresses, which tell clones apart; older journals have none
 
 	Baseline *Baseline `json:"baseline,omitempty"` // nil in the journals of older versions
 }
@@ -104,7 +105,9 @@ func (p *Plan) RelyOn(facts ...*Facts) {
 		p.Seen = map[string]Seen{}
 	}
 	for _, f := range facts {
-		p.Seen[f.Node] = f.SeenState()
+		seen := f.SeenState()
+		seen.AddrsHash = f.addrsHash()
+		p.Seen[f.Node] = seen
 	}
 }
 

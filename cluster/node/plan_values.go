@@ -45,8 +45,8 @@ func MemberNames(ms []Member) []string {
 // node's name.
 //
 // Only nodes of the operation have it in their journals. For a machine that has it,
-// one of these is enough: the name, the machine id or an address. For any other
-// machine it takes an address, or the name together with the machine id. That
+// one of these is enough: the name, or one of the node's addresses. For any other
+// machine it takes an address, or the name on the machine that was seen. That
 // machine must also be in no cluster, or have the files that the plan was made
 // from.
 func (e Entry) IsMachineOf(name string, f *Facts) bool {
@@ -59,9 +59,9 @@ func (e Entry) IsMachineOf(name string, f *Facts) bool {
 	}
 	seen := e.Plan.Seen[name]
 	isNamed := IsHostname(f.Hostname, name)
-	isSame := seen.Machine != "" && seen.Machine == f.Machine
+	isSame := seen.isOfMachine(f)
 	if f.Ended[e.ID] != "" || slices.ContainsFunc(f.Ops, func(o Entry) bool { return o.ID == e.ID }) {
-		return isNamed || isSame || e.Plan.hasAddressOf(name, f)
+		return isNamed || isSame && seen.AddrsHash != "" || e.Plan.hasAddressOf(name, f)
 	}
 	inNoCluster := f.Conf.File == nil || f.Conf.IsDefault()
 	isUnchanged := seen.Conf == "" || seen.Conf == f.Conf.Hash && seen.Key == f.Key.Hash
