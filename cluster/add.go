@@ -153,7 +153,7 @@ func (s AddSpec) placeNodes(ps *Problems, v *View, facts []*Facts, returning []*
 	for _, n := range s.Nodes {
 		highest = max(highest, n.ID)
 	}
-	all, networks := append(slices.Clone(facts), v.ReachedFacts()...), v.networksOfLinks()
+	all, networks := append(slices.Clone(facts), v.ReachedFacts()...), v.memberNetworks()
 	nodes := make([]corosyncconf.Node, len(s.Nodes))
 	for i, n := range s.Nodes {
 		if entry := returning[i]; entry != nil {
@@ -182,35 +182,18 @@ func (s AddSpec) placeNodes(ps *Problems, v *View, facts []*Facts, returning []*
 		return slices.ContainsFunc(returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
 	})
 	checkEvenLinks(ps, append(staying, nodes...))
+	checkMTUs(ps, nodes, staying, all)
 	return nodes
 }
 
 // pickAddresses picks the addresses of a node, as the request says. If the
-// request names no links, link 0 gets the address that the node's name resolves
-// to. Every other link gets the node's address in the network of the members,
-// and so does link 0 if the name does not resolve.
-func (s AddSpec) pickAddresses(ps *Problems, n NodeSpec, f *Facts, all []*Facts, links []int, networks map[int]netip.Prefix) map[int]string {
+// request names no links, the node gets its address in the members' network on
+// each of links.
+func (s AddSpec) pickAddresses(ps *Problems, n NodeSpec, f *Facts, all []*Facts, links []int, networks map[int]linkNetwork) map[int]string {
 	if len(n.Links)+len(s.Links) > 0 {
 		return n.pickAddresses(ps, s.Links, f, all)
 	}
-	addrs := map[int]string{}
-	for _, link := range links {
-		var unresolved Problems
-		if link == 0 {
-			if a, ok := n.resolveOwn(&unresolved, n.Name, 0, f, all); ok {
-				addrs[0] = a.String()
-				continue
-			}
-		}
-		network, known := networks[link]
-		if found := inNetwork(f, network); known && len(found) == 1 {
-			addrs[link] = found[0].String()
-			continue
-		}
-		ps.Add(CodeAddress, n.Name, fmt.Sprintf("give %s; it has %s", n.addressOption(link, false), usableAddresses(f)),
-			"no address of it stands out for link %d", link)
-	}
-	return addrs
+	return n.addressesBeside(ps, links, networks, f, all)
 }
 
 // networksOfLinks returns the network of each link. It is read from the
@@ -295,6 +278,7 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 		return err
 	}
 	a.plan.Steps = append(a.plan.Steps, a.join.afterJoin(&a.plan.Notes)...)
+	a.bootLikeMembers()
 	return nil
 }
 

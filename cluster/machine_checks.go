@@ -124,17 +124,24 @@ func liveWith(f *Facts) int {
 	return max(0, len(f.Runtime.Quorum.Members)-1)
 }
 
-// checkSideBySide compares the nodes with each other: machine ids, versions of
-// corosync and clocks.
+// isSameMachine reports whether two readings are of one machine. The machine id alone proves
+// nothing: clones of one image share it.
+func isSameMachine(a, b *Facts) bool {
+	if a == b {
+		return true
+	}
+	isAlike := a.Machine != "" && a.Machine == b.Machine && a.Hostname == b.Hostname
+	return isAlike && slices.Equal(slices.Sorted(slices.Values(usableTexts(a))), slices.Sorted(slices.Values(usableTexts(b))))
+}
+
+// checkSideBySide compares the nodes with each other: which machines they are,
+// versions of corosync and clocks.
 func checkSideBySide(ps *Problems, facts []*Facts) {
-	machines := map[string]string{}
 	var versions []Version
-	for _, f := range facts {
-		if other, ok := machines[f.Machine]; ok && f.Machine != "" {
-			ps.Add(CodeSameMachine, f.Node, "give each machine an id of its own: rm /etc/machine-id; systemd-machine-id-setup",
-				"it has the same machine id as %s", other)
+	for i, f := range facts {
+		if j := slices.IndexFunc(facts[:i], func(other *Facts) bool { return isSameMachine(f, other) }); j >= 0 {
+			ps.Add(CodeSameMachine, f.Node, "name each machine once, or check where "+f.Node+" leads", "it is the same machine as %s", facts[j].Node)
 		}
-		machines[f.Machine] = f.Node
 		if f.Corosync.Major > 0 && !slices.Contains(versions, f.Corosync) {
 			versions = append(versions, f.Corosync)
 		}

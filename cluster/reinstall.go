@@ -46,9 +46,7 @@ func (v *View) countsMember(id ID) bool {
 func (v *View) withoutMachines(facts ...*Facts) *View {
 	rest := *v
 	rest.Nodes = slices.DeleteFunc(slices.Clone(v.Nodes), func(n ViewNode) bool {
-		return n.Facts != nil && slices.ContainsFunc(facts, func(f *Facts) bool {
-			return n.Facts == f || f.Machine != "" && n.Facts.Machine == f.Machine
-		})
+		return n.Facts != nil && slices.ContainsFunc(facts, func(f *Facts) bool { return isSameMachine(n.Facts, f) })
 	})
 	return &rest
 }
@@ -101,7 +99,7 @@ func (v *View) checkReturn(ps *Problems) {
 // returningAddrs returns the addresses under which a node returns. If the
 // request names none, the node keeps those addresses of its entry that the
 // machine still has.
-func (s AddSpec) returningAddrs(ps *Problems, n NodeSpec, entry *corosyncconf.Node, f *Facts, all []*Facts, networks map[int]netip.Prefix) map[int]string {
+func (s AddSpec) returningAddrs(ps *Problems, n NodeSpec, entry *corosyncconf.Node, f *Facts, all []*Facts, networks map[int]linkNetwork) map[int]string {
 	if len(n.Links)+len(s.Links) > 0 {
 		return s.pickAddresses(ps, n, f, all, nil, networks)
 	}
