@@ -293,7 +293,7 @@ func (v *View) checkForDevice(ps *Problems, s DeviceSpec) {
 func (s DeviceSpec) checkArbiter(ps *Problems, v *View, q *Arbiter) {
 	host := s.Host.Name
 	for _, f := range v.ReachedFacts() {
-		if f.Machine != "" && f.Machine == q.Facts.Machine {
+		if isSameMachine(f, q.Facts) {
 			ps.Add(CodeDevice, host, "use a machine outside of the cluster", "it is node %s: the arbiter would fail together with it", f.Node)
 			return
 		}

@@ -41,7 +41,7 @@ func (k Known) OtherThan(facts []*Facts, isNew bool) string {
 	shared := k.Shared
 	for _, f := range k.Facts {
 		switch {
-		case slices.ContainsFunc(facts, func(g *Facts) bool { return g.Machine != "" && g.Machine == f.Machine }):
+		case slices.ContainsFunc(facts, func(g *Facts) bool { return isSameMachine(g, f) }):
 			shared = true
 		case f.Conf.IsOfCluster() && f.Conf.ParsedConfig().Totem.ClusterName == k.Name:
 			still = append(still, f.Node)
