@@ -288,6 +288,7 @@ func (s CreateSpec) placeNodes(ps *Problems, facts []*Facts) []corosyncconf.Node
 		nodes[i] = corosyncconf.Node{Index: i, Name: n.Name, ID: id, Votes: votes, Addrs: n.pickAddresses(ps, s.Links, facts[i], facts)}
 	}
 	checkEvenLinks(ps, nodes)
+	checkMTUs(ps, nodes, nil, facts)
 	return nodes
 }
 
