@@ -36,6 +36,9 @@ type Client struct {
 	sudoAsks      atomic.Bool   // sudo wants a password
 	startTimeout  time.Duration // for a shell or program to start
 
+	jump   string    // user@host:port of the last jump host; "": there is none
+	detour *Endpoint // how it was reached; nil: at one of the addresses of its target
+
 	program *sshProgram // in place of ssh, where the Options have one
 	first   chan *Shell // holds the shell with which the program has shown that it can log in
 
@@ -117,6 +120,10 @@ func (c *Client) Name() string { return c.name }
 
 // Address returns user@host:port of the address that won the dial.
 func (c *Client) Address() string { return c.address }
+
+// Jump returns user@host:port of the last jump host on the way, or "". Of those that the ssh program finds in its own
+// configuration it knows nothing.
+func (c *Client) Jump() string { return c.jump }
 
 // Close ends the connection, for everyone who shares it. Commands that run on the host continue.
 func (c *Client) Close() error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -37,12 +38,20 @@ func (e Endpoint) Destination() string { return e.User + "@" + e.hostPort() }
 const onlyKnownKeys = "known"
 
 // dialAddress connects to dest, which is one of the target's addresses, and logs in.
-func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (*Client, *DialError) {
+func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (client *Client, failure *DialError) {
 	name := t.Name
+	e, err := d.endpointOf(dest, false)
+	if t.MovedTo.IsValid() {
+		d.closeJumpsAt(e)
+	}
+	defer func(usual Endpoint) {
+		if client != nil {
+			d.noteMove(usual, t.MovedTo)
+		}
+	}(e)
 	if d.opts.Program != "" {
 		return d.launchProgram(ctx, t, dest)
 	}
-	e, err := d.endpointOf(dest, false)
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageResolve, Err: err}
 	}
@@ -82,6 +91,9 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 		if err == nil {
 			client.name, client.address = name, e.Destination()
 			client.traffic, client.startTimeout = d.trafficOf(name), d.dialTimeout(e.Host)
+			if via != nil {
+				client.jump = via.address
+			}
 			client.traffic.connections.Add(1)
 			d.log.Debug("connected", "target", name, "address", client.address, "jumps", len(hops))
 			return client, nil
@@ -107,6 +119,9 @@ func (d *Dialer) dialRoute(ctx context.Context, name string, route []Endpoint) (
 		if stage == StageAuth {
 			address = e.User + "@" + address
 		}
+		if via != nil && stage == StageTCP && errors.Is(err, ErrTimeout) {
+			err = fmt.Errorf("from jump host %s: %w", via.name, err)
+		}
 		return nil, &DialError{Target: name, Address: address, Stage: stage, Err: err}
 	}
 }
@@ -117,7 +132,9 @@ func (d *Dialer) dialHops(ctx context.Context, name string, hops []Endpoint) (*C
 	if len(hops) == 0 {
 		return nil, nil
 	}
-	hop := hops[len(hops)-1]
+	hops = slices.Clone(hops)
+	hop := hops[len(hops)-1].MovedTo(d.movedTo(hops[len(hops)-1]))
+	hops[len(hops)-1] = hop
 	key := "jump"
 	for _, h := range hops {
 		key += "\x00" + h.User + "@" + h.hostPort()
@@ -176,6 +193,10 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 	}
 
 	at.Store(StageHandshake)
+	if answering, ok := ctx.Value(answeringKey{}).(*atomic.Int32); ok {
+		answering.Add(1)
+		defer answering.Add(-1)
+	}
 	if err := d.waitForHandshake(ctx); err != nil {
 		conn.Close()
 		return fail(err)
@@ -259,6 +280,8 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 		if refused, ok := errors.AsType[*gossh.OpenChannelError](err); ok {
 			if refused.Reason == gossh.Prohibited {
 				at.Store(StageJump)
+				return nil, &remedyError{fmt.Errorf("from jump host %s: %w: %s", via.name, errNoForwarding, refused.Message),
+					"set AllowTcpForwarding yes in the sshd_config of " + via.name + ", or give an address that this computer reaches as HostName in ~/.ssh/config"}
 			}
 			err = fmt.Errorf("from jump host %s: %s", via.name, refused.Message)
 		}

@@ -107,6 +107,9 @@ type Dialer struct {
 	traffic    map[string]*traffic
 	evaluation map[string]*evaluation // by destination
 	agentConns []io.Closer
+	detours    map[string]*Endpoint          // by the name of a target; nil: it was reached without one
+	proxies    map[*os.Process]chan struct{} // the ProxyCommands that were told to end: see killUnlessEnded
+	moves      map[string]netip.Addr         // the new addresses of hosts, by host:port
 
 	knownHostsMu sync.Mutex
 }
@@ -138,6 +141,9 @@ func NewDialer(opts Options) (*Dialer, error) {
 		agents:     map[string]agent.ExtendedAgent{},
 		traffic:    map[string]*traffic{},
 		evaluation: map[string]*evaluation{},
+		detours:    map[string]*Endpoint{},
+		proxies:    map[*os.Process]chan struct{}{},
+		moves:      map[string]netip.Addr{},
 	}
 	if d.answered == nil {
 		d.answered = &Answers{}
@@ -209,6 +215,7 @@ func (d *Dialer) Close() error {
 			f.client.Close()
 		}
 	}
+	d.awaitProxies()
 	if allFiles != "" {
 		return os.Remove(allFiles)
 	}
@@ -225,6 +232,12 @@ type Target struct {
 	MovedTo netip.Addr
 	// Unshared keeps Options.Program from using a connection that ssh(1) holds open (ControlMaster).
 	Unshared bool
+
+	// Detours, if it is set, returns other ways to the machine. It is called when Addresses have failed, or have been silent
+	// for a second. It may wait until ctx ends.
+	Detours func(ctx context.Context) []Detour
+	// OnlyDetours skips Addresses.
+	OnlyDetours bool
 }
 
 // Dial returns a connection to t. Calls for an equal target share one for as long as it lives. Addresses are tried in
@@ -237,7 +250,7 @@ func (d *Dialer) Dial(ctx context.Context, t Target) (*Client, error) {
 	if len(t.Addresses) == 0 {
 		t.Addresses = []string{t.Name}
 	}
-	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String()}, t.Addresses), "\x00")
+	key := strings.Join(slices.Concat([]string{"target", t.Name, t.MovedTo.String(), fmt.Sprint(t.OnlyDetours)}, t.Addresses), "\x00")
 	client, err := d.shareDial(ctx, key, d.dialTimeout(t.Addresses...), func(ctx context.Context) (*Client, error) { return d.raceAddresses(ctx, t) })
 	if _, ok := errors.AsType[*DialError](err); err != nil && !ok {
 		return nil, fmt.Errorf("%s: connect: %w", t.Name, cmp.Or(ctx.Err(), err))
@@ -295,62 +308,6 @@ func (d *Dialer) forgetClient(c *Client) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.flights, func(_ string, f *sharedDial) bool { return f.isOver() && f.client == c })
-}
-
-// raceAddresses dials the addresses of t.
-func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
-	type result struct {
-		client *Client
-		err    *DialError
-		index  int
-	}
-	ctx, cancel := context.WithCancel(context.WithValue(ctx, refusedKey{}, &refusedLogins{}))
-	defer cancel()
-	results := make(chan result)
-	started, running := 0, 0
-	start := func() {
-		index, address := started, t.Addresses[started]
-		started, running = started+1, running+1
-		d.dials.Go(func() {
-			client, err := d.dialAddress(ctx, t, address)
-			results <- result{client, err, index}
-		})
-	}
-	start()
-
-	failed := make([]*DialError, len(t.Addresses))
-	var won *Client
-	for running > 0 {
-		var next <-chan time.Time
-		if started < len(t.Addresses) && won == nil && ctx.Err() == nil {
-			next = time.After(d.timing.headStart)
-		}
-		select {
-		case <-next:
-			if !d.stopwatch.isPaused() { // else it may only wait for the user
-				start()
-			}
-		case r := <-results:
-			running--
-			failed[r.index] = r.err
-			switch {
-			case r.err == nil && won == nil:
-				won = r.client
-				cancel() // the others
-			case r.err == nil:
-				r.client.Close()
-			case won == nil && started < len(t.Addresses) && ctx.Err() == nil:
-				start()
-			}
-		}
-	}
-	if won != nil {
-		return won, nil
-	}
-	failed = slices.DeleteFunc(failed, func(e *DialError) bool { return e == nil })
-	slices.SortStableFunc(failed, func(a, b *DialError) int { return b.Stage.stageRank() - a.Stage.stageRank() })
-	failed[0].Others = failed[1:]
-	return nil, failed[0]
 }
 
 // stopwatch tells the time, but stands still in pauses.

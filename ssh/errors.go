@@ -47,12 +47,25 @@ type DialError struct {
 
 // Error says what was done, to whom, and why it failed, and the same of the target's other addresses.
 func (e *DialError) Error() string {
-	var b strings.Builder
-	b.WriteString(e.Target + ": " + e.describeFailure())
-	for _, other := range e.Others {
-		b.WriteString("; " + other.describeFailure())
+	var groups []DialError // the addresses that fail in the same way are named together, each once
+	for _, failure := range append([]*DialError{e}, e.Others...) {
+		isAlike := func(g DialError) bool {
+			return g.Stage == failure.Stage && fmt.Sprint(g.Err) == fmt.Sprint(failure.Err)
+		}
+		switch i := slices.IndexFunc(groups, isAlike); {
+		case i < 0:
+			groups = append(groups, *failure)
+		case !slices.Contains(strings.Split(groups[i].Address, ", "), failure.Address):
+			groups[i].Address += ", " + failure.Address
+		}
 	}
-	return b.String()
+	var texts []string
+	for _, g := range groups {
+		if text := g.describeFailure(); !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return e.Target + ": " + strings.Join(texts, "; ")
 }
 
 func (e *DialError) describeFailure() string {

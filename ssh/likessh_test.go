@@ -233,6 +233,22 @@ func TestAProxyCommandEndsWithTheConnection(t *testing.T) {
 	})
 }
 
+func TestAProxyCommandThatIgnoresTheHangupIsKilled(t *testing.T) {
+	b := newSideBySide(t, sshtest.Config{})
+	config := b.config(t, "config", `ProxyCommand bash -c 'trap "" HUP TERM; echo $$ >{dir}/pid; exec 3<>/dev/tcp/%h/%p; cat <&3 & cat >&3; sleep 60'`)
+	if got, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{config}}); got != "one" {
+		t.Fatalf("logged in to %q: %v", got, err)
+	}
+	pid, err := os.ReadFile(filepath.Join(b.dir, "pid"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the command has ended", func() bool {
+		_, err := os.Stat("/proc/" + strings.TrimSpace(string(pid)))
+		return err != nil
+	})
+}
+
 // An sshd may be so old that the two have no safe algorithm in common.
 func TestAnOldServer(t *testing.T) {
 	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "")

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"syscall"
 )
 
@@ -30,5 +31,14 @@ func shellCommand(text string) *exec.Cmd {
 	return cmd
 }
 
-// hangUp ends p, the leader of a session, and what it has started.
-func hangUp(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGHUP) }
+// hangUp ends p, the leader of a session, and what it has started. Under nohup they have inherited that SIGHUP is ignored.
+func hangUp(p *os.Process) {
+	if signal.Ignored(syscall.SIGHUP) {
+		_ = syscall.Kill(-p.Pid, syscall.SIGTERM)
+		return
+	}
+	_ = syscall.Kill(-p.Pid, syscall.SIGHUP)
+}
+
+// kill is hangUp for processes that ignore it.
+func kill(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGKILL) }

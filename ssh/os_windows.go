@@ -45,3 +45,6 @@ func shellCommand(text string) *exec.Cmd {
 
 // hangUp ends p.
 func hangUp(p *os.Process) { _ = p.Kill() }
+
+// kill ends p.
+func kill(p *os.Process) { _ = p.Kill() }

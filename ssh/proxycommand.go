@@ -3,8 +3,10 @@ package ssh
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -53,6 +55,7 @@ func (d *Dialer) startProxy(e Endpoint) (net.Conn, error) {
 		case <-c.ended:
 		default:
 			hangUp(cmd.Process)
+			d.killUnlessEnded(cmd.Process, c.ended)
 		}
 		return err
 	})
@@ -61,6 +64,36 @@ func (d *Dialer) startProxy(e Endpoint) (net.Conn, error) {
 		close(c.ended)
 	}()
 	return c, nil
+}
+
+// killUnlessEnded kills a ProxyCommand that does not exit soon after its hangup. Close waits for that.
+func (d *Dialer) killUnlessEnded(p *os.Process, ended <-chan struct{}) {
+	const grace = 500 * time.Millisecond
+	done := make(chan struct{})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.proxies[p] = done
+	go func() {
+		select {
+		case <-ended:
+		case <-time.After(grace):
+			kill(p)
+		}
+		close(done)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		delete(d.proxies, p)
+	}()
+}
+
+// awaitProxies waits until the ProxyCommands that were told to end have exited, or are killed.
+func (d *Dialer) awaitProxies() {
+	d.mu.Lock()
+	ending := slices.Collect(maps.Values(d.proxies))
+	d.mu.Unlock()
+	for _, done := range ending {
+		<-done
+	}
 }
 
 // Read reads what the other side sends.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"strconv"
@@ -26,23 +27,31 @@ type sshProgram struct {
 // launchProgram connects by the program of the Options. Only a shell shows whether it can log in. The Client keeps that one for
 // the first who asks for a shell.
 func (d *Dialer) launchProgram(ctx context.Context, t Target, dest string) (*Client, *DialError) {
-	name := t.Name
-	fail := func(stage Stage, address string, err error) (*Client, *DialError) {
-		return nil, &DialError{Target: name, Address: address, Stage: stage, Err: err}
-	}
-	args, err := d.programArgs(dest)
+	args, err := d.programArgs(dest, d.opts.Jump)
 	if err != nil {
-		return fail(StageResolve, dest, err)
+		return nil, &DialError{Target: t.Name, Address: dest, Stage: StageResolve, Err: err}
 	}
-	e := d.Effective(dest).MovedTo(t.MovedTo) // what messages say; the program finds its own way
-	if t.MovedTo.IsValid() {
-		args = append([]string{"-o", "HostName=" + e.HostName, "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias), "-o", "StrictHostKeyChecking=yes"}, args...)
-	}
+	e := d.Effective(dest) // what messages say; the program finds its own way
+	args = append(movedArgs(e, t.MovedTo), args...)
 	if t.Unshared {
 		args = append([]string{"-o", "ControlPath=none"}, args...)
 	}
+	return d.launchWith(ctx, t.Name, e.MovedTo(t.MovedTo), args)
+}
+
+// movedArgs returns the arguments that lead to the new address of a host; none for the zero Addr.
+func movedArgs(e Endpoint, to netip.Addr) []string {
+	if !to.IsValid() {
+		return nil
+	}
+	e = e.MovedTo(to)
+	return []string{"-o", "HostName=" + e.HostName, "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias), "-o", "StrictHostKeyChecking=yes"}
+}
+
+// launchWith runs the program with the arguments that lead to e.
+func (d *Dialer) launchWith(ctx context.Context, name string, e Endpoint, args []string) (*Client, *DialError) {
 	c := &Client{
-		name: name, address: e.Destination(), dialer: d, traffic: d.trafficOf(name), startTimeout: d.dialTimeout(dest),
+		name: name, address: e.Destination(), dialer: d, traffic: d.trafficOf(name), startTimeout: d.dialTimeout(e.Host),
 		program:  &sshProgram{command: d.opts.Program, args: args, running: map[*os.Process]bool{}},
 		sessions: make(chan struct{}, maxSessions), gone: make(chan struct{}),
 	}
@@ -53,7 +62,7 @@ func (d *Dialer) launchProgram(ctx context.Context, t Target, dest string) (*Cli
 			err = failed.Err
 		}
 		stage, err := programFailure(err)
-		return fail(stage, c.address, err)
+		return nil, &DialError{Target: name, Address: c.address, Stage: stage, Err: err}
 	}
 	c.first = make(chan *Shell, 1)
 	c.first <- shell
@@ -63,7 +72,7 @@ func (d *Dialer) launchProgram(ctx context.Context, t Target, dest string) (*Cli
 
 // programArgs returns the arguments that come before the remote command. What the Options leave open the program reads in
 // its own configuration.
-func (d *Dialer) programArgs(dest string) (args []string, err error) {
+func (d *Dialer) programArgs(dest, jump string) (args []string, err error) {
 	user, host, port, err := splitDestination(dest)
 	if err != nil {
 		return nil, err
@@ -84,8 +93,8 @@ func (d *Dialer) programArgs(dest string) (args []string, err error) {
 	for _, file := range d.opts.Identities {
 		args = append(args, "-i", expandHome(file, d.opts.Home))
 	}
-	if d.opts.Jump != "" {
-		args = append(args, "-J", d.opts.Jump)
+	if jump != "" {
+		args = append(args, "-J", jump)
 	}
 	if len(d.opts.KnownHosts) > 0 {
 		args = append(args, "-o", "UserKnownHostsFile="+quoteConfig(escapeTokens(expandHome(d.opts.KnownHosts[0], d.opts.Home))), "-o", "GlobalKnownHostsFile=/dev/null")

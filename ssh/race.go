@@ -1,0 +1,160 @@
+package ssh
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// attempt is one way to connect to a target.
+type attempt func(context.Context) (*Client, *DialError)
+
+// answeringKey is the context's key of a counter: how many addresses of a target have accepted a connection and are still
+// busy with the login.
+type answeringKey struct{}
+
+// outcome is how the attempts on the addresses of a target, or on its detours, have ended.
+type outcome struct {
+	client *Client
+	failed []*DialError // in the order of the attempts
+}
+
+// raceAddresses dials the addresses of t. If they fail or stay silent, it dials the detours too.
+func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
+	answering := &atomic.Int32{}
+	ctx = context.WithValue(context.WithValue(ctx, refusedKey{}, &refusedLogins{}), answeringKey{}, answering)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var attempts []attempt
+	for _, address := range t.Addresses {
+		attempts = append(attempts, func(ctx context.Context) (*Client, *DialError) { return d.dialAddress(ctx, t, address) })
+	}
+	if t.OnlyDetours {
+		attempts = nil
+	}
+
+	var around outcome
+	directFailed, detoursEnded := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(detoursEnded)
+		if t.Detours != nil && d.awaitDetours(ctx, t, answering, directFailed) {
+			if around = d.race(ctx, d.detourAttempts(ctx, t)); around.client != nil {
+				cancel()
+			}
+		}
+	}()
+	direct := d.race(ctx, attempts)
+	if direct.client != nil || hasRefused(direct.failed) {
+		cancel()
+	}
+	close(directFailed)
+	<-detoursEnded
+
+	won := direct.client
+	switch {
+	case won == nil:
+		won = around.client
+	case around.client != nil:
+		around.client.Close()
+	}
+	if won == nil {
+		return nil, furthestFailure(t, append(direct.failed, around.failed...))
+	}
+	d.noteWay(t, won)
+	return won, nil
+}
+
+// awaitDetours waits until it is time to try the detours of t. It reports false if the dial has ended first.
+func (d *Dialer) awaitDetours(ctx context.Context, t Target, answering *atomic.Int32, directFailed <-chan struct{}) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-directFailed:
+			return ctx.Err() == nil
+		case <-time.After(d.detourDelay(t)):
+			if answering.Load() == 0 && !d.stopwatch.isPaused() {
+				return true
+			}
+		}
+	}
+}
+
+// hasRefused reports whether the failures are for the user to look into, and no reason for a detour: a host key has changed, or
+// the preferred address has answered. The others are often private, and may belong to a stranger in this network.
+func hasRefused(failed []*DialError) bool {
+	hasChanged := slices.ContainsFunc(failed, func(e *DialError) bool { return errors.Is(e, ErrHostKeyChanged) })
+	return hasChanged || len(failed) > 0 && failed[0].Stage.stageRank() >= StageHostKey.stageRank()
+}
+
+// race makes the attempts in their order: the next one once the last has failed, or has had its head start. The first to log
+// in wins.
+func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
+	if len(attempts) == 0 {
+		return outcome{}
+	}
+	type result struct {
+		client *Client
+		err    *DialError
+		index  int
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result)
+	started, running := 0, 0
+	start := func() {
+		index := started
+		started, running = started+1, running+1
+		d.dials.Go(func() {
+			client, err := attempts[index](ctx)
+			results <- result{client, err, index}
+		})
+	}
+	start()
+
+	failed := make([]*DialError, len(attempts))
+	var won *Client
+	for running > 0 {
+		var next <-chan time.Time
+		if started < len(attempts) && won == nil && ctx.Err() == nil {
+			next = time.After(d.timing.headStart)
+		}
+		select {
+		case <-next:
+			if !d.stopwatch.isPaused() { // else it may only wait for the user
+				start()
+			}
+		case r := <-results:
+			running--
+			failed[r.index] = r.err
+			switch {
+			case r.err == nil && won == nil:
+				won = r.client
+				cancel() // the others
+			case r.err == nil:
+				r.client.Close()
+			case won == nil && started < len(attempts) && ctx.Err() == nil:
+				start()
+			}
+		}
+	}
+	return outcome{won, slices.DeleteFunc(failed, func(e *DialError) bool { return e == nil })}
+}
+
+// furthestFailure returns the failure that says most, with the rest as its Others.
+func furthestFailure(t Target, failed []*DialError) *DialError {
+	if len(failed) == 0 {
+		return &DialError{Target: t.Name, Address: t.Addresses[0], Stage: StageTCP, Err: errors.New("no jump host answers")}
+	}
+	rank := func(e *DialError) int {
+		if errors.Is(e, errNoForwarding) { // it has a remedy, and an address that is silent has none
+			return 2*StageTCP.stageRank() + 1
+		}
+		return 2 * e.Stage.stageRank()
+	}
+	slices.SortStableFunc(failed, func(a, b *DialError) int { return rank(b) - rank(a) })
+	failed[0].Others = failed[1:]
+	return failed[0]
+}
