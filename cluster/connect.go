@@ -50,6 +50,9 @@ type Connector struct {
 	Cluster string
 
 	answers node.AnswerCache
+
+	ownJumps    jumpHosts
+	sharedJumps *jumpHosts // in place of ownJumps, if it is set
 }
 
 // dialerFor returns Dialer or, for a node that is reached through another one,
@@ -61,8 +64,12 @@ func (c *Connector) dialerFor(n PlanNode) *ssh.Dialer {
 	return c.Through
 }
 
-// Endpoint returns how the first address of a node is dialled.
+// Endpoint returns how the first address of a node is dialled. For a node that was reached through
+// another member, ProxyJump is the name of that member.
 func (c *Connector) Endpoint(n PlanNode) ssh.Endpoint {
+	if e, isBehind := c.detourEndpoint(n); isBehind {
+		return e
+	}
 	return c.dialerFor(n).Effective(c.namedFirst(n)[0])
 }
 
@@ -110,8 +117,10 @@ func (c *Connector) connectRemotely(ctx context.Context, n PlanNode) (Node, erro
 	if n.IsChanged {
 		target.MovedTo, target.Unshared = n.MovesTo, true
 	}
+	c.addDetours(&target, n)
 	client, err := c.dialerFor(n).Dial(ctx, target)
 	if err != nil {
+		c.jumps().demote(n.Name)
 		return nil, dialErr(n.Name, err)
 	}
 	shell, err := client.Shell(ctx)
@@ -380,9 +389,13 @@ func (l *looker) askAll(ctx context.Context, targets []PlanNode, is isNode) {
 	found := make([]ViewNode, len(targets))
 	conns := make([]Node, len(targets))
 	var wg sync.WaitGroup
+	l.jumps().expect(targets, is == nil)
 	for i, t := range targets {
 		wg.Go(func() {
 			found[i], conns[i] = l.findMachine(ctx, t, is)
+			if is == nil {
+				l.jumps().settle(t.Name, l.asJumpHost(found[i]))
+			}
 			if l.Brief && conns[i] != nil {
 				node.HangUp(conns[i])
 				conns[i] = nil
@@ -469,6 +482,7 @@ func (l *looker) leaveOtherClusters(id node.Identity) {
 	var conns []Node
 	for i, v := range l.found {
 		if v.Facts != nil && id.NodeOf(v.Facts) == nil && id.IsStranger(v.Facts) {
+			l.jumps().demote(v.Name)
 			if l.conns[i] != nil {
 				node.HangUp(l.conns[i])
 			}

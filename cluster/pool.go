@@ -61,6 +61,7 @@ func retryPause(err error) (least, most time.Duration) {
 // Close is called.
 func NewPool(ctx context.Context, c *Connector, wait time.Duration) *Pool {
 	through := &Connector{Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect, Closely: c.Closely, Through: c.Through, Direct: c.Direct}
+	through.sharedJumps = c.jumps()
 	return &Pool{through: through, ctx: ctx, wait: wait, nodes: map[string]*poolNode{}}
 }
 

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/ssh"
 )
 
 // addOptions are the flags of add and join.
@@ -37,8 +39,9 @@ quorum never depends on a node that is not there yet. If one node fails,
 everything is undone.
 
 ` + nodeHelp + `
-If neither names an address, link 0 is the address that the node's name resolves
-to, and the other links are in the networks that the members use.
+If neither names an address, the node gets its address in the members' network
+on each link, whatever its name resolves to. It starts corosync at boot if the
+members do.
 
 If a node was reinstalled and is still on the cluster's list, it gets its old
 node id and votes back.`,
@@ -245,9 +248,37 @@ func (a *app) rememberView(conn *cluster.Connector, v *cluster.View, came []clus
 		err = a.checkKnownName(conn, v, nodes)
 	}
 	if err == nil {
-		err = a.rememberCluster(conn, name, nodes)
+		err = a.rememberMembers(conn, v, name, nodes, left)
 	}
 	if err != nil {
 		a.warnNotRemembered(err)
 	}
+}
+
+// rememberMembers writes down how nodes are reached. If their jump host has left the cluster, it
+// loses its Host block, and is written with its address.
+func (a *app) rememberMembers(conn *cluster.Connector, v *cluster.View, name string, nodes []cluster.PlanNode, left []string) error {
+	names, ends := make([]string, len(nodes)), make([]ssh.Endpoint, len(nodes))
+	for i, n := range nodes {
+		names[i], ends[i] = n.Name, conn.Endpoint(n)
+	}
+	for _, gone := range v.Nodes {
+		if !slices.Contains(left, gone.Name) || len(gone.Reach.Addresses) == 0 {
+			continue
+		}
+		var behind []string
+		jump := conn.Endpoint(gone.Reach)
+		for i := range ends {
+			if ends[i].ProxyJump == gone.Name {
+				ends[i].ProxyJump = strings.TrimPrefix(jump.ProxyJump+","+jump.Destination(), ",")
+				behind = append(behind, names[i])
+			}
+		}
+		if len(behind) > 0 {
+			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Node: gone.Name,
+				Message: fmt.Sprintf("it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind)),
+				Remedy:  "before you switch it off, correct HostName and ProxyJump in " + a.contacts().Path(name) + "; or name a member with -H"}})
+		}
+	}
+	return a.contacts().Write(name, names, ends)
 }

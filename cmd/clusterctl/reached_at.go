@@ -1,5 +1,12 @@
 package main
 
+import (
+	"net"
+	"strconv"
+
+	"clusterctl/cluster/node"
+)
+
 // noteAddress notes at which address a node was reached.
 func (a *app) noteAddress(name, address string) {
 	if a.reachedAt == nil {
@@ -22,4 +29,39 @@ func (a *app) hostFor(name string) string {
 		return name
 	}
 	return address
+}
+
+// detour is how a proposed command reaches a node that was reached through another member.
+type detour struct {
+	jump  string // for -J
+	login string // user@host, with the host under which known_hosts has its key
+	port  string // "": the usual one
+}
+
+// detourTo returns the detour to a node, if it needs one. host is its name or its address.
+func (a *app) detourTo(host string) (detour, bool) {
+	for _, d := range a.dialers {
+		e, ok := d.DetourOf(host)
+		if !ok {
+			continue
+		}
+		way := detour{jump: e.ProxyJump, login: e.User + "@" + node.HostOf(e.HostKeyAlias)}
+		if a.ssh.Jump != "" && way.jump != a.ssh.Jump {
+			way.jump = a.ssh.Jump + "," + way.jump
+		}
+		if e.Port != 22 {
+			way.port = strconv.Itoa(e.Port)
+		}
+		return way, true
+	}
+	return detour{}, false
+}
+
+// host returns what to write after -H.
+func (d detour) host() string {
+	if d.port == "" {
+		return d.login
+	}
+	user, host, _ := node.CutLast(d.login, "@")
+	return user + "@" + net.JoinHostPort(host, d.port)
 }
