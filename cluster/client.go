@@ -99,6 +99,7 @@ func (c *Client) Add(ctx context.Context, seeds []PlanNode, s AddSpec, ifMissing
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := &Task{}
+	c.Connector.jumps().expectJoining(seeds, s.Nodes)
 	var newMachines func() (machines, error)
 	if !ifMissing { // otherwise only the cluster can say which machines to connect to
 		newMachines = c.lookInBackground(ctx, s)
