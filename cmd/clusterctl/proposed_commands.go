@@ -36,13 +36,18 @@ func (a *app) complete(c cluster.Command) cluster.Command {
 	if isLocal || slices.Contains(withoutCluster, c.Args[0]) || slices.Contains(withoutCluster, path) {
 		return c
 	}
+	jump := a.ssh.Jump
 	switch {
 	case chosen == nil:
 		chosen = append(flagIfSet("-H", a.host), flagIfSet("-c", a.cluster)...)
 	case chosen[0] == "-H":
-		chosen = []string{"-H", a.hostFor(chosen[1])}
+		host := a.hostFor(chosen[1])
+		if way, ok := a.detourTo(chosen[1]); ok {
+			host, jump = way.host(), way.jump
+		}
+		chosen = []string{"-H", host}
 	}
-	c.Args = slices.Concat(chosen, a.connectionFlags(), c.Args)
+	c.Args = slices.Concat(chosen, a.connectionFlags(jump), c.Args)
 	return c
 }
 
@@ -51,23 +56,27 @@ func (a *app) complete(c cluster.Command) cluster.Command {
 func (a *app) completeForNode(c cluster.Command) cluster.Command {
 	user, _, _ := strings.Cut(c.Login, "@")
 	c.Sudo = a.ssh.Sudo && user != "root" && (c.Login != "" || os.Geteuid() != 0)
+	jump := a.ssh.Jump
+	if way, ok := a.detourTo(node.HostOf(c.Login)); ok {
+		c.Login, c.Port, jump = way.login, way.port, way.jump
+	}
 	for _, file := range a.ssh.Identities {
 		c.Options = append(c.Options, "-i", file)
 	}
-	c.Options = slices.Concat(c.Options, flagIfSet("-F", a.sshConfig), flagIfSet("-J", a.ssh.Jump))
+	c.Options = slices.Concat(c.Options, flagIfSet("-F", a.sshConfig), flagIfSet("-J", jump))
 	if a.knownHosts != "" {
 		c.Options = append(c.Options, "-o", "UserKnownHostsFile="+a.knownHosts)
 	}
 	return c
 }
 
-// connectionFlags returns the flags of SSH that this run was given.
-func (a *app) connectionFlags() []string {
+// connectionFlags returns the flags of SSH that this run was given, with jump for -J.
+func (a *app) connectionFlags(jump string) []string {
 	var all []string
 	for _, file := range a.ssh.Identities {
 		all = append(all, "-i", file)
 	}
-	all = slices.Concat(all, flagIfSet("-F", a.sshConfig), flagIfSet("-J", a.ssh.Jump), flagIfSet("-l", a.ssh.Login),
+	all = slices.Concat(all, flagIfSet("-F", a.sshConfig), flagIfSet("-J", jump), flagIfSet("-l", a.ssh.Login),
 		flagIfSet("--known-hosts", a.knownHosts), flagIfSet("--ssh", a.ssh.Program))
 	if a.toolTimeout > node.DefaultToolTimeout {
 		all = append(all, "--tool-timeout", a.toolTimeout.String())
