@@ -49,6 +49,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 func (r *run) connectAnew(ctx context.Context, name string, patience time.Duration) (node.Node, error) {
 	r.mu.Lock()
 	if n := r.nodes[name]; n != nil {
+		r.hangUpBehind(name, n)
 		node.HangUp(n)
 		r.nodes[name] = nil
 	}
