@@ -72,12 +72,12 @@ func TestNodeSimulatorObservesTheSame(t *testing.T) {
 		{name: "and with that of the cluster again", by: func() { restart("n5", -1) }},
 		{name: "delnode", args: []string{"delnode", "--keep-key", "n4", "n5"}, does: sim.Remove("n4", "n5")},
 		{name: "a member cannot be reached", by: func() {
-			try(s.Node("n3").Cut(t.Context(), lab.Mgmt))
+			try(s.Node("n3").Firewall(t.Context(), "tcp dport 22 drop")) // also from the other members
 			w.Machine("n3").Deaf = true
 		}},
 		{name: "delnode while a member cannot be reached", args: []string{"delnode", "--keep-key", "n2"}, does: sim.Remove("n2")},
 		{name: "all files are ahead of what runs", by: func() {
-			try(s.Node("n3").Heal(t.Context(), lab.Mgmt))
+			try(s.Node("n3").Firewall(t.Context()))
 			w.Machine("n3").Deaf = false
 			for _, n := range []string{"n1", "n2", "n3"} {
 				give(n, raised(conf(n), 1))
