@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -178,28 +177,22 @@ func (n NodeSpec) addressesBeside(ps *Problems, links []int, networks map[int]li
 	addrs := map[int]string{}
 	for _, link := range links {
 		w := networks[link]
+		remedy := fmt.Sprintf("give %s; it has %s", n.addressOption(link, false), usableAddresses(f))
+		if len(networks) > 1 {
+			remedy += "; if you give one link, give all"
+		}
 		switch found := w.candidates(own, named); len(found) {
 		case 1:
 			addrs[link] = found[0].String()
 			own = addressesThat(own, func(a netip.Addr) bool { return a != found[0] })
 		case 0:
-			ps.Add(CodeAddress, n.Name, fmt.Sprintf("give it one there, or choose another with %s; it has %s", n.addressOptions(links), usableAddresses(f)),
+			ps.Add(CodeAddress, n.Name, "configure an address there, or "+remedy,
 				"it has no address in the members' network for link %d (%s)", link, w.describe())
 		default:
-			ps.Add(CodeAddress, n.Name, "choose one with "+n.addressOptions(links),
-				"it has several addresses in the members' network for link %d: %s", link, joinAddrs(found))
+			ps.Add(CodeAddress, n.Name, remedy, "it has several addresses in the members' network for link %d: %s", link, joinAddrs(found))
 		}
 	}
 	return addrs
-}
-
-// addressOptions returns the options that give the node's addresses. If one link is given, all must be.
-func (n NodeSpec) addressOptions(links []int) string {
-	var options []string
-	for _, link := range links {
-		options = append(options, n.addressOption(link, true))
-	}
-	return strings.Join(options, " and ")
 }
 
 // checkMTUs warns of new nodes whose MTU on a link differs from that of the others. facts are
@@ -233,8 +226,9 @@ func checkMTUs(ps *Problems, nodes, listed []corosyncconf.Node, facts []*Facts) 
 		}
 		for _, n := range nodes {
 			if mtu := mtuOf(n); mtu > 0 && usual > 0 && mtu != usual {
-				ps.Warn(CodeMTU, n.Label(), "set the same MTU on all interfaces and switches of the link; "+problem.ToolCommand("check")+" measures it",
-					"link %d: its MTU is %d, but %d on %s: large packets can get lost", link, mtu, usual, problem.NamesOrCount(names[usual]))
+				remedy := "set the same MTU on all interfaces and switches of the link; " + problem.ToolCommand("check") + " measures it"
+				ps.Warn(CodeMTU, n.Label(), remedy, "link %d: its MTU is %d, but %d on %s: large packets can get lost",
+					link, mtu, usual, problem.NamesOrCount(names[usual]))
 			}
 		}
 	}

@@ -281,7 +281,8 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 			if refused.Reason == gossh.Prohibited {
 				at.Store(StageJump)
 				return nil, &remedyError{fmt.Errorf("from jump host %s: %w: %s", via.name, errNoForwarding, refused.Message),
-					"set AllowTcpForwarding yes in the sshd_config of " + via.name + ", or give an address that this computer reaches as HostName in ~/.ssh/config"}
+					"set AllowTcpForwarding yes in the sshd_config of " + via.name +
+						", or give an address that this computer reaches as HostName in ~/.ssh/config"}
 			}
 			err = fmt.Errorf("from jump host %s: %s", via.name, refused.Message)
 		}
