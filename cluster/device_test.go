@@ -41,7 +41,7 @@ func TestWhatPreventsAQuorumDevice(t *testing.T) {
 		{"an odd number of nodes", 3, nil, nil, "ffsplit gains nothing with 3 nodes"},
 		{"a node with two votes", 2, func(f *corosyncconf.File) error { return f.SetNodeVotes(2, 2) }, nil, "n2: it has 2 votes: with a quorum device each node must have one"},
 		{"a node as its host", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
-			q.Facts.Machine = "machine-n2"
+			q.Facts = newWorld("n1", "n2").Machine("n2").Facts()
 		}, "q1: it is node n2"},
 		{"a host without corosync-qnetd", 2, nil, func(_ *cluster.DeviceSpec, q *cluster.Arbiter, _ map[string]*cluster.DeviceMember) {
 			q.Installed = false

@@ -50,7 +50,7 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		{"a name that is new", "web", other, "id2", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			facts := []*cluster.Facts{{Node: "n1", Machine: tt.machine}}
+			facts := []*cluster.Facts{{Node: "n1", Hostname: "n1", Machine: tt.machine}}
 			if got := a.otherCluster(t.Context(), conn, tt.cluster, []cluster.PlanNode{tt.node}, facts, true); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}

@@ -62,6 +62,8 @@ func TestNodeNamesakesOfAnotherClusterAreNotTouched(t *testing.T) {
 	n1 := admin.Node("n1").Addr(lab.Mgmt).String()
 	t.Run("a node that no address leads to is named", func(t *testing.T) {
 		s := &site{admin.Lab, t, admin.home}
+		try(s, s.Node("n2").Firewall(t.Context(), "tcp dport 22 reject with tcp reset")) // or it is reached through n1
+		defer func() { try(s, s.Node("n2").Firewall(t.Context())) }()
 		r := s.must(cli.ExitUnreachable, "-H", "root@"+n1, "stop", "n2")
 		if !strings.Contains(r.err, "leads to n2, of cluster east") {
 			t.Error(r)
@@ -70,6 +72,7 @@ func TestNodeNamesakesOfAnotherClusterAreNotTouched(t *testing.T) {
 			t.Errorf("the other cluster was changed:\n%s", diff)
 		}
 	})
+	admin.goodStatus("-H", "root@"+n1)
 	admin.changesWestOnly(east, "stop n2", "conf sync", "start n2")
 }
 
