@@ -61,7 +61,7 @@ func diagnose(v *View, asked followUp) []Cause {
 		(*diagnosis).findFirewalls, (*diagnosis).findInterfaceFaults, (*diagnosis).findNameFaults, (*diagnosis).oldAddresses,
 		(*diagnosis).findBootFaults,
 		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults, (*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
-		(*diagnosis).findVoteRisks,
+		(*diagnosis).findVoteRisks, (*diagnosis).findBondFaults,
 	} {
 		rule(d)
 	}

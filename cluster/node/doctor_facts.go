@@ -28,6 +28,7 @@ type Signs struct {
 	KeyTime    time.Time     // when the authkey was changed
 	Kept       [][]byte      // earlier contents of corosync.conf, newest first
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
+	BondFaults []BondFault
 
 	FileSystems    []FileSystem // those that corosync and clusterctl write to
 	InterfacesFile []byte       // the content of InterfacesPath; nil: neither ifupdown nor ifupdown2 reads one
@@ -108,6 +109,7 @@ func parseSigns(sec map[string]Section) *Signs {
 	}
 	s.Log = parseUnitLog(string(sec["log"].Out))
 	s.PVELog = parseUnitLog(string(sec["pvelog"].Out))
+	s.BondFaults = FindBondFaults(sec)
 	s.Interfaces = parseInterfaces(string(sec["ifaces"].Out), string(sec["ifaddrs"].Out))
 	if f := strings.Fields(string(sec["keystat"].Out)); len(f) == 4 {
 		s.KeyMode, s.KeyOwner = f[0], f[1]

@@ -66,7 +66,7 @@ var lockScript string
 // share one text.
 var (
 	factsCall   = SectionsScript + factsScript + filesScript + reliedScript + runtimeScript
-	examineCall = SectionsScript + factsScript + filesScript + deviceLookScript + doctorScript + reliedScript + runtimeScript
+	examineCall = SectionsScript + factsScript + filesScript + deviceLookScript + doctorScript + BondsScript + reliedScript + runtimeScript
 	reliedCall  = SectionsScript + reliedScript + runtimeScript
 	runtimeCall = SectionsScript + runtimeScript
 	changeCall  = changeScript + "\n\"$@\"\n" // calls the function that the arguments name
