@@ -2,12 +2,16 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
 )
 
 // A node that tries a new network may lose its connection, or get another address. This file
@@ -26,22 +30,119 @@ func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.
 
 // followTrial finds a node again that has begun a trial and is disconnected by it. It waits there
 // until the new network is set up. err is how ops have ended; it is returned in all other cases.
+// When a new network is kept, it looks at the bonds.
 func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops []node.Op, err error) error {
-	i := slices.IndexFunc(ops, node.Op.BeginsTrial)
+	i := slices.IndexFunc(ops, func(o node.Op) bool { return o.BeginsTrial() || o.Kind == node.OpConfirm })
 	if i < 0 || ctx.Err() != nil {
 		return err
 	}
 	trial := ops[i]
-	if isMoving := err == nil && trial.Kind == node.OpLaunch; !isMoving && !node.LostConnection(err) {
-		return err
+	switch isMoving := err == nil && trial.Kind == node.OpLaunch; {
+	case trial.Kind == node.OpConfirm && err == nil:
+		r.warnOfBonds(ctx, name, trial)
+		return nil
+	case trial.Kind == node.OpConfirm, !isMoving && !node.LostConnection(err):
+		return r.blameVLANs(name, err)
 	}
 	n, err := r.connectAnew(ctx, name, time.Duration(trial.N)*time.Second)
 	if err != nil {
-		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: "check that this machine reaches the new address; if a switch needs more time, raise --confirm",
-			Err: fmt.Errorf("it cannot be reached with the new network: %s", problem.ProblemsOf(err)[0].Message)}
+		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
+			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
 	}
 	trial.Kind = node.OpAwait
-	return n.Do(ctx, r.entry.ID, note, []node.Op{trial}, netTimeout)
+	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, netTimeout))
+}
+
+// firstCause says why a connection has failed. A node that is cut off fails in the same way at each
+// of its addresses, so only the one that got furthest is named.
+func firstCause(err error) string {
+	if dial, ok := errors.AsType[*ssh.DialError](err); ok {
+		first := *dial
+		first.Others = nil
+		return strings.TrimPrefix(first.Error(), dial.Target+": ")
+	}
+	return problem.ProblemsOf(err)[0].Message
+}
+
+// adviseCutOff says what to look at if a node reaches nobody with its new network.
+func (r *run) adviseCutOff(name string) string {
+	var checks []string
+	if address := r.plannedNode(name).MovesTo; address.IsValid() {
+		checks = append(checks, "this machine reaches the new address "+address.String())
+	}
+	if vlans := r.newVLANs(name); len(vlans) > 0 {
+		checks = append(checks, "the switch port of "+name+" carries "+problem.AndList(vlans)+", tagged")
+	}
+	if len(checks) == 0 {
+		checks = []string{"the cables and switch ports of " + name + " suit the new network"}
+	}
+	return "check that " + strings.Join(checks, ", and that ") + "; if a switch needs more time, raise --confirm"
+}
+
+// newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)". The plan has them
+// from describeVLANs in cluster/network_trial.go.
+func (r *run) newVLANs(name string) []string {
+	var vlans []string
+	for _, step := range r.entry.Plan.Steps {
+		for _, op := range step.Do.Ops {
+			if op.Kind != node.OpConfirm || op.Node != name {
+				continue
+			}
+			for _, match := range vlanWord.FindAllStringSubmatch(op.Name, -1) {
+				vlans = append(vlans, fmt.Sprintf("VLAN %s (%s)", match[2], match[1]))
+			}
+		}
+	}
+	return vlans
+}
+
+var (
+	vlanWord = regexp.MustCompile(`\bvlan:(\S+)=(\d+)`)
+	// silentNetwork matches what node/script/keeper_checks.sh says if packets do not arrive.
+	silentNetwork = regexp.MustCompile(`gets no answer from|the (gateway|node at) .* does not answer`)
+)
+
+// blameVLANs adds a remedy to the error of a trial in which packets of a new VLAN got no answer.
+func (r *run) blameVLANs(name string, err error) error {
+	if err == nil || !silentNetwork.MatchString(err.Error()) || len(r.newVLANs(name)) == 0 {
+		return err
+	}
+	return &problem.NodeError{Node: name, Code: problem.CodeStep, Remedy: r.adviseCutOff(name), Err: err}
+}
+
+// bondPatience is how long the ports of a changed bond may need for their links and for LACP.
+const bondPatience = 10 * time.Second
+
+// warnOfBonds warns if a bond that the node has just kept is degraded. The network stays: it has
+// passed the trial, and the admin may be about to plug in a cable or to configure the switch.
+func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
+	if !strings.Contains(confirm.Name, "@") { // PORT@BOND: see describePlanned in cluster/network_trial.go
+		return
+	}
+	isUnchanged := func(f node.BondFault) bool { return !strings.Contains(confirm.Name+" ", "@"+f.Bond+" ") }
+	for deadline := time.Now().Add(bondPatience); ; {
+		faults := slices.DeleteFunc(r.readBondFaults(ctx, name), isUnchanged)
+		if len(faults) == 0 || time.Now().After(deadline) || !pauseFor(ctx, 500*time.Millisecond) {
+			for _, f := range faults {
+				r.warn("warning: " + name + ": " + f.Message + "; " + f.Remedy)
+			}
+			return
+		}
+	}
+}
+
+// readBondFaults returns nothing if the node cannot be asked. The next step reports that.
+func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault {
+	n, _ := r.node(ctx, name)
+	shell, ok := n.(interface {
+		RunScript(context.Context, ssh.Command) ([]byte, error)
+	})
+	if !ok {
+		return nil
+	}
+	out, _ := shell.RunScript(ctx, ssh.Command{Script: node.SectionsScript + node.BondsScript + "put end 0 ''\n", Timeout: bondPatience})
+	sections, _ := node.ParseSections(out)
+	return node.FindBondFaults(sections)
 }
 
 // connectAnew closes the connection to a node, and makes another one to the address that the node
