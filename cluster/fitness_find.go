@@ -138,13 +138,16 @@ func (c *Check) findLibraries(ps *Problems) {
 
 const bondRemedy = "use active-backup, or give corosync two links and no bond"
 
-// findDevices finds interfaces that corosync would share with other traffic, and bonds in a
-// mode that does not suit corosync.
+// findDevices finds interfaces that corosync would share with other traffic, and bonds that are
+// degraded or in a mode that does not suit corosync.
 func (c *Check) findDevices(ps *Problems) {
 	for _, name := range c.names {
 		s := c.surveys[name]
 		if s == nil {
 			continue
+		}
+		for _, f := range s.bondFaults {
+			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
 		}
 		first := map[string]int{} // the first link that uses an interface
 		for _, l := range c.links {

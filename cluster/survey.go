@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -21,7 +22,7 @@ var surveyScript string
 // survey reads what a check needs of a node besides its Facts. The node also resolves
 // the names.
 func (n surveyShell) survey(ctx context.Context, names []string) (*survey, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + surveyScript, Args: names})
+	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + node.BondsScript + surveyScript, Args: names})
 	if err != nil {
 		return nil, fmt.Errorf("look around: %w", err)
 	}
@@ -47,6 +48,8 @@ type survey struct {
 	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
 	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
 	withSources *interfaces.Reading   // that file together with those that it names
+	bondFaults  []node.BondFault
+	firstNames  map[string]string // of interfaces, by their alternative names
 }
 
 // device is a network interface.
@@ -75,7 +78,9 @@ func parseSurvey(sec map[string]node.Section) *survey {
 	}
 	for f := range rowsOf(text("addrs"), 2) {
 		for _, p := range node.ParseAddrs(strings.Join(f, " ")) {
-			s.on[p.Addr()], _, _ = strings.Cut(f[1], "@")
+			if s.on[p.Addr()] == "" { // a NIC comes before a bridge for guests that has its address too
+				s.on[p.Addr()], _, _ = strings.Cut(f[1], "@")
+			}
 			s.temporary[p.Addr()] = slices.Contains(f, "temporary")
 		}
 	}
@@ -98,8 +103,23 @@ func parseSurvey(sec map[string]node.Section) *survey {
 	}
 	s.migration, _ = netip.ParsePrefix(parseDatacenter(sec["datacenter"].Out).readMigration().Network)
 	s.filter = node.ParseFilter(text("filter"))
+	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(text("links"))
 	s.parseInterfaces(sec["interfaces"].Out)
 	return s
+}
+
+// parseAltNames reads `ip -o link`. It returns the first name for each alternative one.
+func parseAltNames(text string) map[string]string {
+	names := map[string]string{}
+	for words := range rowsOf(strings.ReplaceAll(text, `\`, " "), 2) {
+		first, _, _ := strings.Cut(strings.TrimSuffix(words[1], ":"), "@")
+		for i, word := range words[1:] {
+			if words[i] == "altname" {
+				names[word] = first
+			}
+		}
+	}
+	return names
 }
 
 // rowsOf returns the words of each line that has at least so many.
@@ -128,8 +148,12 @@ func (s *survey) parseInterfaces(text []byte) {
 		if mode := i.Value("bond-mode"); mode != "" {
 			s.bondModes[i.Name] = interfaces.BondMode(mode)
 		}
+		name, _, _ := strings.Cut(i.Name, ":")
+		name = cmp.Or(s.firstNames[name], name)
 		for _, p := range i.Addresses {
-			s.atBoot[p.Addr()] = i.Name
+			if a := p.Addr(); s.atBoot[a] == "" || name == s.on[a] { // several interfaces may have it
+				s.atBoot[a] = name
+			}
 		}
 	}
 	// These faults depend on the program that reads the file, which only net check knows.

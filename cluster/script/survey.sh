@@ -12,6 +12,7 @@ for dir in /sys/class/net/*/; do
 done 2>/dev/null
 put devices 0 "$devices"
 run addrs ip -o addr show up
+run links ip -o link show
 # What the interfaces are to be at the next boot, with the files that are named there.
 interfaces=
 add() {
