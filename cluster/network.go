@@ -58,19 +58,12 @@ type Device struct {
 	Parent    string // of a VLAN
 	Addresses []netip.Prefix
 	Gateways  []netip.Addr
+	AltNames  []string // its alternative names
+	MAC       string   // empty if it is not Ethernet
 }
 
 // IsOfGuest reports whether the interface belongs to a virtual machine or a container.
 func (d *Device) IsOfGuest() bool { return d.Master != "" && isGuestInterface(d.Name) }
-
-// FindDevice returns the device with a name; nil if there is none.
-func (n *NodeNetwork) FindDevice(name string) *Device {
-	i := slices.IndexFunc(n.Devices, func(d Device) bool { return d.Name == name })
-	if i < 0 {
-		return nil
-	}
-	return &n.Devices[i]
-}
 
 // Networks reads the networks of all nodes, in the order of the view.
 func Networks(ctx context.Context, v *View, nodes map[string]Node) []NodeNetwork {
@@ -90,7 +83,7 @@ func Networks(ctx context.Context, v *View, nodes map[string]Node) []NodeNetwork
 }
 
 func readNetwork(ctx context.Context, name string, f *Facts, n scriptRunner) NodeNetwork {
-	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + networkScript + surveyScript})
+	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + networkScript + node.BondsScript + surveyScript})
 	if err == nil {
 		var found NodeNetwork
 		if found, err = parseNetwork(out); err == nil {
@@ -154,6 +147,9 @@ func parseNetwork(out []byte) (NodeNetwork, error) {
 func parseDevices(out []byte) ([]Device, error) {
 	var found []struct {
 		IfName   string
+		AltNames []string
+		LinkType string `json:"link_type"`
+		Address  string
 		Flags    []string
 		MTU      int
 		Master   string
@@ -172,8 +168,11 @@ func parseDevices(out []byte) ([]Device, error) {
 	}
 	var all []Device
 	for _, f := range found {
-		d := Device{Name: f.IfName, Kind: f.LinkInfo.InfoKind, MTU: f.MTU, Master: f.Master,
+		d := Device{Name: f.IfName, Kind: f.LinkInfo.InfoKind, MTU: f.MTU, Master: f.Master, AltNames: f.AltNames,
 			Up: slices.Contains(f.Flags, "UP"), Carrier: slices.Contains(f.Flags, "LOWER_UP")}
+		if f.LinkType == "ether" {
+			d.MAC = f.Address
+		}
 		if d.Kind == "vlan" {
 			d.Parent = f.Link
 		}

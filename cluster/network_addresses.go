@@ -20,17 +20,21 @@ type deviceAddress struct {
 // findGained finds the addresses that the node gets. Those on a bridge without ports do not count.
 func (c *nodeChange) findGained() {
 	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
-		isInner := i.Kind == interfaces.Loopback || i.Kind == interfaces.Bridge && len(i.Ports) == 0
-		if isInner || !i.Auto || !slices.Contains(c.changed, i.Name) {
+		if isInnerInterface(&i) || !i.Auto || !slices.Contains(c.changed, i.Name) {
 			continue
 		}
-		device, _, _ := strings.Cut(i.Name, ":")
-		for _, p := range i.Addresses {
-			if !p.Addr().IsLinkLocalUnicast() && !slices.ContainsFunc(c.Devices, func(d Device) bool { return slices.Contains(d.Addresses, p) }) {
-				c.gained = append(c.gained, deviceAddress{p, device})
+		for _, p := range globalAddresses(&i) {
+			if !slices.ContainsFunc(c.Devices, func(d Device) bool { return slices.Contains(d.Addresses, p) }) {
+				c.gained = append(c.gained, deviceAddress{p, c.deviceName(i.Name)})
 			}
 		}
 	}
+}
+
+// isInnerInterface reports whether an interface reaches no other machine.
+func isInnerInterface(i *interfaces.Interface) bool {
+	hasPorts := strings.TrimSpace(strings.ReplaceAll(i.Value("bridge-ports"), "none", "")) != "" // a pattern may name them
+	return i.Kind == interfaces.Loopback || i.Kind == interfaces.Bridge && !hasPorts
 }
 
 // checkNewAddresses refuses addresses that another node has, or gets too. The trial finds other
@@ -56,7 +60,7 @@ func checkNewAddresses(ps *Problems, changes []*nodeChange, networks []NodeNetwo
 // ifupdown2 leaves one that neither file has, unless the interface goes or no longer has addresses.
 func (c *nodeChange) lostAddresses(d *Device) []netip.Addr {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
-	old, now := was.Interface(d.Name), is.Interface(d.Name)
+	old, now := was.Interface(c.nameInFile(was, d.Name)), is.Interface(c.nameInFile(is, d.Name))
 	var lost []netip.Addr
 	for _, p := range d.Addresses {
 		a := p.Addr()

@@ -27,7 +27,8 @@ const (
 // as it is, or is as usual for a new interface.
 //
 // In Network, each node gets the host part of its address on link 0. If Network is an address,
-// all nodes get that. With RemoveInterface, only the addresses in Network go.
+// all nodes get that. With RemoveInterface, only the addresses in Network go. Ports are then
+// the interfaces that take the place of the removed one in its bridge or bond.
 type NetworkChange struct {
 	Action  NetworkAction
 	Name    string   // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a network card
@@ -48,6 +49,7 @@ type NetworkChange struct {
 	Run     []string                // commands with the moment when they run, as "post-up ip route replace ..."
 	Confirm time.Duration           // how long a node waits for clusterctl before it returns to its old network
 	Stage   bool                    // only write the new file to PendingPath, on top of changes that wait there
+	Force   bool                    // accept new errors in the file; the trial and all other refusals stay
 }
 
 // leastConfirm is the shortest time that is left for the checks of a new network.
@@ -73,6 +75,9 @@ func (s NetworkChange) Check() error {
 	}
 	if s.Take != "" && (s.Network.IsValid() || len(s.Addrs) > 0 || s.Under != "") {
 		bad("leave the address and --under out", "--take %s: the new interface gets the address of that one", s.Take)
+	}
+	if s.Action == RemoveInterface && s.Network.IsValid() && len(s.Ports) > 0 {
+		bad("give one of them", "--port and --address exclude each other")
 	}
 	if s.Mode != "" && interfaces.BondMode(s.Mode) == "" {
 		bad("use active-backup or 802.3ad, for example", "--mode %s: there is no such mode", s.Mode)
@@ -161,7 +166,7 @@ func PlanNetwork(s NetworkChange, v *View, networks []NodeNetwork) (*Plan, error
 		v.refuseUnknownNode(&ps, named[i])
 		return nil, ps
 	}
-	t := networkTask{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage}
+	t := networkTask{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage, force: s.Force}
 	return v.planNetworks(t, networks, func(c *nodeChange) error {
 		if c.Pending != nil && !s.Stage {
 			return c.refuseForPending()
@@ -173,17 +178,7 @@ func PlanNetwork(s NetworkChange, v *View, networks []NodeNetwork) (*Plan, error
 		if own.Ports == nil && len(ports) > 0 && s.Action == AddInterface {
 			return fmt.Errorf("it has no port: give --port %s=NAME", c.Node)
 		}
-		if err := c.checkNotSourced(own.interfaceNames()); err != nil {
-			return err
-		}
-		if s.Action == RemoveInterface {
-			return c.removeInterface(s.Name, s.Network)
-		}
-		edits, err := c.edits(own, v)
-		if err == nil {
-			err = c.file.ApplyFor(interfaces.Target{Programs: c.Programs}, edits...)
-		}
-		return err
+		return c.editFile(c.withNamesOfFile(own), v)
 	})
 }
 
@@ -192,6 +187,7 @@ type NetworkFile struct {
 	Nodes   []string         // names or node ids; empty: all nodes, or with File this machine
 	File    *interfaces.File // for one node; nil: what waits in PendingPath on each
 	Confirm time.Duration    // how long a node waits for clusterctl before it returns to its old network
+	Force   bool             // accept new errors in the file; the trial and all other refusals stay
 }
 
 // Check returns the errors that the request has whatever the cluster is like.
@@ -206,7 +202,7 @@ func (s NetworkFile) Check() error {
 
 // PlanNetworkFile plans to give nodes a whole new file.
 func PlanNetworkFile(s NetworkFile, v *View, networks []NodeNetwork) (*Plan, error) {
-	t := networkTask{command: "net apply", nodes: s.Nodes, confirm: s.Confirm}
+	t := networkTask{command: "net apply", nodes: s.Nodes, confirm: s.Confirm, force: s.Force}
 	if s.File != nil && len(s.Nodes) == 0 {
 		here := slices.IndexFunc(v.Nodes, func(n ViewNode) bool { return n.Local && n.Conf != nil })
 		if here < 0 {
@@ -235,6 +231,7 @@ type networkTask struct {
 	nodes   []string      // names or node ids; empty: all nodes
 	confirm time.Duration // how long a node waits for clusterctl before it returns to its old network
 	stage   bool          // only write the new files to PendingPath
+	force   bool          // new errors in the files are only warnings
 }
 
 // chooseNetworks returns the nodes whose networks a command may change, as yet without a change.
@@ -262,18 +259,20 @@ func (v *View) planNetworks(t networkTask, networks []NodeNetwork, change func(*
 		if t.stage && c.Pending != nil {
 			c.file = c.Pending.Clone()
 		}
-		switch err := c.prepare(change); {
-		case err != nil:
-			ps = append(ps, c.asProblem(err))
+		switch found := c.prepare(t, change); {
+		case found.Err() != nil:
+			ps = append(ps, found...)
 		case t.stage && c.Pending != nil && bytes.Equal(c.file.Bytes(), c.Pending.Bytes()): // it waits already
 		case !bytes.Equal(c.file.Bytes(), c.File.Bytes()):
 			changes = append(changes, c)
+			ps = append(ps, found...)
 			c.warnOfEffects(&ps)
 		case c.Pending != nil:
 			emptyPending = append(emptyPending, c)
 		}
 	}
 	checkNewAddresses(&ps, changes, networks)
+	warnOfMTUs(&ps, changes, networks)
 	p := v.plan()
 	p.Quorum = v.unchangedQuorum(v.Conf.Config())
 	if t.stage {

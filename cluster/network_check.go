@@ -61,6 +61,9 @@ func findBadUse(v *View, all []NodeNetwork) Problems {
 		n := &all[k]
 		check.surveys[n.Node] = &n.survey
 		for d, address := range n.outerAddresses() {
+			if address.IsSingleIP() { // it says nothing about who is on the same network
+				continue
+			}
 			network := address.Masked()
 			if mtus[network] == nil {
 				mtus[network] = map[int][]string{}
@@ -78,12 +81,12 @@ func findBadUse(v *View, all []NodeNetwork) Problems {
 }
 
 // outerAddresses returns the addresses by which the node reaches other machines. A bridge without
-// ports reaches none, so each node may have the same address there.
+// ports reaches none, so each node may have the same address there. The addresses in a VRF are a
+// world of their own.
 func (n *NodeNetwork) outerAddresses() iter.Seq2[Device, netip.Prefix] {
 	return func(yield func(Device, netip.Prefix) bool) {
 		for _, d := range n.Devices {
-			isPort := func(p Device) bool { return p.Master == d.Name && !p.IsOfGuest() }
-			if d.Name == "lo" || d.Kind == "bridge" && !slices.ContainsFunc(n.Devices, isPort) {
+			if len(d.Addresses) == 0 || n.isInnerDevice(d) {
 				continue
 			}
 			for _, address := range d.Addresses {
@@ -93,6 +96,24 @@ func (n *NodeNetwork) outerAddresses() iter.Seq2[Device, netip.Prefix] {
 			}
 		}
 	}
+}
+
+func (n *NodeNetwork) isInnerDevice(d Device) bool {
+	switch d.Kind {
+	case "vrf":
+		return true
+	case "bridge":
+		if !slices.ContainsFunc(n.Devices, func(p Device) bool { return p.Master == d.Name && !p.IsOfGuest() }) {
+			return true
+		}
+	case "openvswitch": // Linux does not show its ports
+		if n.survey.withSources != nil {
+			i := n.survey.withSources.Interface(d.Name)
+			return i != nil && i.Value("ovs-type") == "OVSBridge" && i.Value("ovs-ports") == ""
+		}
+	}
+	master := n.FindDevice(d.Master)
+	return d.Name == "lo" || master != nil && master.Kind == "vrf"
 }
 
 func (n *NodeNetwork) finding(code interfaces.Code, severity interfaces.Severity, remedy, format string, args ...any) NetworkFinding {
@@ -115,14 +136,23 @@ func (n *NodeNetwork) findSharedAddresses(owners map[netip.Addr]string) []Networ
 // compareInterface compares an interface of the file with what the node has.
 func (n *NodeNetwork) compareInterface(i interfaces.Interface) []NetworkFinding {
 	var found []NetworkFinding
-	for _, port := range i.NamedPorts() {
-		if n.FindDevice(port) == nil {
-			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad, "correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist", i.Name, port))
+	device := n.FindDevice(i.Name)
+	if device == nil && !i.Auto {
+		return nil // it is not meant to run
+	}
+	for _, name := range n.namedPorts(i) {
+		switch port := n.FindDevice(name); {
+		case port == nil:
+			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad, "correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist", i.Name, name))
+		case device != nil && device.Kind == "bond" && port.Master != device.Name:
+			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning, "see what the kernel log says about it there",
+				"the bond %s runs without its port %s", i.Name, name))
 		}
 	}
-	device := n.FindDevice(i.Name)
-	for _, p := range i.Addresses {
-		if i.Auto && (device == nil || !slices.Contains(device.Addresses, p)) {
+	isInUse := i.Auto || len(device.Addresses) > 0 // as after allow-hotplug
+	for _, p := range globalAddresses(&i) {
+		isIt := func(has netip.Prefix) bool { return has == p || has.Addr() == p.Addr() && i.Value("pointopoint") != "" }
+		if isInUse && (device == nil || !slices.ContainsFunc(device.Addresses, isIt)) {
 			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning, "see what ifreload -a prints there", "%s does not have the address %s that the file gives it", i.Name, p))
 		}
 	}

@@ -13,6 +13,46 @@ import (
 	"clusterctl/interfaces"
 )
 
+// editFile adds, changes or removes the interface in the new file.
+func (c *nodeChange) editFile(s NetworkChange, v *View) error {
+	before := c.file.Read(c.Programs[0])
+	err := c.checkNotSourced(s.interfaceNames())
+	switch {
+	case err != nil:
+	case s.Action == RemoveInterface:
+		err = c.removeInterface(s)
+	default:
+		var edits []interfaces.Edit
+		if edits, err = c.edits(s, v); err == nil {
+			err = c.applyEdits(s.Name, edits...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.settleUnused(before)
+}
+
+// applyEdits edits the new file. An edit replaces all address lines of a stanza. So it is refused if
+// the interface with this name would lose an address or the gateway of the other family that way.
+func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
+	old := c.file.Read(c.Programs[0]).Interface(name)
+	if err := c.file.Apply(edits...); err != nil || old == nil {
+		return err
+	}
+	now := c.file.Read(c.Programs[0]).Interface(name)
+	for _, p := range old.Addresses {
+		isEdited := slices.ContainsFunc(edits, func(e interfaces.Edit) bool {
+			setsAddress := slices.ContainsFunc(e.Set, func(o interfaces.Option) bool { return o.Name == "address" || o.Name == "gateway" })
+			return e.Name == name && setsAddress && (e.Family == "inet6") == p.Addr().Is6()
+		})
+		if !isEdited && (now == nil || !slices.Contains(now.Addresses, p) || gatewayFor(now, p) != gatewayFor(old, p)) {
+			return c.refuseEdit("%s would have IPv4 and IPv6 in one stanza, where clusterctl cannot change only one of them", name)
+		}
+	}
+	return nil
+}
+
 // edits returns the edits of a node's file that add or change the interface.
 func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) {
 	file := c.file.Read(c.Programs[0])
@@ -34,6 +74,10 @@ func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) 
 			return nil, err
 		}
 		address = taken.Addresses[0]
+		c.taken.from, c.taken.to = s.Take, s.Name
+		if metric := taken.Value("metric"); metric != "" {
+			main.Set = append(main.Set, interfaces.Option{Name: "metric", Value: metric})
+		}
 		s.takeOver(taken, kind)
 		for i, a := range taken.Addresses {
 			edits = append(edits, withoutAddress(s.Take, a))
@@ -58,13 +102,40 @@ func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) 
 		}
 		edits = append(edits, edit)
 	}
-	main.Set, main.Add = kindOptions(s, kind), commandOptions(s.Run)
+	main.Set, main.Add = append(main.Set, kindOptions(s, kind)...), commandOptions(s.Run)
+	if mac := c.inheritedMAC(s); mac != "" {
+		main.Set = append(main.Set, interfaces.Option{Name: "hwaddress", Value: mac})
+	}
 	if s.MTU > 0 {
 		edits = append(edits, mtuEdits(s, file)...)
 		main.Set = append(main.Set, interfaces.Option{Name: "mtu", Value: strconv.Itoa(s.MTU)})
 	}
 	hasFirewall := slices.ContainsFunc(c.Devices, func(d Device) bool { return strings.HasPrefix(d.Name, "fwbr") })
-	return slices.Concat(edits, []interfaces.Edit{main}, second, forwardingEdits(s, address, hasFirewall)), nil
+	forwarding := forwardingEdits(s, c.nameInFile(file, s.Routed), address, hasFirewall)
+	return slices.Concat(edits, []interfaces.Edit{main}, second, forwarding), nil
+}
+
+// inheritedMAC returns the MAC address that a new bridge or bond must have, so that the switch sees
+// the same one as before; "" if any will do. Without it, udev or Linux would choose one.
+func (c *nodeChange) inheritedMAC(s NetworkChange) string {
+	replaced := c.FindDevice(cmp.Or(s.Take, s.Under))
+	if replaced == nil {
+		return ""
+	}
+	mac := ""
+	for _, port := range s.Ports {
+		card, _, _ := strings.Cut(port, ".")
+		d := c.FindDevice(card)
+		switch isBelow := slices.Contains(c.devicesOn(card), replaced); {
+		case isBelow && s.Take != "":
+			return replaced.MAC
+		case isBelow: // the bridge may have its MAC from this port
+			return d.MAC
+		case d != nil && s.Take != "": // on another cable, where the old MAC would be there twice
+			mac = cmp.Or(mac, d.MAC)
+		}
+	}
+	return mac
 }
 
 // portEdits returns the edits of the interface's ports, and of the bridge whose port it becomes.
@@ -102,7 +173,11 @@ func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) err
 		return fmt.Errorf("%s has no fixed address in %s", name, InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
 		return c.refuseEdit("%s has several addresses of one family, or one that is not fixed", name)
-	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(name) + `[\s/]`).Match(c.file.Bytes()):
+	case hasAlias(c.file.Read(c.Programs[0]), name):
+		return c.refuseEdit("%s has an alias, whose address would not work on a port", name)
+	case taken.Value("vrf") != "":
+		return c.refuseEdit("%s is in the VRF %s", name, taken.Value("vrf"))
+	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(c.deviceName(name)) + `[\s/]`).Match(c.file.Bytes()):
 		return c.refuseEdit("commands for NAT or routing name %s, and would not work without its address", name)
 	case taken.Value("pointopoint") != "" || slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
 		return c.refuseEdit("%s sets routes, which would not work without its address", name)
@@ -130,27 +205,6 @@ func withoutAddress(name string, address netip.Prefix) interfaces.Edit {
 	e := addressEdit(NetworkChange{Name: name}, address)
 	e.Method, e.Set = "manual", []interfaces.Option{{Name: "address"}, {Name: "gateway"}}
 	return e
-}
-
-// removeInterface takes an interface out of the file. If network is valid, only its address in that
-// network goes.
-func (c *nodeChange) removeInterface(name string, network netip.Prefix) error {
-	old := c.file.Read(c.Programs[0]).Interface(name)
-	if !network.IsValid() || old == nil {
-		c.file.Remove(name)
-		return c.checkNotBuiltOn(name)
-	}
-	addresses := ofFamily(old.Addresses, network.Addr())
-	isMeant := func(p netip.Prefix) bool {
-		return p == network || network == network.Masked() && network.Contains(p.Addr())
-	}
-	switch {
-	case !slices.ContainsFunc(addresses, isMeant):
-		return nil
-	case len(addresses) > 1:
-		return c.refuseEdit("%s has several addresses", name)
-	}
-	return c.file.ApplyFor(interfaces.Target{Programs: c.Programs}, withoutAddress(name, addresses[0]))
 }
 
 // beginEdit returns the edit of the interface as far as it does not depend on settings, and
@@ -223,10 +277,17 @@ func addressEdit(s NetworkChange, address netip.Prefix) interfaces.Edit {
 }
 
 // gatewayEdits takes the default gateway from the interface that has it, since there is one
-// for each family.
+// for each family. A gateway in another VRF, or with another metric, is no rival and stays.
 func gatewayEdits(s NetworkChange, file *interfaces.Reading) []interfaces.Edit {
 	var edits []interfaces.Edit
+	vrf, metric := "", ""
+	if own := file.Interface(cmp.Or(s.Take, s.Name)); own != nil {
+		vrf, metric = own.Value("vrf"), own.Value("metric")
+	}
 	for _, i := range file.Interfaces() {
+		if i.Value("vrf") != vrf || i.Value("metric") != metric && (metric != "" || s.Take != "") {
+			continue
+		}
 		if i.Name != s.Name && i.Name != s.Take && slices.ContainsFunc(i.Gateways, func(g netip.Addr) bool { return g.BitLen() == s.Gateway.BitLen() }) {
 			edits = append(edits, interfaces.Edit{Name: i.Name, Family: addressEdit(s, netip.Prefix{}).Family, Set: []interfaces.Option{{Name: "gateway"}}})
 		}
@@ -325,12 +386,12 @@ func commandOptions(commands []string) []interfaces.Option {
 
 // forwardingEdits returns the edits with which the node forwards packets of its guests. ifupdown2
 // runs a post-up again at every reload, so it first looks whether the rule is there. hasFirewall
-// says whether guests are behind Proxmox VE's firewall.
-func forwardingEdits(s NetworkChange, address netip.Prefix, hasFirewall bool) []interfaces.Edit {
+// says whether guests are behind Proxmox VE's firewall. routed is s.Routed as the file calls it.
+func forwardingEdits(s NetworkChange, routed string, address netip.Prefix, hasFirewall bool) []interfaces.Edit {
 	forward := interfaces.Option{Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/ip_forward"}
 	var edits []interfaces.Edit
 	if s.Routed != "" {
-		edits = append(edits, interfaces.Edit{Name: s.Routed, Add: []interfaces.Option{forward, {Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/conf/" + s.Routed + "/proxy_arp"}}})
+		edits = append(edits, interfaces.Edit{Name: routed, Add: []interfaces.Option{forward, {Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/conf/" + s.Routed + "/proxy_arp"}}})
 	}
 	if s.NAT != "" {
 		rule := fmt.Sprintf("POSTROUTING -s %s -o %s -j MASQUERADE", address.Masked(), s.NAT)

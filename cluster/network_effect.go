@@ -15,16 +15,35 @@ import (
 type nodeChange struct {
 	*NodeNetwork
 	view       *ViewNode
-	file       *interfaces.File // the new one
-	changed    []string         // interfaces that are new, differ, or go
-	touched    []string         // those among them that are in use now
-	hasRemoval bool             // one of them goes
-	gained     []deviceAddress  // new addresses by which the node reaches other machines
-	movesTo    netip.Addr       // where SSH reaches the node afterwards; the zero Addr: where it does now
+	file       *interfaces.File          // the new one
+	changed    []string                  // interfaces that are new, differ, or go
+	touched    []string                  // those among them that are in use now
+	hasRemoval bool                      // one of them goes
+	gained     []deviceAddress           // new addresses by which the node reaches other machines
+	movesTo    netip.Addr                // where SSH reaches the node afterwards; the zero Addr: where it does now
+	taken      struct{ from, to string } // the interfaces between which --take moves the addresses
 }
 
-// prepare makes the new file of a node, and checks it. change edits it.
-func (c *nodeChange) prepare(change func(*nodeChange) error) error {
+// prepare makes the new file of a node, and returns what is wrong with it. change edits it.
+func (c *nodeChange) prepare(t networkTask, change func(*nodeChange) error) Problems {
+	if err := c.makeFile(change); err != nil {
+		return Problems{c.asProblem(err)}
+	}
+	c.findChanged()
+	c.findGained()
+	c.findMove()
+	for _, check := range []func() error{ // --force overrides none of these
+		c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkLinkPorts, c.checkRunsAsWritten, c.checkTrialShowsAll,
+		c.checkOtherAddresses, c.checkGuestVLANs,
+	} {
+		if err := check(); err != nil {
+			return append(c.checkFaults(t, false), c.asProblem(err)) // a fault in the file may be the reason
+		}
+	}
+	return c.checkFaults(t, true)
+}
+
+func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 	if err := c.CheckSupported(); err != nil {
 		return err
 	}
@@ -34,21 +53,7 @@ func (c *nodeChange) prepare(change func(*nodeChange) error) error {
 	if c.file == nil {
 		c.file = c.File.Clone()
 	}
-	if err := change(c); err != nil {
-		return err
-	}
-	if err := c.checkFaults(); err != nil {
-		return err
-	}
-	c.findChanged()
-	c.findGained()
-	c.findMove()
-	for _, check := range []func() error{c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkRunsAsWritten, c.checkTrialShowsAll, c.checkOtherAddresses, c.checkGuestVLANs} {
-		if err := check(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return change(c)
 }
 
 // refuse returns an error with a remedy that may contain commands.
@@ -72,28 +77,6 @@ func (c *nodeChange) refuseEdit(format string, args ...any) error {
 
 func (c *nodeChange) refuseForPending() error {
 	return c.refuse("use them: "+problem.ToolCommand("net", "apply")+", or remove that file", "changes wait in %s", PendingPath)
-}
-
-// newFaults returns the faults of the new file that the old one does not have.
-func (c *nodeChange) newFaults() []interfaces.Finding {
-	target := interfaces.Target{Programs: c.Programs}
-	known := c.File.Check(target)
-	return slices.DeleteFunc(c.file.Check(target), func(f interfaces.Finding) bool {
-		return slices.ContainsFunc(known, func(k interfaces.Finding) bool {
-			isNoWorse := k.Severity == interfaces.Bad || f.Severity != interfaces.Bad
-			return k.Code == f.Code && k.Interface == f.Interface && k.Subject == f.Subject && isNoWorse
-		})
-	})
-}
-
-// checkFaults refuses a new file with new errors.
-func (c *nodeChange) checkFaults() error {
-	for _, f := range c.newFaults() {
-		if f.Severity == interfaces.Bad {
-			return c.refuse(f.Remedy, "%s", f.Message)
-		}
-	}
-	return nil
 }
 
 // enablesForwarding matches the commands that --routed adds. They interrupt nothing. Any other
@@ -190,9 +173,6 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *Problems) {
-	for _, f := range c.newFaults() {
-		ps.Warn(CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
-	}
 	if c.movesTo.IsValid() {
 		ps.Warn(CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config", "SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
 	}

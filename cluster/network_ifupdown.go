@@ -43,10 +43,11 @@ func (c *nodeChange) checkIfupdown() error {
 // address alone does not count, if the node sets it at each start.
 func (c *nodeChange) isNeeded(name string) bool {
 	card, _, isAlias := strings.Cut(name, ":")
-	old := c.File.Read(interfaces.Ifupdown).Interface(name)
-	returns := old != nil && old.Auto && !isAlias
+	was := c.File.Read(interfaces.Ifupdown)
+	old := was.Interface(name)
+	returns := old != nil && old.Auto && !isAlias && !hasAlias(was, name)
 	return name == "lo" || slices.ContainsFunc(c.devicesOn(card), func(d *Device) bool {
-		isOther := d.Name != card && !slices.Contains(c.changed, d.Name)
+		isOther := d.Name != c.deviceName(card) && !slices.Contains(c.changed, d.Name)
 		return isOther || len(d.Gateways) > 0 || len(c.guestsOn(d.Name)) > 0 || len(d.Addresses) > 0 && !returns ||
 			slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return c.checkAddressUnused(p.Addr()) != nil })
 	})

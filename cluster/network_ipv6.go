@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/interfaces"
+	"clusterctl/cluster/problem"
 )
 
 // IPv6Path is the file that turns IPv6 off when a node starts.
@@ -41,6 +41,7 @@ type IPv6Change struct {
 	Off     bool
 	Nodes   []string      // names or node ids; empty: all nodes
 	Confirm time.Duration // how long a node waits for clusterctl before it returns to its old network
+	Force   bool          // turn IPv6 off although the interfaces file configures it
 }
 
 // Check returns the errors that the request has whatever the cluster is like.
@@ -61,6 +62,9 @@ func PlanIPv6(s IPv6Change, v *View, networks []NodeNetwork) (*Plan, error) {
 		if err != nil {
 			ps = append(ps, c.asProblem(err))
 			continue
+		}
+		if s.Off && text != c.IPv6.File {
+			c.checkIPv6NotConfigured(&ps, s.Force)
 		}
 		old, base := []byte(c.IPv6.File), Absent
 		if c.IPv6.HasFile {
@@ -109,22 +113,30 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	return text, nil
 }
 
-// checkIPv6Unused refuses to turn IPv6 off while the node is configured for it, or uses it.
+// checkIPv6NotConfigured refuses to turn IPv6 off while the file gives an interface such an address.
+// With force it only warns.
+func (c *nodeChange) checkIPv6NotConfigured(ps *Problems, force bool) {
+	if c.survey.withSources == nil {
+		return
+	}
+	remedy := "remove its IPv6 address first, since it cannot be set at the next boot"
+	if !force {
+		remedy += forceAdvice
+	}
+	for _, i := range c.survey.withSources.Interfaces() {
+		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
+			ps.Report(force, problem.New(Error, CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name, InterfacesPath))
+		}
+	}
+}
+
+// checkIPv6Unused refuses to turn IPv6 off while the node uses it.
 func (c *nodeChange) checkIPv6Unused() error {
 	for _, d := range c.Devices {
 		for _, p := range d.Addresses {
 			if err := c.checkAddressUnused(p.Addr()); err != nil && p.Addr().Is6() {
 				return err
 			}
-		}
-	}
-	var configured []interfaces.Interface
-	if c.survey.withSources != nil {
-		configured = c.survey.withSources.Interfaces()
-	}
-	for _, i := range configured {
-		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
-			return c.refuse("remove its IPv6 address first", "%s has an IPv6 address in %s", i.Name, InterfacesPath)
 		}
 	}
 	if len(c.IPv6.Peers) > 0 {

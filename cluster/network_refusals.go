@@ -15,14 +15,18 @@ import (
 // gateway, or a bridge with guests.
 func (c *nodeChange) checkLosses() error {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
-	gateways := map[bool]bool{} // by whether it is IPv6
+	type table struct {
+		vrf    string
+		isIPv6 bool
+	}
+	hasGateway := map[table]bool{}
 	for _, i := range is.Interfaces() {
 		for _, g := range i.Gateways {
-			gateways[g.Is6()] = true
+			hasGateway[table{i.Value("vrf"), g.Is6()}] = true
 		}
 	}
 	for _, name := range c.changed {
-		d, now := c.FindDevice(name), is.Interface(name)
+		d, now := c.FindDevice(name), is.Interface(c.nameInFile(is, name))
 		if d == nil {
 			continue
 		}
@@ -37,13 +41,14 @@ func (c *nodeChange) checkLosses() error {
 			}
 		}
 		var had []netip.Addr // gateways that the network itself has announced stay
+		vrf := ""
 		if old := was.Interface(name); old != nil {
-			had = old.Gateways
+			had, vrf = old.Gateways, old.Value("vrf")
 		}
-		if now == nil {
+		if now == nil && !strings.Contains(name, ":") { // an alias leaves its NIC behind
 			had = slices.Concat(had, d.Gateways)
 		}
-		if slices.ContainsFunc(had, func(g netip.Addr) bool { return !gateways[g.Is6()] && !isDynamic(g) }) {
+		if slices.ContainsFunc(had, func(g netip.Addr) bool { return !hasGateway[table{vrf, g.Is6()}] && !isDynamic(g) }) {
 			return fmt.Errorf("%s has the default gateway, and no other interface gets one", name)
 		}
 		if guests := c.guestsOn(name); len(guests) > 0 && (now == nil || now.Kind != interfaces.Bridge) {
@@ -55,7 +60,11 @@ func (c *nodeChange) checkLosses() error {
 
 // checkKnownKinds refuses to touch what clusterctl cannot check or return from.
 func (c *nodeChange) checkKnownKinds() error {
+	was := c.File.Read(c.Programs[0])
 	for _, name := range slices.Concat(c.changed, c.touched) {
+		if old := was.Interface(name); old != nil && old.Value("ovs-type") != "" { // Linux may have no device for it
+			return c.refuse("change it by hand", "%s belongs to Open vSwitch, which clusterctl does not change", name)
+		}
 		for _, d := range c.devicesOn(name) {
 			if kind := map[string]string{"openvswitch": "Open vSwitch", "wireguard": "WireGuard", "ipoib": "InfiniBand"}[d.Kind]; kind != "" {
 				return c.refuse("change it by hand", "%s belongs to %s, which clusterctl does not change", name, kind)
@@ -79,29 +88,16 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 	return nil
 }
 
-// checkNotBuiltOn refuses to remove an interface that another one is built on.
-func (c *nodeChange) checkNotBuiltOn(name string) error {
-	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
-		if slices.Contains(i.Ports, name) || i.Parent == name {
-			return fmt.Errorf("%s is used by %s", name, i.Name)
-		}
-	}
-	return nil
-}
-
 // checkCards refuses a new file with network cards and ports that the node does not have.
 func (c *nodeChange) checkCards() error {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	for _, i := range is.Interfaces() {
 		isMissing := func(name string) bool {
 			name, _, _ = strings.Cut(name, ".") // a VLAN is made when it is needed
-			return c.FindDevice(name) == nil && was.Interface(name) == nil && (is.Interface(name) == nil || is.Interface(name).Kind == interfaces.NIC)
+			return c.FindDevice(name) == nil && was.Interface(name) == nil && (is.Interface(name) == nil || isCard(is.Interface(name)))
 		}
-		missing := slices.DeleteFunc(slices.Clone(i.Ports), func(port string) bool { return !isMissing(port) })
-		if len(i.Ports) > 0 && slices.Contains([]string{"regex", "glob", "all"}, i.Ports[0]) {
-			missing = nil
-		}
-		if i.Kind == interfaces.NIC && isMissing(i.Name) {
+		missing := slices.DeleteFunc(slices.Clone(c.namedPorts(i)), func(port string) bool { return !isMissing(port) })
+		if isCard(&i) && isMissing(i.Name) {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
@@ -109,6 +105,15 @@ func (c *nodeChange) checkCards() error {
 		}
 	}
 	return nil
+}
+
+// isCard reports whether an interface is hardware. Package interfaces calls everything a NIC that is
+// no bridge, bond or VLAN.
+func isCard(i *interfaces.Interface) bool {
+	makesDevice := func(o interfaces.Option) bool {
+		return slices.Contains([]string{"vrf-table", "vxlan-id", "link-type", "ovs-type", "tunnel-mode"}, o.Name)
+	}
+	return i.Kind == interfaces.NIC && !slices.ContainsFunc(i.Options, makesDevice)
 }
 
 // checkRunsAsWritten refuses if an interface that corosync or clusterctl needs is not as the file
@@ -134,19 +139,19 @@ func (c *nodeChange) checkRunsAsWritten() error {
 // findDrift returns how an interface that exists differs from the file, or "".
 func (c *nodeChange) findDrift(i interfaces.Interface) string {
 	d := c.FindDevice(i.Name)
-	for _, p := range i.Addresses {
-		if !p.Addr().IsLinkLocalUnicast() && !slices.ContainsFunc(d.Addresses, func(has netip.Prefix) bool { return has.Addr() == p.Addr() }) {
+	for _, p := range globalAddresses(&i) {
+		if !slices.ContainsFunc(d.Addresses, func(has netip.Prefix) bool { return has.Addr() == p.Addr() }) {
 			return "it lacks the address " + p.String()
 		}
 	}
 	for _, name := range i.Ports {
-		if port := c.FindDevice(name); port != nil && port.Master != i.Name {
+		if port := c.FindDevice(name); port != nil && port.Master != d.Name {
 			return "it lacks the port " + name
 		}
 	}
 	mtu := i.MTU()
 	isByCommand := slices.ContainsFunc(i.Options, func(o interfaces.Option) bool { return strings.Contains(o.Value, "mtu") })
-	if i.Kind == interfaces.NIC && len(i.Addresses) > 0 { // others get their MTU from somewhere
+	if isCard(&i) && len(globalAddresses(&i)) > 0 { // others get their MTU from somewhere
 		mtu = cmp.Or(mtu, 1500)
 	}
 	if mtu > 0 && d.MTU > 0 && d.MTU != mtu && !isByCommand {
@@ -159,7 +164,7 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 func (c *nodeChange) checkTrialShowsAll() error {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	for _, name := range c.changed {
-		if i := is.Interface(name); i != nil && !i.Auto && (len(i.Addresses) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
+		if i := is.Interface(name); i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
 			return c.refuse("write auto "+name+" above its iface line", "%s has no auto line, so the change cannot be tried", name)
 		}
 	}

@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
+	"net"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -137,47 +141,48 @@ func (v *View) trialSteps(number int, trials []nodeTrial, confirm time.Duration)
 // new networks when this one keeps its own.
 func (c *nodeChange) planTrial(p *Plan, confirm time.Duration, earlier []*nodeChange) nodeTrial {
 	t := newTrial(p, c.Node, InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
-	names := strings.Join(c.changed, " ")
-	hasAlias := strings.Contains(names, ":") // eth0:1 is only another address of eth0
+	// An alias is only another address of its NIC, and an alternative name may be too long for a plan.
+	hasOddName := slices.ContainsFunc(c.changed, func(name string) bool { return interfaces.CheckName(name) != nil })
 	switch {
 	case c.Programs[0] == interfaces.Ifupdown:
 		t.try.Name = strings.Join(c.switchedInterfaces(), " ")
 		t.back.Name = t.try.Name
-	case len(c.touched) == 0 && !c.hasRemoval && !hasAlias:
-		t.try.Name = names // the others need not be set up again
+	case len(c.touched) == 0 && !c.hasRemoval && !hasOddName:
+		t.try.Name = strings.Join(c.changed, " ") // the others need not be set up again
 	}
 	if c.movesTo.IsValid() {
 		t.try.Kind = OpLaunch
 		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
 	}
-	t.keep.Name = strings.Join(slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier)), " ")
+	t.keep.Name = strings.Join(slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs()), " ")
 	return t
 }
 
 // describePlanned returns what the node must have before the new network is kept, as has_planned
-// in node/script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU and
-// gateway=ADDRESS.
+// in node/script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU,
+// mac:DEVICE=MAC and gateway=ADDRESS. Devices have the names that /sys/class/net knows.
 func (c *nodeChange) describePlanned() []string {
 	var words []string
-	is := c.file.Read(c.Programs[0])
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	for _, name := range c.changed {
 		i := is.Interface(name)
 		if i == nil || !i.Auto {
 			continue
 		}
-		device, _, _ := strings.Cut(name, ":")
-		for _, p := range i.Addresses {
-			if !p.Addr().IsLinkLocalUnicast() {
-				words = append(words, device+"="+p.String())
-			}
+		device := c.deviceName(name)
+		for _, p := range globalAddresses(i) {
+			words = append(words, device+"="+p.String())
 		}
 		for _, port := range i.Ports {
 			if c.FindDevice(port) != nil || is.Interface(port) != nil { // else it is a pattern
-				words = append(words, port+"@"+name)
+				words = append(words, c.deviceName(port)+"@"+device)
 			}
 		}
 		if i.MTU() > 0 {
-			words = append(words, fmt.Sprintf("%s#%d", name, i.MTU()))
+			words = append(words, fmt.Sprintf("%s#%d", device, i.MTU()))
+		}
+		if mac := fixedMAC(i); mac != "" && mac != fixedMAC(was.Interface(name)) {
+			words = append(words, "mac:"+device+"="+mac)
 		}
 		for _, g := range i.Gateways {
 			words = append(words, "gateway="+g.String())
@@ -186,14 +191,58 @@ func (c *nodeChange) describePlanned() []string {
 	return words
 }
 
+// fixedMAC returns the MAC address that the file gives an interface, as Linux prints it; "" if there is none.
+func fixedMAC(i *interfaces.Interface) string {
+	if i == nil {
+		return ""
+	}
+	mac, _ := net.ParseMAC(strings.TrimSpace(strings.TrimPrefix(i.Value("hwaddress"), "ether")))
+	return mac.String()
+}
+
+// vlanNumber matches the names that say which VLAN an interface is: eno1.5 and vlan5.
+var vlanNumber = regexp.MustCompile(`(?:\.|^vlan)(\d+)$`)
+
+// describeVLANs returns vlan:DEVICE=ID for each VLAN that the node begins to use. The node does not
+// check these. The executor names them if the node is cut off.
+func (c *nodeChange) describeVLANs() []string {
+	var words []string
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, changed := range c.changed {
+		i, old := is.Interface(changed), was.Interface(changed)
+		if i == nil || old != nil && slices.Equal(old.Addresses, i.Addresses) && slices.Equal(old.Ports, i.Ports) {
+			continue
+		}
+		for _, name := range append([]string{changed}, c.namedPorts(*i)...) {
+			id := ""
+			if match := vlanNumber.FindStringSubmatch(name); match != nil {
+				id = match[1]
+			}
+			if vlan := is.Interface(name); vlan != nil {
+				id = cmp.Or(vlan.Value("vlan-id"), id)
+			}
+			word := "vlan:" + name + "=" + id
+			if _, err := strconv.ParseUint(id, 10, 12); err == nil && interfaces.CheckName(name) == nil && !slices.Contains(words, word) {
+				words = append(words, word)
+			}
+		}
+	}
+	return words
+}
+
 // describeDropped returns DEVICE~ADDRESS for each address that an interface must no longer have.
 func (c *nodeChange) describeDropped() []string {
 	var words []string
-	is := c.file.Read(c.Programs[0])
+	planned := map[deviceAddress]bool{}
+	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+		for _, p := range i.Addresses {
+			planned[deviceAddress{p, c.deviceName(i.Name)}] = true
+		}
+	}
 	for _, old := range c.File.Read(c.Programs[0]).Interfaces() {
 		for _, p := range old.Addresses {
-			if now := is.Interface(old.Name); now == nil || !slices.Contains(now.Addresses, p) {
-				words = append(words, old.Name+"~"+p.String())
+			if device := c.deviceName(old.Name); !planned[deviceAddress{p, device}] {
+				words = append(words, device+"~"+p.String())
 			}
 		}
 	}

@@ -43,7 +43,7 @@ any other one a network card.
 	}
 	s.addressFlags(c)
 	f := c.Flags()
-	f.StringVar(&s.Take, "take", "", "take over address and gateway of this `interface`, which becomes the port if none is named")
+	f.StringVar(&s.Take, "take", "", "take over the address, gateway and MAC address of this `interface`, which becomes the port if none is named")
 	f.StringVar(&s.Under, "under", "", "become the port of this `bridge`, in place of its ports")
 	f.StringVar(&s.NAT, "nat", "", "let guests out by this `interface`, with the node's own address")
 	f.StringVar(&s.Routed, "routed", "", "route the guests' addresses, for which the node answers on this `interface`")
@@ -143,7 +143,9 @@ migrations, another interface, the default gateway, or clusterctl itself.
 		Example: `  # remove a private network for guests
   clusterctl net remove vmbr1
   # keep a bridge, but not the nodes' own addresses on it
-  clusterctl net remove vmbr2 --address 10.0.5.0/24`,
+  clusterctl net remove vmbr2 --address 10.0.5.0/24
+  # a single NIC under the bridge, in place of the bond
+  clusterctl net remove bond0 --port eno1`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, list []string) error {
 			s.Name = list[0]
@@ -158,6 +160,7 @@ migrations, another interface, the default gateway, or clusterctl itself.
 	}
 	c.Flags().SortFlags = false
 	c.Flags().StringVar(&address, "address", "", "keep the interface, and remove only its address in the network `CIDR`")
+	c.Flags().StringArrayVar(&s.Ports, "port", nil, "`interface` that takes its place in its bridge, or NODE=INTERFACE for one node")
 	netChangeFlags(c, &s)
 	return c
 }
@@ -165,7 +168,10 @@ migrations, another interface, the default gateway, or clusterctl itself.
 func netChangeFlags(c *cobra.Command, s *cluster.NetworkChange) {
 	trialFlags(c, &s.Nodes, &s.Confirm)
 	c.Flags().BoolVar(&s.Stage, "stage", false, "only write it down, for clusterctl net apply; on Proxmox VE the GUI shows it, and the next boot uses it")
+	c.Flags().BoolVar(&s.Force, "force", false, forceHelp)
 }
+
+const forceHelp = "accept errors that net check would find in the new file; the automatic rollback still applies"
 
 func trialFlags(c *cobra.Command, nodes *[]string, confirm *time.Duration) {
 	c.Flags().StringArrayVar(nodes, "node", nil, "only on this `node`; repeat it for more (default: all)")
@@ -265,6 +271,7 @@ With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
 	}
 	c.Flags().SortFlags = false
 	trialFlags(c, &s.Nodes, &s.Confirm)
+	c.Flags().BoolVar(&s.Force, "force", false, forceHelp)
 	return c
 }
 
@@ -300,5 +307,6 @@ setting unless clusterctl reaches it anew within --confirm.`,
 	}
 	c.Flags().SortFlags = false
 	trialFlags(c, &s.Nodes, &s.Confirm)
+	c.Flags().BoolVar(&s.Force, "force", false, "turn IPv6 off although the interfaces file has IPv6 addresses; the automatic rollback still applies")
 	return c
 }

@@ -117,7 +117,9 @@ has_planned() { # the words in $name are those of describePlanned in cluster/net
   for word in $name; do
     device=${word%%[=@#>~]*} value=${word#*[=@#>~]}
     case $word in
-    gateway=*) [[ $(ip route show default; ip -6 route show default) == *" via $value "* ]] || fail "there is no default route over $value" ;;
+    vlan:*) ;;
+    mac:*) has_mac "${device#mac:}" "$value" ;;
+    gateway=*) [[ $(default_routes) == *" via $value "* ]] || fail "there is no default route over $value" ;;
     *=*) addresses | grep -qxF -e "$device $value" -e "$device ${value%/*}" || fail "$device has not got the address $value" ;; # with pointopoint it has no length
     *@*) is=$(readlink "/sys/class/net/$device/master") && [ "${is##*/}" = "$value" ] || fail "$device has not become a port of $value" ;;
     *#*) { read -r is <"/sys/class/net/$device/mtu"; } 2>/dev/null && [ "$is" = "$value" ] || fail "$device has not got the MTU $value" ;;
@@ -125,6 +127,15 @@ has_planned() { # the words in $name are those of describePlanned in cluster/net
     *'>'*) await_neighbour "$device" "$value" ;;
     esac || return
   done
+}
+default_routes() { # also those of VRFs
+  ip -4 route show default table all
+  ip -6 route show default table all
+}
+has_mac() { # DEVICE MAC
+  local mac
+  read -r mac 2>/dev/null <"/sys/class/net/$1/address"
+  [ "$mac" = "$2" ] || fail "$1 has the MAC address $mac, not $2"
 }
 await_neighbour() { # DEVICE ADDRESS: a port of a switch may need half a minute
   until is_neighbour "$1" "$2"; do

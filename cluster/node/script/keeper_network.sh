@@ -12,6 +12,7 @@ start_network() {
   [ "$status" != 89 ] || return 89 # another one runs
   plug_guests
   keep_routes
+  delete_unused_vlans
   write_lists "$E/network/tried"
   case $status in
   0) check_commands "$output" ;;
@@ -122,8 +123,19 @@ keep_routes() { # a route that was set by hand is lost when its address moves to
   local route device address now
   cat "$E/network"/routes{,6} | grep -v -e ^default -e 'proto kernel' | without <(routes; routes6) | while read -r route; do
     device=${route#* dev } device=${device%% *}
-    address=$(grep -m 1 "^$device " "$E/network/addresses") && now=$(addresses | grep -m 1 -F " ${address#* }") || continue
+    address=$(grep -m 1 "^$device " "$E/network/addresses") && now=$(addresses | without "$E/network/addresses" | grep -m 1 -F " ${address#* }") || continue
     [ "${now% *}" = "$device" ] || ip route add ${route/ dev $device/ dev ${now% *}}
+  done
+} 2>/dev/null
+delete_unused_vlans() { # ifreload leaves a VLAN without an auto line behind when its stanza goes
+  local vlan device
+  for vlan in /proc/net/vlan/*; do
+    device=${vlan##*/}
+    [ -e "/sys/class/net/$device" ] || continue
+    has_stanza "$path" "$device" || continue
+    has_stanza "$E/blobs/$blob" "$device" && continue
+    compgen -G "/sys/class/net/$device/upper_*" >/dev/null && continue
+    [ -n "$(ip -o addr show dev "$device" scope global)" ] || ip link del "$device"
   done
 } 2>/dev/null
 restore_network() {

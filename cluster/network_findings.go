@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/interfaces"
+)
+
+// A change answers only for the findings that it brings into a file. With --force, the admin
+// answers for them.
+
+// newFaults returns the faults of the new file that none of the earlier ones has.
+func (c *nodeChange) newFaults(earlier ...*interfaces.File) []interfaces.Finding {
+	target := interfaces.Target{Programs: c.Programs}
+	faults := c.file.Check(target)
+	for _, file := range earlier {
+		known := map[string]int{}
+		for _, f := range file.Check(target) {
+			known[c.faultKey(f)]++
+		}
+		faults = slices.DeleteFunc(faults, func(f interfaces.Finding) bool {
+			key := c.faultKey(f)
+			known[key]--
+			return known[key] >= 0
+		})
+	}
+	return faults
+}
+
+// messageWord matches a word, a name, an address or a quoted value in the message of a finding.
+var messageWord = regexp.MustCompile(`"(\\.|[^"\\])*"|[^\s,;]+`)
+
+// faultKey returns what makes a fault the same one before and after a change: its kind, and the
+// interfaces that it names. Addresses and numbers may differ, and so may the order of the names.
+func (c *nodeChange) faultKey(f interfaces.Finding) string {
+	var words []string
+	for _, word := range messageWord.FindAllString(f.Message, -1) {
+		address, _, _ := strings.Cut(word, "/")
+		_, notAddress := netip.ParseAddr(address)
+		switch word = strings.TrimSuffix(word, ":"); {
+		case notAddress == nil, strings.Trim(word, "0123456789./") == "":
+		case word == c.taken.from:
+			words = append(words, c.taken.to)
+		default:
+			words = append(words, word)
+		}
+	}
+	slices.Sort(words)
+	return fmt.Sprint(f.Code, f.Severity, words)
+}
+
+// checkFaults returns the errors that the change brings into the file. With force they are warnings.
+// mayForce says that nothing else refuses the change.
+func (c *nodeChange) checkFaults(t networkTask, mayForce bool) Problems {
+	earlier := []*interfaces.File{c.File}
+	if t.stage && c.Pending != nil { // its faults were accepted when it was staged
+		earlier = append(earlier, c.Pending)
+	}
+	var ps Problems
+	for _, f := range c.newFaults(earlier...) {
+		switch {
+		case f.Severity != interfaces.Bad || t.force:
+			ps.Warn(CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
+		case mayForce:
+			ps.Add(CodeNetwork, c.Node, f.Remedy+forceAdvice, "%s", f.Message)
+		default:
+			ps.Add(CodeNetwork, c.Node, f.Remedy, "%s", f.Message)
+		}
+	}
+	return ps
+}
+
+// forceAdvice ends the remedy of each refusal that --force overrides.
+const forceAdvice = "; if you know that it works, add --force"
+
+// checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
+// a finding for that too, but --force overrides findings.
+func (c *nodeChange) checkLinkPorts() error {
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, name := range c.changed {
+		master, old := is.Interface(name), was.Interface(name)
+		if master == nil {
+			continue
+		}
+		for _, port := range master.Ports {
+			if old != nil && slices.Contains(old.Ports, port) {
+				continue
+			}
+			for link := range MaxLink + 1 {
+				if c.carriesLink(port, link) && c.hasOtherUse(is, port, name, link) {
+					return c.refuse("use another port, or move the address with --take, or the ports of a bridge with --under",
+						"link %d of corosync goes over %s, and would fail with it as a port of %s", link, port, name)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// hasOtherUse reports whether a file gives a port of master the address of a link, or a second master.
+func (c *nodeChange) hasOtherUse(file *interfaces.Reading, port, master string, link int) bool {
+	isPort := func(name string) bool { return c.deviceName(name) == c.deviceName(port) }
+	isOfLink := func(p netip.Prefix) bool { return c.isLinkAddress(link, p.Addr()) }
+	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {
+		return i.Name != master && slices.ContainsFunc(i.Ports, isPort) || isPort(i.Name) && slices.ContainsFunc(i.Addresses, isOfLink)
+	})
+}
