@@ -143,9 +143,12 @@ func (n *NodeNetwork) compareInterface(i interfaces.Interface) []NetworkFinding 
 	for _, name := range n.namedPorts(i) {
 		switch port := n.FindDevice(name); {
 		case port == nil:
-			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad, "correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist", i.Name, name))
+			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad,
+				"correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist",
+				i.Name, name))
 		case device != nil && device.Kind == "bond" && port.Master != device.Name:
-			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning, "see what the kernel log says about it there",
+			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning,
+				"see what the kernel log says about it there",
 				"the bond %s runs without its port %s", i.Name, name))
 		}
 	}

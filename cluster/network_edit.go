@@ -41,10 +41,10 @@ func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
 		return err
 	}
 	now := c.file.Read(c.Programs[0]).Interface(name)
+	setsAddress := func(o interfaces.Option) bool { return o.Name == "address" || o.Name == "gateway" }
 	for _, p := range old.Addresses {
 		isEdited := slices.ContainsFunc(edits, func(e interfaces.Edit) bool {
-			setsAddress := slices.ContainsFunc(e.Set, func(o interfaces.Option) bool { return o.Name == "address" || o.Name == "gateway" })
-			return e.Name == name && setsAddress && (e.Family == "inet6") == p.Addr().Is6()
+			return e.Name == name && slices.ContainsFunc(e.Set, setsAddress) && (e.Family == "inet6") == p.Addr().Is6()
 		})
 		if !isEdited && (now == nil || !slices.Contains(now.Addresses, p) || gatewayFor(now, p) != gatewayFor(old, p)) {
 			return c.refuseEdit("%s would have IPv4 and IPv6 in one stanza, where clusterctl cannot change only one of them", name)
@@ -89,6 +89,7 @@ func (c *nodeChange) edits(s NetworkChange, v *View) ([]interfaces.Edit, error) 
 	if s.NAT != "" && !address.Addr().Is4() {
 		return nil, fmt.Errorf("guests that go out by %s need an IPv4 network: give an address, as in 10.10.10.1/24", s.NAT)
 	}
+	s.Ports = c.portNames(s.Ports)
 	ports, err := c.portEdits(s, file)
 	if err != nil {
 		return nil, err

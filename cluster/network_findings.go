@@ -106,6 +106,7 @@ func (c *nodeChange) hasOtherUse(file *interfaces.Reading, port, master string, 
 	isPort := func(name string) bool { return c.deviceName(name) == c.deviceName(port) }
 	isOfLink := func(p netip.Prefix) bool { return c.isLinkAddress(link, p.Addr()) }
 	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {
-		return i.Name != master && slices.ContainsFunc(i.Ports, isPort) || isPort(i.Name) && slices.ContainsFunc(i.Addresses, isOfLink)
+		return i.Name != master && slices.ContainsFunc(i.Ports, isPort) ||
+			isPort(i.Name) && slices.ContainsFunc(i.Addresses, isOfLink)
 	})
 }

@@ -125,7 +125,8 @@ func (c *nodeChange) checkIPv6NotConfigured(ps *Problems, force bool) {
 	}
 	for _, i := range c.survey.withSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
-			ps.Report(force, problem.New(Error, CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name, InterfacesPath))
+			ps.Report(force, problem.New(Error, CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
+				InterfacesPath))
 		}
 	}
 }

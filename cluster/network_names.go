@@ -32,7 +32,8 @@ func (n *NodeNetwork) deviceName(name string) string {
 }
 
 // nameInFile returns the name by which a file knows an interface. It is the given one, unless the
-// file has only another name of that device.
+// file has only another name of that device. If the file has none, it is the first name, which every
+// program understands.
 func (n *NodeNetwork) nameInFile(file *interfaces.Reading, name string) string {
 	d := n.FindDevice(name)
 	if d == nil || len(d.AltNames) == 0 {
@@ -44,7 +45,7 @@ func (n *NodeNetwork) nameInFile(file *interfaces.Reading, name string) string {
 			return known
 		}
 	}
-	return name
+	return d.Name
 }
 
 // withNamesOfFile returns the request with the names that the node's file has for its interfaces.
@@ -58,6 +59,19 @@ func (c *nodeChange) withNamesOfFile(s NetworkChange) NetworkChange {
 	s.Name, s.Take = c.nameInFile(file, s.Name), c.nameInFile(file, s.Take)
 	s.NAT, s.Routed = c.deviceName(s.NAT), c.deviceName(s.Routed) // iptables and /proc/sys know no other name
 	return s
+}
+
+// portNames returns the names that new ports get in the file. The hooks of ifupdown look for a port
+// in /sys/class/net, and skip one with an alternative name.
+func (c *nodeChange) portNames(ports []string) []string {
+	if c.Programs[0] != interfaces.Ifupdown {
+		return ports
+	}
+	var names []string
+	for _, port := range ports {
+		names = append(names, c.deviceName(port))
+	}
+	return names
 }
 
 // namedPorts returns the ports of an interface without the words of a pattern, as in "glob eth1-4".

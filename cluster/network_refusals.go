@@ -94,7 +94,8 @@ func (c *nodeChange) checkCards() error {
 	for _, i := range is.Interfaces() {
 		isMissing := func(name string) bool {
 			name, _, _ = strings.Cut(name, ".") // a VLAN is made when it is needed
-			return c.FindDevice(name) == nil && was.Interface(name) == nil && (is.Interface(name) == nil || isCard(is.Interface(name)))
+			return c.FindDevice(name) == nil && was.Interface(name) == nil &&
+				(is.Interface(name) == nil || isCard(is.Interface(name)))
 		}
 		missing := slices.DeleteFunc(slices.Clone(c.namedPorts(i)), func(port string) bool { return !isMissing(port) })
 		if isCard(&i) && isMissing(i.Name) {
@@ -164,7 +165,8 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 func (c *nodeChange) checkTrialShowsAll() error {
 	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
 	for _, name := range c.changed {
-		if i := is.Interface(name); i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
+		i := is.Interface(name)
+		if i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
 			return c.refuse("write auto "+name+" above its iface line", "%s has no auto line, so the change cannot be tried", name)
 		}
 	}

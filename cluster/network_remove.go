@@ -62,7 +62,8 @@ func (c *nodeChange) replacePort(file *interfaces.Reading, name string, others [
 		}
 		s.Ports = slices.Replace(slices.Clone(master.Ports), at, at+1, others...)
 		edit := interfaces.Edit{Name: master.Name, Family: familyOf(&master), Set: kindOptions(s, master.Kind)}
-		if d := c.FindDevice(master.Name); d != nil && d.MAC != "" && master.Value("hwaddress") == "" { // it may be that of the old port
+		// Its MAC address may be that of the old port.
+		if d := c.FindDevice(master.Name); d != nil && d.MAC != "" && master.Value("hwaddress") == "" {
 			edit.Set = append(edit.Set, interfaces.Option{Name: "hwaddress", Value: d.MAC})
 		}
 		return c.applyEdits(master.Name, append(edits, edit)...)
@@ -107,9 +108,10 @@ func (c *nodeChange) settleUnused(before *interfaces.Reading) error {
 			return nil
 		}
 		hasSetting := func(o interfaces.Option) bool { return o.Name != "mtu" }
+		keepUp := interfaces.Edit{Name: unused.Name, Family: familyOf(unused), Auto: interfaces.AutoBoot}
 		if unused.Kind == interfaces.VLAN && !slices.ContainsFunc(unused.Options, hasSetting) {
 			c.file.Remove(unused.Name)
-		} else if err := c.applyEdits(unused.Name, interfaces.Edit{Name: unused.Name, Family: familyOf(unused), Auto: interfaces.AutoBoot}); err != nil {
+		} else if err := c.applyEdits(unused.Name, keepUp); err != nil {
 			return err
 		}
 		if i := c.file.Read(c.Programs[0]).Interface(unused.Name); i != nil && !i.Auto {

@@ -88,27 +88,35 @@ func TestForceOverridesOnlyFindings(t *testing.T) {
 	runNetworkCases(t, map[string]networkCase{
 		"the refusal names the flag": {plainNetwork + secondCard, cluster.NetworkChange{Name: "eno3", Network: same}, nil,
 			[]string{"refused", "overlaps", "add --force"}},
-		"the error becomes a warning": {plainNetwork + secondCard, cluster.NetworkChange{Name: "eno3", Network: same, Force: true}, nil,
+		"the error becomes a warning": {plainNetwork + secondCard,
+			cluster.NetworkChange{Name: "eno3", Network: same, Force: true}, nil,
 			[]string{"accepted", "overlaps", "trial: eno3=10.0.7.102/24", "!--force"}},
-		"an old error with another address": {strings.Replace(overlapping, "\tgateway 10.0.0.254\n", "", 1) + "\nauto vmbr1\niface vmbr1 inet static\n\taddress 10.0.8.@/24\n\tgateway 10.0.9.1\n\tbridge-ports none\n",
-			cluster.NetworkChange{Action: set, Name: "vmbr1", Network: netip.MustParsePrefix("10.0.6.0/24")}, nil, []string{"accepted", "!gateway 10.0.9.1 is"}},
+		"an old error with another address": {strings.Replace(overlapping, "\tgateway 10.0.0.254\n", "",
+			1) + "\nauto vmbr1\niface vmbr1 inet static\n\taddress 10.0.8.@/24\n\tgateway 10.0.9.1\n\tbridge-ports none\n",
+			cluster.NetworkChange{Action: set, Name: "vmbr1", Network: netip.MustParsePrefix("10.0.6.0/24")}, nil,
+			[]string{"accepted", "!gateway 10.0.9.1 is"}},
 		"an old error that moves to a bridge": {overlapping, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
 			[]string{"accepted", "!overlaps"}},
-		"the same error with another interface": {overlapping, cluster.NetworkChange{Action: set, Name: "eno3", Network: netip.MustParsePrefix("10.0.0.102/24")}, nil,
+		"the same error with another interface": {overlapping,
+			cluster.NetworkChange{Action: set, Name: "eno3", Network: netip.MustParsePrefix("10.0.0.102/24")}, nil,
 			[]string{"refused", "of eno1"}},
 		"an old error with another number": {plainNetwork + bridgeOn("eno3") + "\tmtu 9000\n\niface eno3 inet manual\n",
 			cluster.NetworkChange{Action: set, Name: "eno3", MTU: 4000}, nil, []string{"accepted", "!below it"}},
 		"corosync's address": {plainNetwork, cluster.NetworkChange{Action: remove, Name: "eno1", Force: true}, nil,
 			[]string{"refused", "link 0 of corosync uses", "!--force"}},
-		"corosync's NIC becomes a port": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
+		"corosync's NIC becomes a port": {plainNetwork,
+			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "link 0 of corosync goes over eno1"}},
-		"the flag is not offered where it would not help": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
+		"the flag is not offered where it would not help": {plainNetwork,
+			cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
 			[]string{"refused", "!--force"}},
-		"corosync's port goes into a second bridge": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
+		"corosync's port goes into a second bridge": {bridgedNetwork,
+			cluster.NetworkChange{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "link 0 of corosync goes over eno1"}},
-		"an error that was staged with force": {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Stage: true}, func(n *cluster.NodeNetwork) {
-			n.Pending = interfaces.Parse([]byte(strings.ReplaceAll(overlapping, "@", "2")))
-		}, []string{"accepted"}},
+		"an error that was staged with force": {plainNetwork, cluster.NetworkChange{Name: "vmbr1", Stage: true},
+			func(n *cluster.NodeNetwork) {
+				n.Pending = interfaces.Parse([]byte(strings.ReplaceAll(overlapping, "@", "2")))
+			}, []string{"accepted"}},
 	})
 }
 
@@ -116,8 +124,10 @@ func TestForceAppliesToWholeFilesAndToIPv6(t *testing.T) {
 	v := running(t, 3, 3, nil).view(t)
 	file := interfaces.Parse([]byte(strings.Replace(twoCards, "10.0.7.1/24", "10.0.0.101/24", 1)))
 	for _, force := range []bool{false, true} {
-		_, applyErr := cluster.PlanNetworkFile(cluster.NetworkFile{Nodes: []string{"n1"}, File: file, Confirm: time.Minute, Force: force}, v, firstNetwork(t))
-		_, ipv6Err := cluster.PlanIPv6(cluster.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force}, v,
+		_, applyErr := cluster.PlanNetworkFile(cluster.NetworkFile{Nodes: []string{"n1"}, File: file, Confirm: time.Minute,
+			Force: force}, v, firstNetwork(t))
+		_, ipv6Err := cluster.PlanIPv6(cluster.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force},
+			v,
 			firstNetwork(t, "ipv6off", "0\n", "interfaces", "iface eno1 inet6 dhcp\n"))
 		for _, err := range []error{applyErr, ipv6Err} {
 			if force != (err == nil) || err != nil && !strings.Contains(err.Error(), "--force") {
@@ -135,18 +145,24 @@ func TestWhatIsBelowARemovedInterfaceIsSettled(t *testing.T) {
 	onBond := plainNetwork + freeBond + bridgeOn("bond0")
 	runNetworkCases(t, map[string]networkCase{
 		"a VLAN port goes with its bridge": {onVLAN, remove("vmbr7"), nil, []string{"accepted", "!eno2.7"}},
-		"and when it is replaced": {onVLAN, cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr7", Ports: []string{"eno3"}}, nil,
+		"and when it is replaced": {onVLAN,
+			cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr7", Ports: []string{"eno3"}}, nil,
 			[]string{"accepted", "!eno2.7"}},
-		"a VLAN with settings stays": {strings.Replace(onVLAN, "manual\n", "manual\n\tpost-up true\n", 1), remove("vmbr7"), nil, []string{"accepted", "auto eno2.7"}},
-		"a bond stays up":            {onBond, remove("vmbr7"), nil, []string{"accepted", "auto bond0"}},
-		"a bond below the VLAN stays up": {plainNetwork + freeBond + "\niface bond0.7 inet manual\n" + bridgeOn("bond0.7"), remove("vmbr7"), nil,
+		"a VLAN with settings stays": {strings.Replace(onVLAN, "manual\n", "manual\n\tpost-up true\n", 1), remove("vmbr7"), nil,
+			[]string{"accepted", "auto eno2.7"}},
+		"a bond stays up": {onBond, remove("vmbr7"), nil, []string{"accepted", "auto bond0"}},
+		"a bond below the VLAN stays up": {plainNetwork + freeBond + "\niface bond0.7 inet manual\n" + bridgeOn("bond0.7"),
+			remove("vmbr7"), nil,
 			[]string{"accepted", "auto bond0\n", "!bond0.7"}},
-		"corosync is the reason": {strings.ReplaceAll(bridgedNetwork, "eno1", "eno1.5"), remove("vmbr0"), func(n *cluster.NodeNetwork) { n.Devices[0].Name = "eno1.5" },
+		"corosync is the reason": {strings.ReplaceAll(bridgedNetwork, "eno1", "eno1.5"), remove("vmbr0"),
+			func(n *cluster.NodeNetwork) { n.Devices[0].Name = "eno1.5" },
 			[]string{"link 0 of corosync uses", "!does not come up"}},
-		"a bond under a bridge": {onBond, remove("bond0"), nil, []string{"used by vmbr7", "clusterctl net remove bond0 --port eno2 --node n2"}},
+		"a bond under a bridge": {onBond, remove("bond0"), nil,
+			[]string{"used by vmbr7", "clusterctl net remove bond0 --port eno2 --node n2"}},
 		"that remedy works": {onBond + "\tmtu 9000\n", remove("bond0", "eno2"), nil,
 			[]string{"accepted", "bridge-ports eno2\n", "iface eno2 inet manual\n\tmtu 9000", "!bond0"}},
-		"a bond under a VLAN": {plainNetwork + freeBond + bridgeOn("bond0.7"), remove("bond0"), nil, []string{"clusterctl net remove vmbr7 --node n2"}},
+		"a bond under a VLAN": {plainNetwork + freeBond + bridgeOn("bond0.7"), remove("bond0"), nil,
+			[]string{"clusterctl net remove vmbr7 --node n2"}},
 		"one port of several": {onBond, remove("eno2"), nil, []string{"clusterctl net set bond0 --port eno3 --node n2"}},
 	})
 }
@@ -167,20 +183,27 @@ func TestTheSwitchSeesTheSameMAC(t *testing.T) {
 	runNetworkCases(t, map[string]networkCase{
 		"a bridge":      {plainNetwork, take, macs, has("vmbr0", "01")},
 		"on Proxmox VE": {plainNetwork, take, on(interfaces.Ifupdown2, interfaces.ProxmoxVE), has("vmbr0", "01")},
-		"with ifupdown": {plainNetwork + secondCard, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, on(interfaces.Ifupdown), has("vmbr1", "02")},
-		"a bond whose first port is another": {plainNetwork, cluster.NetworkChange{Name: "bond0", Take: "eno1", Ports: []string{"eno2", "eno1"}}, macs,
+		"with ifupdown": {plainNetwork + secondCard, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"},
+			on(interfaces.Ifupdown), has("vmbr1", "02")},
+		"a bond whose first port is another": {plainNetwork,
+			cluster.NetworkChange{Name: "bond0", Take: "eno1", Ports: []string{"eno2", "eno1"}}, macs,
 			has("bond0", "01")},
-		"a bond under the bridge": {bridgedNetwork, cluster.NetworkChange{Name: "bond0", Under: "vmbr0", Ports: []string{"eno2", "eno1"}}, macs,
+		"a bond under the bridge": {bridgedNetwork,
+			cluster.NetworkChange{Name: "bond0", Under: "vmbr0", Ports: []string{"eno2", "eno1"}}, macs,
 			has("bond0", "01")},
-		"a NIC in place of the bond": {plainNetwork + freeBond + bridgeOn("bond0"), cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "bond0", Ports: []string{"eno3"}},
+		"a NIC in place of the bond": {plainNetwork + freeBond + bridgeOn("bond0"),
+			cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "bond0", Ports: []string{"eno3"}},
 			func(n *cluster.NodeNetwork) {
 				n.Devices = append(n.Devices, cluster.Device{Name: "vmbr7", Kind: "bridge"})
 				macs(n)
 			}, has("vmbr7", "04")},
-		"a bridge on a VLAN": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0v5", Take: "vmbr0", Ports: []string{"eno1.5"}}, macs,
+		"a bridge on a VLAN": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0v5", Take: "vmbr0", Ports: []string{"eno1.5"}},
+			macs,
 			append(has("vmbr0v5", "04"), "vlan:eno1.5=5")},
-		"a bridge on another cable":     {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "eno1", Ports: []string{"eno2"}}, macs, has("vmbr0", "02")},
-		"a VLAN has that of its parent": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0.5", Take: "vmbr0"}, macs, []string{"!hwaddress", "vlan:vmbr0.5=5"}},
+		"a bridge on another cable": {plainNetwork,
+			cluster.NetworkChange{Name: "vmbr0", Take: "eno1", Ports: []string{"eno2"}}, macs, has("vmbr0", "02")},
+		"a VLAN has that of its parent": {bridgedNetwork, cluster.NetworkChange{Name: "vmbr0.5", Take: "vmbr0"}, macs,
+			[]string{"!hwaddress", "vlan:vmbr0.5=5"}},
 	})
 }
 
@@ -190,12 +213,14 @@ func TestAnMTUForOneNodeIsComparedWithTheOthers(t *testing.T) {
 	}
 	runNetworkCases(t, map[string]networkCase{
 		"a bridge": {bridgedNetwork, set("vmbr0", 9000), nil,
-			[]string{"vmbr0 will have the MTU 9000", "(1500)", "clusterctl net set vmbr0 --mtu 9000 --node n1 --node n3", "!eno1 will"}},
+			[]string{"vmbr0 will have the MTU 9000", "(1500)", "clusterctl net set vmbr0 --mtu 9000 --node n1 --node n3",
+				"!eno1 will"}},
 		"the MTU of the others": {plainNetwork, set("eno1", 1500), nil, []string{"accepted", "!will have"}},
 	})
 	s := set("eno1", 9000)
 	s.Confirm = time.Minute
-	if p, err := cluster.PlanNetwork(s, running(t, 3, 3, nil).view(t), networksOf(plainNetwork)); err != nil || len(p.Notes) > 0 {
+	if p, err := cluster.PlanNetwork(s, running(t, 3, 3, nil).view(t),
+		networksOf(plainNetwork)); err != nil || len(p.Notes) > 0 {
 		t.Errorf("all nodes at once: %+v, %v", p, err)
 	}
 }
@@ -204,15 +229,26 @@ func TestTheFileMayUseAlternativeNames(t *testing.T) {
 	altNames := func(n *cluster.NodeNetwork) { n.Devices[0].AltNames = []string{"enp0s1"} }
 	plain := strings.ReplaceAll(plainNetwork, "eno1", "enp0s1")
 	runNetworkCases(t, map[string]networkCase{
-		"corosync's address is protected": {plain, cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "enp0s1"}, altNames, []string{"link 0 of corosync uses"}},
-		"the trial gets the first name": {plain, cluster.NetworkChange{Action: cluster.SetInterface, Name: "enp0s1", MTU: 9000}, altNames,
+		"corosync's address is protected": {plain, cluster.NetworkChange{Action: cluster.RemoveInterface, Name: "enp0s1"},
+			altNames, []string{"link 0 of corosync uses"}},
+		"the trial gets the first name": {plain, cluster.NetworkChange{Action: cluster.SetInterface, Name: "enp0s1", MTU: 9000},
+			altNames,
 			[]string{"trial: eno1=10.0.0.2/24 eno1#9000"}},
 		"the command uses the first name": {plain, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, altNames,
 			[]string{"bridge-ports enp0s1", "eno1@vmbr0", "eno1~10.0.0.2/24", "!iface eno1"}},
-		"the command uses another name": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "enp0s1"}, altNames, []string{"accepted", "!enp0s1"}},
-		"NAT needs the first name": {plain, cluster.NetworkChange{Name: "vmbr1", NAT: "enp0s1", Network: netip.MustParsePrefix("10.10.10.1/24")}, altNames,
+		"the command uses another name": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "enp0s1"}, altNames,
+			[]string{"accepted", "!enp0s1"}},
+		"ifupdown's hooks need the first name": {plainNetwork + strings.ReplaceAll(secondCard, "eno2", "enp0s2"),
+			cluster.NetworkChange{Name: "vmbr1", Take: "enp0s2"},
+			func(n *cluster.NodeNetwork) {
+				n.Programs, n.Hooks, n.Devices[1].AltNames = []interfaces.Program{interfaces.Ifupdown}, []string{"bridge"},
+					[]string{"enp0s2"}
+			}, []string{"accepted", "bridge-ports eno2"}},
+		"NAT needs the first name": {plain,
+			cluster.NetworkChange{Name: "vmbr1", NAT: "enp0s1", Network: netip.MustParsePrefix("10.10.10.1/24")}, altNames,
 			[]string{"-o eno1 -j"}},
-		"and so does proxy ARP": {plain, cluster.NetworkChange{Name: "vmbr1", Routed: "enp0s1"}, altNames, []string{"conf/eno1/proxy_arp", "!iface eno1"}},
+		"and so does proxy ARP": {plain, cluster.NetworkChange{Name: "vmbr1", Routed: "enp0s1"}, altNames,
+			[]string{"conf/eno1/proxy_arp", "!iface eno1"}},
 	})
 }
 
@@ -221,17 +257,23 @@ func TestChangesLeaveTheRestOfASetupAlone(t *testing.T) {
 	inVRF := plainNetwork + secondCard + "\tgateway 10.0.7.254\n\tvrf red\n"
 	gateway := cluster.NetworkChange{Action: set, Name: "eno2", Gateway: netip.MustParseAddr("10.0.7.253"), Force: true}
 	runNetworkCases(t, map[string]networkCase{
-		"the gateway of another VRF":  {inVRF, gateway, nil, []string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
-		"one with another metric":     {strings.Replace(inVRF, "vrf red", "metric 200", 1), gateway, nil, []string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
-		"a VRF's gateway is no spare": {inVRF, cluster.NetworkChange{Action: remove, Name: "eno2"}, nil, []string{"eno2 has the default gateway"}},
-		"an address leaves its VRF":   {inVRF, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil, []string{"eno2 is in the VRF red"}},
+		"the gateway of another VRF": {inVRF, gateway, nil, []string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
+		"one with another metric": {strings.Replace(inVRF, "vrf red", "metric 200", 1), gateway, nil,
+			[]string{"gateway 10.0.0.254", "gateway 10.0.7.253"}},
+		"a VRF's gateway is no spare": {inVRF, cluster.NetworkChange{Action: remove, Name: "eno2"}, nil,
+			[]string{"eno2 has the default gateway"}},
+		"an address leaves its VRF": {inVRF, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}, nil,
+			[]string{"eno2 is in the VRF red"}},
 		"a bond of Open vSwitch": {plainNetwork + "\nauto bond0\niface bond0 inet manual\n\tovs_type OVSBond\n\tovs_bonds eno2 eno3\n",
-			cluster.NetworkChange{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil, []string{"belongs to Open vSwitch"}},
-		"a NIC of Debian's installer becomes a port": {strings.Replace(plainNetwork, "auto", "allow-hotplug", 1), cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil,
+			cluster.NetworkChange{Action: set, Name: "bond0", Mode: "802.3ad", Force: true}, nil,
+			[]string{"belongs to Open vSwitch"}},
+		"a NIC of Debian's installer becomes a port": {strings.Replace(plainNetwork, "auto", "allow-hotplug", 1),
+			cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, nil,
 			[]string{"accepted", "auto vmbr0", "!allow-hotplug"}},
 		"ifupdown would drop an alias": {plainNetwork + secondCard + "\nauto eno2:0\niface eno2:0 inet static\n\taddress 10.0.8.@/24\n", cluster.NetworkChange{Action: remove, Name: "eno2"},
 			func(n *cluster.NodeNetwork) {
-				n.Programs, n.Devices[1].Addresses = []interfaces.Program{interfaces.Ifupdown}, prefixes("10.0.7.2/24", "10.0.8.2/24")
+				n.Programs, n.Devices[1].Addresses = []interfaces.Program{interfaces.Ifupdown},
+					prefixes("10.0.7.2/24", "10.0.8.2/24")
 			}, []string{"cannot change eno2"}},
 	})
 }
@@ -241,7 +283,8 @@ func TestAStanzaWithBothFamiliesKeepsTheOther(t *testing.T) {
 	v := running(t, 3, 3, nil).view(t)
 	for _, head := range []string{"iface eno2", "iface eno2 inet static"} {
 		got := networkCase{before: plainNetwork + "\nauto eno2\n" + head + "\n\taddress 10.0.7.@/24\n\taddress fd07::@/64\n",
-			change: cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno2", Network: netip.MustParsePrefix("10.0.8.0/24")}}.outcome(t, v)
+			change: cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno2",
+				Network: netip.MustParsePrefix("10.0.8.0/24")}}.outcome(t, v)
 		if strings.HasPrefix(got, "accepted") && !strings.Contains(got, "address fd07::2/64") {
 			t.Errorf("%s: the IPv6 address is lost:\n%s", head, got)
 		}
@@ -258,25 +301,33 @@ func TestWorkingSetupsAgreeWithTheirFiles(t *testing.T) {
 		want    []string
 	}{
 		"an alternative name": {interfaces.Ifupdown2, bridgeOn("enp0s1"),
-			[]cluster.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7", AltNames: []string{"enp0s1"}}}, nil},
+			[]cluster.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7", AltNames: []string{"enp0s1"}}},
+			nil},
 		"a pattern for ports": {interfaces.Ifupdown2, bridgeOn("regex eno.*"),
 			[]cluster.Device{{Name: "vmbr7", Kind: "bridge"}, {Name: "eno1", Master: "vmbr7"}}, nil},
-		"an alias": {interfaces.Ifupdown, bridgeOn("none") + "\nauto vmbr7:0\niface vmbr7:0 inet static\n\taddress 10.9.0.1/24\n",
+		"an alias": {interfaces.Ifupdown,
+			bridgeOn("none") + "\nauto vmbr7:0\niface vmbr7:0 inet static\n\taddress 10.9.0.1/24\n",
 			[]cluster.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, nil},
-		"0.0.0.0 and a link-local address": {interfaces.Ifupdown2, "auto eno1\niface eno1 inet static\n\taddress 0.0.0.0\niface eno1 inet6 static\n\taddress fe80::1/64\n",
+		"0.0.0.0 and a link-local address": {interfaces.Ifupdown2,
+			"auto eno1\niface eno1 inet static\n\taddress 0.0.0.0\niface eno1 inet6 static\n\taddress fe80::1/64\n",
 			[]cluster.Device{{Name: "eno1"}}, nil},
-		"the same gateway for guests in a VRF": {interfaces.Ifupdown2, "", []cluster.Device{{Name: "red", Kind: "vrf", Addresses: prefixes("127.0.0.1/8")},
-			{Name: "vnet1", Kind: "bridge", Master: "red", Addresses: own}, {Name: "vxlan1", Kind: "vxlan", Master: "vnet1"}}, nil},
-		"a hotplug NIC with another address": {interfaces.Ifupdown, "allow-hotplug vmbr7\niface vmbr7 inet static\n\taddress 10.9.0.2/24\n",
+		"the same gateway for guests in a VRF": {interfaces.Ifupdown2, "",
+			[]cluster.Device{{Name: "red", Kind: "vrf", Addresses: prefixes("127.0.0.1/8")},
+				{Name: "vnet1", Kind: "bridge", Master: "red", Addresses: own}, {Name: "vxlan1", Kind: "vxlan", Master: "vnet1"}},
+			nil},
+		"a hotplug NIC with another address": {interfaces.Ifupdown,
+			"allow-hotplug vmbr7\niface vmbr7 inet static\n\taddress 10.9.0.2/24\n",
 			[]cluster.Device{{Name: "vmbr7", Kind: "bridge", Addresses: own}}, []string{"not-active", "not-active"}},
 		"a port that is not in its bond": {interfaces.Ifupdown2, "auto bond0" + freeBond,
-			[]cluster.Device{{Name: "bond0", Kind: "bond"}, {Name: "eno2", Master: "bond0"}, {Name: "eno3"}}, []string{"bond-degraded", "bond-degraded"}},
+			[]cluster.Device{{Name: "bond0", Kind: "bond"}, {Name: "eno2", Master: "bond0"}, {Name: "eno3"}},
+			[]string{"bond-degraded", "bond-degraded"}},
 	}
 	v := running(t, 2, 2, nil).view(t)
 	for name, tt := range tests {
 		var all []cluster.NodeNetwork
 		for _, nodeName := range []string{"n1", "n2"} {
-			all = append(all, cluster.NodeNetwork{Node: nodeName, Programs: []interfaces.Program{tt.program}, File: interfaces.Parse([]byte(tt.file)), Devices: tt.devices})
+			all = append(all, cluster.NodeNetwork{Node: nodeName, Programs: []interfaces.Program{tt.program},
+				File: interfaces.Parse([]byte(tt.file)), Devices: tt.devices})
 		}
 		ofFile := all[0].File.Check(interfaces.Target{Programs: all[0].Programs})
 		var got []string
@@ -294,8 +345,10 @@ func TestWorkingSetupsAgreeWithTheirFiles(t *testing.T) {
 // The next boot gives corosync's address to the interface that has it now, whatever the file calls it.
 func TestCheckKnowsWhereAnAddressIsAtBoot(t *testing.T) {
 	stanza := func(name string) string { return "iface " + name + " inet static\n\taddress 10.0.0.1/32\n" }
-	for file, isWarned := range map[string]bool{stanza("enp0s1"): false, stanza("vmbr0") + stanza("eno1"): false, stanza("eno2"): true} {
-		all := firstNetwork(t, "interfaces", file, "addrs", "2: eno1    inet 10.0.0.1/32 scope global eno1\n5: vmbr0    inet 10.0.0.1/32 scope global vmbr0\n",
+	for file, isWarned := range map[string]bool{stanza("enp0s1"): false, stanza("vmbr0") + stanza("eno1"): false,
+		stanza("eno2"): true} {
+		all := firstNetwork(t, "interfaces", file, "addrs",
+			"2: eno1    inet 10.0.0.1/32 scope global eno1\n5: vmbr0    inet 10.0.0.1/32 scope global vmbr0\n",
 			"links", `2: eno1: <UP> mtu 1500\    link/ether 52:54:00:00:00:01 brd ff:ff:ff:ff:ff:ff\    altname enp0s1\    altname ens1`+"\n")
 		if found := cluster.CheckNetworks(running(t, 2, 2, nil).view(t), all); isWarned != (len(found) > 0) {
 			t.Errorf("%s: findings %v", file, found)
@@ -304,10 +357,12 @@ func TestCheckKnowsWhereAnAddressIsAtBoot(t *testing.T) {
 }
 
 func TestEachCheckReportsADegradedBond(t *testing.T) {
-	const bond, want = "Slave Interface: eno3\nMII Status: down\n\nSlave Interface: eno4\nMII Status: up\n", "the bond bond1 has no link on eno3"
+	const bond, want = "Slave Interface: eno3\nMII Status: down\n\nSlave Interface: eno4\nMII Status: up\n",
+		"the bond bond1 has no link on eno3"
 	w := running(t, 2, 2, nil)
 	found := cluster.CheckNetworks(w.view(t), firstNetwork(t, "bond:bond1", bond))
-	if len(found) != 1 || string(found[0].Code) != string(problem.CodeBondDegraded) || !strings.Contains(found[0].Message, want) {
+	if len(found) != 1 || string(found[0].Code) != string(problem.CodeBondDegraded) || !strings.Contains(found[0].Message,
+		want) {
 		t.Errorf("net check: %v", found)
 	}
 	v := w.patient(t)

@@ -154,7 +154,8 @@ func (c *nodeChange) planTrial(p *Plan, confirm time.Duration, earlier []*nodeCh
 		t.try.Kind = OpLaunch
 		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
 	}
-	t.keep.Name = strings.Join(slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs()), " ")
+	words := slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs())
+	t.keep.Name = strings.Join(words, " ")
 	return t
 }
 
@@ -222,7 +223,8 @@ func (c *nodeChange) describeVLANs() []string {
 				id = cmp.Or(vlan.Value("vlan-id"), id)
 			}
 			word := "vlan:" + name + "=" + id
-			if _, err := strconv.ParseUint(id, 10, 12); err == nil && interfaces.CheckName(name) == nil && !slices.Contains(words, word) {
+			_, err := strconv.ParseUint(id, 10, 12)
+			if err == nil && interfaces.CheckName(name) == nil && !slices.Contains(words, word) {
 				words = append(words, word)
 			}
 		}

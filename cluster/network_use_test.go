@@ -71,7 +71,7 @@ func TestHAStopsBeforeTheOnlyLinkIsInterrupted(t *testing.T) {
 			w.goes(t, p, err)
 		}
 		s := onFirstNode(cluster.SetInterface, "eno1")
-		s.MTU = 9000
+		s.MTU, s.Force = 9000, true // --force changes nothing about that
 		if p, err = cluster.PlanNetwork(s, w.view(t), firstNetwork(t)); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +91,7 @@ func TestOnlyKnetMayBeInterrupted(t *testing.T) {
 	}).view(t)
 	for name, isRefused := range map[string]bool{"eno1": true, "eno2": false} {
 		s := onFirstNode(cluster.SetInterface, name)
-		s.MTU = 9000
+		s.MTU, s.Force = 9000, true // --force changes nothing about that
 		if _, err := cluster.PlanNetwork(s, v, firstNetwork(t)); isRefused != (err != nil) || isRefused && !strings.Contains(err.Error(), "transport udpu") {
 			t.Errorf("%s: error %v", name, err)
 		}

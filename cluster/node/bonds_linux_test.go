@@ -29,7 +29,8 @@ func TestDegradedBondsAreFound(t *testing.T) {
 				t.Fatal(err)
 			}
 			root := t.TempDir()
-			for path, text := range map[string]string{"proc/net/bonding/bond0": string(text), "sys/class/net/bond0/lower_" + tt.noCarrier + "/carrier": "0\n"} {
+			for path, text := range map[string]string{"proc/net/bonding/bond0": string(text),
+				"sys/class/net/bond0/lower_" + tt.noCarrier + "/carrier": "0\n"} {
 				path = filepath.Join(root, path)
 				if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 					t.Fatal(err)

@@ -140,7 +140,8 @@ func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault 
 	if !ok {
 		return nil
 	}
-	out, _ := shell.RunScript(ctx, ssh.Command{Script: node.SectionsScript + node.BondsScript + "put end 0 ''\n", Timeout: bondPatience})
+	script := node.SectionsScript + node.BondsScript + "put end 0 ''\n"
+	out, _ := shell.RunScript(ctx, ssh.Command{Script: script, Timeout: bondPatience})
 	sections, _ := node.ParseSections(out)
 	return node.FindBondFaults(sections)
 }

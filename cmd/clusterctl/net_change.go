@@ -160,7 +160,8 @@ migrations, another interface, the default gateway, or clusterctl itself.
 	}
 	c.Flags().SortFlags = false
 	c.Flags().StringVar(&address, "address", "", "keep the interface, and remove only its address in the network `CIDR`")
-	c.Flags().StringArrayVar(&s.Ports, "port", nil, "`interface` that takes its place in its bridge, or NODE=INTERFACE for one node")
+	c.Flags().StringArrayVar(&s.Ports, "port", nil,
+		"`interface` that takes its place in its bridge, or NODE=INTERFACE for one node")
 	netChangeFlags(c, &s)
 	return c
 }
@@ -307,6 +308,7 @@ setting unless clusterctl reaches it anew within --confirm.`,
 	}
 	c.Flags().SortFlags = false
 	trialFlags(c, &s.Nodes, &s.Confirm)
-	c.Flags().BoolVar(&s.Force, "force", false, "turn IPv6 off although the interfaces file has IPv6 addresses; the automatic rollback still applies")
+	c.Flags().BoolVar(&s.Force, "force", false,
+		"turn IPv6 off although the interfaces file has IPv6 addresses; the automatic rollback still applies")
 	return c
 }

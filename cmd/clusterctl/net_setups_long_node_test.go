@@ -14,8 +14,8 @@ import (
 func (s *site) saysWith(code int, text string, args ...string) {
 	s.t.Helper()
 	r := s.must(code, args...)
-	if s.t.Logf("%v: %v", args, r); !strings.Contains(r.out+r.err, text) {
-		s.t.Errorf("%v does not say %q", args, text)
+	if !strings.Contains(r.out+r.err, text) {
+		s.t.Errorf("%v does not say %q: %v", args, text, r)
 	}
 }
 
@@ -26,7 +26,8 @@ func (s *site) keepsMAC(bridge, card, setUp string) {
 	mac := s.on("n2", "cat /sys/class/net/"+card+"/address")
 	s.must(cli.ExitOK, "net", "add", bridge, "--take", card, "--node", "n2")
 	// Linux gives a bridge the lowest address of its ports, unless it was told one.
-	const guest = "ip link add veth-low address 02:00:00:00:00:01 type veth && ip link set veth-low master $b && cat /sys/class/net/$b/address && ip link del veth-low"
+	const guest = `ip link add veth-low address 02:00:00:00:00:01 type veth && ip link set veth-low master $b &&
+cat /sys/class/net/$b/address && ip link del veth-low`
 	for _, script := range []string{"true", setUp} {
 		if now := s.on("n2", "b="+bridge+"; { "+script+"; } >/dev/null 2>&1 && "+guest); now != mac {
 			s.t.Errorf("after %q, %s has the MAC address %s, and %s has %s", script, bridge, now, card, mac)
@@ -37,13 +38,14 @@ func (s *site) keepsMAC(bridge, card, setUp string) {
 func TestNodeNetworkForceAndMAC(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
-	s.must(cli.ExitOK, "net", "add", "vmbr1", "10.10.10.1/24")
+	s.must(cli.ExitOK, "net", "add", "vmbr1", "10.10.10.1/24", "--node", "n2")
 	twin := []string{"net", "add", "link2", "10.10.10.2/24", "--node", "n2"}
 	s.saysWith(cli.ExitFailed, "add --force", twin...)
 	s.failsAndReturns("has returned to its old network", append(twin, "--force", "--run", "post-up false")...)
 	s.saysWith(cli.ExitOK, "overlaps", append(twin, "--force")...)
 	s.failsAndReturns("link 0 of corosync goes over link0", "net", "add", "vmbr0", "--port", "link0", "--force")
-	s.saysWith(cli.ExitOK, "net set link2 --mtu 1400", "net", "set", "link2", "--mtu", "1400", "--node", "n2", "--dry-run")
+	s.saysWith(cli.ExitOK, "net set link1 --mtu 1400 --node n1 --node n3", "net", "set", "link1", "--mtu", "1400", "--node",
+		"n2", "--dry-run")
 
 	s.on("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+cluster.InterfacesPath+" && ifreload -a")
 	s.failsAndReturns("has the MAC address", "net", "add", "vmbr2", "--take", "link2", "--node", "n2",
@@ -52,7 +54,8 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 
 	// Debian's installer writes allow-hotplug, and a reload leaves such a NIC out.
 	s.on("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+cluster.InterfacesPath+" && ifup link1")
-	s.failsAndReturns("has returned to its old network", "net", "add", "vmbr3", "--take", "link1", "--node", "n3", "--run", "post-up false")
+	s.failsAndReturns("has returned to its old network", "net", "add", "vmbr3", "--take", "link1", "--node", "n3", "--run",
+		"post-up false")
 	s.must(cli.ExitOK, "net", "add", "vmbr3", "--take", "link1", "--node", "n3")
 	s.awaitWhole(2)
 }
@@ -64,8 +67,9 @@ func TestNodeNetworkWithAlternativeNames(t *testing.T) {
 		"; for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")
 	s.saysWith(cli.ExitOK, "nothing is wrong", "net", "check")
 	s.failsAndReturns("link 0 of corosync uses", "net", "set", "enp0s0", "10.99.78.0/24")
-	s.must(cli.ExitOK, "net", "add", "enp0s2", s.Net(2).String(), "--mtu", "1400")
+	s.onEach("printf '\\niface enp0s2 inet manual\\n' >>" + cluster.InterfacesPath)
+	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--mtu", "1400")
+	s.onEach("grep 'auto enp0s2' " + cluster.InterfacesPath + " && ! grep link2 " + cluster.InterfacesPath)
 	s.keepsMAC("vmbr1", "link2", "ifdown vmbr1 && ifup vmbr1")
-	s.on("n2", "grep 'bridge-ports enp0s2' "+cluster.InterfacesPath+" && ! grep link2 "+cluster.InterfacesPath)
 	s.saysWith(cli.ExitOK, "nothing is wrong", "net", "check")
 }

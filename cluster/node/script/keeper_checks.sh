@@ -118,7 +118,7 @@ has_planned() { # the words in $name are those of describePlanned in cluster/net
     device=${word%%[=@#>~]*} value=${word#*[=@#>~]}
     case $word in
     vlan:*) ;;
-    mac:*) has_mac "${device#mac:}" "$value" ;;
+    mac:*) has_mac "${device#mac:}" "$value" && pin_mac "${device#mac:}" "$value" ;;
     gateway=*) [[ $(default_routes) == *" via $value "* ]] || fail "there is no default route over $value" ;;
     *=*) addresses | grep -qxF -e "$device $value" -e "$device ${value%/*}" || fail "$device has not got the address $value" ;; # with pointopoint it has no length
     *@*) is=$(readlink "/sys/class/net/$device/master") && [ "${is##*/}" = "$value" ] || fail "$device has not become a port of $value" ;;
@@ -136,6 +136,11 @@ has_mac() { # DEVICE MAC
   local mac
   read -r mac 2>/dev/null <"/sys/class/net/$1/address"
   [ "$mac" = "$2" ] || fail "$1 has the MAC address $mac, not $2"
+}
+# pin_mac DEVICE MAC: ifupdown2 does not set the address of a bridge that has it from its port already.
+# Until the next boot, a guest with a lower address would then replace it.
+pin_mac() {
+  [ ! -e "/sys/class/net/$1/bridge" ] || ip link set dev "$1" address "$2"
 }
 await_neighbour() { # DEVICE ADDRESS: a port of a switch may need half a minute
   until is_neighbour "$1" "$2"; do

@@ -123,7 +123,8 @@ keep_routes() { # a route that was set by hand is lost when its address moves to
   local route device address now
   cat "$E/network"/routes{,6} | grep -v -e ^default -e 'proto kernel' | without <(routes; routes6) | while read -r route; do
     device=${route#* dev } device=${device%% *}
-    address=$(grep -m 1 "^$device " "$E/network/addresses") && now=$(addresses | without "$E/network/addresses" | grep -m 1 -F " ${address#* }") || continue
+    address=$(grep -m 1 "^$device " "$E/network/addresses") || continue
+    now=$(addresses | without "$E/network/addresses" | grep -m 1 -F " ${address#* }") || continue # another may have had it all along
     [ "${now% *}" = "$device" ] || ip route add ${route/ dev $device/ dev ${now% *}}
   done
 } 2>/dev/null
