@@ -255,7 +255,7 @@ func listInterfaces(n *cluster.NodeNetwork) []interfaceInfo {
 				i.Ports = append(i.Ports, p.Name)
 			}
 		}
-		i.Configured = slices.ContainsFunc(configured, func(c interfaces.Interface) bool { return c.Name == d.Name })
+		i.Configured = slices.ContainsFunc(configured, func(c interfaces.Interface) bool { return n.FindDevice(c.Name) == n.FindDevice(d.Name) })
 		all = append(all, i)
 	}
 	return all
