@@ -44,7 +44,7 @@ func (c *nodeChange) checkIfupdown() error {
 func (c *nodeChange) isNeeded(name string) bool {
 	card, _, isAlias := strings.Cut(name, ":")
 	was := c.File.Read(interfaces.Ifupdown)
-	old := was.Interface(name)
+	old := was.Interface(c.nameInFile(was, name))
 	returns := old != nil && old.Auto && !isAlias && !hasAlias(was, name)
 	return name == "lo" || slices.ContainsFunc(c.devicesOn(card), func(d *Device) bool {
 		isOther := d.Name != c.deviceName(card) && !slices.Contains(c.changed, d.Name)

@@ -243,6 +243,7 @@ func TestTheFileMayUseAlternativeNames(t *testing.T) {
 			func(n *cluster.NodeNetwork) {
 				n.Programs, n.Hooks, n.Devices[1].AltNames = []interfaces.Program{interfaces.Ifupdown}, []string{"bridge"},
 					[]string{"enp0s2"}
+				n.Devices[1].Addresses = prefixes("10.0.7.2/24")
 			}, []string{"accepted", "bridge-ports eno2"}},
 		"NAT needs the first name": {plain,
 			cluster.NetworkChange{Name: "vmbr1", NAT: "enp0s1", Network: netip.MustParsePrefix("10.10.10.1/24")}, altNames,
