@@ -200,3 +200,8 @@ func (n *NodeNetwork) CheckSupported() error {
 	}
 	return nil
 }
+
+// programTarget names the programs that read the node's file. Only they decide what is wrong with it.
+func (n *NodeNetwork) programTarget() interfaces.Target {
+	return interfaces.Target{Programs: n.Programs}
+}

@@ -38,7 +38,7 @@ func CheckNetworks(v *View, all []NodeNetwork) []NetworkFinding {
 		if n.File == nil {
 			continue
 		}
-		for _, f := range n.File.Check(interfaces.Target{Programs: n.Programs}) {
+		for _, f := range n.File.Check(n.programTarget()) {
 			found = append(found, NetworkFinding{f, n.Node})
 		}
 		for _, i := range n.File.Read(n.Programs[0]).Interfaces() {
@@ -140,7 +140,7 @@ func (n *NodeNetwork) compareInterface(i interfaces.Interface) []NetworkFinding 
 	if device == nil && !i.Auto {
 		return nil // it is not meant to run
 	}
-	for _, name := range n.namedPorts(i) {
+	for _, name := range i.NamedPorts() {
 		switch port := n.FindDevice(name); {
 		case port == nil:
 			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad,

@@ -37,7 +37,7 @@ func (c *nodeChange) editFile(s NetworkChange, v *View) error {
 // the interface with this name would lose an address or the gateway of the other family that way.
 func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
 	old := c.file.Read(c.Programs[0]).Interface(name)
-	if err := c.file.Apply(edits...); err != nil || old == nil {
+	if err := c.file.ApplyFor(c.programTarget(), edits...); err != nil || old == nil {
 		return err
 	}
 	now := c.file.Read(c.Programs[0]).Interface(name)

@@ -1,11 +1,8 @@
 package cluster
 
 import (
-	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
-	"strings"
 
 	"clusterctl/interfaces"
 )
@@ -15,15 +12,15 @@ import (
 
 // newFaults returns the faults of the new file that none of the earlier ones has.
 func (c *nodeChange) newFaults(earlier ...*interfaces.File) []interfaces.Finding {
-	target := interfaces.Target{Programs: c.Programs}
+	target := c.programTarget()
 	faults := c.file.Check(target)
 	for _, file := range earlier {
-		known := map[string]int{}
+		known := map[faultKey]int{}
 		for _, f := range file.Check(target) {
-			known[c.faultKey(f)]++
+			known[c.keyOfFault(f)]++
 		}
 		faults = slices.DeleteFunc(faults, func(f interfaces.Finding) bool {
-			key := c.faultKey(f)
+			key := c.keyOfFault(f)
 			known[key]--
 			return known[key] >= 0
 		})
@@ -31,26 +28,23 @@ func (c *nodeChange) newFaults(earlier ...*interfaces.File) []interfaces.Finding
 	return faults
 }
 
-// messageWord matches a word, a name, an address or a quoted value in the message of a finding.
-var messageWord = regexp.MustCompile(`"(\\.|[^"\\])*"|[^\s,;]+`)
+// faultKey is what makes a fault the same one before and after a change. Its addresses and
+// its line may differ.
+type faultKey struct {
+	code     interfaces.Code
+	severity interfaces.Severity
+	names    [2]string // the interface and the subject, in any order
+}
 
-// faultKey returns what makes a fault the same one before and after a change: its kind, and the
-// interfaces that it names. Addresses and numbers may differ, and so may the order of the names.
-func (c *nodeChange) faultKey(f interfaces.Finding) string {
-	var words []string
-	for _, word := range messageWord.FindAllString(f.Message, -1) {
-		address, _, _ := strings.Cut(word, "/")
-		_, notAddress := netip.ParseAddr(address)
-		switch word = strings.TrimSuffix(word, ":"); {
-		case notAddress == nil, strings.Trim(word, "0123456789./") == "":
-		case word == c.taken.from:
-			words = append(words, c.taken.to)
-		default:
-			words = append(words, word)
+func (c *nodeChange) keyOfFault(f interfaces.Finding) faultKey {
+	key := faultKey{f.Code, f.Severity, [2]string{f.Interface, f.Subject}}
+	for i, name := range key.names {
+		if name == c.taken.from { // its faults move with its addresses
+			key.names[i] = c.taken.to
 		}
 	}
-	slices.Sort(words)
-	return fmt.Sprint(f.Code, f.Severity, words)
+	slices.Sort(key.names[:])
+	return key
 }
 
 // checkFaults returns the errors that the change brings into the file. With force they are warnings.

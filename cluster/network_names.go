@@ -74,15 +74,6 @@ func (c *nodeChange) portNames(ports []string) []string {
 	return names
 }
 
-// namedPorts returns the ports of an interface without the words of a pattern, as in "glob eth1-4".
-func (n *NodeNetwork) namedPorts(i interfaces.Interface) []string {
-	words := strings.Fields(i.Value("bridge-ports") + " " + i.Value("bond-slaves"))
-	if !slices.ContainsFunc(words, func(word string) bool { return slices.Contains([]string{"regex", "glob", "all"}, word) }) {
-		return i.Ports
-	}
-	return slices.DeleteFunc(slices.Clone(i.Ports), func(port string) bool { return n.FindDevice(port) == nil })
-}
-
 // hasAlias reports whether a file has an alias of the interface as an interface of its own.
 func hasAlias(file *interfaces.Reading, name string) bool {
 	return slices.ContainsFunc(file.Stanzas, func(s interfaces.Stanza) bool { return strings.HasPrefix(s.Name, name+":") })

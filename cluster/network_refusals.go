@@ -97,7 +97,7 @@ func (c *nodeChange) checkCards() error {
 			return c.FindDevice(name) == nil && was.Interface(name) == nil &&
 				(is.Interface(name) == nil || isCard(is.Interface(name)))
 		}
-		missing := slices.DeleteFunc(slices.Clone(c.namedPorts(i)), func(port string) bool { return !isMissing(port) })
+		missing := slices.DeleteFunc(slices.Clone(i.NamedPorts()), func(port string) bool { return !isMissing(port) })
 		if isCard(&i) && isMissing(i.Name) {
 			missing = append(missing, i.Name)
 		}

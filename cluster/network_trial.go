@@ -214,7 +214,7 @@ func (c *nodeChange) describeVLANs() []string {
 		if i == nil || old != nil && slices.Equal(old.Addresses, i.Addresses) && slices.Equal(old.Ports, i.Ports) {
 			continue
 		}
-		for _, name := range append([]string{changed}, c.namedPorts(*i)...) {
+		for _, name := range append([]string{changed}, i.NamedPorts()...) {
 			id := ""
 			if match := vlanNumber.FindStringSubmatch(name); match != nil {
 				id = match[1]

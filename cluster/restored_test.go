@@ -39,7 +39,7 @@ func (w *world) failWith(happen func()) {
 	}
 }
 
-func planToken(t *testing.T, w *world) *cluster.Plan {
+func planLongerToken(t *testing.T, w *world) *cluster.Plan {
 	t.Helper()
 	p, err := cluster.PlanConf(setPath(t, "totem.token", "5000"), w.view(t))
 	if err != nil {
@@ -74,7 +74,7 @@ func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
 				if err := w.Machine("n3").Pace(); err != nil {
 					t.Fatal(err)
 				}
-				p := planToken(t, w)
+				p := planLongerToken(t, w)
 				if isOld {
 					dropBaselines(p)
 				}
@@ -102,7 +102,7 @@ func TestWhatWasWrongBeforeIsNoDifference(t *testing.T) {
 	w.Trouble = nil
 	w.Machine("n4").Stop("corosync")
 	w.Machine("n3").Plug(false, 1)
-	p := planToken(t, w)
+	p := planLongerToken(t, w)
 	w.failWith(func() {})
 	if err := w.carryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
 		t.Errorf("%T: %v", err, err)
@@ -112,7 +112,7 @@ func TestWhatWasWrongBeforeIsNoDifference(t *testing.T) {
 // The rollback of a reload leaves a file with a higher version, whose hash the journal does not have from before.
 func TestAnOperationOfAnOlderVersionIsUndone(t *testing.T) {
 	w := running(t, 3, 3, nil)
-	p := planToken(t, w)
+	p := planLongerToken(t, w)
 	dropBaselines(p)
 	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
 		if n.Phase == cluster.Undoing || o.Kind == cluster.OpReload {
@@ -130,7 +130,7 @@ func TestAnOperationOfAnOlderVersionIsUndone(t *testing.T) {
 }
 
 func TestAJournalCannotPutCommandsIntoARemedy(t *testing.T) {
-	p := planToken(t, running(t, 3, 3, nil))
+	p := planLongerToken(t, running(t, 3, 3, nil))
 	if err := p.Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestAJournalCannotPutCommandsIntoARemedy(t *testing.T) {
 func TestARollbackThatTimesOutStaysOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := running(t, 3, 3, nil)
-		p := planToken(t, w)
+		p := planLongerToken(t, w)
 		w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
 			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
 				return errors.New("it broke")
@@ -192,7 +192,7 @@ func (muteNode) Runtime(context.Context) (*cluster.Runtime, error) {
 
 func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 	w := running(t, 3, 3, nil)
-	p := planToken(t, w)
+	p := planLongerToken(t, w)
 	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
 		if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
 			t.Error("it has reloaded")
