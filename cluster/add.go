@@ -94,7 +94,7 @@ func PlanAdd(s AddSpec, v *View, facts []*Facts, key []byte) (*Plan, error) {
 func (s AddSpec) checkMachines(ps *Problems, v *View, join *joining) {
 	facts := join.facts
 	for i, f := range facts {
-		checkFitness(ps, f, s.Nodes[i].Name)
+		checkNewNode(ps, f, s.Nodes[i].Name)
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true) // a key on the machine belongs to another cluster, even if this cluster has none
 	}
 	join.checkJoin(ps)
@@ -460,7 +460,7 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 	a.planStart(nodes)
 	if strangers := slices.DeleteFunc(slices.Clone(nodes), a.isReturning); len(strangers) > 0 {
 		swap := a.roll.lastStep("swap") // undoing this step makes the members reload
-		for _, forget := range a.v.forgetNodes(strangers) {
+		for _, forget := range forgetInPacemaker(a.v, strangers) {
 			swap.Undo = append(swap.Undo, forget.Do)
 		}
 	}

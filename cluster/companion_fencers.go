@@ -9,7 +9,7 @@ import (
 
 // otherFencers are sbd and the distributed lock manager, which may have a node fenced
 // without pacemaker.
-type otherFencers struct{ quietCompanion }
+type otherFencers struct{ noMoments }
 
 func (otherFencers) checkFencing(ps *Problems, v *View, n *ViewNode, inOrder bool) {
 	if inOrder {

@@ -24,7 +24,7 @@ const (
 
 // highAvailability is Proxmox VE's HA. It needs quorum to stop. So it stops on all nodes
 // before corosync stops on any.
-type highAvailability struct{ quietCompanion }
+type highAvailability struct{ noMoments }
 
 func (highAvailability) checkFencing(ps *Problems, v *View, n *ViewNode, inOrder bool) {
 	if inOrder {
@@ -34,10 +34,10 @@ func (highAvailability) checkFencing(ps *Problems, v *View, n *ViewNode, inOrder
 	}
 }
 
-// stopOps stops HA where it ran. It may run again because the node has restarted
+// haStopOps stops HA where it ran. It may run again because the node has restarted
 // meanwhile.
-func (highAvailability) stopOps(v *View, nodes []string) (quiet, check []Op) {
-	if rest, _ := (highAvailability{}).aroundPlan(v, nodes); len(rest) > 0 {
+func haStopOps(v *View, nodes []string) (quiet, check []Op) {
+	if rest, _ := aroundHA(v, nodes); len(rest) > 0 {
 		quiet = haRest()
 	}
 	if v.isPVE() {
@@ -46,8 +46,8 @@ func (highAvailability) stopOps(v *View, nodes []string) (quiet, check []Op) {
 	return quiet, check
 }
 
-func (ha highAvailability) warnOfStop(ps *Problems, v *View, nodes []string) {
-	if rest, _ := ha.aroundPlan(v, nodes); len(rest) > 0 {
+func warnOfHAStop(ps *Problems, v *View, nodes []string) {
+	if rest, _ := aroundHA(v, nodes); len(rest) > 0 {
 		ps.Warn(CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too", "HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
 	}
 }
@@ -163,11 +163,11 @@ func (v *View) checkHAStays(ps *Problems, n *ViewNode) {
 	}
 }
 
-// checkLeave refuses to remove a node that has guests of HA. No other node would
+// checkNoHAGuests refuses to remove a node that has guests of HA. No other node would
 // take them over, and on the removed node they would continue to run, even if
 // pve-ha-lrm was stopped there. If /etc/pve of the node may be out of date,
 // another node is asked if possible.
-func (highAvailability) checkLeave(ps *Problems, v *View, n *ViewNode) {
+func checkNoHAGuests(ps *Problems, v *View, n *ViewNode) {
 	p := n.Facts.PVE
 	if p == nil {
 		return
@@ -202,8 +202,8 @@ func haRest() []Op { return []Op{{Kind: OpQuiet, Unit: lrmUnit}, {Kind: OpQuiet,
 // the operation began.
 func haRouse() []Op { return []Op{{Kind: OpRouse, Unit: crmUnit}, {Kind: OpRouse, Unit: lrmUnit}} }
 
-// aroundPlan stops HA on nodes, which releases their watchdogs, and starts it again.
-func (highAvailability) aroundPlan(v *View, nodes []string) (rest, back []Step) {
+// aroundHA stops HA on nodes, which releases their watchdogs, and starts it again.
+func aroundHA(v *View, nodes []string) (rest, back []Step) {
 	running := func(unit string) []string {
 		return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
 			f := v.node(name).Facts

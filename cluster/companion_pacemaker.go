@@ -9,7 +9,7 @@ import (
 )
 
 // pacemaker runs services on the cluster. It stops before corosync, and starts after it.
-type pacemaker struct{ quietCompanion }
+type pacemaker struct{ noMoments }
 
 func (pacemaker) units(*View) []string { return []string{"pacemaker"} }
 
@@ -143,9 +143,9 @@ func pacemakerMembers(v *View, gone []corosyncconf.Node) []string {
 	return names
 }
 
-// forgetNodes makes pacemaker forget nodes. It has to do so on every node where it runs,
+// forgetInPacemaker makes pacemaker forget nodes. It has to do so on every node where it runs,
 // because some of its daemons remember nodes for themselves.
-func (pacemaker) forgetNodes(v *View, gone []corosyncconf.Node) []Step {
+func forgetInPacemaker(v *View, gone []corosyncconf.Node) []Step {
 	with := pacemakerMembers(v, gone)
 	if len(with) == 0 {
 		return nil

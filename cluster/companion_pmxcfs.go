@@ -11,7 +11,7 @@ import (
 
 // pmxcfs is the cluster file system of Proxmox VE. It runs without corosync too, but then
 // nobody can write to it.
-type pmxcfs struct{ quietCompanion }
+type pmxcfs struct{ noMoments }
 
 func (pmxcfs) aroundStop(v *View, s serviceStop) (before, after []Step) {
 	if !s.quorate {
@@ -37,16 +37,9 @@ func publishStep(id, blob, base string, nodes []string) Step {
 	}
 }
 
-func (pmxcfs) changeConf(r *rollout, id, conf, old string) []Step {
-	if !r.view.isPVE() {
-		return nil
-	}
-	return []Step{publishStep("publish-"+id, conf, old, r.writableMembers())}
-}
-
-// checkConfChange checks that /etc/pve has the configuration that the cluster runs, and
+// checkPVEWritable checks that /etc/pve has the configuration that the cluster runs, and
 // that it can be written. Then it is one more copy of the file, and is kept equal.
-func (pmxcfs) checkConfChange(ps *Problems, v *View) {
+func checkPVEWritable(ps *Problems, v *View) {
 	if !v.isPVE() || !v.isQuorate() {
 		return
 	}
@@ -78,8 +71,8 @@ func (v *View) checkPVEConf(ps *Problems, n *ViewNode) bool {
 	return true
 }
 
-// syncConf puts the file into /etc/pve if another one is there.
-func (pmxcfs) syncConf(v *View, p *Plan, conf *corosyncconf.File) {
+// syncPVEConf puts the file into /etc/pve if another one is there.
+func syncPVEConf(v *View, p *Plan, conf *corosyncconf.File) {
 	differs := func(f *Facts) bool {
 		return f.PVE != nil && f.PVE.Mounted && f.UID == 0 && !f.HasLonePmxcfs() && f.PVE.Conf.Hash != node.Hash(conf.Bytes())
 	}
@@ -97,33 +90,21 @@ func (pmxcfs) syncConf(v *View, p *Plan, conf *corosyncconf.File) {
 	}
 }
 
-// replacesConf reports whether /etc/pve has another file whose version is not lower. pmxcfs
+// hasNewerPVEConf reports whether /etc/pve has another file whose version is not lower. pmxcfs
 // puts it in place of conf when it starts. With quorum /etc/pve gets conf before that.
-func (pmxcfs) replacesConf(v *View, conf *corosyncconf.File) bool {
+func hasNewerPVEConf(v *View, conf *corosyncconf.File) bool {
 	return !v.isQuorate() && slices.ContainsFunc(v.ReachedFacts(), func(f *Facts) bool {
 		return f.PVE != nil && f.PVE.Conf.Exists && f.PVE.Conf.Hash != node.Hash(conf.Bytes()) && f.PVE.Version >= conf.ConfigVersion()
 	})
 }
 
-// adaptLinks makes every link have an interface section, or none of them, as Proxmox VE's
+// adaptLinksToPVE makes every link have an interface section, or none of them, as Proxmox VE's
 // tools expect it.
-func (pmxcfs) adaptLinks(v *View, conf *corosyncconf.File) error {
+func adaptLinksToPVE(v *View, conf *corosyncconf.File) error {
 	if !v.isPVE() {
 		return nil
 	}
 	return conf.EvenInterfaces()
-}
-
-// adaptRequest makes corosync.conf as pvecm writes it.
-func (pmxcfs) adaptRequest(ps *Problems, s *CreateSpec, facts []*Facts) {
-	if len(facts) == 0 || facts[0].PVE == nil {
-		return
-	}
-	s.withoutComments = true // the tools of Proxmox VE do not keep them
-	s.tokenCoefficient = 125 // with corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire
-	if s.NoStart {
-		ps.Add(CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
-	}
 }
 
 // checkJoin checks that the nodes can take over an /etc/pve in place of their own. It is
@@ -273,10 +254,10 @@ func (pmxcfs) leaveCluster(v *View) (stop, off, undo []Op) {
 	return nil, []Op{restartPmxcfs("alone", "")}, []Op{restartPmxcfs("back", "")}
 }
 
-// leaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
+// leavePVEByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
 // restore it from its database. If HA continued to run, it would start guests of the other
 // nodes there.
-func (pmxcfs) leaveByHand(v *View) string {
+func leavePVEByHand(v *View) string {
 	if !v.isPVE() {
 		return ""
 	}
@@ -318,5 +299,3 @@ func (v *View) catchUp(id string, names []string) []Step {
 
 // restartPmxcfs restarts pmxcfs as OpPmxcfs describes. conf is the hash of corosync.conf.
 func restartPmxcfs(how, conf string) Op { return Op{Kind: OpPmxcfs, Name: how, Blob: conf} }
-
-func (pmxcfs) needsQuorumToJoin(v *View) bool { return v.isPVE() }

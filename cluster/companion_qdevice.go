@@ -12,7 +12,7 @@ import (
 // qdevice is the daemon of a quorum device, corosync-qdevice. It asks the device for its
 // vote, and each node counts only what its own daemon says. systemd stops the daemon with
 // corosync, but does not start it with corosync.
-type qdevice struct{ quietCompanion }
+type qdevice struct{ noMoments }
 
 const qdeviceUnit = "corosync-qdevice"
 
@@ -157,8 +157,8 @@ func warnOfOddNodes(ps *Problems, device *corosyncconf.Device, nodes int) {
 	}
 }
 
-// beforeRename gets new certificates. The arbiter knows the cluster by the name in them.
-func (qdevice) beforeRename(v *View, nodes []string, name string) []Step {
+// recertifyDevice gets new certificates. The arbiter knows the cluster by the name in them.
+func recertifyDevice(v *View, nodes []string, name string) []Step {
 	if !v.hasDevice() {
 		return nil
 	}

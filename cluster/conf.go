@@ -289,7 +289,7 @@ func (s ConfSpec) checkAllowed(ps *Problems, changes []corosyncconf.Change) coro
 // planRollingConf plans a configuration that needs a restart of each node. All nodes
 // have the file, and its version runs, before the first node is restarted.
 func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
-	before, after := r.view.aroundPlan(node.MemberNames(r.members)) // what stops before the first node stays stopped during an undo, too
+	before, after := aroundHA(r.view, node.MemberNames(r.members)) // what stops before the first node stays stopped during an undo, too
 	r.plan.Steps = append(r.plan.Steps, before...)
 	if err := r.planReplacement(what, conf); err != nil {
 		return err
@@ -323,7 +323,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		want := r.wantAfter(conf)
 		want.Version = 0
 		again := Act{Nodes: s.Do.Nodes, Ops: []Op{node.RestartAfter(s.ID, "corosync")}, Want: want, Leave: s.Do.Leave}
-		quiet, _ := r.view.stopOps(again.Nodes) // the node may have restarted meanwhile
+		quiet, _ := haStopOps(r.view, again.Nodes) // the node may have restarted meanwhile
 		again.Ops = append(quiet, again.Ops...)
 		swap.Undo = append(swap.Undo, again)
 	}
@@ -382,11 +382,9 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
 	stage, swap := r.installSteps(what, c)
 	p.Steps = append(p.Steps, stage)
 	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
-		for _, beside := range companions {
-			p.Steps = append(p.Steps, beside.beforeRename(v, r.nodes, name)...)
-		}
+		p.Steps = append(p.Steps, recertifyDevice(v, r.nodes, name)...)
 	}
-	first, last := v.aroundPlan(names)
+	first, last := aroundHA(v, names)
 	before, after := v.aroundStop(serviceStop{nodes: names, id: fmt.Sprint(r.count)}) // changeConf waits for the quorum that a companion needs
 	p.Steps = slices.Concat(p.Steps, first, before)
 	stop, start := unitStep(r.stepID("stop"), OpStop, "corosync", names), unitStep(r.stepID("start"), OpStart, "corosync", names)

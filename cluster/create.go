@@ -42,9 +42,7 @@ func warnOfMulticast(ps *Problems, name string) {
 func PlanCreate(s CreateSpec, facts []*Facts, key []byte) (*Plan, error) {
 	ps := s.Check()
 	s, nodes := s.checkNodes(&ps, facts)
-	for _, c := range companions {
-		c.adaptRequest(&ps, &s, facts)
-	}
+	s.adaptToPVE(&ps, facts)
 	if s.Transport == "udp" {
 		warnOfMulticast(&ps, s.Name)
 	}
@@ -122,7 +120,7 @@ func PlanCreate(s CreateSpec, facts []*Facts, key []byte) (*Plan, error) {
 func (s CreateSpec) checkNodes(ps *Problems, facts []*Facts) (CreateSpec, []corosyncconf.Node) {
 	s = s.forCorosyncOf(ps, facts)
 	for i, f := range facts {
-		checkFitness(ps, f, s.Nodes[i].Name)
+		checkNewNode(ps, f, s.Nodes[i].Name)
 		s.checkFree(ps, f)
 	}
 	newJoining(nil, facts).checkJoin(ps)
@@ -389,4 +387,17 @@ func WholeQuorum(c corosyncconf.Config) QuorumPoint {
 	}
 	return QuorumPoint{Votes: votes, Expected: c.ExpectedVotes(),
 		Quorum: quorum.Needed(c.ExpectedVotes(), votes, len(c.Nodes), c.Quorum.TwoNode)}
+}
+
+// adaptToPVE makes corosync.conf as pvecm writes it, if the nodes have Proxmox VE.
+func (s *CreateSpec) adaptToPVE(ps *Problems, facts []*Facts) {
+	if len(facts) == 0 || facts[0].PVE == nil {
+		return
+	}
+	s.withoutComments = true // the tools of Proxmox VE do not keep them
+	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
+	s.tokenCoefficient = 125
+	if s.NoStart {
+		ps.Add(CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
+	}
 }

@@ -34,10 +34,10 @@ type DeleteSpec struct {
 // key is rolled back (Step.Stands): the nodes stay out.
 func PlanDelete(s DeleteSpec, v *View) (*Plan, error) {
 	var ps Problems
-	if s.Purge && len(v.findLeftovers(s.Nodes)) == 0 {
+	if s.Purge && !v.isPVE() {
 		ps.Add(CodeBadOption, "", "leave it out", "--purge has nothing to remove: no service of this cluster remembers nodes that have left")
 	}
-	if left := v.formerNodes(s.Nodes); s.Purge && len(left) > 0 {
+	if left := formerPVENodes(v, s.Nodes); s.Purge && len(left) > 0 {
 		return planPurge(left, s, v)
 	}
 	leaving := v.findLeaving(&ps, s)
@@ -47,9 +47,9 @@ func PlanDelete(s DeleteSpec, v *View) (*Plan, error) {
 	}
 
 	v.warnNotStopped(&ps, leaving)
-	remains := v.findLeftovers(viewNames(leaving))
-	for _, l := range remains {
-		l.warnOfRemains(&ps, s.Purge)
+	remains := findPVELeftovers(v, viewNames(leaving))
+	if remains != nil {
+		remains.warnOfRemains(&ps, s.Purge)
 	}
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.plan()
@@ -90,7 +90,7 @@ func (v *View) warnNotStopped(ps *Problems, leaving []*ViewNode) {
 	for _, n := range leaving {
 		if n.Facts == nil {
 			remedy := fmt.Sprintf("remove %s and %s on it before it is connected to this network again", ConfPath, KeyPath)
-			if commands := v.leaveByHand(); commands != "" {
+			if commands := leavePVEByHand(v); commands != "" {
 				remedy = "before it is connected to this network again, on it: " + commands
 			}
 			ps.Warn(CodeOffline, n.Name, remedy, "it is taken off the list without being stopped; it must not come back with its old files")
@@ -98,13 +98,11 @@ func (v *View) warnNotStopped(ps *Problems, leaving []*ViewNode) {
 	}
 }
 
-// planPurge plans that the companions lose what they have of the nodes. That comes after the
+// planPurge adds the steps that delete the removed nodes' data from /etc/pve. That comes after the
 // nodes are out for good, whether or not the key can be changed.
-func (d *deleting) planPurge(remains []leftovers) {
-	p, steps := d.plan, []Step(nil)
-	for _, l := range remains {
-		steps = append(steps, l.planPurgeStep(p)...)
-	}
+func (d *deleting) planPurge(remains *pveLeftovers) {
+	p := d.plan
+	steps := remains.planPurgeStep(p)
 	at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Stands != "" && !s.Do.HasOp(OpStage) })
 	if at < 0 {
 		if at = len(p.Steps) - 1; len(steps) > 0 {
@@ -114,26 +112,22 @@ func (d *deleting) planPurge(remains []leftovers) {
 	p.Steps = slices.Insert(p.Steps, at+1, steps...)
 }
 
-// planPurge plans that the companions lose what they have of nodes that left earlier.
+// planPurge plans to delete the data of nodes that left earlier from /etc/pve.
 func planPurge(left []string, s DeleteSpec, v *View) (*Plan, error) {
 	var ps Problems
 	v.checkSettled(&ps, false)
 	if len(left) < len(s.Nodes) {
 		ps.Add(CodeBadOption, "", "name them in two commands", "%s %s left already, and not all of the others", problem.AndList(left), singularOrPlural(len(left), "has", "have"))
 	}
-	remains := v.findLeftovers(left)
-	for _, l := range remains {
-		l.warnOfRemains(&ps, true)
-	}
+	remains := findPVELeftovers(v, left)
+	remains.warnOfRemains(&ps, true)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	p := v.plan()
 	p.Notes = ps
 	p.Quorum = v.unchangedQuorum(v.Conf.Config())
-	for _, l := range remains {
-		p.Steps = append(p.Steps, l.planLatePurge(p)...)
-	}
+	p.Steps = remains.planLatePurge(p)
 	return p, nil
 }
 
@@ -145,7 +139,7 @@ func (v *View) findLeaving(ps *Problems, s DeleteSpec) []*ViewNode {
 		i := v.findNode(name)
 		if i < 0 {
 			remedy := "the cluster has " + problem.AndList(v.names())
-			if len(v.formerNodes([]string{name})) > 0 {
+			if len(formerPVENodes(v, []string{name})) > 0 {
 				remedy = "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
 			}
 			ps.Add(CodeNoSuchNode, name, remedy, "no such node")
@@ -173,9 +167,7 @@ func (v *View) findLeaving(ps *Problems, s DeleteSpec) []*ViewNode {
 			ps.Add(CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
 		case n.Facts != nil:
 			v.checkFencingAtStop(ps, n)
-			for _, c := range companions {
-				c.checkLeave(ps, v, n)
-			}
+			checkNoHAGuests(ps, v, n)
 		}
 	}
 	switch {
@@ -253,7 +245,7 @@ func newDeleting(v *View, p *Plan, leaving []*ViewNode, rollouts int) *deleting 
 // two members. With two voters and three other nodes that are leaving, a voter
 // that dies would take quorum with it.
 func (d *deleting) planAll(force bool) error {
-	before, _ := d.v.aroundPlan(viewNames(append(slices.Clone(d.down), d.alive...))) // nothing starts again: see lockOut
+	before, _ := aroundHA(d.v, viewNames(append(slices.Clone(d.down), d.alive...))) // nothing starts again: see lockOut
 	d.plan.Steps = append(d.plan.Steps, before...)
 	if len(d.down) > 0 {
 		d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *ViewNode) bool { return n.Facts == nil }))
@@ -295,7 +287,7 @@ func (d *deleting) planAll(force bool) error {
 	for _, n := range append(slices.Clone(d.down), d.alive...) {
 		gone = append(gone, *n.Conf)
 	}
-	d.plan.Steps = append(d.plan.Steps, d.v.forgetNodes(gone)...)
+	d.plan.Steps = append(d.plan.Steps, forgetInPacemaker(d.v, gone)...)
 	return nil
 }
 

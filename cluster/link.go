@@ -140,7 +140,7 @@ func planLinkSet(s LinkChange, v *View) (*Plan, error) {
 				return l.r, nil
 			}
 			return l.r, l.r.planEdit(fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority), func(f *corosyncconf.File) error {
-				return cmp.Or(l.writeSettings(f), l.v.adaptLinks(f))
+				return cmp.Or(l.writeSettings(f), adaptLinksToPVE(l.v, f))
 			})
 		}
 		wanted, without := l.base.Clone(), l.base.Clone()
@@ -489,13 +489,13 @@ func (l *linkPlan) planAdding(what string, number int, f *corosyncconf.File) err
 		r.links = append(slices.Clone(r.links), number)
 		slices.Sort(r.links)
 	}
-	return cmp.Or(l.v.adaptLinks(f), l.r.planReplacement(what, f))
+	return cmp.Or(adaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
 }
 
 // planRemoving plans the change to f, which no longer has the link with that number.
 func (l *linkPlan) planRemoving(what string, number int, f *corosyncconf.File) error {
 	l.r.links = slices.DeleteFunc(slices.Clone(l.r.links), func(n int) bool { return n == number })
-	return cmp.Or(l.v.adaptLinks(f), l.r.planReplacement(what, f))
+	return cmp.Or(adaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
 }
 
 // planSwap plans four rollouts that change the link to what wanted says. A temporary link

@@ -53,7 +53,7 @@ func planReunion(s LinkChange, v *View, plan linkPlanner) (*Plan, error) {
 	start.Undo = []Act{node.ActOn(separatedNodes, append(v.onCompanions(node.StopUnit), node.StopUnit("corosync"))...)} // undoing the step stop-apart starts corosync again
 	conf := v.effectiveConfig()
 	start.Do.Want = &Want{Members: v.runningMembers(nil), Quorate: true, Deadline: formTime(len(conf.Nodes))}
-	before, after := v.aroundStop(serviceStop{separatedNodes, "apart", true})
+	before, after := v.aroundStop(serviceStop{nodes: separatedNodes, id: "apart", quorate: true})
 	first := 1 + lastStanding(p.Steps) // a rollback ends at a step that stands, and would leave these nodes stopped
 	p.Steps = slices.Concat(p.Steps[:first], before, []Step{stop}, p.Steps[first:], []Step{start}, after)
 	return p, nil

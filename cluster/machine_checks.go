@@ -18,17 +18,14 @@ const (
 	minFree = 4 * 1024 // KiB: room for the configuration, its copies and the journal
 )
 
-// checkFitness checks that a machine can become a node of a cluster, and that
+// checkNewNode checks that a machine can become a node of a cluster, and that
 // it is the machine that name means.
-func checkFitness(ps *Problems, f *Facts, name string) {
+func checkNewNode(ps *Problems, f *Facts, name string) {
 	if !node.IsHostname(f.Hostname, name) {
 		refuseOtherName(ps, f, name)
 	}
 	checkMachine(ps, f, name)
-	if f.Units["corosync"].Running() { // pacemaker is stopped in order before corosync
-		checkOtherFencers(ps, f, name)
-		checkHAFences(ps, f, name)
-	}
+	checkDefaultStop(ps, f, name)
 	checkIdle(ps, f, name)
 }
 

@@ -20,7 +20,7 @@ import (
 func (v *View) planTrials(ps *Problems, p *Plan, changes []*nodeChange, confirm time.Duration) []Step {
 	links := v.connectedLinks(v.runningMembers(nil))
 	atRisk := v.checkDisconnections(ps, p, changes, links)
-	steps, after := v.aroundPlan(atRisk)
+	steps, after := aroundHA(v, atRisk)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []nodeTrial

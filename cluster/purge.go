@@ -35,8 +35,9 @@ type leaving struct {
 	what                  string // how a purge names the thing that it removes; "": it does not remove it
 }
 
-// findLeftovers finds what /etc/pve has of nodes. It asks a node that stays.
-func (pmxcfs) findLeftovers(v *View, names []string) leftovers {
+// findPVELeftovers finds what /etc/pve has of nodes. It asks a node that stays. The result
+// is nil without Proxmox VE.
+func findPVELeftovers(v *View, names []string) *pveLeftovers {
 	if !v.isPVE() {
 		return nil
 	}
@@ -78,9 +79,9 @@ func (l *pveLeftovers) findOfNode(name string) {
 	}
 }
 
-// formerNodes returns those of names that are no longer nodes of the cluster,
+// formerPVENodes returns those of names that are no longer nodes of the cluster,
 // but of which /etc/pve still has something.
-func (pmxcfs) formerNodes(v *View, names []string) []string {
+func formerPVENodes(v *View, names []string) []string {
 	var left []string
 	for _, name := range names {
 		has, known := false, false

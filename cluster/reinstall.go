@@ -81,7 +81,7 @@ func (v *View) checkReturn(ps *Problems) {
 		return
 	}
 	away := slices.DeleteFunc(v.names(), func(name string) bool { return v.Nodes[v.findNode(name)].Facts != nil })
-	needsQuorum := slices.ContainsFunc(companions, func(c companion) bool { return c.needsQuorumToJoin(v) })
+	needsQuorum := v.isPVE()                                                                                                                     // pmxcfs joins only members that have quorum
 	if parts := partitions(v); checkAnswered(ps, v) && checkOnePartition(ps, parts) && !parts[0].isQuorate() && (len(away) > 0 || needsQuorum) { // the unreachable nodes may have quorum, and a newer file
 		q := parts[0].quorumStatus()
 		ps.Add(CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].seen[0].Name, q.Total), "the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
@@ -91,7 +91,7 @@ func (v *View) checkReturn(ps *Problems) {
 			n.checkUsable(ps)
 		}
 	}
-	v.checkConfChange(ps)
+	checkPVEWritable(ps, v)
 	v.checkSameKey(ps, v.effectiveConfig())
 	v.checkNothingPending(ps)
 }

@@ -30,7 +30,7 @@ func PlanRestart(s ServiceSpec, v *View) (*Plan, error) {
 	checkStartBeside(&ps, v, viewNames(chosen))
 	p := v.plan()
 	p.Quorum = v.unchangedQuorum(conf)
-	before, after := v.aroundPlan(viewNames(chosen))
+	before, after := aroundHA(v, viewNames(chosen))
 	p.Steps = slices.Concat(before, v.planRollingRestart(&ps, &p.Quorum, chosen), after)
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (v *View) planRollingRestart(ps *Problems, q *QuorumRange, nodes []*ViewNod
 		}
 		rest := v.runningMembers([]string{n.Name})
 		one := []string{n.Name}
-		before, after := v.aroundStop(serviceStop{one, fmt.Sprint(i + 1), quorate})
+		before, after := v.aroundStop(serviceStop{nodes: one, id: fmt.Sprint(i + 1), quorate: quorate})
 		stop, start := unitStep(fmt.Sprintf("stop-%d", i+1), OpStop, "corosync", one), unitStep(fmt.Sprintf("start-%d", i+1), OpStart, "corosync", one)
 		v.checkBeforeStop(&stop)
 		stop.Do.Leave = []ID{n.Conf.ID}

@@ -421,7 +421,7 @@ func (v *View) checkUnchanged(ps *Problems, force bool) {
 	if !v.checkNodelist(ps) {
 		return
 	}
-	v.checkConfChange(ps)
+	checkPVEWritable(ps, v)
 	v.checkNodeIDs(ps)
 	files := v.newFileJudge()
 	for i := range v.Nodes {

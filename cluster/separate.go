@@ -23,10 +23,8 @@ func PlanSeparate(name string, newKey []byte, v *View) (*Plan, error) {
 	if a, known := n.addressOnLink(0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
 		paths[0] = fmt.Sprintf(node.RingIDPath, a)
 	}
-	for _, c := range companions {
-		s := c.separateNode(v, n)
-		p.Notes, paths = append(s.warnings, p.Notes...), append(paths, s.paths...)
-	}
+	alone := v.separationOf(n)
+	p.Notes, paths = append(alone.warnings, p.Notes...), append(paths, alone.paths...)
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if !strings.HasPrefix(s.ID, "aside") {
@@ -55,11 +53,9 @@ func LeftToDoBy(node string, v *View, complete CompleteCommand) []string {
 	left := []string{
 		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
 	}
-	for _, c := range companions {
-		s := c.separateNode(v, n)
-		left[0] += s.disableStorage
-		left = append(left, s.leftToDo...)
-	}
+	alone := v.separationOf(n)
+	left[0] += alone.disableStorage
+	left = append(left, alone.leftToDo...)
 	left = append(left,
 		"addresses and names that moved with the cluster's services, and what clients know of them",
 		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",

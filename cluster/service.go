@@ -263,10 +263,8 @@ func PlanStop(s ServiceSpec, v *View) (*Plan, error) {
 	if len(names) == 0 {
 		return p, nil
 	}
-	p.Steps, _ = v.aroundPlan(names)
-	for _, c := range companions {
-		c.warnOfStop(&p.Notes, v, names)
-	}
+	p.Steps, _ = aroundHA(v, names)
+	warnOfHAStop(&p.Notes, v, names)
 	companionSteps, _ := v.aroundStop(serviceStop{nodes: names})
 	stop := unitStep("stop", OpStop, "corosync", names)
 	stop.Do.Want = &Want{Members: v.runningMembers(names), Gone: ids, Quorate: after.Quorate, Deadline: formTime(len(conf.Nodes))}

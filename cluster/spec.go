@@ -54,7 +54,7 @@ type CreateSpec struct {
 	Force        bool
 	IfMissing    bool
 
-	// Companions set these, see companion.adaptRequest.
+	// adaptToPVE sets these.
 	tokenCoefficient int  // ms; 0: corosync's default
 	withoutComments  bool // corosync.conf has none
 }

@@ -32,7 +32,7 @@ func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) {
 	if truth == nil {
 		return nil, ps
 	}
-	truth, err := sy.aboveCompanions(truth)
+	truth, err := sy.abovePVEConf(truth)
 	if err != nil {
 		return nil, err
 	}
@@ -253,11 +253,11 @@ func (sy *syncing) checkEdits(ps *Problems) {
 	ps.Report(!u.splitsCluster() && len(syncedMembers(sy.view)) < len(u.nodes), p)
 }
 
-// aboveCompanions returns the configuration that the nodes get. Normally that is truth. If a
+// abovePVEConf returns the configuration that the nodes get. Normally that is truth. If a
 // companion would replace it by the file that it has itself, it is truth under a higher
 // version.
-func (sy *syncing) aboveCompanions(truth *corosyncconf.File) (*corosyncconf.File, error) {
-	if !slices.ContainsFunc(companions, func(c companion) bool { return c.replacesConf(sy.view, truth) }) {
+func (sy *syncing) abovePVEConf(truth *corosyncconf.File) (*corosyncconf.File, error) {
+	if !hasNewerPVEConf(sy.view, truth) {
 		return truth, nil
 	}
 	above := truth.Clone()
@@ -299,9 +299,7 @@ func (sy *syncing) planFiles(p *Plan, truth *corosyncconf.File) {
 			Undo: []Act{node.ActOn(sy.confs, node.RestoreUnlessUsed(ConfPath, "corosync"))},
 		})
 	}
-	for _, c := range companions {
-		c.syncConf(sy.view, p, truth)
-	}
+	syncPVEConf(sy.view, p, truth)
 }
 
 // planReload plans that every node gets the file under a new version, and that
