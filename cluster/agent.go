@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/node"
 	"clusterctl/internal/probe"
 )
 
@@ -63,8 +63,7 @@ func (a *agent) close() {
 // node. It is also the lowest that ssh.Shell waits for.
 const slowestCopy = 16 << 10
 
-//go:embed script/agent.sh
-var agentScript string
+var agentScript = node.Script("agent.sh")
 
 // agent copies clusterctl to the node and starts it there as an agent. It leaves nothing
 // behind. An error says why there can be no agent.
@@ -109,4 +108,10 @@ func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
 		}
 	}
 	return &agent{probe.NewAgent(lines, session), session}, nil
+}
+
+// packProgram returns the compressed program, and what uname -sm prints where it can run.
+func packProgram(p *Program) (packed []byte, platform string, err error) {
+	packed, err = p.packed()
+	return packed, p.platform, err
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	_ "embed"
 	"maps"
 	"net/netip"
 	"slices"
@@ -268,8 +267,7 @@ func hostsBehindJump(n PlanNode) []string {
 	return hosts
 }
 
-//go:embed script/resolve_names.sh
-var resolveNamesScript string
+var resolveNamesScript = node.Script("resolve_names.sh")
 
 // resolveOn returns the addresses that a name has on a jump host; none if the host does not answer.
 // The names of all members are asked for at once.

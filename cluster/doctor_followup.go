@@ -20,10 +20,18 @@ type followUp struct {
 // does not vote, and reads the routes and ARP entries of nodes that have lost a peer. nodes are the
 // connected nodes of v.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]Node) []Cause {
+	return investigate(ctx, v, nodes, c.lookAtArbiter)
+}
+
+// arbiterReader connects to the host of a quorum device, and reads its state.
+type arbiterReader func(ctx context.Context, host PlanNode) (*Arbiter, error)
+
+// investigate asks the follow-up questions that the symptoms call for, and then finds the causes.
+func investigate(ctx context.Context, v *View, nodes map[string]Node, readArbiter arbiterReader) []Cause {
 	var asked followUp
 	var wg sync.WaitGroup
 	if v.hasDevice() && !v.hasDeviceVotes() {
-		wg.Go(func() { asked.arbiter, asked.arbiterErr = c.lookAtArbiter(ctx, v.arbiterTarget()) })
+		wg.Go(func() { asked.arbiter, asked.arbiterErr = readArbiter(ctx, v.arbiterTarget()) })
 	}
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {

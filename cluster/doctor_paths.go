@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -16,8 +15,7 @@ import (
 	"clusterctl/ssh"
 )
 
-//go:embed script/paths.sh
-var pathsScript string
+var pathsScript = node.Script("paths.sh")
 
 // maxPaths is how many paths are read on one node. A node that has lost more peers has one fault for all.
 const maxPaths = 16

@@ -22,7 +22,7 @@ func SetMigration(text string, s MigrationSpec) string {
 // Measured is a check of nodes that are to be a cluster, with what they would
 // have said and measured.
 func Measured(s CheckSpec, facts []*Facts, surveys map[string]string, paths []Path) *Check {
-	c := checkNodes(s, facts)
+	c := checkNodes(s, facts, nil)
 	for name, out := range surveys {
 		sec, err := node.ParseSections([]byte(out))
 		if err != nil {

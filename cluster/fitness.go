@@ -151,15 +151,14 @@ func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[
 	if facts = slices.DeleteFunc(facts, func(f *Facts) bool { return f == nil }); len(facts) == 0 {
 		return nil, nodes, err
 	}
-	c := checkNodes(answered, facts)
-	c.found = append(all, c.found...)
-	return c, nodes, nil
+	return checkNodes(answered, facts, all), nodes, nil
 }
 
 // checkNodes begins a check of nodes whose facts are known. The facts are in the order of
-// s.Nodes.
-func checkNodes(s CheckSpec, facts []*Facts) *Check {
+// s.Nodes. unreached has the problems of the nodes that did not answer.
+func checkNodes(s CheckSpec, facts []*Facts, unreached Problems) *Check {
 	c := newCheck(s, facts)
+	c.found = unreached
 	var ps Problems
 	create, nodes := CreateSpec{
 		Nodes: s.Nodes, Links: s.Links, Transport: s.Transport, LinkMode: "passive", CryptoCipher: "aes256", CryptoHash: "sha256",

@@ -363,3 +363,11 @@ func findMTUs(ps *Problems, severity Severity, network string, mtus map[int][]st
 		}
 	}
 }
+
+// checkLinkDevices warns of the bonds and the other traffic under the links of a cluster. It
+// measures nothing.
+func checkLinkDevices(ps *Problems, v *View, surveys map[string]*survey) {
+	c := CheckCluster(CheckSpec{}, v)
+	c.surveys = surveys
+	c.findDevices(ps)
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,8 +40,7 @@ const invitationsDir = node.JournalDir + "/invite"
 
 func (i Invitation) dir() string { return path.Join(invitationsDir, i.ID) }
 
-//go:embed script/invite.sh
-var inviteScript string
+var inviteScript = node.Script("invite.sh")
 
 // runInvite calls a function of script/invite.sh on a node.
 func runInvite(ctx context.Context, n Node, stdin []byte, args ...string) (string, error) {
@@ -239,11 +237,11 @@ func (i *Invitation) checkHost(ctx context.Context, host Node) error {
 
 // copyProgram copies clusterctl to the host.
 func (i *Invitation) copyProgram(ctx context.Context, host Node, p *Program) error {
-	packed, err := p.packed()
+	packed, platform, err := packProgram(p)
 	if err != nil {
 		return err
 	}
-	session, err := host.(scriptRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, p.platform, strconv.Itoa(len(packed)))
+	session, err := host.(scriptRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, strconv.Itoa(len(packed)))
 	if err != nil {
 		return err
 	}

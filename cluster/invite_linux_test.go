@@ -24,7 +24,7 @@ func TestInviteReadsTheSettingsOfEverySshd(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			cmd := exec.Command("bash", "script/invite.sh", tt.function)
+			cmd := exec.Command("bash", "node/script/invite.sh", tt.function)
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), tt.want) {
 				t.Errorf("got %q, want %q", out, tt.want)

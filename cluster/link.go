@@ -292,18 +292,26 @@ func (l *linkPlan) presentAddresses() map[ID]string {
 	return addrs
 }
 
-func (l *linkPlan) interfaceSection() corosyncconf.Interface {
-	for _, i := range l.conf.Interfaces {
-		if i.Number == l.Number {
+func (l *linkPlan) interfaceSection() corosyncconf.Interface { return linkSection(l.conf, l.Number) }
+
+// linkSection returns the settings of a link. It has only its number if the file has no section for it.
+func linkSection(conf corosyncconf.Config, number int) corosyncconf.Interface {
+	for _, i := range conf.Interfaces {
+		if i.Number == number {
 			return i
 		}
 	}
-	return corosyncconf.Interface{Number: l.Number}
+	return corosyncconf.Interface{Number: number}
+}
+
+// linkPriority returns the priority of a knet link.
+func linkPriority(conf corosyncconf.Config, number int) int {
+	return max(1, linkSection(conf, number).Priority)
 }
 
 func (l *linkPlan) port() int { return node.LinkPort(l.conf, l.Number) }
 
-func (l *linkPlan) priority() int { return max(1, l.interfaceSection().Priority) }
+func (l *linkPlan) priority() int { return linkPriority(l.conf, l.Number) }
 
 // pickAddresses picks the new address of each node, by node id.
 func (l *linkPlan) pickAddresses(ps *Problems, s LinkChange) map[ID]string {

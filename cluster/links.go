@@ -56,8 +56,7 @@ func linksOf(v *View, stats map[string][]LinkStat) []LinkInfo {
 	status := NewStatus(v)
 	all := []LinkInfo{}
 	for _, number := range conf.Links() {
-		l := linkPlan{LinkChange: LinkChange{Number: number}, conf: conf}
-		info := LinkInfo{Number: number, Priority: l.priority(), Port: l.port(), Nodes: []LinkNode{}}
+		info := LinkInfo{Number: number, Priority: linkPriority(conf, number), Port: node.LinkPort(conf, number), Nodes: []LinkNode{}}
 		if conf.Totem.Transport == "knet" {
 			info.Mode = conf.Totem.LinkMode
 		} else if info.Priority = 0; len(conf.Links()) > 1 {

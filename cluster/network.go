@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -14,8 +13,7 @@ import (
 	"clusterctl/ssh"
 )
 
-//go:embed script/network.sh
-var networkScript string
+var networkScript = node.Script("network.sh")
 
 // InterfacesPath is the file that configures the interfaces of a node. Proxmox VE's GUI
 // writes its changes to PendingPath, and the next boot activates them.

@@ -55,11 +55,11 @@ func CheckNetworks(v *View, all []NodeNetwork) []NetworkFinding {
 // of corosync, and MTUs that differ within a network.
 func findBadUse(v *View, all []NodeNetwork) Problems {
 	var ps Problems
-	check := CheckCluster(CheckSpec{}, v)
+	surveys := map[string]*survey{}
 	mtus := map[netip.Prefix]map[int][]string{}
 	for k := range all {
 		n := &all[k]
-		check.surveys[n.Node] = &n.survey
+		surveys[n.Node] = &n.survey
 		for d, address := range n.outerAddresses() {
 			if address.IsSingleIP() { // it says nothing about who is on the same network
 				continue
@@ -73,7 +73,7 @@ func findBadUse(v *View, all []NodeNetwork) Problems {
 			}
 		}
 	}
-	check.findDevices(&ps)
+	checkLinkDevices(&ps, v, surveys)
 	for _, network := range slices.SortedFunc(maps.Keys(mtus), netip.Prefix.Compare) {
 		findMTUs(&ps, Error, "network "+network.String(), mtus[network])
 	}

@@ -28,10 +28,11 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]Node) error {
 	found := make([]Problems, len(machines))
 	var wg sync.WaitGroup
 	for i, n := range machines {
-		found[i] = t.Plan.CheckWritable(n.Facts, n.commandOnNode)
+		onNode := func(script string) string { return n.commandOnNode(script) }
+		found[i] = t.Plan.CheckWritable(n.Facts, onNode)
 		if i >= joining { // a machine that joins is no member yet, so its stop costs nothing
 			wg.Go(func() {
-				found[i] = append(found[i], t.Plan.CheckRestart(ctx, nodes[n.Name], n.Facts, n.commandOnNode)...)
+				found[i] = append(found[i], t.Plan.CheckRestart(ctx, nodes[n.Name], n.Facts, onNode)...)
 			})
 		}
 	}

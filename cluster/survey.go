@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"iter"
 	"net/netip"
@@ -16,8 +15,7 @@ import (
 	"clusterctl/ssh"
 )
 
-//go:embed script/survey.sh
-var surveyScript string
+var surveyScript = node.Script("survey.sh")
 
 // survey reads what a check needs of a node besides its Facts. The node also resolves
 // the names.
