@@ -49,19 +49,98 @@ linters:
           deny:
             - {pkg: clusterctl/internal/cli, desc: the domain does not print}
             - {pkg: clusterctl/cmd, desc: imports point one way}
+        # Below cluster, a package imports only those after it in this order.
+        doctor:
+          files: ["**/cluster/internal/doctor/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+        network:
+          files: ["**/cluster/internal/network/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+        netcheck:
+          files: ["**/cluster/internal/netcheck/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+        planner:
+          files: ["**/cluster/internal/planner/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+        status:
+          files: ["**/cluster/internal/status/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
+        companion:
+          files: ["**/cluster/internal/companion/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
+        machine:
+          files: ["**/cluster/internal/machine/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
+        view:
+          files: ["**/cluster/internal/view/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/machine, desc: imports point down}
+        phrase:
+          files: ["**/cluster/internal/phrase/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/machine, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/view, desc: imports point down}
         operation:
           files: ["**/cluster/operation/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: "imports point down: cluster, operation, node, problem"}
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal, desc: imports point down}
         node:
           files: ["**/cluster/node/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: "imports point down: cluster, operation, node, problem"}
-            - {pkg: clusterctl/cluster/operation, desc: "imports point down: cluster, operation, node, problem"}
+            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal, desc: imports point down}
+            - {pkg: clusterctl/cluster/operation, desc: imports point down}
         problem:
           files: ["**/cluster/problem/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster, desc: "imports point down: cluster, operation, node, problem"}
+            - {pkg: clusterctl/cluster, desc: imports point down}
+        clustertest:
+          files: ["!$test"]
+          deny:
+            - {pkg: clusterctl/cluster/internal/clustertest, desc: only tests use it}
         gossh:
           files: ["!**/ssh/*.go", "!**/ssh/sshtest/*.go", "!$test"]
           deny:
@@ -90,9 +169,10 @@ linters:
         - name: indent-error-flow
   exclusions:
     rules:
-      - {linters: [revive], path: "cluster/names\\.go"} # the packages below have the comments
+      - {linters: [revive], path: "cluster/released\\.go"} # the packages below have the comments
+      - {linters: [revive], path: "cluster/internal/clustertest/", text: "^exported"} # helpers of tests
       - {linters: [errcheck], source: "fmt.Fprint"}  # a reader that went away is found out by the next result
       - {linters: [errcheck], source: "Close\\(\\)"}   # what is written is synced or checked before
-      - {linters: [errcheck, errorlint], path: "_test\\.go|ssh/sshtest/"} # a message may well tell of no error
+      - {linters: [errcheck, errorlint], path: "_test\\.go|ssh/sshtest/|/clustertest/"} # a message may well tell of no error
 formatters:
   enable: [gofmt]

@@ -53,9 +53,9 @@ api:
 # Each fuzz target for FUZZTIME, one after the other: more than half an hour.
 FUZZTIME ?= 2m
 fuzz:
-	for p in corosyncconf interfaces quorum cluster cluster/node ssh; do \
-		for f in $$($(GO) test ./$$p -list '^Fuzz' | grep '^Fuzz'); do \
-			$(GO) test ./$$p -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) || exit 1; \
+	for p in $$(grep -rl --include="*_test.go" "^func Fuzz" . | xargs -n1 dirname | sort -u); do \
+		for f in $$($(GO) test $$p -list '^Fuzz' | grep '^Fuzz'); do \
+			$(GO) test $$p -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) || exit 1; \
 		done; \
 	done
 

@@ -8,6 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/status"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 )
@@ -25,11 +29,11 @@ type Client struct {
 	// task ends without a change. If Approve is nil, every plan is carried out.
 	Approve func(ctx context.Context, t *Task) (bool, error)
 	// Execute carries out a plan. If it is nil, an Executor does that.
-	Execute func(ctx context.Context, p *Plan, nodes map[string]Node) error
+	Execute func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error
 	// Report receives the progress. If it is nil, nothing is reported.
-	Report Reporter
+	Report operation.Reporter
 	// Complete completes the commands in warnings. It may be nil.
-	Complete CompleteCommand
+	Complete problem.CompleteCommand
 	// Reached is called for each node with the address at which it was reached. It
 	// may be nil.
 	Reached func(name, address string)
@@ -45,10 +49,10 @@ type Client struct {
 
 // Task is a change of a cluster, as far as a Client has come with it.
 type Task struct {
-	Plan  *Plan    // nil if the nodes are in the cluster already
-	View  *View    // the cluster before the change; nil if it is a new one
-	Facts []*Facts // of the machines that become nodes
-	Done  bool     // the plan was carried out, and had at least one step
+	Plan  *node.Plan    // nil if the nodes are in the cluster already
+	View  *View         // the cluster before the change; nil if it is a new one
+	Facts []*node.Facts // of the machines that become nodes
+	Done  bool          // the plan was carried out, and had at least one step
 }
 
 // Create creates a cluster. The nodes of the request get the names that the machines
@@ -58,7 +62,7 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 	s.LinkMode, s.TwoNode = cmp.Or(s.LinkMode, "passive"), cmp.Or(s.TwoNode, "auto")
 	s.CryptoCipher, s.CryptoHash = cmp.Or(s.CryptoCipher, "aes256"), cmp.Or(s.CryptoHash, "sha256")
 	t := &Task{}
-	end := c.start("connect to " + problem.NamesOrCount(NodeNames(s.Nodes)))
+	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, s.Names())
 	defer func() { CloseAll(m.nodes) }()
 	end(err)
@@ -66,7 +70,7 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 		return t, err
 	}
 	t.Facts = m.facts
-	targets := Targets(s.Nodes) // by the names that were typed
+	targets := machine.Targets(s.Nodes) // by the names that were typed
 	if ps := OwnNames(s.Nodes, m.facts, m.nodes, nil); len(ps) > 0 {
 		return t, ps
 	}
@@ -75,12 +79,12 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 			return t, asError(ps)
 		}
 	}
-	key, err := NewKey(KeySize)
+	key, err := NewKey(node.KeySize)
 	if err != nil {
 		return t, err
 	}
-	return t, c.carryOutOn(ctx, t, s.Names(), m.nodes, func(facts []*Facts) (*Plan, error) {
-		plan, err := PlanCreate(s, facts, key)
+	return t, c.carryOutOn(ctx, t, s.Names(), m.nodes, func(facts []*node.Facts) (*node.Plan, error) {
+		plan, err := planner.Create(s, facts, key)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +99,7 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 // Add adds nodes to the cluster that the seeds belong to. The nodes of the request
 // get the names that the machines have for themselves. With ifMissing, nodes that are
 // in the cluster already are left as they are.
-func (c *Client) Add(ctx context.Context, seeds []PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
+func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := &Task{}
@@ -123,8 +127,8 @@ func (c *Client) Add(ctx context.Context, seeds []PlanNode, s AddSpec, ifMissing
 		newMachines = c.lookInBackground(ctx, s)
 	}
 
-	end := c.start("connect to " + strings.Join(NodeNames(s.Nodes), ", "))
-	key, keyErr := SharedKey(ctx, t.View, nodes)
+	end := c.start("connect to " + strings.Join(machine.NodeNames(s.Nodes), ", "))
+	key, keyErr := planner.SharedKey(ctx, t.View.inner(), nodes)
 	m, err := newMachines()
 	defer func() { CloseAll(m.nodes) }()
 	if err = cmp.Or(err, keyErr); err != nil {
@@ -143,13 +147,13 @@ func (c *Client) Add(ctx context.Context, seeds []PlanNode, s AddSpec, ifMissing
 		nodes[name] = n
 	}
 	m.nodes = nil // closed with the others
-	return t, c.carryOutOn(ctx, t, s.Names(), nodes, func(facts []*Facts) (*Plan, error) {
-		plan, err := PlanAdd(s, t.View, facts, key)
+	return t, c.carryOutOn(ctx, t, s.Names(), nodes, func(facts []*node.Facts) (*node.Plan, error) {
+		plan, err := planner.Add(planner.AddSpec(s), t.View.inner(), facts, key)
 		if err != nil {
 			return nil, err
 		}
 		for i, n := range plan.Nodes {
-			if slices.ContainsFunc(facts, func(f *Facts) bool { return f.Node == n.Name }) {
+			if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Node == n.Name }) {
 				plan.Nodes[i] = withReachedAddress(n, nodes[n.Name])
 			}
 		}
@@ -159,7 +163,7 @@ func (c *Client) Add(ctx context.Context, seeds []PlanNode, s AddSpec, ifMissing
 
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
 // nodes are connected while makePlan runs.
-func (c *Client) Change(ctx context.Context, seeds []PlanNode, makePlan func(ctx context.Context, v *View, nodes map[string]Node) (*Plan, error)) (*Task, error) {
+func (c *Client) Change(ctx context.Context, seeds []node.PlanNode, makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error)) (*Task, error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {
@@ -173,14 +177,14 @@ func (c *Client) Change(ctx context.Context, seeds []PlanNode, makePlan func(ctx
 }
 
 // Status reads the status of the cluster that the seeds belong to.
-func (c *Client) Status(ctx context.Context, seeds []PlanNode) (*Status, error) {
+func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (*Status, error) {
 	v, nodes, err := c.Connector.Look(ctx, seeds)
 	if err != nil {
 		return nil, err
 	}
 	CloseAll(nodes)
 	v.EachReached(c.noteReached)
-	status := NewStatus(v)
+	status := status.New(v.inner())
 	if c.Complete != nil {
 		status.Problems = status.Problems.WithCommands(c.Complete)
 	}
@@ -188,7 +192,7 @@ func (c *Client) Status(ctx context.Context, seeds []PlanNode) (*Status, error) 
 }
 
 // carryOut carries out the plan of a task if it is approved.
-func (c *Client) carryOut(ctx context.Context, t *Task, nodes map[string]Node) error {
+func (c *Client) carryOut(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
@@ -206,7 +210,7 @@ func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {
 }
 
 // execute carries out the plan of a task.
-func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]Node) error {
+func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	if len(t.Plan.Steps) == 0 {
 		return nil
 	}
@@ -222,8 +226,8 @@ func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]Node) er
 }
 
 // NewExecutor returns an Executor for the person and the machine that run this program.
-func NewExecutor(c *Connector, report Reporter) *Executor {
-	x := &Executor{Connect: c.Node, Report: report, User: "unknown"}
+func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
+	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown"}
 	x.Host, _ = os.Hostname()
 	if u, err := user.Current(); err == nil {
 		x.User = u.Username
@@ -232,7 +236,7 @@ func NewExecutor(c *Connector, report Reporter) *Executor {
 }
 
 // lookAtCluster connects to the cluster and reads it into the task.
-func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []PlanNode) (map[string]Node, error) {
+func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []node.PlanNode) (map[string]node.Node, error) {
 	end := c.start("connect to the cluster")
 	v, nodes, err := c.Connector.Look(ctx, seeds)
 	if err == nil {
@@ -246,21 +250,21 @@ func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []PlanNode) (
 // machines are connected machines that are about to become nodes, with their facts
 // in the order of the request.
 type machines struct {
-	nodes map[string]Node
-	facts []*Facts
+	nodes map[string]node.Node
+	facts []*node.Facts
 }
 
 // lookAtMachines connects to machines and reads their facts. It returns those that
 // are connected even if it fails. Each machine also resolves the host names in hosts.
 func (c *Client) lookAtMachines(ctx context.Context, specs []NodeSpec, hosts []string) (machines, error) {
-	nodes, err := c.Connector.All(ctx, Targets(specs))
+	nodes, err := c.Connector.All(ctx, machine.Targets(specs))
 	for name, n := range nodes {
 		c.noteReached(name, n.Address())
 	}
 	if err != nil {
 		return machines{nodes: nodes}, err
 	}
-	facts, err := AllFacts(ctx, nodes, NodeNames(specs), hosts)
+	facts, err := AllFacts(ctx, nodes, machine.NodeNames(specs), hosts)
 	return machines{nodes, facts}, err
 }
 
@@ -281,7 +285,7 @@ func (c *Client) lookInBackground(ctx context.Context, s AddSpec) func() (machin
 }
 
 // testReach tests whether the nodes reach each other. Doubts become notes of the plan.
-func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]Node) error {
+func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	if c.SkipReachTest {
 		return nil
 	}
@@ -296,19 +300,9 @@ func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]Node) 
 	return nil
 }
 
-// EachReached calls f for each node that was read over the network, with the address
-// at which it was reached.
-func (v *View) EachReached(f func(name, address string)) {
-	for _, n := range v.Nodes {
-		if n.Facts != nil && !n.Local && len(n.Reach.Addresses) > 0 {
-			f(n.Name, n.Reach.Addresses[0])
-		}
-	}
-}
-
 func (c *Client) start(what string) (end func(error)) { return c.reporter().Start(what) }
 
-func (c *Client) reporter() Reporter {
+func (c *Client) reporter() operation.Reporter {
 	if c.Report == nil {
 		return silentReporter{}
 	}
@@ -316,7 +310,7 @@ func (c *Client) reporter() Reporter {
 }
 
 // warn reports a problem that does not end the task.
-func (c *Client) warn(p Problem) {
+func (c *Client) warn(p problem.Problem) {
 	operation.Warn(c.reporter(), c.Complete, "warning: "+p.InText())
 }
 
@@ -342,7 +336,7 @@ func (c *Client) noteReached(name, address string) {
 
 // withReachedAddress returns the target with the address first at which the node was
 // reached.
-func withReachedAddress(target PlanNode, n Node) PlanNode {
+func withReachedAddress(target node.PlanNode, n node.Node) node.PlanNode {
 	if address := n.Address(); address != "" {
 		others := slices.DeleteFunc(slices.Clone(target.Addresses), func(s string) bool { return s == address })
 		target.Addresses = append([]string{address}, others...)
@@ -351,7 +345,7 @@ func withReachedAddress(target PlanNode, n Node) PlanNode {
 }
 
 // asError returns the problems as an error, or nil if there are none.
-func asError(ps Problems) error {
+func asError(ps problem.Problems) error {
 	if len(ps) == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 )
 
 // keptWarnings is a Reporter that keeps the warnings.
@@ -14,12 +15,12 @@ type keptWarnings struct{ texts []string }
 func (*keptWarnings) Start(string) func(error) { return func(error) {} }
 func (k *keptWarnings) Warn(text string)       { k.texts = append(k.texts, text) }
 
-func changeToken(t *testing.T, w *world, c *cluster.Client) *cluster.Task {
+func changeToken(t *testing.T, w *clustertest.World, c *cluster.Client) *cluster.Task {
 	t.Helper()
-	c.Connector = &cluster.Connector{Connect: w.admin.Connect}
+	c.Connector = &cluster.Connector{Connect: w.Admin.Connect}
 	seeds := []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 	task, err := c.Change(t.Context(), seeds, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-		return cluster.PlanConf(setPath(t, "totem.token", "5000"), v)
+		return cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), v)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -28,14 +29,14 @@ func changeToken(t *testing.T, w *world, c *cluster.Client) *cluster.Task {
 }
 
 func TestTheViewOfATaskIsTheClusterBeforeTheChange(t *testing.T) {
-	task := changeToken(t, running(t, 3, 3, nil), &cluster.Client{})
+	task := changeToken(t, clustertest.Running(t, 3, 3, nil), &cluster.Client{})
 	if status := cluster.NewStatus(task.View); status.Cluster.ConfigVersion != 1 || len(status.Problems) > 0 {
 		t.Errorf("version %d, problems: %v", status.Cluster.ConfigVersion, status.Problems)
 	}
 }
 
 func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").MissEnd = true
 	report := &keptWarnings{}
 	complete := func(cluster.Command) cluster.Command { return cluster.Command{Script: "COMPLETED"} }

@@ -1,17 +1,18 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -27,7 +28,7 @@ type Connector struct {
 	Sudo     bool
 
 	// Connect, if it is set, connects to nodes instead of SSH.
-	Connect func(ctx context.Context, n PlanNode) (Node, error)
+	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
 
 	// Closely makes Look examine the nodes, as doctor does. Look then finds the
 	// cluster even if corosync would accept no node's corosync.conf.
@@ -57,7 +58,7 @@ type Connector struct {
 
 // dialerFor returns Dialer or, for a node that is reached through another one,
 // Through.
-func (c *Connector) dialerFor(n PlanNode) *ssh.Dialer {
+func (c *Connector) dialerFor(n node.PlanNode) *ssh.Dialer {
 	if c.Through == nil || slices.Contains(n.Addresses, c.Direct) || c.isLocal(n) {
 		return c.Dialer
 	}
@@ -66,7 +67,7 @@ func (c *Connector) dialerFor(n PlanNode) *ssh.Dialer {
 
 // Endpoint returns how the first address of a node is dialled. For a node that was reached through
 // another member, ProxyJump is the name of that member.
-func (c *Connector) Endpoint(n PlanNode) ssh.Endpoint {
+func (c *Connector) Endpoint(n node.PlanNode) ssh.Endpoint {
 	if e, isBehind := c.detourEndpoint(n); isBehind {
 		return e
 	}
@@ -76,7 +77,7 @@ func (c *Connector) Endpoint(n PlanNode) ssh.Endpoint {
 // namedFirst returns the addresses of a node in the order in which they are dialled. The first
 // one is often user@host:port, at which the node was reached by a name. Then that name comes
 // before it, since ssh_config may have a key or a jump host only for the name.
-func (c *Connector) namedFirst(n PlanNode) []string {
+func (c *Connector) namedFirst(n node.PlanNode) []string {
 	for i := 1; i < len(n.Addresses) && strings.Contains(n.Addresses[0], "@"); i++ {
 		if e := c.dialerFor(n).Effective(n.Addresses[i]); e.Destination() == n.Addresses[0] && e.Host != e.HostName {
 			return slices.Concat(n.Addresses[i:i+1], n.Addresses[:i], n.Addresses[i+1:])
@@ -88,7 +89,7 @@ func (c *Connector) namedFirst(n PlanNode) []string {
 // Node connects to a node, at the first of its addresses that answers. It connects
 // to this machine without SSH if the node has no address but its name, and this
 // machine has that name.
-func (c *Connector) Node(ctx context.Context, n PlanNode) (Node, error) {
+func (c *Connector) Node(ctx context.Context, n node.PlanNode) (node.Node, error) {
 	if c.Connect != nil {
 		return c.Connect(ctx, n)
 	}
@@ -99,20 +100,20 @@ func (c *Connector) Node(ctx context.Context, n PlanNode) (Node, error) {
 }
 
 // connectLocally connects to this machine.
-func (c *Connector) connectLocally(ctx context.Context, n PlanNode) (Node, error) {
+func (c *Connector) connectLocally(ctx context.Context, n node.PlanNode) (node.Node, error) {
 	host := ssh.Local(n.Name, c.Sudo && os.Geteuid() != 0)
 	if c.Dialer != nil { // who can ask for sudo's password
 		host = c.Dialer.Local(n.Name)
 	}
 	shell, err := host.Shell(ctx)
 	if err != nil {
-		return nil, &NodeError{Node: n.Name, Code: CodeUnreachable, Err: err}
+		return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: err}
 	}
 	return c.countNode(node.NewShellNode(n.Name, "", host, shell, &c.answers)), nil
 }
 
 // connectRemotely connects to a node over SSH.
-func (c *Connector) connectRemotely(ctx context.Context, n PlanNode) (Node, error) {
+func (c *Connector) connectRemotely(ctx context.Context, n node.PlanNode) (node.Node, error) {
 	target := ssh.Target{Name: n.Name, Addresses: c.namedFirst(n)}
 	if n.IsChanged {
 		target.MovedTo, target.Unshared = n.MovesTo, true
@@ -130,7 +131,7 @@ func (c *Connector) connectRemotely(ctx context.Context, n PlanNode) (Node, erro
 	return c.countNode(node.NewShellNode(n.Name, client.Address(), client, shell, &c.answers)), nil
 }
 
-func (c *Connector) countNode(n Node) Node {
+func (c *Connector) countNode(n node.Node) node.Node {
 	const hundreds = 200
 	if c.answers.CountNode() == hundreds && c.Many != nil && !c.Brief {
 		c.Many()
@@ -138,7 +139,7 @@ func (c *Connector) countNode(n Node) Node {
 	return n
 }
 
-func (c *Connector) isLocal(n PlanNode) bool {
+func (c *Connector) isLocal(n node.PlanNode) bool {
 	named := len(n.Addresses) == 0 || n.Addresses[0] == n.Name
 	return named && c.Hostname != "" && node.IsHostname(c.Hostname, n.Name)
 }
@@ -146,12 +147,12 @@ func (c *Connector) isLocal(n PlanNode) bool {
 // dialErr returns the error for a node that could not be reached, with a code for
 // the cause.
 func dialErr(node string, err error) error {
-	ne := &NodeError{Node: node, Code: CodeUnreachable, Err: err, Remedy: "check that it is up and that SSH reaches it"}
+	ne := &problem.NodeError{Node: node, Code: problem.CodeUnreachable, Err: err, Remedy: "check that it is up and that SSH reaches it"}
 	switch {
 	case errors.Is(err, ssh.ErrAuth):
-		ne.Code = CodeAuth
+		ne.Code = problem.CodeAuth
 	case errors.Is(err, ssh.ErrUnknownHostKey), errors.Is(err, ssh.ErrHostKeyChanged):
-		ne.Code = CodeHostKey
+		ne.Code = problem.CodeHostKey
 	}
 	if r, ok := errors.AsType[interface {
 		error
@@ -164,10 +165,10 @@ func dialErr(node string, err error) error {
 
 // All connects to all nodes at once. It returns the nodes that answered, by name,
 // and an error for each of the others.
-func (c *Connector) All(ctx context.Context, nodes []PlanNode) (map[string]Node, error) {
+func (c *Connector) All(ctx context.Context, nodes []node.PlanNode) (map[string]node.Node, error) {
 	var mu sync.Mutex
-	up := map[string]Node{}
-	err := node.Each(nodes, func(p PlanNode) error {
+	up := map[string]node.Node{}
+	err := node.Each(nodes, func(p node.PlanNode) error {
 		n, err := c.Node(ctx, p)
 		if err != nil {
 			return err
@@ -181,7 +182,7 @@ func (c *Connector) All(ctx context.Context, nodes []PlanNode) (map[string]Node,
 }
 
 // CloseAll closes all nodes at once.
-func CloseAll(nodes map[string]Node) {
+func CloseAll(nodes map[string]node.Node) {
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		if n != nil {
@@ -193,8 +194,8 @@ func CloseAll(nodes map[string]Node) {
 
 // AllFacts reads the facts of all nodes at once. It returns them in the order of
 // names. Each node also resolves the host names in hosts.
-func AllFacts(ctx context.Context, nodes map[string]Node, names, hosts []string) ([]*Facts, error) {
-	facts := make([]*Facts, len(names))
+func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []string) ([]*node.Facts, error) {
+	facts := make([]*node.Facts, len(names))
 	index := map[string]int{}
 	for i, n := range names {
 		index[n] = i
@@ -202,46 +203,12 @@ func AllFacts(ctx context.Context, nodes map[string]Node, names, hosts []string)
 	err := node.Each(names, func(name string) error {
 		f, err := nodes[name].Facts(ctx, hosts)
 		if err != nil {
-			return &NodeError{Node: name, Code: CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
+			return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
 		}
 		facts[index[name]] = f
 		return nil
 	})
 	return facts, err
-}
-
-// Targets returns how to reach the nodes of a request.
-func Targets(specs []NodeSpec) []PlanNode {
-	var nodes []PlanNode
-	for _, s := range specs {
-		n := PlanNode{Name: s.Name, Addresses: []string{s.Name}}
-		if s.SSH != "" {
-			n.Addresses = []string{s.SSH}
-		} else {
-			for link := range MaxLink + 1 {
-				if a, err := netip.ParseAddr(s.Links[link]); err == nil {
-					n.Addresses = append(n.Addresses, a.String())
-				}
-			}
-		}
-		nodes = append(nodes, n)
-	}
-	return nodes
-}
-
-// memberTarget returns how to reach a node of a nodelist: by its name, or else by
-// its addresses in the order of the links.
-func memberTarget(n corosyncconf.Node) PlanNode {
-	p := PlanNode{Name: n.Label()}
-	if n.Name != "" {
-		p.Addresses = append(p.Addresses, n.Name)
-	}
-	for link := range MaxLink + 1 {
-		if a := n.Addrs[link]; a != "" && !slices.Contains(p.Addresses, a) {
-			p.Addresses = append(p.Addresses, a)
-		}
-	}
-	return p
 }
 
 // Look reads the cluster that the seeds belong to. It connects to the seeds, learns
@@ -250,7 +217,7 @@ func memberTarget(n corosyncconf.Node) PlanNode {
 // them.
 //
 // Look fails only if no seed answers, or if none of them is in a cluster.
-func (c *Connector) Look(ctx context.Context, seeds []PlanNode) (*View, map[string]Node, error) {
+func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*View, map[string]node.Node, error) {
 	l := &looker{Connector: c}
 	l.askAll(ctx, seeds, nil)
 	for i := range l.found {
@@ -270,18 +237,18 @@ func (c *Connector) Look(ctx context.Context, seeds []PlanNode) (*View, map[stri
 		if conf == nil {
 			break
 		}
-		var more []PlanNode
+		var more []node.PlanNode
 		id := node.NewIdentity(conf, l.foundFacts())
 		known := l.alreadyAsked(id)
 		for _, n := range id.Conf.Nodes {
 			if !known(n) {
-				more = append(more, l.loginLike(seeds, memberTarget(n)))
+				more = append(more, l.loginLike(seeds, view.MemberTarget(n)))
 			}
 		}
 		if len(more) == 0 {
 			break
 		}
-		l.askAll(ctx, more, func(target PlanNode, f *Facts) bool {
+		l.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
 			n := id.NodeOf(f)
 			return n != nil && n.Label() == target.Name
 		})
@@ -296,14 +263,14 @@ func (c *Connector) Look(ctx context.Context, seeds []PlanNode) (*View, map[stri
 		return nil, nil, err
 	}
 	v, nodes := l.makeView(conf)
-	return v, nodes, nil
+	return (*View)(v), nodes, nil
 }
 
 // seedsConf returns the configuration that the seeds have. If they are the nodes
 // that one cluster is known by, those that still are in it come first: another
 // cluster may have taken one of the others.
 func (l *looker) seedsConf() *corosyncconf.File {
-	var known []*Facts
+	var known []*node.Facts
 	for _, f := range l.foundFacts() {
 		if l.Cluster != "" && f.Conf.File != nil && f.Conf.ClusterName() == l.Cluster {
 			known = append(known, f)
@@ -339,25 +306,25 @@ func (l *looker) checkCluster(conf *corosyncconf.File) error {
 	if len(others) == 0 || name == "" && hasSeed {
 		return nil
 	}
-	var ps Problems
-	ps.Add(CodeNoCluster, "", "name a node of the cluster that you mean, with -H HOST",
+	var ps problem.Problems
+	ps.Add(problem.CodeNoCluster, "", "name a node of the cluster that you mean, with -H HOST",
 		"the nodes that are known as cluster %s lead to cluster %s, which does not have %s", l.Cluster, name, others[0])
 	return ps
 }
 
-func notClustered(facts []*Facts) error {
-	var ps Problems
+func notClustered(facts []*node.Facts) error {
+	var ps problem.Problems
 	for _, op := range operation.Operations(facts) {
-		ps.Add(CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H", "operation %s is open on it: %s", op.ID, op.Command)
+		ps.Add(problem.CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H", "operation %s is open on it: %s", op.ID, op.Command)
 	}
 	for _, f := range facts {
 		switch {
 		case f.Conf.Err != nil:
-			ps.Add(CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
+			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
 		case f.Conf.Exists:
-			ps.Add(CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: its %s is the default one", ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: its %s is the default one", node.ConfPath)
 		default:
-			ps.Add(CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: there is no %s", ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: there is no %s", node.ConfPath)
 		}
 	}
 	return ps
@@ -367,7 +334,7 @@ func notClustered(facts []*Facts) error {
 type looker struct {
 	*Connector
 	found []ViewNode
-	conns []Node // the connection to each machine that was found; nil: it is closed, or there is none
+	conns []node.Node // the connection to each machine that was found; nil: it is closed, or there is none
 }
 
 func (l *looker) closeAll() {
@@ -380,14 +347,14 @@ func (l *looker) closeAll() {
 
 // isNode reports whether the machine that answered for a target is the node that
 // was meant.
-type isNode func(target PlanNode, f *Facts) bool
+type isNode func(target node.PlanNode, f *node.Facts) bool
 
 // askAll connects to the targets and reads their facts, all at once. If a machine
 // is not the node that was meant, askAll closes the connection and tries the next
 // address. If is is nil, every machine that answers counts as the node.
-func (l *looker) askAll(ctx context.Context, targets []PlanNode, is isNode) {
+func (l *looker) askAll(ctx context.Context, targets []node.PlanNode, is isNode) {
 	found := make([]ViewNode, len(targets))
-	conns := make([]Node, len(targets))
+	conns := make([]node.Node, len(targets))
 	var wg sync.WaitGroup
 	l.jumps().expect(targets, is == nil)
 	for i, t := range targets {
@@ -408,7 +375,7 @@ func (l *looker) askAll(ctx context.Context, targets []PlanNode, is isNode) {
 
 // findMachine tries the addresses of a target until one leads to the node that was
 // meant, and reads the node's facts.
-func (l *looker) findMachine(ctx context.Context, target PlanNode, is isNode) (ViewNode, Node) {
+func (l *looker) findMachine(ctx context.Context, target node.PlanNode, is isNode) (ViewNode, node.Node) {
 	v := ViewNode{Name: target.Name, Reach: target}
 	others := node.WrongMachines{Node: target.Name}
 	for next := target; ; {
@@ -438,7 +405,7 @@ func (l *looker) findMachine(ctx context.Context, target PlanNode, is isNode) (V
 	}
 }
 
-func (l *looker) connectAndRead(ctx context.Context, target PlanNode) (Node, *Facts, error) {
+func (l *looker) connectAndRead(ctx context.Context, target node.PlanNode) (node.Node, *node.Facts, error) {
 	n, err := l.Node(ctx, target)
 	if err != nil {
 		return nil, nil, err
@@ -446,7 +413,7 @@ func (l *looker) connectAndRead(ctx context.Context, target PlanNode) (Node, *Fa
 	f, err := l.readFacts(ctx, n)
 	if err != nil {
 		_ = n.Close()
-		return nil, nil, &NodeError{Node: target.Name, Code: CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
+		return nil, nil, &problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
 	}
 	return n, f, nil
 }
@@ -454,7 +421,7 @@ func (l *looker) connectAndRead(ctx context.Context, target PlanNode) (Node, *Fa
 // untriedAddresses returns the addresses of a target without used, which led to
 // another machine. used has the form in which the connection reports it. It is ""
 // for this machine: then the same name is tried over SSH.
-func (l *looker) untriedAddresses(target PlanNode, used string) []string {
+func (l *looker) untriedAddresses(target node.PlanNode, used string) []string {
 	if used == "" && l.isLocal(target) && l.Dialer != nil {
 		e := l.dialerFor(target).Effective(target.Name)
 		return append([]string{fmt.Sprintf("%s@%s:%d", e.User, target.Name, e.Port)}, target.Addresses[min(1, len(target.Addresses)):]...)
@@ -479,7 +446,7 @@ func addressOf(e ssh.Endpoint) string {
 // node is looked for at its ring addresses then, if another seed lists it.
 func (l *looker) leaveOtherClusters(id node.Identity) {
 	var found []ViewNode
-	var conns []Node
+	var conns []node.Node
 	for i, v := range l.found {
 		if v.Facts != nil && id.NodeOf(v.Facts) == nil && id.IsStranger(v.Facts) {
 			l.jumps().demote(v.Name)
@@ -496,7 +463,7 @@ func (l *looker) leaveOtherClusters(id node.Identity) {
 // loginLike returns a member with more addresses to try, if there is only one seed.
 // They have the user and the port that were given for the seed, unless ssh_config
 // names others for the member. The member's own addresses are tried after them.
-func (l *looker) loginLike(seeds []PlanNode, member PlanNode) PlanNode {
+func (l *looker) loginLike(seeds []node.PlanNode, member node.PlanNode) node.PlanNode {
 	if l.Dialer == nil || l.isLocal(member) || len(seeds) != 1 || len(seeds[0].Addresses) == 0 {
 		return member
 	}
@@ -511,7 +478,7 @@ func (l *looker) loginLike(seeds []PlanNode, member PlanNode) PlanNode {
 }
 
 // readFacts reads the facts of a node, and with Closely also its signs of trouble.
-func (l *looker) readFacts(ctx context.Context, n Node) (*Facts, error) {
+func (l *looker) readFacts(ctx context.Context, n node.Node) (*node.Facts, error) {
 	if l.Closely {
 		return n.Examine(ctx)
 	}
@@ -523,14 +490,14 @@ func (l *looker) readFacts(ctx context.Context, n Node) (*Facts, error) {
 func (l *looker) chooseConf() *corosyncconf.File {
 	facts := l.foundFacts()
 	conf := node.ChooseReference(facts)
-	runs := slices.ContainsFunc(facts, func(f *Facts) bool { return f.Runtime != nil })
+	runs := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Runtime != nil })
 	if l.Closely && (conf == nil || !runs) {
-		return atRest(facts)
+		return chooseConfWhenStopped(facts)
 	}
 	return conf
 }
 
-func (l *looker) foundFacts() []*Facts { return (&View{Nodes: l.found}).ReachedFacts() }
+func (l *looker) foundFacts() []*node.Facts { return (&view.View{Nodes: l.found}).ReachedFacts() }
 
 // whyNobodyAnswered returns the error of each seed, if none has answered.
 func (l *looker) whyNobodyAnswered() error {
@@ -550,16 +517,16 @@ func (l *looker) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
 		}
 	}
 	return func(n corosyncconf.Node) bool {
-		return found[n.Index] || asked[n.Label()] || slices.ContainsFunc(memberTarget(n).Addresses, func(a string) bool { return asked[a] })
+		return found[n.Index] || asked[n.Label()] || slices.ContainsFunc(view.MemberTarget(n).Addresses, func(a string) bool { return asked[a] })
 	}
 }
 
 // makeView returns the nodes that were found as a View. They get the order and the
 // names of the nodelist.
-func (l *looker) makeView(conf *corosyncconf.File) (*View, map[string]Node) {
+func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.Node) {
 	id := node.NewIdentity(conf, l.foundFacts())
 	config := id.Conf
-	v := &View{Conf: conf}
+	v := &view.View{Conf: conf}
 	used := make([]bool, len(l.found))
 	own := make([]*corosyncconf.Node, len(l.found))
 	for j, f := range l.found {
@@ -567,11 +534,11 @@ func (l *looker) makeView(conf *corosyncconf.File) (*View, map[string]Node) {
 			own[j] = id.NodeOf(f.Facts)
 		}
 	}
-	conns := map[string]Node{}
+	conns := map[string]node.Node{}
 	answered := map[string]bool{} // by name
 	for i := range config.Nodes {
 		cn := &config.Nodes[i]
-		entry := ViewNode{Name: cn.Label(), Conf: cn, Reach: memberTarget(*cn), Err: fmt.Errorf("its name and addresses led to other machines")}
+		entry := ViewNode{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn), Err: fmt.Errorf("its name and addresses led to other machines")}
 		for j, f := range l.found {
 			same := own[j] == cn
 			if f.Facts == nil {
@@ -598,7 +565,7 @@ func (l *looker) makeView(conf *corosyncconf.File) (*View, map[string]Node) {
 			break
 		}
 		if cn.ID == 0 {
-			cn.ID = entry.madeID()
+			cn.ID = view.MadeID(&entry)
 		}
 		v.Nodes = append(v.Nodes, entry)
 	}
@@ -620,4 +587,91 @@ func (l *looker) makeView(conf *corosyncconf.File) (*View, map[string]Node) {
 		v.Nodes = append(v.Nodes, f)
 	}
 	return v, conns
+}
+
+// chooseConfWhenStopped chooses the configuration that speaks for a cluster in which corosync runs
+// nowhere. It considers the cluster to which most nodes belong. There it takes the file
+// that corosync would accept, unless a newer one exists that corosync refuses. So a node
+// that was off for long does not speak for nodes that only have a mistake in their file.
+func chooseConfWhenStopped(facts []*node.Facts) *corosyncconf.File {
+	facts = ofOneCluster(facts)
+	best, broken := node.ChooseReference(facts), newestRefused(facts)
+	switch {
+	case broken != nil && (best == nil || broken.ConfigVersion() > best.ConfigVersion()):
+		return broken
+	case best == nil:
+		return newestKept(facts)
+	}
+	return best
+}
+
+// ofOneCluster returns the nodes that have a file of the same cluster, or none. It is the
+// cluster to which most nodes belong, or the first one if several have as many.
+func ofOneCluster(facts []*node.Facts) []*node.Facts {
+	name := func(f *node.Facts) string {
+		if f.Conf.File == nil || f.Conf.IsDefault() {
+			return ""
+		}
+		return f.Conf.File.Config().Totem.ClusterName
+	}
+	nodes, most := map[string]int{}, ""
+	for _, f := range facts {
+		if n := name(f); n != "" {
+			nodes[n]++
+		}
+	}
+	for _, f := range facts {
+		if n := name(f); nodes[n] > nodes[most] {
+			most = n
+		}
+	}
+	var of []*node.Facts
+	for _, f := range facts {
+		if n := name(f); n == most || n == "" {
+			of = append(of, f)
+		}
+	}
+	return of
+}
+
+// newestRefused chooses among the files that list nodes and that the parser refuses. It
+// takes the newest one, and of several equally new ones the one that most nodes have.
+func newestRefused(facts []*node.Facts) *corosyncconf.File {
+	var best *corosyncconf.File
+	most := 0
+	for _, f := range facts {
+		if f.Conf.File == nil || f.Conf.Err == nil || len(f.Conf.File.Config().Nodes) == 0 {
+			continue
+		}
+		same := 0
+		for _, o := range facts {
+			if o.Conf.Hash == f.Conf.Hash {
+				same++
+			}
+		}
+		newer := 1
+		if best != nil {
+			newer = cmp.Compare(f.Conf.File.ConfigVersion(), best.ConfigVersion())
+		}
+		if newer > 0 || newer == 0 && same > most {
+			best, most = f.Conf.File, same
+		}
+	}
+	return best
+}
+
+// newestKept is the newest earlier corosync.conf that a node keeps; nil if no node keeps
+// any.
+func newestKept(facts []*node.Facts) *corosyncconf.File {
+	for _, f := range facts {
+		if f.Signs == nil {
+			continue
+		}
+		for _, text := range f.Signs.Kept {
+			if c := node.ParseConf(node.Section{Out: text}); c.Err == nil && !c.IsDefault() {
+				return c.File
+			}
+		}
+	}
+	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/ssh"
@@ -18,8 +20,8 @@ import (
 
 // jumpHost is a member that this computer reaches without a detour.
 type jumpHost struct {
-	seed  string   // the name by which it was asked
-	reach PlanNode // with its name in the nodelist
+	seed  string        // the name by which it was asked
+	reach node.PlanNode // with its name in the nodelist
 	conf  corosyncconf.Config
 
 	mu       sync.Mutex
@@ -44,7 +46,7 @@ func (c *Connector) jumps() *jumpHosts {
 }
 
 // expect notes that targets are about to be asked: the seeds, or nodes that those have named.
-func (j *jumpHosts) expect(targets []PlanNode, areSeeds bool) {
+func (j *jumpHosts) expect(targets []node.PlanNode, areSeeds bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.listed == nil {
@@ -61,14 +63,14 @@ func (j *jumpHosts) expect(targets []PlanNode, areSeeds bool) {
 
 // expectJoining notes that machines are dialled while the seeds are. Those without an SSH address of
 // their own may be reached through a member, too.
-func (j *jumpHosts) expectJoining(seeds []PlanNode, specs []NodeSpec) {
+func (j *jumpHosts) expectJoining(seeds []node.PlanNode, specs []NodeSpec) {
 	j.expect(seeds, true)
-	j.expect(Targets(slices.DeleteFunc(slices.Clone(specs), func(s NodeSpec) bool { return s.SSH != "" })), false)
+	j.expect(machine.Targets(slices.DeleteFunc(slices.Clone(specs), func(s NodeSpec) bool { return s.SSH != "" })), false)
 }
 
 // listedName returns the name under which a node is listed, or "". A new node may have got another
 // name since it was typed. The caller holds the lock.
-func (j *jumpHosts) listedName(n PlanNode) string {
+func (j *jumpHosts) listedName(n node.PlanNode) string {
 	for _, name := range append([]string{n.Name}, n.Addresses...) {
 		if j.listed[name] {
 			return name
@@ -86,7 +88,7 @@ func (j *jumpHosts) settle(seed string, host *jumpHost) {
 		switch i := slices.IndexFunc(j.hosts, func(h *jumpHost) bool { return h.seed == seed }); {
 		case i < 0:
 			j.hosts = append(j.hosts, host)
-		case !slices.Equal(namesOf(j.hosts[i].conf.Nodes), namesOf(host.conf.Nodes)):
+		case !slices.Equal(view.LabelsOf(j.hosts[i].conf.Nodes), view.LabelsOf(host.conf.Nodes)):
 			j.hosts[i] = host
 		}
 	}
@@ -107,7 +109,7 @@ func (j *jumpHosts) demote(name string) {
 }
 
 // find returns a jump host for a node, or nil. It waits for the seeds that may yet answer.
-func (j *jumpHosts) find(ctx context.Context, n PlanNode) (host *jumpHost, isListed bool) {
+func (j *jumpHosts) find(ctx context.Context, n node.PlanNode) (host *jumpHost, isListed bool) {
 	j.settle(n.Name, nil) // or two seeds could wait for each other
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -150,7 +152,7 @@ func (c *Connector) asJumpHost(v ViewNode) *jumpHost {
 }
 
 // addDetours gives the target of a node its ways through a jump host.
-func (c *Connector) addDetours(t *ssh.Target, n PlanNode) {
+func (c *Connector) addDetours(t *ssh.Target, n node.PlanNode) {
 	if c.Through != nil {
 		return
 	}
@@ -201,13 +203,13 @@ func (h *jumpHost) device() string {
 
 // detoursToSeed returns the detours to a member that the admin has named. Nothing checks later
 // which machine has answered, so it must have the host key of its usual address.
-func (c *Connector) detoursToSeed(host *jumpHost, n PlanNode) []ssh.Detour {
+func (c *Connector) detoursToSeed(host *jumpHost, n node.PlanNode) []ssh.Detour {
 	i := slices.IndexFunc(host.conf.Nodes, func(member corosyncconf.Node) bool { return member.Label() == n.Name })
 	if i < 0 || len(n.Addresses) == 0 {
 		return nil
 	}
 	var detours []ssh.Detour
-	for _, address := range hostsBehindJump(memberTarget(host.conf.Nodes[i])) {
+	for _, address := range hostsBehindJump(view.MemberTarget(host.conf.Nodes[i])) {
 		detours = append(detours, ssh.Detour{Jump: c.namedFirst(host.reach)[0], Host: address, Login: c.namedFirst(n)[0]})
 	}
 	return detours
@@ -216,7 +218,7 @@ func (c *Connector) detoursToSeed(host *jumpHost, n PlanNode) []ssh.Detour {
 // detoursToListed returns the detours to a node that is not a seed: through the jump
 // host to its ring addresses and its name. The last resort is a direct connection to the address
 // that the name has there, which works if the jump host forbids forwarding.
-func (c *Connector) detoursToListed(ctx context.Context, host *jumpHost, n PlanNode) []ssh.Detour {
+func (c *Connector) detoursToListed(ctx context.Context, host *jumpHost, n node.PlanNode) []ssh.Detour {
 	jump, hosts := c.namedFirst(host.reach)[0], hostsBehindJump(n)
 	resolved := c.resolveOn(ctx, host, n.Name)
 	var byName []string
@@ -253,7 +255,7 @@ func (c *Connector) detoursToListed(ctx context.Context, host *jumpHost, n PlanN
 
 // hostsBehindJump returns the hosts in the addresses of a node, its name last. On the jump host,
 // a loopback address would be the jump host itself.
-func hostsBehindJump(n PlanNode) []string {
+func hostsBehindJump(n node.PlanNode) []string {
 	var hosts []string
 	for _, address := range n.Addresses {
 		host := node.HostOf(address)
@@ -269,7 +271,7 @@ func hostsBehindJump(n PlanNode) []string {
 
 var resolveNamesScript = node.Script("resolve_names.sh")
 
-// resolveOn returns the addresses that a name has on a jump host; none if the host does not answer.
+// ResolveOn returns the addresses that a name has on a jump host; none if the host does not answer.
 // The names of all members are asked for at once.
 func (c *Connector) resolveOn(ctx context.Context, host *jumpHost, name string) []netip.Addr {
 	host.mu.Lock()
@@ -279,7 +281,7 @@ func (c *Connector) resolveOn(ctx context.Context, host *jumpHost, name string) 
 	}
 	names := []string{name}
 	if host.resolved == nil {
-		names = append(names, namesOf(host.conf.Nodes)...)
+		names = append(names, view.LabelsOf(host.conf.Nodes)...)
 	}
 	client, err := c.Dialer.Dial(ctx, ssh.Target{Name: host.seed, Addresses: c.namedFirst(host.reach)[:1]})
 	if err != nil {
@@ -306,7 +308,7 @@ func (c *Connector) resolveOn(ctx context.Context, host *jumpHost, name string) 
 
 // detourEndpoint returns how a node was reached, if that was by a detour. Its jump host has the
 // name that it has in the nodelist, and so in Contacts. A seed keeps the way that the admin gave.
-func (c *Connector) detourEndpoint(n PlanNode) (ssh.Endpoint, bool) {
+func (c *Connector) detourEndpoint(n node.PlanNode) (ssh.Endpoint, bool) {
 	j := c.jumps()
 	j.mu.Lock()
 	defer j.mu.Unlock()

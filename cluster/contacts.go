@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/machine"
 	"clusterctl/ssh"
 )
 
@@ -40,7 +41,7 @@ func (c Contacts) Clusters() ([]string, error) {
 // It fails if the cluster's name cannot be the name of a file. corosync accepts any
 // name, even an empty one.
 func (c Contacts) Write(cluster string, names []string, endpoints []ssh.Endpoint) error {
-	if !isClusterName(cluster) {
+	if !machine.IsClusterName(cluster) {
 		return fmt.Errorf("remember how the nodes are reached: the cluster's name is %q", cluster)
 	}
 	var b strings.Builder
@@ -90,7 +91,7 @@ func (c Contacts) Keep(cluster string) error {
 // Rename renames the file of a cluster that has got a new name. It does nothing if
 // the new name is empty or cannot be the name of a file.
 func (c Contacts) Rename(old, name string) error {
-	if !isClusterName(name) {
+	if !machine.IsClusterName(name) {
 		return nil
 	}
 	if _, err := os.Stat(c.Path(name)); err == nil {

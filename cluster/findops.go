@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
 
@@ -18,14 +20,14 @@ import (
 //
 // It fails only if no seed answers. For every other node that does not answer there
 // is a warning, since that node may know of more operations.
-func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Operation, map[string]Node, Problems, error) {
+func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
 	l := &looker{Connector: c}
 	l.askAll(ctx, seeds, nil)
 	if len(l.foundFacts()) == 0 {
 		return nil, nil, nil, l.whyNobodyAnswered()
 	}
 	for range 3 { // the nodes that the seeds name may name others in turn
-		var more []PlanNode
+		var more []node.PlanNode
 		is := l.namedMatcher()
 		for _, p := range l.namedNodes() {
 			switch {
@@ -42,7 +44,7 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 		l.askAll(ctx, more, is)
 	}
 	ops := operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts())
-	nodes := map[string]Node{}
+	nodes := map[string]node.Node{}
 	for i, v := range l.found {
 		n := l.conns[i]
 		if n == nil {
@@ -56,11 +58,11 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 		v.Facts.Node = name
 		nodes[name] = node.RenameNode(n, name)
 	}
-	var warnings Problems
+	var warnings problem.Problems
 	for _, v := range l.found {
 		if v.Err != nil && nodes[v.Name] == nil {
-			p := NodeProblem(v.Name, v.Err)
-			p.Severity, p.Message = Warning, "not asked: "+p.Message
+			p := view.NodeProblem(v.Name, v.Err)
+			p.Severity, p.Message = problem.Warning, "not asked: "+p.Message
 			warnings = append(warnings, p)
 		}
 	}
@@ -68,13 +70,13 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []PlanNode) ([]*Op
 }
 
 // wasUnreachable reports whether a node was asked in this way, and has not answered.
-func (l *looker) wasUnreachable(p PlanNode) bool {
+func (l *looker) wasUnreachable(p node.PlanNode) bool {
 	return slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged })
 }
 
 // nameIn returns the name that open operations give to a machine. isMeant is false
 // if an operation has a node with the machine's name, but means another machine.
-func nameIn(ops []*Operation, v ViewNode) (name string, isMeant bool) {
+func nameIn(ops []*operation.Operation, v ViewNode) (name string, isMeant bool) {
 	isMeant = true
 	for _, o := range ops {
 		for _, name := range o.Plan().NodeNames() {
@@ -97,8 +99,8 @@ func (l *looker) namedMatcher() isNode {
 	if conf != nil {
 		id = node.NewIdentity(conf, facts)
 	}
-	return func(p PlanNode, f *Facts) bool {
-		if slices.ContainsFunc(ops, func(o *Operation) bool { return o.IsMachineOf(p.Name, f) }) {
+	return func(p node.PlanNode, f *node.Facts) bool {
+		if slices.ContainsFunc(ops, func(o *operation.Operation) bool { return o.IsMachineOf(p.Name, f) }) {
 			return true
 		}
 		if conf == nil {
@@ -110,10 +112,10 @@ func (l *looker) namedMatcher() isNode {
 }
 
 // namedNodes returns the nodes that the open operations and the configuration name.
-func (l *looker) namedNodes() []PlanNode {
-	var all []PlanNode
-	add := func(p PlanNode) {
-		if !slices.ContainsFunc(all, func(q PlanNode) bool { return q.Name == p.Name }) {
+func (l *looker) namedNodes() []node.PlanNode {
+	var all []node.PlanNode
+	add := func(p node.PlanNode) {
+		if !slices.ContainsFunc(all, func(q node.PlanNode) bool { return q.Name == p.Name }) {
 			all = append(all, p)
 		}
 	}
@@ -121,12 +123,12 @@ func (l *looker) namedNodes() []PlanNode {
 		for _, p := range o.Plan().Nodes {
 			// Try the name first. It may lead to the node from here, whatever it meant on the
 			// machine where the operation began.
-			add(PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...)})
+			add(node.PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...)})
 		}
 	}
 	if conf := node.ChooseReference(l.foundFacts()); conf != nil {
 		for _, n := range conf.Config().Nodes {
-			add(memberTarget(n))
+			add(view.MemberTarget(n))
 		}
 	}
 	return all
@@ -136,14 +138,14 @@ func (l *looker) namedNodes() []PlanNode {
 // corosync.conf at path is not just a distribution's default, or if an operation of
 // clusterctl is open on the machine.
 func IsMember(path string) bool {
-	if ops, err := filepath.Glob(filepath.Join(JournalDir, "op", "[0-9]*")); err == nil && len(ops) > 0 {
+	if ops, err := filepath.Glob(filepath.Join(node.JournalDir, "op", "[0-9]*")); err == nil && len(ops) > 0 {
 		return true
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return false
 	}
-	c := ConfFile{FileState: FileState{Exists: true}, Bytes: text}
+	c := node.ConfFile{FileState: node.FileState{Exists: true}, Bytes: text}
 	c.File, c.Err = corosyncconf.Parse(path, text)
 	return !c.IsDefault()
 }

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
 
@@ -34,7 +35,7 @@ func Here(ctx context.Context, names ...string) *corosyncconf.Machine {
 		KeySize:   keySize,
 		EnterDir:  enterDir,
 		AppendTo:  appendTo,
-		UserFiles: userFiles(filepath.Join(filepath.Dir(ConfPath), "uidgid.d")),
+		UserFiles: userFiles(filepath.Join(filepath.Dir(node.ConfPath), "uidgid.d")),
 		User:      func(name string) bool { return hasAccount(ctx, "passwd", name) },
 		Group:     func(name string) bool { return hasAccount(ctx, "group", name) },
 	}
@@ -58,7 +59,7 @@ func IsPVE() bool {
 // InPVE tells whether a file is in Proxmox VE's cluster file system.
 func InPVE(path string) bool {
 	path, err := filepath.Abs(path)
-	return err == nil && strings.HasPrefix(path, filepath.Dir(PVEConfPath)+"/")
+	return err == nil && strings.HasPrefix(path, filepath.Dir(node.PVEConfPath)+"/")
 }
 
 var versionLine = regexp.MustCompile(`version '(\d+)\.(\d+)\.(\d+)`)

@@ -7,34 +7,23 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
 )
 
-// lookFrom finds the cluster of n1.
-func lookFrom(t *testing.T, connect func(context.Context, cluster.PlanNode) (cluster.Node, error)) *cluster.View {
-	t.Helper()
-	c := &cluster.Connector{Connect: connect}
-	v, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cluster.CloseAll(nodes)
-	return v
-}
-
 func TestTheNextAddressIsTriedWhenANameLeadsToAnotherCluster(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").Astray(false)
-	n2 := lookFrom(t, w.admin.Connect).Nodes[1]
+	n2 := clustertest.LookFrom(t, w.Admin.Connect).Nodes[1]
 	if n2.Facts == nil || n2.Facts.Machine != "machine-n2" {
 		t.Errorf("n2 is %+v, error %v", n2.Facts, n2.Err)
 	}
 }
 
 func TestAMachineOfAnotherClusterIsNotStopped(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").Astray(true)
-	v := lookFrom(t, w.admin.Connect)
+	v := clustertest.LookFrom(t, w.Admin.Connect)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 	ps := cluster.ProblemsOf(err)
 	if len(ps) != 1 || ps[0].Code != cluster.CodeNotTheNode || !strings.Contains(ps[0].Message, "root@n2 leads to n2, of cluster east") {
@@ -84,9 +73,9 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		{"the same address in another cluster", false, []func(*cluster.Facts){renamed, otherKey}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := running(t, 3, 3, nil)
-			v := lookFrom(t, func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
-				n, err := w.admin.Connect(ctx, p)
+			w := clustertest.Running(t, 3, 3, nil)
+			v := clustertest.LookFrom(t, func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+				n, err := w.Admin.Connect(ctx, p)
 				if err != nil || p.Name != "n2" {
 					return n, err
 				}
@@ -104,22 +93,22 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 }
 
 func TestUndoFromElsewhereDoesNotTouchAnotherCluster(t *testing.T) {
-	w := running(t, 3, 3, nil)
-	v := lookFrom(t, w.admin.Connect)
+	w := clustertest.Running(t, 3, 3, nil)
+	v := clustertest.LookFrom(t, w.Admin.Connect)
 	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.Trouble = func(what string) { t.Error(what) }
 	w.Machine("n3").MissEnd = true // so that the operation stays open
-	first := w.nodes()
-	if err := w.executor().Run(t.Context(), p, first); err != nil {
+	first := w.Nodes()
+	if err := w.Executor().Run(t.Context(), p, first); err != nil {
 		t.Fatal(err)
 	}
 	cluster.CloseAll(first)
 	w.Machine("n3").MissEnd = false
 	w.Machine("n2").Astray(true)
-	c := &cluster.Connector{Connect: w.Admin(2).Connect}
+	c := &cluster.Connector{Connect: w.World.Admin(2).Connect}
 	ops, nodes, _, err := c.FindOperations(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
 	if err != nil || len(ops) != 1 || nodes["n2"] != nil {
 		t.Fatalf("operations %v, nodes %v, error %v", ops, nodes, err)
@@ -131,12 +120,12 @@ func TestUndoFromElsewhereDoesNotTouchAnotherCluster(t *testing.T) {
 }
 
 func TestANameThatLeadsToAnotherMemberIsNotMixedUp(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	c := &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
 		if len(p.Addresses) > 0 && p.Addresses[0] == "n2" {
 			p.Name = "n1"
 		}
-		return w.admin.Connect(ctx, p)
+		return w.Admin.Connect(ctx, p)
 	}}
 	_, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n2", Addresses: []string{"n2"}}})
 	if err != nil {
@@ -154,10 +143,10 @@ func TestANameThatLeadsToAnotherMemberIsNotMixedUp(t *testing.T) {
 }
 
 func TestTheOnlySeedIsNoStranger(t *testing.T) {
-	w := running(t, 1, 1, nil)
+	w := clustertest.Running(t, 1, 1, nil)
 	w.Machine("n1").SetFile(cluster.KeyPath, "")
 	w.Machine("n1").SetFile(cluster.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n\ttransport: udp\n\tinterface {\n\t\tringnumber: 0\n\t\tbindnetaddr: 10.0.0.0\n\t}\n}\n")
-	c := &cluster.Connector{Connect: w.admin.Connect}
+	c := &cluster.Connector{Connect: w.Admin.Connect}
 	v, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1"}}) // this machine
 	if err != nil {
 		t.Fatal(err)
@@ -169,9 +158,9 @@ func TestTheOnlySeedIsNoStranger(t *testing.T) {
 }
 
 func TestAKnownClusterMayBeRenamedButNotReplaced(t *testing.T) {
-	w := running(t, 2, 2, nil)
+	w := clustertest.Running(t, 2, 2, nil)
 	for name, renamed := range map[string]bool{"n2": true, "n7": false} {
-		c := &cluster.Connector{Connect: w.admin.Connect, Cluster: "west"}
+		c := &cluster.Connector{Connect: w.Admin.Connect, Cluster: "west"}
 		_, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}, {Name: name, Addresses: []string{name}}})
 		cluster.CloseAll(nodes)
 		if (err == nil) != renamed {
@@ -181,11 +170,11 @@ func TestAKnownClusterMayBeRenamedButNotReplaced(t *testing.T) {
 }
 
 func TestAKnownClusterWithoutANameMayHaveLostANode(t *testing.T) {
-	w := running(t, 2, 2, nil)
+	w := clustertest.Running(t, 2, 2, nil)
 	for _, name := range []string{"n1", "n2"} {
 		w.Machine(name).SetFile(cluster.ConfPath, strings.Replace(w.Machine(name).Files()[cluster.ConfPath], "cluster_name: prod", "", 1))
 	}
-	c := &cluster.Connector{Connect: w.admin.Connect, Cluster: "prod"}
+	c := &cluster.Connector{Connect: w.Admin.Connect, Cluster: "prod"}
 	v, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}, {Name: "n7", Addresses: []string{"n7"}}})
 	if err != nil {
 		t.Fatal(err)
@@ -197,13 +186,13 @@ func TestAKnownClusterWithoutANameMayHaveLostANode(t *testing.T) {
 }
 
 // interrupted leaves an operation of n1 to n3 open, which only some of them have.
-func interrupted(t *testing.T, w *world, with ...string) {
+func interrupted(t *testing.T, w *clustertest.World, with ...string) {
 	t.Helper()
-	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, lookFrom(t, w.admin.Connect))
+	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, clustertest.LookFrom(t, w.Admin.Connect))
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes := w.nodes()
+	nodes := w.Nodes()
 	defer cluster.CloseAll(nodes)
 	entry := cluster.Entry{Schema: 1, ID: "20261218T000000-0001", User: "root", Host: "admin", Plan: p}
 	for _, name := range with {
@@ -218,10 +207,10 @@ func interrupted(t *testing.T, w *world, with ...string) {
 }
 
 func TestClonedMachinesAreToldApartByTheirNames(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	clone := func(f *cluster.Facts) { f.Machine = "clone" }
 	connect := func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
-		n, err := w.admin.Connect(ctx, p)
+		n, err := w.Admin.Connect(ctx, p)
 		if err != nil {
 			return nil, err
 		}
@@ -240,15 +229,15 @@ func TestClonedMachinesAreToldApartByTheirNames(t *testing.T) {
 }
 
 func TestOneNodeAloneDoesNotDecideWhatIsResumed(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	interrupted(t, w, "n3")
-	c := &cluster.Connector{Connect: w.admin.Connect}
+	c := &cluster.Connector{Connect: w.Admin.Connect}
 	ops, nodes, _, err := c.FindOperations(t.Context(), []cluster.PlanNode{{Name: "n3", Addresses: []string{"n3"}}})
 	if err != nil || len(ops) != 1 {
 		t.Fatal(ops, err)
 	}
 	defer cluster.CloseAll(nodes)
-	err = w.executor().Resume(t.Context(), ops[0], nodes)
+	err = w.Executor().Resume(t.Context(), ops[0], nodes)
 	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, "clusterctl op undo") || !w.Machine("n2").Active("corosync") {
 		t.Errorf("got %v; corosync on n2 runs: %v", err, w.Machine("n2").Active("corosync"))
 	}

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/netcheck"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -43,8 +45,8 @@ func (i Invitation) dir() string { return path.Join(invitationsDir, i.ID) }
 var inviteScript = node.Script("invite.sh")
 
 // runInvite calls a function of script/invite.sh on a node.
-func runInvite(ctx context.Context, n Node, stdin []byte, args ...string) (string, error) {
-	shell, ok := n.(scriptRunner)
+func runInvite(ctx context.Context, n node.Node, stdin []byte, args ...string) (string, error) {
+	shell, ok := n.(netcheck.ScriptRunner)
 	if !ok {
 		return "", errors.New("it has no shell")
 	}
@@ -67,7 +69,7 @@ var hostKeyLine = regexp.MustCompile(`(?m)^([a-z0-9@.-]+) [A-Za-z0-9+/=]+`)
 
 // readLogin asks a member how others log in there. It prefers an Ed25519 host key, which is
 // short.
-func readLogin(ctx context.Context, member ViewNode, n Node) (login, error) {
+func readLogin(ctx context.Context, member ViewNode, n node.Node) (login, error) {
 	out, err := runInvite(ctx, n, nil, "login")
 	if err != nil {
 		return login{}, err
@@ -94,7 +96,7 @@ func (l login) alias() string { return fmt.Sprintf("node-%d", l.member.Conf.ID) 
 // Invite makes an invitation to the cluster of the seeds, and returns the line that joins
 // the new machine. All members must answer. p is the clusterctl that the host runs then.
 // With dryRun it only looks whether the members could do it.
-func (c *Client) Invite(ctx context.Context, seeds []PlanNode, inv *Invitation, p *Program, dryRun bool) (line string, err error) {
+func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *Program, dryRun bool) (line string, err error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {
@@ -102,7 +104,7 @@ func (c *Client) Invite(ctx context.Context, seeds []PlanNode, inv *Invitation, 
 	}
 	defer func() { CloseAll(nodes) }()
 	inv.ID, inv.Cluster = strings.ToLower(rand.Text()[:10]), t.View.Conf.Config().Totem.ClusterName
-	host, others, err := logins(ctx, t.View, nodes)
+	host, others, err := logins(ctx, t.View.inner(), nodes)
 	if err != nil {
 		return "", err
 	}
@@ -110,35 +112,35 @@ func (c *Client) Invite(ctx context.Context, seeds []PlanNode, inv *Invitation, 
 	if dryRun {
 		return "", nil
 	}
-	end := c.start("prepare " + problem.AndList(t.View.names()))
+	end := c.start("prepare " + problem.AndList(t.View.inner().Names()))
 	line, err = inv.begin(ctx, host, others, nodes, p)
 	end(err)
 	if err != nil {
-		return "", node.JoinErrors(err, c.endInvitation(context.WithoutCancel(ctx), inv, t.View))
+		return "", node.JoinErrors(err, c.endInvitation(context.WithoutCancel(ctx), inv, t.View.inner()))
 	}
 	return line, nil
 }
 
 // logins returns how others log in to the members: the host, which is the first member that
 // was named, and the others. Each member must let root log in.
-func logins(ctx context.Context, v *View, nodes map[string]Node) (host login, others []login, err error) {
-	var ps Problems
+func logins(ctx context.Context, v *view.View, nodes map[string]node.Node) (host login, others []login, err error) {
+	var ps problem.Problems
 	for _, n := range v.Nodes {
 		if n.Conf == nil {
 			continue
 		}
 		if n.Facts == nil {
-			ps = append(ps, NodeProblem(n.Name, n.Err))
+			ps = append(ps, view.NodeProblem(n.Name, n.Err))
 			continue
 		}
 		if n.Facts.PVE != nil {
-			ps.Add(CodeLogin, n.Name, problem.ToolCommand("join")+" on the new machine does the same", "invitations are not for Proxmox VE, where all members share one authorized_keys")
+			ps.Add(problem.CodeLogin, n.Name, problem.ToolCommand("join")+" on the new machine does the same", "invitations are not for Proxmox VE, where all members share one authorized_keys")
 			continue
 		}
 		l, err := readLogin(ctx, n, nodes[n.Name])
 		switch {
 		case err != nil:
-			ps.Add(CodeLogin, n.Name, "add the machine from your own: "+problem.ToolCommand("add"), "%v", err)
+			ps.Add(problem.CodeLogin, n.Name, "add the machine from your own: "+problem.ToolCommand("add"), "%v", err)
 		case n.Asked && host.port == 0:
 			host = l
 		default:
@@ -152,7 +154,7 @@ func logins(ctx context.Context, v *View, nodes map[string]Node) (host login, ot
 }
 
 // begin gives the members what the invitation needs, and returns the line.
-func (i *Invitation) begin(ctx context.Context, host login, others []login, nodes map[string]Node, p *Program) (string, error) {
+func (i *Invitation) begin(ctx context.Context, host login, others []login, nodes map[string]node.Node, p *Program) (string, error) {
 	forHost, err := ssh.NewKeyPair()
 	if err != nil {
 		return "", err
@@ -191,7 +193,7 @@ func (i *Invitation) begin(ctx context.Context, host login, others []login, node
 }
 
 // equip gives the host what it needs to add a machine.
-func (i *Invitation) equip(ctx context.Context, host Node, others []login, key ssh.KeyPair, p *Program, until string) error {
+func (i *Invitation) equip(ctx context.Context, host node.Node, others []login, key ssh.KeyPair, p *Program, until string) error {
 	config, known, err := i.waysTo(others)
 	if err != nil {
 		return err
@@ -217,7 +219,7 @@ func (i *Invitation) equip(ctx context.Context, host Node, others []login, key s
 }
 
 // checkHost checks that the host can run clusterctl, and logs in to all members with its key.
-func (i *Invitation) checkHost(ctx context.Context, host Node) error {
+func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 	var s Status
 	out, err := runInvite(ctx, host, nil, "try", i.ID)
 	if err == nil {
@@ -226,22 +228,22 @@ func (i *Invitation) checkHost(ctx context.Context, host Node) error {
 	if err != nil {
 		return node.WrapError(i.Host, fmt.Errorf("look at the cluster from there: %w", err))
 	}
-	var ps Problems
+	var ps problem.Problems
 	for _, n := range s.Nodes {
 		if !n.Reachable {
-			ps.Add(CodeLogin, n.Name, "look at what sshd and the firewall there let in, or add the machine from your own: "+problem.ToolCommand("add"), "%s cannot log in there as root", i.Host)
+			ps.Add(problem.CodeLogin, n.Name, "look at what sshd and the firewall there let in, or add the machine from your own: "+problem.ToolCommand("add"), "%s cannot log in there as root", i.Host)
 		}
 	}
 	return asError(ps)
 }
 
 // copyProgram copies clusterctl to the host.
-func (i *Invitation) copyProgram(ctx context.Context, host Node, p *Program) error {
-	packed, platform, err := packProgram(p)
+func (i *Invitation) copyProgram(ctx context.Context, host node.Node, p *Program) error {
+	packed, platform, err := netcheck.PackProgram(p)
 	if err != nil {
 		return err
 	}
-	session, err := host.(scriptRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, strconv.Itoa(len(packed)))
+	session, err := host.(netcheck.ScriptRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, strconv.Itoa(len(packed)))
 	if err != nil {
 		return err
 	}
@@ -260,7 +262,7 @@ func (i *Invitation) copyProgram(ctx context.Context, host Node, p *Program) err
 func (i *Invitation) waysTo(others []login) (config, known string, err error) {
 	for _, l := range others {
 		known += l.alias() + " " + l.hostKey + "\n"
-		for _, address := range memberTarget(*l.member.Conf).Addresses {
+		for _, address := range view.MemberTarget(*l.member.Conf).Addresses {
 			block, err := ssh.Endpoint{
 				HostName: address, User: "root", Port: l.port, HostKeyAlias: l.alias(),
 				IdentityFiles: []string{i.dir() + "/key"}, IdentitiesOnly: true,
@@ -296,8 +298,8 @@ func (i *Invitation) line(host login, key ssh.KeyPair) string {
 
 // endInvitation removes an invitation from the members. It connects to them anew. A member that
 // does not answer removes it in time.
-func (c *Client) endInvitation(ctx context.Context, i *Invitation, v *View) error {
-	var members []PlanNode
+func (c *Client) endInvitation(ctx context.Context, i *Invitation, v *view.View) error {
+	var members []node.PlanNode
 	for _, n := range v.Nodes {
 		members = append(members, n.Reach)
 	}
@@ -307,7 +309,7 @@ func (c *Client) endInvitation(ctx context.Context, i *Invitation, v *View) erro
 }
 
 // end removes the invitation from nodes, from its host last.
-func (i *Invitation) end(ctx context.Context, nodes map[string]Node) error {
+func (i *Invitation) end(ctx context.Context, nodes map[string]node.Node) error {
 	endOn := func(name string) error {
 		_, err := runInvite(ctx, nodes[name], nil, "end", i.ID)
 		return node.WrapError(name, err)
@@ -322,7 +324,7 @@ func (i *Invitation) end(ctx context.Context, nodes map[string]Node) error {
 
 // Invitations returns the invitations to the cluster of the seeds that are open, for a node as
 // it was named to Invite, or all if node is "". With end, it ends them.
-func (c *Client) Invitations(ctx context.Context, seeds []PlanNode, forNode string, end bool) ([]Invitation, error) {
+func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode string, end bool) ([]Invitation, error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {

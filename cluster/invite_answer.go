@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -23,7 +24,7 @@ const guestAddress = "(the new machine)"
 // Answer runs on the host of an invitation. It adds the machine at the other end of in and out,
 // where the line was pasted, to the cluster of the seeds. That machine carries out commands and
 // gives none. If it has joined, the invitation ends. Execute must be set.
-func (c *Client) Answer(ctx context.Context, seeds []PlanNode, id string, in io.ReadCloser, out io.WriteCloser) (*Task, error) {
+func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, in io.ReadCloser, out io.WriteCloser) (*Task, error) {
 	inv, release, err := claim(id)
 	if err != nil {
 		return &Task{}, err
@@ -32,7 +33,7 @@ func (c *Client) Answer(ctx context.Context, seeds []PlanNode, id string, in io.
 	if err != nil || !t.Done {
 		return t, node.JoinErrors(err, release())
 	}
-	return t, c.endInvitation(ctx, inv, t.View)
+	return t, c.endInvitation(ctx, inv, t.View.inner())
 }
 
 // claim takes an invitation, so that only one machine at a time uses it. release gives it back.
@@ -40,8 +41,8 @@ func claim(id string) (_ *Invitation, release func() error, err error) {
 	free := filepath.Join(invitationsDir, filepath.Base(id), "invitation")
 	taken := free + ".taken"
 	if err := os.Rename(free, taken); errors.Is(err, fs.ErrNotExist) {
-		var ps Problems
-		ps.Add(CodeHeld, "", "if that one has not joined, make another line: "+problem.ToolCommand("invite"), "another machine joins with this line")
+		var ps problem.Problems
+		ps.Add(problem.CodeHeld, "", "if that one has not joined, make another line: "+problem.ToolCommand("invite"), "another machine joins with this line")
 		return nil, nil, ps
 	} else if err != nil {
 		return nil, nil, fmt.Errorf("take the invitation: %w", err)
@@ -59,7 +60,7 @@ func claim(id string) (_ *Invitation, release func() error, err error) {
 }
 
 // addGuest adds the machine at the other end of in and out.
-func (c *Client) addGuest(ctx context.Context, seeds []PlanNode, inv *Invitation, in io.ReadCloser, out io.WriteCloser) (*Task, error) {
+func (c *Client) addGuest(ctx context.Context, seeds []node.PlanNode, inv *Invitation, in io.ReadCloser, out io.WriteCloser) (*Task, error) {
 	if _, err := fmt.Fprintln(out, inv.ID); err != nil { // what was printed before it, by a shell's profile, is ignored
 		return &Task{}, err
 	}
@@ -76,7 +77,7 @@ func (c *Client) addGuest(ctx context.Context, seeds []PlanNode, inv *Invitation
 
 	members := c.Connector
 	conn := &Connector{Dialer: members.Dialer, Hostname: members.Hostname}
-	conn.Connect = func(ctx context.Context, n PlanNode) (Node, error) {
+	conn.Connect = func(ctx context.Context, n node.PlanNode) (node.Node, error) {
 		if slices.Contains(n.Addresses, guestAddress) {
 			return node.NewShellNode(n.Name, "", host, shell, &conn.answers), nil
 		}
@@ -85,7 +86,7 @@ func (c *Client) addGuest(ctx context.Context, seeds []PlanNode, inv *Invitation
 	with := *c
 	with.Connector = conn
 	with.PrepareFirst = inv.Prepare
-	with.Execute = func(ctx context.Context, p *Plan, nodes map[string]Node) error {
+	with.Execute = func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := inv.checkGuest(p); err != nil {
 			return err
 		}
@@ -96,20 +97,20 @@ func (c *Client) addGuest(ctx context.Context, seeds []PlanNode, inv *Invitation
 
 // checkGuest refuses a plan if the invitation is not for the machine that it adds. It takes
 // guestAddress out of the plan, which other machines will read in the journal.
-func (i *Invitation) checkGuest(p *Plan) error {
-	var ps Problems
+func (i *Invitation) checkGuest(p *node.Plan) error {
+	var ps problem.Problems
 	for j := range p.Nodes {
 		n := &p.Nodes[j]
 		if !slices.Contains(n.Addresses, guestAddress) {
 			continue
 		}
 		n.Addresses = node.WithoutAddress(n.Addresses, guestAddress)
-		isListed := slices.ContainsFunc(p.Notes, func(note Problem) bool { return note.Code == CodeReinstalled })
+		isListed := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeReinstalled })
 		switch {
-		case !isNodeName(n.Name):
-			ps.Add(CodeBadName, "", "give it another name: hostnamectl set-hostname NAME", "%q is not a node name", n.Name)
+		case !machine.IsNodeName(n.Name):
+			ps.Add(problem.CodeBadName, "", "give it another name: hostnamectl set-hostname NAME", "%q is not a node name", n.Name)
 		case i.Node == "" && isListed:
-			ps.Add(CodeExists, n.Name, "invite it by its name: "+problem.ToolCommand("invite", n.Name), "it is in the cluster already, and this line is for a machine that is not")
+			ps.Add(problem.CodeExists, n.Name, "invite it by its name: "+problem.ToolCommand("invite", n.Name), "it is in the cluster already, and this line is for a machine that is not")
 		}
 	}
 	return asError(ps)
@@ -126,7 +127,7 @@ func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (NodeSpec,
 		}
 		arg, _, _ = strings.Cut(strings.TrimSpace(string(r.Stdout)), ",")
 	}
-	spec, ps := ParseNode(arg)
+	spec, ps := machine.ParseNode(arg)
 	spec.SSH = guestAddress
 	spec.AddressOption = problem.ToolCommand("invite", spec.Name+",linkN=ADDR")
 	return spec, asError(ps)

@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -12,21 +15,21 @@ import (
 // compared with another cluster, which is about to take the name or has it already.
 type Known struct {
 	Name   string
-	Nodes  []string // its nodes, except those that share an address with a node of the other cluster
-	Facts  []*Facts // the facts of those Nodes that answer
-	Shared bool     // some of its nodes share an address with a node of the other cluster
+	Nodes  []string      // its nodes, except those that share an address with a node of the other cluster
+	Facts  []*node.Facts // the facts of those Nodes that answer
+	Shared bool          // some of its nodes share an address with a node of the other cluster
 }
 
 // Known reads the facts of the nodes in k, and returns k with them.
 func (c *Connector) Known(ctx context.Context, k Known) Known {
-	targets := make([]PlanNode, len(k.Nodes))
+	targets := make([]node.PlanNode, len(k.Nodes))
 	for i, name := range k.Nodes {
-		targets[i] = PlanNode{Name: name, Addresses: []string{name}}
+		targets[i] = node.PlanNode{Name: name, Addresses: []string{name}}
 	}
 	nodes, _ := c.All(ctx, targets) // those that do not answer are missing in Facts
 	defer CloseAll(nodes)
 	facts, _ := AllFacts(ctx, nodes, slices.Sorted(maps.Keys(nodes)), nil)
-	k.Facts = slices.DeleteFunc(facts, func(f *Facts) bool { return f == nil })
+	k.Facts = slices.DeleteFunc(facts, func(f *node.Facts) bool { return f == nil })
 	return k
 }
 
@@ -36,12 +39,12 @@ func (c *Connector) Known(ctx context.Context, k Known) Known {
 //
 // With isNew, the machines are about to become a new cluster. It may take the name
 // only if no other machine is still in the known cluster.
-func (k Known) OtherThan(facts []*Facts, isNew bool) string {
+func (k Known) OtherThan(facts []*node.Facts, isNew bool) string {
 	var still []string
 	shared := k.Shared
 	for _, f := range k.Facts {
 		switch {
-		case slices.ContainsFunc(facts, func(g *Facts) bool { return isSameMachine(g, f) }):
+		case slices.ContainsFunc(facts, func(g *node.Facts) bool { return view.IsSameMachine(g, f) }):
 			shared = true
 		case f.Conf.IsOfCluster() && f.Conf.ParsedConfig().Totem.ClusterName == k.Name:
 			still = append(still, f.Node)
@@ -51,12 +54,12 @@ func (k Known) OtherThan(facts []*Facts, isNew bool) string {
 	case shared && !isNew:
 		return ""
 	case len(still) > 0:
-		return problem.AndList(still) + " " + singularOrPlural(len(still), "is", "are") + " still in it"
+		return problem.AndList(still) + " " + phrase.SingularOrPlural(len(still), "is", "are") + " still in it"
 	case shared || len(k.Facts) == len(k.Nodes):
 		return ""
 	}
 	silent := slices.DeleteFunc(slices.Clone(k.Nodes), func(name string) bool {
-		return slices.ContainsFunc(k.Facts, func(f *Facts) bool { return f.Node == name })
+		return slices.ContainsFunc(k.Facts, func(f *node.Facts) bool { return f.Node == name })
 	})
-	return problem.AndList(silent) + " " + singularOrPlural(len(silent), "does", "do") + " not answer"
+	return problem.AndList(silent) + " " + phrase.SingularOrPlural(len(silent), "does", "do") + " not answer"
 }

@@ -3,7 +3,9 @@ package cluster
 import (
 	"strings"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // OwnNames gives nodes the names that the machines have for themselves (uname
@@ -13,14 +15,14 @@ import (
 //
 // The facts are those of the specs, in that order. nodes has the nodes by name.
 // v is nil for a new cluster.
-func OwnNames(specs []NodeSpec, facts []*Facts, nodes map[string]Node, v *View) Problems {
-	var ps Problems
+func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node, v *View) problem.Problems {
+	var ps problem.Problems
 	typed := map[string]string{} // the typed names, by own name
 	for i := range specs {
 		from, f := specs[i].Name, facts[i]
-		name := ownName(f, from, v)
+		name := ownName(f, from, v.inner())
 		if other, twice := typed[name]; twice {
-			ps.Add(CodeDuplicate, from, "name each node once", "it is the same node as %s", other)
+			ps.Add(problem.CodeDuplicate, from, "name each node once", "it is the same node as %s", other)
 			continue
 		}
 		typed[name] = from
@@ -43,12 +45,12 @@ func OwnNames(specs []NodeSpec, facts []*Facts, nodes map[string]Node, v *View) 
 
 // ownName returns the name that a machine gets in corosync.conf. Proxmox VE
 // uses the first label of the host name (pmxcfs.c, main).
-func ownName(f *Facts, typed string, v *View) string {
+func ownName(f *node.Facts, typed string, v *view.View) string {
 	if !node.IsHostname(f.Hostname, typed) {
 		return typed
 	}
 	if v != nil {
-		if n := v.listedEntry(f); n != nil {
+		if n := v.ListedEntry(f); n != nil {
 			return n.Label()
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/internal/netcheck"
+	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
 
@@ -26,8 +28,8 @@ type Pool struct {
 }
 
 type poolNode struct {
-	node   Node  // nil: not connected, or in use
-	err    error // why it could not be connected
+	node   node.Node // nil: not connected, or in use
+	err    error     // why it could not be connected
 	trying bool
 	pause  time.Duration // time from one attempt to the next
 	next   time.Time     // no attempt before this time
@@ -35,7 +37,7 @@ type poolNode struct {
 
 // noteTry records the result of an attempt to connect, and when the next one may
 // begin.
-func (k *poolNode) noteTry(node Node, err error) {
+func (k *poolNode) noteTry(node node.Node, err error) {
 	k.node, k.err = node, err
 	least, most := retryPause(err)
 	k.pause = min(max(least, 2*k.pause), most)
@@ -66,7 +68,7 @@ func NewPool(ctx context.Context, c *Connector, wait time.Duration) *Pool {
 }
 
 // Connect returns a connected node. Close on that node returns it to the pool.
-func (p *Pool) Connect(ctx context.Context, n PlanNode) (Node, error) {
+func (p *Pool) Connect(ctx context.Context, n node.PlanNode) (node.Node, error) {
 	key := n.Name
 	if len(n.Addresses) > 0 {
 		key += " " + n.Addresses[0]
@@ -100,7 +102,7 @@ func (p *Pool) Connect(ctx context.Context, n PlanNode) (Node, error) {
 }
 
 // tryAgain connects in the background to a node that did not answer.
-func (p *Pool) tryAgain(known *poolNode, n PlanNode) {
+func (p *Pool) tryAgain(known *poolNode, n node.PlanNode) {
 	node, err := p.through.Node(p.ctx, n)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +128,7 @@ func (p *Pool) Close() {
 
 // pooled is a node of a pool that is in use.
 type pooled struct {
-	Node
+	node.Node
 	pool   *Pool
 	home   *poolNode
 	broken bool
@@ -134,20 +136,18 @@ type pooled struct {
 
 // Facts reads the facts of the node. If that fails, or takes longer than the pool
 // waits, the connection is not used again.
-func (n *pooled) Facts(ctx context.Context, names []string) (*Facts, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, n.pool.wait, errSlow)
+func (n *pooled) Facts(ctx context.Context, names []string) (*node.Facts, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, n.pool.wait, netcheck.ErrSlow)
 	defer cancel()
 	f, err := n.Node.Facts(ctx, names)
 	if err != nil {
 		n.broken = true
-		if errors.Is(context.Cause(ctx), errSlow) {
-			err = errSlow
+		if errors.Is(context.Cause(ctx), netcheck.ErrSlow) {
+			err = netcheck.ErrSlow
 		}
 	}
 	return f, err
 }
-
-var errSlow = errors.New("it does not answer in time")
 
 // Close returns the node to the pool.
 func (n *pooled) Close() error {

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 )
@@ -17,8 +19,8 @@ import (
 // bareMachine is a machine that may lack something to become a node, or the host of a
 // quorum device.
 type bareMachine struct {
-	node      Node
-	facts     *Facts
+	node      node.Node
+	facts     *node.Facts
 	equipment *node.Equipment
 	packages  []string     // what it needs
 	ports     []node.Ports // what others must reach there
@@ -30,14 +32,14 @@ type bareMachine struct {
 // Each stage is done on all machines at once, and the next one begins when all have done it.
 // So a machine that cannot download a package keeps the others as they are.
 type preparation struct {
-	nodes  map[string]Node
+	nodes  map[string]node.Node
 	stages [][]preparedStep
-	notes  Problems
+	notes  problem.Problems
 }
 
 // preparedStep is a step with what is changed on each machine, by name.
 type preparedStep struct {
-	Step
+	node.Step
 	changes map[string]node.Change
 	limit   time.Duration
 }
@@ -62,7 +64,7 @@ const (
 
 // planPreparation plans what the machines lack. The error, if any, is Problems.
 func planPreparation(machines []*bareMachine) (*preparation, error) {
-	p := &preparation{nodes: map[string]Node{}}
+	p := &preparation{nodes: map[string]node.Node{}}
 	for _, m := range machines {
 		p.nodes[m.facts.Node] = m.node
 		m.checkFit(&p.notes)
@@ -85,22 +87,22 @@ func planPreparation(machines []*bareMachine) (*preparation, error) {
 }
 
 // checkFit refuses a machine that cannot be prepared, and warns of what prepare does not change.
-func (m *bareMachine) checkFit(ps *Problems) {
+func (m *bareMachine) checkFit(ps *problem.Problems) {
 	name, e := m.facts.Node, m.equipment
-	checkLogin(ps, m.facts, name)
+	machine.CheckLogin(ps, m.facts, name)
 	if lacks := e.Lacks(m.packages); len(lacks) > 0 {
-		room := int64(minFree)
+		room := int64(machine.MinFree)
 		if slices.Contains(lacks, "corosync") {
 			room = corosyncSize
 			if m.facts.Conf.IsOfCluster() {
-				ps.Add(CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", ConfPath, ConfPath+".old"), "it still has the %s of an earlier cluster, with which corosync would start when it is installed", ConfPath)
+				ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"), "it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
 			}
 		}
-		checkRoom(ps, m.facts, name, room)
+		machine.CheckRoom(ps, m.facts, name, room)
 		if e.Distribution == nil {
-			ps.Add(CodeNotInstalled, name, "install "+problem.AndList(lacks)+" by hand", "prepare does not know how packages are installed on %s", m.facts.OS)
+			ps.Add(problem.CodeNotInstalled, name, "install "+problem.AndList(lacks)+" by hand", "prepare does not know how packages are installed on %s", m.facts.OS)
 		} else if what, command := e.MissingRepository(); what != "" {
-			ps.Add(CodePackages, name, "enable it there: "+command, "%s is in the %s, which is not enabled", problem.AndList(lacks), repositoryName(what))
+			ps.Add(problem.CodePackages, name, "enable it there: "+command, "%s is in the %s, which is not enabled", problem.AndList(lacks), repositoryName(what))
 		}
 	}
 	if !e.Synchronized {
@@ -108,11 +110,11 @@ func (m *bareMachine) checkFit(ps *Problems) {
 		if e.Distribution != nil {
 			remedy += ": " + e.Distribution.SynchronizeCommand()
 		}
-		ps.Warn(CodeClock, name, remedy, "its clock is not synchronized")
+		ps.Warn(problem.CodeClock, name, remedy, "its clock is not synchronized")
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
-			ps.Warn(CodeFirewall, name, f.OpeningFor(ports.From, ports.To, "").String(), "a packet filter blocks %s, and prepare does not know what loads its rules: %s", ports, f)
+			ps.Warn(problem.CodeFirewall, name, f.OpeningFor(ports.From, ports.To, "").String(), "a packet filter blocks %s, and prepare does not know what loads its rules: %s", ports, f)
 		}
 	}
 }
@@ -149,7 +151,7 @@ func (m *bareMachine) changes(id string) []node.Change {
 func addChange(stage []preparedStep, id, name string, c node.Change) []preparedStep {
 	i := slices.IndexFunc(stage, func(s preparedStep) bool { return s.What == c.What })
 	if i < 0 {
-		s := preparedStep{Step: Step{ID: id, What: c.What, Class: ClassPrepare, Stands: c.Stands}, changes: map[string]node.Change{}, limit: changeLimit}
+		s := preparedStep{Step: node.Step{ID: id, What: c.What, Class: node.ClassPrepare, Stands: c.Stands}, changes: map[string]node.Change{}, limit: changeLimit}
 		if id == stepDownload || id == stepInstall {
 			s.limit = packagesLimit
 		}
@@ -165,7 +167,7 @@ func (p *preparation) isNeeded() bool { return p != nil && len(p.stages) > 0 }
 
 // showIn returns the plan with the steps of the preparation before its own. That is for people
 // to read: an Executor cannot carry it out.
-func (p *preparation) showIn(plan *Plan) *Plan {
+func (p *preparation) showIn(plan *node.Plan) *node.Plan {
 	shown := *plan
 	shown.Steps = nil
 	for _, s := range slices.Concat(p.stages...) {
@@ -177,7 +179,7 @@ func (p *preparation) showIn(plan *Plan) *Plan {
 }
 
 // run prepares the machines. If it fails, it closes the ports that it has opened.
-func (p *preparation) run(ctx context.Context, report Reporter) error {
+func (p *preparation) run(ctx context.Context, report operation.Reporter) error {
 	for i, stage := range p.stages {
 		var names []string
 		for _, s := range stage {
@@ -203,14 +205,14 @@ func (p *preparation) run(ctx context.Context, report Reporter) error {
 }
 
 // do carries out the step on one machine.
-func (s *preparedStep) do(ctx context.Context, name string, n Node) error {
+func (s *preparedStep) do(ctx context.Context, name string, n node.Node) error {
 	c, ok := s.changes[name]
 	if !ok {
 		return nil
 	}
 	err := node.WrapStepError(name, s.What, node.PreparedMachineOf(n).RunCommands(ctx, c.Do, s.limit))
-	if failed, ok := errors.AsType[*NodeError](err); ok && s.limit == packagesLimit && failed.Code == CodeStep {
-		failed.Code, failed.Remedy = CodePackages, packageRemedy(failed.Err.Error())
+	if failed, ok := errors.AsType[*problem.NodeError](err); ok && s.limit == packagesLimit && failed.Code == problem.CodeStep {
+		failed.Code, failed.Remedy = problem.CodePackages, packageRemedy(failed.Err.Error())
 	}
 	return err
 }
@@ -240,7 +242,7 @@ func (p *preparation) undo(ctx context.Context, stages int, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), packagesLimit) // an installation that was interrupted goes on to its end
 	defer cancel()
 	stood := ""
-	var left Problems
+	var left problem.Problems
 	for _, s := range slices.Backward(slices.Concat(p.stages[:stages]...)) {
 		stood = cmp.Or(s.Stands, stood)
 		err := node.Each(s.Do.Nodes, func(name string) error {
@@ -249,15 +251,15 @@ func (p *preparation) undo(ctx context.Context, stages int, cause error) error {
 			}
 			return node.WrapStepError(name, "undo: "+s.What, node.PreparedMachineOf(p.nodes[name]).RunCommands(ctx, s.changes[name].Undo, s.limit))
 		})
-		for _, failed := range ProblemsOf(err) {
+		for _, failed := range problem.ProblemsOf(err) {
 			left.Add(problem.CodeNotRestored, failed.Node, "revert that step by hand there", "%s", failed.Message)
 		}
 	}
 	if len(left) > 0 {
-		return &UnfinishedOpError{Cause: cause, Undo: left, Stood: stood, NotRestored: true}
+		return &operation.UnfinishedOpError{Cause: cause, Undo: left, Stood: stood, NotRestored: true}
 	}
 	if stood == "" {
 		return cause
 	}
-	return &UndoneError{Cause: cause, Stood: stood}
+	return &operation.UndoneError{Cause: cause, Stood: stood}
 }

@@ -8,7 +8,10 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
@@ -23,7 +26,7 @@ type PrepareSpec struct {
 // the firewall that is active. What is there already is left as it is.
 func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 	t := &Task{}
-	end := c.start("connect to " + problem.NamesOrCount(NodeNames(s.Nodes)))
+	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names())
 	defer func() { CloseAll(m.nodes) }()
 	end(err)
@@ -38,12 +41,12 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 	if err != nil {
 		return t, err
 	}
-	var ps Problems
+	var ps problem.Problems
 	nodes := make([]corosyncconf.Node, len(machines))
 	for i, m := range machines {
 		nodes[i].Name = m.facts.Node
 		if m.equipment.HasFirewall() { // its addresses do not matter otherwise
-			nodes[i].Addrs = s.Nodes[i].pickAddresses(&ps, s.Links, m.facts, t.Facts)
+			nodes[i].Addrs = machine.PickAddresses(s.Nodes[i], &ps, s.Links, m.facts, t.Facts)
 		}
 		noteLeftovers(&ps, m.facts)
 	}
@@ -51,11 +54,11 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 		machines[i].ports = ringPorts(corosyncconf.Config{Nodes: nodes}, machines[i].facts)
 	}
 	p, err := planPreparation(machines)
-	if ps = append(ps, ProblemsOf(err)...); ps.Err() != nil {
+	if ps = append(ps, problem.ProblemsOf(err)...); ps.Err() != nil {
 		return t, ps.Err()
 	}
 	p.notes = append(p.notes, ps...)
-	t.Plan = p.showIn(&Plan{})
+	t.Plan = p.showIn(&node.Plan{})
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.isNeeded() {
 		return t, err
 	}
@@ -65,20 +68,20 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 }
 
 // noteLeftovers names what an earlier cluster has left on a machine.
-func noteLeftovers(ps *Problems, f *Facts) {
-	own, live := clusterOf(f)
+func noteLeftovers(ps *problem.Problems, f *node.Facts) {
+	own, live := planner.ClusterOf(f)
 	const remedy = "create and add refuse the machine, unless --force tells them to set the files aside"
 	switch {
 	case live > 0: // it is in use
 	case own != "" || f.Conf.IsOfCluster():
-		ps.Warn(CodeOtherCluster, f.Node, remedy, "it still has the %s of cluster %s", ConfPath, cmp.Or(own, "without a name"))
+		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "it still has the %s of cluster %s", node.ConfPath, cmp.Or(own, "without a name"))
 	case f.Key.Exists:
-		ps.Warn(CodeKeyExists, f.Node, remedy, "it still has a cluster's key, %s", KeyPath)
+		ps.Warn(problem.CodeKeyExists, f.Node, remedy, "it still has a cluster's key, %s", node.KeyPath)
 	}
 }
 
 // lookAtEquipment asks machines what they have, all at once. packages are what they need.
-func (c *Client) lookAtEquipment(ctx context.Context, facts []*Facts, nodes map[string]Node, packages ...string) ([]*bareMachine, error) {
+func (c *Client) lookAtEquipment(ctx context.Context, facts []*node.Facts, nodes map[string]node.Node, packages ...string) ([]*bareMachine, error) {
 	end := c.start("look at packages and firewalls")
 	machines := make([]*bareMachine, len(facts))
 	for i, f := range facts {
@@ -95,7 +98,7 @@ func (c *Client) lookAtEquipment(ctx context.Context, facts []*Facts, nodes map[
 // ringPorts returns the ports that the other nodes must reach on a machine. The network of a
 // link may have more nodes one day, and a link may be added. So the whole network may reach
 // the ports of all links.
-func ringPorts(conf corosyncconf.Config, f *Facts) []node.Ports {
+func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 	var all []node.Ports
 	add := func(network netip.Prefix, link int) {
 		from, to := node.PortsToOpen(node.LinkPort(conf, link))
@@ -126,14 +129,14 @@ func ringPorts(conf corosyncconf.Config, f *Facts) []node.Ports {
 }
 
 // plannedConf returns the corosync.conf that the plan ends with.
-func plannedConf(p *Plan) corosyncconf.Config {
+func plannedConf(p *node.Plan) corosyncconf.Config {
 	var conf corosyncconf.Config
 	for _, s := range p.Steps {
 		for _, op := range s.Do.Ops {
-			if op.Path != ConfPath || p.Blobs[op.Blob] == nil {
+			if op.Path != node.ConfPath || p.Blobs[op.Blob] == nil {
 				continue
 			}
-			if f, err := corosyncconf.Parse(ConfPath, p.Blobs[op.Blob]); err == nil {
+			if f, err := corosyncconf.Parse(node.ConfPath, p.Blobs[op.Blob]); err == nil {
 				conf = f.Config()
 			}
 		}
@@ -144,7 +147,7 @@ func plannedConf(p *Plan) corosyncconf.Config {
 // carryOutOn makes the plan by which machines become nodes, and carries it out. With
 // PrepareFirst, the machines are prepared before that. The plan that is approved is then a
 // forecast. It is made again when the machines are ready.
-func (c *Client) carryOutOn(ctx context.Context, t *Task, hosts []string, nodes map[string]Node, makePlan func([]*Facts) (*Plan, error)) (err error) {
+func (c *Client) carryOutOn(ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error)) (err error) {
 	var p *preparation
 	if c.PrepareFirst {
 		p, err = c.forecast(ctx, t, nodes, makePlan)
@@ -184,7 +187,7 @@ func (c *Client) carryOutOn(ctx context.Context, t *Task, hosts []string, nodes 
 }
 
 // forecast plans how machines are prepared, and what comes after that.
-func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]Node, makePlan func([]*Facts) (*Plan, error)) (*preparation, error) {
+func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error)) (*preparation, error) {
 	machines, err := c.lookAtEquipment(ctx, t.Facts, nodes, "corosync")
 	if err != nil {
 		return nil, err
@@ -192,7 +195,7 @@ func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]Node, m
 	if _, err := planPreparation(machines); err != nil { // there is nothing to forecast
 		return nil, err
 	}
-	facts := make([]*Facts, len(machines))
+	facts := make([]*node.Facts, len(machines))
 	for i, m := range machines {
 		facts[i] = m.equipment.Forecast(m.facts, m.packages)
 	}
@@ -209,7 +212,7 @@ func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]Node, m
 // carryOutPrepared carries out a plan if it is approved, after the machines were prepared for
 // it. planAgain makes the plan from what the machines are then. If the plan fails, the ports
 // are closed again, unless someone still has to finish or undo it.
-func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, nodes map[string]Node, planAgain func() error) error {
+func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, nodes map[string]node.Node, planAgain func() error) error {
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
@@ -226,7 +229,7 @@ func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, 
 		t.Plan.Command = command
 		err = c.execute(ctx, t, nodes)
 	}
-	if _, isOpen := errors.AsType[*UnfinishedOpError](err); err == nil || isOpen {
+	if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); err == nil || isOpen {
 		return err
 	}
 	return c.runChange(func() error { return p.undo(ctx, len(p.stages), err) })

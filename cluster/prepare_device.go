@@ -5,14 +5,18 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 )
 
 // AddDevice gives the cluster of the seeds a quorum device. With PrepareFirst, its programs
 // are installed on the nodes and on the arbiter, and the arbiter's port is opened.
-func (c *Client) AddDevice(ctx context.Context, seeds []PlanNode, s DeviceSpec) (*Task, error) {
+func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceSpec) (*Task, error) {
 	if !c.PrepareFirst {
-		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]Node) (*Plan, error) {
+		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 			return c.Connector.PlanDevice(ctx, s, v, nodes)
 		})
 	}
@@ -31,7 +35,7 @@ func (c *Client) AddDevice(ctx context.Context, seeds []PlanNode, s DeviceSpec) 
 	if err != nil {
 		return t, node.WrapError(s.Host.Name, err)
 	}
-	machines, err := c.lookAtDeviceMachines(ctx, t.View, arbiter, nodes, host)
+	machines, err := c.lookAtDeviceMachines(ctx, t.View.inner(), arbiter, nodes, host)
 	if err != nil {
 		return t, err
 	}
@@ -39,15 +43,15 @@ func (c *Client) AddDevice(ctx context.Context, seeds []PlanNode, s DeviceSpec) 
 	if err != nil {
 		return t, err
 	}
-	seen := lookAtMembers(ctx, t.View, nodes, s.Address, qnetdPort(t.View))
+	seen := lookAtMembers(ctx, t.View.inner(), nodes, s.Address, planner.QnetdPort(t.View.inner()))
 	if p.isNeeded() { // the plan is a forecast, as in carryOutOn
 		arbiter.Installed = true
 		for _, m := range seen {
 			m.Reached = true
 		}
 	}
-	t.View.forecast(machines)
-	if t.Plan, err = PlanDevice(s, t.View, arbiter, seen); err != nil {
+	forecast(t.View.inner(), machines)
+	if t.Plan, err = planner.AddDevice(s, t.View.inner(), arbiter, seen); err != nil {
 		return t, err
 	}
 	if !p.isNeeded() {
@@ -61,18 +65,18 @@ func (c *Client) AddDevice(ctx context.Context, seeds []PlanNode, s DeviceSpec) 
 }
 
 // lookAtDeviceMachines asks the nodes and the arbiter what they have for a quorum device.
-func (c *Client) lookAtDeviceMachines(ctx context.Context, v *View, arbiter *Arbiter, nodes map[string]Node, host Node) ([]*bareMachine, error) {
-	var members []*Facts
+func (c *Client) lookAtDeviceMachines(ctx context.Context, v *view.View, arbiter *node.Arbiter, nodes map[string]node.Node, host node.Node) ([]*bareMachine, error) {
+	var members []*node.Facts
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil {
 			members = append(members, n.Facts)
 		}
 	}
-	machines, err := c.lookAtEquipment(ctx, members, nodes, qdeviceUnit)
+	machines, err := c.lookAtEquipment(ctx, members, nodes, companion.QdeviceUnit)
 	if err != nil {
 		return nil, err
 	}
-	hosts, err := c.lookAtEquipment(ctx, []*Facts{arbiter.Facts}, map[string]Node{arbiter.Facts.Node: host}, "corosync-qnetd")
+	hosts, err := c.lookAtEquipment(ctx, []*node.Facts{arbiter.Facts}, map[string]node.Node{arbiter.Facts.Node: host}, "corosync-qnetd")
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +85,7 @@ func (c *Client) lookAtDeviceMachines(ctx context.Context, v *View, arbiter *Arb
 }
 
 // forecast gives the nodes the facts that they will have when the machines are prepared.
-func (v *View) forecast(machines []*bareMachine) {
+func forecast(v *view.View, machines []*bareMachine) {
 	for i := range v.Nodes {
 		for _, m := range machines {
 			if v.Nodes[i].Facts == m.facts {
@@ -93,7 +97,7 @@ func (v *View) forecast(machines []*bareMachine) {
 
 // arbiterPorts returns the port that the nodes must reach on the arbiter. They come from the
 // networks that it shares with them, or else from any of their own.
-func arbiterPorts(members []*Facts, arbiter *Facts) []node.Ports {
+func arbiterPorts(members []*node.Facts, arbiter *node.Facts) []node.Ports {
 	var shared, all []netip.Prefix
 	for _, f := range members {
 		for _, p := range f.Addrs {
@@ -102,7 +106,7 @@ func arbiterPorts(members []*Facts, arbiter *Facts) []node.Ports {
 				continue
 			}
 			all = append(all, network)
-			if len(inNetwork(arbiter, network)) > 0 {
+			if len(machine.InNetwork(arbiter, network)) > 0 {
 				shared = append(shared, network)
 			}
 		}

@@ -13,13 +13,14 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/nodetest"
 )
 
 // bareWorld is a world of Debian machines without corosync. ufw is active on them.
 type bareWorld struct {
-	*world
+	*clustertest.World
 	mu   sync.Mutex
 	os   map[string]string                   // the os-release by machine; Debian's if there is none
 	done map[string][]string                 // the commands by machine
@@ -33,9 +34,9 @@ type bareNode struct {
 }
 
 func newBareWorld(names ...string) (*bareWorld, *cluster.Client) {
-	w := &bareWorld{world: newWorld(names...), done: map[string][]string{}}
+	w := &bareWorld{World: clustertest.NewWorld(names...), done: map[string][]string{}}
 	return w, &cluster.Client{PrepareFirst: true, Connector: &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
-		n, err := w.admin.Connect(ctx, p)
+		n, err := w.Admin.Connect(ctx, p)
 		return &bareNode{n, w}, err
 	}}}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 )
 
 // hostile is a name that a shell would take for several words and another command.
@@ -31,21 +32,21 @@ eval "$1"`
 // A node may have any name in a file that somebody wrote. What is printed for an
 // admin to paste runs no other command.
 func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
-	faults := map[string]func(*world, *cluster.View){
-		"stopped": func(_ *world, v *cluster.View) {
+	faults := map[string]func(*clustertest.World, *cluster.View){
+		"stopped": func(_ *clustertest.World, v *cluster.View) {
 			f := v.Nodes[2].Facts
 			f.Units["corosync"], f.Runtime = cluster.Unit{Loaded: true, Active: "inactive", Enabled: true}, nil
 		},
-		"renamed": func(_ *world, v *cluster.View) { v.Nodes[2].Facts.Hostname = "db2" },
-		"not enabled": func(_ *world, v *cluster.View) {
+		"renamed": func(_ *clustertest.World, v *cluster.View) { v.Nodes[2].Facts.Hostname = "db2" },
+		"not enabled": func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[2].Facts.Units["corosync"] = cluster.Unit{Loaded: true, Active: "active"}
 		},
-		"another file": func(_ *world, v *cluster.View) { v.Nodes[2].Facts.Conf.Hash = "other" },
+		"another file": func(_ *clustertest.World, v *cluster.View) { v.Nodes[2].Facts.Conf.Hash = "other" },
 	}
 	for name, plant := range faults {
 		t.Run(name, func(t *testing.T) {
-			w := running(t, 3, 3, nil)
-			v := w.patient(t)
+			w := clustertest.Running(t, 3, 3, nil)
+			v := w.ExaminedView(t)
 			v.Nodes[2].Name, v.Nodes[2].Conf.Name = hostile, hostile
 			v.Nodes[2].Facts.Hostname = hostile
 			plant(w, v)

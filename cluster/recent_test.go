@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 )
 
 // hungUp counts which nodes were closed.
@@ -25,10 +26,10 @@ func (l *hungUp) Close() error {
 }
 
 func TestABriefLookHangsUp(t *testing.T) {
-	w := running(t, 3, 3, nil)
+	w := clustertest.Running(t, 3, 3, nil)
 	closed, mu := map[string]int{}, &sync.Mutex{}
 	c := &cluster.Connector{Brief: true, Connect: func(ctx context.Context, n cluster.PlanNode) (cluster.Node, error) {
-		node, err := w.admin.Connect(ctx, n)
+		node, err := w.Admin.Connect(ctx, n)
 		if err != nil {
 			return nil, err
 		}

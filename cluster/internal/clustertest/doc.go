@@ -1,0 +1,3 @@
+// Package clustertest has what the tests of several packages share: simulated clusters, faults and
+// assertions.
+package clustertest

@@ -1,0 +1,137 @@
+package clustertest
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+)
+
+// FixAll does what doctor --fix does until nothing is left that it can mend.
+func (w *World) FixAll(t *testing.T) []cluster.Cause {
+	t.Helper()
+	for range 6 {
+		v := w.ExaminedView(t)
+		causes := cluster.Diagnose(v)
+		i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Fixable() })
+		if i < 0 {
+			return causes
+		}
+		nodes := w.Nodes()
+		p, err := cluster.PlanFix(t.Context(), &causes[i], v, nodes)
+		cluster.CloseAll(nodes)
+		if err != nil {
+			t.Fatalf("%s: %v", causes[i].Code, err)
+		}
+		if err := w.CarryOut(t, p); err != nil {
+			t.Fatalf("%s: %v", causes[i].Code, err)
+		}
+	}
+	t.Fatal("it goes on and on")
+	return nil
+}
+
+// StopAll stops corosync on every machine.
+func (w *World) StopAll() {
+	for _, m := range w.Machines() {
+		m.Stop("corosync")
+	}
+}
+
+var FiveNames = []string{"n1", "n2", "n3", "n4", "n5"}
+
+// Versions are the config_versions of the files on the machines.
+func (w *World) Versions() map[string]string {
+	out := map[string]string{}
+	for _, m := range w.Machines() {
+		_, rest, _ := strings.Cut(m.File(cluster.ConfPath), "config_version: ")
+		out[m.Name()], _, _ = strings.Cut(rest, "\n")
+	}
+	return out
+}
+
+// FirstFix carries out the first cause that can be mended.
+func (w *World) FirstFix(t *testing.T) error {
+	t.Helper()
+	v := w.ExaminedView(t)
+	causes := cluster.Diagnose(v)
+	i := slices.IndexFunc(causes, func(c cluster.Cause) bool { return c.Fixable() })
+	if i < 0 {
+		t.Fatalf("nothing to mend:\n%s", Describe(causes))
+	}
+	nodes := w.Nodes()
+	defer cluster.CloseAll(nodes)
+	p, err := cluster.PlanFix(t.Context(), &causes[i], v, nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w.CarryOut(t, p)
+}
+
+// WantCause checks the first cause. Its message, evidence and remedy must contain all texts.
+func WantCause(t *testing.T, causes []cluster.Cause, code cluster.Code, command string, texts ...string) {
+	t.Helper()
+	if len(causes) == 0 {
+		t.Fatal("nothing is wrong")
+	}
+	first := Describe(causes[:1])
+	lacksText := slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(first, s) })
+	if causes[0].Code != code || causes[0].Command != command || lacksText {
+		t.Errorf("want %s with the command %q and %q, got\n%s", code, command, texts, Describe(causes))
+	}
+}
+
+func WantNothingFixed(t *testing.T, causes []cluster.Cause) {
+	t.Helper()
+	if slices.ContainsFunc(causes, func(c cluster.Cause) bool { return c.Fixable() }) {
+		t.Errorf("--fix would act:\n%s", Describe(causes))
+	}
+}
+
+// ExaminedView is the view of a world whose nodes were examined: the largest
+// partition speaks for the cluster.
+func (w *World) ExaminedView(t *testing.T) *cluster.View {
+	t.Helper()
+	var seeds []cluster.PlanNode
+	for _, m := range w.Machines() {
+		seeds = append(seeds, cluster.PlanNode{Name: m.Name()})
+	}
+	c := &cluster.Connector{Closely: true, Connect: w.Admin.Connect}
+	v, nodes, err := c.Look(t.Context(), seeds)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster.CloseAll(nodes)
+	for i := range v.Nodes {
+		f := v.Nodes[i].Facts
+		if f == nil {
+			continue
+		}
+		f.Signs = &cluster.Signs{Result: "success", KeyMode: "400", KeyOwner: "root", KeySize: 256}
+		if !f.Key.Exists {
+			f.Signs.KeyMode, f.Signs.KeySize = "", 0
+		}
+		for n, a := range f.Addrs[1:3] {
+			f.Signs.Interfaces = append(f.Signs.Interfaces, cluster.Interface{Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a}})
+		}
+	}
+	return v
+}
+
+// Replacing changes the text of a machine's corosync.conf.
+func Replacing(w *World, old, new string, nodes ...string) {
+	for _, n := range nodes {
+		w.Machine(n).SetFile(cluster.ConfPath, strings.Replace(w.Machine(n).File(cluster.ConfPath), old, new, 1))
+	}
+}
+
+func Describe(causes []cluster.Cause) string {
+	var b strings.Builder
+	for _, c := range causes {
+		fmt.Fprintf(&b, "%s %s %s: %s\n  %s\n  -> %s\n  $ %s\n", c.Severity, c.Code, c.Node, c.Message, strings.Join(c.Evidence, "\n  "), c.Remedy, c.Command)
+	}
+	return b.String()
+}

@@ -1,0 +1,120 @@
+package clustertest
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+)
+
+const OpID = "20260102T030405-00ff"
+
+// EntryOf is an entry with one operation on n1 and n2.
+func EntryOf(op string) string {
+	return `{"schema":1,"id":"` + OpID + `","user":"root","host":"admin","plan":{"command":"clusterctl conf set totem.token 5000","cluster":"prod","nodes":[{"name":"n1"},{"name":"n2"}],` +
+		`"steps":[{"id":"swap","do":{"nodes":["n1","n2"],"ops":[` + op + `]}}]}}`
+}
+
+const Harmless = `{"kind":"swap","path":"/etc/corosync/corosync.conf"}`
+
+// CutAtStep makes a node unreachable when a step is to be done there.
+func CutAtStep(w *World, victim, step string) {
+	w.Machine(victim).Fail = func(n cluster.Note, _ cluster.Op) error {
+		if n == (cluster.Note{Phase: cluster.Doing, Step: step}) {
+			w.Machine(victim).Deaf = true
+			return cluster.ErrOutcomeUnknown
+		}
+		return nil
+	}
+}
+
+// KillAtStep carries out a plan until an action of a step is done on a node and
+// then stops dead, as kill -9 does: nothing is taken back, all locks are free.
+func KillAtStep(t *testing.T, w *World, p *cluster.Plan, victim, step string) {
+	t.Helper()
+	w.DieAt(victim, cluster.Note{Phase: cluster.Doing, Step: step})
+	nodes := w.Nodes()
+	_ = w.Executor().Run(t.Context(), p, nodes)
+	w.NewAdmin()
+}
+
+// DieAt has the admin die when a step is done on a machine. What other machines
+// are told to do at that moment is not done.
+func (w *World) DieAt(victim string, note cluster.Note) {
+	dead := false
+	for _, b := range w.Machines() {
+		b.Fail = func(n cluster.Note, _ cluster.Op) error {
+			if b.Name() == victim && n == note {
+				dead = true
+				w.Admin.Die()
+			}
+			if dead {
+				return errors.New("killed")
+			}
+			return nil
+		}
+	}
+}
+
+// NewAdmin lets another admin take over.
+func (w *World) NewAdmin() {
+	w.Admin = w.World.Admin(2)
+	for _, b := range w.Machines() {
+		b.Fail = nil
+	}
+}
+
+// NotRestored returns what err says is not as before, and fails the test if it says something else.
+func NotRestored(t *testing.T, err error) string {
+	t.Helper()
+	left, ok := errors.AsType[*cluster.UnfinishedOpError](err)
+	if !ok || !left.NotRestored {
+		t.Fatalf("want a rollback that has not restored the cluster, got %T: %v", err, err)
+	}
+	ps := cluster.ProblemsOf(left.Undo)
+	if slices.ContainsFunc(ps, func(p cluster.Problem) bool { return p.Code != problem.CodeNotRestored || p.Remedy == "" }) {
+		t.Errorf("each difference needs its code and a remedy: %+v", ps)
+	}
+	return ps.Error()
+}
+
+// FailWith makes the first operation of a plan fail on n1, after something else has happened.
+func (w *World) FailWith(happen func()) {
+	w.Trouble = nil
+	w.Machine("n1").Fail = func(n cluster.Note, _ cluster.Op) error {
+		if n.Phase != cluster.Doing {
+			return nil
+		}
+		happen()
+		return errors.New("it broke")
+	}
+}
+
+// open reads the only operation that is open in the world.
+func (w *World) OnlyOperation(t *testing.T) *cluster.Operation {
+	t.Helper()
+	ops := cluster.Operations(w.Facts())
+	if len(ops) != 1 {
+		t.Fatalf("%d operations are open", len(ops))
+	}
+	return ops[0]
+}
+
+// Undo takes the only open operation back.
+func (w *World) Undo(t *testing.T) error {
+	t.Helper()
+	nodes := w.Nodes()
+	defer cluster.CloseAll(nodes)
+	return w.Executor().Undo(t.Context(), w.OnlyOperation(t), nodes)
+}
+
+// Die is a power cut: the machine does not answer and runs nothing.
+func (w *World) Die(name string) {
+	watch := w.Trouble
+	w.Trouble = nil
+	w.Machine(name).Deaf = true
+	w.Machine(name).Kill()
+	w.Trouble = watch
+}

@@ -1,0 +1,171 @@
+package companion
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// pacemaker runs services on the cluster. It stops before corosync, and starts after it.
+type pacemaker struct{ noMoments }
+
+func (pacemaker) units(*view.View) []string { return []string{"pacemaker"} }
+
+// checkFencing also refuses a stop in order: pacemaker fences a node on which a resource does
+// not stop.
+func (pacemaker) checkFencing(ps *problem.Problems, _ *view.View, n *view.Node, _ bool) {
+	const remedy = "stop pacemaker there first, and see its resources move away: systemctl stop pacemaker"
+	switch {
+	case n.Facts.Fencing == node.FencingOn:
+		ps.Add(problem.CodeFence, n.Name, remedy, "pacemaker runs there with fencing enabled")
+	case n.Facts.Fencing == node.FencingUnknown:
+		ps.Add(problem.CodeFence, n.Name, remedy, "pacemaker runs there and does not say whether fencing is enabled (crm_attribute -n stonith-enabled)")
+	case n.Facts.Maintenance:
+		ps.Warn(problem.CodeUnmanaged, n.Name, "crm_mon shows them", "pacemaker is in maintenance mode: what resources it has there keep running without it")
+	}
+}
+
+// AroundStop stops pacemaker where it runs, and starts it again. If an undo cannot start it
+// again, the undo continues. The start has no undo: where an undo stops corosync again,
+// pacemaker stops before it.
+func (pacemaker) aroundStop(v *view.View, s CorosyncStop) (before, after []node.Step) {
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return !v.Node(name).Facts.Units["pacemaker"].Running() })
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	if s.ID == "" {
+		return []node.Step{view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)}, nil
+	}
+	stop, start := view.UnitStep("unpace-"+s.ID, node.OpStop, "pacemaker", nodes), view.UnitStep("pace-"+s.ID, node.OpStart, "pacemaker", nodes)
+	stop.Undo[0].Soft = true
+	start.Undo = nil
+	return []node.Step{stop}, []node.Step{start}
+}
+
+// AfterStart starts pacemaker where it starts at boot, and on all nodes if it runs on any.
+func (pacemaker) afterStart(v *view.View, nodes, _ []string, _ bool) []node.Step {
+	anywhere := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.Units["pacemaker"].Running() })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
+		u := v.Node(name).Facts.Units["pacemaker"]
+		return u.Running() || !u.Enabled && (!anywhere || !u.Loaded)
+	})
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []node.Step{view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)}
+}
+
+// BeforeJoin has pacemaker start without a configuration on new nodes. When nodes meet, the
+// configuration that was changed most often replaces all others.
+func (pacemaker) beforeJoin(ps *problem.Problems, j *Joining) []node.Step {
+	var nodes []string
+	for _, f := range j.Facts {
+		if f.CIB {
+			nodes = append(nodes, f.Node)
+			ps.Warn(problem.CodeOtherCluster, f.Node, "", "the configuration of pacemaker there is set aside as %s.bak", node.CIBPath)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "cib", What: "set pacemaker's configuration on " + problem.AndList(nodes) + " aside", Class: node.ClassSwitch,
+		Do:   node.ActOn(nodes, node.MoveAside(node.CIBPath)),
+		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.CIBPath))},
+	}}
+}
+
+// AfterJoin starts pacemaker on the new nodes if the members run it. In a new cluster it
+// starts again where it ran before.
+func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
+	var nodes []string
+	if j.members == nil {
+		for _, f := range j.Facts {
+			if f.Units["pacemaker"].Running() {
+				nodes = append(nodes, f.Node)
+			}
+		}
+		if len(nodes) == 0 {
+			return nil
+		}
+		return []node.Step{{
+			ID: "pacemaker", What: "start pacemaker again on " + problem.AndList(nodes), Class: node.ClassStart,
+			Do:   node.ActOn(nodes, node.StartUnit("pacemaker")),
+			Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))},
+		}}
+	}
+	if len(pacemakerMembers(j.members, nil)) == 0 {
+		return nil
+	}
+	for _, f := range j.Facts {
+		if !f.Units["pacemaker"].Loaded {
+			ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker"), "the members run pacemaker, which is not installed there")
+			continue
+		}
+		nodes = append(nodes, f.Node)
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	start := node.Step{
+		ID: "pacemaker", What: "start pacemaker on " + problem.AndList(nodes), Class: node.ClassStart,
+		Do:   node.ActOn(nodes, node.EnableUnit("pacemaker"), node.StartUnit("pacemaker")),
+		Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"), node.ResetBoot("pacemaker"))},
+	}
+	if j.Wait {
+		start.What += " and see " + phrase.SingularOrPlural(len(nodes), "it", "them") + " join"
+		start.Do.Ops = append(start.Do.Ops, node.Op{Kind: node.OpOnline})
+	}
+	return []node.Step{start}
+}
+
+// StillJoining returns the nodes on which pacemaker joins the others on its own when an add
+// is done: see AddSpec.Wait.
+func StillJoining(p *node.Plan) []string {
+	for _, s := range p.Steps {
+		if s.ID == "pacemaker" && !s.Do.HasOp(node.OpOnline) {
+			return s.Do.Nodes
+		}
+	}
+	return nil
+}
+
+// pacemakerMembers lists the members that run pacemaker, except the nodes that are gone.
+func pacemakerMembers(v *view.View, gone []corosyncconf.Node) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && view.IsActive(&n) && n.Facts.Units["pacemaker"].Running() && !view.HasNodeID(gone, n.Conf.ID) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// ForgetInPacemaker makes pacemaker forget nodes. It has to do so on every node where it runs,
+// because some of its daemons remember nodes for themselves.
+func ForgetInPacemaker(v *view.View, gone []corosyncconf.Node) []node.Step {
+	with := pacemakerMembers(v, gone)
+	if len(with) == 0 {
+		return nil
+	}
+	forget := node.Act{Nodes: with, Soft: true}
+	for _, n := range gone {
+		forget.Ops = append(forget.Ops, node.ForgetNode(n.Label(), n.ID))
+	}
+	return []node.Step{{ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)", Class: node.ClassPrepare, Do: forget}}
+}
+
+func (pacemaker) separateNode(_ *view.View, n *view.Node) (s separation) {
+	if n.Facts != nil && n.Facts.CIB {
+		s.Paths = []string{node.CIBPath}
+	}
+	if n.Facts != nil && n.Facts.Units["pacemaker"].Loaded {
+		s.LeftToDo = []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; pacemaker's configuration is " + node.CIBPath + ".bak"}
+	}
+	return s
+}

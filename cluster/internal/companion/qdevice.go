@@ -1,0 +1,185 @@
+package companion
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// qdevice is the daemon of a quorum device, corosync-qdevice. It asks the device for its
+// vote, and each node counts only what its own daemon says. systemd stops the daemon with
+// corosync, but does not start it with corosync.
+type qdevice struct{ noMoments }
+
+const QdeviceUnit = "corosync-qdevice"
+
+func (qdevice) units(v *view.View) []string {
+	if !v.HasDevice() {
+		return nil
+	}
+	return []string{QdeviceUnit}
+}
+
+// AroundStop starts the daemon again where it ran, and waits for its vote before another node
+// may be stopped. The daemon is not stopped before corosync: without the vote, the
+// node may lose quorum in between. An undo that starts corosync again starts the daemon, too.
+func (qdevice) aroundStop(v *view.View, s CorosyncStop) (before, after []node.Step) {
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool {
+		return !v.HasDevice() || !v.Node(name).Facts.Units[QdeviceUnit].Running()
+	})
+	if len(nodes) == 0 || s.ID == "" {
+		return nil, nil
+	}
+	start := view.UnitStep("vote-"+s.ID, node.OpStart, QdeviceUnit, nodes)
+	start.Undo = nil
+	start.Do.Want = WantDevice(v.AsMembers(nodes), !v.HasDeviceVotes())
+	return nil, []node.Step{start}
+}
+
+// WantDevice is the state in which the quorum device votes on nodes. If it may stay silent,
+// that is only a warning.
+func WantDevice(nodes []node.Member, mayBeSilent bool) *node.Want {
+	return &node.Want{Members: nodes, Device: true, Soft: mayBeSilent, Deadline: DeviceTime}
+}
+
+// AfterStart starts the daemon where it does not run. Without a certificate it would not
+// start: see PlanDevice.
+func (qdevice) afterStart(v *view.View, nodes, _ []string, _ bool) []node.Step {
+	if !v.HasDevice() {
+		return nil
+	}
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
+		u := v.Node(name).Facts.Units[QdeviceUnit]
+		return u.Running() || !u.Loaded || !v.Node(name).Facts.Certified && v.Conf.Config().Quorum.Device.TLS != "off"
+	})
+	if len(nodes) == 0 {
+		return nil
+	}
+	start := view.UnitStep("qdevice", node.OpStart, QdeviceUnit, nodes)
+	start.Do.Want = WantDevice(v.AsMembers(nodes), true)
+	return []node.Step{start}
+}
+
+// BeforeJoin gives new nodes their certificates.
+func (qdevice) beforeJoin(_ *problem.Problems, j *Joining) []node.Step {
+	if !j.members.HasDevice() {
+		return nil
+	}
+	nodes := make([]string, len(j.Facts))
+	for i, f := range j.Facts {
+		nodes[i] = f.Node
+	}
+	return []node.Step{CertifyStep(nodes, j.members.Conf.Config().Totem.ClusterName)}
+}
+
+// JoinCluster starts the daemon on new nodes, which count the device only then.
+func (qdevice) joinCluster(j *Joining, nodes []string, id string, _ node.PlannedFile) []node.Step {
+	if !j.members.HasDevice() {
+		return nil
+	}
+	start := view.UnitStep("qdevice-"+id, node.OpStart, QdeviceUnit, nodes)
+	start.Do.Ops = append(start.Do.Ops, node.EnableUnit(QdeviceUnit))
+	added := slices.DeleteFunc(slices.Clone(j.Added), func(m node.Member) bool { return !slices.Contains(nodes, m.Name) })
+	start.Do.Want = WantDevice(added, !j.members.HasDeviceVotes())
+	return []node.Step{start}
+}
+
+// leaveCluster sets key and certificate of a node that leaves aside. Its daemon has stopped
+// with corosync by then, at times with an error that would leave the unit failed.
+func (qdevice) leaveCluster(v *view.View) (stop, off, undo []node.Op) {
+	if !v.HasDevice() {
+		return nil, nil, nil
+	}
+	return nil, []node.Op{UnregisterDevice(), node.MoveAside(node.CertificatePath)}, []node.Op{node.RestoreFile(node.CertificatePath)}
+}
+
+// CheckJoin checks that new nodes can use the quorum device of the cluster.
+func (qdevice) checkJoin(ps *problem.Problems, j *Joining) {
+	if !j.members.HasDevice() {
+		return
+	}
+	for _, f := range j.Facts {
+		CheckDevicePackage(ps, f)
+	}
+	conf := j.members.Conf.Config()
+	warnOfOddNodes(ps, conf.Quorum.Device, len(conf.Nodes)+len(j.Facts))
+}
+
+// CheckDeviceVotes refuses new nodes that are to have other than one vote in a cluster with
+// a quorum device.
+func CheckDeviceVotes(ps *problem.Problems, v *view.View, nodes []machine.NodeSpec) {
+	for _, n := range nodes {
+		if v.HasDevice() && n.Votes != nil && *n.Votes != 1 {
+			ps.Add(problem.CodeDevice, n.Name, "leave votes out", "it is to have %s: with a quorum device each node must have one", problem.CountOf(*n.Votes, "vote"))
+		}
+	}
+}
+
+// CheckDeviceLeave checks that the quorum device can work without the nodes that leave.
+func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) {
+	device := v.Conf.Config().Quorum.Device
+	if device == nil || len(leaving) == 0 {
+		return
+	}
+	for _, n := range leaving {
+		if device.TieBreaker == fmt.Sprint(n.Conf.ID) {
+			ps.Add(problem.CodeDevice, n.Name, problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart"), "the quorum device decides a tie by this node (quorum.device.net.tie_breaker)")
+		}
+		if n.Facts == nil {
+			ps.Warn(problem.CodeDevice, n.Name, "", "if it starts with its old files while it reaches %s, it can block the quorum device: its certificate cannot be revoked", device.Host)
+		}
+	}
+	left := len(v.Conf.Config().Nodes) - len(leaving)
+	if left == 1 {
+		ps.Add(problem.CodeDevice, "", "first: "+problem.ToolCommand("qdevice", "remove"), "one node would be left, which would depend on the quorum device")
+		return
+	}
+	warnOfOddNodes(ps, device, left)
+}
+
+// warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
+func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
+	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
+		ps.Warn(problem.CodeDevice, "", "add one more node, or remove the device: "+problem.ToolCommand("qdevice", "remove"),
+			"the quorum device gains nothing with %d nodes, and while its host is down one node less may fail", nodes)
+	}
+}
+
+// RecertifyDevice gets new certificates. The arbiter knows the cluster by the name in them.
+func RecertifyDevice(v *view.View, nodes []string, name string) []node.Step {
+	if !v.HasDevice() {
+		return nil
+	}
+	return []node.Step{CertifyStep(nodes, name)}
+}
+
+// CertifyStep returns the step that gives nodes their keys and certificates for the
+// quorum device of a cluster. The Executor gets the certificates before it begins.
+func CertifyStep(nodes []string, clusterName string) node.Step {
+	return node.Step{
+		ID: "certify", What: "install keys and certificates for the quorum device on " + problem.AndList(nodes), Class: node.ClassPrepare,
+		Do:   node.ActOn(nodes, node.Op{Kind: node.OpCertify, Path: node.CertificatePath, Name: clusterName}),
+		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.CertificatePath))},
+	}
+}
+
+// DeviceTime is how long a quorum device may take to vote on a node: corosync-qdevice
+// connects, and corosync-qnetd may wait for a connection that is gone. See
+// corosync-qdevice(8), sync_timeout.
+const DeviceTime = 60 * time.Second
+
+// UnregisterDevice stops the daemon of the quorum device for good.
+func UnregisterDevice() node.Op { return node.Op{Kind: node.OpUnregister, Unit: QdeviceUnit} }
+
+// CheckDevicePackage refuses a node without the daemon of a quorum device.
+func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {
+	if !f.Units[QdeviceUnit].Loaded {
+		ps.Add(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "corosync-qdevice"), "corosync-qdevice is not installed there")
+	}
+}

@@ -1,0 +1,18 @@
+package doctor
+
+import (
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+)
+
+// DiagnoseWithArbiter is Diagnose with what the arbiter says, or with the reason why it says nothing.
+func DiagnoseWithArbiter(v *view.View, arbiter *node.Arbiter, err error) []Cause {
+	return diagnose(v, followUp{arbiter: arbiter, arbiterErr: err})
+}
+
+// DiagnoseWithPaths is Diagnose with what script/paths.sh prints on one node.
+func DiagnoseWithPaths(v *view.View, name, answer string) ([]Cause, error) {
+	paths := lostPaths(v)[name]
+	err := parsePaths([]byte(answer), paths)
+	return diagnose(v, followUp{paths: paths}), err
+}

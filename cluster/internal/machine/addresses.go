@@ -1,0 +1,204 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// addressOption returns the option that gives the command the node's address on
+// a link. Unless short is set, it also shows the option that names a network.
+func (n NodeSpec) addressOption(link int, short bool) string {
+	option := strings.ReplaceAll(cmp.Or(n.AddressOption, "linkN=ADDR or --link CIDR"), "linkN", fmt.Sprintf("link%d", link))
+	if link > 0 { // --link CIDR without a number means the first link
+		option = strings.Replace(option, "--link CIDR", fmt.Sprintf("--link %d=CIDR", link), 1)
+	}
+	if short {
+		option, _, _ = strings.Cut(option, " or ")
+	}
+	return option
+}
+
+// PickAddresses picks the node's address on each link. f has the facts of the
+// node, and all those of every node. The others resolve the node's name too,
+// because a node may resolve its own name to a loopback address.
+func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *node.Facts, all []*node.Facts) map[int]string {
+	addrs := map[int]string{}
+	for _, l := range networks {
+		if _, given := n.Links[l.Number]; given {
+			continue
+		}
+		switch found := InNetwork(f, l.Network); len(found) {
+		case 1:
+			addrs[l.Number] = found[0].String()
+		case 0:
+			ps.Add(problem.CodeAddress, n.Name, fmt.Sprintf("name the right network, or give %s; it has %s", n.addressOption(l.Number, true), UsableAddresses(f)),
+				"it has no address in %s for link %d", l.Network, l.Number)
+		default:
+			ps.Add(problem.CodeAddress, n.Name, "choose one with "+n.addressOption(l.Number, true),
+				"it has several addresses in %s for link %d: %s", l.Network, l.Number, JoinAddrs(found))
+		}
+	}
+	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
+		text := n.Links[link]
+		if a, err := netip.ParseAddr(text); err == nil {
+			a = a.Unmap()
+			switch {
+			case a.IsLoopback():
+				ps.Add(problem.CodeLoopback, n.Name, "use an address that the other nodes reach", "link %d: %s is a loopback address", link, a)
+			case !node.HasAddress(f, a):
+				ps.Add(problem.CodeAddress, n.Name, "use one of "+UsableAddresses(f), "link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
+			}
+			addrs[link] = a.String()
+		} else if a, ok := n.resolveOwn(ps, text, link, f, []*node.Facts{f}); ok {
+			addrs[link] = a.String()
+		}
+	}
+	if len(networks) == 0 && len(n.Links) == 0 {
+		if a, ok := n.resolveOwn(ps, n.Name, 0, f, all); ok {
+			addrs[0] = a.String()
+		}
+	}
+	return addrs
+}
+
+// ResolveAddress returns the one address of the node to which host resolves. by
+// has the facts of the machines that resolved it.
+func ResolveAddress(ps *problem.Problems, node, host string, link int, f *node.Facts, by []*node.Facts) (netip.Addr, bool) {
+	return NodeSpec{Name: node}.resolveOwn(ps, host, link, f, by)
+}
+
+func (n NodeSpec) resolveOwn(ps *problem.Problems, host string, link int, f *node.Facts, by []*node.Facts) (netip.Addr, bool) {
+	var own, foreign []netip.Addr
+	loopback := ""
+	for _, other := range by {
+		for _, a := range other.Resolved[host] {
+			switch a = a.Unmap(); {
+			case a.IsLoopback():
+				loopback = fmt.Sprintf("%s on %s", a, other.Node)
+			case !node.HasAddress(f, a):
+				foreign = append(foreign, a)
+			case !slices.Contains(own, a):
+				own = append(own, a)
+			}
+		}
+	}
+	remedy := fmt.Sprintf("put it into /etc/hosts, or give %s; it has %s", n.addressOption(link, false), UsableAddresses(f))
+	switch {
+	case len(own) == 1:
+		return own[0], true
+	case len(own) > 1:
+		ps.Add(problem.CodeResolve, n.Name, "choose one with "+n.addressOption(link, false),
+			"%s resolves to several of its addresses: %s", host, JoinAddrs(own))
+	case len(foreign) > 0:
+		ps.Add(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which the node does not have", host, foreign[0])
+	case loopback != "":
+		ps.Add(problem.CodeLoopback, n.Name, remedy, "%s resolves to a loopback address only (%s)", host, loopback)
+	default:
+		ps.Add(problem.CodeResolve, n.Name, remedy, "%s does not resolve", host)
+	}
+	return netip.Addr{}, false
+}
+
+func InNetwork(f *node.Facts, p netip.Prefix) []netip.Addr {
+	var found []netip.Addr
+	for _, a := range f.Addrs {
+		if p.Contains(a.Addr()) && !a.Addr().IsLoopback() && !slices.Contains(found, a.Addr()) {
+			found = append(found, a.Addr())
+		}
+	}
+	return found
+}
+
+// WhoHasAddress names the other nodes that have an address, as the end of a
+// sentence.
+func WhoHasAddress(a netip.Addr, f *node.Facts, all []*node.Facts) string {
+	var names []string
+	for _, other := range all {
+		if other != f && node.HasAddress(other, a) {
+			names = append(names, other.Node)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return ", which " + names[0] + " has"
+	}
+	return ", which " + problem.AndList(names) + " have"
+}
+
+func JoinAddrs(as []netip.Addr) string {
+	texts := make([]string, len(as))
+	for i, a := range as {
+		texts[i] = a.String()
+	}
+	return strings.Join(texts, ", ")
+}
+
+// UsableAddresses lists the node's addresses that others can reach.
+func UsableAddresses(f *node.Facts) string {
+	var as []netip.Addr
+	for _, p := range f.Addrs {
+		if !p.Addr().IsLoopback() && !slices.Contains(as, p.Addr()) {
+			as = append(as, p.Addr())
+		}
+	}
+	if len(as) == 0 {
+		return "no address"
+	}
+	return JoinAddrs(as)
+}
+
+// CheckEvenLinks checks that all nodes have the same links, that each link uses one
+// address family, and that no address is used twice.
+func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
+	have := map[int][]string{}
+	users := map[string]string{}
+	for _, n := range nodes {
+		for _, link := range slices.Sorted(maps.Keys(n.Addrs)) {
+			have[link] = append(have[link], n.Name)
+			user := fmt.Sprintf("link %d of %s", link, n.Name)
+			if other, dup := users[n.Addrs[link]]; dup {
+				ps.Add(problem.CodeAddress, n.Name, "give each node and link an address of its own",
+					"address %s would be used for %s and for %s", n.Addrs[link], other, user)
+			}
+			users[n.Addrs[link]] = user
+		}
+	}
+	for _, link := range slices.Sorted(maps.Keys(have)) {
+		if with := have[link]; len(with) < len(nodes) {
+			var without []string
+			for _, n := range nodes {
+				if !slices.Contains(with, n.Name) {
+					without = append(without, n.Name)
+				}
+			}
+			if !ps.Mentions(without...) { // their addresses were refused, and that is reported already
+				ps.Add(problem.CodeUnevenLinks, "", "give every node an address on each link",
+					"link %d is given for %s but not for %s", link, problem.AndList(with), problem.AndList(without))
+			}
+			continue
+		}
+		var v4, v6 []string
+		for _, n := range nodes {
+			switch a, err := netip.ParseAddr(n.Addrs[link]); {
+			case err != nil: // a name in a file that was edited by hand
+			case a.Is4():
+				v4 = append(v4, n.Label())
+			default:
+				v6 = append(v6, n.Label())
+			}
+		}
+		if len(v4) > 0 && len(v6) > 0 {
+			ps.Add(problem.CodeMixedFamily, "", "use one family on a link", "link %d is IPv4 on %s and IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
+		}
+	}
+}

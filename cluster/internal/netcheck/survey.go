@@ -1,0 +1,205 @@
+package netcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/node"
+	"clusterctl/interfaces"
+	"clusterctl/ssh"
+)
+
+var SurveyScript = node.Script("survey.sh")
+
+// survey reads what a check needs of a node besides its Facts. The node also resolves
+// the names.
+func (n surveyShell) survey(ctx context.Context, names []string) (*Survey, error) {
+	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + node.BondsScript + SurveyScript, Args: names})
+	if err != nil {
+		return nil, fmt.Errorf("look around: %w", err)
+	}
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return nil, fmt.Errorf("look around: %w", err)
+	}
+	return ParseSurvey(sec), nil
+}
+
+// Survey is the information that a check needs of a node besides its Facts.
+type Survey struct {
+	devices     map[string]device
+	on          map[netip.Addr]string // the interface that has an address
+	resolved    map[string][]netip.Addr
+	libraries   map[string]string     // version by name: libqb, libknet
+	availableKB int64                 // available memory; 0: not known
+	Storage     map[netip.Addr]bool   // the node's addresses that are used for connections to storage
+	Migration   netip.Prefix          // Proxmox VE's migration network
+	filter      []node.Filter         // the rules of its packet filter that keep packets away
+	bondModes   map[string]string     // by bond, as /etc/network/interfaces sets them
+	temporary   map[netip.Addr]bool   // IPv6 addresses that the machine replaces after a while
+	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
+	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
+	WithSources *interfaces.Reading   // that file together with those that it names
+	bondFaults  []node.BondFault
+	firstNames  map[string]string // of interfaces, by their alternative names
+}
+
+// device is a network interface.
+type device struct {
+	mtu   int
+	mode  string   // the mode of a bond; "": not a bond
+	lower []string // the interfaces below it: ports of a bridge, slaves of a bond, the parent of a VLAN
+}
+
+func ParseSurvey(sec map[string]node.Section) *Survey {
+	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
+		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{}, Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}}
+	text := func(name string) string { return string(sec[name].Out) }
+	for name := range sec {
+		if host, ok := strings.CutPrefix(name, "resolve:"); ok {
+			s.resolved[host] = node.ParseHosts(text(name))
+		}
+	}
+	for f := range RowsOf(text("devices"), 3) {
+		d := device{lower: f[3:]}
+		d.mtu, _ = strconv.Atoi(f[1])
+		if f[2] != "-" {
+			d.mode = f[2]
+		}
+		s.devices[f[0]] = d
+	}
+	for f := range RowsOf(text("addrs"), 2) {
+		for _, p := range node.ParseAddrs(strings.Join(f, " ")) {
+			if s.on[p.Addr()] == "" { // a NIC comes before a bridge for guests that has its address too
+				s.on[p.Addr()], _, _ = strings.Cut(f[1], "@")
+			}
+			s.temporary[p.Addr()] = slices.Contains(f, "temporary")
+		}
+	}
+	for f := range RowsOf(text("packages"), 3) {
+		for _, lib := range []string{"libqb", "libknet"} {
+			if f[2] == "installed" && isLibrary(f[0], lib) {
+				s.libraries[lib] = f[1]
+			}
+		}
+	}
+	for f := range RowsOf(text("meminfo"), 2) {
+		if f[0] == "MemAvailable:" {
+			s.availableKB, _ = strconv.ParseInt(f[1], 10, 64)
+		}
+	}
+	for f := range RowsOf(text("storage"), 4) {
+		if a, err := netip.ParseAddrPort(f[2]); err == nil {
+			s.Storage[a.Addr().Unmap().WithZone("")] = true
+		}
+	}
+	s.Migration, _ = netip.ParsePrefix(companion.ParseDatacenter(sec["datacenter"].Out).ReadMigration().Network)
+	s.filter = node.ParseFilter(text("filter"))
+	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(text("links"))
+	s.parseInterfaces(sec["interfaces"].Out)
+	return s
+}
+
+// parseAltNames reads `ip -o link`. It returns the first name for each alternative one.
+func parseAltNames(text string) map[string]string {
+	names := map[string]string{}
+	for words := range RowsOf(strings.ReplaceAll(text, `\`, " "), 2) {
+		first, _, _ := strings.Cut(strings.TrimSuffix(words[1], ":"), "@")
+		for i, word := range words[1:] {
+			if words[i] == "altname" {
+				names[word] = first
+			}
+		}
+	}
+	return names
+}
+
+// RowsOf returns the words of each line that has at least so many.
+func RowsOf(text string, words int) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		for line := range strings.Lines(text) {
+			if f := strings.Fields(line); len(f) >= words && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// isLibrary tells whether a package contains the library itself, such as libqb, libqb100 or
+// libknet1t64, and not its headers or plugins.
+func isLibrary(pkg, lib string) bool {
+	rest, ok := strings.CutPrefix(pkg, lib)
+	return ok && strings.Trim(strings.TrimSuffix(rest, "t64"), "0123456789") == ""
+}
+
+// parseInterfaces reads /etc/network/interfaces and the files that it names.
+func (s *Survey) parseInterfaces(text []byte) {
+	f := interfaces.Parse(text)
+	s.WithSources = f.Read(interfaces.Ifupdown2)
+	for _, i := range s.WithSources.Interfaces() {
+		if mode := i.Value("bond-mode"); mode != "" {
+			s.bondModes[i.Name] = interfaces.BondMode(mode)
+		}
+		name, _, _ := strings.Cut(i.Name, ":")
+		name = cmp.Or(s.firstNames[name], name)
+		for _, p := range i.Addresses {
+			if a := p.Addr(); s.atBoot[a] == "" || name == s.on[a] { // several interfaces may have it
+				s.atBoot[a] = name
+			}
+		}
+	}
+	// These faults depend on the program that reads the file, which only net check knows.
+	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles,
+		interfaces.CodeEmpty, interfaces.CodeNoAddress}
+	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool {
+		return slices.Contains(ofOneProgram, f.Code) || f.Code == interfaces.CodeRefused && f.Severity != interfaces.Bad
+	})
+}
+
+// interfaceParts returns an interface and all interfaces below it.
+func (s *Survey) interfaceParts(name string) []string {
+	all := []string{name}
+	for i := 0; i < len(all); i++ {
+		for _, l := range s.devices[all[i]].lower {
+			if !slices.Contains(all, l) {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
+}
+
+// IsGuestInterface tells whether an interface belongs to a virtual machine or container.
+func IsGuestInterface(name string) bool {
+	return slices.ContainsFunc([]string{"tap", "veth", "vnet", "fwpr", "fwln", "vif"}, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+// hardwareOf returns the lowest interfaces below an interface, except those of guests. They
+// carry its packets to other machines.
+func (s *Survey) hardwareOf(name string) []string {
+	return slices.DeleteFunc(s.interfaceParts(name), func(p string) bool { return len(s.devices[p].lower) > 0 || IsGuestInterface(p) })
+}
+
+// sharesHardware tells whether the packets of two interfaces use the same cable.
+func (s *Survey) sharesHardware(a, b string) bool {
+	other := s.hardwareOf(b)
+	return slices.ContainsFunc(s.hardwareOf(a), func(p string) bool { return slices.Contains(other, p) })
+}
+
+// findBlocking finds the rule of a node's packet filter that seems to block packets to a
+// UDP port; nil if none does. Only a measurement shows whether packets really are blocked.
+func (s *Survey) findBlocking(port int) *node.Filter {
+	for i, f := range s.filter {
+		if (f.Hook == "input" || f.Hook == "prerouting") && f.Blocks(port) {
+			return &s.filter[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,207 @@
+package network
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/netcheck"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/interfaces"
+	"clusterctl/ssh"
+)
+
+var readScript = node.Script("network.sh")
+
+// InterfacesPath is the file that configures the interfaces of a node. Proxmox VE's GUI
+// writes its changes to PendingPath, and the next boot activates them.
+const (
+	InterfacesPath = node.InterfacesPath
+	PendingPath    = InterfacesPath + ".new"
+)
+
+// Host is how the interfaces of a node are configured, and how they are now.
+type Host struct {
+	Node string
+	// Programs are those that read the file. The first one configures the interfaces. There
+	// is none if neither ifupdown nor ifupdown2 is installed.
+	Programs []interfaces.Program
+	Version  string // of ifupdown2
+	// Hooks are the scripts that run before an interface comes up. ifupdown makes bridges and
+	// bonds with them.
+	Hooks []string
+	// Manager is a program that clusterctl does not support: netplan, systemd-networkd or
+	// NetworkManager. It is empty if there is none.
+	Manager string
+	File    *interfaces.File // nil: there is none
+	Pending *interfaces.File // the file at PendingPath; nil: there is none
+	Devices []Device
+	IPv6    IPv6State
+	Login   netip.Addr // the node's end of the SSH connection; the zero Addr: not known
+	Err     error      // why the node was not read
+
+	survey netcheck.Survey // what check knows of the node
+}
+
+// Device is a network interface of a node as it is now.
+type Device struct {
+	Name      string
+	Kind      string // bridge, bond, vlan, veth or so; empty for a network card
+	Up        bool
+	Carrier   bool
+	MTU       int
+	Master    string // the bridge or bond that it is a port of
+	Parent    string // of a VLAN
+	Addresses []netip.Prefix
+	Gateways  []netip.Addr
+	AltNames  []string // its alternative names
+	MAC       string   // empty if it is not Ethernet
+}
+
+// IsOfGuest reports whether the interface belongs to a virtual machine or a container.
+func (d *Device) IsOfGuest() bool { return d.Master != "" && netcheck.IsGuestInterface(d.Name) }
+
+// ReadAll reads the networks of all nodes, in the order of the view.
+func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Host {
+	all := make([]Host, len(v.Nodes))
+	index := map[string]int{}
+	for i, n := range v.Nodes {
+		all[i] = Host{Node: n.Name, Err: n.Err}
+		index[n.Name] = i
+	}
+	_ = node.Each(v.Names(), func(name string) error { // each node has its own error
+		if n, ok := nodes[name].(netcheck.ScriptRunner); ok {
+			all[index[name]] = readNetwork(ctx, name, v.Nodes[index[name]].Facts, n)
+		}
+		return nil
+	})
+	return all
+}
+
+func readNetwork(ctx context.Context, name string, f *node.Facts, n netcheck.ScriptRunner) Host {
+	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + readScript + node.BondsScript + netcheck.SurveyScript})
+	if err == nil {
+		var found Host
+		if found, err = Parse(out); err == nil {
+			found.Node = name
+			if len(found.Programs) > 0 && f != nil && f.PVE != nil {
+				found.Programs = append(found.Programs, interfaces.ProxmoxVE)
+			}
+			return found
+		}
+	}
+	return Host{Node: name, Err: fmt.Errorf("read its network: %w", err)}
+}
+
+// Parse reads the output of script/network.sh.
+func Parse(out []byte) (Host, error) {
+	var n Host
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return n, err
+	}
+	switch version := strings.TrimSpace(string(sec["version"].Out)); {
+	case version == "ifupdown":
+		n.Programs = []interfaces.Program{interfaces.Ifupdown}
+	case version != "":
+		n.Programs = []interfaces.Program{interfaces.Ifupdown2}
+		n.Version = strings.TrimPrefix(version, "ifupdown2:")
+	}
+	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(sec)
+	for words := range netcheck.RowsOf(string(sec["login"].Out), 4) {
+		n.Login, _ = netip.ParseAddr(words[2])
+	}
+	n.Manager = string(sec["manager"].Out)
+	n.Hooks = strings.Fields(string(sec["hooks"].Out))
+	if text, ok := sec["main"]; ok {
+		n.File = interfaces.Parse(text.Out)
+	}
+	if text, ok := sec["pending"]; ok {
+		n.Pending = interfaces.Parse(text.Out)
+	}
+	if n.Devices, err = parseDevices(sec["kernel"].Out); err != nil {
+		return n, fmt.Errorf("ip addr: %w", err)
+	}
+	for _, name := range []string{"routes", "routes6"} {
+		var routes []struct {
+			Gateway, Dev string
+		}
+		if len(sec[name].Out) > 0 && json.Unmarshal(sec[name].Out, &routes) != nil {
+			return n, fmt.Errorf("ip route prints no JSON")
+		}
+		for _, r := range routes {
+			if a, err := netip.ParseAddr(r.Gateway); err == nil && n.FindDevice(r.Dev) != nil {
+				d := n.FindDevice(r.Dev)
+				d.Gateways = append(d.Gateways, a)
+			}
+		}
+	}
+	return n, nil
+}
+
+// parseDevices reads `ip -j -d addr`.
+func parseDevices(out []byte) ([]Device, error) {
+	var found []struct {
+		IfName   string
+		AltNames []string
+		LinkType string `json:"link_type"`
+		Address  string
+		Flags    []string
+		MTU      int
+		Master   string
+		Link     string
+		LinkInfo struct {
+			InfoKind string `json:"info_kind"`
+		}
+		AddrInfo []struct {
+			Local     string
+			PrefixLen int
+			Scope     string
+		} `json:"addr_info"`
+	}
+	if err := json.Unmarshal(out, &found); err != nil {
+		return nil, err
+	}
+	var all []Device
+	for _, f := range found {
+		d := Device{Name: f.IfName, Kind: f.LinkInfo.InfoKind, MTU: f.MTU, Master: f.Master, AltNames: f.AltNames,
+			Up: slices.Contains(f.Flags, "UP"), Carrier: slices.Contains(f.Flags, "LOWER_UP")}
+		if f.LinkType == "ether" {
+			d.MAC = f.Address
+		}
+		if d.Kind == "vlan" {
+			d.Parent = f.Link
+		}
+		for _, own := range f.AddrInfo {
+			if a, err := netip.ParseAddr(own.Local); err == nil && own.Scope != "link" {
+				d.Addresses = append(d.Addresses, netip.PrefixFrom(a, own.PrefixLen))
+			}
+		}
+		if d.Name != "" {
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// CheckSupported returns an error if clusterctl cannot change the network of the node.
+func (n *Host) CheckSupported() error {
+	switch {
+	case n.Err != nil:
+		return n.Err
+	case n.Manager != "":
+		return fmt.Errorf("its network is configured by %s, and clusterctl supports only %s", n.Manager, InterfacesPath)
+	case len(n.Programs) == 0:
+		return fmt.Errorf("neither ifupdown2 nor ifupdown is installed, and clusterctl supports only %s", InterfacesPath)
+	}
+	return nil
+}
+
+// programTarget names the programs that read the node's file. Only they decide what is wrong with it.
+func (n *Host) programTarget() interfaces.Target {
+	return interfaces.Target{Programs: n.Programs}
+}

@@ -1,0 +1,133 @@
+package network
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
+)
+
+// removeInterface takes an interface out of the file. If the request has a network, only the address
+// in that network goes.
+func (c *nodeChange) removeInterface(s Change) error {
+	file := c.file.Read(c.Programs[0])
+	old := file.Interface(s.Name)
+	if s.Network.IsValid() && old != nil {
+		return c.removeAddress(old, s.Network)
+	}
+	if len(s.Ports) > 0 && old != nil {
+		if err := c.replacePort(file, s.Name, s.Ports); err != nil {
+			return err
+		}
+	}
+	c.file.Remove(s.Name)
+	for _, user := range c.file.Read(c.Programs[0]).Interfaces() {
+		if isBuiltOn(user, s.Name) {
+			return c.refuse(c.adviseFreeing(s.Name, old, user), "%s is used by %s", s.Name, user.Name)
+		}
+	}
+	return nil
+}
+
+func (c *nodeChange) removeAddress(old *interfaces.Interface, network netip.Prefix) error {
+	addresses := ofFamily(old.Addresses, network.Addr())
+	isMeant := func(p netip.Prefix) bool {
+		return p == network || network == network.Masked() && network.Contains(p.Addr())
+	}
+	switch {
+	case !slices.ContainsFunc(addresses, isMeant):
+		return nil
+	case len(addresses) > 1:
+		return c.refuseEdit("%s has several addresses", old.Name)
+	}
+	return c.applyEdits(old.Name, withoutAddress(old.Name, addresses[0]))
+}
+
+// replacePort gives the bridge or bond that has a port other ones in its place.
+func (c *nodeChange) replacePort(file *interfaces.Reading, name string, others []string) error {
+	for _, master := range file.Interfaces() {
+		at := slices.Index(master.Ports, name)
+		if at < 0 {
+			continue
+		}
+		s := Change{Action: SetInterface, Name: master.Name, Ports: others, MTU: master.MTU()}
+		edits, err := c.portEdits(s, file)
+		if err != nil {
+			return err
+		}
+		if s.MTU > 0 {
+			edits = append(edits, mtuEdits(s, file)...)
+		}
+		s.Ports = slices.Replace(slices.Clone(master.Ports), at, at+1, others...)
+		edit := interfaces.Edit{Name: master.Name, Family: familyOf(&master), Set: kindOptions(s, master.Kind)}
+		// Its MAC address may be that of the old port.
+		if d := c.FindDevice(master.Name); d != nil && d.MAC != "" && master.Value("hwaddress") == "" {
+			edit.Set = append(edit.Set, interfaces.Option{Name: "hwaddress", Value: d.MAC})
+		}
+		return c.applyEdits(master.Name, append(edits, edit)...)
+	}
+	return c.refuse("leave --port out", "%s is not a port of a bridge or a bond, so nothing can take its place", name)
+}
+
+// isBuiltOn reports whether an interface needs another one: as a port, or for a VLAN.
+func isBuiltOn(i interfaces.Interface, name string) bool {
+	isIt := func(port string) bool { return port == name || strings.HasPrefix(port, name+".") }
+	return i.Parent == name || slices.ContainsFunc(i.Ports, isIt)
+}
+
+// adviseFreeing says how to remove an interface that user is built on. old is nil if it has no stanza.
+func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user interfaces.Interface) string {
+	command := func(words ...string) string { return problem.ToolCommand(append(words, "--node", c.Node)...) }
+	removeUser := "remove " + user.Name + " first: " + command("net", "remove", user.Name)
+	switch {
+	case !slices.Contains(user.Ports, name):
+		return removeUser
+	case old != nil && old.Kind == interfaces.Bond && len(old.Ports) > 0:
+		return "put one of its NICs in its place: " + command("net", "remove", name, "--port", old.Ports[0]) + "; or " + removeUser
+	case len(user.Ports) == 1:
+		return removeUser
+	}
+	words := []string{"net", "set", user.Name}
+	for _, port := range user.Ports {
+		if port != name {
+			words = append(words, "--port", port)
+		}
+	}
+	return "take it out of " + user.Name + " first: " + command(words...)
+}
+
+// settleUnused takes care of interfaces without an auto line that came up only with one that no
+// longer uses them. A bare VLAN goes, since net add has written it for that one. Any other gets
+// an auto line, and comes up as before.
+func (c *nodeChange) settleUnused(before *interfaces.Reading) error {
+	for {
+		unused := findUnused(before, c.file.Read(c.Programs[0]))
+		if unused == nil {
+			return nil
+		}
+		hasSetting := func(o interfaces.Option) bool { return o.Name != "mtu" }
+		keepUp := interfaces.Edit{Name: unused.Name, Family: familyOf(unused), Auto: interfaces.AutoBoot}
+		if unused.Kind == interfaces.VLAN && !slices.ContainsFunc(unused.Options, hasSetting) {
+			c.file.Remove(unused.Name)
+		} else if err := c.applyEdits(unused.Name, keepUp); err != nil {
+			return err
+		}
+		if i := c.file.Read(c.Programs[0]).Interface(unused.Name); i != nil && !i.Auto {
+			return c.refuseEdit("%s would not come up when the machine starts", unused.Name)
+		}
+	}
+}
+
+// findUnused returns a bond, bridge or VLAN without an auto line that has lost its last user; nil if there is none.
+func findUnused(before, after *interfaces.Reading) *interfaces.Interface {
+	was, is := before.Interfaces(), after.Interfaces()
+	for _, i := range is {
+		isUser := func(other interfaces.Interface) bool { return isBuiltOn(other, i.Name) }
+		if !i.Auto && i.Kind != interfaces.NIC && slices.ContainsFunc(was, isUser) && !slices.ContainsFunc(is, isUser) {
+			return &i
+		}
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package network
+
+import (
+	"fmt"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// planStage returns the step that leaves the new files for net apply, or for Proxmox VE's GUI.
+func planStage(p *node.Plan, changes []*nodeChange) []node.Step {
+	if len(changes) == 0 {
+		return nil
+	}
+	var do node.Act
+	for _, c := range changes {
+		do.Nodes = append(do.Nodes, c.Node)
+		do.Ops = append(do.Ops, c.guardPending(node.Hash(c.file.Bytes())), c.planStaging(p))
+	}
+	return []node.Step{{
+		ID: "stage", Class: node.ClassPrepare, What: fmt.Sprintf("write %s on %s", PendingPath, problem.NamesOrCount(do.Nodes)),
+		Do: do, Undo: []node.Act{node.ActOn(do.Nodes, node.RestoreFile(InterfacesPath))},
+	}}
+}
+
+// planUnstage returns the step that removes files at PendingPath which would change nothing.
+func planUnstage(emptyPending []*nodeChange) []node.Step {
+	if len(emptyPending) == 0 {
+		return nil
+	}
+	var nodes []string
+	var guards []node.Op
+	for _, c := range emptyPending {
+		nodes, guards = append(nodes, c.Node), append(guards, c.guardPending(node.Absent))
+	}
+	return []node.Step{{
+		ID: "unstage", Class: node.ClassPrepare, What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
+		Do: node.ActOn(nodes, append(guards, node.Op{Kind: node.OpUnstage, Path: InterfacesPath})...), Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
+	}}
+}
+
+// planStaging returns the operation that writes the new file to PendingPath. It adds the file to
+// the plan.
+func (c *nodeChange) planStaging(p *node.Plan) node.Op {
+	path := c.Node + ":" + PendingPath
+	p.Diff += corosyncconf.UnifiedDiff(c.Node+":"+InterfacesPath, path, c.File.Bytes(), c.file.Bytes())
+	op := p.InterfacesFile(c.file.Bytes()).Write(node.Hash(c.File.Bytes()))
+	op.Node = c.Node
+	return op
+}
+
+// guardPending returns the operation that refuses if the file at PendingPath was changed since the
+// plan was made, as by Proxmox VE's GUI. planned is the hash that the plan gives it.
+func (c *nodeChange) guardPending(planned string) node.Op {
+	op := node.Op{Kind: node.OpPending, Path: InterfacesPath, Blob: planned, Base: node.Absent, Node: c.Node}
+	if c.Pending != nil {
+		op.Base = node.Hash(c.Pending.Bytes())
+	}
+	return op
+}

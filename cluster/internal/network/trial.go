@@ -1,0 +1,269 @@
+package network
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/interfaces"
+)
+
+// planTrials returns the steps in which the nodes try their new networks and keep them.
+func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, confirm time.Duration) []node.Step {
+	links := v.ConnectedLinks(v.RunningMembers(nil))
+	atRisk := checkDisconnections(v, ps, p, changes, links)
+	steps, after := companion.AroundHA(v, atRisk)
+	var earlier []*nodeChange
+	for i, group := range groupChanges(changes) {
+		var trials []nodeTrial
+		for _, c := range group {
+			trials = append(trials, c.planTrial(p, confirm, earlier))
+			earlier = append(earlier, c)
+		}
+		try, keep := trialSteps(v, i+1, trials, confirm)
+		if c := group[0]; len(c.touched) > 0 { // then it is the only one
+			try.Do.Carry = c.linksThatStay(links)
+			if slices.Contains(atRisk, c.Node) {
+				companion.CheckBeforeStop(v, &try)
+			}
+			if c.movesTo.IsValid() {
+				keep.What = fmt.Sprintf("reach %s anew at %s, and keep the new network", c.Node, c.movesTo)
+			}
+		}
+		steps = append(steps, try, keep)
+	}
+	return append(steps, after...)
+}
+
+// groupChanges returns the nodes that try their networks at the same time, in their order. First
+// come all on which nothing that is in use changes. Then one follows the other. This machine comes
+// last, since it has to reach the others.
+func groupChanges(changes []*nodeChange) [][]*nodeChange {
+	var together []*nodeChange
+	var single, local [][]*nodeChange
+	for _, c := range changes {
+		switch {
+		case len(c.touched) == 0:
+			together = append(together, c)
+		case c.view.Local:
+			local = append(local, []*nodeChange{c})
+		default:
+			single = append(single, []*nodeChange{c})
+		}
+	}
+	if len(together) > 0 {
+		single = slices.Insert(single, 0, together)
+	}
+	return append(single, local...)
+}
+
+// checkDisconnections returns the nodes that may be without quorum for a moment. It refuses if
+// something would fence them that cannot be stopped before. It notes the votes that are left.
+// links are those that connect all members.
+func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, links []int) (atRisk []string) {
+	conf := v.EffectiveConfig()
+	_, voting := v.VotingNow(conf)
+	members, isAllAtRisk := v.RunningMembers(nil), false
+	for _, c := range changes {
+		switch {
+		case !view.IsActive(c.view) || !slices.ContainsFunc(conf.Links(), c.isLinkInterrupted):
+			continue
+		case conf.Totem.Transport != "knet":
+			ps.Add(problem.CodeNetwork, c.Node, problem.ToolCommand("stop", c.Node)+", change it with --node "+c.Node+", and start it again",
+				"corosync uses this interface with transport %s, which does not recover from an interface that goes down", conf.Totem.Transport)
+			continue
+		case len(c.linksThatStay(links)) > 0:
+			continue
+		}
+		atRisk = append(atRisk, c.Node)
+		left := voting.Without(c.view.Conf.ID).Tally()
+		if left.Votes-left.Quorum < p.Quorum.Lowest.Votes-p.Quorum.Lowest.Quorum {
+			p.Quorum.Lowest = view.QuorumPoint(left)
+		}
+		if !left.Quorate {
+			isAllAtRisk = true
+			ps.Warn(problem.CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first", "corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
+		}
+	}
+	if isAllAtRisk {
+		atRisk = node.MemberNames(members)
+	}
+	for _, name := range atRisk {
+		companion.CheckFencingAtStop(v, ps, v.Node(name))
+	}
+	return atRisk
+}
+
+// nodeTrial has the operations with which a node tries a new file, keeps it, and returns to the
+// old one.
+type nodeTrial struct{ try, keep, back node.Op }
+
+// newTrial adds a node's new file to the plan. base is the hash of the old one, or Absent.
+func newTrial(p *node.Plan, nodeName, path, base string, old, text []byte, confirm time.Duration) nodeTrial {
+	p.Diff += corosyncconf.UnifiedDiff(nodeName+":"+path, nodeName+":"+path, old, text)
+	op := node.Op{Path: path, Blob: p.AddBlob(text), Base: base, Node: nodeName}
+	t := nodeTrial{op, op, op}
+	t.try.Kind, t.keep.Kind, t.back.Kind = node.OpTry, node.OpConfirm, node.OpReturn
+	t.try.N = uint32(confirm / time.Second)
+	t.back.N = t.try.N
+	return t
+}
+
+// trialSteps returns the two steps of nodes that try their networks at the same time.
+func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Duration) (tryStep, keepStep node.Step) {
+	var nodes []string
+	var try, keep, back []node.Op
+	for _, t := range trials {
+		nodes = append(nodes, t.try.Node)
+		try, keep, back = append(try, t.try), append(keep, t.keep), append(back, t.back)
+	}
+	members := v.RunningMembers(nil)
+	want := &node.Want{Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: confirm - leastConfirm/2}
+	return node.Step{
+			ID: fmt.Sprintf("try-%d", number), Class: node.ClassSwitch,
+			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s", problem.NamesOrCount(nodes), confirm),
+			Do:   node.Act{Nodes: nodes, Ops: try, Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
+		}, node.Step{
+			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch, What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
+			Do: node.Act{Nodes: nodes, Ops: keep},
+		}
+}
+
+// planTrial adds the node's new interfaces file to the plan. earlier are the nodes that have their
+// new networks when this one keeps its own.
+func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*nodeChange) nodeTrial {
+	t := newTrial(p, c.Node, InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
+	// An alias is only another address of its NIC, and an alternative name may be too long for a plan.
+	hasOddName := slices.ContainsFunc(c.changed, func(name string) bool { return interfaces.CheckName(name) != nil })
+	switch {
+	case c.Programs[0] == interfaces.Ifupdown:
+		t.try.Name = strings.Join(c.switchedInterfaces(), " ")
+		t.back.Name = t.try.Name
+	case len(c.touched) == 0 && !c.hasRemoval && !hasOddName:
+		t.try.Name = strings.Join(c.changed, " ") // the others need not be set up again
+	}
+	if c.movesTo.IsValid() {
+		t.try.Kind = node.OpLaunch
+		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
+	}
+	words := slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs())
+	t.keep.Name = strings.Join(words, " ")
+	return t
+}
+
+// describePlanned returns what the node must have before the new network is kept, as has_planned
+// in node/script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU,
+// mac:DEVICE=MAC and gateway=ADDRESS. Devices have the names that /sys/class/net knows.
+func (c *nodeChange) describePlanned() []string {
+	var words []string
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, name := range c.changed {
+		i := is.Interface(name)
+		if i == nil || !i.Auto {
+			continue
+		}
+		device := c.deviceName(name)
+		for _, p := range globalAddresses(i) {
+			words = append(words, device+"="+p.String())
+		}
+		for _, port := range i.Ports {
+			if c.FindDevice(port) != nil || is.Interface(port) != nil { // else it is a pattern
+				words = append(words, c.deviceName(port)+"@"+device)
+			}
+		}
+		if i.MTU() > 0 {
+			words = append(words, fmt.Sprintf("%s#%d", device, i.MTU()))
+		}
+		if mac := fixedMAC(i); mac != "" && mac != fixedMAC(was.Interface(name)) {
+			words = append(words, "mac:"+device+"="+mac)
+		}
+		for _, g := range i.Gateways {
+			words = append(words, "gateway="+g.String())
+		}
+	}
+	return words
+}
+
+// fixedMAC returns the MAC address that the file gives an interface, as Linux prints it; "" if there is none.
+func fixedMAC(i *interfaces.Interface) string {
+	if i == nil {
+		return ""
+	}
+	mac, _ := net.ParseMAC(strings.TrimSpace(strings.TrimPrefix(i.Value("hwaddress"), "ether")))
+	return mac.String()
+}
+
+// vlanNumber matches the names that say which VLAN an interface is: eno1.5 and vlan5.
+var vlanNumber = regexp.MustCompile(`(?:\.|^vlan)(\d+)$`)
+
+// describeVLANs returns vlan:DEVICE=ID for each VLAN that the node begins to use. The node does not
+// check these. The executor names them if the node is cut off.
+func (c *nodeChange) describeVLANs() []string {
+	var words []string
+	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	for _, changed := range c.changed {
+		i, old := is.Interface(changed), was.Interface(changed)
+		if i == nil || old != nil && slices.Equal(old.Addresses, i.Addresses) && slices.Equal(old.Ports, i.Ports) {
+			continue
+		}
+		for _, name := range append([]string{changed}, i.NamedPorts()...) {
+			id := ""
+			if match := vlanNumber.FindStringSubmatch(name); match != nil {
+				id = match[1]
+			}
+			if vlan := is.Interface(name); vlan != nil {
+				id = cmp.Or(vlan.Value("vlan-id"), id)
+			}
+			word := "vlan:" + name + "=" + id
+			_, err := strconv.ParseUint(id, 10, 12)
+			if err == nil && interfaces.CheckName(name) == nil && !slices.Contains(words, word) {
+				words = append(words, word)
+			}
+		}
+	}
+	return words
+}
+
+// describeDropped returns DEVICE~ADDRESS for each address that an interface must no longer have.
+func (c *nodeChange) describeDropped() []string {
+	var words []string
+	planned := map[deviceAddress]bool{}
+	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+		for _, p := range i.Addresses {
+			planned[deviceAddress{p, c.deviceName(i.Name)}] = true
+		}
+	}
+	for _, old := range c.File.Read(c.Programs[0]).Interfaces() {
+		for _, p := range old.Addresses {
+			if device := c.deviceName(old.Name); !planned[deviceAddress{p, device}] {
+				words = append(words, device+"~"+p.String())
+			}
+		}
+	}
+	return words
+}
+
+// describeNeighbours returns DEVICE>ADDRESS for each new network of the node that an earlier node
+// has got too. The address is that node's, and must answer.
+func (c *nodeChange) describeNeighbours(earlier []*nodeChange) []string {
+	var words []string
+	for _, own := range c.gained {
+		for _, other := range slices.Backward(earlier) {
+			if i := slices.IndexFunc(other.gained, func(a deviceAddress) bool { return a.Masked() == own.Masked() }); i >= 0 {
+				words = append(words, own.device+">"+other.gained[i].Addr().String())
+				break
+			}
+		}
+	}
+	return words
+}

@@ -1,0 +1,2 @@
+// Package phrase has the bits of grammar that messages need.
+package phrase

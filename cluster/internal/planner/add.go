@@ -1,0 +1,547 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// AddSpec is everything that add, or join, was asked for.
+type AddSpec struct {
+	Nodes []machine.NodeSpec
+	Links []machine.LinkSpec
+	Force bool // set the files of another cluster aside
+	Wait  bool // wait until pacemaker has joined on the nodes, too
+}
+
+// Names returns the names that the nodes have to resolve before PlanAdd.
+func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names() }
+
+// Add plans that nodes join a running cluster. The facts are those of
+// s.Nodes, in that order. The key is the cluster's authkey, or nil if it has
+// none. The error, if any, is Problems.
+//
+// A first reload lists the new nodes without votes. They start and become
+// members before a second reload gives them their votes. So quorum never
+// depends on a node that is not there. With last_man_standing all votes must be
+// equal at all times, so there the nodes are listed with their votes. Either
+// way, one reload adds only as many votes as the cluster can take without
+// losing quorum (see countAffordable).
+//
+// A listed node that was reinstalled keeps its node id and its votes. If its
+// addresses are the same, no other node changes.
+func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, error) {
+	returning := make([]*corosyncconf.Node, len(facts)) // nil for a new node
+	for i, f := range facts {
+		if n := v.ListedEntry(f); n != nil && v.CanReturn(*n, f) {
+			returning[i] = n
+		}
+	}
+	var ps, found problem.Problems
+	for i, f := range facts {
+		if returning[i] == nil {
+			checkNotListed(v, &ps, f)
+		}
+	}
+	if err := ps.Err(); err != nil { // all other problems would follow from these
+		return nil, err
+	}
+	v = withoutListed(v.WithoutMachines(facts...), returning)
+	join := companion.NewJoining(v, facts)
+	join.Force, join.Wait = s.Force, s.Wait
+	s.checkMachines(&found, v, join)
+	nodes := s.placeNodes(&found, v, facts, returning)
+	listed := listedAsBefore(nodes, returning)
+	if len(listed) == len(nodes) {
+		checkReturn(v, &ps)
+	} else {
+		CheckReadyForChange(v, &ps, false)
+	}
+	ps = append(ps, found...)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+
+	p, err := planTwice(func(rollouts int) (*rollout, error) {
+		p := v.NewPlan()
+		p.Notes = slices.Clone(ps)
+		p.RelyOn(facts...)
+		p.Nodes = append(p.Nodes, waysToNewNodes(s.Nodes, nodes)...)
+		join.Added = nil
+		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), facts: facts, key: key, join: join, returning: returning}
+		a.roll.joining = facts
+		for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
+			if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
+				p.Notes.Warn(problem.CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down", "link %d does not connect all members now, and is not waited for", link)
+			}
+		}
+		return a.roll, a.planAll(nodes)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// checkMachines checks that the machines can become nodes of the cluster.
+func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *companion.Joining) {
+	facts := join.Facts
+	for i, f := range facts {
+		checkNewNode(ps, f, s.Nodes[i].Name)
+		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true) // a key on the machine belongs to another cluster, even if this cluster has none
+	}
+	join.CheckJoin(ps)
+	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
+	companion.CheckDeviceVotes(ps, v, s.Nodes)
+	totem := v.EffectiveConfig().Totem
+	machine.CheckBuild(ps, facts, totem.Transport, totem.Encrypted())
+}
+
+// waysToNewNodes returns how the new nodes can be reached: first as the admin
+// asked, then by their ring addresses. An undo from another machine may not
+// resolve their names.
+func waysToNewNodes(specs []machine.NodeSpec, nodes []corosyncconf.Node) []node.PlanNode {
+	all := machine.Targets(specs)
+	for i := range all {
+		for _, addr := range view.MemberTarget(nodes[i]).Addresses {
+			if !slices.Contains(all[i].Addresses, addr) {
+				all[i].Addresses = append(all[i].Addresses, addr)
+			}
+		}
+	}
+	return all
+}
+
+// checkNotListed refuses a machine that already has an entry in the nodelist.
+func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
+	n := v.ListedEntry(f)
+	if n == nil {
+		return
+	}
+	name := v.Conf.Config().Totem.ClusterName
+	switch {
+	case !v.HasOwnFile(f):
+		ps.Add(problem.CodeExists, f.Node, "give this machine a name of its own: hostnamectl set-hostname NAME",
+			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
+	case v.CountsMember(n.ID) || f.Runtime != nil:
+		ps.Add(problem.CodeExists, f.Node, problem.ToolCommand("status")+" shows it; --if-missing accepts a node that is there as asked; to join another machine to this one's cluster, run on that machine: "+problem.ToolCommand("join", f.Node),
+			"it is a member of cluster %s already, with node id %d", name, n.ID)
+	default:
+		ps.Add(problem.CodeExists, f.Node, "if its files are out of date: "+problem.ToolCommand("conf", "sync")+"; then: "+problem.ToolCommand("start", f.Node),
+			"it is already in cluster %s, with node id %d, and corosync does not run there", name, n.ID)
+	}
+}
+
+// placeNodes gives every node its id, votes and addresses. A new node gets what
+// the request says. A returning node keeps the id and the votes of its entry.
+// If the request names no links, the addresses come from the networks that the
+// members use.
+func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Facts, returning []*corosyncconf.Node) []corosyncconf.Node {
+	conf := v.Conf.Config()
+	taken := map[uint32]string{}
+	highest := highestID(v)
+	for _, n := range conf.Nodes {
+		taken[n.ID] = n.Label()
+	}
+	for _, n := range s.Nodes {
+		highest = max(highest, n.ID)
+	}
+	all, networks := append(slices.Clone(facts), v.ReachedFacts()...), machine.MemberNetworks(v)
+	nodes := make([]corosyncconf.Node, len(s.Nodes))
+	for i, n := range s.Nodes {
+		if entry := returning[i]; entry != nil {
+			checkSameEntry(n, ps, *entry)
+			nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: s.returningAddrs(ps, n, entry, facts[i], all, networks)}
+			ps.Warn(problem.CodeReinstalled, n.Name, "", "it was installed anew, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
+			continue
+		}
+		id := n.ID
+		if id == 0 {
+			highest++
+			id = highest
+		} else if other := taken[id]; other != "" {
+			ps.Add(problem.CodeDuplicate, n.Name, "choose another id, or none", "node id %d is that of %s", id, other)
+		}
+		votes := 1
+		if n.Votes != nil {
+			votes = *n.Votes
+		}
+		if id > 1<<16-1 && n.ID == 0 {
+			ps.Add(problem.CodeBadID, n.Name, "give it one that is free: "+n.Name+",id=N", "the next node id, %d, is more than corosync takes", id)
+		}
+		nodes[i] = corosyncconf.Node{Name: n.Name, ID: id, Votes: votes, Addrs: s.pickAddresses(ps, n, facts[i], all, conf.Links(), networks)}
+	}
+	staying := slices.DeleteFunc(slices.Clone(conf.Nodes), func(n corosyncconf.Node) bool {
+		return slices.ContainsFunc(returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
+	})
+	machine.CheckEvenLinks(ps, append(staying, nodes...))
+	machine.CheckMTUs(ps, nodes, staying, all)
+	return nodes
+}
+
+// PickAddresses picks the addresses of a node, as the request says. If the
+// request names no links, the node gets its address in the members' network on
+// each of links.
+func (s AddSpec) pickAddresses(ps *problem.Problems, n machine.NodeSpec, f *node.Facts, all []*node.Facts, links []int, networks map[int]machine.LinkNetwork) map[int]string {
+	if len(n.Links)+len(s.Links) > 0 {
+		return machine.PickAddresses(n, ps, s.Links, f, all)
+	}
+	return machine.AddressesBeside(n, ps, links, networks, f, all)
+}
+
+// networksOfLinks returns the network of each link. It is read from the
+// addresses that the listed nodes have on their interfaces.
+func networksOfLinks(v *view.View) map[int]netip.Prefix {
+	found := map[int]netip.Prefix{}
+	for _, n := range v.Nodes {
+		if n.Conf == nil || n.Facts == nil {
+			continue
+		}
+		for link, addr := range n.Conf.Addrs {
+			for _, p := range n.Facts.Addrs {
+				if n.Facts.IsRingAddress(addr, p.Addr()) && !p.IsSingleIP() && !p.Addr().IsLoopback() {
+					found[link] = p.Masked()
+				}
+			}
+		}
+	}
+	return found
+}
+
+// highestID returns the highest node id that the cluster has or had, as far as
+// the nodes remember.
+func highestID(v *view.View) uint32 {
+	return v.UsedIDs().Highest
+}
+
+// adding is the state of PlanAdd while it plans.
+type adding struct {
+	v     *view.View
+	plan  *node.Plan
+	roll  *rollout
+	facts []*node.Facts
+	key   []byte
+	join  *companion.Joining // what the companions have to know
+
+	returning []*corosyncconf.Node // for each node its entry in the nodelist if the node returns; nil for a new node
+
+	withoutPings *corosyncconf.File // the configuration planned last, before pingQuickly changed it; nil if it has not
+}
+
+// planAll plans that the nodes join. While the cluster has at most two voters,
+// they join one at a time: two_node lets one of two nodes continue alone only
+// while there are no more than two members.
+func (a *adding) planAll(nodes []corosyncconf.Node) error {
+	var running []string
+	for i, n := range nodes {
+		if slices.ContainsFunc(append(companion.Units(a.v), "corosync"), func(unit string) bool { return a.facts[i].Units[unit].Running() }) {
+			running = append(running, n.Name)
+		}
+	}
+	if len(running) > 0 {
+		a.plan.Steps = append(a.plan.Steps, planDefaultStop(running))
+	}
+	a.plan.Steps = append(a.plan.Steps, a.join.BeforeJoin(&a.plan.Notes)...)
+	listed := listedAsBefore(nodes, a.returning)
+	a.planReturning(listed)
+	isListed := func(n corosyncconf.Node) bool { return view.HasNodeID(listed, n.ID) }
+	toList := slices.DeleteFunc(slices.Clone(nodes), isListed)
+	if err := a.planUnlisting(slices.DeleteFunc(slices.Clone(toList), func(n corosyncconf.Node) bool { return !a.isReturning(n) })); err != nil {
+		return err
+	}
+	equal := view.NeedsEqualVotes(a.v.Conf.Config())
+	for rest := toList; len(rest) > 0; {
+		n := len(rest)
+		if view.CountVoters(a.roll.conf.Config()) <= 2 || a.v.HasDevice() {
+			n = 1
+		}
+		if equal && !a.v.HasDevice() { // with a device, its votes may change too: the reload is checked as a whole
+			room, err := a.countAffordable(rest)
+			if err != nil {
+				return err
+			}
+			n = min(len(rest), room)
+		}
+		if err := a.planBatch(rest[:n], equal); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	if err := a.roll.dropTwoNode(); err != nil {
+		return err
+	}
+	a.plan.Steps = append(a.plan.Steps, a.join.AfterJoin(&a.plan.Notes)...)
+	a.bootLikeMembers()
+	return nil
+}
+
+// countAffordable returns how many of the nodes can get their votes in one
+// reload without a loss of quorum. Each member expects the new votes as soon as
+// it has read its file, but hears of the other members' votes a moment later.
+// Until then the votes that are present must be enough for quorum. The error is
+// Problems if not even the first node can get its votes.
+func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
+	conf := a.roll.conf.Config()
+	left, n := a.roll.votesAfter(conf, a.roll.members).Room(), 0
+	for n < len(nodes) && left >= nodes[n].Votes {
+		left -= nodes[n].Votes
+		n++
+	}
+	if n == 0 && view.CountVoters(conf) == 1 && len(conf.Nodes) <= 2 && !conf.Quorum.AutoTieBreaker {
+		return 1, nil // two_node keeps the cluster quorate
+	}
+	if n == 0 {
+		var away []string
+		for _, name := range a.v.Names() {
+			if !slices.ContainsFunc(a.roll.members, func(m node.Member) bool { return m.Name == name }) {
+				away = append(away, name)
+			}
+		}
+		var ps problem.Problems
+		remedy := "give it fewer votes"
+		if len(away) > 0 {
+			remedy = fmt.Sprintf("bring %s back first, or, if dead: %s", problem.AndList(away), problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...))
+		}
+		ps.Add(problem.CodeQuorum, nodes[0].Name, remedy, "the votes that are present do not carry %s more: the cluster would lose quorum for a moment",
+			problem.CountOf(nodes[0].Votes, "vote"))
+		return 0, ps
+	}
+	return n, nil
+}
+
+// planBatch plans that nodes are listed without votes, started and seen as
+// members. Then they get their votes, in as many reloads as it takes to keep
+// quorum. If equal is set, they have their votes from the start.
+func (a *adding) planBatch(nodes []corosyncconf.Node, equal bool) error {
+	if err := a.planListing(nodes, equal); err != nil || equal {
+		return err
+	}
+	next := len(a.plan.Steps)
+	for rest := nodes; len(rest) > 0; {
+		n, err := a.countAffordable(rest)
+		if err != nil {
+			return err
+		}
+		if err := a.planVotes(rest[:n]); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	a.testMeanwhile(next)
+	return nil
+}
+
+// testMeanwhile saves time when nodes start and the next step only tests a
+// configuration. It moves the wait for the new members to the end of that step,
+// so the test runs while corosync looks for the other nodes. next is the index
+// of the step after the start.
+func (a *adding) testMeanwhile(next int) {
+	if len(a.plan.Steps) <= next || a.plan.Steps[next].Class != node.ClassPrepare {
+		return
+	}
+	start, test := &a.plan.Steps[next-1], &a.plan.Steps[next]
+	if start.Class != node.ClassStart || start.Do.Want == nil || test.Do.Want != nil { // the step before may be that of pmxcfs, which needs the members
+		return
+	}
+	start.Do.Want, test.Do.Want = nil, start.Do.Want
+	test.What = fmt.Sprintf("see %s as %s, and %s", phrase.SingularOrPlural(len(start.Do.Nodes), "it", "them"), phrase.SingularOrPlural(len(start.Do.Nodes), "a member", "members"), test.What)
+	start.What = "start corosync on " + problem.AndList(start.Do.Nodes)
+}
+
+// planVotes plans the reload that gives new members their votes.
+func (a *adding) planVotes(nodes []corosyncconf.Node) error {
+	if !hasVotes(nodes) {
+		return nil
+	}
+	what := "give " + problem.AndList(view.LabelsOf(nodes)) + " " + phrase.SingularOrPlural(len(nodes), "its vote", "their votes")
+	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
+	a.withoutPings = nil
+	before := f.Config()
+	for _, n := range nodes {
+		if err := setVotes(f, n); err != nil {
+			return fmt.Errorf("edit corosync.conf: %w", err)
+		}
+	}
+	if err := a.settleVotes(f, nodes, before); err != nil {
+		return fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return a.roll.planReplacement(what, f)
+}
+
+func hasVotes(nodes []corosyncconf.Node) bool {
+	return slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.Votes > 0 })
+}
+
+// settleVotes adjusts expected_votes and two_node in f after the nodes were
+// given their votes there. before is the configuration without those votes.
+func (a *adding) settleVotes(f *corosyncconf.File, nodes []corosyncconf.Node, before corosyncconf.Config) error {
+	more := 0
+	for _, n := range nodes {
+		more += n.Votes
+	}
+	if err := addExpectedVotes(f, more); err != nil {
+		return err
+	}
+	now := view.CountVoters(f.Config())
+	twoNode := now == 2 && (before.Quorum.TwoNode || view.CountVoters(before) == 1) && !before.Quorum.AutoTieBreaker && before.Quorum.Device == nil
+	if twoNode != before.Quorum.TwoNode {
+		return f.SetTwoNode(twoNode)
+	}
+	return nil
+}
+
+// setVotes gives a listed node its votes. One vote is the default and is not
+// written.
+func setVotes(f *corosyncconf.File, n corosyncconf.Node) error {
+	if n.Votes != 1 {
+		return f.SetNodeVotes(n.ID, n.Votes)
+	}
+	for _, s := range f.Root().Section("nodelist").Sections("node") {
+		if id, _ := s.Get("nodeid"); id == strconv.FormatUint(uint64(n.ID), 10) {
+			s.Unset("quorum_votes")
+		}
+	}
+	return nil
+}
+
+// planListing plans that nodes are listed, get the files, start and become
+// members. If equal is set, they have their votes from the start, otherwise
+// none.
+func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
+	names := view.LabelsOf(nodes)
+	at := len(a.plan.Steps)
+	err := a.roll.planEdit("list "+problem.AndList(names), func(f *corosyncconf.File) error {
+		for _, n := range nodes {
+			if !equal {
+				n.Votes = 0
+			}
+			if err := f.AddNode(n); err != nil {
+				return err
+			}
+		}
+		if equal {
+			return a.settleVotes(f, nodes, a.roll.conf.Config())
+		}
+		if hasVotes(nodes) {
+			return a.pingQuickly(f)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	a.plan.Steps = slices.Insert(a.plan.Steps, at+1, a.planFiles(nodes)) // after the members have tested the new configuration and noted its version
+	a.planStart(nodes)
+	if strangers := slices.DeleteFunc(slices.Clone(nodes), a.isReturning); len(strangers) > 0 {
+		swap := a.roll.lastStep("swap") // undoing this step makes the members reload
+		for _, forget := range companion.ForgetInPacemaker(a.v, strangers) {
+			swap.Undo = append(swap.Undo, forget.Do)
+		}
+	}
+	return nil
+}
+
+// planStart plans that nodes which have the files start and become members.
+func (a *adding) planStart(nodes []corosyncconf.Node) {
+	names := view.LabelsOf(nodes)
+	gone := a.roll.wantAfter(a.roll.conf) // the undo must not take a node off the list while it is still a member
+	gone.Version = 0
+	for _, n := range nodes {
+		gone.Gone = append(gone.Gone, n.ID)
+	}
+	for _, n := range nodes {
+		a.roll.nodes = append(slices.Clone(a.roll.nodes), n.Name)
+		a.roll.members = append(slices.Clone(a.roll.members), node.Member{Name: n.Name, ID: n.ID})
+		a.join.Added = append(a.join.Added, node.Member{Name: n.Name, ID: n.ID})
+	}
+	start := node.Step{
+		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names) + " and see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members"), Class: node.ClassStart,
+		Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync"), node.EnableUnit("corosync")}, Want: a.roll.wantAfter(a.roll.conf)}, // corosync looks for the others while systemd enables the unit
+		Undo: []node.Act{{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}},
+	}
+	start.Undo = a.join.StopFirst(start.Undo, names)
+	if device := a.v.Conf.Config().Quorum.Device; device != nil && device.Algorithm != "lms" { // with lms, a single member does without their votes
+		a.unlistFirst(&start, gone)
+	}
+	a.plan.Steps = append(a.plan.Steps, start)
+	for _, s := range a.join.JoinCluster(names, fmt.Sprint(a.roll.count), a.plan.ConfFile(a.roll.conf)) {
+		s.Undo = a.join.StopFirst(s.Undo, names)
+		a.plan.Steps = append(a.plan.Steps, s)
+	}
+}
+
+// unlistFirst makes an undo take new nodes off the list before it stops them. Until they are
+// off the list, a single member that is left may need their votes. After the reload, the
+// members and the new nodes are separate partitions. But the members may still expect the
+// votes of the new nodes, until an operation corrects that.
+//
+// The last member asks for the reload. Then the token is lost before any member can say how many
+// votes it expects. They say so when the new nodes are gone, and so expect the right votes even if
+// one of them has died.
+func (a *adding) unlistFirst(start *node.Step, gone *node.Want) {
+	swap := a.roll.lastStep("swap")
+	at := findReload(swap.Undo)
+	swap.Undo[at].Want.Gone = gone.Gone
+	slices.Reverse(swap.Undo[at].Nodes)
+	expect := node.Act{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []node.Op{node.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())}}
+	swap.Undo, start.Undo = append(slices.Insert(swap.Undo, at+1, expect), start.Undo...), nil
+}
+
+// planFiles returns the step that gives nodes the key and the configuration.
+func (a *adding) planFiles(nodes []corosyncconf.Node) node.Step {
+	conf := a.plan.ConfFile(a.roll.conf)
+	step := node.Step{ID: a.roll.stepID("prepare"), What: "give " + problem.AndList(view.LabelsOf(nodes)) + " the cluster's files and test them", Class: node.ClassPrepare,
+		Do:   node.Act{Nodes: view.LabelsOf(nodes)},
+		Undo: []node.Act{node.ActOn(view.LabelsOf(nodes), node.RestoreFile(node.KeyPath), node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
+	}
+	step.Undo = a.join.StopFirst(step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
+	step.Undo = a.join.ThenRestart(step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), a.join.HasOldDatabase))
+	if a.key != nil {
+		step.Do.Ops = append(step.Do.Ops, a.plan.KeyFile(a.key).Put())
+	} else { // a key on the node belongs to another cluster
+		step.Do.Ops = append(step.Do.Ops, node.MoveAside(node.KeyPath))
+	}
+	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
+	return step
+}
+
+// SharedKey reads the cluster's authkey from a member. It returns nil if the
+// cluster does not encrypt, or has its key in corosync.conf.
+func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	totem := v.EffectiveConfig().Totem
+	if !totem.Encrypted() || v.HasKeyInConf() {
+		return nil, nil
+	}
+	if totem.KeyFile != node.KeyPath {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first", "totem.keyfile says that the key is %s", totem.KeyFile)
+		return nil, ps
+	}
+	var last error
+	for _, n := range v.Nodes {
+		if view.IsActive(&n) && n.Facts.Key.Exists && nodes[n.Name] != nil && n.Facts.UID == 0 && v.HasOwnFile(n.Facts) {
+			key, err := nodes[n.Name].Key(ctx)
+			if err == nil {
+				return key, nil
+			}
+			last = node.WrapError(n.Name, err)
+		}
+	}
+	if last == nil {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(), "the cluster is encrypted, but no running member shows its %s", node.KeyPath)
+		return nil, ps
+	}
+	return nil, last
+}

@@ -1,0 +1,50 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// checkDeviceChange refuses to edit what makes a quorum device another one. That takes other
+// certificates, votes that change in steps, or daemons that start or stop.
+func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
+	if slices.Contains([]string{"quorum.device", "quorum.device.model", "quorum.device.votes", "quorum.device.net.host", "quorum.device.net.algorithm"}, c.Path) {
+		ps.Add(problem.CodeDevice, "", problem.ToolCommand("qdevice", "remove")+", and "+problem.ToolCommand("qdevice", "add", "HOST"), "%s: a quorum device does not come, go or move by an edit", c.Words)
+	}
+}
+
+// planDeviceRestart plans that corosync-qdevice reads its new settings, which it does only
+// when it starts. It restarts on one node after the other. But the host of the device refuses
+// a node with another tie breaker than the others have. So then all daemons are stopped first.
+func (r *rollout) planDeviceRestart(changes []corosyncconf.Change) error {
+	if !slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Effect == corosyncconf.DeviceRestart }) || len(r.members) == 0 {
+		return nil
+	}
+	if now := view.VotesAfter(r.conf.Config(), r.members).Tally(); r.quorate && !now.Quorate {
+		var ps problem.Problems
+		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first", "to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
+			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+		return ps
+	}
+	swap, all := r.lastStep("swap"), node.MemberNames(r.members)
+	swap.Undo = append(swap.Undo, node.Act{Nodes: all, Ops: []node.Op{node.StopUnit(companion.QdeviceUnit), node.ReviveUnit(companion.QdeviceUnit)}, Soft: true})
+	again := []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
+	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
+		r.plan.Steps = append(r.plan.Steps, node.Step{ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop, Do: node.ActOn(all, node.StopUnit(companion.QdeviceUnit))},
+			node.Step{ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart, Do: node.Act{Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device)}})
+		return nil
+	}
+	for i, m := range r.members {
+		r.plan.Steps = append(r.plan.Steps, node.Step{
+			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,
+			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Want: companion.WantDevice([]node.Member{m}, !r.device)},
+		})
+	}
+	return nil
+}

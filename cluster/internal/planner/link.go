@@ -1,0 +1,609 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/ssh"
+)
+
+// LinkChange is the request of link add, link remove and link set.
+type LinkChange struct {
+	Number   int
+	Network  netip.Prefix      // each node's address is picked in this network; invalid: none was given
+	Addrs    map[string]string // addresses by node name or id
+	Priority *int              // knet_link_priority; nil: unchanged
+	Port     *int              // mcastport; nil: unchanged
+	Restart  bool              // allow a change that stops corosync on all nodes
+}
+
+// AddLink plans to add a link to a running cluster. One write gives every node its
+// address, and a name if it has none. With knet one reload activates the link, and all
+// members must then be connected on it. A second ring of corosync 2 needs a stop and start
+// of all nodes.
+func AddLink(s LinkChange, v *view.View) (*node.Plan, error) { return planReunion(s, v, planLinkAdd) }
+
+func planLinkAdd(s LinkChange, v *view.View) (*node.Plan, error) {
+	return planTwice(func(rollouts int) (*rollout, error) {
+		var ps problem.Problems
+		l := newLinkPlan(v, &ps, s, rollouts)
+		if slices.Contains(l.conf.Links(), s.Number) {
+			ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is", "link %d exists already", s.Number)
+			return nil, ps
+		}
+		addrs := l.pickAddresses(&ps, s)
+		l.checkRestartAllowed(&ps, "add "+l.linkName())
+		if err := ps.Err(); err != nil {
+			return nil, err
+		}
+		if err := l.planBefore(ps); err != nil {
+			return nil, err
+		}
+		f := l.base.Clone()
+		if err := l.writeLink(f, addrs); err != nil {
+			return nil, err
+		}
+		if l.hot {
+			return l.r, l.planAdding(fmt.Sprintf("add link %d", s.Number), s.Number, f)
+		}
+		if mode := l.conf.Totem.RRPMode; l.release == corosyncconf.V24 && (mode == "" || mode == "none") { // rrp_mode none allows only one ring
+			if err := setPath(f, "passive", "totem.rrp_mode"); err != nil {
+				return nil, err
+			}
+		}
+		return l.r, l.planFullRestart("add "+l.linkName(), f, addrs)
+	})
+}
+
+// RemoveLink plans to remove a link from a running cluster. Another link must connect
+// all members meanwhile.
+func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
+	return planTwice(func(rollouts int) (*rollout, error) {
+		var ps problem.Problems
+		l := newLinkPlan(v, &ps, s, rollouts)
+		l.checkExists(&ps)
+		if !l.hasOtherLink() && ps.Err() == nil {
+			ps.Add(problem.CodeLinkDown, "", "add another link first: "+problem.ToolCommand("link", "add", "N", "CIDR"),
+				"no other link connects all members now, so link %d cannot be removed", l.Number)
+		}
+		if l.release == corosyncconf.V24 && s.Number == 0 {
+			ps.Add(problem.CodeBadLink, "", "give ring 0 the network of ring 1, and ring 1 none: "+problem.ToolCommand("link", "remove", "1")+", then "+problem.ToolCommand("link", "set", "0", "--network", "CIDR"), "corosync 2.4 does without ring 1, but not without ring 0")
+		}
+		l.checkRestartAllowed(&ps, "remove "+l.linkName())
+		if err := ps.Err(); err != nil {
+			return nil, err
+		}
+		if err := l.planBefore(ps); err != nil {
+			return nil, err
+		}
+		f := l.base.Clone()
+		if err := l.removeLink(f); err != nil {
+			return nil, err
+		}
+		if l.hot {
+			return l.r, l.planRemoving(fmt.Sprintf("remove link %d", s.Number), s.Number, f)
+		}
+		if l.conf.Totem.RRPMode != "" {
+			if err := setPath(f, "none", "totem.rrp_mode"); err != nil {
+				return nil, err
+			}
+		}
+		return l.r, l.planFullRestart("remove "+l.linkName(), f, nil)
+	})
+}
+
+// SetLink plans to give a link of a running cluster other addresses, another port or
+// another priority.
+//
+// corosync cannot move a knet link. One reload removes the link and a second one adds it
+// again, while another link connects all members. If no other link does, the plan adds a
+// temporary link on the new addresses. The old addresses then go only after the new ones
+// have worked. A new priority alone takes one reload. Links of other transports need a stop
+// and start of all nodes.
+func SetLink(s LinkChange, v *view.View) (*node.Plan, error) { return planReunion(s, v, planLinkSet) }
+
+func planLinkSet(s LinkChange, v *view.View) (*node.Plan, error) {
+	return planTwice(func(rollouts int) (*rollout, error) {
+		var ps problem.Problems
+		l := newLinkPlan(v, &ps, s, rollouts)
+		l.checkExists(&ps)
+		addrs := l.presentAddresses()
+		if s.Network.IsValid() || len(s.Addrs) > 0 {
+			addrs = l.pickAddresses(&ps, s)
+		}
+		moved := !maps.Equal(addrs, l.presentAddresses())
+		replaced := moved || s.Port != nil && *s.Port != l.port()
+		if replaced {
+			l.checkRestartAllowed(&ps, "change "+l.linkName())
+		}
+		temporary := l.temporaryNumber()
+		if replaced && l.hot && !l.hasOtherLink() && temporary < 0 && ps.Err() == nil {
+			ps.Add(problem.CodeLinkDown, "", "fix the others first, or remove one of them",
+				"no other link connects all members now, and there is no number for one more")
+		}
+		if err := ps.Err(); err != nil {
+			return nil, err
+		}
+		if err := l.planBefore(ps); err != nil {
+			return nil, err
+		}
+		if !replaced {
+			if s.Priority == nil || *s.Priority == l.priority() {
+				return l.r, nil
+			}
+			return l.r, l.r.planEdit(fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority), func(f *corosyncconf.File) error {
+				return cmp.Or(l.writeSettings(f), companion.AdaptLinksToPVE(l.v, f))
+			})
+		}
+		wanted, without := l.base.Clone(), l.base.Clone()
+		if err := cmp.Or(l.writeLink(wanted, addrs), l.removeLink(without)); err != nil {
+			return nil, err
+		}
+		switch {
+		case !l.hot:
+			return l.r, l.planFullRestart("change "+l.linkName(), wanted, addrs)
+		case !l.hasOtherLink():
+			return l.r, l.planSwap(temporary, addrs, wanted)
+		}
+		if moved {
+			l.r.planReachTest(s.Number, wanted.Config())
+		}
+		if err := l.planRemoving(fmt.Sprintf("remove link %d", s.Number), s.Number, without); err != nil {
+			return nil, err
+		}
+		return l.r, l.planAdding(fmt.Sprintf("add link %d", s.Number), s.Number, wanted)
+	})
+}
+
+// linkPlan is a change of a link while it is being planned.
+type linkPlan struct {
+	LinkChange
+	r       *rollout
+	v       *view.View
+	base    *corosyncconf.File  // the cluster's configuration, with addresses in place of names that have moved
+	conf    corosyncconf.Config // base, parsed
+	names   []view.MovedName
+	release corosyncconf.Release
+	hot     bool // links can change while corosync runs
+	rebuild bool // no node has quorum: all are stopped, and started with the change
+}
+
+// newLinkPlan begins a plan, and checks the conditions that every change of a link has.
+func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int) *linkPlan {
+	l := &linkPlan{LinkChange: s, v: v, conf: v.EffectiveConfig(), release: node.OldestRelease(v.ReachedFacts())}
+	l.base, l.r = v.Conf, newRollout(v, v.NewPlan(), rollouts)
+	if err := machine.CheckLinkNumber(s.Number); err != nil {
+		ps.Add(problem.CodeBadLink, "", "use a number from 0 to 7", "%s", err)
+	}
+	knet := l.conf.Totem.Transport == "knet"
+	l.hot = knet && l.release != corosyncconf.V24
+	switch {
+	case l.release == corosyncconf.V24 && s.Number > 1:
+		ps.Add(problem.CodeBadLink, "", "use 0 or 1", "link %d: corosync 2.4 has two links, its rings 0 and 1", s.Number)
+	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
+		ps.Add(problem.CodeBadLink, "", "change totem.transport to knet first: "+problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart"),
+			"link %d: transport %s has one link, number 0, and only knet has several", s.Number, l.conf.Totem.Transport)
+	}
+	l.checkSettings(ps)
+	var found problem.Problems
+	CheckReadyIgnoringAddresses(v, &found, false)
+	if givesAddresses := s.Network.IsValid() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
+		l.rebuild, l.hot = true, false
+		found = slices.DeleteFunc(found, func(p problem.Problem) bool {
+			return p.Code == problem.CodeNotQuorate || p.Code == problem.CodePartition
+		})
+	}
+	if found.HasCode(problem.CodePartition, "") { // name the lost addresses, which explain the split
+		found = append(found, lostAddresses(v)...)
+	}
+	*ps = append(*ps, found...)
+	if l.hot {
+		l.names = v.MovedNames()
+	}
+	if len(l.names) > 0 {
+		used, err := withUsedAddresses(v, l.names)
+		if err != nil {
+			ps.Add(problem.CodeConfigInvalid, "", "correct the ring addresses by hand, on all nodes", "%v", err)
+			return l
+		}
+		l.base, l.conf = used.Conf, used.EffectiveConfig()
+	}
+	return l
+}
+
+// checkSettings refuses a priority or a port that the link cannot have.
+func (l *linkPlan) checkSettings(ps *problem.Problems) {
+	if l.Priority != nil && !l.hot {
+		ps.Add(problem.CodeBadOption, "", "leave --priority out", "only the links of knet have priorities, and the transport is %s", l.conf.Totem.Transport)
+	}
+	if l.Priority != nil && (*l.Priority < 0 || *l.Priority > 255) {
+		ps.Add(problem.CodeBadOption, "", "use 0 to 255; the highest comes first", "priority %d", *l.Priority)
+	}
+	if l.Port != nil && (*l.Port < 1 || *l.Port > 65535) {
+		ps.Add(problem.CodeBadOption, "", "use 1 to 65535; corosync's own choice is 5405 and up", "port %d", *l.Port)
+	}
+}
+
+// planBefore plans the steps that must come before the change itself. notes are for the
+// admin to read.
+func (l *linkPlan) planBefore(notes problem.Problems) error {
+	l.r.plan.Notes = notes
+	if len(l.names) == 0 {
+		return nil
+	}
+	return l.r.planUsedAddresses(l.base, l.names)
+}
+
+// checkRestartAllowed refuses a change that stops all nodes, unless the admin allowed that.
+func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
+	if !l.hot && !l.Restart && !l.rebuild && ps.Err() == nil {
+		ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all", "%s: only knet changes its links while it runs; all nodes must be stopped before any is started", what)
+	}
+}
+
+func (l *linkPlan) checkExists(ps *problem.Problems) {
+	if links := l.conf.Links(); !slices.Contains(links, l.Number) {
+		ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "list")+" shows what there is", "there is no link %d", l.Number)
+	}
+}
+
+// hasOtherLink tells whether another link connects all members now.
+func (l *linkPlan) hasOtherLink() bool {
+	if len(l.r.members) < 2 { // a single member can be cut off only from offline nodes
+		return len(l.otherLinks(l.conf.Links())) > 0
+	}
+	return len(l.otherLinks(l.r.linksAfter)) > 0
+}
+
+func (l *linkPlan) otherLinks(links []int) []int {
+	return slices.DeleteFunc(slices.Clone(links), func(n int) bool { return n == l.Number })
+}
+
+// temporaryNumber is a free link number for a temporary link; -1 if there is none. The port
+// of that number is neither the present nor the new port of the link, because both links
+// use the same addresses for a while.
+func (l *linkPlan) temporaryNumber() int {
+	taken := map[int]bool{l.port(): true}
+	if l.Port != nil {
+		taken[*l.Port] = true
+	}
+	for n := range view.MaxLink + 1 {
+		if !slices.Contains(l.conf.Links(), n) && !taken[node.LinkPort(l.conf, n)] {
+			return n
+		}
+	}
+	return -1
+}
+
+// presentAddresses returns the nodes' addresses on the link, by node id.
+func (l *linkPlan) presentAddresses() map[node.ID]string {
+	addrs := map[node.ID]string{}
+	for _, n := range l.conf.Nodes {
+		if a, ok := n.Addrs[l.Number]; ok {
+			addrs[n.ID] = a
+		}
+	}
+	return addrs
+}
+
+func (l *linkPlan) interfaceSection() corosyncconf.Interface {
+	return view.LinkSection(l.conf, l.Number)
+}
+
+func (l *linkPlan) port() int { return node.LinkPort(l.conf, l.Number) }
+
+func (l *linkPlan) priority() int { return view.LinkPriority(l.conf, l.Number) }
+
+// PickAddresses picks the new address of each node, by node id.
+func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID]string {
+	given := map[string]string{}
+	for name, addr := range s.Addrs {
+		i := l.v.FindNode(name)
+		if i < 0 {
+			l.v.RefuseUnknownNode(ps, name)
+			continue
+		}
+		given[l.v.Nodes[i].Name] = addr
+		if _, err := netip.ParseAddr(addr); err != nil {
+			ps.Add(problem.CodeAddress, l.v.Nodes[i].Name, "give the address that it stands for", "link %d: %s is no IP address", l.Number, addr)
+			given[l.v.Nodes[i].Name] = ""
+		}
+	}
+	addrs := map[node.ID]string{}
+	nodes := slices.Clone(l.conf.Nodes)
+	for i, n := range nodes {
+		v := l.v.Nodes[l.v.FindNode(n.Label())]
+		addr, ok := given[v.Name]
+		switch {
+		case ok && addr == "": // the address was refused above
+		case v.Facts == nil && !ok && !s.Network.IsValid() && l.presentAddresses()[n.ID] != "":
+			addrs[n.ID] = l.presentAddresses()[n.ID]
+		case v.Facts == nil && !ok:
+			p := view.NodeProblem(v.Name, v.Err)
+			p.Message = "it cannot be asked for its address: " + p.Message
+			p.SetRemedy(strings.TrimPrefix(p.Advice()+"; or give "+addressFlag(v.Name), "; or "))
+			*ps = append(*ps, p)
+		case v.Facts == nil:
+			addrs[n.ID] = addr
+		case ok:
+			if a, fits := l.checkGiven(ps, v, addr); fits {
+				addrs[n.ID] = a
+			}
+		case s.Network.IsValid():
+			if a, found := l.inNetwork(ps, v); found {
+				addrs[n.ID] = a
+			}
+		case l.presentAddresses()[n.ID] != "":
+			addrs[n.ID] = l.presentAddresses()[n.ID]
+		default:
+			ps.Add(problem.CodeUnevenLinks, v.Name, "give "+addressFlag(v.Name)+", or a network for all", "it has no address for link %d", s.Number)
+		}
+		nodes[i].Addrs = maps.Clone(n.Addrs)
+		delete(nodes[i].Addrs, s.Number)
+		if a := addrs[n.ID]; a != "" {
+			nodes[i].Addrs[s.Number] = a
+		}
+	}
+	if ps.Err() == nil {
+		machine.CheckEvenLinks(ps, nodes)
+		l.warnOfOtherNetworks(ps, addrs)
+	}
+	return addrs
+}
+
+// warnOfOtherNetworks warns of a given address that is in no network of the other nodes.
+// Such a link needs a route between the networks, which clusterctl cannot see.
+func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]string) {
+	for _, name := range slices.Sorted(maps.Keys(l.Addrs)) {
+		n := l.v.Nodes[l.v.FindNode(name)]
+		if n.Facts == nil {
+			continue
+		}
+		i := slices.IndexFunc(n.Facts.Addrs, func(p netip.Prefix) bool { return p.Addr().String() == addrs[n.Conf.ID] })
+		if i < 0 {
+			continue
+		}
+		network := n.Facts.Addrs[i].Masked()
+		shared, all := false, true // whether another node's address is in the network, and whether every other node has one address there
+		for _, other := range l.v.Nodes {
+			if other.Conf == nil || other.Name == n.Name {
+				continue
+			}
+			a, err := netip.ParseAddr(addrs[other.Conf.ID])
+			shared = shared || err != nil || network.Contains(a)
+			all = all && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
+		}
+		remedy := "check that there is a route between them"
+		if all {
+			remedy += ", or move all nodes there: " + problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())
+		}
+		if !shared && len(addrs) > 1 {
+			ps.Warn(problem.CodeAddress, n.Name, remedy, "link %d: no other node's address is in its network %s", l.Number, network)
+		}
+	}
+}
+
+// checkGiven returns the address that was given for a node, if the node has it.
+func (l *linkPlan) checkGiven(ps *problem.Problems, n view.Node, text string) (string, bool) {
+	spec := machine.NodeSpec{Name: n.Name, Links: map[int]string{l.Number: text}}
+	a, found := machine.PickAddresses(spec, ps, nil, n.Facts, l.v.ReachedFacts())[l.Number]
+	return a, found
+}
+
+// InNetwork picks a node's address in the requested network. That is the link's present
+// address if it is in the network, or else the node's only address there.
+func (l *linkPlan) inNetwork(ps *problem.Problems, n view.Node) (string, bool) {
+	present := l.presentAddresses()[n.Conf.ID]
+	if slices.ContainsFunc(machine.InNetwork(n.Facts, l.Network), func(a netip.Addr) bool { return a.String() == present }) {
+		return present, true
+	}
+	spec := machine.NodeSpec{Name: n.Name, AddressOption: addressFlag(n.Name)}
+	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{{Number: l.Number, Network: l.Network}}, n.Facts, nil)[l.Number]
+	return a, found
+}
+
+// addressFlag is the flag that gives link add and link set a node's address.
+func addressFlag(node string) string { return "--address " + ssh.Quote(node+"=ADDR") }
+
+// writeLink writes the link into f: an address for each node, the port and the priority. A
+// node without a name gets one, because several links need names.
+func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) error {
+	for _, n := range l.conf.Nodes {
+		if n.Name == "" {
+			node := l.v.Nodes[l.v.FindNode(n.Label())]
+			if node.Facts == nil {
+				var ps problem.Problems
+				ps.Add(problem.CodeConfigInvalid, n.Label(), "bring it back, or give it one: "+problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
+				return ps
+			}
+			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {
+				return err
+			}
+		}
+		if err := setPath(f, addrs[n.ID], "nodelist.node[%d].ring%d_addr", n.ID, l.Number); err != nil {
+			return err
+		}
+	}
+	if l.interfaceSection().BindNetAddr != "" { // the nodelist takes precedence over bindnetaddr
+		if err := setPath(f, l.networkOf(addrs), "totem.interface[%d].bindnetaddr", l.Number); err != nil {
+			return err
+		}
+	}
+	return l.writeSettings(f)
+}
+
+// networkOf is the network of the addresses. If no node's facts show it, networkOf returns
+// the first address.
+func (l *linkPlan) networkOf(addrs map[node.ID]string) string {
+	first := ""
+	for _, n := range l.v.Nodes {
+		if n.Conf == nil || addrs[n.Conf.ID] == "" {
+			continue
+		}
+		if first == "" {
+			first = addrs[n.Conf.ID]
+		}
+		for _, p := range factsAddrs(n.Facts) {
+			if p.Addr().String() == addrs[n.Conf.ID] {
+				return p.Masked().Addr().String()
+			}
+		}
+	}
+	return first
+}
+
+func factsAddrs(f *node.Facts) []netip.Prefix {
+	if f == nil {
+		return nil
+	}
+	return f.Addrs
+}
+
+// removeLink removes the link from f: the addresses of all nodes, and the interface
+// section. corosync counts a link as present while it has such a section (seen on 3.1.7).
+func (l *linkPlan) removeLink(f *corosyncconf.File) error { return dropLink(f, l.Number) }
+
+func dropLink(f *corosyncconf.File, link int) error {
+	for _, n := range f.Config().Nodes {
+		if err := unsetPath(f, "nodelist.node[%d].ring%d_addr", n.ID, link); err != nil {
+			return err
+		}
+	}
+	return unsetPath(f, "totem.interface[%d]", link)
+}
+
+// planAdding plans the change to f, which also has the link with that number.
+func (l *linkPlan) planAdding(what string, number int, f *corosyncconf.File) error {
+	if r := l.r; len(r.members) > 1 {
+		r.linksAfter = append(slices.Clone(r.linksAfter), number)
+		slices.Sort(r.linksAfter)
+	}
+	return cmp.Or(companion.AdaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
+}
+
+// planRemoving plans the change to f, which no longer has the link with that number.
+func (l *linkPlan) planRemoving(what string, number int, f *corosyncconf.File) error {
+	l.r.linksAfter = slices.DeleteFunc(slices.Clone(l.r.linksAfter), func(n int) bool { return n == number })
+	return cmp.Or(companion.AdaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
+}
+
+// planSwap plans four rollouts that change the link to what wanted says. A temporary link
+// carries the cluster meanwhile. It has the new addresses and a port of its own.
+func (l *linkPlan) planSwap(number int, addrs map[node.ID]string, wanted *corosyncconf.File) error {
+	other := *l
+	other.LinkChange = LinkChange{Number: number}
+	before, between, after := l.base.Clone(), l.base.Clone(), wanted.Clone()
+	for _, f := range []*corosyncconf.File{before, between, after} {
+		if err := other.writeLink(f, addrs); err != nil {
+			return err
+		}
+	}
+	if err := l.removeLink(between); err != nil {
+		return err
+	}
+	for _, step := range []struct {
+		plan   func(what string, number int, f *corosyncconf.File) error
+		what   string
+		number int
+		conf   *corosyncconf.File
+	}{
+		{l.planAdding, fmt.Sprintf("add link %d temporarily", number), number, before},
+		{l.planRemoving, fmt.Sprintf("remove link %d", l.Number), l.Number, between},
+		{l.planAdding, fmt.Sprintf("add link %d", l.Number), l.Number, after},
+		{l.planRemoving, fmt.Sprintf("remove link %d again", number), number, wanted},
+	} {
+		if err := step.plan(step.what, step.number, step.conf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// planFullRestart plans to stop all nodes and start them with f. If addrs has new
+// addresses, the nodes test first whether they reach each other there.
+func (l *linkPlan) planFullRestart(what string, f *corosyncconf.File, addrs map[node.ID]string) error {
+	var ps problem.Problems
+	checkNoWorse(l.v, &ps, f)
+	if err := ps.Err(); err != nil {
+		return err
+	}
+	l.r.plan.Notes = append(l.r.plan.Notes, ps...)
+	if addrs != nil {
+		l.r.planReachTest(l.Number, f.Config())
+	}
+	if l.rebuild {
+		return l.r.planRebuild(what, f)
+	}
+	return l.r.planFullRestart(what, f)
+}
+
+// planReachTest plans a test: every node checks whether it reaches the addresses that conf
+// gives the others on a link.
+func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
+	var list []string
+	for _, n := range conf.Nodes {
+		if slices.ContainsFunc(r.view.Nodes, func(v view.Node) bool { return v.Facts != nil && v.Conf != nil && v.Conf.ID == n.ID }) {
+			list = append(list, n.Addrs[link])
+		}
+	}
+	r.plan.Steps = append(r.plan.Steps, node.Step{
+		ID: fmt.Sprintf("reach-%d", link), What: "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link), Class: node.ClassPrepare,
+		Do: node.ActOn(r.nodes, node.ReachAddresses(list)),
+	})
+}
+
+func (l *linkPlan) linkName() string { return linkWord(l.release, l.Number) }
+
+// linkWord is the name for a link in a release: corosync 2.4 calls it a ring.
+func linkWord(r corosyncconf.Release, link int) string {
+	if r == corosyncconf.V24 {
+		return fmt.Sprintf("ring %d", link)
+	}
+	return fmt.Sprintf("link %d", link)
+}
+
+// writeSettings writes the requested port and priority.
+func (l *linkPlan) writeSettings(f *corosyncconf.File) error {
+	if l.Port != nil && *l.Port != l.port() {
+		if l.release == corosyncconf.V24 && !slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number }) {
+			if err := f.Root().Section("totem").AddSection("interface").Set("ringnumber", strconv.Itoa(l.Number)); err != nil {
+				return err
+			}
+		}
+		if err := setPath(f, strconv.Itoa(*l.Port), "totem.interface[%d].mcastport", l.Number); err != nil {
+			return err
+		}
+	}
+	if l.Priority != nil {
+		return setPath(f, strconv.Itoa(*l.Priority), "totem.interface[%d].knet_link_priority", l.Number)
+	}
+	return nil
+}
+
+func setPath(f *corosyncconf.File, value, path string, args ...any) error {
+	p, err := corosyncconf.ParsePath(fmt.Sprintf(path, args...))
+	if err != nil {
+		return err
+	}
+	return f.Set(p, value)
+}
+
+func unsetPath(f *corosyncconf.File, path string, args ...any) error {
+	p, err := corosyncconf.ParsePath(fmt.Sprintf(path, args...))
+	if err != nil {
+		return err
+	}
+	_, err = f.Unset(p)
+	return err
+}

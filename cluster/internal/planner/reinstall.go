@@ -1,0 +1,149 @@
+package planner
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// mayReturn reports whether a listed node seems to be missing because its
+// machine was reinstalled. If its addresses are new too, only an add that names
+// the machine can find out.
+func mayReturn(n *view.Node, v *view.View) bool {
+	if n.Facts != nil {
+		return v.CanReturn(*n.Conf, n.Facts)
+	}
+	return !v.CountsMember(n.Conf.ID) && slices.ContainsFunc(problem.ProblemsOf(n.Err), func(p problem.Problem) bool { return p.Code == problem.CodeNotTheNode })
+}
+
+// withoutListed returns the view without the nodes of the entries. An entry may
+// be nil.
+func withoutListed(v *view.View, entries []*corosyncconf.Node) *view.View {
+	rest := *v
+	rest.Nodes = slices.DeleteFunc(slices.Clone(v.Nodes), func(n view.Node) bool {
+		return n.Conf != nil && slices.ContainsFunc(entries, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.Conf.ID })
+	})
+	return &rest
+}
+
+// checkReturn checks that nodes can return under their old entries. This needs
+// no reload, so it requires less than a new configuration does.
+func checkReturn(v *view.View, ps *problem.Problems) {
+	if !v.CheckNodelist(ps) {
+		return
+	}
+	away := slices.DeleteFunc(v.Names(), func(name string) bool { return v.Nodes[v.FindNode(name)].Facts != nil })
+	needsQuorum := v.IsPVE()                                                                                                                                    // pmxcfs joins only members that have quorum
+	if parts := view.Partitions(v); view.CheckAnswered(ps, v) && view.CheckOnePartition(ps, parts) && !parts[0].IsQuorate() && (len(away) > 0 || needsQuorum) { // the unreachable nodes may have quorum, and a newer file
+		q := parts[0].QuorumStatus()
+		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total), "the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
+	}
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil {
+			view.CheckUsable(n, ps)
+		}
+	}
+	companion.CheckPVEWritable(ps, v)
+	v.CheckSameKey(ps, v.EffectiveConfig())
+	v.CheckNothingPending(ps)
+}
+
+// returningAddrs returns the addresses under which a node returns. If the
+// request names none, the node keeps those addresses of its entry that the
+// machine still has.
+func (s AddSpec) returningAddrs(ps *problem.Problems, n machine.NodeSpec, entry *corosyncconf.Node, f *node.Facts, all []*node.Facts, networks map[int]machine.LinkNetwork) map[int]string {
+	if len(n.Links)+len(s.Links) > 0 {
+		return s.pickAddresses(ps, n, f, all, nil, networks)
+	}
+	var moved []int
+	addrs := map[int]string{}
+	for _, link := range slices.Sorted(maps.Keys(entry.Addrs)) {
+		if slices.Contains(view.AddressTexts(f), node.AddressKey(entry.Addrs[link])) {
+			addrs[link] = entry.Addrs[link]
+		} else {
+			moved = append(moved, link)
+		}
+	}
+	maps.Copy(addrs, s.pickAddresses(ps, n, f, all, moved, networks))
+	return addrs
+}
+
+// planReturning plans that nodes return under their old entries. The cluster expects
+// their votes already, so no other node changes.
+func (a *adding) planReturning(nodes []corosyncconf.Node) {
+	if len(nodes) == 0 {
+		return
+	}
+	prepare := a.planFiles(nodes)
+	remember := view.NoteUsedIDs(a.roll.conf, a.v.HighestVersion())
+	remember.N = highestID(a.v)
+	prepare.Do.Ops = append(prepare.Do.Ops, remember)
+	a.plan.Steps = append(a.plan.Steps, prepare)
+	a.planStart(nodes)
+}
+
+// planUnlisting plans that nodes which return under new addresses are taken off
+// the list first. corosync refuses a reload that changes the address of a link.
+func (a *adding) planUnlisting(nodes []corosyncconf.Node) error {
+	if len(nodes) == 0 {
+		return nil
+	}
+	var entries []*view.Node
+	for i := range nodes {
+		entries = append(entries, &view.Node{Name: nodes[i].Name, Conf: &nodes[i]})
+	}
+	return (&deleting{v: a.v, plan: a.plan, roll: a.roll}).planUnlisting(entries)
+}
+
+// isNumeric reports whether all addresses of a node are IP addresses and not
+// names.
+func isNumeric(n corosyncconf.Node) bool {
+	for _, addr := range n.Addrs {
+		if _, err := netip.ParseAddr(addr); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// listedAsBefore returns the nodes that return with their old entries
+// unchanged. A node with a name as an address is not among them. The members
+// resolved that name when they read the file, and it may lead elsewhere by now.
+func listedAsBefore(nodes []corosyncconf.Node, returning []*corosyncconf.Node) []corosyncconf.Node {
+	var same []corosyncconf.Node
+	for i, n := range nodes {
+		if e := returning[i]; e != nil && maps.Equal(n.Addrs, e.Addrs) && isNumeric(n) {
+			same = append(same, n)
+		}
+	}
+	return same
+}
+
+func (a *adding) isReturning(n corosyncconf.Node) bool {
+	return slices.ContainsFunc(a.returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
+}
+
+// PlanReturn plans that reinstalled machines join their cluster again.
+func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+	s := AddSpec{}
+	facts := make([]*node.Facts, len(names))
+	for i, name := range names {
+		n := v.Node(name)
+		s.Nodes = append(s.Nodes, machine.NodeSpec{Name: n.Name, SSH: n.Reach.Addresses[0]})
+		facts[i] = n.Facts
+	}
+	key, err := SharedKey(ctx, v, nodes)
+	if err != nil {
+		return nil, err
+	}
+	return Add(s, v, facts, key)
+}

@@ -1,0 +1,112 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// Restart plans a restart of corosync on one node after the other, and of
+// its companions there. Each node is a member again before the next one
+// is stopped. Nodes on which corosync does not run are left alone. A plan
+// without steps means that it runs on none of them.
+func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	conf := v.EffectiveConfig()
+	files := v.NewFileJudge()
+	var chosen []*view.Node
+	for _, n := range ChooseNodes(s, &ps, v, "restart") {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) || !view.IsActive(n) {
+			continue
+		}
+		companion.CheckFencingAtStop(v, &ps, n)
+		files.Check(&ps, n)
+		chosen = append(chosen, n)
+	}
+	v.CheckSameKey(&ps, conf)
+	v.CheckNothingPending(&ps)
+	view.CheckStartBeside(&ps, v, view.NamesOf(chosen))
+	p := v.NewPlan()
+	p.Quorum = v.UnchangedQuorum(conf)
+	before, after := companion.AroundHA(v, view.NamesOf(chosen))
+	p.Steps = slices.Concat(before, planRollingRestart(v, &ps, &p.Quorum, chosen), after)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes = ps
+	return p, nil
+}
+
+// planRollingRestart returns the steps that restart nodes one after the other.
+// It lowers q.Lowest to the lowest point on the way.
+func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange, nodes []*view.Node) []node.Step {
+	conf := v.EffectiveConfig()
+	quorate := v.IsQuorate()
+	members := v.RunningMembers(nil)
+	var steps []node.Step
+	for i, n := range nodes {
+		away, loss := quorumAfterStop(v, n.Conf.ID)
+		alone := len(members) == 1 && away.Votes == 0
+		if loss != "" && !alone {
+			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+problem.ToolCommand("stop", "--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
+				"without it the cluster %s", loss)
+		}
+		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
+			q.Lowest = view.QuorumPoint(away)
+		}
+		rest := v.RunningMembers([]string{n.Name})
+		one := []string{n.Name}
+		before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: one, ID: fmt.Sprint(i + 1), Quorate: quorate})
+		stop, start := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync", one), view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
+		companion.CheckBeforeStop(v, &stop)
+		stop.Do.Leave = []node.ID{n.Conf.ID}
+		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Deadline: view.FormTime(len(conf.Nodes))}
+		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Deadline: view.FormTime(len(conf.Nodes))}
+		start.Undo = nil         // the undo of stop starts corosync again
+		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
+		steps = slices.Concat(steps, before, []node.Step{stop, start}, after)
+	}
+	return steps
+}
+
+// Enable plans that corosync starts at boot, or no longer does. The same
+// goes for its companions that are installed. A plan without steps means that
+// nothing has to change.
+func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
+	var ps problem.Problems
+	verb, kind, class := "enable", node.OpEnable, node.ClassPrepare
+	if !enable {
+		verb, kind = "disable", node.OpDisable
+	}
+	units, byUnit := append([]string{"corosync"}, companion.Units(v)...), map[string][]string{}
+	for _, n := range ChooseNodes(s, &ps, v, verb) {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+			continue
+		}
+		for _, unit := range units {
+			if u := n.Facts.Units[unit]; u.Loaded && u.Enabled != enable {
+				byUnit[unit] = append(byUnit[unit], n.Name)
+			}
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p := v.NewPlan()
+	p.Notes = ps
+	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
+	for _, unit := range units {
+		if nodes := byUnit[unit]; len(nodes) > 0 {
+			p.Steps = append(p.Steps, node.Step{
+				ID: verb + "-" + unit, What: fmt.Sprintf("%s %s on %s", verb, unit, problem.AndList(nodes)), Class: class,
+				Do:   node.Act{Nodes: nodes, Ops: []node.Op{{Kind: kind, Unit: unit}}},
+				Undo: []node.Act{node.ActOn(nodes, node.ResetBoot(unit))},
+			})
+		}
+	}
+	return p, nil
+}

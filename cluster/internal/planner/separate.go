@@ -1,0 +1,71 @@
+package planner
+
+import (
+	"fmt"
+	"strings"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// Separate plans that a node leaves a running cluster and can be used on
+// its own afterwards. It leaves as with PlanDelete. The state that corosync and
+// pacemaker keep of the cluster is set aside too, as if the node had never been
+// in one. newKey is the authkey that the remaining nodes change to. The error,
+// if any, is Problems.
+func Separate(name string, newKey []byte, v *view.View) (*node.Plan, error) {
+	p, err := Delete(DeleteSpec{Nodes: []string{name}, NewKey: newKey}, v)
+	if err != nil {
+		return nil, err
+	}
+	n := &v.Nodes[v.FindNode(name)]
+	paths := []string{fmt.Sprintf(node.RingIDPath, n.Conf.ID), node.EventTrackingPath}
+	if a, known := view.AddressOnLink(n, 0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
+		paths[0] = fmt.Sprintf(node.RingIDPath, a)
+	}
+	alone := companion.SeparationOf(v, n)
+	p.Notes, paths = append(alone.Warnings, p.Notes...), append(paths, alone.Paths...)
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		if !strings.HasPrefix(s.ID, "aside") {
+			continue
+		}
+		s.What = "set configuration, key and state of " + n.Name + " aside"
+		for _, path := range paths {
+			s.Do.Ops = append(s.Do.Ops, node.MoveAside(path))
+			for j := range s.Undo {
+				s.Undo[j].Ops = append(s.Undo[j].Ops, node.RestoreFile(path))
+			}
+		}
+	}
+	return p, nil
+}
+
+// LeftToDo lists what only the admin can do after a node was separated. It is
+// about the things that the node and the cluster still share.
+func LeftToDo(node string, v *view.View) []string {
+	return LeftToDoBy(node, v, func(c problem.Command) problem.Command { return c })
+}
+
+// LeftToDoBy is LeftToDo with completed commands.
+func LeftToDoBy(name string, v *view.View, complete problem.CompleteCommand) []string {
+	n := &v.Nodes[v.FindNode(name)]
+	left := []string{
+		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
+	}
+	alone := companion.SeparationOf(v, n)
+	left[0] += alone.DisableStorage
+	left = append(left, alone.LeftToDo...)
+	left = append(left,
+		"addresses and names that moved with the cluster's services, and what clients know of them",
+		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",
+		fmt.Sprintf("%s.bak and %s.bak on it, when they are not needed any more", node.ConfPath, node.KeyPath),
+	)
+	left = append(left, "to make a cluster of it: "+problem.ToolCommand("create", "NAME", n.Name)+"; to take it back: "+problem.ToolCommand("add", n.Name))
+	for i := range left {
+		left[i] = problem.CompleteCommands(left[i], complete)
+	}
+	return left
+}

@@ -1,0 +1,447 @@
+package planner_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/corosyncconf"
+)
+
+// hostKind is what runs on the nodes beside corosync.
+type hostKind struct {
+	name  string
+	isPVE bool
+	edit  func(*cluster.Facts)
+}
+
+var (
+	runningUnit = cluster.Unit{Loaded: true, Active: "active", Enabled: true}
+	stoppedUnit = cluster.Unit{Loaded: true, Active: "inactive", Enabled: true}
+
+	plainHosts    = hostKind{name: "plain corosync", edit: func(*cluster.Facts) {}}
+	fencedHosts   = hostKind{name: "Pacemaker with fencing", edit: withFencing}
+	unfencedHosts = hostKind{name: "Pacemaker without fencing", edit: func(f *cluster.Facts) { f.Units["pacemaker"] = runningUnit }}
+	diskHosts     = hostKind{name: "sbd with a disk", edit: func(f *cluster.Facts) {
+		withFencing(f)
+		f.Units["sbd"], f.SBDDisk = runningUnit, true
+	}}
+	disklessHosts = hostKind{name: "sbd without a disk", edit: func(f *cluster.Facts) {
+		withFencing(f)
+		f.Units["sbd"] = runningUnit
+	}}
+	stoppedSBDHosts = hostKind{name: "stopped sbd without a disk", edit: func(f *cluster.Facts) { f.Units["sbd"] = stoppedUnit }}
+	unusedSBDHosts  = hostKind{name: "sbd only installed", edit: func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true} }}
+	pveHosts        = hostKind{name: "Proxmox VE", isPVE: true, edit: func(*cluster.Facts) {}}
+)
+
+func withFencing(f *cluster.Facts) { f.Units["pacemaker"], f.Fencing = runningUnit, cluster.FencingOn }
+
+func (k hostKind) world(t *testing.T, members, machines int) *clustertest.World {
+	if k.isPVE {
+		return clustertest.WithPVE(t, members, machines)
+	}
+	return clustertest.Running(t, members, machines, nil)
+}
+
+// on makes the nodes hosts of that kind, except those on which the admin has stopped it all.
+func (k hostKind) on(v *cluster.View, stopped ...string) *cluster.View {
+	for _, n := range v.Nodes {
+		if n.Facts != nil && !slices.Contains(stopped, n.Name) {
+			k.edit(n.Facts)
+		}
+	}
+	return v
+}
+
+// fresh returns the facts of machines of that kind on which nothing has started yet.
+func (k hostKind) fresh(w *clustertest.World, from int) []*cluster.Facts {
+	facts := w.Facts()[from:]
+	for _, f := range facts {
+		k.edit(f)
+		f.Fencing = cluster.FencingOff
+		for _, unit := range []string{"pacemaker", "sbd"} {
+			if f.Units[unit].Running() {
+				f.Units[unit] = stoppedUnit
+			}
+		}
+	}
+	return facts
+}
+
+type planOn func(*testing.T, hostKind) (*cluster.Plan, error)
+
+func creating(twoNode string, names ...string) planOn {
+	return func(_ *testing.T, k hostKind) (*cluster.Plan, error) {
+		w, s := clustertest.NewWorld(names...), clustertest.Request(names...)
+		s.TwoNode = twoNode
+		for _, m := range w.Machines() {
+			if k.isPVE {
+				m.Virtualize()
+			}
+		}
+		return cluster.PlanCreate(s, k.fresh(w, 0), clustertest.Key)
+	}
+}
+
+func addingTo(members int) planOn {
+	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		w := k.world(t, members, members+1)
+		r := clustertest.Request(clustertest.FiveNames[members])
+		return cluster.PlanAdd(cluster.AddSpec{Nodes: r.Nodes, Links: r.Links}, k.on(w.View(t)), k.fresh(w, members), clustertest.Key)
+	}
+}
+
+func deletingFrom(members int, s cluster.DeleteSpec) planOn {
+	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		w := k.world(t, members, members)
+		if s.Offline {
+			w.Lose(s.Nodes...)
+		}
+		return cluster.PlanDelete(s, k.on(w.View(t), s.Nodes...))
+	}
+}
+
+func withDevice(t *testing.T, k hostKind, lost ...string) *clustertest.World {
+	w := k.world(t, 2, 2)
+	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	w.Lose(lost...)
+	return w
+}
+
+func removingDevice(hostGone bool, lost ...string) planOn {
+	return func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+		return cluster.PlanNoDevice(hostGone, k.on(withDevice(t, k, lost...).View(t)))
+	}
+}
+
+func twoNodeTo(on bool) cluster.ConfSpec {
+	return cluster.ConfSpec{What: "change two_node", Edit: func(f *corosyncconf.File) error { return f.SetTwoNode(on) }}
+}
+
+// pair is a cluster of two nodes, with or without two_node.
+func pair(t *testing.T, k hostKind, twoNode bool) *clustertest.World {
+	w := k.world(t, 2, 2)
+	p, err := cluster.PlanConf(twoNodeTo(twoNode), w.View(t))
+	if err != nil || len(p.Steps) > 0 {
+		w.MustRun(t, p, err)
+	}
+	return w
+}
+
+func fileWithTwoNode(t *testing.T, v *cluster.View) *corosyncconf.File {
+	f := v.Conf.Clone()
+	if err := f.SetTwoNode(true); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+var riskWords = [][2]string{
+	{"without fencing", "split brain"}, {"same guests", "guests twice"}, {"neither is quorate", "both needed"},
+	{"resets the surviving node", "reset"}, {"would reset it at once", "reset now"}, {"resets the other one", "winner needed"},
+	{"equal halves", "halves"}, {"can reset the first one", "meanwhile"},
+}
+
+// risksIn names the risks that problems speak of.
+func risksIn(ps cluster.Problems) (risks []string) {
+	for _, p := range ps {
+		for _, words := range riskWords {
+			if strings.Contains(p.Message, words[0]) {
+				risks = append(risks, words[1])
+			}
+		}
+	}
+	return risks
+}
+
+// outcomeOf says what the plan's last corosync.conf has, and what it warns of.
+func outcomeOf(t *testing.T, p *cluster.Plan, err error) string {
+	if err != nil {
+		if !cluster.ProblemsOf(err).HasCode("two-node", "") {
+			t.Fatal(err)
+		}
+		return "refused: " + strings.Join(risksIn(cluster.ProblemsOf(err)), ", ")
+	}
+	var q corosyncconf.Quorum
+	for _, s := range p.Steps {
+		for _, op := range s.Do.Ops {
+			if (op.Kind == cluster.OpSwap || op.Kind == cluster.OpPut) && op.Path == cluster.ConfPath {
+				q = clustertest.Parsed(string(p.Blobs[op.Blob])).Quorum
+			}
+		}
+	}
+	has := "none"
+	switch {
+	case q.TwoNode:
+		has = "two_node"
+	case q.AutoTieBreaker:
+		has = "auto_tie_breaker"
+	}
+	return strings.Join(append([]string{has}, risksIn(p.Notes)...), ", ")
+}
+
+func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
+	const warned, silent = "two_node, split brain", "two_node"
+	n3 := []string{"n3"}
+	tests := []struct {
+		command                         string
+		plan                            planOn
+		unfenced, fenced, diskless, pve string
+	}{
+		{"create", creating("auto", "n1", "n2"), warned, warned, "auto_tie_breaker, winner needed", "none, both needed"},
+		{"create --two-node yes", creating("yes", "n1", "n2"), warned, warned, "refused: reset", "two_node, guests twice"},
+		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", "auto_tie_breaker, winner needed", "none, both needed"},
+		{"create of three", creating("auto", "n1", "n2", "n3"), "none", "none", "none", "none"},
+		{"create of four", creating("auto", "n1", "n2", "n3", "n4"), "none", "none", "auto_tie_breaker", "none"},
+		{"add, join", addingTo(1), warned, silent, "none, meanwhile, reset", "none, both needed"},
+		{"add of a third", addingTo(2), "none", "none", "none", "none"},
+		{"add of a fourth", addingTo(3), "none", "none", "none, halves", "none"},
+		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), warned, silent, "refused: reset", "none, both needed"},
+		{"delnode of two", deletingFrom(4, cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}),
+			warned, silent, "refused: reset", "none, both needed"},
+		{"delnode --offline", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Offline: true}),
+			warned, silent, "refused: reset", "none, both needed"},
+		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), warned, silent, "none, reset", "none, both needed"},
+		{"delnode of a fifth", deletingFrom(5, cluster.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
+		{"separate", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			return cluster.PlanSeparate("n3", clustertest.Key, k.on(k.world(t, 3, 3).View(t), "n3"))
+		}, warned, silent, "refused: reset", "none, both needed"},
+		{"qdevice remove", removingDevice(false), warned, silent, "none, reset", "none, both needed"},
+		{"qdevice remove, one node dead", removingDevice(false, "n2"), warned, silent, "refused: reset now", "two_node, guests twice"},
+		{"qdevice remove --host-gone", removingDevice(true, "n2"), warned, silent, "refused: reset now", "two_node, guests twice"},
+		{"conf set two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			return cluster.PlanConf(twoNodeTo(true), k.on(pair(t, k, false).View(t)))
+		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		{"conf unset two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			return cluster.PlanConf(twoNodeTo(false), k.on(pair(t, k, true).View(t)))
+		}, "none", "none", "none, reset", "none, both needed"},
+		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			v := k.on(pair(t, k, false).View(t))
+			return cluster.PlanConf(cluster.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
+		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		{"conf sync --from", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			w := pair(t, k, false)
+			w.Machine("n1").SetFile(cluster.ConfPath, string(fileWithTwoNode(t, w.View(t)).Bytes()))
+			return cluster.PlanSync(cluster.SyncSpec{From: "n1"}, k.on(w.View(t)), clustertest.Key)
+		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		{"conf set of no votes", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			s := cluster.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
+			return cluster.PlanConf(s, k.on(k.world(t, 3, 3).View(t)))
+		}, "none", "none", "none, reset", "none, both needed"},
+		{"conf set of something else", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
+			s := cluster.ConfSpec{What: "set token", Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("token", "5000") }}
+			return cluster.PlanConf(s, k.on(pair(t, k, true).View(t)))
+		}, silent, silent, silent, silent},
+	}
+	for _, tt := range tests {
+		for _, on := range []struct {
+			kind hostKind
+			want string
+		}{
+			{plainHosts, tt.unfenced}, {unfencedHosts, tt.unfenced}, {unusedSBDHosts, tt.unfenced},
+			{fencedHosts, tt.fenced}, {diskHosts, tt.fenced},
+			{disklessHosts, tt.diskless}, {stoppedSBDHosts, tt.diskless}, {pveHosts, tt.pve},
+		} {
+			t.Run(tt.command+"/"+on.kind.name, func(t *testing.T) {
+				p, err := tt.plan(t, on.kind)
+				if got := outcomeOf(t, p, err); got != on.want {
+					t.Errorf("got %q, want %q", got, on.want)
+				}
+			})
+		}
+	}
+}
+
+// An operation can be interrupted after any step, so no file on the way has two_node either.
+func TestTwoNodeIsNotSetOnTheWayWhereItDoesHarm(t *testing.T) {
+	for _, k := range []hostKind{disklessHosts, pveHosts} {
+		for _, plan := range []planOn{deletingFrom(3, cluster.DeleteSpec{Nodes: []string{"n3"}, Force: true}), removingDevice(false)} {
+			p, err := plan(t, k)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, text := range p.Blobs {
+				if clustertest.Parsed(string(text)).Quorum.TwoNode {
+					t.Errorf("%s: the plan has this file:\n%s", k.name, text)
+				}
+			}
+		}
+	}
+}
+
+// The remedies of the refusals beside sbd without a disk lead on.
+func TestTheWaysToTwoNodesBesideDisklessSBD(t *testing.T) {
+	n3 := cluster.DeleteSpec{Nodes: []string{"n3"}}
+	t.Run("a quorum device", func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, nil)
+		if err := w.Device("ffsplit", "n1", "n2", "n3"); err != nil {
+			t.Fatal(err)
+		}
+		p, err := cluster.PlanDelete(n3, disklessHosts.on(w.View(t), "n3"))
+		if got := outcomeOf(t, p, err); got != "none" {
+			t.Errorf("got %q", got)
+		}
+	})
+	t.Run("auto_tie_breaker", func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, tieBreaker)
+		p, err := cluster.PlanDelete(n3, disklessHosts.on(w.View(t), "n3"))
+		if got := outcomeOf(t, p, err); got != "auto_tie_breaker, winner needed" {
+			t.Errorf("got %q", got)
+		}
+	})
+	t.Run("a restart of the last node", func(t *testing.T) {
+		w := withDevice(t, disklessHosts, "n2")
+		w.Trouble = nil
+		w.Machine("n1").Stop("corosync")
+		for _, unit := range []string{"corosync", "corosync-qdevice"} {
+			if err := w.Machine("n1").Start(unit); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p, err := cluster.PlanNoDevice(false, disklessHosts.on(w.View(t)))
+		if got := outcomeOf(t, p, err); got != "two_node, reset" || !strings.Contains(p.Notes.Error(), "delnode --offline n2") {
+			t.Errorf("got %q: %v", got, p.Notes)
+		}
+	})
+}
+
+func tieBreaker(f *corosyncconf.File) error {
+	if err := f.SetTwoNode(false); err != nil {
+		return err
+	}
+	return f.Root().Section("quorum").Set("auto_tie_breaker", "1")
+}
+
+// To stop sbd's node by hand is no remedy if the other node is reset then.
+func TestAStopThatResetsTheOtherNodeIsRefused(t *testing.T) {
+	for _, tt := range []struct {
+		name, stop string
+		edit       func(*corosyncconf.File) error
+		resets     string
+	}{
+		{"two_node", "n2", nil, "n1"},
+		{"the node that wins a tie", "n1", tieBreaker, "n2"},
+		{"the node that loses a tie", "n2", tieBreaker, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			v := disklessHosts.on(clustertest.Running(t, 2, 2, tt.edit).View(t), tt.stop)
+			_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{tt.stop}}, v)
+			if (err == nil) != (tt.resets == "") || err != nil && !strings.Contains(err.Error(), "sbd without a disk resets "+tt.resets) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+// A reload does not switch auto_tie_breaker on.
+func TestATieBreakerCountsOnlyIfCorosyncWasStartedWithIt(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
+	f := w.View(t).Conf.Clone()
+	if err := tieBreaker(f); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.BumpVersion(); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range w.Machines() {
+		m.SetFile(cluster.ConfPath, string(f.Bytes()))
+	}
+	w.Machine("n1").Reload()
+	if _, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t)); !cluster.ProblemsOf(err).HasCode(cluster.CodeQuorum, "") {
+		t.Errorf("stop: %v", err)
+	}
+	if got := voteFindings(disklessHosts.on(w.ExaminedView(t))); got != "error: reset" {
+		t.Errorf("doctor: %q", got)
+	}
+}
+
+func voteFindings(v *cluster.View) string {
+	var found []string
+	for _, c := range cluster.Diagnose(v) {
+		if c.Code == "two-node" {
+			found = append(found, string(c.Severity)+": "+strings.Join(risksIn(cluster.Problems{{Message: c.Message}}), ", "))
+		}
+	}
+	return strings.Join(found, "; ")
+}
+
+func TestDoctorFindsVotesThatOneFailureDefeats(t *testing.T) {
+	haHosts := hostKind{name: "Proxmox VE with HA", isPVE: true, edit: func(f *cluster.Facts) { f.PVE.Watchdog = true }}
+	for _, tt := range []struct {
+		kind                   hostKind
+		twoNode, without, four string
+	}{
+		{plainHosts, "", "", ""},
+		{fencedHosts, "", "", ""},
+		{unfencedHosts, "warning: split brain", "", ""},
+		{diskHosts, "", "", ""},
+		{unusedSBDHosts, "", "", ""},
+		{disklessHosts, "error: reset", "error: reset", "warning: halves"},
+		{stoppedSBDHosts, "error: reset", "error: reset", "warning: halves"},
+		{pveHosts, "warning: guests twice", "", ""},
+		{haHosts, "error: guests twice", "", ""},
+	} {
+		k := tt.kind
+		t.Run(k.name, func(t *testing.T) {
+			for _, in := range []struct {
+				name string
+				w    *clustertest.World
+				want string
+			}{
+				{"two_node", pair(t, k, true), tt.twoNode}, {"two nodes without it", pair(t, k, false), tt.without},
+				{"a quorum device", withDevice(t, k), ""}, {"three nodes", k.world(t, 3, 3), ""}, {"four nodes", k.world(t, 4, 4), tt.four},
+			} {
+				v := k.on(in.w.ExaminedView(t))
+				if got := voteFindings(v); got != in.want {
+					t.Errorf("%s: got %q, want %q", in.name, got, in.want)
+				}
+				if ps := cluster.NewStatus(v).Problems; ps.HasCode("two-node", "") {
+					t.Errorf("%s: status: %v", in.name, ps)
+				}
+			}
+		})
+	}
+}
+
+func lastManStanding(f *corosyncconf.File) error {
+	return f.Root().Section("quorum").Set("last_man_standing", "1")
+}
+
+func TestDelnodeLeavesNoVotesThatCorosyncCannotStartWith(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, func(f *corosyncconf.File) error { return errors.Join(tieBreaker(f), lastManStanding(f)) })
+	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	if err == nil || !strings.Contains(err.Error(), "conf set quorum.wait_for_all 1") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// With last_man_standing a node keeps its vote until it stops.
+func TestDelnodeCountsTheVotesAgainWhenPacemakerHasStopped(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, lastManStanding)
+	for _, m := range w.Machines() {
+		if err := m.Pace(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.Trouble = nil
+	w.Machine("n4").Fail = func(note cluster.Note, op cluster.Op) error {
+		if note.Phase == cluster.Doing && op.Kind == cluster.OpStop && op.Unit == "pacemaker" {
+			w.Machine("n2").Kill()
+			w.Machine("n3").Kill()
+		}
+		return nil
+	}
+	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n4"}}, w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.CarryOut(t, p); err == nil || !strings.Contains(err.Error(), "to stop it now would cost quorum") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,120 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+)
+
+// Changes describes what has changed in a cluster from one status to the next,
+// the most important first. If old is nil, nothing has changed.
+func Changes(old, now *Status) []string {
+	var out []string
+	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	if old == nil {
+		return nil
+	}
+	switch was, is := old.Quorum.Quorate, now.Quorum.Quorate; {
+	case now.Quorum.Unknown:
+		if !old.Quorum.Unknown {
+			say("quorum is unknown")
+		}
+	case was && !is:
+		say("quorum is lost")
+	case !was && is:
+		say("quorum is there")
+	}
+	if was, is := splitText(old), splitText(now); was != is {
+		if is == "" {
+			say("the split is over")
+		} else {
+			say("split: %s", is)
+		}
+	}
+	before := map[string]Node{}
+	for _, n := range old.Nodes {
+		before[n.Name] = n
+	}
+	for _, n := range now.Nodes {
+		was, known := before[n.Name]
+		delete(before, n.Name)
+		if !known {
+			say("%s is listed", n.Name)
+			was = Node{Reachable: n.Reachable, Corosync: n.Corosync, Votes: n.Votes}
+		}
+		nodeChanges(say, was, n)
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		say("%s is not listed any more", name)
+	}
+	if was, is := old.Quorum.ExpectedVotes, now.Quorum.ExpectedVotes; was != is {
+		say("expected votes: %d, were %d", is, was)
+	}
+	if was, is := old.Cluster.ConfigVersion, now.Cluster.ConfigVersion; was != is && is > 0 {
+		say("config_version %d, was %d", is, was)
+	}
+	return out
+}
+
+// nodeChanges reports what has changed on a node.
+func nodeChanges(say func(string, ...any), was, now Node) {
+	if was.Member != now.Member {
+		say("%s", now.Name+map[bool]string{true: " is a member", false: " is no member any more"}[now.Member])
+	}
+	if was.Reachable != now.Reachable {
+		say("%s", now.Name+map[bool]string{true: " answers", false: " does not answer"}[now.Reachable])
+	}
+	if now.Reachable && was.Reachable && was.Corosync != now.Corosync {
+		say("%s: corosync is %s", now.Name, now.Corosync)
+	}
+	if was.Votes != now.Votes {
+		say("%s has %s, had %d", now.Name, problem.CountOf(now.Votes, "vote"), was.Votes)
+	}
+	linkChanges(say, was, now)
+}
+
+// plusList joins names: "n1+n2". Of very many names it shows only the first.
+func plusList(names []string) string {
+	if most := 12; len(names) > most {
+		return fmt.Sprintf("%s+%d more", strings.Join(names[:most-4], "+"), len(names)-most+4)
+	}
+	return strings.Join(names, "+")
+}
+
+// splitText names the partitions. It returns "" if there are fewer than two.
+func splitText(s *Status) string {
+	if len(s.Partitions) < 2 {
+		return ""
+	}
+	var texts []string
+	for _, p := range s.Partitions {
+		texts = append(texts, plusList(p))
+	}
+	return strings.Join(texts, " | ")
+}
+
+// linkChanges reports for each link which peers the node now reaches, and which
+// it no longer reaches. If that is not known any more, the change is reported
+// as one of the node itself.
+func linkChanges(say func(string, ...any), was, now Node) {
+	for _, l := range now.Links {
+		i := slices.IndexFunc(was.Links, func(o Link) bool { return o.Number == l.Number })
+		if i < 0 {
+			continue
+		}
+		for _, state := range []struct{ is, text string }{{"connected", "reaches"}, {"disconnected", "does not reach"}} {
+			var peers []string
+			for _, p := range l.Peers.In(state.is) {
+				if before := was.Links[i].Peers.State(p); before != state.is && before != "unknown" && before != "" {
+					peers = append(peers, p)
+				}
+			}
+			if len(peers) > 0 {
+				say("link %d: %s %s %s", l.Number, now.Name, state.text, problem.AndList(peers))
+			}
+		}
+	}
+}

@@ -1,0 +1,229 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// fileVerdict says how a node's corosync.conf compares with the cluster's. Status,
+// doctor, planners and guards all decide by it.
+type fileVerdict int
+
+const (
+	fileInSync  fileVerdict = iota // the file is the cluster's, and corosync does not run anything else
+	FileMissing                    // there is no file
+	FileDefault                    // the file is empty, or the distribution's: it belongs to no cluster
+	FileInvalid                    // corosync would not accept the file
+	FileForeign                    // the file has the name of another cluster
+	FileDiffers                    // the file is an older or a newer one of this cluster
+	FilePending                    // the file is the cluster's, but corosync runs another version
+)
+
+// FileJudge compares the nodes' corosync.conf with the cluster's.
+type FileJudge struct {
+	Cluster string // the cluster's name
+	Hash    string // of the cluster's file
+	version uint64
+	howTo   func() string // the command that gives a node the cluster's file
+}
+
+func (v *View) NewFileJudge() FileJudge {
+	return FileJudge{
+		Cluster: v.Conf.Config().Totem.ClusterName, Hash: node.Hash(v.Conf.Bytes()), version: v.Conf.ConfigVersion(),
+		howTo: sync.OnceValue(v.howToSync),
+	}
+}
+
+// HasClusterFile reports whether a node has the cluster's corosync.conf, whatever runs there.
+func (v *View) HasClusterFile(f *node.Facts) bool {
+	return f.Conf.Hash == node.Hash(v.Conf.Bytes()) && f.Conf.Err == nil
+}
+
+// IsRunningOwnFile reports whether corosync runs the version of the node's own corosync.conf, which
+// need not be the cluster's.
+func IsRunningOwnFile(f *node.Facts) bool {
+	return f.Conf.File != nil && f.Conf.Err == nil && f.Conf.File.ConfigVersion() == f.SeenState().Version
+}
+
+// Verdict judges the file of one node.
+func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
+	switch c := f.Conf; {
+	case c.Hash == j.Hash && c.Err == nil:
+		if seen := f.SeenState(); seen.Active && !f.RunsDefault() && seen.Version != j.version {
+			return FilePending
+		}
+		return fileInSync
+	case !c.Exists:
+		return FileMissing
+	case c.IsDefault():
+		return FileDefault
+	case c.Err != nil:
+		return FileInvalid
+	case j.Cluster != "" && c.ClusterName() != j.Cluster:
+		return FileForeign
+	}
+	return FileDiffers
+}
+
+// Problem returns what is wrong with the file of a node, or nil.
+func (j FileJudge) Problem(n *Node) *problem.Problem {
+	newFault := func(code problem.Code, remedy, format string, args ...any) *problem.Problem {
+		p := problem.New(problem.Error, code, n.Name, remedy, format, args...)
+		return &p
+	}
+	c := n.Facts.Conf
+	switch j.Verdict(n.Facts) {
+	case FileMissing:
+		return newFault(problem.CodeConfigInvalid, j.howTo(), "there is no %s", node.ConfPath)
+	case FileDefault:
+		return newFault(problem.CodeEditedConfig, j.howTo(), "its %s is the default one, of no cluster", node.ConfPath)
+	case FileInvalid:
+		return newFault(problem.CodeConfigInvalid, j.howTo(), "%v", c.Err)
+	case FileForeign:
+		return newFault(problem.CodeEditedConfig, "if it is a node of this cluster: "+j.howTo(), "its %s is not that of this cluster, but of %s", node.ConfPath, c.ClusterName())
+	case FileDiffers:
+		return newFault(problem.CodeConfigDrift, "put the cluster's in its place: "+j.howTo(),
+			"its corosync.conf (version %d) is not that of the cluster (version %d)", c.File.ConfigVersion(), j.version)
+	case FilePending:
+		return newFault(problem.CodeConfigPending, "to make every member use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
+			"its file is version %d, but version %d runs", j.version, n.Facts.SeenState().Version)
+	}
+	return nil
+}
+
+// Check refuses a node whose file is not the cluster's. Started with it, the node could
+// exit, or stop others from starting.
+func (j FileJudge) Check(ps *problem.Problems, n *Node) {
+	if j.Verdict(n.Facts) != FilePending {
+		j.CheckLoaded(ps, n)
+	}
+}
+
+// CheckLoaded makes the check of check, and refuses a node that runs another version than
+// its file has.
+func (j FileJudge) CheckLoaded(ps *problem.Problems, n *Node) {
+	if p := j.Problem(n); p != nil {
+		*ps = append(*ps, *p)
+	}
+}
+
+// howToSync returns the command that gives nodes the cluster's corosync.conf. Without
+// quorum, it has to name a node whose file is right.
+func (v *View) howToSync() string {
+	if v.IsQuorate() {
+		return problem.ToolCommand("conf", "sync")
+	}
+	if n := v.nodeWithNewestFile(); n != nil && len(Partitions(v)) == 0 {
+		return problem.ToolCommand("conf", "sync", "--from", n.Name)
+	}
+	return problem.ToolCommand("conf", "sync", "--from", "NODE") + ", with the node whose file is right"
+}
+
+// NewestGoodNode returns a node with a corosync.conf that corosync accepts, if no
+// other node has a newer one. An older file would return the cluster to a former
+// state. If there is no such node, NewestGoodNode returns nil.
+func (v *View) NewestGoodNode() *Node {
+	newest := v.newestVersion()
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil || n.Facts == nil || n.Facts.Conf.Err != nil || !n.Facts.Conf.IsOfCluster() {
+			continue
+		}
+		file := n.Facts.Conf.File
+		if file.Config().Totem.ClusterName == v.Conf.Config().Totem.ClusterName && file.ConfigVersion() >= newest && FirstRefusal(file, n.Facts) == nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// nodeWithNewestFile is NewestGoodNode, but nil if another node has a different file of
+// the same version.
+func (v *View) nodeWithNewestFile() *Node {
+	newest := v.NewestGoodNode()
+	if newest == nil || slices.ContainsFunc(v.Nodes, func(n Node) bool {
+		return n.Conf != nil && n.Facts != nil && n.Facts.Conf.File != nil &&
+			n.Facts.Conf.Hash != newest.Facts.Conf.Hash && n.Facts.Conf.File.ConfigVersion() == newest.Facts.Conf.File.ConfigVersion()
+	}) {
+		return nil
+	}
+	return newest
+}
+
+// WhoseFile returns a remedy for a cluster in which corosync runs nowhere and the
+// files differ: how to decide which node's file counts.
+func (v *View) WhoseFile() string {
+	const unsettled = "nothing runs that says whose file counts: "
+	newest := v.nodeWithNewestFile()
+	if newest == nil {
+		return unsettled + "compare them, and name the node whose file is right, with " + problem.ToolCommand("conf", "sync", "--from", "NODE") + "; then " + problem.ToolCommand("start", "--all")
+	}
+	return fmt.Sprintf("%sthe highest version is the newest, as a rule, and that is version %d on %s: %s; then: "+problem.ToolCommand("start", "--all"),
+		unsettled, newest.Facts.Conf.File.ConfigVersion(), newest.Name, problem.ToolCommand("conf", "sync", "--from", newest.Name))
+}
+
+// HaveOneFile reports whether all nodes that answer have the same corosync.conf.
+// Nodes without the file do not count, nor do reinstalled machines.
+func (v *View) HaveOneFile() bool {
+	hashes := map[string]bool{}
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Conf.Exists && !v.IsNewMachine(n) {
+			hashes[n.Facts.Conf.Hash] = true
+		}
+	}
+	return len(hashes) <= 1
+}
+
+// newestVersion is the highest config_version of the cluster's files. If a node's file
+// lists no nodes, because it was lost, the earlier files that the node keeps count instead.
+func (v *View) newestVersion() uint64 {
+	highest, name := uint64(0), v.Conf.Config().Totem.ClusterName
+	see := func(file *corosyncconf.File) {
+		if file.Config().Totem.ClusterName == name {
+			highest = max(highest, file.ConfigVersion())
+		}
+	}
+	for _, f := range v.ReachedFacts() {
+		if f.Conf.File != nil && len(f.Conf.File.Config().Nodes) > 0 {
+			see(f.Conf.File)
+			continue
+		}
+		if f.Signs == nil {
+			continue
+		}
+		for _, text := range f.Signs.Kept {
+			kept, _ := corosyncconf.Parse(node.ConfPath, text)
+			see(kept)
+		}
+	}
+	return highest
+}
+
+// HighestVersion returns the highest config_version in any file, in any running
+// corosync, or in any plan that was begun. An offline node may have the file of
+// such a plan.
+func (v *View) HighestVersion() uint64 {
+	h := max(v.Conf.ConfigVersion(), v.UsedIDs().Version)
+	for _, f := range v.ReachedFacts() {
+		h = max(h, f.HighestVersion())
+	}
+	return h
+}
+
+// FirstRefusal is the first finding for which corosync on the node would not start with the
+// file; nil if it would start. Findings of the parser come first, because others may follow
+// from them.
+func FirstRefusal(file *corosyncconf.File, f *node.Facts) *corosyncconf.Finding {
+	found := f.CheckFile(file)
+	for _, by := range []corosyncconf.Refusal{corosyncconf.ByParser, corosyncconf.ByTest, corosyncconf.ByStart} {
+		if i := slices.IndexFunc(found, func(f corosyncconf.Finding) bool { return f.RefusedBy == by }); i >= 0 {
+			return &found[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package view
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// NamesByKey are the nodes that were reached by the hash of their authkey, but for
+// machines that were installed anew.
+func (v *View) NamesByKey() map[string][]string {
+	keys := map[string][]string{}
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.UID == 0 && !v.IsNewMachine(n) {
+			keys[n.Facts.Key.Hash] = append(keys[n.Facts.Key.Hash], n.Name)
+		}
+	}
+	return keys
+}
+
+// CheckSameKey refuses a cluster whose nodes have different keys. A reload reads the
+// key file again, and cuts off every node that has another key
+// (exec/totemconfig.c).
+func (v *View) CheckSameKey(ps *problem.Problems, conf corosyncconf.Config) {
+	if !conf.Totem.Encrypted() {
+		return
+	}
+	keys := v.NamesByKey()
+	if len(keys) < 2 {
+		return
+	}
+	var texts []string
+	for _, names := range keys {
+		texts = append(texts, problem.AndList(names))
+	}
+	slices.Sort(texts)
+	remedy := "stop those whose key is wrong, then: " + problem.ToolCommand("conf", "sync")
+	if !slices.ContainsFunc(v.Nodes, func(n Node) bool { return IsActive(&n) }) {
+		remedy = v.SyncFromMost()
+	}
+	ps.Add(problem.CodeKeyDrift, "", remedy, "not all nodes have the same authkey: %s", strings.Join(texts, " | "))
+}
+
+// SyncFromMost is the command that gives all nodes the files of one that has the key
+// which most nodes have. Where corosync runs nowhere, nothing else says which is right.
+func (v *View) SyncFromMost() string {
+	var most []string
+	keys := v.NamesByKey()
+	for _, hash := range slices.Sorted(maps.Keys(keys)) {
+		if names := keys[hash]; hash != node.Absent && len(names) > len(most) {
+			most = names
+		}
+	}
+	if len(most) == 0 {
+		return problem.ToolCommand("status") + " shows what is wrong"
+	}
+	return problem.ToolCommand("conf", "sync", "--from", most[0]) + " gives all nodes its key"
+}
+
+// NodesWithOldKey returns the nodes that left with the key that the cluster still has.
+func NodesWithOldKey(v *View) []string {
+	var gone []string
+	other := MarkOfOtherKey(v.Conf)
+	for _, f := range v.ReachedFacts() {
+		if mark := cmp.Or(other, f.Key.Hash); mark != node.Absent && f.Owed.Hash == mark {
+			gone = append(gone, f.Owed.Nodes...)
+		}
+	}
+	slices.Sort(gone)
+	return slices.Compact(gone)
+}
+
+// MarkOfOtherKey returns the hash that stands for the cluster's key if that is not in KeyPath, and
+// else "". clusterctl does not read the file that totem.keyfile names, so its name stands for it.
+func MarkOfOtherKey(conf *corosyncconf.File) string {
+	if file := conf.Config().Totem.KeyFile; file != node.KeyPath {
+		return node.Hash([]byte(file))
+	}
+	for _, totem := range conf.Root().Sections("totem") {
+		if key, isSet := totem.Get("key"); isSet {
+			return node.Hash([]byte(key))
+		}
+	}
+	return ""
+}
+
+// HasKeyInConf reports whether corosync.conf itself contains the key, as
+// totem.key.
+func (v *View) HasKeyInConf() bool {
+	return slices.ContainsFunc(v.Conf.Root().Sections("totem"), func(s *corosyncconf.Section) bool { _, there := s.Get("key"); return there })
+}
+
+// HowToReplaceKey returns the remedy for a key that a removed node still has.
+func HowToReplaceKey(v *View) string {
+	if file := v.EffectiveConfig().Totem.KeyFile; file != node.KeyPath {
+		return "put a new key into " + file + " on all nodes and reload; then on each: rm " + node.OwedPath
+	}
+	if v.HasKeyInConf() {
+		return "write a new totem.key into corosync.conf on all nodes, and reload"
+	}
+	var ps problem.Problems
+	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
+		return ps[len(ps)-1].Advice()
+	}
+	return "once every node is there: " + problem.ToolCommand("key", "rotate")
+}
+
+// CheckRekeyable checks that the cluster can change its key while it runs. It
+// ignores the nodes that are leaving. It returns the other nodes that are
+// unreachable: they have to come back first.
+func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*Node) {
+	conf := v.EffectiveConfig()
+	switch {
+	case !conf.Totem.Encrypted() || conf.Totem.Transport != "knet" && node.OldestRelease(v.ReachedFacts()) != corosyncconf.V24:
+		ps.Add(problem.CodeKeyUnused, "", "encryption is crypto_cipher and crypto_hash in the totem section, with transport knet", "the cluster does not encrypt, so no key is in use")
+		return nil
+	case conf.Totem.KeyFile != node.KeyPath:
+		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload", "totem.keyfile says that the key is %s; only %s is changed", conf.Totem.KeyFile, node.KeyPath)
+		return nil
+	case v.HasKeyInConf():
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first", "the key stands in corosync.conf itself, as totem.key")
+		return nil
+	}
+	var old node.Version // the oldest version that cannot change its key while it runs
+	var first string
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		switch {
+		case n.Conf == nil || IsAmong(leaving, n.Name):
+		case n.Facts == nil:
+			away = append(away, n)
+		case n.Facts.Corosync.Compare(node.Version{Major: 3, Minor: 1, Patch: 0}) < 0:
+			first = cmp.Or(first, n.Name)
+			if old.Major == 0 || n.Facts.Corosync.Compare(old) < 0 {
+				old = n.Facts.Corosync
+			}
+		case !n.Facts.Key.Exists:
+			ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync"), "it has no %s", node.KeyPath)
+		}
+	}
+	if old.Major > 0 {
+		ps.Add(problem.CodeVersion, "", problem.ToolCommand("stop", "--all")+"; on "+first+": corosync-keygen; then: "+problem.ToolCommand("conf", "sync", "--from", first)+", and: "+problem.ToolCommand("start", "--all"),
+			"corosync %s takes a new key only when it starts", old)
+	}
+	return away
+}

@@ -1,0 +1,69 @@
+package view_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/nodetest"
+)
+
+// timeOut makes corosync's tools time out on nodes.
+func timeOut(t *testing.T, v *cluster.View, nodes ...int) *cluster.View {
+	t.Helper()
+	answer := nodetest.Section("late:corosync", 0, "5") + nodetest.Section("quorum", 0, "") + nodetest.Section("end", 0, "")
+	late, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range nodes {
+		v.Nodes[i].Facts.Runtime = late.Runtime
+	}
+	return v
+}
+
+func TestASlowNodeIsUnknownAndNotDead(t *testing.T) {
+	for name, slow := range map[string][]int{"one": {1}, "all": {0, 1, 2}} {
+		t.Run(name, func(t *testing.T) {
+			v := timeOut(t, clustertest.Running(t, 3, 3, nil).ExaminedView(t), slow...)
+			s := cluster.NewStatus(v)
+			if isAll := len(slow) == 3; s.Quorum.Unknown != isAll || s.Quorum.Quorate == isAll || s.Nodes[1].Corosync != "unknown" {
+				t.Errorf("%+v, n2 is %s", s.Quorum, s.Nodes[1].Corosync)
+			}
+			_, conf := cluster.PlanConf(cluster.ConfSpec{Text: v.Conf.Bytes()}, v)
+			found := map[string]cluster.Problems{"status": s.Problems, "conf set": cluster.ProblemsOf(conf)}
+			for _, c := range cluster.Diagnose(v) {
+				found["doctor"] = append(found["doctor"], cluster.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+			}
+			if len(slow) == 3 {
+				_, restart := cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
+				_, stop := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n1"}}, v)
+				_, expected := cluster.PlanExpected(1, v)
+				_, sync := cluster.PlanSync(cluster.SyncSpec{From: "n1"}, v, clustertest.Key)
+				found["restart"], found["stop"] = cluster.ProblemsOf(restart), cluster.ProblemsOf(stop)
+				found["expected"], found["conf sync"] = cluster.ProblemsOf(expected), cluster.ProblemsOf(sync)
+			}
+			for command, ps := range found {
+				if len(ps) != len(slow) || strings.Contains(ps.Error(), "start") ||
+					!mentions(ps, problem.CodeNoAnswer, "n2: corosync did not answer within 5 s", "--tool-timeout") {
+					t.Errorf("%s: %v", command, ps)
+				}
+			}
+		})
+	}
+}
+
+func TestASilentNodeThatTheMembersHaveDroppedIsHung(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+	v := timeOut(t, w.ExaminedView(t), 2)
+	v.Nodes[2].Facts.Units["corosync"] = v.Nodes[0].Facts.Units["corosync"]
+	if causes := cluster.Diagnose(v); len(causes) != 1 || causes[0].Code != cluster.CodeHung {
+		t.Errorf("got\n%s", clustertest.Describe(causes))
+	}
+}

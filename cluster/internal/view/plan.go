@@ -1,0 +1,93 @@
+package view
+
+import (
+	"fmt"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// NewPlan begins a plan for a cluster that exists. Every node that was reached
+// takes part, so that nobody else changes any of them meanwhile.
+func (v *View) NewPlan() *node.Plan {
+	p := &node.Plan{Cluster: v.Conf.Config().Totem.ClusterName}
+	if v.HasDevice() {
+		p.Arbiter = v.ArbiterTarget()
+	}
+	for _, n := range v.Nodes {
+		if n.Facts != nil && n.Conf != nil {
+			p.Nodes = append(p.Nodes, node.PlanNode{Name: n.Name, Addresses: n.Reach.Addresses})
+			p.RelyOn(n.Facts)
+		}
+	}
+	return p
+}
+
+// UnitStep returns the step that starts or stops a unit on nodes.
+func UnitStep(id string, kind node.OpKind, unit string, nodes []string) node.Step {
+	class, undo := node.ClassStart, node.OpReset
+	if kind == node.OpStop {
+		class, undo = node.ClassStop, node.OpRevive
+	}
+	return node.Step{
+		ID: id, What: fmt.Sprintf("%s %s on %s", kind, unit, problem.AndList(nodes)), Class: class,
+		Do:   node.Act{Nodes: nodes, Ops: []node.Op{{Kind: kind, Unit: unit}}},
+		Undo: []node.Act{{Nodes: nodes, Ops: []node.Op{{Kind: undo, Unit: unit}}}},
+	}
+}
+
+// FormTime returns how long a membership of n nodes may take to form.
+func FormTime(n int) time.Duration { return 30*time.Second + time.Duration(n)*time.Second }
+
+// UsedIDs returns what the nodes remember of the cluster: the highest node id
+// and the highest config_version that it has used. Neither is used again.
+//
+// A node may still remember another cluster that it was in, under that
+// cluster's name. If no node remembers anything under this cluster's name, the
+// cluster was renamed by hand. Then the numbers under other names count.
+func (v *View) UsedIDs() node.UsedIDs {
+	used := node.UsedIDs{Cluster: v.Conf.Config().Totem.ClusterName}
+	renamed, earlier := true, node.UsedIDs{}
+	for _, n := range v.Nodes {
+		switch {
+		case n.Facts == nil:
+		case n.Facts.IDs.Cluster == used.Cluster:
+			renamed = renamed && n.Facts.IDs.Highest == 0
+			used.RaiseTo(n.Facts.IDs)
+		case n.Conf != nil:
+			earlier.RaiseTo(n.Facts.IDs)
+		}
+	}
+	if renamed {
+		used.RaiseTo(earlier)
+	}
+	for _, n := range v.Conf.Config().Nodes {
+		used.Highest = max(used.Highest, n.ID)
+	}
+	return used
+}
+
+// RememberIDs returns the operation that makes nodes remember what the cluster
+// has used once f is in place. It adds to the function of that name: the
+// highest id is kept even if f gives the cluster another name.
+func (v *View) RememberIDs(f *corosyncconf.File, version uint64) node.Op {
+	op := NoteUsedIDs(f, version)
+	op.N = max(op.N, v.UsedIDs().Highest)
+	return op
+}
+
+// NoteUsedIDs returns the operation that makes nodes remember two numbers. One
+// is the highest node id of f, so that the id of a node that has left is not
+// given to another. The other is the highest config_version that is used or
+// planned: version, or that of f if it is higher. One version must not stand for
+// two contents, because an offline node could come back with the other one.
+func NoteUsedIDs(f *corosyncconf.File, version uint64) node.Op {
+	conf := f.Config()
+	op := node.Op{Kind: node.OpIDs, Name: conf.Totem.ClusterName, Version: max(version, conf.Totem.ConfigVersion)}
+	for _, n := range conf.Nodes {
+		op.N = max(op.N, n.ID)
+	}
+	return op
+}

@@ -1,0 +1,191 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+)
+
+// CheckAsked refuses to change a cluster that was found only through a machine
+// that it no longer lists. A node that was removed while it was down returns
+// with its old corosync.conf, which still names the others. The result is false
+// in that case: nothing else that is wrong there matters, so planning can stop.
+func (v *View) CheckAsked(ps *problem.Problems) bool {
+	conf := v.Conf.Config()
+	if len(conf.Nodes) == 0 { // with multicast corosync needs no nodelist
+		return true
+	}
+	var left *Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		switch {
+		case !n.Asked || n.Facts == nil:
+		case n.Conf != nil || n.Facts.Conf.Hash == node.Hash(v.Conf.Bytes()):
+			return true // this is the cluster that was meant
+		default:
+			left = n
+		}
+	}
+	if left == nil {
+		return true
+	}
+	member := conf.Nodes[0].Label()
+	ps.Add(problem.CodeNoCluster, left.Name,
+		"to change the cluster of the others, name one of them: -H "+member+"; to take this node back in: "+problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname),
+		"it is in no cluster any more: %s, which its %s names, do not list it", problem.AndList(v.Names()), node.ConfPath)
+	return false
+}
+
+// WarnMixedVersions warns of a plan that reloads while members have different
+// versions of corosync. The authors of corosync do not support that
+// (corosync-cfgtool(8)).
+func (v *View) WarnMixedVersions(p *node.Plan) {
+	reloads := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
+		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpReload || o.Kind == node.OpReread })
+	})
+	if !reloads {
+		return
+	}
+	nodes := map[node.Version][]string{}
+	for _, n := range v.Nodes {
+		if IsActive(&n) {
+			nodes[n.Facts.Corosync] = append(nodes[n.Facts.Corosync], n.Name)
+		}
+	}
+	if len(nodes) < 2 {
+		return
+	}
+	var texts []string
+	for version, names := range nodes {
+		texts = append(texts, fmt.Sprintf("%s on %s", version, problem.AndList(names)))
+	}
+	slices.Sort(texts)
+	p.Notes.Warn(problem.CodeVersionMix, "", "update corosync on all nodes first, one after the other",
+		"the nodes have different versions of corosync (%s), and corosync does not support a reload then", strings.Join(texts, ", "))
+}
+
+// CheckProvider refuses a cluster that runs without a quorum provider. No node
+// counts votes there, and corosync-quorumtool prints nothing. The result is
+// false in that case, and planning can stop.
+func (v *View) CheckProvider(ps *problem.Problems) bool {
+	for _, n := range v.Nodes {
+		if IsActive(&n) && LacksProvider(&n) {
+			ps.Add(problem.CodeConfErrors, n.Name, "have all nodes count votes, which stops and starts corosync on all: "+
+				problem.ToolCommand("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"),
+				"corosync runs without a quorum provider, so no node counts votes")
+			return false
+		}
+	}
+	return true
+}
+
+// LacksProvider reports whether corosync on the node reports no quorum because
+// it has no quorum provider.
+func LacksProvider(n *Node) bool {
+	f := n.Facts
+	return f.Runtime != nil && f.Runtime.Err != nil && f.Conf.File != nil && f.Conf.File.Config().Quorum.Provider == ""
+}
+
+// CheckNodelist checks that corosync.conf lists the nodes of the cluster. With
+// multicast corosync does not need such a list.
+func (v *View) CheckNodelist(ps *problem.Problems) bool {
+	if len(v.Conf.Config().Nodes) > 0 {
+		return true
+	}
+	ps.Add(problem.CodeConfigInvalid, "", "write one, with a nodeid and a ring0_addr for each node, into the file of every node",
+		"corosync.conf has no nodelist, and so does not say who belongs to the cluster")
+	return false
+}
+
+// CheckNodeIDs checks that corosync.conf has the node id of every node and of every member.
+func (v *View) CheckNodeIDs(ps *problem.Problems) {
+	for _, n := range v.Conf.Config().Nodes {
+		if n.ID == 0 {
+			ps.Add(problem.CodeConfigInvalid, n.Label(), "write the nodeid that "+problem.ToolCommand("status")+" shows into the file of every node, and reload", "it has no nodeid in corosync.conf")
+		}
+	}
+	listed := v.EffectiveConfig().Nodes
+	for _, p := range Partitions(v) {
+		for _, id := range p.Ids {
+			if !HasNodeID(listed, id) {
+				ps.Add(problem.CodeUnknownMember, "", "stop corosync there first", "node id %d is a member, but corosync.conf does not list it", id)
+			}
+		}
+	}
+}
+
+// CheckOnePartition checks that corosync runs, and that all its members are together.
+func CheckOnePartition(ps *problem.Problems, parts []*Partition) bool {
+	switch len(parts) {
+	case 0:
+		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+	case 1:
+		return true
+	default:
+		ps.Add(problem.CodePartition, "", HowToEndSplit(parts), "the cluster is split into %d partitions", len(parts))
+	}
+	return false
+}
+
+// CheckAway checks that the cluster can get a new configuration while the node cannot be
+// reached.
+func (v *View) CheckAway(ps *problem.Problems, n *Node) {
+	switch {
+	case v.CountsMember(n.Conf.ID):
+		p := NodeProblem(n.Name, n.Err)
+		p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
+		*ps = append(*ps, p)
+	case v.Conf.ConfigVersion() == 0:
+		ps.Add(problem.CodeOwed, n.Name, "bring it back first, or write config_version: 1 into the file of every node and reload",
+			"it is offline, and without a config_version in corosync.conf it could come back with its old file unnoticed")
+	default:
+		v.WarnOffline(ps, n.Name)
+	}
+}
+
+// CheckNothingPending refuses to start a node while a member has not loaded its new
+// corosync.conf. The started node would be ahead of that member.
+func (v *View) CheckNothingPending(ps *problem.Problems) {
+	files := v.NewFileJudge()
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == FilePending {
+			p := files.Problem(n)
+			p.Message += "; a node that is started now would be ahead"
+			*ps = append(*ps, *p)
+		}
+	}
+}
+
+// CheckUsable checks that a node can be changed. The login must be root, and no
+// other operation may be under way. The result is false only if the node does
+// not answer.
+func CheckUsable(n *Node, ps *problem.Problems) bool {
+	if n.Facts == nil {
+		*ps = append(*ps, NodeProblem(n.Name, n.Err))
+		return false
+	}
+	if n.Facts.UID != 0 {
+		ps.Add(problem.CodeNotRoot, n.Name, "log in as root (-l root), or give --sudo", "the login is not root")
+	}
+	CheckIdle(ps, n.Facts, n.Name)
+	return true
+}
+
+// CheckIdle checks that no operation is under way on the node, and that none
+// was interrupted there.
+func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
+	if f.Holder != nil {
+		ps.Add(problem.CodeHeld, name, "wait until that has ended", "held by %s", f.Holder)
+		return
+	}
+	for _, e := range f.Ops {
+		if e.Touched() && e.Ended() == "" {
+			ps.Add(problem.CodeUnfinished, name, operation.HowToEndOperation(name, e.ID),
+				"operation %s was interrupted and is neither finished nor undone", e.ID)
+		}
+	}
+}

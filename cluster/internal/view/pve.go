@@ -1,0 +1,87 @@
+package view
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// IsPVE reports whether the cluster is one of Proxmox VE.
+func (v *View) IsPVE() bool {
+	return slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil })
+}
+
+// HintAtPmxcfs adds to the problem of an unreachable node that pmxcfs may not
+// run there. root's authorized_keys is in pmxcfs, so without it logins fail.
+func (v *View) HintAtPmxcfs(p *problem.Problem) {
+	offline := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
+		return f.PVE != nil && slices.Contains(f.PVE.Peers, node.PVEPeer{Name: p.Node})
+	})
+	if !v.IsPVE() || p.Code != problem.CodeAuth && (p.Code != problem.CodeUnreachable || !offline) {
+		return
+	}
+	const way = "pmxcfs may not run there, in which Proxmox VE has the keys that root logs in with: at its console, systemctl restart pve-cluster (a key in /root/.ssh/authorized_keys2 works without it)"
+	if p.Code == problem.CodeAuth && offline {
+		p.SetRemedy(way)
+		return
+	}
+	p.SetRemedy(p.Advice() + "; or " + way)
+}
+
+// WritableMembers returns the members on which /etc/pve can be written. If
+// there are none, it returns the members on which pmxcfs runs without quorum.
+func (v *View) WritableMembers() []string {
+	var can, may []string
+	for _, m := range v.RunningMembers(nil) {
+		f := v.Nodes[v.FindNode(m.Name)].Facts
+		switch p := f.PVE; {
+		case p == nil || !p.Mounted || f.HasLonePmxcfs():
+		case p.Writable:
+			can = append(can, m.Name)
+		default:
+			may = append(may, m.Name)
+		}
+	}
+	if len(can) > 0 {
+		return can
+	}
+	return may
+}
+
+// PVEMember returns the facts of a member that shows its files in /etc/pve, or
+// nil if there is none.
+func (v *View) PVEMember() *node.Facts {
+	for _, name := range v.WritableMembers() {
+		if f := v.Node(name).Facts; f.PVE.Files != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+// ReadOnly says what a cluster of Proxmox VE cannot do without quorum. It is "" for other
+// clusters.
+func (v *View) ReadOnly() string {
+	if !v.IsPVE() {
+		return ""
+	}
+	return "until then /etc/pve can only be read, and no guest is started"
+}
+
+// AbsentFrom lists the voting nodes that a partition lacks. It adds their votes if they are
+// not 1.
+func AbsentFrom(p *Partition, v *View) string {
+	var away []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && n.Conf.Votes > 0 && !slices.Contains(p.Ids, n.Conf.ID) {
+			text := n.Name
+			if n.Conf.Votes != 1 {
+				text += " (" + problem.CountOf(n.Conf.Votes, "vote") + ")"
+			}
+			away = append(away, text)
+		}
+	}
+	return strings.Join(away, ", ")
+}

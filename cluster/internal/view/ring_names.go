@@ -1,0 +1,49 @@
+package view
+
+import (
+	"fmt"
+	"net/netip"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// A ring address may be a name. corosync resolves it at the start, and again in every
+// reload. If the name then resolves to another address, corosync refuses the reload,
+// whatever else the reload is for (seen on 3.1.7). It also refuses the reload that would
+// roll a change back. The way out is to replace the name by the address that corosync uses.
+
+// MovedName is a ring address that is a name, if the name no longer resolves to the address
+// that corosync uses.
+type MovedName struct {
+	Node node.ID
+	Link int
+	Name string
+	Used netip.Addr
+}
+
+// MovedNames finds the MovedNames in the configuration.
+func (v *View) MovedNames() []MovedName {
+	var all []MovedName
+	for _, n := range v.EffectiveConfig().Nodes {
+		for link, name := range n.Addrs {
+			for _, f := range v.ReachedFacts() {
+				if used, isOld := f.OldAddress(n.ID, link, name); isOld {
+					all = append(all, MovedName{n.ID, link, name, used})
+					break
+				}
+			}
+		}
+	}
+	return all
+}
+
+// CheckRingNames refuses a reload while a ring address is a name that no longer resolves to
+// the address in use. corosync would refuse the reload.
+func (v *View) CheckRingNames(ps *problem.Problems) {
+	for _, m := range v.MovedNames() {
+		n := v.ByID(m.Node)
+		ps.Add(problem.CodeNames, n.Name, problem.ToolCommand("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())+" writes the address into corosync.conf",
+			"link %d: %s stands for another address now than %s, which corosync uses", m.Link, m.Name, m.Used)
+	}
+}

@@ -1,0 +1,174 @@
+package view
+
+import (
+	"hash/maphash"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// pcs, crmsh and admins edit corosync.conf without raising config_version. If nobody reloads,
+// all nodes have the same file and version, and corosync runs something else. The next start
+// or reload activates the edit.
+
+// Unloaded is what some members have on disk and do not run.
+type Unloaded struct {
+	Nodes   []string
+	Changes []corosyncconf.Change
+}
+
+// FindUnloaded compares what corosync runs on nodes with a file, and with the authkey on
+// disk. Nodes that run the same are listed together.
+func FindUnloaded(v *View, nodes []*Node, file *corosyncconf.File) []Unloaded {
+	var all []Unloaded
+	index, seed := map[uint64]int{}, maphash.MakeSeed()
+	keyChange := findUnloadedKey(v, nodes)
+	for _, n := range nodes {
+		if _, isWhole := n.Facts.Runtime.CmapValue("totem.version"); !isWhole {
+			continue
+		}
+		release := node.OldestRelease([]*node.Facts{n.Facts})
+		db, sum := map[string]string{}, uint64(release)
+		for key, value := range n.Facts.Runtime.CmapValues() {
+			if strings.HasPrefix(key, "runtime.") || strings.HasPrefix(key, "resources.") {
+				continue
+			}
+			db[key] = value.Text
+			if key != "nodelist.local_node_pos" && !strings.HasSuffix(key, ".bindnetaddr") { // these differ on each node
+				sum += maphash.Comparable(seed, [2]string{key, value.Text})
+			}
+		}
+		if _, known := index[sum]; !known { // with hundreds of nodes, one comparison for each would take seconds
+			index[sum] = len(all)
+			changes := slices.DeleteFunc(corosyncconf.Unloaded(db, file, release), func(c corosyncconf.Change) bool {
+				// A name for the same address changes nothing.
+				isOld := func(a netip.Addr) bool { return a.Unmap().String() == c.Old }
+				return strings.HasSuffix(c.Path, "_addr") && slices.ContainsFunc(n.Facts.Resolved[c.New], isOld)
+			})
+			all = append(all, Unloaded{Changes: append(changes, keyChange...)})
+		}
+		all[index[sum]].Nodes = append(all[index[sum]].Nodes, n.Name)
+	}
+	var merged []Unloaded
+	for _, u := range all {
+		if i := slices.IndexFunc(merged, func(m Unloaded) bool { return slices.Equal(m.Changes, u.Changes) }); i >= 0 {
+			merged[i].Nodes = append(merged[i].Nodes, u.Nodes...)
+		} else if len(u.Changes) > 0 {
+			merged = append(merged, u)
+		}
+	}
+	return merged
+}
+
+// findUnloadedKey returns a change if the authkey was replaced on all members after they read
+// it. If one member has read the key that all have, all run with it.
+func findUnloadedKey(v *View, nodes []*Node) []corosyncconf.Change {
+	if len(nodes) == 0 || !nodes[0].Facts.KeyUnloaded {
+		return nil
+	}
+	parts, totem := Partitions(v), v.EffectiveConfig().Totem
+	if !totem.Encrypted() || totem.KeyFile != node.KeyPath || len(parts) == 0 || len(v.NamesByKey()) > 1 ||
+		slices.ContainsFunc(parts[0].Seen, func(n *Node) bool { return !n.Facts.KeyUnloaded }) {
+		return nil
+	}
+	change := corosyncconf.Change{Path: node.KeyPath, Kind: corosyncconf.Changed, Words: "authkey: written after corosync last read it"}
+	if change.Effect = corosyncconf.Reload; v.Release() < corosyncconf.V31 {
+		change.Effect = corosyncconf.FullRestart
+	}
+	return []corosyncconf.Change{change}
+}
+
+// SyncedMembers returns the members that have the cluster's file and run its config_version.
+// The verdict on the files of the others says what is wrong there.
+func SyncedMembers(v *View) []*Node {
+	files := v.NewFileJudge()
+	var nodes []*Node
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Conf != nil && IsActive(n) && n.Facts.Runtime.Err == nil && files.Verdict(n.Facts) == fileInSync {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// Describe names the changes: "crypto_hash: sha256 -> sha512, token: 3000 ms -> 5000 ms".
+func (u Unloaded) Describe() string {
+	var words []string
+	for _, c := range u.Changes {
+		words = append(words, c.Words)
+	}
+	return strings.Join(words, ", ")
+}
+
+// IsReloadable reports whether a reload activates all changes.
+func (u Unloaded) IsReloadable() bool { return corosyncconf.EffectOf(u.Changes) <= corosyncconf.Reload }
+
+// SplitsCluster reports whether a node that starts with the changes would be cut off from
+// members that run without them, or would count votes differently.
+func (u Unloaded) SplitsCluster() bool {
+	return slices.ContainsFunc(u.Changes, func(c corosyncconf.Change) bool {
+		if c.Effect != corosyncconf.Reload {
+			return c.Effect != corosyncconf.RollingRestart
+		}
+		return slices.ContainsFunc([]string{"totem.crypto_", "totem.secauth", "totem.key", node.KeyPath, "nodelist.", "quorum."},
+			func(prefix string) bool { return strings.HasPrefix(c.Path, prefix) })
+	})
+}
+
+// howToActivate returns the remedy: the least disruptive commands that activate all changes.
+func (u Unloaded) howToActivate(v *View) string {
+	const undo = "undo the edit on every node; or "
+	switch {
+	case u.IsReloadable() && v.IsQuorate() && v.HaveOneFile():
+		return undo + "activate it with a reload: " + problem.ToolCommand("conf", "sync")
+	case u.IsReloadable():
+		return undo + "activate it with a reload: " + problem.ToolCommand("conf", "sync", "--from", u.Nodes[0])
+	case !u.SplitsCluster():
+		return undo + "activate it with a rolling restart: " + problem.ToolCommand("restart", "--all")
+	}
+	return undo + "activate it, for which the whole cluster has to stop: " +
+		problem.ToolCommand("stop", "--all") + "; then: " + problem.ToolCommand("start", "--all")
+}
+
+// AsProblem says what the nodes do not run. more continues the message.
+func (u Unloaded) AsProblem(v *View, more string) problem.Problem {
+	return problem.New(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
+		"corosync on %s has not loaded an edit of its files (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
+}
+
+// DiagnoseUnloaded finds edits that corosync has not loaded. Those that cannot split the
+// cluster are warnings.
+func DiagnoseUnloaded(ps *problem.Problems, v *View) {
+	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.Holder != nil }) {
+		return // an operation may be between writing a file and loading it
+	}
+	for _, u := range FindUnloaded(v, SyncedMembers(v), v.Conf) {
+		more := ""
+		if u.SplitsCluster() && len(v.Nodes) > 1 {
+			more = "; a node that restarts or reboots now may be cut off from the others"
+		}
+		ps.Report(!u.SplitsCluster(), u.AsProblem(v, more))
+	}
+}
+
+// CheckStartBeside refuses to start nodes with an edit that the members they are to join have
+// not loaded. If they can run side by side, it only warns.
+func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
+	parts := Partitions(v)
+	if len(starting) == 0 || len(parts) == 0 {
+		return
+	}
+	members := slices.DeleteFunc(SyncedMembers(v), func(n *Node) bool { return !slices.Contains(parts[0].Seen, n) })
+	for _, u := range FindUnloaded(v, members, v.Conf) {
+		if u.SplitsCluster() && (len(u.Nodes) > 1 || !slices.Equal(u.Nodes, starting)) {
+			*ps = append(*ps, u.AsProblem(v, "; a node that starts with it may be cut off from the others"))
+		} else {
+			ps.Warn(problem.CodeConfigPending, "", "", "this also activates an earlier edit on %s (%s)",
+				problem.NamesOrCount(starting), u.Describe())
+		}
+	}
+}

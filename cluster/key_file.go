@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// NewKey makes a random authkey of size bytes. The error is Problems if
+// corosync does not accept a key of that size.
+func NewKey(size int) ([]byte, error) {
+	if size < node.MinKeySize || size > node.MaxKeySize {
+		var ps problem.Problems
+		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("use %d to %d, or leave it out for %d", node.MinKeySize, node.MaxKeySize, node.KeySize), "a key of %d bytes: corosync does not take it", size)
+		return nil, ps
+	}
+	key := make([]byte, size)
+	if _, err := rand.Read(key); err != nil {
+		return nil, fmt.Errorf("make a key: %w", err)
+	}
+	return key, nil
+}
+
+// CheckKeyFile refuses to replace a key file on this machine, unless force is
+// set. Even force does not replace the key that a running cluster uses here.
+func CheckKeyFile(path string, force bool) error {
+	var ps problem.Problems
+	if _, err := os.Stat("/run/corosync.pid"); err == nil && filepath.Clean(path) == node.KeyPath && IsMember(node.ConfPath) {
+		ps.Add(problem.CodeKeyExists, "", problem.ToolCommand("key", "rotate")+" gives all nodes a new one", "corosync runs with %s here: the next reload would cut this node off", path)
+		return ps
+	}
+	if _, err := os.Lstat(path); err != nil || force {
+		return nil
+	}
+	ps.Add(problem.CodeKeyExists, "", "--force keeps it as "+path+".bak; for the key of a cluster that runs: "+problem.ToolCommand("key", "rotate"), "%s exists already", path)
+	return ps
+}
+
+// WriteKey writes a key to a file on this machine, with mode 0400. An existing
+// file becomes path.bak.
+func WriteKey(path string, key []byte) error {
+	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
+	if err != nil {
+		return fmt.Errorf("write the key: %w", err)
+	}
+	defer func() { _ = os.Remove(tmp.Name()) }() // after a success it no longer exists
+	if _, err = tmp.Write(key); err == nil {
+		err = tmp.Chmod(0o400)
+	}
+	if err == nil {
+		err = tmp.Sync()
+	}
+	if cerr := tmp.Close(); err == nil {
+		err = cerr
+	}
+	if err == nil {
+		err = setAside(path)
+	}
+	if err == nil {
+		err = os.Rename(tmp.Name(), path)
+	}
+	if dir, derr := os.Open(filepath.Dir(path)); err == nil && derr == nil { // Windows cannot open directories
+		_ = dir.Sync()
+		_ = dir.Close()
+	}
+	if err != nil {
+		return fmt.Errorf("write the key: %w", err)
+	}
+	return nil
+}
+
+// setAside makes path.bak of an existing file. path itself stays until it is
+// replaced.
+func setAside(path string) error {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := os.Remove(path + ".bak"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.Link(path, path+".bak")
+}

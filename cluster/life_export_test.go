@@ -1,4 +1,0 @@
-package cluster
-
-// Remembered is what the nodes remember of the cluster.
-func (v *View) Remembered() UsedIDs { return v.usedIDs() }

@@ -1,4 +1,0 @@
-package cluster
-
-// ParseNetwork is parseNetwork.
-var ParseNetwork = parseNetwork

@@ -1,0 +1,41 @@
+package problem_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A command that is written into a sentence would not get -H and the other flags of the
+// present call. ToolCommand makes a command that gets them.
+func TestCommandsInMessagesAreData(t *testing.T) {
+	var files []string
+	for _, pattern := range []string{"../*.go", "../*/*.go", "../internal/*/*.go"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatal(pattern, found, err)
+		}
+		files = append(files, found...)
+	}
+	command := regexp.MustCompile(`\bclusterctl (-H|%s|add|check|conf|create|delnode|disable|doctor|enable|expected|join|key|link|nodes|op|pve|restart|separate|start|status|stop)\b`)
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") || strings.Contains(file, "clustertest") {
+			continue
+		}
+		set := token.NewFileSet()
+		parsed, err := parser.ParseFile(set, file, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(parsed, func(n ast.Node) bool {
+			if text, ok := n.(*ast.BasicLit); ok && text.Kind == token.STRING && command.MatchString(text.Value) {
+				t.Errorf("%s: use problem.ToolCommand for the command in %s", set.Position(text.Pos()), text.Value)
+			}
+			return true
+		})
+	}
+}
