@@ -163,7 +163,9 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
 // nodes are connected while makePlan runs.
-func (c *Client) Change(ctx context.Context, seeds []node.PlanNode, makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error)) (*Task, error) {
+func (c *Client) Change(
+	ctx context.Context, seeds []node.PlanNode, makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
+) (*Task, error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {

@@ -322,7 +322,8 @@ func notClustered(facts []*node.Facts) error {
 		case f.Conf.Err != nil:
 			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
 		case f.Conf.Exists:
-			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: its %s is the default one", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
+				"not in a cluster: its %s is the default one", node.ConfPath)
 		default:
 			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: there is no %s", node.ConfPath)
 		}
@@ -413,7 +414,9 @@ func (l *looker) connectAndRead(ctx context.Context, target node.PlanNode) (node
 	f, err := l.readFacts(ctx, n)
 	if err != nil {
 		_ = n.Close()
-		return nil, nil, &problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
+		return nil, nil, &problem.NodeError{
+			Node: target.Name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node",
+		}
 	}
 	return n, f, nil
 }

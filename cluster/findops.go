@@ -20,7 +20,9 @@ import (
 //
 // It fails only if no seed answers. For every other node that does not answer there
 // is a warning, since that node may know of more operations.
-func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
+func (c *Connector) FindOperations(
+	ctx context.Context, seeds []node.PlanNode,
+) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
 	l := &looker{Connector: c}
 	l.askAll(ctx, seeds, nil)
 	if len(l.foundFacts()) == 0 {
@@ -123,7 +125,10 @@ func (l *looker) namedNodes() []node.PlanNode {
 		for _, p := range o.Plan().Nodes {
 			// Try the name first. It may lead to the node from here, whatever it meant on the
 			// machine where the operation began.
-			add(node.PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...)})
+			add(node.PlanNode{
+				Name: p.Name, MovesTo: p.MovesTo,
+				Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...),
+			})
 		}
 	}
 	if conf := node.ChooseReference(l.foundFacts()); conf != nil {

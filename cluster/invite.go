@@ -134,7 +134,8 @@ func logins(ctx context.Context, v *view.View, nodes map[string]node.Node) (host
 			continue
 		}
 		if n.Facts.PVE != nil {
-			ps.Add(problem.CodeLogin, n.Name, problem.ToolCommand("join")+" on the new machine does the same", "invitations are not for Proxmox VE, where all members share one authorized_keys")
+			ps.Add(problem.CodeLogin, n.Name, problem.ToolCommand("join")+" on the new machine does the same",
+				"invitations are not for Proxmox VE, where all members share one authorized_keys")
 			continue
 		}
 		l, err := readLogin(ctx, n, nodes[n.Name])
@@ -185,7 +186,8 @@ func (i *Invitation) begin(ctx context.Context, host login, others []login, node
 	if err := i.checkHost(ctx, n); err != nil {
 		return "", err
 	}
-	line = fmt.Sprintf(`restrict,expiry-time="@UNTIL@",command="exec %s/clusterctl -F %s/ssh_config answer %s" %s`, i.dir(), i.dir(), i.ID, forGuest.Public)
+	line = fmt.Sprintf(`restrict,expiry-time="@UNTIL@",command="exec %s/clusterctl -F %s/ssh_config answer %s" %s`,
+		i.dir(), i.dir(), i.ID, forGuest.Public)
 	if _, err := runInvite(ctx, n, nil, "admit", i.ID, until, line); err != nil {
 		return "", node.WrapError(host.member.Name, err)
 	}
@@ -231,7 +233,9 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 	var ps problem.Problems
 	for _, n := range s.Nodes {
 		if !n.Reachable {
-			ps.Add(problem.CodeLogin, n.Name, "look at what sshd and the firewall there let in, or add the machine from your own: "+problem.ToolCommand("add"), "%s cannot log in there as root", i.Host)
+			ps.Add(problem.CodeLogin, n.Name,
+				"look at what sshd and the firewall there let in, or add the machine from your own: "+problem.ToolCommand("add"),
+				"%s cannot log in there as root", i.Host)
 		}
 	}
 	return asError(ps)

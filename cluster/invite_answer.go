@@ -42,7 +42,8 @@ func claim(id string) (_ *Invitation, release func() error, err error) {
 	taken := free + ".taken"
 	if err := os.Rename(free, taken); errors.Is(err, fs.ErrNotExist) {
 		var ps problem.Problems
-		ps.Add(problem.CodeHeld, "", "if that one has not joined, make another line: "+problem.ToolCommand("invite"), "another machine joins with this line")
+		ps.Add(problem.CodeHeld, "", "if that one has not joined, make another line: "+problem.ToolCommand("invite"),
+			"another machine joins with this line")
 		return nil, nil, ps
 	} else if err != nil {
 		return nil, nil, fmt.Errorf("take the invitation: %w", err)
@@ -110,7 +111,8 @@ func (i *Invitation) checkGuest(p *node.Plan) error {
 		case !machine.IsNodeName(n.Name):
 			ps.Add(problem.CodeBadName, "", "give it another name: hostnamectl set-hostname NAME", "%q is not a node name", n.Name)
 		case i.Node == "" && isListed:
-			ps.Add(problem.CodeExists, n.Name, "invite it by its name: "+problem.ToolCommand("invite", n.Name), "it is in the cluster already, and this line is for a machine that is not")
+			ps.Add(problem.CodeExists, n.Name, "invite it by its name: "+problem.ToolCommand("invite", n.Name),
+				"it is in the cluster already, and this line is for a machine that is not")
 		}
 	}
 	return asError(ps)

@@ -17,7 +17,8 @@ import (
 func NewKey(size int) ([]byte, error) {
 	if size < node.MinKeySize || size > node.MaxKeySize {
 		var ps problem.Problems
-		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("use %d to %d, or leave it out for %d", node.MinKeySize, node.MaxKeySize, node.KeySize), "a key of %d bytes: corosync does not take it", size)
+		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("use %d to %d, or leave it out for %d", node.MinKeySize, node.MaxKeySize, node.KeySize),
+			"a key of %d bytes: corosync does not take it", size)
 		return nil, ps
 	}
 	key := make([]byte, size)
@@ -32,13 +33,15 @@ func NewKey(size int) ([]byte, error) {
 func CheckKeyFile(path string, force bool) error {
 	var ps problem.Problems
 	if _, err := os.Stat("/run/corosync.pid"); err == nil && filepath.Clean(path) == node.KeyPath && IsMember(node.ConfPath) {
-		ps.Add(problem.CodeKeyExists, "", problem.ToolCommand("key", "rotate")+" gives all nodes a new one", "corosync runs with %s here: the next reload would cut this node off", path)
+		ps.Add(problem.CodeKeyExists, "", problem.ToolCommand("key", "rotate")+" gives all nodes a new one",
+			"corosync runs with %s here: the next reload would cut this node off", path)
 		return ps
 	}
 	if _, err := os.Lstat(path); err != nil || force {
 		return nil
 	}
-	ps.Add(problem.CodeKeyExists, "", "--force keeps it as "+path+".bak; for the key of a cluster that runs: "+problem.ToolCommand("key", "rotate"), "%s exists already", path)
+	ps.Add(problem.CodeKeyExists, "", "--force keeps it as "+path+".bak; for the key of a cluster that runs: "+problem.ToolCommand("key", "rotate"),
+		"%s exists already", path)
 	return ps
 }
 

@@ -62,7 +62,9 @@ func retryPause(err error) (least, most time.Duration) {
 // NewPool returns a Pool that connects as c does now. It works until ctx ends or
 // Close is called.
 func NewPool(ctx context.Context, c *Connector, wait time.Duration) *Pool {
-	through := &Connector{Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect, Closely: c.Closely, Through: c.Through, Direct: c.Direct}
+	through := &Connector{
+		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect, Closely: c.Closely, Through: c.Through, Direct: c.Direct,
+	}
 	through.sharedJumps = c.jumps()
 	return &Pool{through: through, ctx: ctx, wait: wait, nodes: map[string]*poolNode{}}
 }

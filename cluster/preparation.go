@@ -95,14 +95,17 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		if slices.Contains(lacks, "corosync") {
 			room = corosyncSize
 			if m.facts.Conf.IsOfCluster() {
-				ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"), "it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
+				ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"),
+					"it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
 			}
 		}
 		machine.CheckRoom(ps, m.facts, name, room)
 		if e.Distribution == nil {
-			ps.Add(problem.CodeNotInstalled, name, "install "+problem.AndList(lacks)+" by hand", "prepare does not know how packages are installed on %s", m.facts.OS)
+			ps.Add(problem.CodeNotInstalled, name, "install "+problem.AndList(lacks)+" by hand",
+				"prepare does not know how packages are installed on %s", m.facts.OS)
 		} else if what, command := e.MissingRepository(); what != "" {
-			ps.Add(problem.CodePackages, name, "enable it there: "+command, "%s is in the %s, which is not enabled", problem.AndList(lacks), repositoryName(what))
+			ps.Add(problem.CodePackages, name, "enable it there: "+command,
+				"%s is in the %s, which is not enabled", problem.AndList(lacks), repositoryName(what))
 		}
 	}
 	if !e.Synchronized {
@@ -114,7 +117,8 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
-			ps.Warn(problem.CodeFirewall, name, f.OpeningFor(ports.From, ports.To, "").String(), "a packet filter blocks %s, and prepare does not know what loads its rules: %s", ports, f)
+			ps.Warn(problem.CodeFirewall, name, f.OpeningFor(ports.From, ports.To, "").String(),
+				"a packet filter blocks %s, and prepare does not know what loads its rules: %s", ports, f)
 		}
 	}
 }
@@ -132,11 +136,18 @@ func (m *bareMachine) changes(id string) []node.Change {
 	var all []node.Change
 	switch {
 	case id == stepDownload && len(lacks) > 0:
-		all = append(all, node.Change{What: "download " + problem.AndList(lacks) + " with " + e.Distribution.Program(), Do: e.Distribution.DownloadCommands(lacks)})
+		all = append(all, node.Change{
+			What: "download " + problem.AndList(lacks) + " with " + e.Distribution.Program(), Do: e.Distribution.DownloadCommands(lacks),
+		})
 	case id == stepInstall && len(lacks) > 0:
-		all = append(all, node.Change{What: "install " + problem.AndList(lacks), Do: [][]string{e.Distribution.InstallCommand(lacks)}, Stands: problem.AndList(lacks) + " stays installed"})
+		all = append(all, node.Change{
+			What: "install " + problem.AndList(lacks), Do: [][]string{e.Distribution.InstallCommand(lacks)},
+			Stands: problem.AndList(lacks) + " stays installed",
+		})
 	case id == stepLabel && len(e.Mislabeled) > 0:
-		all = append(all, node.Change{What: "restore the SELinux context of corosync's files", Do: [][]string{append([]string{"restorecon", "-v"}, e.Mislabeled...)}})
+		all = append(all, node.Change{
+			What: "restore the SELinux context of corosync's files", Do: [][]string{append([]string{"restorecon", "-v"}, e.Mislabeled...)},
+		})
 	case id == stepOpen:
 		for _, ports := range m.ports {
 			if c := e.OpenPorts(ports); c != nil {
@@ -151,7 +162,9 @@ func (m *bareMachine) changes(id string) []node.Change {
 func addChange(stage []preparedStep, id, name string, c node.Change) []preparedStep {
 	i := slices.IndexFunc(stage, func(s preparedStep) bool { return s.What == c.What })
 	if i < 0 {
-		s := preparedStep{Step: node.Step{ID: id, What: c.What, Class: node.ClassPrepare, Stands: c.Stands}, changes: map[string]node.Change{}, limit: changeLimit}
+		s := preparedStep{
+			Step: node.Step{ID: id, What: c.What, Class: node.ClassPrepare, Stands: c.Stands}, changes: map[string]node.Change{}, limit: changeLimit,
+		}
 		if id == stepDownload || id == stepInstall {
 			s.limit = packagesLimit
 		}
@@ -222,9 +235,15 @@ var packageProblems = []struct {
 	said   *regexp.Regexp
 	remedy string
 }{
-	{regexp.MustCompile(`(?i)could not get lock|unable to lock|(is|already) locked by`), "wait until the other package manager is done there, and run this again"},
+	{
+		regexp.MustCompile(`(?i)could not get lock|unable to lock|(is|already) locked by`),
+		"wait until the other package manager is done there, and run this again",
+	},
 	{regexp.MustCompile(`(?i)no space left|enough free space|more space needed|disk is full`), "make room there, and run this again"},
-	{regexp.MustCompile(`(?i)unable to locate|no installation candidate|no match for|not found in package|no provider|failed to fetch|resolv|repositor`), "check the package sources there, and that the machine reaches them"},
+	{
+		regexp.MustCompile(`(?i)unable to locate|no installation candidate|no match for|not found in package|no provider|failed to fetch|resolv|repositor`),
+		"check the package sources there, and that the machine reaches them",
+	},
 }
 
 func packageRemedy(said string) string {

@@ -147,7 +147,9 @@ func plannedConf(p *node.Plan) corosyncconf.Config {
 // carryOutOn makes the plan by which machines become nodes, and carries it out. With
 // PrepareFirst, the machines are prepared before that. The plan that is approved is then a
 // forecast. It is made again when the machines are ready.
-func (c *Client) carryOutOn(ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error)) (err error) {
+func (c *Client) carryOutOn(
+	ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
+) (err error) {
 	var p *preparation
 	if c.PrepareFirst {
 		p, err = c.forecast(ctx, t, nodes, makePlan)
@@ -187,7 +189,9 @@ func (c *Client) carryOutOn(ctx context.Context, t *Task, hosts []string, nodes 
 }
 
 // forecast plans how machines are prepared, and what comes after that.
-func (c *Client) forecast(ctx context.Context, t *Task, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error)) (*preparation, error) {
+func (c *Client) forecast(
+	ctx context.Context, t *Task, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
+) (*preparation, error) {
 	machines, err := c.lookAtEquipment(ctx, t.Facts, nodes, "corosync")
 	if err != nil {
 		return nil, err

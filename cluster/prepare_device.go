@@ -65,7 +65,9 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 }
 
 // lookAtDeviceMachines asks the nodes and the arbiter what they have for a quorum device.
-func (c *Client) lookAtDeviceMachines(ctx context.Context, v *view.View, arbiter *node.Arbiter, nodes map[string]node.Node, host node.Node) ([]*bareMachine, error) {
+func (c *Client) lookAtDeviceMachines(
+	ctx context.Context, v *view.View, arbiter *node.Arbiter, nodes map[string]node.Node, host node.Node,
+) ([]*bareMachine, error) {
 	var members []*node.Facts
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil {

@@ -125,7 +125,9 @@ func (n deviceShell) LookAtMember(ctx context.Context, host string, port int) (*
 const QnetdPort = 5403
 
 func parseDeviceMember(sec map[string]Section) *DeviceMember {
-	m := &DeviceMember{Authority: strings.TrimSpace(string(sec["authority"].Out)), Valid: strings.Contains(string(sec["valid"].Out), "certificate is valid")}
+	m := &DeviceMember{
+		Authority: strings.TrimSpace(string(sec["authority"].Out)), Valid: strings.Contains(string(sec["valid"].Out), "certificate is valid"),
+	}
 	if reach, asked := sec["reach"]; asked {
 		m.Reached = reach.status == 0
 	}

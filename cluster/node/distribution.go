@@ -45,8 +45,10 @@ var (
 		startsUnits: true,
 	}
 	redhat = packaging{
-		program:     "dnf",
-		download:    [][]string{{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install", "--downloadonly"}},
+		program: "dnf",
+		download: [][]string{{
+			"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install", "--downloadonly",
+		}},
 		install:     []string{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install"},
 		synchronize: "dnf install chrony && systemctl enable --now chronyd",
 		filterFile:  "/etc/sysconfig/nftables.conf",

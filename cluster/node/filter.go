@@ -229,7 +229,9 @@ func ruleVerdict(rule string) (does, to string) {
 }
 
 func (w *filterWalk) addRule(c *filterChain, rule string, way []string, accepts [][]string) {
-	w.found = append(w.found, Filter{Family: c.family, Table: c.table, Chain: c.name, Hook: w.base.hook, Rule: rule, base: w.base.name, way: way, accepts: accepts})
+	w.found = append(w.found, Filter{
+		Family: c.family, Table: c.table, Chain: c.name, Hook: w.base.hook, Rule: rule, base: w.base.name, way: way, accepts: accepts,
+	})
 }
 
 // expandVerdictMap returns the rules that a line stands for: one for each element of a

@@ -22,9 +22,11 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	case f.Table == "firewalld": // firewalld may not let other programs change its table
 		return openFirewalld(from, to, f.zoneOf(device))
 	case f.hasChainNamed("ufw-"):
-		return Opening{Commands: []string{fmt.Sprintf("ufw allow %s%s to any port %s proto udp", f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
+		return Opening{Commands: []string{fmt.Sprintf("ufw allow %s%s to any port %s proto udp",
+			f.ufwDirection(), onDevice(device), portRange(from, ":", to))}}
 	case f.hasChainNamed("PVEFW-"): // pve-firewall writes its chains anew every few seconds
-		return Opening{ByHand: fmt.Sprintf("add the line %q below [RULES] in /etc/pve/firewall/cluster.fw", fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to)))}
+		return Opening{ByHand: fmt.Sprintf("add the line %q below [RULES] in /etc/pve/firewall/cluster.fw",
+			fmt.Sprintf("%s ACCEPT -p udp -dport %s", strings.ToUpper(f.ufwDirection()), portRange(from, ":", to)))}
 	case f.Family == "":
 		return Opening{
 			Commands: []string{fmt.Sprintf("%s -I %s -p udp --dport %s -j ACCEPT",

@@ -203,11 +203,16 @@ func unheardKnocks(asked []Knock, answers map[Knock]string) problem.Problems {
 			return 0
 		}
 		const skip = "; --skip-check skips this test"
-		say("no neighbour", problem.Error, "check cables, VLANs and the address"+skip, "link %d: nothing gets through %s: nobody there answers for the address")
+		say("no neighbour", problem.Error, "check cables, VLANs and the address"+skip,
+			"link %d: nothing gets through %s: nobody there answers for the address")
 		say("no route", problem.Error, "check network and firewall"+skip, "link %d: nothing gets through %s: no route, or a firewall that says so")
-		say("no firewall", problem.Error, fmt.Sprintf("let UDP port %d out through its own firewall", port("no firewall"))+skip, "link %d: packets are not let out %s")
-		say("no port", problem.Error, fmt.Sprintf("let UDP port %d through, in every firewall on the way", port("no port"))+skip, "link %d: packets to the UDP port of the link do not get through %s, while those to another port do")
-		say("silent", problem.Warning, problem.ToolCommand("check")+" measures whether it does; a firewall may hold back the packets, or only the answers", "link %d: it is not sure that packets get through %s")
+		say("no firewall", problem.Error, fmt.Sprintf("let UDP port %d out through its own firewall", port("no firewall"))+skip,
+			"link %d: packets are not let out %s")
+		say("no port", problem.Error, fmt.Sprintf("let UDP port %d through, in every firewall on the way", port("no port"))+skip,
+			"link %d: packets to the UDP port of the link do not get through %s, while those to another port do")
+		say("silent", problem.Warning,
+			problem.ToolCommand("check")+" measures whether it does; a firewall may hold back the packets, or only the answers",
+			"link %d: it is not sure that packets get through %s")
 	}
 	return ps
 }

@@ -17,7 +17,8 @@ func managedPaths() []string {
 		PVEDatacenterPath, InterfacesPath, IPv6Path,
 	}
 	for _, file := range []string{
-		"corosync.conf", "storage.cfg", "replication.cfg", "jobs.cfg", "ha/groups.cfg", "ha/rules.cfg", "ha/resources.cfg", "priv/known_hosts", PVEAuthorizedKeys,
+		"corosync.conf", "storage.cfg", "replication.cfg", "jobs.cfg", "ha/groups.cfg",
+		"ha/rules.cfg", "ha/resources.cfg", "priv/known_hosts", PVEAuthorizedKeys,
 	} {
 		paths = append(paths, "/etc/pve/"+file)
 	}

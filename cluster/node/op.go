@@ -21,50 +21,58 @@ type OpKind string
 //   - an entry in operations (internal/sim/operations.go)
 //   - a limit in timeLimit (operation/exec.go), if it is slow
 const (
-	OpPut      OpKind = "put"      // install Path with the content Blob and the mode Mode; the old file becomes Path.bak
-	OpStage    OpKind = "stage"    // write Blob to Path.new and let corosync test it
-	OpSwap     OpKind = "swap"     // rename Path.new to Path; the old file becomes Path.bak; refused if the old file is not Base
-	OpRestore  OpKind = "restore"  // restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
-	OpStart    OpKind = "start"    // start Unit
-	OpStop     OpKind = "stop"     // stop Unit if it runs or is about to restart; with Name "off", also disable its start at boot
-	OpEnable   OpKind = "enable"   // enable the start of Unit at boot
-	OpReset    OpKind = "reset"    // start or stop, enable or disable Unit, as it was when the operation began
-	OpBoot     OpKind = "boot"     // enable or disable Unit, as it was when the operation began
-	OpAgain    OpKind = "again"    // restart Unit; with Name, only if the step with that ID was begun on the node
-	OpRevive   OpKind = "revive"   // start Unit if it ran when the operation began
-	OpDisable  OpKind = "disable"  // disable the start of Unit at boot
-	OpTest     OpKind = "test"     // let corosync test Blob as the content of Path; without Blob, test Path as it is
-	OpUnstage  OpKind = "unstage"  // remove Path.new
-	OpUnswap   OpKind = "unswap"   // if Path has the content Base, replace it by Blob; without Blob, by the content from when the operation began
-	OpAside    OpKind = "aside"    // rename Path to Path.bak
-	OpReload   OpKind = "reload"   // make every member read its corosync.conf
-	OpExpect   OpKind = "expect"   // make the partition expect N votes; with the Name "try", corosync may refuse
-	OpVotes    OpKind = "votes"    // give the member with node id N the number of votes in Name until the next reload; does nothing if there is no such member
-	OpForget   OpKind = "forget"   // make pacemaker forget the node Name with node id N
-	OpOnline   OpKind = "online"   // wait until pacemaker has joined the other nodes
-	OpIDs      OpKind = "ids"      // remember that cluster Name has used node ids up to N and config_versions up to Version
-	OpWrite    OpKind = "write"    // write Blob to Path.new with the mode Mode
-	OpRekey    OpKind = "rekey"    // refuse if the running corosync accepts a new key only when it starts
-	OpHasten   OpKind = "hasten"   // make corosync ask for a message that it missed at the first token, until the next reload
-	OpReread   OpKind = "reread"   // reload with a new key: see RereadKey
-	OpReach    OpKind = "reach"    // check that each address in Name answers
-	OpPublish  OpKind = "publish"  // put Blob into /etc/pve, if it is the node's own corosync.conf; refused if the file there is not Base
-	OpShare    OpKind = "share"    // put Blob into /etc/pve as Path; if the file there is not Base, this is refused, or skipped with Name "back"
-	OpPmxcfs   OpKind = "pmxcfs"   // restart pmxcfs as Name says. "keep", "fresh": with or without its database, until /etc/pve/corosync.conf is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it
+	OpPut   OpKind = "put"   // install Path with the content Blob and the mode Mode; the old file becomes Path.bak
+	OpStage OpKind = "stage" // write Blob to Path.new and let corosync test it
+	OpSwap  OpKind = "swap"  // rename Path.new to Path; the old file becomes Path.bak; refused if the old file is not Base
+	// restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
+	OpRestore OpKind = "restore"
+	OpStart   OpKind = "start"   // start Unit
+	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with Name "off", also disable its start at boot
+	OpEnable  OpKind = "enable"  // enable the start of Unit at boot
+	OpReset   OpKind = "reset"   // start or stop, enable or disable Unit, as it was when the operation began
+	OpBoot    OpKind = "boot"    // enable or disable Unit, as it was when the operation began
+	OpAgain   OpKind = "again"   // restart Unit; with Name, only if the step with that ID was begun on the node
+	OpRevive  OpKind = "revive"  // start Unit if it ran when the operation began
+	OpDisable OpKind = "disable" // disable the start of Unit at boot
+	OpTest    OpKind = "test"    // let corosync test Blob as the content of Path; without Blob, test Path as it is
+	OpUnstage OpKind = "unstage" // remove Path.new
+	OpUnswap  OpKind = "unswap"  // if Path has the content Base, replace it by Blob; without Blob, by the content from when the operation began
+	OpAside   OpKind = "aside"   // rename Path to Path.bak
+	OpReload  OpKind = "reload"  // make every member read its corosync.conf
+	OpExpect  OpKind = "expect"  // make the partition expect N votes; with the Name "try", corosync may refuse
+	// give the member with node id N the number of votes in Name until the next reload; does nothing if there is no such member
+	OpVotes   OpKind = "votes"
+	OpForget  OpKind = "forget"  // make pacemaker forget the node Name with node id N
+	OpOnline  OpKind = "online"  // wait until pacemaker has joined the other nodes
+	OpIDs     OpKind = "ids"     // remember that cluster Name has used node ids up to N and config_versions up to Version
+	OpWrite   OpKind = "write"   // write Blob to Path.new with the mode Mode
+	OpRekey   OpKind = "rekey"   // refuse if the running corosync accepts a new key only when it starts
+	OpHasten  OpKind = "hasten"  // make corosync ask for a message that it missed at the first token, until the next reload
+	OpReread  OpKind = "reread"  // reload with a new key: see RereadKey
+	OpReach   OpKind = "reach"   // check that each address in Name answers
+	OpPublish OpKind = "publish" // put Blob into /etc/pve, if it is the node's own corosync.conf; refused if the file there is not Base
+	OpShare   OpKind = "share"   // put Blob into /etc/pve as Path; if the file there is not Base, this is refused, or skipped with Name "back"
+	// restart pmxcfs as Name says. "keep", "fresh": with or without its database, until /etc/pve/corosync.conf
+	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it
+	OpPmxcfs   OpKind = "pmxcfs"
 	OpWritable OpKind = "writable" // wait until /etc/pve can be written
 	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to cluster.PurgedDir and remove it; refused if it has guests
 	OpOwe      OpKind = "owe"      // remember that the nodes in Name, which left the cluster, still have the key Blob
-	OpTry      OpKind = "try"      // let a unit on the node try Blob as Path; it returns to the old network unless OpConfirm comes within N s. With Name, only these interfaces are set up
-	OpLaunch   OpKind = "launch"   // OpTry for a node that gets another SSH address: the trial begins when the executor has disconnected
-	OpAwait    OpKind = "await"    // wait until the new network is ready for OpConfirm; the executor sends it if it has connected anew during a trial
-	OpPending  OpKind = "pending"  // refuse if Path.new is neither Base nor Blob
-	OpConfirm  OpKind = "confirm"  // put Blob in place, if its trial still runs and the node has all that Name lists; the executor connects anew first
+	// let a unit on the node try Blob as Path; it returns to the old network unless OpConfirm comes within N s.
+	// With Name, only these interfaces are set up
+	OpTry     OpKind = "try"
+	OpLaunch  OpKind = "launch"  // OpTry for a node that gets another SSH address: the trial begins when the executor has disconnected
+	OpAwait   OpKind = "await"   // wait until the new network is ready for OpConfirm; the executor sends it if it has connected anew during a trial
+	OpPending OpKind = "pending" // refuse if Path.new is neither Base nor Blob
+	// put Blob in place, if its trial still runs and the node has all that Name lists; the executor connects anew first
+	OpConfirm  OpKind = "confirm"
 	OpReturn   OpKind = "return"   // return to the old network, also after OpConfirm. ifupdown sets up only the interfaces in Name
 	OpQuiet    OpKind = "quiet"    // stop Unit, a service of Proxmox VE's HA, after it has frozen its guests
 	OpRouse    OpKind = "rouse"    // start Unit, a service of Proxmox VE's HA, if it ran when the operation began
 	OpDisarmed OpKind = "disarmed" // refuse while a service holds the watchdog, which would reset the node
 
-	OpCertify    OpKind = "certify"    // install the node's key and certificate for the quorum device as Path; Blob has the certificates of all nodes, and Name is the cluster in them
+	// install the node's key and certificate for the quorum device as Path; Blob has the certificates of all nodes, and Name is the cluster in them
+	OpCertify    OpKind = "certify"
 	OpUnregister OpKind = "unregister" // stop Unit, the daemon of a quorum device, and make corosync forget the device
 )
 

@@ -154,10 +154,12 @@ func (z zone) letsThrough(p Ports, rule string) bool {
 func (f *firewalld) openPorts(p Ports, device string) Change {
 	name := f.zoneFor(p.Network, device)
 	family, _ := p.addressFamily()
-	rule := fmt.Sprintf(`rule family="%s" source address="%s" port port="%s" protocol="%s" accept`, family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
+	rule := fmt.Sprintf(`rule family="%s" source address="%s" port port="%s" protocol="%s" accept`,
+		family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in firewalld, zone %s", p, name)}
 	if !f.active[name].letsThrough(p, rule) {
-		c.addCommands([]string{"firewall-cmd", "--zone=" + name, "--add-rich-rule=" + rule}, []string{"firewall-cmd", "--zone=" + name, "--remove-rich-rule=" + rule})
+		c.addCommands([]string{"firewall-cmd", "--zone=" + name, "--add-rich-rule=" + rule},
+			[]string{"firewall-cmd", "--zone=" + name, "--remove-rich-rule=" + rule})
 	}
 	if !f.lasting[name].letsThrough(p, rule) {
 		c.addCommands([]string{"firewall-cmd", "--permanent", "--zone=" + name, "--add-rich-rule=" + rule},
@@ -191,7 +193,8 @@ func (e *Equipment) openFilter(p Ports) Change {
 			continue
 		}
 		done = append(done, insert)
-		c.addCommands(slices.Concat([]string{"nft", "insert", "rule"}, chain, []string{rule}), slices.Concat([]string{"delete_rule"}, chain, []string{rule}))
+		c.addCommands(slices.Concat([]string{"nft", "insert", "rule"}, chain, []string{rule}),
+			slices.Concat([]string{"delete_rule"}, chain, []string{rule}))
 		if !slices.Contains(strings.Split(e.filterFile, "\n"), insert) {
 			c.addCommands([]string{"keep_rule", file, insert}, []string{"forget_rule", file, insert})
 		}

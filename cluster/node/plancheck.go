@@ -16,7 +16,8 @@ import (
 // planOps are the operations that the scripts have.
 var planOps = []OpKind{
 	OpPut, OpStage, OpSwap, OpRestore, OpStart, OpStop, OpEnable, OpReset, OpBoot, OpAgain, OpRevive, OpDisable, OpTest, OpUnstage, OpUnswap, OpAside,
-	OpReload, OpExpect, OpVotes, OpForget, OpOnline, OpIDs, OpWrite, OpRekey, OpHasten, OpReread, OpReach, OpPublish, OpShare, OpPmxcfs, OpWritable, OpPurge, OpOwe,
+	OpReload, OpExpect, OpVotes, OpForget, OpOnline, OpIDs, OpWrite, OpRekey, OpHasten,
+	OpReread, OpReach, OpPublish, OpShare, OpPmxcfs, OpWritable, OpPurge, OpOwe,
 	OpQuiet, OpRouse, OpDisarmed, OpCertify, OpUnregister,
 	OpTry, OpLaunch, OpAwait, OpConfirm, OpReturn, OpPending,
 }
@@ -75,7 +76,8 @@ func (o Op) check() error {
 		return fmt.Errorf("%q and %q are not both hashes", o.Blob, o.Base)
 	case !fileMode.MatchString(o.Mode):
 		return fmt.Errorf("%q is no mode of a file", o.Mode)
-	case (o.BeginsTrial() || o.Kind == OpReturn) && slices.ContainsFunc(strings.Fields(o.Name), func(n string) bool { return interfaces.CheckName(n) != nil }):
+	case (o.BeginsTrial() || o.Kind == OpReturn) &&
+		slices.ContainsFunc(strings.Fields(o.Name), func(n string) bool { return interfaces.CheckName(n) != nil }):
 		return fmt.Errorf("%q are no interfaces", o.Name) // they are arguments of ifup
 	case o.Kind == OpConfirm && !networkWords.MatchString(o.Name):
 		return fmt.Errorf("%q does not describe interfaces", o.Name) // they name files below /sys

@@ -161,9 +161,11 @@ func (f *Facts) CheckJoined(ps *problem.Problems, node string) bool {
 	case !f.HasLonePmxcfs():
 		return true
 	case !f.PVE.Conf.Exists:
-		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"), "there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster", PVEConfPath)
+		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"),
+			"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster", PVEConfPath)
 	default:
-		ps.Add(problem.CodePmxcfs, node, RejoinPmxcfs, "pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve")
+		ps.Add(problem.CodePmxcfs, node, RejoinPmxcfs,
+			"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve")
 	}
 	return false
 }

@@ -298,7 +298,8 @@ func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, time
 	}
 	args := []string{"step", op, string(note.Phase), string(after), note.Step}
 	for _, o := range ops {
-		args = append(args, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit, o.Name, strconv.FormatUint(uint64(o.N), 10), strconv.FormatUint(o.Version, 10))
+		args = append(args, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit,
+			o.Name, strconv.FormatUint(uint64(o.N), 10), strconv.FormatUint(o.Version, 10))
 	}
 	_, err := n.RunScript(ctx, ssh.Command{Script: scriptFor(ops), Args: args, Timeout: timeout})
 	if statusOf(err) == statusOver {

@@ -36,7 +36,8 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	var damaged []string
 	for _, e := range entries {
 		if e.Schema > node.JournalSchema {
-			return e.Entry, disagree([]string{e.node}, fmt.Sprintf("resume or undo it with the clusterctl of %s@%s, or a newer one than this", e.User, e.Host),
+			return e.Entry, disagree([]string{e.node},
+				fmt.Sprintf("resume or undo it with the clusterctl of %s@%s, or a newer one than this", e.User, e.Host),
 				"operation %s was begun by a newer clusterctl", id)
 		}
 		if e.Plan == nil {
@@ -60,11 +61,13 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 		for _, like := range plans[1:] {
 			others = append(others, nodesWith(like)...)
 		}
-		return entry, disagree(others, "find out who changed it there; "+howToSetAside(id, others), "the journal has another plan of operation %s than that of %s", id, problem.AndList(nodesWith(plans[0])))
+		return entry, disagree(others, "find out who changed it there; "+howToSetAside(id, others),
+			"the journal has another plan of operation %s than that of %s", id, problem.AndList(nodesWith(plans[0])))
 	}
 	if err := entry.Plan.Check(); err != nil {
 		nodes := nodesWith(plans[0])
-		return entry, disagree(nodes, "find out who wrote it; "+howToSetAside(id, nodes), "the plan of operation %s is not one of clusterctl: %v", id, err)
+		return entry, disagree(nodes, "find out who wrote it; "+howToSetAside(id, nodes),
+			"the plan of operation %s is not one of clusterctl: %v", id, err)
 	}
 	return entry, nil
 }
@@ -80,5 +83,6 @@ func nodesWith(entries []nodeEntry) []string {
 // howToSetAside returns a remedy that moves an entry out of the open operations. The files
 // that the entry has saved stay in it.
 func howToSetAside(id string, nodes []string) string {
-	return fmt.Sprintf("on %s: mv %s/op/%s %s/%s.aside; then %s shows what is left to fix", problem.AndList(nodes), node.JournalDir, id, node.JournalDir, id, problem.ToolCommand("doctor"))
+	return fmt.Sprintf("on %s: mv %s/op/%s %s/%s.aside; then %s shows what is left to fix",
+		problem.AndList(nodes), node.JournalDir, id, node.JournalDir, id, problem.ToolCommand("doctor"))
 }

@@ -175,7 +175,8 @@ func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]n
 	case StateDone:
 		return r.endJournal(ctx, node.Done, nil)
 	case StateUndoing:
-		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "", problem.ToolCommand("op", "undo", op.ID), "operation %s was being undone; it can no longer continue", op.ID)}
+		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "", problem.ToolCommand("op", "undo", op.ID),
+			"operation %s was being undone; it can no longer continue", op.ID)}
 	}
 	for _, name := range r.names() {
 		if _, read := r.logs[name]; !read {
@@ -185,8 +186,10 @@ func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]n
 	}
 	if len(op.missing) > 0 { // one node alone must not decide what is done on the others
 		slices.Sort(op.missing)
-		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "", problem.ToolCommand("op", "undo", op.ID)+", then run the command again",
-			"operation %s is not in the journal of %s: it stopped before it began there, or that journal was lost", op.ID, problem.AndList(op.missing))}
+		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
+			problem.ToolCommand("op", "undo", op.ID)+", then run the command again",
+			"operation %s is not in the journal of %s: it stopped before it began there, or that journal was lost",
+			op.ID, problem.AndList(op.missing))}
 	}
 	if err := r.checkNotBegunNodes(ctx); err != nil {
 		return err
@@ -215,7 +218,8 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 		if err := r.endJournal(ctx, node.Done, nil); err != nil {
 			return err
 		}
-		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "", "operation %s had been carried out in full; only its journal was still open, and is closed now", op.ID)}
+		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "",
+			"operation %s had been carried out in full; only its journal was still open, and is closed now", op.ID)}
 	}
 	owed := op.owedNodes()
 	if owed != nil && len(owed) == 0 { // only its journal is still open
@@ -228,7 +232,8 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 		return err
 	}
 	last := op.lastMaybeBegun()
-	if first, stood := op.entry.Plan.FirstToUndo(last); last > op.lastBegun() && first > op.lastBegun() { // only a node whose journal was not read can have passed this milestone
+	if first, stood := op.entry.Plan.FirstToUndo(last); last > op.lastBegun() && first > op.lastBegun() {
+		// only a node whose journal was not read can have passed this milestone
 		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
 			Err: fmt.Errorf("only its journal tells whether it stands that %s", stood), Remedy: "bring it back, and undo again"}, "")
 	}

@@ -146,7 +146,8 @@ func (r *run) readWith(ctx context.Context, name string, read func(context.Conte
 }
 
 func notRunning(node string) error {
-	return (&problem.NodeError{Node: node, Code: problem.CodeNoRunning, Err: errors.New("corosync does not run there any more")}).Advise(problem.ToolCommand("start", node))
+	return (&problem.NodeError{Node: node, Code: problem.CodeNoRunning,
+		Err: errors.New("corosync does not run there any more")}).Advise(problem.ToolCommand("start", node))
 }
 
 // guardStop refuses to stop nodes if quorum needs their votes right now. Members

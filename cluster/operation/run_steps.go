@@ -63,7 +63,8 @@ func (r *run) awaitReloadEnd(ctx context.Context, step node.Step) {
 // endedByOther returns the error of a run whose operation another clusterctl has
 // ended. That clusterctl has already reported the outcome.
 func (r *run) endedByOther() error {
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", problem.ToolCommand("status")+" shows what there is now", "operation %s was ended by another clusterctl, while this one was held up", r.entry.ID)}
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", problem.ToolCommand("status")+" shows what there is now",
+		"operation %s was ended by another clusterctl, while this one was held up", r.entry.ID)}
 }
 
 // runStep carries out a step and waits for its effect.
@@ -222,7 +223,8 @@ func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[stri
 		return node.WrapError(name, err)
 	})
 	for _, p := range problem.ProblemsOf(err) {
-		r.warn(fmt.Sprintf("%s: does not know yet that the operation is over (%s); later: %s", p.Node, p.Message, problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
+		r.warn(fmt.Sprintf("%s: does not know yet that the operation is over (%s); later: %s",
+			p.Node, p.Message, problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
 	}
 	if away {
 		return nil

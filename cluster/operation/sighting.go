@@ -145,8 +145,10 @@ func (s sighting) checkLinkLoss(stay []int, members []node.Member) error {
 	members = slices.DeleteFunc(slices.Clone(members), func(m node.Member) bool { return !s.isRunning(m.Name) || s.isAlone(m.Name) })
 	for _, m := range members {
 		rt := s[m.Name].rt
-		if rt.Err == nil && len(rt.Links.Links) > 0 && !slices.ContainsFunc(rt.Links.Links, func(l quorum.Link) bool { return slices.Contains(stay, l.Number) }) {
-			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown, Err: errors.New("corosync runs there on none of the links that stay")}).Advise(restartByHand)
+		if rt.Err == nil && len(rt.Links.Links) > 0 &&
+			!slices.ContainsFunc(rt.Links.Links, func(l quorum.Link) bool { return slices.Contains(stay, l.Number) }) {
+			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown,
+				Err: errors.New("corosync runs there on none of the links that stay")}).Advise(restartByHand)
 		}
 	}
 	return checkLinkRemoval(stay, members, s)

@@ -228,7 +228,8 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 			// The others may have made a change that no reload can carry out here, such as
 			// another address for a link. This node is alone, so corosync can be restarted.
 			if again := do(nodeName, []node.Op{{Kind: node.OpDisarmed}, {Kind: node.OpAgain, Unit: "corosync"}}); again != nil {
-				err = (&problem.NodeError{Node: nodeName, Code: problem.CodeStep, Err: fmt.Errorf("%w; and it cannot be restarted: %w", err, again)}).Advise(restartByHand)
+				err = (&problem.NodeError{Node: nodeName, Code: problem.CodeStep,
+					Err: fmt.Errorf("%w; and it cannot be restarted: %w", err, again)}).Advise(restartByHand)
 			} else {
 				err = nil
 			}

@@ -216,7 +216,8 @@ func changesConfOrKey(ops []node.Op) bool {
 }
 
 // backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
-var backOrQuorum = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " + problem.ToolCommand("doctor")
+var backOrQuorum = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " +
+	problem.ToolCommand("doctor")
 
 // checkLostNodes refuses to continue if a node that is left out may still run as a member.
 func (u *undoState) checkLostNodes(seen sighting) error {

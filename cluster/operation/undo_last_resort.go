@@ -48,7 +48,9 @@ func (s sighting) goneMembers(plan *node.Plan, absent []string) []string {
 // howToGiveUp returns a warning that says how to end an operation by hand.
 func howToGiveUp(id string, gone, present []string) problem.Problems {
 	names := problem.AndList(gone)
-	remedy := "switch off " + names + " for good, because two clusters at once destroy data; save the output of " + problem.ToolCommand("op", "show") + "; " + howToSetAside(id, present)
+	remedy := "switch off " + names + " for good, because two clusters at once destroy data; save the output of " +
+		problem.ToolCommand("op", "show") + "; " + howToSetAside(id, present)
 	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
-		"if you can never bring back %s, the last resort is to leave the operation half done; stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart", names)}
+		"if you can never bring back %s, the last resort is to leave the operation half done; stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart",
+		names)}
 }

@@ -241,14 +241,16 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 		}
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(best.Name, q.Total), "not quorate: %d of %d votes are present, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(down))
+	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(best.Name, q.Total),
+		"not quorate: %d of %d votes are present, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(down))
 	return ps
 }
 
 // HowToReachQuorum returns a remedy for a cluster in which too few votes are
 // present.
 func HowToReachQuorum(host string, votes int) string {
-	return "start the others as well or, only if they are down for sure, continue without them: " + problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))
+	return "start the others as well or, only if they are down for sure, continue without them: " +
+		problem.ToolCommand("-H", host, "expected", fmt.Sprint(votes))
 }
 
 // notFormed returns the error for a Want that was not met in time. It includes the

@@ -204,7 +204,8 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *cluster.Pl
 		return err
 	}
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
-		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there after its next election, in some 20 s (crm_mon shows it; --wait waits for it)\n", strings.Join(joining, ", ")))
+		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there after its next election, in some 20 s (crm_mon shows it; --wait waits for it)\n",
+			strings.Join(joining, ", ")))
 	}
 	return nil
 }

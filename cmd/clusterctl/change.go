@@ -19,7 +19,9 @@ type changeResult struct {
 type planMaker func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error)
 
 // changeCluster is changeClusterWith for a plan that needs nothing more from the nodes.
-func (a *app) changeCluster(ctx context.Context, makePlan func(*cluster.View) (*cluster.Plan, error), question func(changeResult) string, after func(*cluster.Connector, changeResult)) (changeResult, error) {
+func (a *app) changeCluster(
+	ctx context.Context, makePlan func(*cluster.View) (*cluster.Plan, error), question func(changeResult) string, after func(*cluster.Connector, changeResult),
+) (changeResult, error) {
 	return a.changeClusterWith(ctx, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
 		return makePlan(v)
 	}, question, after)
@@ -28,7 +30,9 @@ func (a *app) changeCluster(ctx context.Context, makePlan func(*cluster.View) (*
 // changeClusterWith changes the cluster that the flags name. If question returns a text, the
 // admin is asked before anything is changed. after is called if the change was carried out, or
 // failed only after its purpose was achieved.
-func (a *app) changeClusterWith(ctx context.Context, makePlan planMaker, question func(changeResult) string, after func(*cluster.Connector, changeResult)) (changeResult, error) {
+func (a *app) changeClusterWith(
+	ctx context.Context, makePlan planMaker, question func(changeResult) string, after func(*cluster.Connector, changeResult),
+) (changeResult, error) {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)

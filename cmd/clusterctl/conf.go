@@ -41,7 +41,8 @@ Without a key, a PATH is the whole section.`,
 		Args:       args(cobra.NoArgs),
 		RunE:       func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(a.confCheckCmd(), a.confDiffCmd(), a.confEditCmd(), a.confGetCmd(), a.confSetCmd(), a.confShowCmd(), a.confUnsetCmd(), a.confSyncCmd(), a.confHistoryCmd(), a.confRestoreCmd())
+	c.AddCommand(a.confCheckCmd(), a.confDiffCmd(), a.confEditCmd(), a.confGetCmd(), a.confSetCmd(),
+		a.confShowCmd(), a.confUnsetCmd(), a.confSyncCmd(), a.confHistoryCmd(), a.confRestoreCmd())
 	return c
 }
 
@@ -94,7 +95,8 @@ func (a *app) readPlainFile(ctx context.Context, path, kind string) ([]byte, err
 	case err != nil:
 		return nil, confProblem(cluster.CodeConfFile, "", "%v", err)
 	case len(data) > maxConf:
-		return nil, confProblem(cluster.CodeConfFile, "name a file like "+kind, "%s is longer than %d bytes: no %s is", displayName(path), maxConf, kind)
+		return nil, confProblem(cluster.CodeConfFile, "name a file like "+kind,
+			"%s is longer than %d bytes: no %s is", displayName(path), maxConf, kind)
 	}
 	return data, nil
 }
@@ -141,11 +143,13 @@ var carriageReturn = regexp.MustCompile(`\r[^\n]`)
 func (a *app) warnOfErrors(f *confFile) {
 	if f.savedAs != "" {
 		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
-			Message: fmt.Sprintf("corosync does not read %s: it is saved as %s", f.displayName(), f.savedAs), Remedy: "save it as UTF-8 without a byte order mark"}})
+			Message: fmt.Sprintf("corosync does not read %s: it is saved as %s", f.displayName(), f.savedAs),
+			Remedy:  "save it as UTF-8 without a byte order mark"}})
 	}
 	if carriageReturn.Match(f.data) {
 		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
-			Message: f.displayName() + " has a carriage return within a line, and corosync reads what follows as part of that line", Remedy: "end each line with a line feed"}})
+			Message: f.displayName() + " has a carriage return within a line, and corosync reads what follows as part of that line",
+			Remedy:  "end each line with a line feed"}})
 	}
 	if len(f.errs) > 0 {
 		a.printProblems(cluster.Problems{{Severity: cluster.Warning,

@@ -85,14 +85,17 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 			p.Severity = cluster.Warning
 			ps = append(ps, p)
 		case c.File == nil:
-			ps = append(ps, cluster.Problem{Severity: cluster.Warning, Code: cluster.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c), Remedy: proposal("conf", "sync")})
+			ps = append(ps, cluster.Problem{
+				Severity: cluster.Warning, Code: cluster.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c), Remedy: proposal("conf", "sync"),
+			})
 		case !c.Same:
 			others = append(others, c.Node)
 		}
 	}
 	if others != nil {
 		ps = append(ps, cluster.Problem{Severity: cluster.Warning, Code: cluster.CodeConfigDrift,
-			Message: fmt.Sprintf("the corosync.conf of %s differs from the cluster's", strings.Join(others, ", ")), Remedy: proposal("conf", "diff") + " shows what differs"})
+			Message: fmt.Sprintf("the corosync.conf of %s differs from the cluster's", strings.Join(others, ", ")),
+			Remedy:  proposal("conf", "diff") + " shows what differs"})
 	}
 	a.printProblems(ps)
 }
@@ -212,10 +215,14 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) er
 			continue
 		}
 		if !slices.Equal(valuesOf(has), valuesOf(found)) {
-			differ = append(differ, cluster.Problem{Severity: cluster.Warning, Code: cluster.CodeConfigDrift, Node: c.Node, Message: "its corosync.conf has " + valuesText(has)})
+			differ = append(differ, cluster.Problem{
+				Severity: cluster.Warning, Code: cluster.CodeConfigDrift, Node: c.Node, Message: "its corosync.conf has " + valuesText(has),
+			})
 		}
 		if !slices.Equal(valuesOf(runs), valuesOf(has)) && !onlyListed(*path) {
-			differ = append(differ, cluster.Problem{Severity: cluster.Warning, Code: cluster.CodeConfigPending, Node: c.Node, Message: "corosync runs with " + valuesText(runs)})
+			differ = append(differ, cluster.Problem{
+				Severity: cluster.Warning, Code: cluster.CodeConfigPending, Node: c.Node, Message: "corosync runs with " + valuesText(runs),
+			})
 		}
 	}
 	if !a.json() {
@@ -328,7 +335,9 @@ func (a *app) confDiffCluster(ctx context.Context) error {
 	return err
 }
 
-func (a *app) printFileDiffs(v *cluster.View, reference string, confs []cluster.NodeConf, order []string, shown map[string][]string, orderPending []string, pending map[string][]cluster.NodeConf) error {
+func (a *app) printFileDiffs(
+	v *cluster.View, reference string, confs []cluster.NodeConf, order []string, shown map[string][]string, orderPending []string, pending map[string][]cluster.NodeConf,
+) error {
 	for _, c := range confs {
 		if why := whyUnknown(c); why != "" && (!c.Reached || c.File == nil) {
 			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Node: c.Node, Message: why}})
@@ -396,7 +405,11 @@ func checkNodeConfs(confs []cluster.NodeConf, release string) (found []nodeFindi
 			found[i].nodes = append(found[i].nodes, c.Node)
 		}
 		if c.Err != nil && len(c.Check(r)) == 0 { // the part that cannot be read
-			found = append(found, nodeFinding{corosyncconf.Finding{Code: corosyncconf.CodeSyntax, Severity: corosyncconf.Bad, Message: c.Err.Error(), RefusedBy: corosyncconf.ByParser}, c.Hash, []string{c.Node}})
+			found = append(found, nodeFinding{
+				corosyncconf.Finding{
+					Code: corosyncconf.CodeSyntax, Severity: corosyncconf.Bad, Message: c.Err.Error(), RefusedBy: corosyncconf.ByParser,
+				}, c.Hash, []string{c.Node},
+			})
 		}
 	}
 	return found, checked, releases
@@ -431,7 +444,8 @@ func (a *app) confCheckCluster(ctx context.Context, release string) error {
 			return cluster.ConfPath
 		})
 		a.warnOfNodes(confs)
-		err = a.printSummary(fmt.Sprintf("%s of %s (corosync %s)", cluster.ConfPath, problem.CountOf(sumCounts(checked), "node"), strings.Join(releases, ", ")), findings)
+		err = a.printSummary(fmt.Sprintf("%s of %s (corosync %s)",
+			cluster.ConfPath, problem.CountOf(sumCounts(checked), "node"), strings.Join(releases, ", ")), findings)
 	}
 	if _, bad := countFindings(findings); err == nil && (bad > 0 || missing) {
 		err = badNews{cli.ExitBad}

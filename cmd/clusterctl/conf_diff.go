@@ -70,7 +70,9 @@ func (a *app) confDiff(c *cobra.Command, r corosyncconf.Release, old, new string
 	}
 	diff := corosyncconf.UnifiedDiff(before.displayName(), after.displayName(), before.Bytes(), after.Bytes())
 	equal := bytes.Equal(before.data, after.data)
-	changes, err := unlessInterrupted(c.Context(), func() ([]corosyncconf.Change, error) { return corosyncconf.Compare(before.File, after.File, r), nil })
+	changes, err := unlessInterrupted(c.Context(), func() ([]corosyncconf.Change, error) {
+		return corosyncconf.Compare(before.File, after.File, r), nil
+	})
 	if err != nil {
 		return err
 	}

@@ -143,7 +143,8 @@ func (a *app) reviewDraft(ctx context.Context, r review) (answer byte, isAsked b
 	case a.yes || a.dryRun:
 		return 'y', false, nil
 	case !a.canInteract() && len(r.warnings) > 0:
-		return 0, false, confProblem(cluster.CodeNeedsYes, "add --yes", "conf edit asks for confirmation if there are warnings, and there is no terminal to ask on")
+		return 0, false, confProblem(cluster.CodeNeedsYes, "add --yes",
+			"conf edit asks for confirmation if there are warnings, and there is no terminal to ask on")
 	case a.canInteract() && (r.question != "" || len(r.warnings) > 0):
 		question := cmp.Or(r.question, "Continue?")
 		answer, err = a.streams.Choose(ctx, question+" [y]es, [e]dit again, [q]uit:", "yeq")
@@ -177,7 +178,8 @@ func (a *app) runEditor(ctx context.Context, d *draft) error {
 	case editor == "":
 		return confProblem(cluster.CodeConfFile, "name one in the variable EDITOR", "there is no editor on this machine")
 	case !named && (!a.streams.InTTY || !a.streams.OutTTY):
-		return confProblem(cluster.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with", "there is no terminal for the editor %s", editor)
+		return confProblem(cluster.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with",
+			"there is no terminal for the editor %s", editor)
 	}
 	run := editor
 	if !strings.ContainsAny(editor, "=;&|(){}\n") {
@@ -267,7 +269,8 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 	d, _, err := a.editUntilUsable(ctx, f.Bytes(), func(text []byte) review {
 		after, _ = corosyncconf.Parse(f.displayName(), text) // the findings include its errors
 		var v review
-		v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after, corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, e.force)
+		v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after,
+			corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, e.force)
 		return v
 	})
 	if err != nil {
@@ -308,7 +311,8 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 			return v
 		}
 		if wanted.ConfigVersion() != seen.Conf.ConfigVersion() {
-			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: "config_version is counted up by clusterctl: what you wrote there does not count"}})
+			a.printProblems(cluster.Problems{{Severity: cluster.Warning,
+				Message: "config_version is counted up by clusterctl: what you wrote there does not count"}})
 		}
 		changes := corosyncconf.Compare(seen.Conf, wanted, r)
 		v.show = func() error {

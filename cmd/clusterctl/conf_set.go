@@ -184,8 +184,9 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	}
 	if was, is := f.ConfigVersion(), after.ConfigVersion(); is < was {
 		a.printProblems(cluster.Problems{{Severity: cluster.Warning,
-			Message: fmt.Sprintf("%s: config_version falls from %d to %d: corosync exits on a node whose version is lower than that of the others", f.displayName(), was, is),
-			Remedy:  "use a higher one, or leave it out: clusterctl conf set then raises it"}})
+			Message: fmt.Sprintf("%s: config_version falls from %d to %d: corosync exits on a node whose version is lower than that of the others",
+				f.displayName(), was, is),
+			Remedy: "use a higher one, or leave it out: clusterctl conf set then raises it"}})
 	}
 	return a.saveConf(f, after, r)
 }
@@ -355,7 +356,9 @@ func (a *app) editJSON(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 			plan.Quorum.Lowest = then
 		}
 		if diff != "" {
-			plan.Steps = []cluster.Step{{ID: "write", What: "write " + f.displayName(), Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{}}}}
+			plan.Steps = []cluster.Step{{
+				ID: "write", What: "write " + f.displayName(), Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{}},
+			}}
 		}
 		doc["plan"] = a.planJSON(plan)
 	}

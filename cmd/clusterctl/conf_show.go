@@ -291,7 +291,9 @@ func newConfJSON(file string, c corosyncconf.Config, r corosyncconf.Release) con
 	cipher, hash := t.Crypto()
 	out := confJSON{
 		Schema: 1, File: file, Release: r.String(),
-		Totem:      totemJSON{t.Version, t.ConfigVersion, t.ClusterName, t.Transport, t.IPVersion, t.LinkMode, cipher, hash, t.KeyFile, c.TokenTimeout()},
+		Totem: totemJSON{
+			t.Version, t.ConfigVersion, t.ClusterName, t.Transport, t.IPVersion, t.LinkMode, cipher, hash, t.KeyFile, c.TokenTimeout(),
+		},
 		Interfaces: interfacesJSON(c, r), Nodes: []confNodeJSON{},
 		Quorum: quorumJSON{q.Provider, c.ExpectedVotes(), q.TwoNode, q.WaitForAll, q.AutoTieBreaker, q.AutoTieBreakerNode,
 			q.LastManStanding, q.ExpectedVotesTracking, q.AllowDownscale, nil},

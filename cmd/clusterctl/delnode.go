@@ -103,7 +103,9 @@ func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
 		return a.printText("nothing to change: /etc/pve has nothing left of " + strings.Join(names, ", ") + " that --purge removes\n")
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "nodes": names, "changed": true, "new_key": c.done && c.plan.Rekeys()})
+		return cli.JSON(a.env.Out, map[string]any{
+			"schema": 1, "cluster": c.plan.Cluster, "nodes": names, "changed": true, "new_key": c.done && c.plan.Rekeys(),
+		})
 	}
 	and := ""
 	if c.done && c.plan.Rekeys() {

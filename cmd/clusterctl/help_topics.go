@@ -71,10 +71,16 @@ type exitCodeMeaning struct {
 // exitCodes lists all exit codes. 2 is never used.
 var exitCodes = []exitCodeMeaning{
 	{cli.ExitOK, "done, or healthy"},
-	{cli.ExitFailed, "failed; nothing changed, or all of it was undone (config_version aside). start --all and doctor --fix keep what has worked, and the message says what that is. conf get: the key is not set"},
+	{
+		cli.ExitFailed,
+		"failed; nothing changed, or all of it was undone (config_version aside). start --all and doctor --fix keep what has worked, and the message says what that is. conf get: the key is not set",
+	},
 	{cli.ExitBad, "problems found: by status, doctor, check or conf check. conf diff: there is a difference"},
 	{cli.ExitUnreachable, "a node could not be reached: it is offline, refuses the login, or its host key is not known. Nothing changed"},
-	{cli.ExitPartial, "stopped midway and not undone: see clusterctl op list. Or the cluster is not as it was after a rollback: the message says what differs"},
+	{
+		cli.ExitPartial,
+		"stopped midway and not undone: see clusterctl op list. Or the cluster is not as it was after a rollback: the message says what differs",
+	},
 	{cli.ExitUsage, "the command line is wrong. Nothing changed"},
 	{cli.ExitInterrupted, "interrupted, as by Ctrl-C; the message says what was undone"},
 }

@@ -64,7 +64,9 @@ joined or the time is over.`,
 			case len(specs) > 0 && specs[0].SSH != "":
 				return usageText("%s: leave out ssh=, since the new machine connects by itself", node)
 			}
-			return a.inviteMachine(c.Context(), cluster.Invitation{Node: node, Expires: time.Now().Add(lasts).Truncate(time.Second), Prepare: prepare})
+			return a.inviteMachine(c.Context(), cluster.Invitation{
+				Node: node, Expires: time.Now().Add(lasts).Truncate(time.Second), Prepare: prepare,
+			})
 		},
 	}
 	f := c.Flags()

@@ -63,7 +63,8 @@ func (a *app) keyGenerate(file string, size int, force bool) error {
 	if a.dryRun {
 		here, _ := os.Hostname() // without one it is still this machine
 		return a.printPlan(&cluster.Plan{Steps: []cluster.Step{{
-			ID: "write", What: fmt.Sprintf("write a key of %d bytes to %s", size, file), Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{here}},
+			ID: "write", What: fmt.Sprintf("write a key of %d bytes to %s", size, file),
+			Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{here}},
 		}}})
 	}
 	if err := cluster.WriteKey(file, key); err != nil {
@@ -93,7 +94,8 @@ corosync 3.1 with knet. Each node keeps the old key as
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.keyRotate(c.Context(), size) },
 	}
-	c.Flags().IntVarP(&size, "size", "s", cluster.KeySize, fmt.Sprintf("length of the key in `bytes`, %d to %d", cluster.MinKeySize, cluster.MaxKeySize))
+	c.Flags().IntVarP(&size, "size", "s", cluster.KeySize,
+		fmt.Sprintf("length of the key in `bytes`, %d to %d", cluster.MinKeySize, cluster.MaxKeySize))
 	return c
 }
 

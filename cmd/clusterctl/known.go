@@ -22,7 +22,8 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 			Message: fmt.Sprintf("this account knows another cluster %s, and %s", name, why),
 			Remedy:  fmt.Sprintf("choose another name; or add --yes, and -c %s means the new cluster (%s is kept as .bak)", name, path)}}
 	}
-	if err := a.askToContinue(ctx, fmt.Sprintf("This account knows another cluster %s, and %s. From now on -c %s would mean the new one. Create it?", name, why, name)); err != nil {
+	if err := a.askToContinue(ctx, fmt.Sprintf("This account knows another cluster %s, and %s. From now on -c %s would mean the new one. Create it?",
+		name, why, name)); err != nil {
 		return err
 	}
 	if a.dryRun {
@@ -33,7 +34,9 @@ func (a *app) checkNewName(ctx context.Context, conn *cluster.Connector, name st
 
 // otherCluster returns why name stands for another cluster in this account than the one that
 // has the nodes. It returns "" if name does not.
-func (a *app) otherCluster(ctx context.Context, conn *cluster.Connector, name string, nodes []cluster.PlanNode, facts []*cluster.Facts, isNew bool) string {
+func (a *app) otherCluster(
+	ctx context.Context, conn *cluster.Connector, name string, nodes []cluster.PlanNode, facts []*cluster.Facts, isNew bool,
+) string {
 	contacts := a.contacts()
 	names, err := contacts.Names(name)
 	if err != nil || len(names) == 0 {

@@ -98,7 +98,8 @@ func (a *app) netCheck(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.printNetFindings(cluster.InterfacesPath, fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(all), "node")), cluster.CheckNetworks(v, all))
+	return a.printNetFindings(cluster.InterfacesPath,
+		fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(all), "node")), cluster.CheckNetworks(v, all))
 }
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.

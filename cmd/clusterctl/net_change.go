@@ -168,7 +168,8 @@ migrations, another interface, the default gateway, or clusterctl itself.
 
 func netChangeFlags(c *cobra.Command, s *cluster.NetworkChange) {
 	trialFlags(c, &s.Nodes, &s.Confirm)
-	c.Flags().BoolVar(&s.Stage, "stage", false, "only write it down, for clusterctl net apply; on Proxmox VE the GUI shows it, and the next boot uses it")
+	c.Flags().BoolVar(&s.Stage, "stage", false,
+		"only write it down, for clusterctl net apply; on Proxmox VE the GUI shows it, and the next boot uses it")
 	c.Flags().BoolVar(&s.Force, "force", false, forceHelp)
 }
 
@@ -200,7 +201,9 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	what := map[cluster.NetworkAction]string{cluster.AddInterface: "up", cluster.SetInterface: "changed", cluster.RemoveInterface: "removed"}[s.Action]
+	what := map[cluster.NetworkAction]string{
+		cluster.AddInterface: "up", cluster.SetInterface: "changed", cluster.RemoveInterface: "removed",
+	}[s.Action]
 	done := fmt.Sprintf("%s is %s", s.Name, what)
 	if s.Action == cluster.RemoveInterface && s.Network.IsValid() {
 		done = "the address of " + done
@@ -265,9 +268,10 @@ With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
 			if err := s.Check(); err != nil {
 				return err
 			}
-			return a.changeNetworks(c.Context(), "", "the new network is in use", func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-				return cluster.PlanNetworkFile(s, v, all)
-			})
+			return a.changeNetworks(c.Context(), "",
+				"the new network is in use", func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
+					return cluster.PlanNetworkFile(s, v, all)
+				})
 		},
 	}
 	c.Flags().SortFlags = false

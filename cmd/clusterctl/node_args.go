@@ -107,7 +107,8 @@ func (a *app) checkNameGiven(ctx context.Context, name string, list []string) er
 	}
 	p := cluster.Problem{Severity: cluster.Error, Code: cluster.CodeNeedsYes,
 		Message: fmt.Sprintf("this would create a cluster called %s of %s: is the cluster's name missing?", name, problem.NamesOrCount(nodes)),
-		Remedy:  fmt.Sprintf("put the name first: %s; or add --yes if the name is %s", proposal(append([]string{"create", "NAME", name}, list...)...), name)}
+		Remedy: fmt.Sprintf("put the name first: %s; or add --yes if the name is %s",
+			proposal(append([]string{"create", "NAME", name}, list...)...), name)}
 	if !interactive && !a.dryRun {
 		return cluster.Problems{p}
 	}

@@ -166,7 +166,8 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 		return err
 	}
 	user, host, started := o.By()
-	fmt.Fprintf(a.streams.Out, "%s\n  started %s by %s: %s\n\n", cli.Lines(o.Command), started.Format("2006-01-02 15:04:05 MST"), cli.Lines(user+"@"+host), o.State)
+	fmt.Fprintf(a.streams.Out,
+		"%s\n  started %s by %s: %s\n\n", cli.Lines(o.Command), started.Format("2006-01-02 15:04:05 MST"), cli.Lines(user+"@"+host), o.State)
 	t := cli.NewTable("STEP", "WHAT", "NODES")
 	for _, s := range o.Plan().Steps {
 		var states []string

@@ -56,7 +56,9 @@ func (a *app) planJSON(p *cluster.Plan) any {
 	for _, s := range p.Steps {
 		steps = append(steps, step{s.ID, s.Do.Nodes, s.What, s.Class})
 	}
-	return map[string]any{"steps": steps, "diff": p.Diff, "quorum": p.Quorum, "warnings": p.Notes.WithCommands(a.complete), "changes": changesJSON(p.Changes)}
+	return map[string]any{
+		"steps": steps, "diff": p.Diff, "quorum": p.Quorum, "warnings": p.Notes.WithCommands(a.complete), "changes": changesJSON(p.Changes),
+	}
 }
 
 func nodesText(nodes []string) string {

@@ -112,7 +112,8 @@ func (a *app) migrationShow(ctx context.Context) error {
 	}
 	if a.json() {
 		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "cluster": v.Conf.Config().Totem.ClusterName, "type": m.Type, "network": m.Network, "migration": m.Text, "migration_unsecure": m.Legacy,
+			"schema": 1, "cluster": v.Conf.Config().Totem.ClusterName, "type": m.Type,
+			"network": m.Network, "migration": m.Text, "migration_unsecure": m.Legacy,
 			"nodes": rows, "problems": append(cluster.Problems{}, problems.WithCommands(a.complete)...),
 		})
 	}
@@ -138,7 +139,9 @@ func (a *app) migrationSet(ctx context.Context, s cluster.MigrationSpec) error {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "type": now.Type, "network": now.Network, "changed": c.done})
+		return cli.JSON(a.env.Out, map[string]any{
+			"schema": 1, "cluster": c.plan.Cluster, "type": now.Type, "network": now.Network, "changed": c.done,
+		})
 	}
 	text := "guests are moved " + now.String()
 	if !c.done {

@@ -100,7 +100,9 @@ func (a *app) qdeviceAdd(ctx context.Context, s cluster.DeviceSpec, prepare bool
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": t.Plan.Cluster, "host": s.Host.Name, "address": s.Address, "changed": t.Done})
+		return cli.JSON(a.env.Out, map[string]any{
+			"schema": 1, "cluster": t.Plan.Cluster, "host": s.Host.Name, "address": s.Address, "changed": t.Done,
+		})
 	}
 	text := "nothing to change: %s has this quorum device already, at %s\n"
 	if t.Done {
@@ -232,7 +234,8 @@ func (a *app) printDevice(s *cluster.DeviceStatus) error {
 		arbiter = fmt.Sprintf("corosync-qnetd %s, serves %s", orDash(s.Arbiter.Version), problem.CountOf(s.Arbiter.Clusters, "cluster"))
 	}
 	printField(w, "Arbiter", arbiter)
-	printField(w, "May fail", fmt.Sprintf("%s; while the arbiter is down: %s", problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
+	printField(w, "May fail",
+		fmt.Sprintf("%s; while the arbiter is down: %s", problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
 	fmt.Fprintln(w)
 	table := cli.NewTable("NODE", "VOTES", "DAEMON", "CERTIFICATE")
 	for _, n := range s.Nodes {

@@ -138,7 +138,11 @@ type commandGroup struct {
 func (a *app) commandGroups() []commandGroup {
 	return []commandGroup{
 		{"See how a cluster is", []*cobra.Command{a.statusCmd(), a.nodesCmd(), a.doctorCmd(), a.checkCmd()}},
-		{"Create a cluster, add and remove nodes", []*cobra.Command{a.prepareCmd(), a.createCmd(), a.addCmd(), a.joinCmd(), a.inviteCmd(), a.delnodeCmd(), a.separateCmd()}},
+		{
+			"Create a cluster, add and remove nodes", []*cobra.Command{
+				a.prepareCmd(), a.createCmd(), a.addCmd(), a.joinCmd(), a.inviteCmd(), a.delnodeCmd(), a.separateCmd(),
+			},
+		},
 		{"Start and stop corosync", []*cobra.Command{a.startCmd(), a.stopCmd(), a.restartCmd(), a.enableCmd(true), a.enableCmd(false)}},
 		{"Configure", []*cobra.Command{a.confCmd(), a.linkCmd(), a.netCmd(), a.keyCmd(), a.qdeviceCmd(), a.pveCmd()}},
 		{"Repair", []*cobra.Command{a.opCmd(), a.expectedCmd()}},
@@ -386,12 +390,14 @@ func (a *app) seeds(ctx context.Context) (_ *cluster.Connector, _ []cluster.Plan
 		switch len(known) {
 		case 0:
 			return nil, nil, cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNoCluster,
-				Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir, Remedy: "name any node of it, as in: " + proposal("-H", "n1", "status")}}
+				Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir,
+				Remedy:  "name any node of it, as in: " + proposal("-H", "n1", "status")}}
 		case 1:
 			name = known[0]
 		default:
 			return nil, nil, cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNoCluster,
-				Message: "which cluster? Several are known: " + strings.Join(known, ", "), Remedy: "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
+				Message: "which cluster? Several are known: " + strings.Join(known, ", "),
+				Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
 		}
 	}
 	names, err := contacts.Names(name)

@@ -46,7 +46,8 @@ func (a *app) separateNode(ctx context.Context, node string) error {
 	c, err := a.changeCluster(ctx,
 		func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanSeparate(node, key, v) },
 		func(c changeResult) string {
-			return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it?", named(c)[0], theCluster(c.plan.Cluster))
+			return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it?",
+				named(c)[0], theCluster(c.plan.Cluster))
 		},
 		func(conn *cluster.Connector, c changeResult) { a.rememberView(conn, c.view, nil, named(c)) })
 	if err = a.keyStays(c, err); err != nil || !c.done && !c.stood {
@@ -55,7 +56,9 @@ func (a *app) separateNode(ctx context.Context, node string) error {
 	name := named(c)[0]
 	left := cluster.LeftToDoBy(name, c.view, a.complete)
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "node": name, "changed": true, "new_key": c.done && c.plan.Rekeys(), "left": left})
+		return cli.JSON(a.env.Out, map[string]any{
+			"schema": 1, "cluster": c.plan.Cluster, "node": name, "changed": true, "new_key": c.done && c.plan.Rekeys(), "left": left,
+		})
 	}
 	fmt.Fprintf(a.env.Out, "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(c.plan.Cluster), name)
 	for _, l := range left {
@@ -77,6 +80,7 @@ func (a *app) keyStays(c changeResult, err error) error {
 		a.printProblems(cluster.Problems{p})
 	}
 	a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeKeyOwed,
-		Message: u.Stood + ", but the key is still the old one: changing it failed and was undone", Remedy: "when the cause is fixed: " + proposal("key", "rotate")}})
+		Message: u.Stood + ", but the key is still the old one: changing it failed and was undone",
+		Remedy:  "when the cause is fixed: " + proposal("key", "rotate")}})
 	return nil
 }

@@ -119,7 +119,9 @@ Nothing is started or stopped now. Without NODE and --all it is this machine.`,
 }
 
 // changeServices plans and carries out a change to the services of nodes.
-func (a *app) changeServices(ctx context.Context, verb string, s cluster.ServiceSpec, makePlan func(cluster.ServiceSpec, *cluster.View) (*cluster.Plan, error)) error {
+func (a *app) changeServices(
+	ctx context.Context, verb string, s cluster.ServiceSpec, makePlan func(cluster.ServiceSpec, *cluster.View) (*cluster.Plan, error),
+) error {
 	c, err := a.changeCluster(ctx,
 		func(v *cluster.View) (*cluster.Plan, error) { return makePlan(s, v) },
 		func(c changeResult) string {

@@ -213,10 +213,12 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	fmt.Fprintf(out, "%s  %s  every %s, q quits\n", cli.Clean(s.Cluster.Name), now.Format("15:04:05"), watchEvery)
 	fmt.Fprintf(out, "Quorate: %s\n", w.quorumVerdict(q))
 	fmt.Fprintf(out, "Votes:   %d of %d expected, %d needed   %s\n", q.TotalVotes, q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
-	fmt.Fprintf(out, "Config:  version %s   %s, %s   %s\n\n", configVersion(s), s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link"), encryptionText(s.Cluster))
+	fmt.Fprintf(out, "Config:  version %s   %s, %s   %s\n\n",
+		configVersion(s), s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link"), encryptionText(s.Cluster))
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG", "LINKS")
 	for _, n := range nodes {
-		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(n.Name), membershipCell(n), daemonCell(n), configCell(n), linksCell(n))
+		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(n.Name),
+			membershipCell(n), daemonCell(n), configCell(n), linksCell(n))
 	}
 	_ = t.Render(st) // into memory
 	if more := len(s.Nodes) - len(nodes); more > 0 {

@@ -95,7 +95,9 @@ func noArguments(c *cobra.Command, arg string) error {
 		return usage(c, err)
 	}
 	words := func(flag string) []string { return append([]string{flag, arg}, strings.Fields(path)...) }
-	return &usageError{err, fmt.Sprintf("for the cluster %s: %s; for the cluster of the node %s: %s", arg, proposal(words("-c")...), arg, proposal(words("-H")...))}
+	return &usageError{
+		err, fmt.Sprintf("for the cluster %s: %s; for the cluster of the node %s: %s", arg, proposal(words("-c")...), arg, proposal(words("-H")...)),
+	}
 }
 
 // unknownCommand returns the error if c has no command of that name.

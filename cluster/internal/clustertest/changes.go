@@ -67,7 +67,10 @@ func SetPath(t *testing.T, path, value string) cluster.ConfSpec {
 // may change what is asked for and what they say.
 func (w *World) PlanDevice(t *testing.T, edit func(*cluster.DeviceSpec, *cluster.Arbiter, map[string]*cluster.DeviceMember)) (*cluster.Plan, error) {
 	t.Helper()
-	spec := cluster.DeviceSpec{Host: cluster.PlanNode{Name: sim.ArbiterName, Addresses: []string{sim.ArbiterName}}, Address: sim.ArbiterName, Algorithm: "ffsplit", TLS: "required"}
+	spec := cluster.DeviceSpec{
+		Host:    cluster.PlanNode{Name: sim.ArbiterName, Addresses: []string{sim.ArbiterName}},
+		Address: sim.ArbiterName, Algorithm: "ffsplit", TLS: "required",
+	}
 	arbiter := &cluster.Arbiter{Facts: &cluster.Facts{Machine: "another"}, Installed: true, Active: true, TLS: "Supported", Authority: "its own"}
 	seen := map[string]*cluster.DeviceMember{}
 	for _, m := range w.Machines() {

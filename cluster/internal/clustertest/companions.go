@@ -20,8 +20,14 @@ func WithHAGuests(t *testing.T) *World {
 
 // StopsAll and RestartsEach are changes of corosync.conf that take a restart.
 var (
-	StopsAll     = cluster.ConfSpec{What: "set totem.netmtu", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("netmtu", "1400") }}
-	RestartsEach = cluster.ConfSpec{What: "set quorum.wait_for_all", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section("quorum").Set("wait_for_all", "1") }}
+	StopsAll = cluster.ConfSpec{
+		What: "set totem.netmtu", Restart: true, Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("netmtu", "1400") },
+	}
+	RestartsEach = cluster.ConfSpec{
+		What: "set quorum.wait_for_all", Restart: true, Edit: func(f *corosyncconf.File) error {
+			return f.Root().Section("quorum").Set("wait_for_all", "1")
+		},
+	}
 )
 
 var HAPlans = map[string]func(*cluster.View) (*cluster.Plan, error){

@@ -115,7 +115,9 @@ func (w *World) ExaminedView(t *testing.T) *cluster.View {
 			f.Signs.KeyMode, f.Signs.KeySize = "", 0
 		}
 		for n, a := range f.Addrs[1:3] {
-			f.Signs.Interfaces = append(f.Signs.Interfaces, cluster.Interface{Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a}})
+			f.Signs.Interfaces = append(f.Signs.Interfaces, cluster.Interface{
+				Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a},
+			})
 		}
 	}
 	return v
@@ -131,7 +133,8 @@ func Replacing(w *World, old, new string, nodes ...string) {
 func Describe(causes []cluster.Cause) string {
 	var b strings.Builder
 	for _, c := range causes {
-		fmt.Fprintf(&b, "%s %s %s: %s\n  %s\n  -> %s\n  $ %s\n", c.Severity, c.Code, c.Node, c.Message, strings.Join(c.Evidence, "\n  "), c.Remedy, c.Command)
+		fmt.Fprintf(&b, "%s %s %s: %s\n  %s\n  -> %s\n  $ %s\n",
+			c.Severity, c.Code, c.Node, c.Message, strings.Join(c.Evidence, "\n  "), c.Remedy, c.Command)
 	}
 	return b.String()
 }

@@ -13,7 +13,8 @@ const OpID = "20260102T030405-00ff"
 
 // EntryOf is an entry with one operation on n1 and n2.
 func EntryOf(op string) string {
-	return `{"schema":1,"id":"` + OpID + `","user":"root","host":"admin","plan":{"command":"clusterctl conf set totem.token 5000","cluster":"prod","nodes":[{"name":"n1"},{"name":"n2"}],` +
+	return `{"schema":1,"id":"` + OpID +
+		`","user":"root","host":"admin","plan":{"command":"clusterctl conf set totem.token 5000","cluster":"prod","nodes":[{"name":"n1"},{"name":"n2"}],` +
 		`"steps":[{"id":"swap","do":{"nodes":["n1","n2"],"ops":[` + op + `]}}]}}`
 }
 

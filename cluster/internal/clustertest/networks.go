@@ -19,7 +19,8 @@ func NetworkAnswer(parts ...string) []byte {
 
 // Device is an interface as `ip -j -d addr` prints it.
 func Device(name, kind, master, address string) string {
-	return fmt.Sprintf(`{"ifname":%q,"flags":["UP","LOWER_UP"],"mtu":1500,"master":%q,"linkinfo":{"info_kind":%q},"addr_info":[{"local":%q,"prefixlen":24,"scope":"global"}]}`, name, master, kind, address)
+	return fmt.Sprintf(`{"ifname":%q,"flags":["UP","LOWER_UP"],"mtu":1500,"master":%q,"linkinfo":{"info_kind":%q},"addr_info":[{"local":%q,"prefixlen":24,"scope":"global"}]}`,
+		name, master, kind, address)
 }
 
 const TwoCards = "auto eno1\niface eno1 inet static\n\taddress 10.0.0.1/24\n\nauto eno2\niface eno2 inet static\n\taddress 10.0.7.1/24\n"

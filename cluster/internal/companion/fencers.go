@@ -52,10 +52,12 @@ func resetByStop(v *view.View, stopped *view.Node) []string {
 // checkOtherFencers refuses to stop corosync if sbd or dlm would then fence the node.
 func checkOtherFencers(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["sbd"].Running() {
-		ps.Add(problem.CodeFence, name, "stop both there by hand, pacemaker first: systemctl stop pacemaker corosync", "sbd runs there, which ends only with corosync and may reset the node")
+		ps.Add(problem.CodeFence, name, "stop both there by hand, pacemaker first: systemctl stop pacemaker corosync",
+			"sbd runs there, which ends only with corosync and may reset the node")
 	}
 	if f.Units["dlm"].Running() || f.DLM {
-		ps.Add(problem.CodeFence, name, "stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it",
+		ps.Add(problem.CodeFence, name,
+			"stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it",
 			"the distributed lock manager is in use there")
 	}
 }
@@ -64,13 +66,16 @@ func checkOtherFencers(ps *problem.Problems, f *node.Facts, name string) {
 // stonith-watchdog-timeout is set, pacemaker shuts down on a node without sbd
 // (lib/common/watchdog.c). If it is not set, nobody could fence the node.
 func (otherFencers) checkJoin(ps *problem.Problems, j *Joining) {
-	if j.members == nil || !slices.ContainsFunc(j.members.Nodes, func(n view.Node) bool { return view.IsActive(&n) && n.Facts.Units["sbd"].Running() }) {
+	if j.members == nil || !slices.ContainsFunc(j.members.Nodes, func(n view.Node) bool {
+		return view.IsActive(&n) && n.Facts.Units["sbd"].Running()
+	}) {
 		return
 	}
 	for _, f := range j.Facts {
 		switch sbd := f.Units["sbd"]; {
 		case !sbd.Loaded:
-			ps.Add(problem.CodeNotInstalled, f.Node, "install it ("+machine.InstallHint(f.OS, "sbd")+"), set it up as on the members, then: systemctl enable sbd",
+			ps.Add(problem.CodeNotInstalled, f.Node,
+				"install it ("+machine.InstallHint(f.OS, "sbd")+"), set it up as on the members, then: systemctl enable sbd",
 				"the members run sbd, which is not installed there: pacemaker would shut down, or could not have the node fenced")
 		case !sbd.Enabled:
 			ps.Add(problem.CodeFence, f.Node, "set it up as on the members, then: systemctl enable sbd",

@@ -49,7 +49,8 @@ func HAStopOps(v *view.View, nodes []string) (quiet, check []node.Op) {
 
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	if rest, _ := AroundHA(v, nodes); len(rest) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too", "HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
+		ps.Warn(problem.CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too",
+			"HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
 	}
 }
 
@@ -59,7 +60,10 @@ func (highAvailability) afterStart(v *view.View, nodes, _ []string, _ bool) []no
 	if len(nodes) == 0 {
 		return nil
 	}
-	start := node.Step{ID: "ha", What: "start HA on " + problem.AndList(nodes), Class: node.ClassStart, Do: node.ActOn(nodes, node.StartUnit(CrmUnit), node.StartUnit(LrmUnit))}
+	start := node.Step{
+		ID: "ha", What: "start HA on " + problem.AndList(nodes), Class: node.ClassStart,
+		Do: node.ActOn(nodes, node.StartUnit(CrmUnit), node.StartUnit(LrmUnit)),
+	}
 	start.Do.Soft = true
 	return []node.Step{start}
 }
@@ -125,7 +129,8 @@ func (highAvailability) leaveCluster(v *view.View) (stop, off, undo []node.Op) {
 	if !v.IsPVE() {
 		return nil, nil, nil
 	}
-	return append(haRest(), node.Op{Kind: node.OpDisarmed}), []node.Op{node.DisableUnit(LrmUnit), node.DisableUnit(CrmUnit)}, []node.Op{node.ResetBoot(LrmUnit), node.ResetBoot(CrmUnit)}
+	return append(haRest(), node.Op{Kind: node.OpDisarmed}), []node.Op{node.DisableUnit(LrmUnit),
+		node.DisableUnit(CrmUnit)}, []node.Op{node.ResetBoot(LrmUnit), node.ResetBoot(CrmUnit)}
 }
 
 // checkHAStays refuses to stop corosync if HA cannot be stopped before, as op_quiet
@@ -140,7 +145,8 @@ func checkHAStays(v *view.View, ps *problem.Problems, n *view.Node) {
 	}
 	if !f.Units[LrmUnit].Running() {
 		if p.Watchdog && !f.Units[CrmUnit].Running() {
-			ps.Add(problem.CodeFence, n.Name, "see who: journalctl -u watchdog-mux", "its watchdog is held (/run/watchdog-mux.active), and not by HA: it would reset the node")
+			ps.Add(problem.CodeFence, n.Name, "see who: journalctl -u watchdog-mux",
+				"its watchdog is held (/run/watchdog-mux.active), and not by HA: it would reset the node")
 		}
 		return
 	}
@@ -150,17 +156,21 @@ func checkHAStays(v *view.View, ps *problem.Problems, n *view.Node) {
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, "ha-manager status", "pve-ha-lrm runs there, and its state is not known: its watchdog may reset the node")
 	case p.LRM == "lost_agent_lock":
-		ps.Add(problem.CodeFence, n.Name, "wait until it has its lock again, or was reset: ha-manager status", "pve-ha-lrm there has lost its lock: its watchdog is about to reset the node")
+		ps.Add(problem.CodeFence, n.Name, "wait until it has its lock again, or was reset: ha-manager status",
+			"pve-ha-lrm there has lost its lock: its watchdog is about to reset the node")
 	case p.LRM == "maintenance" || p.LRMMode == "maintenance":
-		ps.Add(problem.CodeFence, n.Name, "wait until its HA resources have moved away, or end it: ha-manager crm-command node-maintenance disable "+n.Name,
+		ps.Add(problem.CodeFence, n.Name,
+			"wait until its HA resources have moved away, or end it: ha-manager crm-command node-maintenance disable "+n.Name,
 			"HA there is in maintenance mode, and pve-ha-lrm does not end before all its guests have moved")
 	case p.LRM != "active" || p.LRMMode != "active" && p.LRMMode != "":
-		ps.Add(problem.CodeFence, n.Name, "wait until that is over: ha-manager status", "pve-ha-lrm there is on its way to another state (%s, %s)", p.LRM, p.LRMMode)
+		ps.Add(problem.CodeFence, n.Name, "wait until that is over: ha-manager status",
+			"pve-ha-lrm there is on its way to another state (%s, %s)", p.LRM, p.LRMMode)
 	case !p.Writable && view.IsActive(n) && n.Facts.SeenState().Quorate && master:
 		ps.Add(problem.CodeFence, n.Name, "wait some seconds, and try again; if it stays so: systemctl restart pve-cluster",
 			"corosync is quorate there, and pmxcfs is not yet: /etc/pve cannot be written, and pve-ha-lrm does not let its watchdog go")
 	case !p.Writable || !v.IsQuorate() || !master:
-		ps.Add(problem.CodeFence, n.Name, "bring quorum back, and start pve-ha-crm on some node", "pve-ha-lrm holds its watchdog there, and lets it go only with quorum, and while pve-ha-crm runs somewhere to freeze its guests")
+		ps.Add(problem.CodeFence, n.Name, "bring quorum back, and start pve-ha-crm on some node",
+			"pve-ha-lrm holds its watchdog there, and lets it go only with quorum, and while pve-ha-crm runs somewhere to freeze its guests")
 	}
 }
 
@@ -183,14 +193,16 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 		}
 	}
 	if p.Homes == nil {
-		ps.Add(problem.CodeFence, n.Name, "bring pmxcfs back first: systemctl status pve-cluster", "whether HA has guests there is not known: /etc/pve cannot be read")
+		ps.Add(problem.CodeFence, n.Name, "bring pmxcfs back first: systemctl status pve-cluster",
+			"whether HA has guests there is not known: /etc/pve cannot be read")
 		return
 	}
 	for _, e := range parseEntries(p.Files["ha/resources.cfg"]) {
 		_, state := e.value("state")
 		if state != "ignored" && state != "disabled" && slices.Contains(guests, e.id) {
 			sid := e.kind + ":" + e.id
-			ps.Add(problem.CodeFence, n.Name, "move it first: ha-manager migrate "+sid+" NODE; or take it out of HA: ha-manager remove "+sid, "HA runs its guest %s there", sid)
+			ps.Add(problem.CodeFence, n.Name, "move it first: ha-manager migrate "+sid+" NODE; or take it out of HA: ha-manager remove "+sid,
+				"HA runs its guest %s there", sid)
 		}
 	}
 }
@@ -219,9 +231,10 @@ func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 	either := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !slices.Contains(lrms, name) && !slices.Contains(crms, name) })
 	if len(lrms) > 0 {
 		rest = append(rest, node.Step{
-			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) + ": HA freezes its guests, which keep running, and fences nobody", Class: node.ClassPrepare,
-			Do:   node.Act{Nodes: lrms, Ops: []node.Op{{Kind: node.OpQuiet, Unit: LrmUnit}}},
-			Undo: []node.Act{{Nodes: lrms, Ops: []node.Op{{Kind: node.OpRouse, Unit: LrmUnit}}, Soft: true}},
+			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) + ": HA freezes its guests, which keep running, and fences nobody",
+			Class: node.ClassPrepare,
+			Do:    node.Act{Nodes: lrms, Ops: []node.Op{{Kind: node.OpQuiet, Unit: LrmUnit}}},
+			Undo:  []node.Act{{Nodes: lrms, Ops: []node.Op{{Kind: node.OpRouse, Unit: LrmUnit}}, Soft: true}},
 		})
 	}
 	if len(crms) > 0 {

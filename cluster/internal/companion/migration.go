@@ -50,7 +50,8 @@ func (s MigrationSpec) Check() error {
 		ps.Add(problem.CodeBadOption, "", "", "--type %s: use secure or insecure", s.Type)
 	}
 	if s.Network != "" && !isMigrationNetwork(s.Network) {
-		ps.Add(problem.CodeBadLink, "", machine.NetworkRemedy(s.Network, "write it with its prefix length, as in 10.0.0.0/24"), "--network %q is not a network", s.Network)
+		ps.Add(problem.CodeBadLink, "", machine.NetworkRemedy(s.Network, "write it with its prefix length, as in 10.0.0.0/24"),
+			"--network %q is not a network", s.Network)
 	}
 	return ps.Err()
 }
@@ -231,9 +232,11 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	}
 	switch {
 	case write:
-		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster, and quorum: "+problem.ToolCommand("status"), "%s cannot be written on any node", node.PVEDatacenterPath)
+		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster, and quorum: "+problem.ToolCommand("status"),
+			"%s cannot be written on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.Add(problem.CodePmxcfs, "", "log in as root, and see: systemctl status pve-cluster", "%s cannot be read on any node", node.PVEDatacenterPath)
+		ps.Add(problem.CodePmxcfs, "", "log in as root, and see: systemctl status pve-cluster",
+			"%s cannot be read on any node", node.PVEDatacenterPath)
 	}
 	return reads
 }
@@ -263,10 +266,12 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 			addrs[n.Name] = found
 		case 0:
 			addrs[n.Name] = nil
-			ps.Add(problem.CodeAddress, n.Name, "give it one, or name another network; it has "+machine.UsableAddresses(n.Facts), "it has no address in %s, where guests are to reach it", network)
+			ps.Add(problem.CodeAddress, n.Name, "give it one, or name another network; it has "+machine.UsableAddresses(n.Facts),
+				"it has no address in %s, where guests are to reach it", network)
 		default:
 			addrs[n.Name] = found
-			ps.Add(problem.CodeAddress, n.Name, "name a network in which it has one", "it has several addresses in %s, of which Proxmox VE takes none: %s", network, machine.JoinAddrs(found))
+			ps.Add(problem.CodeAddress, n.Name, "name a network in which it has one",
+				"it has several addresses in %s, of which Proxmox VE takes none: %s", network, machine.JoinAddrs(found))
 		}
 	}
 	return addrs, ps
@@ -302,14 +307,16 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 		if network := m.networkGiven(); network != "" {
 			set = append(set, "--network", network)
 		}
-		ps.Warn(problem.CodeMigration, "", problem.ToolCommand(set...), "%s: Proxmox VE leaves out %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
+		ps.Warn(problem.CodeMigration, "", problem.ToolCommand(set...),
+			"%s: Proxmox VE leaves out %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
 	}
 	switch {
 	case m.Legacy == "":
 	case m.Text != "" && m.Err == nil:
 		ps.Warn(problem.CodeMigration, "", "remove it", "%s: migration_unsecure does nothing beside migration", node.PVEDatacenterPath)
 	default:
-		ps.Warn(problem.CodeMigration, "", problem.ToolCommand("pve", "migration", "set", "--type", m.Type), "%s: migration_unsecure is of Proxmox VE 4, and may go", node.PVEDatacenterPath)
+		ps.Warn(problem.CodeMigration, "", problem.ToolCommand("pve", "migration", "set", "--type", m.Type),
+			"%s: migration_unsecure is of Proxmox VE 4, and may go", node.PVEDatacenterPath)
 	}
 }
 
@@ -324,7 +331,8 @@ func (m Migration) warnOfDropped(ps *problem.Problems, was Migration) {
 		}
 	}
 	if was.Err != nil && len(gone) > 0 {
-		ps.Warn(problem.CodeMigration, "", "", "%s: %s of migration goes: Proxmox VE leaves out a line with it", node.PVEDatacenterPath, problem.AndList(gone))
+		ps.Warn(problem.CodeMigration, "", "",
+			"%s: %s of migration goes: Proxmox VE leaves out a line with it", node.PVEDatacenterPath, problem.AndList(gone))
 	}
 }
 
@@ -382,7 +390,8 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 	if string(old) == string(text) {
 		return p, now, nil
 	}
-	p.Diff = corosyncconf.UnifiedDiff(node.PVEDatacenterPath, node.PVEDatacenterPath, password.ReplaceAll(old, []byte("$1 ...")), password.ReplaceAll(text, []byte("$1 ...")))
+	p.Diff = corosyncconf.UnifiedDiff(node.PVEDatacenterPath, node.PVEDatacenterPath,
+		password.ReplaceAll(old, []byte("$1 ...")), password.ReplaceAll(text, []byte("$1 ...")))
 	before := node.Absent
 	if old != nil {
 		before = p.AddBlob(old)

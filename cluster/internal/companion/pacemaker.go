@@ -24,9 +24,11 @@ func (pacemaker) checkFencing(ps *problem.Problems, _ *view.View, n *view.Node, 
 	case n.Facts.Fencing == node.FencingOn:
 		ps.Add(problem.CodeFence, n.Name, remedy, "pacemaker runs there with fencing enabled")
 	case n.Facts.Fencing == node.FencingUnknown:
-		ps.Add(problem.CodeFence, n.Name, remedy, "pacemaker runs there and does not say whether fencing is enabled (crm_attribute -n stonith-enabled)")
+		ps.Add(problem.CodeFence, n.Name, remedy,
+			"pacemaker runs there and does not say whether fencing is enabled (crm_attribute -n stonith-enabled)")
 	case n.Facts.Maintenance:
-		ps.Warn(problem.CodeUnmanaged, n.Name, "crm_mon shows them", "pacemaker is in maintenance mode: what resources it has there keep running without it")
+		ps.Warn(problem.CodeUnmanaged, n.Name, "crm_mon shows them",
+			"pacemaker is in maintenance mode: what resources it has there keep running without it")
 	}
 }
 
@@ -104,7 +106,8 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 	}
 	for _, f := range j.Facts {
 		if !f.Units["pacemaker"].Loaded {
-			ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker"), "the members run pacemaker, which is not installed there")
+			ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker"),
+				"the members run pacemaker, which is not installed there")
 			continue
 		}
 		nodes = append(nodes, f.Node)
@@ -157,7 +160,10 @@ func ForgetInPacemaker(v *view.View, gone []corosyncconf.Node) []node.Step {
 	for _, n := range gone {
 		forget.Ops = append(forget.Ops, node.ForgetNode(n.Label(), n.ID))
 	}
-	return []node.Step{{ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)", Class: node.ClassPrepare, Do: forget}}
+	return []node.Step{{
+		ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)",
+		Class: node.ClassPrepare, Do: forget,
+	}}
 }
 
 func (pacemaker) separateNode(_ *view.View, n *view.Node) (s separation) {
@@ -165,7 +171,8 @@ func (pacemaker) separateNode(_ *view.View, n *view.Node) (s separation) {
 		s.Paths = []string{node.CIBPath}
 	}
 	if n.Facts != nil && n.Facts.Units["pacemaker"].Loaded {
-		s.LeftToDo = []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; pacemaker's configuration is " + node.CIBPath + ".bak"}
+		s.LeftToDo = []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; pacemaker's configuration is " +
+			node.CIBPath + ".bak"}
 	}
 	return s
 }

@@ -68,7 +68,8 @@ func CheckPVEConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 		return false
 	}
 	if n.Facts.UID == 0 && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
-		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"), "%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
+		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"),
+			"%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
 	}
 	return true
@@ -81,13 +82,15 @@ func SyncPVEConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.Warn(problem.CodePmxcfs, n.Name, node.RejoinPmxcfs, "pmxcfs is by itself there, and does not get what the others have in /etc/pve")
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, node.RejoinPmxcfs,
+				"pmxcfs is by itself there, and does not get what the others have in /etc/pve")
 		}
 	}
 	switch {
 	case !slices.ContainsFunc(v.ReachedFacts(), differs):
 	case !v.IsQuorate():
-		p.Notes.Warn(problem.CodePmxcfs, "", "when there is quorum again: "+problem.ToolCommand("conf", "sync"), "/etc/pve has another corosync.conf, and cannot be written without quorum")
+		p.Notes.Warn(problem.CodePmxcfs, "", "when there is quorum again: "+problem.ToolCommand("conf", "sync"),
+			"/etc/pve has another corosync.conf, and cannot be written without quorum")
 	default:
 		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
 	}
@@ -149,9 +152,11 @@ func (j *Joining) checkDatabase(ps *problem.Problems, f *node.Facts) {
 		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "it has a %s, so it is in a cluster of Proxmox VE already", node.PVEConfPath)
 	case machine.LiveWith(f) > 0: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
-		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there", "it runs a cluster of Proxmox VE by itself, with quorum")
+		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there",
+			"it runs a cluster of Proxmox VE by itself, with quorum")
 	default:
-		ps.Warn(problem.CodeOtherCluster, f.Node, "", "what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
+		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+			"what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
 	}
 }
 
@@ -166,7 +171,8 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if len(with) > 0 && len(without) > 0 {
-		ps.Add(problem.CodeLayout, "", "make a cluster of one kind", "%s %s Proxmox VE, %s %s not", problem.AndList(with), phrase.SingularOrPlural(len(with), "is", "are"), problem.AndList(without), phrase.SingularOrPlural(len(without), "is", "are"))
+		ps.Add(problem.CodeLayout, "", "make a cluster of one kind", "%s %s Proxmox VE, %s %s not", problem.AndList(with),
+			phrase.SingularOrPlural(len(with), "is", "are"), problem.AndList(without), phrase.SingularOrPlural(len(without), "is", "are"))
 	}
 }
 
@@ -175,7 +181,8 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 func checkNoGuests(ps *problem.Problems, f *node.Facts) {
 	if n := len(f.PVE.Guests); n > 0 {
 		ps.Add(problem.CodeGuests, f.Node, "move them to the cluster by backup and restore, or make this node the first one",
-			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster", problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
+			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
+			problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
 	}
 }
 
@@ -195,8 +202,12 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 		}
 	}
 	if n := len(lost); n > 0 {
-		ps.Warn(problem.CodeLogin, f.Node, fmt.Sprintf("put %s into /etc/pve/%s on %s before, or, for this node alone, into /root/.ssh/authorized_keys2 there", phrase.SingularOrPlural(n, "its line", "their lines"), node.PVEAuthorizedKeys, member.Node),
-			"the %s of %s %s in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with %s then", phrase.SingularOrPlural(n, "key", "keys"), problem.AndList(lost), phrase.SingularOrPlural(n, "is", "are"), phrase.SingularOrPlural(n, "it", "them"))
+		ps.Warn(problem.CodeLogin, f.Node,
+			fmt.Sprintf("put %s into /etc/pve/%s on %s before, or, for this node alone, into /root/.ssh/authorized_keys2 there",
+				phrase.SingularOrPlural(n, "its line", "their lines"), node.PVEAuthorizedKeys, member.Node),
+			"the %s of %s %s in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with %s then",
+			phrase.SingularOrPlural(n, "key", "keys"), problem.AndList(lost),
+			phrase.SingularOrPlural(n, "is", "are"), phrase.SingularOrPlural(n, "it", "them"))
 	}
 }
 

@@ -16,7 +16,8 @@ func (pmxcfs) separateNode(v *view.View, n *view.Node) separation {
 	s := separation{DisableStorage: disableShared(n), LeftToDo: leftInPVE(n, v)}
 	if shared := sharedStorage(n); len(shared) > 0 {
 		s.Warnings.Warn(problem.CodeSharedStore, n.Name, "first give it storage of its own, and move the disks of its guests there",
-			"it and the cluster would both use %s: the same guest ids on both sides, and so the same names of disks, destroy data", problem.AndList(shared))
+			"it and the cluster would both use %s: the same guest ids on both sides, and so the same names of disks, destroy data",
+			problem.AndList(shared))
 	}
 	return s
 }
@@ -34,7 +35,8 @@ func sharedStorage(n *view.Node) []string {
 		_, off := e.value("disable")
 		_, nodes := e.value("nodes")
 		only := splitNodeList(nodes)
-		if (says == "1" || says == "" && slices.Contains(shareable, e.kind)) && off != "1" && (len(only) == 0 || slices.Contains(only, n.Name) && len(only) > 1) {
+		if (says == "1" || says == "" && slices.Contains(shareable, e.kind)) && off != "1" &&
+			(len(only) == 0 || slices.Contains(only, n.Name) && len(only) > 1) {
 			shared = append(shared, e.id)
 		}
 	}
@@ -62,12 +64,15 @@ func leftInPVE(n *view.Node, v *view.View) []string {
 	}
 	var left []string
 	if guests := n.Facts.PVE.Guests; len(guests) > 0 {
-		left = append(left, fmt.Sprintf("its guests (%s) are known on both sides, and may run on one only: what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks", problem.AndList(guests), n.Name))
+		left = append(left,
+			fmt.Sprintf("its guests (%s) are known on both sides, and may run on one only: what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks",
+				problem.AndList(guests), n.Name))
 	}
 	return append(left,
 		"on it, after a look at what is in there: "+ssh.Quote(append([]string{"rm", "-r"}, dirs...)...),
 		"on it: replication and backup jobs of the cluster (/etc/pve/replication.cfg, /etc/pve/jobs.cfg) go on there: remove them",
 		"on it: HA is off; empty /etc/pve/ha/resources.cfg before pve-ha-lrm and pve-ha-crm are started again, or it starts guests of the other nodes",
-		"keys by which each side logs in to the other: /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts on it; in the cluster: "+problem.ToolCommand("delnode", "--purge", n.Name),
+		"keys by which each side logs in to the other: /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts on it; in the cluster: "+
+			problem.ToolCommand("delnode", "--purge", n.Name),
 	)
 }

@@ -51,7 +51,8 @@ func FindPVELeftovers(v *view.View, names []string) *Leftovers {
 	}
 	if l.pve == nil {
 		for _, name := range names {
-			l.noteRemaining(name, "when /etc/pve can be read again: "+problem.ToolCommand("delnode", "--purge", name), "what /etc/pve has of it stays, and could not be read")
+			l.noteRemaining(name, "when /etc/pve can be read again: "+problem.ToolCommand("delnode", "--purge", name),
+				"what /etc/pve has of it stays, and could not be read")
 		}
 		return l
 	}
@@ -129,7 +130,8 @@ func (l *Leftovers) checkHome(name string) {
 	}
 	for _, file := range guests {
 		if !guestConf.MatchString(path.Base(file)) {
-			l.noteRemaining(name, "see what it is, then remove it: "+ssh.Quote("rm", dir+"/"+file), "%s stays in %s, where guests have their configuration, and is none", file, dir)
+			l.noteRemaining(name, "see what it is, then remove it: "+ssh.Quote("rm", dir+"/"+file),
+				"%s stays in %s, where guests have their configuration, and is none", file, dir)
 			continue
 		}
 		ha := ""
@@ -139,10 +141,14 @@ func (l *Leftovers) checkHome(name string) {
 				ha = fmt.Sprintf(", and HA has it as %s:%s", e.kind, id)
 			}
 		}
-		l.noteRemaining(name, "when it runs there for certain no more, and its disks can be reached elsewhere: "+ssh.Quote("mv", dir+"/"+file, "/etc/pve/nodes/"+l.on+"/"+path.Dir(file)+"/"),
+		l.noteRemaining(name, "when it runs there for certain no more, and its disks can be reached elsewhere: "+ssh.Quote("mv",
+			dir+"/"+file, "/etc/pve/nodes/"+l.on+"/"+path.Dir(file)+"/"),
 			"the configuration of its guest %s stays in %s%s", id, dir, ha)
 	}
-	l.noteRemaining(name, "then: "+problem.ToolCommand("delnode", "--purge", name), "%s stays as long as %s in it", dir, map[bool]string{true: "guests are", false: "such files are"}[slices.ContainsFunc(guests, func(file string) bool { return guestConf.MatchString(path.Base(file)) })])
+	l.noteRemaining(name, "then: "+problem.ToolCommand("delnode", "--purge", name),
+		"%s stays as long as %s in it",
+		dir, map[bool]string{true: "guests are",
+			false: "such files are"}[slices.ContainsFunc(guests, func(file string) bool { return guestConf.MatchString(path.Base(file)) })])
 }
 
 // guestConf matches the file name of a guest's configuration.
@@ -175,12 +181,14 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			case len(splitNodeList(others)) != len(rest):
 				l.noteRemaining(node, "edit /etc/pve/"+file, "%s %s names it (nodes %s)", list.what, e.id, value)
 			default:
-				l.noteRemoval(node, "the name in "+list.what[len("the "):]+" "+e.id, fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)), "%s %s names it", list.what, e.id)
+				l.noteRemoval(node, "the name in "+list.what[len("the "):]+" "+e.id,
+					fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)), "%s %s names it", list.what, e.id)
 				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
 			if _, target := e.value("target"); target == node {
-				l.noteRemoval(node, "the replication job "+e.id, ssh.Quote("pvesr", "delete", e.id, "--force"), "the replication job %s sends to it", e.id)
+				l.noteRemoval(node, "the replication job "+e.id, ssh.Quote("pvesr", "delete", e.id, "--force"),
+					"the replication job %s sends to it", e.id)
 				continue
 			}
 		case file == "jobs.cfg":
@@ -222,7 +230,8 @@ func (l *Leftovers) knownHosts(file, node string) {
 		}
 	}
 	if hashed > 0 {
-		l.noteRemaining(node, "take out what is its: "+ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R", node)+", and -R with each of its addresses", "/etc/pve/%s has %s with its key and a hashed name", file, problem.CountOf(hashed, "line"))
+		l.noteRemaining(node, "take out what is its: "+ssh.Quote("ssh-keygen", "-f", "/etc/pve/"+file, "-R",
+			node)+", and -R with each of its addresses", "/etc/pve/%s has %s with its key and a hashed name", file, problem.CountOf(hashed, "line"))
 	}
 	l.removeLines(file, node, "its keys in known_hosts", func(line string) bool {
 		k := read(line)
@@ -242,7 +251,8 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 		}
 	}
 	if options > 0 {
-		l.noteRemaining(node, "see what it is for, and edit /etc/pve/"+file, "/etc/pve/%s has %s with options that may be its", file, problem.CountOf(options, "line"))
+		l.noteRemaining(node, "see what it is for, and edit /etc/pve/"+file,
+			"/etc/pve/%s has %s with options that may be its", file, problem.CountOf(options, "line"))
 	}
 	l.removeLines(file, node, "its key in authorized_keys", func(line string) bool {
 		f := strings.Fields(line)
@@ -270,7 +280,8 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 		}
 	}
 	if n > 0 {
-		l.noteRemoval(node, what, fmt.Sprintf("take %s of %s out of /etc/pve/%s", phrase.SingularOrPlural(n, "the line", "the lines"), node, file), "/etc/pve/%s has %s of it", file, problem.CountOf(n, "line"))
+		l.noteRemoval(node, what, fmt.Sprintf("take %s of %s out of /etc/pve/%s", phrase.SingularOrPlural(n, "the line", "the lines"), node, file),
+			"/etc/pve/%s has %s of it", file, problem.CountOf(n, "line"))
 	}
 	l.files[file] = text.String()
 }
@@ -342,14 +353,16 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 			back.Ops = append(back.Ops, node.UndoShareFile(o.Path, p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), o.Blob))
 		}
 		steps = append(steps, node.Step{
-			ID: "purge", What: fmt.Sprintf("take %s out of /etc/pve: %s (each file is kept beside as .bak)", problem.AndList(l.names), problem.AndList(l.purgeWords(false))), Class: node.ClassPrepare,
+			ID: "purge", What: fmt.Sprintf("take %s out of /etc/pve: %s (each file is kept beside as .bak)",
+				problem.AndList(l.names), problem.AndList(l.purgeWords(false))), Class: node.ClassPrepare,
 			Do: node.Act{Nodes: on, Ops: files}, Undo: []node.Act{back}, Stands: "files in /etc/pve no longer name " + problem.AndList(l.names),
 		})
 	}
 	for i, o := range dirs {
 		dir := "/etc/pve/nodes/" + o.Name
 		steps = append(steps, node.Step{
-			ID: fmt.Sprintf("purge-%d", i+1), What: fmt.Sprintf("remove %s (cannot be undone; it is kept on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
+			ID:   fmt.Sprintf("purge-%d", i+1),
+			What: fmt.Sprintf("remove %s (cannot be undone; it is kept on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
 			Do: node.ActOn(on, o), Stands: dir + " is removed",
 		})
 	}

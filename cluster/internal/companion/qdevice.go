@@ -116,7 +116,8 @@ func (qdevice) checkJoin(ps *problem.Problems, j *Joining) {
 func CheckDeviceVotes(ps *problem.Problems, v *view.View, nodes []machine.NodeSpec) {
 	for _, n := range nodes {
 		if v.HasDevice() && n.Votes != nil && *n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Name, "leave votes out", "it is to have %s: with a quorum device each node must have one", problem.CountOf(*n.Votes, "vote"))
+			ps.Add(problem.CodeDevice, n.Name, "leave votes out",
+				"it is to have %s: with a quorum device each node must have one", problem.CountOf(*n.Votes, "vote"))
 		}
 	}
 }
@@ -129,15 +130,18 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	}
 	for _, n := range leaving {
 		if device.TieBreaker == fmt.Sprint(n.Conf.ID) {
-			ps.Add(problem.CodeDevice, n.Name, problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart"), "the quorum device decides a tie by this node (quorum.device.net.tie_breaker)")
+			ps.Add(problem.CodeDevice, n.Name, problem.ToolCommand("conf", "unset", "quorum.device.net.tie_breaker", "--restart"),
+				"the quorum device decides a tie by this node (quorum.device.net.tie_breaker)")
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeDevice, n.Name, "", "if it starts with its old files while it reaches %s, it can block the quorum device: its certificate cannot be revoked", device.Host)
+			ps.Warn(problem.CodeDevice, n.Name, "",
+				"if it starts with its old files while it reaches %s, it can block the quorum device: its certificate cannot be revoked", device.Host)
 		}
 	}
 	left := len(v.Conf.Config().Nodes) - len(leaving)
 	if left == 1 {
-		ps.Add(problem.CodeDevice, "", "first: "+problem.ToolCommand("qdevice", "remove"), "one node would be left, which would depend on the quorum device")
+		ps.Add(problem.CodeDevice, "", "first: "+problem.ToolCommand("qdevice", "remove"),
+			"one node would be left, which would depend on the quorum device")
 		return
 	}
 	warnOfOddNodes(ps, device, left)
@@ -180,6 +184,7 @@ func UnregisterDevice() node.Op { return node.Op{Kind: node.OpUnregister, Unit: 
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {
 	if !f.Units[QdeviceUnit].Loaded {
-		ps.Add(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "corosync-qdevice"), "corosync-qdevice is not installed there")
+		ps.Add(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "corosync-qdevice"),
+			"corosync-qdevice is not installed there")
 	}
 }

@@ -59,11 +59,13 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
 	for _, rule := range []func(*diagnosis){
 		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
-		(*diagnosis).findLoginFaults, (*diagnosis).findReinstalled, (*diagnosis).findHeldNodes, (*diagnosis).findOpenOperations, (*diagnosis).findFullDisks, (*diagnosis).findKeyFaults, (*diagnosis).findBadFiles,
+		(*diagnosis).findLoginFaults, (*diagnosis).findReinstalled, (*diagnosis).findHeldNodes,
+		(*diagnosis).findOpenOperations, (*diagnosis).findFullDisks, (*diagnosis).findKeyFaults, (*diagnosis).findBadFiles,
 		(*diagnosis).findPathFaults,
 		(*diagnosis).findFirewalls, (*diagnosis).findInterfaceFaults, (*diagnosis).findNameFaults, (*diagnosis).oldAddresses,
 		(*diagnosis).findBootFaults,
-		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults, (*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
+		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults,
+		(*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
 		(*diagnosis).findVoteRisks, (*diagnosis).findBondFaults,
 	} {
 		rule(d)

@@ -46,7 +46,8 @@ func (d *diagnosis) findBadFiles() {
 				break // further checks need a file that the parser accepts
 			}
 		}
-		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists && n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
+		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
+			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
 			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0], "corosync -t there says what is wrong").addEvidence(d.testOutput(s)...)
 		}
 	})
@@ -61,7 +62,8 @@ func (d *diagnosis) findHarmfulSettings() {
 			continue
 		}
 		c := d.add(rankFile, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
-			addEvidence(quotedLine(node.ConfFile{File: d.v.Conf, Bytes: d.v.Conf.Bytes()}, f)).explaining(problem.CodeExpected, problem.CodeNotQuorate)
+			addEvidence(quotedLine(node.ConfFile{File: d.v.Conf, Bytes: d.v.Conf.Bytes()}, f)).
+			explaining(problem.CodeExpected, problem.CodeNotQuorate)
 		c.command = unsetCommand(d.v.Conf, f)
 		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
 			c.remedy = missing[0].Advice()
@@ -137,7 +139,8 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) string {
 func (d *diagnosis) findOutdatedApart() {
 	remedy := view.HowToRejoin(d.parts)
 	for _, n := range view.OutdatedApart(d.parts) {
-		d.add(rankVersion, problem.CodeBehind, n, remedy, "it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
+		d.add(rankVersion, problem.CodeBehind, n, remedy,
+			"it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
 			explaining(notThere...).explaining(problem.CodeConfigDrift, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeDeviceSilent)
 	}
 }
@@ -170,11 +173,14 @@ func (d *diagnosis) findOtherVersions() {
 		switch {
 		case !view.IsActive(n) && len(ended) > 0:
 			sync(d.add(rankVersion, problem.CodeBehind, n, "give it the cluster's file, then start it",
-				"its corosync.conf is version %d, and the others ran a newer one when it came up, so that it ended; systemd takes that for success%s", has, phrase.OrNothing("; ", d.v.OldFileDanger())).
+				"its corosync.conf is version %d, and the others ran a newer one when it came up, so that it ended; systemd takes that for success%s",
+				has, phrase.OrNothing("; ", d.v.OldFileDanger())).
 				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
 		case has > max(runs, d.v.Conf.ConfigVersion()):
-			sync(d.add(rankVersion, problem.CodeAhead, n, "undo the change there; or, if all nodes are to use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
-				"its corosync.conf is version %d, ahead of %d, which the cluster runs: when all start together the others would end", has, max(runs, d.v.Conf.ConfigVersion())).
+			sync(d.add(rankVersion, problem.CodeAhead, n,
+				"undo the change there; or, if all nodes are to use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
+				"its corosync.conf is version %d, ahead of %d, which the cluster runs: when all start together the others would end",
+				has, max(runs, d.v.Conf.ConfigVersion())).
 				explaining(problem.CodeConfigDrift, problem.CodeConfigPending))
 		case !view.IsActive(n):
 			danger := ""
@@ -182,7 +188,8 @@ func (d *diagnosis) findOtherVersions() {
 				danger = phrase.OrNothing("; ", d.v.OldFileDanger())
 			}
 			sync(d.add(rankVersion, problem.CodeConfigDrift, n, "give it the cluster's file, then start it",
-				"it is not running, and its corosync.conf (version %d) is not that of the cluster (version %d)%s", has, d.v.Conf.ConfigVersion(), danger).
+				"it is not running, and its corosync.conf (version %d) is not that of the cluster (version %d)%s",
+				has, d.v.Conf.ConfigVersion(), danger).
 				explaining(notThere...).explaining(problem.CodeConfigDrift))
 		}
 	})
@@ -194,7 +201,8 @@ func (d *diagnosis) findOtherVersions() {
 // addPendingReload adds the cause that members have the cluster's file and do not run it.
 // runs is the version that they run.
 func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
-	c := d.add(rankVersion, problem.CodeConfigPending, nil, "reload corosync once, so that every member uses it", "version %d of corosync.conf is on %s, and %d runs", d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
+	c := d.add(rankVersion, problem.CodeConfigPending, nil, "reload corosync once, so that every member uses it",
+		"version %d of corosync.conf is on %s, and %d runs", d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
 		explaining(problem.CodeConfigPending)
 	c.nodes = pending
 	if 2*len(pending) > len(d.v.Names()) && !d.hasOtherFileInPVE(pending) {
@@ -204,7 +212,8 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 	if len(pending) == 1 {
 		c.Node = pending[0]
 	}
-	c.explaining(problem.CodeConfigDrift).remedy = "undo what was changed on " + problem.AndList(pending) + ", by hand; only if all are to run it: " + problem.ToolCommand("conf", "sync", "--from", pending[0])
+	c.explaining(problem.CodeConfigDrift).remedy = "undo what was changed on " + problem.AndList(pending) +
+		", by hand; only if all are to run it: " + problem.ToolCommand("conf", "sync", "--from", pending[0])
 }
 
 // hasOtherFileInPVE tells whether, on one of the nodes, /etc/pve has the version that runs
@@ -212,7 +221,8 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 func (d *diagnosis) hasOtherFileInPVE(nodes []string) bool {
 	return slices.ContainsFunc(nodes, func(name string) bool {
 		f := d.v.Node(name).Facts
-		return f.PVE != nil && f.Conf.File != nil && f.Conf.File.ConfigVersion() != f.SeenState().Version && f.PVE.Conf.Exists && f.PVE.Version == f.SeenState().Version
+		return f.PVE != nil && f.Conf.File != nil && f.Conf.File.ConfigVersion() != f.SeenState().Version &&
+			f.PVE.Conf.Exists && f.PVE.Version == f.SeenState().Version
 	})
 }
 
@@ -226,7 +236,8 @@ var biting = []corosyncconf.Code{
 func (d *diagnosis) findRisks() {
 	for _, f := range d.v.Conf.Check(d.v.Target()) {
 		if f.Code.PVE() && f.Code != corosyncconf.CodePVEComment && f.Code != corosyncconf.CodePVEName {
-			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
+			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
 		}
 		if f.RefusedBy == corosyncconf.Accepted && f.Severity == corosyncconf.Warning && slices.Contains(biting, f.Code) {
 			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).

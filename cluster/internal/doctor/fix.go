@@ -168,7 +168,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	}
 	good := lastGood(v)
 	if good == nil {
-		ps.Add(problem.CodeConfigInvalid, "", "fix the file on one node by hand ("+problem.ToolCommand("conf", "check", "--here")+" there says what is wrong), then: "+problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"),
+		ps.Add(problem.CodeConfigInvalid, "",
+			"fix the file on one node by hand ("+problem.ToolCommand("conf", "check", "--here")+" there says what is wrong), then: "+
+				problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"),
 			"no earlier %s that corosync would take is kept on the nodes", node.ConfPath)
 		return nil, ps
 	}
@@ -179,7 +181,8 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
-			ps.Warn(problem.CodeOwed, c.Label(), problem.ToolCommand("conf", "sync")+" once it is back, before corosync is started on it", "it is offline and gets nothing now")
+			ps.Warn(problem.CodeOwed, c.Label(), problem.ToolCommand("conf", "sync")+" once it is back, before corosync is started on it",
+				"it is offline and gets nothing now")
 			away = append(away, c.Label())
 			continue
 		}
@@ -195,15 +198,21 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	planner.WarnOfManagedConf(p, v.Conf)
 	conf := good.Config()
 	t := view.VotesAfter(conf, members).Tally()
-	p.Quorum = node.QuorumRange{Before: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, Lowest: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, After: view.QuorumPoint(t)}
+	p.Quorum = node.QuorumRange{
+		Before: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum},
+		Lowest: node.QuorumPoint{Expected: t.Expected, Quorum: t.Quorum}, After: view.QuorumPoint(t),
+	}
 	file := p.ConfFile(good)
 	p.Steps = append(p.Steps, node.Step{
-		ID: "conf", What: fmt.Sprintf("put the last good corosync.conf, as version %d, on %s", good.ConfigVersion(), problem.AndList(names)), Class: node.ClassSwitch,
+		ID: "conf", What: fmt.Sprintf("put the last good corosync.conf, as version %d, on %s", good.ConfigVersion(), problem.AndList(names)),
+		Class:  node.ClassSwitch,
 		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0), file.Test(), file.Put()),
 		Undo:   []node.Act{node.ActOn(names, node.RestoreFile(node.ConfPath))},
 		Stands: "all have a corosync.conf that corosync takes",
 	})
-	p.Steps = append(p.Steps, planner.PlanStartOfAll(names, node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}, nil)...)
+	p.Steps = append(p.Steps,
+		planner.PlanStartOfAll(names, node.Want{Members: members, Quorate: t.Quorate,
+			Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}, nil)...)
 	return p, nil
 }
 
@@ -218,8 +227,12 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 		}
 	}
 	if len(away) > 0 && have < quorum.Needed(all, 0, 0, false) {
-		ps.Add(problem.CodeAhead, "", fmt.Sprintf("bring back %s, or make sure that corosync does not run there; if that is impossible, fix the file on one node by hand, then: "+problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"), problem.OrList(away)),
-			"%s may be running: what answers has %d of %d votes, and started with a new file it would be ahead of them", problem.AndList(away), have, all)
+		ps.Add(problem.CodeAhead, "",
+			fmt.Sprintf("bring back %s, or make sure that corosync does not run there; if that is impossible, fix the file on one node by hand, then: "+
+				problem.ToolCommand("conf", "sync", "--from", "NODE")+", which names that node, and "+problem.ToolCommand("start", "--all"),
+				problem.OrList(away)),
+			"%s may be running: what answers has %d of %d votes, and started with a new file it would be ahead of them",
+			problem.AndList(away), have, all)
 	}
 }
 
@@ -233,7 +246,8 @@ func lastGood(v *view.View) *corosyncconf.File {
 	newer := func(best *corosyncconf.File, text []byte) *corosyncconf.File {
 		c := node.ParseConf(node.Section{Out: text})
 		highest = max(highest, c.File.ConfigVersion())
-		if c.Err == nil && !c.IsDefault() && c.File.Config().Totem.ClusterName == name && isTakenEverywhere(v, c.File) && (best == nil || c.File.ConfigVersion() > best.ConfigVersion()) {
+		if c.Err == nil && !c.IsDefault() && c.File.Config().Totem.ClusterName == name &&
+			isTakenEverywhere(v, c.File) && (best == nil || c.File.ConfigVersion() > best.ConfigVersion()) {
 			return c.File
 		}
 		return best

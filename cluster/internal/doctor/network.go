@@ -63,7 +63,8 @@ func (d *diagnosis) findInterfaceFaults() {
 			switch i := s.OnLink(a); {
 			case a.IsLoopback():
 				if n.Facts.Conf.File != nil {
-					add(problem.CodeLoopback, n, link, "write its own address into /etc/hosts there, or into corosync.conf", "%s stands for the loopback address %s there", n.Conf.Addrs[link], a).
+					add(problem.CodeLoopback, n, link, "write its own address into /etc/hosts there, or into corosync.conf",
+						"%s stands for the loopback address %s there", n.Conf.Addrs[link], a).
 						addEvidence(fmt.Sprintf("getent ahosts %s: %s", n.Conf.Addrs[link], a))
 				}
 			case i == nil:
@@ -78,10 +79,12 @@ func (d *diagnosis) findInterfaceFaults() {
 					there := holder.Facts.Signs.OnLink(a)
 					at := slices.IndexFunc(there.Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a })
 					take := view.CommandOnNode(holder, ssh.Quote("ip", "addr", "del", there.Addrs[at].String(), "dev", there.Name))
-					add(problem.CodeWrongNode, n, link, "take it from "+holder.Name+", if nothing there needs it: "+take+move, "its address %s is on %s", a, holder.Name)
+					add(problem.CodeWrongNode, n, link, "take it from "+holder.Name+", if nothing there needs it: "+take+move,
+						"its address %s is on %s", a, holder.Name)
 					continue
 				}
-				c := add(problem.CodeNoAddr, n, link, "give it the address again, and check that it has it after a boot too"+move, "it does not have its address %s", a)
+				c := add(problem.CodeNoAddr, n, link, "give it the address again, and check that it has it after a boot too"+move,
+					"it does not have its address %s", a)
 				if dev := d.usualInterface(link); dev != "" {
 					bits := 24
 					d.eachExamined(func(_ *view.Node, os *node.Signs) {
@@ -99,12 +102,14 @@ func (d *diagnosis) findInterfaceFaults() {
 				}
 				c.addEvidence("ip addr: " + machine.UsableAddresses(n.Facts))
 			case !i.Up:
-				c := add(problem.CodeIfaceDown, n, link, "set it up again, and check that it is after a boot too", "its interface %s, with %s, is down", i.Name, a)
+				c := add(problem.CodeIfaceDown, n, link, "set it up again, and check that it is after a boot too",
+					"its interface %s, with %s, is down", i.Name, a)
 				if c.command == "" {
 					c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", i.Name, "up"))
 				}
 			case !i.Carrier:
-				add(problem.CodeNoCarrier, n, link, "look after the cable, or the switch port or bridge that it ends in"+d.moveLink(n, link), "its interface %s, with %s, has no carrier", i.Name, a)
+				add(problem.CodeNoCarrier, n, link, "look after the cable, or the switch port or bridge that it ends in"+d.moveLink(n, link),
+					"its interface %s, with %s, has no carrier", i.Name, a)
 			default:
 				working[link] = append(working[link], linkInterface{n, i, configuredInterface(s, i.Name)})
 			}
@@ -246,5 +251,6 @@ func (d *diagnosis) addOtherHostname(n *view.Node) {
 	path := "nodelist.node[" + n.Name + "].name"
 	d.add(rankRisk, problem.CodeHostname, n, "give the machine the name in corosync.conf again; or, if it is to keep its own: "+
 		problem.ToolCommand("conf", "set", path, n.Facts.Hostname, "--restart"), "the machine calls itself %s", n.Facts.Hostname).
-		addEvidence("uname -n: " + n.Facts.Hostname).asWarning().command = view.CommandOnNode(n, ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name))
+		addEvidence("uname -n: " + n.Facts.Hostname).
+		asWarning().command = view.CommandOnNode(n, ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name))
 }

@@ -21,7 +21,8 @@ import (
 func (d *diagnosis) findLoginFaults() {
 	for i := range d.v.Nodes {
 		if n := &d.v.Nodes[i]; n.Facts != nil && n.Facts.UID != 0 {
-			d.add(rankRunning, problem.CodeNotRoot, n, "log in as root (-l root), or give --sudo", "the login is not root, to whom alone corosync answers").explaining(problem.CodeNotRoot, problem.CodeNotQuorate)
+			d.add(rankRunning, problem.CodeNotRoot, n, "log in as root (-l root), or give --sudo",
+				"the login is not root, to whom alone corosync answers").explaining(problem.CodeNotRoot, problem.CodeNotQuorate)
 		}
 	}
 }
@@ -31,10 +32,13 @@ func (d *diagnosis) findLoginFaults() {
 func (d *diagnosis) findHeldNodes() {
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		if n.Facts == nil || n.Facts.Holder == nil || slices.ContainsFunc(d.v.Operations(), func(o *operation.Operation) bool { return o.State == operation.StateRunning }) {
+		if n.Facts == nil || n.Facts.Holder == nil || slices.ContainsFunc(d.v.Operations(), func(o *operation.Operation) bool {
+			return o.State == operation.StateRunning
+		}) {
 			continue
 		}
-		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds", "another clusterctl holds it").
+		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds",
+			"another clusterctl holds it").
 			addEvidence(n.Facts.Holder.String()).asWarning()
 	}
 }
@@ -59,7 +63,8 @@ func (d *diagnosis) findOpenOperations() {
 				c.asWarning().Message = fmt.Sprintf("operation %s was carried out, but not every node has noted its end", o.ID)
 			}
 			c.addEvidence(what).
-				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeInactive)
+				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending,
+					problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeInactive)
 			c.nodes = o.Nodes
 			if away := slices.ContainsFunc(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && n.Facts == nil }); !away {
 				c.fixedByCommand(d.v, f)
@@ -107,7 +112,8 @@ func (d *diagnosis) findReinstalled() {
 		if !d.v.IsNewMachine(n) {
 			continue
 		}
-		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id", "it was installed anew, or has lost its files: it has neither the cluster's corosync.conf nor its key").
+		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id",
+			"it was installed anew, or has lost its files: it has neither the cluster's corosync.conf nor its key").
 			explaining(notThere...).explaining(problem.CodeReinstalled)
 		if n.Facts.RunsDefault() {
 			c.addEvidence("corosync runs there by itself, as the package has started it")
@@ -133,7 +139,8 @@ func (d *diagnosis) findKeyFaults() {
 			return
 		}
 		bad := func(code problem.Code, remedy, format string, args ...any) {
-			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).explaining(problem.CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
+			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).
+				explaining(problem.CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
 		}
 		const remedy = "put the cluster's key there again"
 		switch {
@@ -147,7 +154,8 @@ func (d *diagnosis) findKeyFaults() {
 				how = ", so that it does not understand them"
 			}
 			bad(problem.CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
-			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
+			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).
+				addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
 		}
 		if len(keys[f.Key.Hash]) > 1 {
 			d.findUnusedKey(n, s)
@@ -160,10 +168,13 @@ func (d *diagnosis) findKeyFaults() {
 func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 	if started := s.Started; len(d.parts) > 1 && d.parts[0].IsQuorate() && seesNobodyElse(n) && !slices.Contains(d.parts[0].Seen, n) &&
 		!started.IsZero() && s.KeyTime.After(started) {
-		c := d.add(rankKey, problem.CodeKeyDrift, n, "restart it: it takes no part in quorum now", "it does not run with the key in its file, which is newer than its start").
-			addEvidence("corosync was started "+started.UTC().Format(time.RFC3339), node.KeyPath+" was changed "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
+		c := d.add(rankKey, problem.CodeKeyDrift, n, "restart it: it takes no part in quorum now",
+			"it does not run with the key in its file, which is newer than its start").
+			addEvidence("corosync was started "+started.UTC().Format(time.RFC3339),
+				node.KeyPath+" was changed "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
 		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
-			c.remedy = "both sides have quorum: see first that what runs there runs on the other side, or may stop; then " + problem.ToolCommand("restart", n.Name)
+			c.remedy = "both sides have quorum: see first that what runs there runs on the other side, or may stop; then " +
+				problem.ToolCommand("restart", n.Name)
 		} else {
 			c.fixedByCommand(d.v, fix{verb: fixRestart, nodes: []string{n.Name}})
 		}
@@ -173,8 +184,10 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 // findReadableKey finds that others than root can read the key.
 func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
 	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
-		d.add(rankRisk, problem.CodeKeyMode, n, "make it readable for root only; who may have read it: "+problem.ToolCommand("key", "rotate"), "others than root can read %s", node.KeyPath).
-			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})
+		d.add(rankRisk, problem.CodeKeyMode, n, "make it readable for root only; who may have read it: "+problem.ToolCommand("key", "rotate"),
+			"others than root can read %s", node.KeyPath).
+			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().
+			fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})
 	}
 }
 
@@ -194,12 +207,16 @@ func (d *diagnosis) findUnitFaults() {
 			d.add(rankHung, problem.CodeMasked, n, "unmask it, then start it", "corosync's unit is masked there").explaining(notThere...).
 				command = view.CommandOnNode(n, "systemctl unmask corosync")
 		case s.Stopped:
-			d.add(rankHung, problem.CodeHung, n, "let it continue; its log may say why it was stopped", "corosync's process is stopped, as by SIGSTOP or a debugger").
-				addEvidence("State: T (stopped)").explaining(notThere...).explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
+			d.add(rankHung, problem.CodeHung, n, "let it continue; its log may say why it was stopped",
+				"corosync's process is stopped, as by SIGSTOP or a debugger").
+				addEvidence("State: T (stopped)").explaining(notThere...).
+				explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
 		case n.Facts.Corosync.Major == 0:
-			d.add(rankFile, problem.CodeNotInstalled, n, "install it: "+machine.InstallHint(n.Facts.OS, "corosync"), "corosync is not installed").explaining(notThere...).explaining(problem.CodeNotInstalled)
+			d.add(rankFile, problem.CodeNotInstalled, n, "install it: "+machine.InstallHint(n.Facts.OS, "corosync"), "corosync is not installed").
+				explaining(notThere...).explaining(problem.CodeNotInstalled)
 		case u.Active == "failed" && !deeper:
-			c := d.add(rankHung, problem.CodeCorosync, n, "start it again; if that fails, its log says why", "corosync failed (%s%s)", s.Result, phrase.OrNothing(", ", s.Exit)).explaining(notThere...)
+			c := d.add(rankHung, problem.CodeCorosync, n, "start it again; if that fails, its log says why",
+				"corosync failed (%s%s)", s.Result, phrase.OrNothing(", ", s.Exit)).explaining(notThere...)
 			for _, line := range s.Log[max(0, len(s.Log)-4):] {
 				c.addEvidence(line.String())
 			}
@@ -208,7 +225,9 @@ func (d *diagnosis) findUnitFaults() {
 		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
 			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
-			d.add(rankHung, problem.CodeHung, n, "its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+view.CommandOnNode(n, "systemctl restart corosync"), "corosync runs and does not answer").
+			d.add(rankHung, problem.CodeHung, n,
+				"its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+
+					view.CommandOnNode(n, "systemctl restart corosync"), "corosync runs and does not answer").
 				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
 		}
 	})
@@ -261,7 +280,8 @@ func (d *diagnosis) findDeviceFaults() {
 			return
 		}
 		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && signs.Device == nil {
-			d.add(rankHung, problem.CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended", "a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
+			d.add(rankHung, problem.CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended",
+				"a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
 				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 		}
 		if view.IsActive(n) && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
@@ -287,7 +307,9 @@ func (d *diagnosis) findDeviceFaults() {
 			return len(c.nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
 		})
 		if m.NodeID != 0 && !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
-			d.add(rankHung, problem.CodeDevice, n, "look whether its host is reached: corosync-qdevice-tool -s there", "the quorum device does not vote there").explaining(problem.CodeDeviceSilent).addEvidence("corosync-quorumtool: Qdevice " + m.Qdevice)
+			d.add(rankHung, problem.CodeDevice, n, "look whether its host is reached: corosync-qdevice-tool -s there",
+				"the quorum device does not vote there").
+				explaining(problem.CodeDeviceSilent).addEvidence("corosync-quorumtool: Qdevice " + m.Qdevice)
 		}
 	}
 }
@@ -311,7 +333,8 @@ func (d *diagnosis) findLogFaults() {
 			case strings.Contains(l.Text, "was not scheduled"):
 				paused = &s.Log[i]
 			case paused != nil && l.At.Sub(paused.At) < 30*time.Second && strings.Contains(l.Text, "Members left"):
-				d.add(rankRisk, problem.CodeUnscheduled, n, "give the machine more processor, or its host less to do; until then a longer totem.token",
+				d.add(rankRisk, problem.CodeUnscheduled, n,
+					"give the machine more processor, or its host less to do; until then a longer totem.token",
 					"corosync did not get processor time, and lost its token").addEvidence(paused.String(), l.String()).asWarning()
 				return
 			}

@@ -32,22 +32,30 @@ func (d *diagnosis) findPmxcfsFaults() {
 		case !runs:
 		case !p.Conf.Exists:
 			const dir = "/var/lib/pve-cluster" // without a database pmxcfs imports the node's own corosync.conf; config.db-wal has the latest changes
-			tells(d.add(rankHung, problem.CodePmxcfs, n, "start it without its database, which is kept beside: it then joins the others, and has what they have in /etc/pve; what it had by itself can be looked up in the database",
-				"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster", node.PVEConfPath)).command = view.CommandOnNode(n, "systemctl stop pve-cluster; mkdir -p "+dir+"/aside && mv "+dir+"/config.db* "+dir+"/aside; systemctl start pve-cluster")
+			tells(d.add(rankHung, problem.CodePmxcfs, n,
+				"start it without its database, which is kept beside: it then joins the others, and has what they have in /etc/pve; what it had by itself can be looked up in the database",
+				"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster",
+				node.PVEConfPath)).command = view.CommandOnNode(n,
+				"systemctl stop pve-cluster; mkdir -p "+dir+"/aside && mv "+dir+"/config.db* "+dir+"/aside; systemctl start pve-cluster")
 		case n.Facts.HasLonePmxcfs():
-			tells(d.add(rankHung, problem.CodePmxcfs, n, "stop it, and start its unit, which joins the others; what was changed on this node alone may be lost, or reach all nodes",
-				"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve"), "local mode").command = view.CommandOnNode(n, node.RejoinPmxcfs)
+			tells(d.add(rankHung, problem.CodePmxcfs, n,
+				"stop it, and start its unit, which joins the others; what was changed on this node alone may be lost, or reach all nodes",
+				"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve"),
+				"local mode").command = view.CommandOnNode(n, node.RejoinPmxcfs)
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
-				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, start pmxcfs anew", "corosync is quorate there, but /etc/pve cannot be written"),
+				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, start pmxcfs anew",
+					"corosync is quorate there, but /etc/pve cannot be written"),
 					"cpg_", "sync", "leader").command = view.CommandOnNode(n, "systemctl restart pve-cluster")
 			}
 		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
 		case local.File != nil && p.Version < local.File.ConfigVersion():
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "", "its corosync.conf (version %d) is newer than that in /etc/pve (version %d), which pmxcfs therefore does not put in its place: what Proxmox VE changes does not get there",
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+				"its corosync.conf (version %d) is newer than that in /etc/pve (version %d), which pmxcfs therefore does not put in its place: what Proxmox VE changes does not get there",
 				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer"))
 		default:
-			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "", "%s (version %d) is not that of the cluster (version %d), and may take its place when pmxcfs starts",
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+				"%s (version %d) is not that of the cluster (version %d), and may take its place when pmxcfs starts",
 				node.PVEConfPath, p.Version, d.v.Conf.ConfigVersion()), "unable to parse cluster config_version"))
 		}
 	})
@@ -61,5 +69,6 @@ func (d *diagnosis) fixByPublishing(c *Cause) {
 		d.fixBySync(c, nil)
 		return
 	}
-	c.remedy = "without quorum /etc/pve cannot be written: have one corosync.conf on all nodes first, with " + problem.ToolCommand("conf", "sync", "--from", "NODE") + ", the one whose file is right; then start them, and when there is quorum: " + problem.ToolCommand("conf", "sync")
+	c.remedy = "without quorum /etc/pve cannot be written: have one corosync.conf on all nodes first, with " + problem.ToolCommand("conf", "sync",
+		"--from", "NODE") + ", the one whose file is right; then start them, and when there is quorum: " + problem.ToolCommand("conf", "sync")
 }

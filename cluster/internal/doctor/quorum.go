@@ -39,8 +39,11 @@ func (d *diagnosis) findQuorumLoss() {
 	if only := d.v.ReadOnly(); only != "" {
 		message += "; " + only
 	}
-	c := d.add(rankQuorum, code, nil, d.wayBack(code, q, startable), "%s", message).explaining(problem.CodeNotQuorate, problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey, problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive, problem.CodeAbsent)
-	c.addEvidence(fmt.Sprintf("corosync-quorumtool: Total votes: %d, Expected votes: %d, Quorum: %d, Flags: %s", q.Total, q.Expected, q.Quorum, strings.Join(q.Flags, " ")))
+	c := d.add(rankQuorum, code, nil, d.wayBack(code, q, startable), "%s", message).
+		explaining(problem.CodeNotQuorate, problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey,
+			problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive, problem.CodeAbsent)
+	c.addEvidence(fmt.Sprintf("corosync-quorumtool: Total votes: %d, Expected votes: %d, Quorum: %d, Flags: %s",
+		q.Total, q.Expected, q.Quorum, strings.Join(q.Flags, " ")))
 	if len(startable) > 0 {
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	}
@@ -56,7 +59,8 @@ func (d *diagnosis) findColdCluster() {
 	if len(startable) == 0 || differ { // first it must be settled which files are right
 		return
 	}
-	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "start all nodes together", "corosync runs on no node that answers").explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeAbsent)
+	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "start all nodes together", "corosync runs on no node that answers").
+		explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeAbsent)
 	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	if len(startable) < len(d.v.Names()) {
 		c.rank = rankNode
@@ -140,7 +144,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
 		return
 	}
-	c := d.add(rankRisk, problem.CodeExpected, nil, "expect what the file says again, as the next reload does", "%d votes are expected, and the file says %d", q.Expected, want).
+	c := d.add(rankRisk, problem.CodeExpected, nil, "expect what the file says again, as the next reload does",
+		"%d votes are expected, and the file says %d", q.Expected, want).
 		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
 	now := view.VotesOf(d.conf, q)
 	then := now
@@ -148,7 +153,8 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	if want >= q.Total && want <= 2*q.Total-1 && then.Survives() >= now.Survives() {
 		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
 	} else {
-		c.remedy = "when the other nodes are back: " + problem.ToolCommand("expected", fmt.Sprint(want)) + "; before that it would cost quorum, or leave less of it to spare"
+		c.remedy = "when the other nodes are back: " + problem.ToolCommand("expected",
+			fmt.Sprint(want)) + "; before that it would cost quorum, or leave less of it to spare"
 	}
 }
 
@@ -164,7 +170,8 @@ func (d *diagnosis) whereCut(c *Cause) {
 				}
 			}
 			if len(down) > 0 {
-				c.addEvidence(fmt.Sprintf("corosync-cfgtool on %s: link %d (%s) does not reach %s", s.Name, l.Number, l.Address, problem.AndList(down)))
+				c.addEvidence(fmt.Sprintf("corosync-cfgtool on %s: link %d (%s) does not reach %s",
+					s.Name, l.Number, l.Address, problem.AndList(down)))
 			}
 		}
 	}

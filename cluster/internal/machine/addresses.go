@@ -39,7 +39,8 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 		case 1:
 			addrs[l.Number] = found[0].String()
 		case 0:
-			ps.Add(problem.CodeAddress, n.Name, fmt.Sprintf("name the right network, or give %s; it has %s", n.addressOption(l.Number, true), UsableAddresses(f)),
+			ps.Add(problem.CodeAddress, n.Name,
+				fmt.Sprintf("name the right network, or give %s; it has %s", n.addressOption(l.Number, true), UsableAddresses(f)),
 				"it has no address in %s for link %d", l.Network, l.Number)
 		default:
 			ps.Add(problem.CodeAddress, n.Name, "choose one with "+n.addressOption(l.Number, true),
@@ -54,7 +55,8 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 			case a.IsLoopback():
 				ps.Add(problem.CodeLoopback, n.Name, "use an address that the other nodes reach", "link %d: %s is a loopback address", link, a)
 			case !node.HasAddress(f, a):
-				ps.Add(problem.CodeAddress, n.Name, "use one of "+UsableAddresses(f), "link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
+				ps.Add(problem.CodeAddress, n.Name, "use one of "+UsableAddresses(f),
+					"link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
 			}
 			addrs[link] = a.String()
 		} else if a, ok := n.resolveOwn(ps, text, link, f, []*node.Facts{f}); ok {
@@ -198,7 +200,8 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 			}
 		}
 		if len(v4) > 0 && len(v6) > 0 {
-			ps.Add(problem.CodeMixedFamily, "", "use one family on a link", "link %d is IPv4 on %s and IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
+			ps.Add(problem.CodeMixedFamily, "", "use one family on a link",
+				"link %d is IPv4 on %s and IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
 		}
 	}
 }

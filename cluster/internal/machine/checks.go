@@ -55,7 +55,8 @@ func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	switch v := f.Corosync; {
 	case v.Major == 0:
-		ps.Add(problem.CodeNotInstalled, name, "install it: "+InstallHint(f.OS, "corosync")+"; create, add and join do that with --prepare", "corosync is not installed there")
+		ps.Add(problem.CodeNotInstalled, name, "install it: "+InstallHint(f.OS, "corosync")+"; create, add and join do that with --prepare",
+			"corosync is not installed there")
 	case !v.IsSupported():
 		ps.Add(problem.CodeVersion, name, "use corosync 3, or 2.4", "corosync %s is not known", v)
 	}
@@ -81,7 +82,8 @@ func InstallHint(os, pkg string) string {
 		return "apt-get install " + pkg
 	case strings.Contains(os, "SUSE"), strings.Contains(os, "SLES"):
 		return "zypper install " + pkg
-	case strings.Contains(os, "Red Hat"), strings.Contains(os, "CentOS"), strings.Contains(os, "Rocky"), strings.Contains(os, "Alma"), strings.Contains(os, "Fedora"):
+	case strings.Contains(os, "Red Hat"), strings.Contains(os, "CentOS"), strings.Contains(os,
+		"Rocky"), strings.Contains(os, "Alma"), strings.Contains(os, "Fedora"):
 		return "dnf install " + pkg
 	}
 	return "package " + pkg
@@ -101,7 +103,8 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 	var versions []node.Version
 	for i, f := range facts {
 		if j := slices.IndexFunc(facts[:i], func(other *node.Facts) bool { return view.IsSameMachine(f, other) }); j >= 0 {
-			ps.Add(problem.CodeSameMachine, f.Node, "name each machine once, or check where "+f.Node+" leads", "it is the same machine as %s", facts[j].Node)
+			ps.Add(problem.CodeSameMachine, f.Node, "name each machine once, or check where "+f.Node+" leads",
+				"it is the same machine as %s", facts[j].Node)
 		}
 		if f.Corosync.Major > 0 && !slices.Contains(versions, f.Corosync) {
 			versions = append(versions, f.Corosync)
@@ -123,7 +126,8 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 			texts[i] = who(v)
 		}
 		if versions[0].Major != versions[n-1].Major {
-			ps.Add(problem.CodeVersionMix, "", "install the same major version everywhere", "corosync versions cannot work together: %s", problem.AndList(texts))
+			ps.Add(problem.CodeVersionMix, "", "install the same major version everywhere",
+				"corosync versions cannot work together: %s", problem.AndList(texts))
 		} else {
 			ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "corosync versions differ: %s", problem.AndList(texts))
 		}

@@ -167,7 +167,9 @@ func (w LinkNetwork) describe() string {
 func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map[int]LinkNetwork, f *node.Facts, all []*node.Facts) map[int]string {
 	var own, named []netip.Addr
 	for _, p := range f.Addrs {
-		isShared := slices.ContainsFunc(all, func(other *node.Facts) bool { return !view.IsSameMachine(other, f) && node.HasAddress(other, p.Addr()) })
+		isShared := slices.ContainsFunc(all, func(other *node.Facts) bool {
+			return !view.IsSameMachine(other, f) && node.HasAddress(other, p.Addr())
+		})
 		if !p.Addr().IsLoopback() && !isShared && !slices.Contains(own, p.Addr()) {
 			own = append(own, p.Addr())
 		}

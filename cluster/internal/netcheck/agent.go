@@ -73,7 +73,8 @@ func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
 		return nil, err
 	}
 	limit := measureGrace + time.Duration(len(packed)/slowestCopy)*time.Second
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("copy clusterctl: %d KiB did not get there in %s: the line to it is too slow", len(packed)>>10, limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit,
+		fmt.Errorf("copy clusterctl: %d KiB did not get there in %s: the line to it is too slow", len(packed)>>10, limit))
 	defer cancel()
 	session, err := n.StartProgram(ctx, agentScript, strconv.Itoa(len(packed)), p.platform)
 	if err != nil {

@@ -61,10 +61,12 @@ func (c *Check) findArbiter(ps *problem.Problems) {
 		}
 	}
 	for _, g := range node.GroupTroubles(closed) {
-		ps.Add(problem.CodePort, g.Node, fmt.Sprintf("check that corosync-qnetd runs on %s, and let TCP port %d through: %s", c.device.Host, c.device.Port, problem.ToolCommand("qdevice", "status")),
+		ps.Add(problem.CodePort, g.Node, fmt.Sprintf("check that corosync-qnetd runs on %s, and let TCP port %d through: %s",
+			c.device.Host, c.device.Port, problem.ToolCommand("qdevice", "status")),
 			"quorum device: no connection %s, TCP port %d", g.Where, c.device.Port)
 	}
 	for _, g := range node.GroupTroubles(slow) {
-		ps.Warn(problem.CodeLatency, g.Node, "use an arbiter that is nearer", "quorum device: a round trip takes %s %s, and the cluster waits for several when members come or go", g.ValueRange("ms"), g.Where)
+		ps.Warn(problem.CodeLatency, g.Node, "use an arbiter that is nearer",
+			"quorum device: a round trip takes %s %s, and the cluster waits for several when members come or go", g.ValueRange("ms"), g.Where)
 	}
 }

@@ -101,7 +101,8 @@ type checkLink struct {
 func (s Spec) Check() problem.Problems {
 	var ps problem.Problems
 	if len(s.Nodes) == 0 && (len(s.Links) > 0 || s.Transport != "") {
-		ps.Add(problem.CodeBadOption, "", "name the nodes; without any, the cluster is checked as it is", "--link and --transport are for nodes that are no cluster yet")
+		ps.Add(problem.CodeBadOption, "", "name the nodes; without any, the cluster is checked as it is",
+			"--link and --transport are for nodes that are no cluster yet")
 	}
 	switch {
 	case s.Quick && s.Duration != 0:
@@ -127,7 +128,8 @@ func OfNodes(s Spec, facts []*node.Facts, unreached problem.Problems) *Check {
 	c.transport = create.Transport
 	c.named = len(create.Names()) > 0
 	for _, p := range ps {
-		if p.Severity == problem.Error || p.Code != problem.CodeOtherCluster && p.Code != problem.CodeKeyExists { // create sets old files aside, so they do no harm
+		if p.Severity == problem.Error || p.Code != problem.CodeOtherCluster && p.Code != problem.CodeKeyExists {
+			// create sets old files aside, so they do no harm
 			c.found = append(c.found, p)
 		}
 	}
@@ -210,13 +212,15 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			}
 			if !node.HasAddress(f, a) {
 				if !c.found.Mentions(f.Node) {
-					c.found.Add(problem.CodeAddress, f.Node, fmt.Sprintf("give it that address, or: %s; it has %s", problem.ToolCommand("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR"), machine.UsableAddresses(f)),
+					c.found.Add(problem.CodeAddress, f.Node, fmt.Sprintf("give it that address, or: %s; it has %s",
+						problem.ToolCommand("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR"), machine.UsableAddresses(f)),
 						"link %d: the node does not have the address %s%s", number, a, machine.WhoHasAddress(a, f, all))
 				}
 				continue
 			}
 			if other := machine.WhoHasAddress(a, f, all); other != "" {
-				c.found.Add(problem.CodeAddress, f.Node, "give each machine an address of its own", "link %d: it has the address %s%s too", number, a, other)
+				c.found.Add(problem.CodeAddress, f.Node, "give each machine an address of its own",
+					"link %d: it has the address %s%s too", number, a, other)
 			}
 			l.addrs[f.Node] = a
 			if c.transport == "udp" {
@@ -308,7 +312,10 @@ func surveyorOf(n node.Node) surveyor {
 // Measure surveys the nodes and measures the network between them. Failed measurements
 // become findings. The error is only that of the context.
 func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Program) error {
-	m := &measurement{Check: c, agents: map[string]*agent{}, bound: map[string]map[int]probe.Bound{}, reports: map[string]probe.Report{}, failed: map[string]error{}}
+	m := &measurement{
+		Check: c, agents: map[string]*agent{}, bound: map[string]map[int]probe.Bound{},
+		reports: map[string]probe.Report{}, failed: map[string]error{},
+	}
 	var looking sync.WaitGroup
 	var mu sync.Mutex
 	for _, name := range c.names {
@@ -319,7 +326,8 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				c.found.Add(problem.CodeUnmeasured, name, "check the login shell and the disk of that node", "its interfaces, libraries and memory are not known: %v", err)
+				c.found.Add(problem.CodeUnmeasured, name, "check the login shell and the disk of that node",
+					"its interfaces, libraries and memory are not known: %v", err)
 				return
 			}
 			c.surveys[name] = s
@@ -434,7 +442,9 @@ func (m *measurement) probeOrders(name string, alive []string) probe.Run {
 			if peer == name || b.Port == 0 {
 				continue
 			}
-			r.Peers = append(r.Peers, probe.Peer{Link: l.number, Node: slices.Index(m.measured, peer), Addr: netip.AddrPortFrom(l.addrs[peer], b.Port)})
+			r.Peers = append(r.Peers, probe.Peer{
+				Link: l.number, Node: slices.Index(m.measured, peer), Addr: netip.AddrPortFrom(l.addrs[peer], b.Port),
+			})
 			if l.group.IsValid() && !slices.Contains(r.Multicast[l.number], b.Port) {
 				r.Multicast[l.number] = append(r.Multicast[l.number], b.Port)
 			}

@@ -39,7 +39,8 @@ func (c *Check) Result() *Result {
 			ps.Warn(problem.CodeInterfaces, name, f.Remedy, "%s: %s", node.InterfacesPath, f.Message)
 		}
 		if s.availableKB > 0 && s.availableKB < leastMemoryKB {
-			ps.Warn(problem.CodeMemory, name, "give the machine more memory, or run less on it", "%d MiB of memory are available, and corosync may need %d", s.availableKB>>10, leastMemoryKB>>10)
+			ps.Warn(problem.CodeMemory, name, "give the machine more memory, or run less on it",
+				"%d MiB of memory are available, and corosync may need %d", s.availableKB>>10, leastMemoryKB>>10)
 		}
 	}
 	c.findDevices(&ps)
@@ -87,15 +88,18 @@ func (c *Check) findNames(ps *problem.Problems) {
 				where = "on " + at
 			}
 			if len(loop) > 0 && !ps.HasCode(problem.CodeLoopback, name) {
-				ps.Warn(problem.CodeLoopback, name, fmt.Sprintf("write one of these addresses for it into /etc/hosts: %s", machine.UsableAddresses(c.facts[name])), "its name is %s %s", loop[0], where)
+				ps.Warn(problem.CodeLoopback, name, fmt.Sprintf("write one of these addresses for it into /etc/hosts: %s",
+					machine.UsableAddresses(c.facts[name])), "its name is %s %s", loop[0], where)
 			}
 			slices.Sort(other)
 			if text := strings.Join(other, ", "); text != "" || len(loop) == 0 {
 				answers[text] = append(answers[text], at)
 			}
 			for _, text := range other {
-				if a := netip.MustParseAddr(text); !node.HasAddress(c.facts[name], a) && !a.IsLinkLocalUnicast() && !ps.HasCode(problem.CodeAddress, name) {
-					report(problem.CodeAddress, name, "fix /etc/hosts or DNS; it has "+machine.UsableAddresses(c.facts[name]), "its name is %s %s, an address that it does not have%s", a, where, machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
+				if a := netip.MustParseAddr(text); !node.HasAddress(c.facts[name], a) &&
+					!a.IsLinkLocalUnicast() && !ps.HasCode(problem.CodeAddress, name) {
+					report(problem.CodeAddress, name, "fix /etc/hosts or DNS; it has "+machine.UsableAddresses(c.facts[name]),
+						"its name is %s %s, an address that it does not have%s", a, where, machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
 				}
 			}
 		}
@@ -108,7 +112,8 @@ func (c *Check) findNames(ps *problem.Problems) {
 				}
 				texts = append(texts, text+" on "+who)
 			}
-			report(problem.CodeResolve, name, "make /etc/hosts the same on all nodes", "its name is not the same everywhere: %s", problem.AndList(texts))
+			report(problem.CodeResolve, name, "make /etc/hosts the same on all nodes",
+				"its name is not the same everywhere: %s", problem.AndList(texts))
 		}
 	}
 }
@@ -171,7 +176,8 @@ func (c *Check) findDevices(ps *problem.Problems) {
 			c.findSharing(ps, name, s, l.number, dev)
 			for other, number := range first {
 				if s.sharesHardware(dev, other) {
-					ps.Warn(problem.CodeShared, name, "use another interface for one of them", "links %d and %d both go over %s, and fail together", number, l.number, problem.AndList(s.hardwareOf(dev)))
+					ps.Warn(problem.CodeShared, name, "use another interface for one of them",
+						"links %d and %d both go over %s, and fail together", number, l.number, problem.AndList(s.hardwareOf(dev)))
 				}
 			}
 			first[dev] = l.number
@@ -184,7 +190,8 @@ func (c *Check) findDevices(ps *problem.Problems) {
 func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev string) {
 	a := l.addrs[name]
 	if s.temporary[a] {
-		ps.Add(problem.CodeAddress, name, "use an address that stays, or have the machine make no temporary ones: sysctl net.ipv6.conf."+dev+".use_tempaddr=0",
+		ps.Add(problem.CodeAddress, name,
+			"use an address that stays, or have the machine make no temporary ones: sysctl net.ipv6.conf."+dev+".use_tempaddr=0",
 			"link %d: %s is a temporary address, which the machine changes every day", l.number, a)
 	}
 	if boot := s.atBoot[a]; boot != "" && boot != dev {
@@ -247,11 +254,16 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 	}
 	say(problem.Error, problem.CodeUnmeasured, "let UDP ports 5405 to 5412 through, or check while corosync does not run",
 		"link %[1]d: corosync is connected, but packets to the port that was measured with do not get through %[2]s", t.hidden, "")
-	say(problem.Error, problem.CodeLoss, "check cables, switch and load of the network", "link %[1]d: %[3]s of the packets are lost %[2]s (limit 1 %%)", t.lossy, "%")
-	say(problem.Warning, problem.CodeLoss, "check cables, switch and load of the network", "link %[1]d: %[3]s of the packets are lost %[2]s", t.leaky, "%")
-	say(problem.Error, problem.CodeLatency, "use a network between nodes that are near each other", "link %[1]d: a round trip takes %[3]s %[2]s (limit 5 ms)", t.slow, "ms")
-	say(problem.Warning, problem.CodeLatency, "use a network without other traffic", "link %[1]d: a round trip takes %[3]s %[2]s (2 ms are good, 5 ms the limit)", t.slowish, "ms")
-	say(wrongMTU, problem.CodeMTU, "set the same MTU on all interfaces and switches of the link", "link %[1]d: packets of more than %[3]s do not get through %[2]s, although the interfaces send them", t.narrow, "bytes")
+	say(problem.Error, problem.CodeLoss, "check cables, switch and load of the network",
+		"link %[1]d: %[3]s of the packets are lost %[2]s (limit 1 %%)", t.lossy, "%")
+	say(problem.Warning, problem.CodeLoss, "check cables, switch and load of the network",
+		"link %[1]d: %[3]s of the packets are lost %[2]s", t.leaky, "%")
+	say(problem.Error, problem.CodeLatency, "use a network between nodes that are near each other",
+		"link %[1]d: a round trip takes %[3]s %[2]s (limit 5 ms)", t.slow, "ms")
+	say(problem.Warning, problem.CodeLatency, "use a network without other traffic",
+		"link %[1]d: a round trip takes %[3]s %[2]s (2 ms are good, 5 ms the limit)", t.slowish, "ms")
+	say(wrongMTU, problem.CodeMTU, "set the same MTU on all interfaces and switches of the link",
+		"link %[1]d: packets of more than %[3]s do not get through %[2]s, although the interfaces send them", t.narrow, "bytes")
 	say(problem.Error, problem.CodeMulticast, "make the switch forward it (an IGMP querier where it snoops), or use transport knet or udpu",
 		"link %[1]d: %[3]s of the multicast packets are lost %[2]s", t.deaf, "%")
 }

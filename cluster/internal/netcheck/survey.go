@@ -60,7 +60,8 @@ type device struct {
 
 func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
-		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{}, Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}}
+		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},
+		Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}}
 	text := func(name string) string { return string(sec[name].Out) }
 	for name := range sec {
 		if host, ok := strings.CutPrefix(name, "resolve:"); ok {

@@ -50,7 +50,8 @@ func checkNewAddresses(ps *problem.Problems, changes []*nodeChange, networks []H
 	for _, c := range changes {
 		for _, a := range c.gained {
 			if other := owners[a.Addr()]; other != "" && other != c.Node {
-				ps.Add(problem.CodeNetwork, c.Node, "give each node an address of its own, with --address", "%s would get %s, the address of node %s", a.device, a.Addr(), other)
+				ps.Add(problem.CodeNetwork, c.Node, "give each node an address of its own, with --address",
+					"%s would get %s, the address of node %s", a.device, a.Addr(), other)
 			}
 			owners[a.Addr()] = c.Node
 		}
@@ -107,15 +108,18 @@ func (c *nodeChange) checkNoService(a netip.Addr) error {
 	for link := range view.MaxLink + 1 {
 		if c.isLinkAddress(link, a) {
 			number := strconv.Itoa(link)
-			return c.refuse("move the link to another network first: "+problem.ToolCommand("link", "set", number, "--network", "CIDR")+", or remove it: "+problem.ToolCommand("link", "remove", number),
+			return c.refuse("move the link to another network first: "+problem.ToolCommand("link", "set",
+				number, "--network", "CIDR")+", or remove it: "+problem.ToolCommand("link", "remove", number),
 				"link %d of corosync uses its address %s", link, a)
 		}
 	}
 	if c.survey.Storage[a] {
 		return c.refuse("move the storage to another network first", "connections to storage use its address %s", a)
 	}
-	if network := c.survey.Migration; network.Contains(a) && !slices.ContainsFunc(c.gained, func(g deviceAddress) bool { return network.Contains(g.Addr()) }) {
-		return c.refuse("choose another network first: "+problem.ToolCommand("pve", "migration", "set", "--network", "CIDR"), "migrations use its address %s", a)
+	if network := c.survey.Migration; network.Contains(a) &&
+		!slices.ContainsFunc(c.gained, func(g deviceAddress) bool { return network.Contains(g.Addr()) }) {
+		return c.refuse("choose another network first: "+problem.ToolCommand("pve", "migration", "set", "--network", "CIDR"),
+			"migrations use its address %s", a)
 	}
 	return nil
 }

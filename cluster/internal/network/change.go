@@ -128,7 +128,8 @@ func (s Change) checkKind(ps *problem.Problems, kind interfaces.Kind) {
 		ps.Add(problem.CodeBadOption, "", "leave them out, or use a bond, as bond0", "--mode and --hash are for bonds, and %s is none", s.Name)
 	}
 	if kind != interfaces.Bridge && (s.STP != "" || s.VLANs) {
-		ps.Add(problem.CodeBadOption, "", "leave them out, or use a bridge, as vmbr0", "--stp and --vlan-aware are for bridges, and %s is none", s.Name)
+		ps.Add(problem.CodeBadOption, "", "leave them out, or use a bridge, as vmbr0",
+			"--stp and --vlan-aware are for bridges, and %s is none", s.Name)
 	}
 	if kind != interfaces.Bridge && kind != interfaces.Bond && len(s.Ports) > 0 {
 		ps.Add(problem.CodeBadOption, "", "leave it out, or use a bridge, as vmbr0", "--port is for bridges and bonds, and %s is none", s.Name)
@@ -241,7 +242,8 @@ type task struct {
 // chooseNetworks returns the nodes whose networks a command may change, as yet without a change.
 func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host) []*nodeChange {
 	planner.CheckReadyIgnoringAddresses(v, ps, false)
-	*ps = slices.DeleteFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeOwed && p.Severity == problem.Warning }) // corosync.conf stays as it is
+	// corosync.conf stays as it is
+	*ps = slices.DeleteFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeOwed && p.Severity == problem.Warning })
 	spec := planner.ServiceSpec{Nodes: t.nodes, All: len(t.nodes) == 0}
 	var chosen []*nodeChange
 	for _, n := range planner.ChooseNodes(spec, ps, v, t.command) {
@@ -249,7 +251,8 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 		case n.Facts != nil && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.CountsMember(n.Conf.ID): // else CheckReadyIgnoringAddresses has refused
-			ps.Add(problem.CodeUnreachable, n.Name, "bring it back first, or name the other nodes with --node", "it is offline, and its network would not change")
+			ps.Add(problem.CodeUnreachable, n.Name, "bring it back first, or name the other nodes with --node",
+				"it is offline, and its network would not change")
 		}
 	}
 	return chosen

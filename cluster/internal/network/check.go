@@ -34,7 +34,8 @@ func Check(v *view.View, all []Host) []Finding {
 		}
 		found = append(found, n.findSharedAddresses(owners)...)
 		if n.Pending != nil {
-			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning, "use them: "+problem.ToolCommand("net", "apply")+"; or revert them in the GUI, since the next boot activates them",
+			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning,
+				"use them: "+problem.ToolCommand("net", "apply")+"; or revert them in the GUI, since the next boot activates them",
 				"changes wait in %s", PendingPath))
 		}
 		if n.File == nil {
@@ -48,7 +49,11 @@ func Check(v *view.View, all []Host) []Finding {
 		}
 	}
 	for _, p := range findBadUse(v, all) {
-		found = append(found, Finding{interfaces.Finding{Code: interfaces.Code(p.Code), Severity: interfaces.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy}, p.Node})
+		found = append(found, Finding{
+			interfaces.Finding{
+				Code: interfaces.Code(p.Code), Severity: interfaces.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy,
+			}, p.Node,
+		})
 	}
 	return found
 }
@@ -128,7 +133,8 @@ func (n *Host) findSharedAddresses(owners map[netip.Addr]string) []Finding {
 	var found []Finding
 	for d, p := range n.outerAddresses() {
 		if other := owners[p.Addr()]; other != "" && other != n.Node {
-			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address", "%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
+			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address",
+				"%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
 		}
 		owners[p.Addr()] = n.Node
 	}
@@ -158,7 +164,8 @@ func (n *Host) compareInterface(i interfaces.Interface) []Finding {
 	for _, p := range globalAddresses(&i) {
 		isIt := func(has netip.Prefix) bool { return has == p || has.Addr() == p.Addr() && i.Value("pointopoint") != "" }
 		if isInUse && (device == nil || !slices.ContainsFunc(device.Addresses, isIt)) {
-			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning, "see what ifreload -a prints there", "%s does not have the address %s that the file gives it", i.Name, p))
+			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning, "see what ifreload -a prints there",
+				"%s does not have the address %s that the file gives it", i.Name, p))
 		}
 	}
 	return found

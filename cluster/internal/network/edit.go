@@ -162,7 +162,9 @@ func (c *nodeChange) portEdits(s Change, file *interfaces.Reading) ([]interfaces
 	if bridge == nil || bridge.Kind != interfaces.Bridge {
 		return nil, fmt.Errorf("there is no bridge %s in %s", s.Under, InterfacesPath)
 	}
-	return append(edits, interfaces.Edit{Name: s.Under, Family: familyOf(bridge), Set: []interfaces.Option{{Name: "bridge-ports", Value: s.Name}}}), nil
+	return append(edits, interfaces.Edit{
+		Name: s.Under, Family: familyOf(bridge), Set: []interfaces.Option{{Name: "bridge-ports", Value: s.Name}},
+	}), nil
 }
 
 // setsRoute matches a command that needs the address of its interface.
@@ -182,7 +184,8 @@ func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) err
 		return c.refuseEdit("%s is in the VRF %s", name, taken.Value("vrf"))
 	case regexp.MustCompile(`( -[io] |/conf/)` + regexp.QuoteMeta(c.deviceName(name)) + `[\s/]`).Match(c.file.Bytes()):
 		return c.refuseEdit("commands for NAT or routing name %s, and would not work without its address", name)
-	case taken.Value("pointopoint") != "" || slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
+	case taken.Value("pointopoint") != "" ||
+		slices.ContainsFunc(taken.Options, func(o interfaces.Option) bool { return setsRoute.MatchString(o.Value) }):
 		return c.refuseEdit("%s sets routes, which would not work without its address", name)
 	}
 	return nil
@@ -291,8 +294,11 @@ func gatewayEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
 		if i.Value("vrf") != vrf || i.Value("metric") != metric && (metric != "" || s.Take != "") {
 			continue
 		}
-		if i.Name != s.Name && i.Name != s.Take && slices.ContainsFunc(i.Gateways, func(g netip.Addr) bool { return g.BitLen() == s.Gateway.BitLen() }) {
-			edits = append(edits, interfaces.Edit{Name: i.Name, Family: addressEdit(s, netip.Prefix{}).Family, Set: []interfaces.Option{{Name: "gateway"}}})
+		if i.Name != s.Name && i.Name != s.Take &&
+			slices.ContainsFunc(i.Gateways, func(g netip.Addr) bool { return g.BitLen() == s.Gateway.BitLen() }) {
+			edits = append(edits, interfaces.Edit{
+				Name: i.Name, Family: addressEdit(s, netip.Prefix{}).Family, Set: []interfaces.Option{{Name: "gateway"}},
+			})
 		}
 	}
 	return edits
@@ -394,7 +400,9 @@ func forwardingEdits(s Change, routed string, address netip.Prefix, hasFirewall 
 	forward := interfaces.Option{Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/ip_forward"}
 	var edits []interfaces.Edit
 	if s.Routed != "" {
-		edits = append(edits, interfaces.Edit{Name: routed, Add: []interfaces.Option{forward, {Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/conf/" + s.Routed + "/proxy_arp"}}})
+		edits = append(edits, interfaces.Edit{
+			Name: routed, Add: []interfaces.Option{forward, {Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/conf/" + s.Routed + "/proxy_arp"}},
+		})
 	}
 	if s.NAT != "" {
 		rule := fmt.Sprintf("POSTROUTING -s %s -o %s -j MASQUERADE", address.Masked(), s.NAT)
@@ -406,7 +414,9 @@ func forwardingEdits(s Change, routed string, address netip.Prefix, hasFirewall 
 		// Linux skips NAT for a connection that the firewall has seen, unless that was in another
 		// zone. This rule serves all bridges, so no post-down removes it.
 		const rule = "PREROUTING -i fwbr+ -j CT --zone 1"
-		edits = append(edits, interfaces.Edit{Name: s.Name, Add: []interfaces.Option{{Name: "post-up", Value: "iptables -t raw -C " + rule + " || iptables -t raw -I " + rule}}})
+		edits = append(edits, interfaces.Edit{
+			Name: s.Name, Add: []interfaces.Option{{Name: "post-up", Value: "iptables -t raw -C " + rule + " || iptables -t raw -I " + rule}},
+		})
 	}
 	return edits
 }
@@ -429,7 +439,8 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 		old := c.file.Read(c.Programs[0]).Interface(s.Name)
 		isInner := kind == interfaces.Bridge && len(s.Ports) == 0 && (old == nil || len(old.Ports) == 0)
 		if !isInner && len(s.Nodes) != 1 {
-			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s", s.Network, s.Network.Masked())
+			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s",
+				s.Network, s.Network.Masked())
 		}
 		return s.Network, nil
 	}
@@ -445,7 +456,8 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 func hostIn(network netip.Prefix, other string) (netip.Prefix, error) {
 	from, err := netip.ParseAddr(other)
 	if err != nil || from.BitLen() != network.Addr().BitLen() {
-		return netip.Prefix{}, fmt.Errorf("its address on link 0 is %q, which says nothing about one in %s: give --address for each node", other, network)
+		return netip.Prefix{}, fmt.Errorf("its address on link 0 is %q, which says nothing about one in %s: give --address for each node",
+			other, network)
 	}
 	bytes, host := network.Addr().AsSlice(), from.AsSlice()
 	last := slices.Clone(bytes) // the broadcast address

@@ -176,7 +176,8 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 	if c.movesTo.IsValid() {
-		ps.Warn(problem.CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config", "SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
+		ps.Warn(problem.CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config",
+			"SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
 	}
 	for _, bond := range c.file.Read(c.Programs[0]).Interfaces() {
 		mode := interfaces.BondMode(bond.Value("bond-mode"))

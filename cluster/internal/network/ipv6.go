@@ -109,7 +109,8 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	case now.IsMissing, !off && !now.IsOff && !now.HasFile:
 		return now.File, nil
 	case text == now.File && now.IsOff != off:
-		return "", c.refuse("find what sets disable_ipv6 there, and then run on it: sysctl -p "+IPv6Path, "%s says so already, but something has changed the setting since", IPv6Path)
+		return "", c.refuse("find what sets disable_ipv6 there, and then run on it: sysctl -p "+IPv6Path,
+			"%s says so already, but something has changed the setting since", IPv6Path)
 	case off && text != now.File:
 		return text, c.checkIPv6Unused()
 	}
@@ -144,7 +145,8 @@ func (c *nodeChange) checkIPv6Unused() error {
 		}
 	}
 	if len(c.IPv6.Peers) > 0 {
-		return c.refuse("move them to IPv4 first; ss -6 -tp shows them there", "it has connections over IPv6, with %s", phrase.ShortList(c.IPv6.Peers))
+		return c.refuse("move them to IPv4 first; ss -6 -tp shows them there",
+			"it has connections over IPv6, with %s", phrase.ShortList(c.IPv6.Peers))
 	}
 	return nil
 }

@@ -131,7 +131,8 @@ func (c *nodeChange) checkRunsAsWritten() error {
 			continue
 		}
 		if difference := c.findDrift(i); difference != "" {
-			return c.refuse("make the file say what runs, since a node returns to that file", "%s is not as %s says: %s", i.Name, InterfacesPath, difference)
+			return c.refuse("make the file say what runs, since a node returns to that file",
+				"%s is not as %s says: %s", i.Name, InterfacesPath, difference)
 		}
 	}
 	return nil
@@ -191,7 +192,8 @@ func (c *nodeChange) checkGuestVLANs() error {
 	for _, i := range slices.Concat(was.Interfaces(), is.Interfaces()) { // a return reloads the old file
 		old := was.Interface(i.Name)
 		if old != nil && old.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
-			return c.refuse("add this line to the bridge: bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)", "a reload would take the guests on %s out of their VLANs", i.Name)
+			return c.refuse("add this line to the bridge: bridge-ports-condone-regex ^(tap|veth|vnet|fwpr)",
+				"a reload would take the guests on %s out of their VLANs", i.Name)
 		}
 	}
 	return nil
@@ -207,7 +209,8 @@ func (c *nodeChange) checkOtherAddresses() error {
 		}
 		for _, a := range c.lostAddresses(d) {
 			if a.Is4() && !givesAddress(was, a) {
-				return c.refuse("move it to another node first, or remove it", "%s would lose %s, which is not in the file; it may belong to a service", name, a)
+				return c.refuse("move it to another node first, or remove it",
+					"%s would lose %s, which is not in the file; it may belong to a service", name, a)
 			}
 		}
 	}

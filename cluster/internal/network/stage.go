@@ -35,8 +35,10 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 		nodes, guards = append(nodes, c.Node), append(guards, c.guardPending(node.Absent))
 	}
 	return []node.Step{{
-		ID: "unstage", Class: node.ClassPrepare, What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
-		Do: node.ActOn(nodes, append(guards, node.Op{Kind: node.OpUnstage, Path: InterfacesPath})...), Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
+		ID: "unstage", Class: node.ClassPrepare,
+		What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
+		Do:   node.ActOn(nodes, append(guards, node.Op{Kind: node.OpUnstage, Path: InterfacesPath})...),
+		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
 	}}
 }
 

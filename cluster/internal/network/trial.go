@@ -92,7 +92,8 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		}
 		if !left.Quorate {
 			isAllAtRisk = true
-			ps.Warn(problem.CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first", "corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
+			ps.Warn(problem.CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first",
+				"corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
 		}
 	}
 	if isAllAtRisk {
@@ -128,14 +129,18 @@ func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Durat
 		try, keep, back = append(try, t.try), append(keep, t.keep), append(back, t.back)
 	}
 	members := v.RunningMembers(nil)
-	want := &node.Want{Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: confirm - leastConfirm/2}
+	want := &node.Want{
+		Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: confirm - leastConfirm/2,
+	}
 	return node.Step{
 			ID: fmt.Sprintf("try-%d", number), Class: node.ClassSwitch,
-			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s", problem.NamesOrCount(nodes), confirm),
-			Do:   node.Act{Nodes: nodes, Ops: try, Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
+			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s",
+				problem.NamesOrCount(nodes), confirm),
+			Do: node.Act{Nodes: nodes, Ops: try, Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
 		}, node.Step{
-			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch, What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
-			Do: node.Act{Nodes: nodes, Ops: keep},
+			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch,
+			What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
+			Do:   node.Act{Nodes: nodes, Ops: keep},
 		}
 }
 

@@ -83,7 +83,8 @@ func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, 
 		a.roll.joining = facts
 		for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
 			if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
-				p.Notes.Warn(problem.CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down", "link %d does not connect all members now, and is not waited for", link)
+				p.Notes.Warn(problem.CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down",
+					"link %d does not connect all members now, and is not waited for", link)
 			}
 		}
 		return a.roll, a.planAll(nodes)
@@ -99,7 +100,8 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *compani
 	facts := join.Facts
 	for i, f := range facts {
 		checkNewNode(ps, f, s.Nodes[i].Name)
-		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true) // a key on the machine belongs to another cluster, even if this cluster has none
+		// a key on the machine belongs to another cluster, even if this cluster has none
+		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 	join.CheckJoin(ps)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
@@ -135,10 +137,14 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 		ps.Add(problem.CodeExists, f.Node, "give this machine a name of its own: hostnamectl set-hostname NAME",
 			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
-		ps.Add(problem.CodeExists, f.Node, problem.ToolCommand("status")+" shows it; --if-missing accepts a node that is there as asked; to join another machine to this one's cluster, run on that machine: "+problem.ToolCommand("join", f.Node),
+		ps.Add(problem.CodeExists, f.Node,
+			problem.ToolCommand("status")+
+				" shows it; --if-missing accepts a node that is there as asked; to join another machine to this one's cluster, run on that machine: "+
+				problem.ToolCommand("join", f.Node),
 			"it is a member of cluster %s already, with node id %d", name, n.ID)
 	default:
-		ps.Add(problem.CodeExists, f.Node, "if its files are out of date: "+problem.ToolCommand("conf", "sync")+"; then: "+problem.ToolCommand("start", f.Node),
+		ps.Add(problem.CodeExists, f.Node,
+			"if its files are out of date: "+problem.ToolCommand("conf", "sync")+"; then: "+problem.ToolCommand("start", f.Node),
 			"it is already in cluster %s, with node id %d, and corosync does not run there", name, n.ID)
 	}
 }
@@ -162,8 +168,11 @@ func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Fa
 	for i, n := range s.Nodes {
 		if entry := returning[i]; entry != nil {
 			checkSameEntry(n, ps, *entry)
-			nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: s.returningAddrs(ps, n, entry, facts[i], all, networks)}
-			ps.Warn(problem.CodeReinstalled, n.Name, "", "it was installed anew, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
+			nodes[i] = corosyncconf.Node{
+				Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: s.returningAddrs(ps, n, entry, facts[i], all, networks),
+			}
+			ps.Warn(problem.CodeReinstalled, n.Name, "",
+				"it was installed anew, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
 			continue
 		}
 		id := n.ID
@@ -193,7 +202,9 @@ func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Fa
 // PickAddresses picks the addresses of a node, as the request says. If the
 // request names no links, the node gets its address in the members' network on
 // each of links.
-func (s AddSpec) pickAddresses(ps *problem.Problems, n machine.NodeSpec, f *node.Facts, all []*node.Facts, links []int, networks map[int]machine.LinkNetwork) map[int]string {
+func (s AddSpec) pickAddresses(
+	ps *problem.Problems, n machine.NodeSpec, f *node.Facts, all []*node.Facts, links []int, networks map[int]machine.LinkNetwork,
+) map[int]string {
 	if len(n.Links)+len(s.Links) > 0 {
 		return machine.PickAddresses(n, ps, s.Links, f, all)
 	}
@@ -311,9 +322,11 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 		var ps problem.Problems
 		remedy := "give it fewer votes"
 		if len(away) > 0 {
-			remedy = fmt.Sprintf("bring %s back first, or, if dead: %s", problem.AndList(away), problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...))
+			remedy = fmt.Sprintf("bring %s back first, or, if dead: %s",
+				problem.AndList(away), problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...))
 		}
-		ps.Add(problem.CodeQuorum, nodes[0].Name, remedy, "the votes that are present do not carry %s more: the cluster would lose quorum for a moment",
+		ps.Add(problem.CodeQuorum, nodes[0].Name, remedy,
+			"the votes that are present do not carry %s more: the cluster would lose quorum for a moment",
 			problem.CountOf(nodes[0].Votes, "vote"))
 		return 0, ps
 	}
@@ -351,11 +364,13 @@ func (a *adding) testMeanwhile(next int) {
 		return
 	}
 	start, test := &a.plan.Steps[next-1], &a.plan.Steps[next]
-	if start.Class != node.ClassStart || start.Do.Want == nil || test.Do.Want != nil { // the step before may be that of pmxcfs, which needs the members
+	if start.Class != node.ClassStart || start.Do.Want == nil || test.Do.Want != nil {
+		// the step before may be that of pmxcfs, which needs the members
 		return
 	}
 	start.Do.Want, test.Do.Want = nil, start.Do.Want
-	test.What = fmt.Sprintf("see %s as %s, and %s", phrase.SingularOrPlural(len(start.Do.Nodes), "it", "them"), phrase.SingularOrPlural(len(start.Do.Nodes), "a member", "members"), test.What)
+	test.What = fmt.Sprintf("see %s as %s, and %s",
+		phrase.SingularOrPlural(len(start.Do.Nodes), "it", "them"), phrase.SingularOrPlural(len(start.Do.Nodes), "a member", "members"), test.What)
 	start.What = "start corosync on " + problem.AndList(start.Do.Nodes)
 }
 
@@ -466,8 +481,10 @@ func (a *adding) planStart(nodes []corosyncconf.Node) {
 		a.join.Added = append(a.join.Added, node.Member{Name: n.Name, ID: n.ID})
 	}
 	start := node.Step{
-		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names) + " and see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members"), Class: node.ClassStart,
-		Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync"), node.EnableUnit("corosync")}, Want: a.roll.wantAfter(a.roll.conf)}, // corosync looks for the others while systemd enables the unit
+		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names) + " and see " +
+			phrase.SingularOrPlural(len(names), "it as a member", "them as members"), Class: node.ClassStart,
+		// corosync looks for the others while systemd enables the unit
+		Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync"), node.EnableUnit("corosync")}, Want: a.roll.wantAfter(a.roll.conf)},
 		Undo: []node.Act{{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}},
 	}
 	start.Undo = a.join.StopFirst(start.Undo, names)
@@ -501,9 +518,11 @@ func (a *adding) unlistFirst(start *node.Step, gone *node.Want) {
 // planFiles returns the step that gives nodes the key and the configuration.
 func (a *adding) planFiles(nodes []corosyncconf.Node) node.Step {
 	conf := a.plan.ConfFile(a.roll.conf)
-	step := node.Step{ID: a.roll.stepID("prepare"), What: "give " + problem.AndList(view.LabelsOf(nodes)) + " the cluster's files and test them", Class: node.ClassPrepare,
-		Do:   node.Act{Nodes: view.LabelsOf(nodes)},
-		Undo: []node.Act{node.ActOn(view.LabelsOf(nodes), node.RestoreFile(node.KeyPath), node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
+	step := node.Step{ID: a.roll.stepID("prepare"),
+		What: "give " + problem.AndList(view.LabelsOf(nodes)) + " the cluster's files and test them", Class: node.ClassPrepare,
+		Do: node.Act{Nodes: view.LabelsOf(nodes)},
+		Undo: []node.Act{node.ActOn(view.LabelsOf(nodes), node.RestoreFile(node.KeyPath),
+			node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
 	}
 	step.Undo = a.join.StopFirst(step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
 	step.Undo = a.join.ThenRestart(step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), a.join.HasOldDatabase))
@@ -525,7 +544,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	}
 	if totem.KeyFile != node.KeyPath {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first", "totem.keyfile says that the key is %s", totem.KeyFile)
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
+			"totem.keyfile says that the key is %s", totem.KeyFile)
 		return nil, ps
 	}
 	var last error
@@ -540,7 +560,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	}
 	if last == nil {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(), "the cluster is encrypted, but no running member shows its %s", node.KeyPath)
+		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
+			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
 		return nil, ps
 	}
 	return nil, last

@@ -73,7 +73,8 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		warnOf(v, &ps, wanted.Config())
 		v.CheckSameKey(&ps, wanted.Config())
 		if was, is := v.Conf.Config().Totem.KeyFile, wanted.Config().Totem.KeyFile; was != is {
-			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload", "totem.keyfile: whether %s is the same on all nodes is not known", is)
+			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
+				"totem.keyfile: whether %s is the same on all nodes is not known", is)
 		}
 		checkNoWorse(v, &ps, wanted)
 		checkAddresses(v, &ps, wanted.Config())
@@ -267,7 +268,8 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		checkDeviceChange(ps, c)
 		switch e := c.Effect; {
 		case c.Node:
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" or "+problem.ToolCommand("delnode"), "%s: nodes do not come and go by an edit", c.Words)
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" or "+problem.ToolCommand("delnode"),
+				"%s: nodes do not come and go by an edit", c.Words)
 		case c.Ignored && !s.Force && s.Edit != nil:
 			remedy := "leave it out, or add --force"
 			if c.Path == "totem.rrp_mode" {
@@ -282,9 +284,11 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 			ps.Warn(problem.CodeNeedsRestart, "", "", "%s: corosync does not change a link in place; it is removed and added again", text)
 		case stops:
 		case !s.Restart && e == corosyncconf.RollingRestart:
-			ps.Add(problem.CodeNeedsRestart, "", "--restart restarts one node after the other", "%s: a reload is not enough: corosync must be restarted on one node after the other", text)
+			ps.Add(problem.CodeNeedsRestart, "", "--restart restarts one node after the other",
+				"%s: a reload is not enough: corosync must be restarted on one node after the other", text)
 		case !s.Restart && e == corosyncconf.FullRestart:
-			ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all", "%s: a reload is not enough: all nodes must be stopped before any is started", text)
+			ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
+				"%s: a reload is not enough: all nodes must be stopped before any is started", text)
 		}
 	}
 	return effect
@@ -364,7 +368,8 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
 			ps = append(ps, p)
 			continue
 		case !view.IsActive(n):
-			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster", "corosync does not run there, and every node must take part")
+			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster",
+				"corosync does not run there, and every node must take part")
 		}
 		companion.CheckFencingAtStop(v, &ps, n)
 	}
@@ -389,7 +394,8 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
 		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
 	}
 	first, last := companion.AroundHA(v, names)
-	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(r.count)}) // changeConf waits for the quorum that a companion needs
+	// changeConf waits for the quorum that a companion needs
+	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(r.count)})
 	p.Steps = slices.Concat(p.Steps, first, before)
 	stop, start := view.UnitStep(r.stepID("stop"), node.OpStop, "corosync", names), view.UnitStep(r.stepID("start"), node.OpStart, "corosync", names)
 	stop.What += " (the cluster stands still)"
@@ -401,7 +407,8 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
 	swap.What = "put the new corosync.conf in place"
 	// A node that restarted meanwhile runs the new version. It is stopped, so that the
 	// others do not join it.
-	swap.Undo = []node.Act{node.ActOn(names, append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"), c.back.Put(), v.RememberIDs(c.old, r.top))...)}
+	swap.Undo = []node.Act{node.ActOn(names,
+		append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"), c.back.Put(), v.RememberIDs(c.old, r.top))...)}
 	start.Undo, swap.Undo = companion.StopBefore(v, start.Undo), companion.StopBefore(v, swap.Undo)
 	p.Steps = append(p.Steps, stop, swap, start)
 	p.Steps = slices.Concat(p.Steps, r.changeConf(c.is.Hash, c.was.Hash), after, last)

@@ -34,7 +34,8 @@ func (s CreateSpec) Names() []string {
 
 func warnOfMulticast(ps *problem.Problems, name string) {
 	ps.Warn(problem.CodeMulticastName, "", "make sure that no cluster in its networks has that name",
-		"with multicast the name %s stands for the address at which the nodes hear each other: another cluster of that name would be heard, too", name)
+		"with multicast the name %s stands for the address at which the nodes hear each other: another cluster of that name would be heard, too",
+		name)
 }
 
 // Create plans a new cluster. The facts are those of s.Nodes, in that
@@ -76,7 +77,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	}
 	j := companion.NewJoining(nil, facts)
 	p.Steps = append(p.Steps, j.BeforeJoin(&p.Notes)...)
-	stage := node.Step{ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}}}
+	stage := node.Step{
+		ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}},
+	}
 	if s.isEncrypted() {
 		stage.What = "install a new authkey, " + stage.What
 		stage.Do.Ops = []node.Op{p.KeyFile(key).Put()}
@@ -88,8 +91,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	p.Steps = append(p.Steps, stage,
 		node.Step{
 			ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch,
-			Do:   node.ActOn(names, file.Swap(""), view.NoteUsedIDs(conf, 0)),
-			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"), node.RestoreFile(node.ConfPath))}, // Proxmox VE starts corosync at boot if there is a configuration
+			Do: node.ActOn(names, file.Swap(""), view.NoteUsedIDs(conf, 0)),
+			// Proxmox VE starts corosync at boot if there is a configuration
+			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"), node.RestoreFile(node.ConfPath))},
 		})
 	boot := node.Step{
 		ID: "enable", What: "start corosync at boot", Class: node.ClassPrepare,
@@ -102,7 +106,11 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	if !s.NoStart {
 		start := node.Step{
 			ID: "start", What: "start corosync and wait until the nodes form one cluster", Class: node.ClassStart,
-			Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &node.Want{Members: members, Exactly: true, Quorate: true, Links: view.MonitoredLinks(conf.Config()), Deadline: view.FormTime(len(nodes))}},
+			Do: node.Act{
+				Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &node.Want{
+					Members: members, Exactly: true, Quorate: true, Links: view.MonitoredLinks(conf.Config()), Deadline: view.FormTime(len(nodes)),
+				},
+			},
 			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"))},
 		}
 		if !s.NoEnable { // the nodes look for each other while systemd enables the unit
@@ -200,7 +208,8 @@ func (s CreateSpec) isEncrypted() bool { return s.CryptoCipher+s.CryptoHash != "
 // checkFree checks that a node is in no cluster yet.
 func (s CreateSpec) checkFree(ps *problem.Problems, f *node.Facts) {
 	if own, live := ClusterOf(f); own != "" && own == s.Name && (live > 0 || !s.Force) {
-		ps.Add(problem.CodeExists, f.Node, "choose another name; --if-missing accepts a cluster that is as asked; --force sets the files of one that does not run aside",
+		ps.Add(problem.CodeExists, f.Node,
+			"choose another name; --if-missing accepts a cluster that is as asked; --force sets the files of one that does not run aside",
 			"cluster %s exists already: %s", own, node.ConfPath)
 		return
 	}
@@ -237,7 +246,8 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 	case force:
 		ps.Warn(problem.CodeOtherCluster, f.Node, "", "the configuration of cluster %s is set aside as %s.bak", own, node.ConfPath)
 	case own == ours:
-		ps.Add(problem.CodeOtherCluster, f.Node, "--force sets its old files aside", "it has a %s of cluster %s already, whose list it is not on", node.ConfPath, own)
+		ps.Add(problem.CodeOtherCluster, f.Node, "--force sets its old files aside",
+			"it has a %s of cluster %s already, whose list it is not on", node.ConfPath, own)
 	default:
 		ps.Add(problem.CodeOtherCluster, f.Node, "remove it from that cluster first; --force sets its old files aside",
 			"%s is that of another cluster, %s", node.ConfPath, own)
@@ -419,7 +429,8 @@ func (s CreateSpec) Check() problem.Problems {
 		ps.Add(problem.CodeBadOption, "", "corosync takes 30 ms and more; 3000 is its default", "--token %d: too short", s.Token)
 	}
 	if s.TwoNode == "yes" && len(s.Nodes) != 2 {
-		ps.Add(problem.CodeBadOption, "", "leave it to --two-node auto", "--two-node yes: the cluster has %s, not 2", problem.CountOf(len(s.Nodes), "node"))
+		ps.Add(problem.CodeBadOption, "", "leave it to --two-node auto",
+			"--two-node yes: the cluster has %s, not 2", problem.CountOf(len(s.Nodes), "node"))
 	}
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		prio := s.Priorities[link]

@@ -120,7 +120,8 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	if len(left) < len(s.Nodes) {
-		ps.Add(problem.CodeBadOption, "", "name them in two commands", "%s %s left already, and not all of the others", problem.AndList(left), phrase.SingularOrPlural(len(left), "has", "have"))
+		ps.Add(problem.CodeBadOption, "", "name them in two commands",
+			"%s %s left already, and not all of the others", problem.AndList(left), phrase.SingularOrPlural(len(left), "has", "have"))
 	}
 	remains := companion.FindPVELeftovers(v, left)
 	remains.WarnOfRemains(&ps, true)
@@ -165,7 +166,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 			}
 			*ps = append(*ps, p)
 		case n.Facts == nil && isMember:
-			ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first", "it cannot be reached, but the other nodes count it as a member: it is not dead")
+			ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
+				"it cannot be reached, but the other nodes count it as a member: it is not dead")
 		case n.Facts != nil && s.Offline:
 			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
 		case n.Facts != nil:
@@ -210,7 +212,8 @@ func checkSettledWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leavi
 		case p.Code == problem.CodeNotQuorate && len(parts) > 0:
 			p.SetRemedy(p.Advice() + "; --force continues without quorum")
 		case p.Code == problem.CodePartition && !slices.ContainsFunc(parts[1:], func(p *view.Partition) bool { return !leave(p) }):
-			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " + problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...))
+			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " +
+				problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...))
 		}
 		*ps = append(*ps, p)
 	}
@@ -513,8 +516,11 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 	}
 	step := node.Step{
 		ID: d.roll.stepID("stop"), What: "stop corosync on " + problem.AndList(names), Class: node.ClassStop,
-		Do:   node.Act{Nodes: names, Ops: append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisable("corosync")), Want: gone, Leave: voting},
-		Undo: []node.Act{{Nodes: names, Ops: append([]node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")}, companion.OnUnits(d.v, node.ReviveUnit)...), Want: &back}},
+		Do: node.Act{Nodes: names, Ops: append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisable("corosync")), Want: gone, Leave: voting},
+		Undo: []node.Act{{
+			Nodes: names, Ops: append([]node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
+				companion.OnUnits(d.v, node.ReviveUnit)...), Want: &back,
+		}},
 	}
 	companion.CheckBeforeStop(d.v, &step)
 	d.plan.Steps = append(d.plan.Steps, step)
@@ -558,7 +564,8 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 		remedy = "move votes to other nodes first"
 	}
 	if len(away) > 0 {
-		remedy = "bring " + problem.AndList(away) + " back first, or, if dead: " + problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
+		remedy = "bring " + problem.AndList(away) + " back first, or, if dead: " +
+			problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
 	}
 	var ps problem.Problems
 	ps.Add(problem.CodeQuorum, "", remedy+"; --force does it all the same, and the rest may be without quorum until more nodes are there",

@@ -96,7 +96,8 @@ func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[st
 	d := v.Conf.Config().Quorum.Device
 	for _, is := range [][3]string{{"address", d.Host, s.Address}, {"algorithm", d.Algorithm, s.Algorithm}} {
 		if is[1] != is[2] {
-			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"), "the %s of its quorum device is %s, not %s", is[0], is[1], is[2])
+			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
+				"the %s of its quorum device is %s, not %s", is[0], is[1], is[2])
 		}
 	}
 	var lack, off []string
@@ -131,7 +132,8 @@ func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[st
 	}
 	if len(off) > 0 {
 		start := view.UnitStep("qdevice", node.OpStart, companion.QdeviceUnit, off)
-		start.Do.Ops = []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)} // it reads its certificate when it starts
+		// it reads its certificate when it starts
+		start.Do.Ops = []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
 		start.Do.Ops = append(start.Do.Ops, enableDevice(v, off)...)
 		start.Do.Want = companion.WantDevice(v.AsMembers(off), false)
 		p.Steps = append(p.Steps, start)
@@ -250,28 +252,36 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	conf := v.Conf.Config()
 	if d := conf.Quorum.Device; d != nil {
-		ps.Add(problem.CodeExists, "", "to replace it, first: "+problem.ToolCommand("qdevice", "remove"), "the cluster has a quorum device already, at %s", cmp.Or(d.Host, "no host"))
+		ps.Add(problem.CodeExists, "", "to replace it, first: "+problem.ToolCommand("qdevice", "remove"),
+			"the cluster has a quorum device already, at %s", cmp.Or(d.Host, "no host"))
 		return
 	}
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
-		ps.Add(problem.CodeConfigInvalid, "", "give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"), "the cluster has no name, by which corosync-qnetd could know it")
+		ps.Add(problem.CodeConfigInvalid, "", "give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
+			"the cluster has no name, by which corosync-qnetd could know it")
 	case strings.ContainsAny(name, `,+="/`):
-		ps.Add(problem.CodeConfigInvalid, "", "give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"), "the name %q cannot be in a certificate", name)
+		ps.Add(problem.CodeConfigInvalid, "", "give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
+			"the name %q cannot be in a certificate", name)
 	}
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Label(), problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"), "it has %s: with a quorum device each node must have one", problem.CountOf(n.Votes, "vote"))
+			ps.Add(problem.CodeDevice, n.Label(), problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"),
+				"it has %s: with a quorum device each node must have one", problem.CountOf(n.Votes, "vote"))
 		}
 	}
 	if len(conf.Nodes) < 2 {
-		ps.Add(problem.CodeDevice, "", "add a node first: "+problem.ToolCommand("add", "NODE"), "a cluster of one node gains nothing by a quorum device: it would need both")
+		ps.Add(problem.CodeDevice, "", "add a node first: "+problem.ToolCommand("add", "NODE"),
+			"a cluster of one node gains nothing by a quorum device: it would need both")
 	}
-	for _, flag := range []struct{ name, key string }{{"LastManStanding", "last_man_standing"}, {"AutoTieBreaker", "auto_tie_breaker"}, {"AllowDownscale", "allow_downscale"}} {
+	for _, flag := range []struct{ name, key string }{
+		{"LastManStanding", "last_man_standing"}, {"AutoTieBreaker", "auto_tie_breaker"}, {"AllowDownscale", "allow_downscale"},
+	} {
 		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
 			return view.IsActive(&n) && slices.Contains(n.Facts.Runtime.Quorum.Flags, flag.name)
 		}) {
-			ps.Add(problem.CodeDevice, "", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart"), "corosync runs with %s, which excludes a quorum device until it is restarted without", flag.key)
+			ps.Add(problem.CodeDevice, "", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart"),
+				"corosync runs with %s, which excludes a quorum device until it is restarted without", flag.key)
 		}
 	}
 	if s.Algorithm == "ffsplit" && len(conf.Nodes)%2 == 1 {
@@ -297,13 +307,15 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 		ps.Add(problem.CodeNotRoot, host, "log in as root (-l root), or give --sudo", "the login is not root")
 	}
 	if !q.Installed {
-		ps.Add(problem.CodeNotInstalled, host, "install it: "+machine.InstallHint(q.Facts.OS, "corosync-qnetd"), "corosync-qnetd is not installed there")
+		ps.Add(problem.CodeNotInstalled, host, "install it: "+machine.InstallHint(q.Facts.OS, "corosync-qnetd"),
+			"corosync-qnetd is not installed there")
 		return
 	}
 	s.checkQnetdStart(ps, q)
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
-		ps.Add(problem.CodeDevice, host, "set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off", "corosync-qnetd runs there without TLS")
+		ps.Add(problem.CodeDevice, host, "set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off",
+			"corosync-qnetd runs there without TLS")
 	case q.TLS == "Required" && s.TLS == "off":
 		ps.Add(problem.CodeDevice, host, "leave out --tls off", "corosync-qnetd accepts only connections with TLS there")
 	}
@@ -345,7 +357,8 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 	}
 	if len(strangers) > 0 {
 		slices.Sort(strangers)
-		ps.Add(problem.CodeNameTaken, s.Host.Name, "rename one of them: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")+"; or use another host",
+		ps.Add(problem.CodeNameTaken, s.Host.Name,
+			"rename one of them: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart")+"; or use another host",
 			"it already serves a cluster %s, with nodes at %s", name, problem.AndList(strangers))
 	}
 }
@@ -364,11 +377,13 @@ func (s DeviceSpec) checkMembers(ps *problem.Problems, v *view.View, arbiter *no
 			continue
 		}
 		if !m.Reached && arbiter.Active {
-			ps.Add(problem.CodeDevice, n.Name, fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR", node.QnetdPort, s.Host.Name),
+			ps.Add(problem.CodeDevice, n.Name,
+				fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR", node.QnetdPort, s.Host.Name),
 				"it does not reach corosync-qnetd at %s, port %d", s.Address, node.QnetdPort)
 		}
 		if n.Facts.Units["sbd"].Running() && m.Watchdog > 0 && m.Watchdog < 30 {
-			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's stonith-watchdog-timeout to 70", "sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s", m.Watchdog)
+			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's stonith-watchdog-timeout to 70",
+				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s", m.Watchdog)
 		}
 	}
 }
@@ -378,6 +393,7 @@ func (r *rollout) noteDeviceUse() {
 	conf := r.conf.Config()
 	with, without := view.CountSurvivable(r.votesAfter(conf, r.members)), view.CountSurvivable(view.VotesAfter(conf, r.members))
 	if without == 0 {
-		r.plan.Notes.Warn(problem.CodeDevice, "", "", "with the quorum device %s may fail; while its host is down, none may", problem.CountOf(with, "node"))
+		r.plan.Notes.Warn(problem.CodeDevice, "", "",
+			"with the quorum device %s may fail; while its host is down, none may", problem.CountOf(with, "node"))
 	}
 }

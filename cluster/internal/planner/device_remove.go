@@ -22,7 +22,8 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, hostGone)
 	for i := range ps {
 		if ps[i].Code == problem.CodeNotQuorate {
-			ps[i].SetRemedy(ps[i].Advice() + "; if the host of the quorum device is dead for good: " + problem.ToolCommand("qdevice", "remove", "--host-gone"))
+			ps[i].SetRemedy(ps[i].Advice() + "; if the host of the quorum device is dead for good: " +
+				problem.ToolCommand("qdevice", "remove", "--host-gone"))
 		}
 	}
 	if err := ps.Err(); err != nil {
@@ -35,7 +36,9 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	}
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
-			ps.Warn(problem.CodeDevice, n.Name, "", "if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone", v.Conf.Config().Quorum.Device.Host)
+			ps.Warn(problem.CodeDevice, n.Name, "",
+				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone",
+				v.Conf.Config().Quorum.Device.Host)
 		}
 	}
 	return planTwice(func(rollouts int) (*rollout, error) {
@@ -63,7 +66,9 @@ func (r *rollout) planNoDevice() error {
 	off := node.ActOn(r.nodes, node.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), node.MoveAside(node.CertificatePath))
 	swap := r.lastStep("swap")
 	if at := findReload(swap.Undo); at >= 0 { // members that were apart may expect the votes of offline nodes again
-		swap.Undo = slices.Insert(swap.Undo, at, node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.TryExpectVotes(present)}})
+		swap.Undo = slices.Insert(swap.Undo, at, node.Act{
+			Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.TryExpectVotes(present)},
+		})
 	}
 	swap.Undo = append(swap.Undo, off)
 	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {
@@ -71,7 +76,8 @@ func (r *rollout) planNoDevice() error {
 		want.Quorate = true
 		p.Steps = append(p.Steps, node.Step{
 			ID: "expect", What: "let " + problem.AndList(node.MemberNames(r.members)) + " have quorum without the others", Class: node.ClassReload,
-			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.ExpectVotes(conf.ExpectedVotes())}, Want: want}, // this ends wait_for_all
+			// this ends wait_for_all
+			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.ExpectVotes(conf.ExpectedVotes())}, Want: want},
 		})
 	}
 	p.Steps[len(p.Steps)-1].Stands = removed
@@ -128,7 +134,8 @@ func (r *rollout) planExpected(votes int) {
 	want.Version, want.Expected = 0, votes
 	names := node.MemberNames(r.members)
 	r.plan.Steps = append(r.plan.Steps, node.Step{
-		ID: fmt.Sprintf("expect-%d", r.count), What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
+		ID:   fmt.Sprintf("expect-%d", r.count),
+		What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
 		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want},
 	})
 }

@@ -14,8 +14,11 @@ import (
 // checkDeviceChange refuses to edit what makes a quorum device another one. That takes other
 // certificates, votes that change in steps, or daemons that start or stop.
 func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
-	if slices.Contains([]string{"quorum.device", "quorum.device.model", "quorum.device.votes", "quorum.device.net.host", "quorum.device.net.algorithm"}, c.Path) {
-		ps.Add(problem.CodeDevice, "", problem.ToolCommand("qdevice", "remove")+", and "+problem.ToolCommand("qdevice", "add", "HOST"), "%s: a quorum device does not come, go or move by an edit", c.Words)
+	if slices.Contains([]string{
+		"quorum.device", "quorum.device.model", "quorum.device.votes", "quorum.device.net.host", "quorum.device.net.algorithm",
+	}, c.Path) {
+		ps.Add(problem.CodeDevice, "", problem.ToolCommand("qdevice", "remove")+", and "+problem.ToolCommand("qdevice", "add", "HOST"),
+			"%s: a quorum device does not come, go or move by an edit", c.Words)
 	}
 }
 
@@ -28,16 +31,26 @@ func (r *rollout) planDeviceRestart(changes []corosyncconf.Change) error {
 	}
 	if now := view.VotesAfter(r.conf.Config(), r.members).Tally(); r.quorate && !now.Quorate {
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first", "to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
+		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
+			"to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
 			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
 		return ps
 	}
 	swap, all := r.lastStep("swap"), node.MemberNames(r.members)
-	swap.Undo = append(swap.Undo, node.Act{Nodes: all, Ops: []node.Op{node.StopUnit(companion.QdeviceUnit), node.ReviveUnit(companion.QdeviceUnit)}, Soft: true})
+	swap.Undo = append(swap.Undo, node.Act{
+		Nodes: all, Ops: []node.Op{node.StopUnit(companion.QdeviceUnit), node.ReviveUnit(companion.QdeviceUnit)}, Soft: true,
+	})
 	again := []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
 	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
-		r.plan.Steps = append(r.plan.Steps, node.Step{ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop, Do: node.ActOn(all, node.StopUnit(companion.QdeviceUnit))},
-			node.Step{ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart, Do: node.Act{Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device)}})
+		r.plan.Steps = append(r.plan.Steps, node.Step{
+			ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop,
+			Do: node.ActOn(all, node.StopUnit(companion.QdeviceUnit)),
+		},
+			node.Step{
+				ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart, Do: node.Act{
+					Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device),
+				},
+			})
 		return nil
 	}
 	for i, m := range r.members {

@@ -42,13 +42,16 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	rules := view.VotingRules(conf)
 	switch least := votesOfMembers(conf, members) + rules.Device; {
 	case rules.Device > 0 && votes < least:
-		ps.Add(problem.CodeDevice, "", "bring nodes back; if the host of the device is dead for good: "+problem.ToolCommand("qdevice", "remove", "--host-gone"),
+		ps.Add(problem.CodeDevice, "",
+			"bring nodes back; if the host of the device is dead for good: "+problem.ToolCommand("qdevice", "remove", "--host-gone"),
 			"expected votes %d: corosync always expects the votes of the quorum device too, so %d at least", votes, least)
 	case votes < q.Total:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d or more", q.Total), "expected votes %d: the partition of %s has %d votes, and corosync does not expect fewer than there are",
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d or more", q.Total),
+			"expected votes %d: the partition of %s has %d votes, and corosync does not expect fewer than there are",
 			votes, problem.AndList(names), q.Total)
 	case q.Quorate && votes > 2*q.Total-1:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d to %d", q.Total, 2*q.Total-1), "expected votes %d: the partition of %s has %d votes, and would lose its quorum",
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d to %d", q.Total, 2*q.Total-1),
+			"expected votes %d: the partition of %s has %d votes, and would lose its quorum",
 			votes, problem.AndList(names), q.Total)
 	}
 	if err := ps.Err(); err != nil {
@@ -63,7 +66,8 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	if q.Expected == votes {
 		return p, nil
 	}
-	p.Notes.Warn(problem.CodeExpected, "", "", "this lasts until the next reload or restart of corosync, which takes the number from corosync.conf again")
+	p.Notes.Warn(problem.CodeExpected, "", "",
+		"this lasts until the next reload or restart of corosync, which takes the number from corosync.conf again")
 	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
 		p.Notes.Warn(problem.CodeExpected, "", "make sure that "+problem.AndList(v.NodesWithout(members))+" cannot be running as a second cluster",
 			"votes of nodes that are offline are no longer waited for")
@@ -72,9 +76,10 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		return &node.Want{Members: members, Expected: expected, Quorate: quorate, Deadline: view.FormTime(len(members))}
 	}
 	p.Steps = []node.Step{{
-		ID: "expect", What: fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")), Class: node.ClassReload,
-		Do:   node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
-		Undo: []node.Act{{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
+		ID: "expect", What: fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")),
+		Class: node.ClassReload,
+		Do:    node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
+		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
 	}}
 	return p, nil
 }
@@ -94,7 +99,8 @@ func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partit
 		for _, n := range p.Seen {
 			if n.Asked {
 				if asked >= 0 && asked != i {
-					ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H", "the cluster is split into %d partitions", len(parts))
+					ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H",
+						"the cluster is split into %d partitions", len(parts))
 					return nil
 				}
 				asked = i

@@ -130,7 +130,8 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 	case 1:
 		return &all[found[0]], nil
 	case 0:
-		ps.Add(problem.CodeNoSuchVersion, "", problem.ToolCommand("conf", "history")+" lists those that there are", "no version %q of corosync.conf is kept on the nodes", label)
+		ps.Add(problem.CodeNoSuchVersion, "", problem.ToolCommand("conf", "history")+" lists those that there are",
+			"no version %q of corosync.conf is kept on the nodes", label)
 	default:
 		var labels []string
 		for _, i := range found {
@@ -161,12 +162,14 @@ func Restore(was *ConfVersion, restart bool, v *view.View) (*node.Plan, error) {
 	}
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" it first", "that version has the node %s, which the cluster does not have now", n)
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" it first",
+				"that version has the node %s, which the cluster does not have now", n)
 		}
 	}
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("delnode")+" it first", "that version does not have the node %s, which the cluster has now", n)
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("delnode")+" it first",
+				"that version does not have the node %s, which the cluster has now", n)
 		}
 	}
 	if err := ps.Err(); err != nil {

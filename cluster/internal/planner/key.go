@@ -164,7 +164,8 @@ func (d *deleting) lockOutByKey(key []byte) error {
 	away := view.NamesOf(d.v.CheckRekeyable(&ps, leaving))
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			d.plan.Notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "the key stays the one that %s %s: %s", names, phrase.SingularOrPlural(len(leaving), "has", "have"), p.Message)
+			d.plan.Notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(),
+				"the key stays the one that %s %s: %s", names, phrase.SingularOrPlural(len(leaving), "has", "have"), p.Message)
 		}
 	}
 	if ps.HasCode(problem.CodeKeyUnused, "") {
@@ -182,7 +183,9 @@ func (d *deleting) lockOutByKey(key []byte) error {
 	if len(away) == 0 {
 		return d.roll.planRekey(key)
 	}
-	d.plan.Notes.Warn(problem.CodeKeyOwed, "", problem.ToolCommand("key", "rotate")+", when "+problem.AndList(away)+" "+phrase.SingularOrPlural(len(away), "is", "are")+" back",
-		"the key stays the one that %s %s, since %s %s offline", names, phrase.SingularOrPlural(len(leaving), "has", "have"), problem.AndList(away), phrase.SingularOrPlural(len(away), "is", "are"))
+	d.plan.Notes.Warn(problem.CodeKeyOwed, "",
+		problem.ToolCommand("key", "rotate")+", when "+problem.AndList(away)+" "+phrase.SingularOrPlural(len(away), "is", "are")+" back",
+		"the key stays the one that %s %s, since %s %s offline",
+		names, phrase.SingularOrPlural(len(leaving), "has", "have"), problem.AndList(away), phrase.SingularOrPlural(len(away), "is", "are"))
 	return nil
 }

@@ -39,7 +39,8 @@ func planLinkAdd(s LinkChange, v *view.View) (*node.Plan, error) {
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
 		if slices.Contains(l.conf.Links(), s.Number) {
-			ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is", "link %d exists already", s.Number)
+			ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is",
+				"link %d exists already", s.Number)
 			return nil, ps
 		}
 		addrs := l.pickAddresses(&ps, s)
@@ -78,7 +79,8 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 				"no other link connects all members now, so link %d cannot be removed", l.Number)
 		}
 		if l.release == corosyncconf.V24 && s.Number == 0 {
-			ps.Add(problem.CodeBadLink, "", "give ring 0 the network of ring 1, and ring 1 none: "+problem.ToolCommand("link", "remove", "1")+", then "+problem.ToolCommand("link", "set", "0", "--network", "CIDR"), "corosync 2.4 does without ring 1, but not without ring 0")
+			ps.Add(problem.CodeBadLink, "", "give ring 0 the network of ring 1, and ring 1 none: "+problem.ToolCommand("link", "remove", "1")+
+				", then "+problem.ToolCommand("link", "set", "0", "--network", "CIDR"), "corosync 2.4 does without ring 1, but not without ring 0")
 		}
 		l.checkRestartAllowed(&ps, "remove "+l.linkName())
 		if err := ps.Err(); err != nil {
@@ -192,7 +194,8 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	case l.release == corosyncconf.V24 && s.Number > 1:
 		ps.Add(problem.CodeBadLink, "", "use 0 or 1", "link %d: corosync 2.4 has two links, its rings 0 and 1", s.Number)
 	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
-		ps.Add(problem.CodeBadLink, "", "change totem.transport to knet first: "+problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart"),
+		ps.Add(problem.CodeBadLink, "",
+			"change totem.transport to knet first: "+problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart"),
 			"link %d: transport %s has one link, number 0, and only knet has several", s.Number, l.conf.Totem.Transport)
 	}
 	l.checkSettings(ps)
@@ -225,7 +228,8 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 // checkSettings refuses a priority or a port that the link cannot have.
 func (l *linkPlan) checkSettings(ps *problem.Problems) {
 	if l.Priority != nil && !l.hot {
-		ps.Add(problem.CodeBadOption, "", "leave --priority out", "only the links of knet have priorities, and the transport is %s", l.conf.Totem.Transport)
+		ps.Add(problem.CodeBadOption, "", "leave --priority out",
+			"only the links of knet have priorities, and the transport is %s", l.conf.Totem.Transport)
 	}
 	if l.Priority != nil && (*l.Priority < 0 || *l.Priority > 255) {
 		ps.Add(problem.CodeBadOption, "", "use 0 to 255; the highest comes first", "priority %d", *l.Priority)
@@ -248,7 +252,8 @@ func (l *linkPlan) planBefore(notes problem.Problems) error {
 // checkRestartAllowed refuses a change that stops all nodes, unless the admin allowed that.
 func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
 	if !l.hot && !l.Restart && !l.rebuild && ps.Err() == nil {
-		ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all", "%s: only knet changes its links while it runs; all nodes must be stopped before any is started", what)
+		ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
+			"%s: only knet changes its links while it runs; all nodes must be stopped before any is started", what)
 	}
 }
 
@@ -424,7 +429,8 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			node := l.v.Nodes[l.v.FindNode(n.Label())]
 			if node.Facts == nil {
 				var ps problem.Problems
-				ps.Add(problem.CodeConfigInvalid, n.Label(), "bring it back, or give it one: "+problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
+				ps.Add(problem.CodeConfigInvalid, n.Label(), "bring it back, or give it one: "+problem.ToolCommand("conf", "set",
+					fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
 				return ps
 			}
 			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {
@@ -558,8 +564,10 @@ func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
 		}
 	}
 	r.plan.Steps = append(r.plan.Steps, node.Step{
-		ID: fmt.Sprintf("reach-%d", link), What: "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link), Class: node.ClassPrepare,
-		Do: node.ActOn(r.nodes, node.ReachAddresses(list)),
+		ID:    fmt.Sprintf("reach-%d", link),
+		What:  "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link),
+		Class: node.ClassPrepare,
+		Do:    node.ActOn(r.nodes, node.ReachAddresses(list)),
 	})
 }
 
@@ -576,7 +584,8 @@ func linkWord(r corosyncconf.Release, link int) string {
 // writeSettings writes the requested port and priority.
 func (l *linkPlan) writeSettings(f *corosyncconf.File) error {
 	if l.Port != nil && *l.Port != l.port() {
-		if l.release == corosyncconf.V24 && !slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number }) {
+		if l.release == corosyncconf.V24 &&
+			!slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number }) {
 			if err := f.Root().Section("totem").AddSection("interface").Set("ringnumber", strconv.Itoa(l.Number)); err != nil {
 				return err
 			}

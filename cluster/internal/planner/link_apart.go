@@ -54,7 +54,8 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	stop.What += fmt.Sprintf(", %s apart from the others", phrase.SingularOrPlural(len(separatedNodes), "which is", "which are"))
 	companion.CheckBeforeStop(v, &stop)
 	start := view.UnitStep("start-apart", node.OpStart, "corosync", separatedNodes)
-	start.Undo = []node.Act{node.ActOn(separatedNodes, append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"))...)} // undoing the step stop-apart starts corosync again
+	// undoing the step stop-apart starts corosync again
+	start.Undo = []node.Act{node.ActOn(separatedNodes, append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"))...)}
 	conf := v.EffectiveConfig()
 	start.Do.Want = &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(conf.Nodes))}
 	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: separatedNodes, ID: "apart", Quorate: true})
@@ -147,7 +148,8 @@ func lostAddresses(v *view.View) problem.Problems {
 			}
 			remedy := FollowCommand(v, link)
 			if _, known := NewAddress(v, &n, link); !known {
-				remedy = problem.ToolCommand("link", "set", strconv.Itoa(link), "--address", n.Name+"=ADDR") + "; it has " + machine.UsableAddresses(n.Facts)
+				remedy = problem.ToolCommand("link", "set", strconv.Itoa(link), "--address",
+					n.Name+"=ADDR") + "; it has " + machine.UsableAddresses(n.Facts)
 			}
 			ps.Add(problem.CodeAddress, n.Name, remedy, "link %d: it does not have the address %s any more", link, n.Conf.Addrs[link])
 		}

@@ -64,7 +64,8 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 		return
 	}
 	if view.IsActive(n) && n.Facts.Runtime.Err != nil {
-		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says why", "corosync runs there, but does not answer: %v", n.Facts.Runtime.Err)
+		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says why",
+			"corosync runs there, but does not answer: %v", n.Facts.Runtime.Err)
 		return
 	}
 	files.CheckLoaded(ps, n)

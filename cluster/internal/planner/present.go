@@ -194,7 +194,8 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	case !view.IsActive(n):
 		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("start", n.Name), "it is in the cluster, but corosync does not run there")
 	case !isMember:
-		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("status")+" shows what is wrong", "it is in the cluster, but not a member of what is quorate")
+		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("status")+" shows what is wrong",
+			"it is in the cluster, but not a member of what is quorate")
 	case n.Conf.Votes == 0 && asked.Votes == nil:
 		ps.Add(problem.CodeDifferent, n.Name, "if that is meant, ask for votes=0", "it is in the cluster, but has no vote")
 	}

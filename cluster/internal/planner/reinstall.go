@@ -22,7 +22,8 @@ func mayReturn(n *view.Node, v *view.View) bool {
 	if n.Facts != nil {
 		return v.CanReturn(*n.Conf, n.Facts)
 	}
-	return !v.CountsMember(n.Conf.ID) && slices.ContainsFunc(problem.ProblemsOf(n.Err), func(p problem.Problem) bool { return p.Code == problem.CodeNotTheNode })
+	return !v.CountsMember(n.Conf.ID) &&
+		slices.ContainsFunc(problem.ProblemsOf(n.Err), func(p problem.Problem) bool { return p.Code == problem.CodeNotTheNode })
 }
 
 // withoutListed returns the view without the nodes of the entries. An entry may
@@ -42,10 +43,14 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 		return
 	}
 	away := slices.DeleteFunc(v.Names(), func(name string) bool { return v.Nodes[v.FindNode(name)].Facts != nil })
-	needsQuorum := v.IsPVE()                                                                                                                                    // pmxcfs joins only members that have quorum
-	if parts := view.Partitions(v); view.CheckAnswered(ps, v) && view.CheckOnePartition(ps, parts) && !parts[0].IsQuorate() && (len(away) > 0 || needsQuorum) { // the unreachable nodes may have quorum, and a newer file
+	// pmxcfs joins only members that have quorum
+	needsQuorum := v.IsPVE()
+	if parts := view.Partitions(v); view.CheckAnswered(ps, v) && view.CheckOnePartition(ps, parts) &&
+		!parts[0].IsQuorate() && (len(away) > 0 || needsQuorum) {
+		// the unreachable nodes may have quorum, and a newer file
 		q := parts[0].QuorumStatus()
-		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total), "the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
+		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total),
+			"the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil {
@@ -60,7 +65,9 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 // returningAddrs returns the addresses under which a node returns. If the
 // request names none, the node keeps those addresses of its entry that the
 // machine still has.
-func (s AddSpec) returningAddrs(ps *problem.Problems, n machine.NodeSpec, entry *corosyncconf.Node, f *node.Facts, all []*node.Facts, networks map[int]machine.LinkNetwork) map[int]string {
+func (s AddSpec) returningAddrs(
+	ps *problem.Problems, n machine.NodeSpec, entry *corosyncconf.Node, f *node.Facts, all []*node.Facts, networks map[int]machine.LinkNetwork,
+) map[int]string {
 	if len(n.Links)+len(s.Links) > 0 {
 		return s.pickAddresses(ps, n, f, all, nil, networks)
 	}

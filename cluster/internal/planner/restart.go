@@ -52,7 +52,8 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 		away, loss := quorumAfterStop(v, n.Conf.ID)
 		alone := len(members) == 1 && away.Votes == 0
 		if loss != "" && !alone {
-			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+problem.ToolCommand("stop", "--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
+			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+problem.ToolCommand("stop",
+				"--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
 				"without it the cluster %s", loss)
 		}
 		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
@@ -61,7 +62,8 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 		rest := v.RunningMembers([]string{n.Name})
 		one := []string{n.Name}
 		before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: one, ID: fmt.Sprint(i + 1), Quorate: quorate})
-		stop, start := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync", one), view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
+		stop, start := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync",
+			one), view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
 		companion.CheckBeforeStop(v, &stop)
 		stop.Do.Leave = []node.ID{n.Conf.ID}
 		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Deadline: view.FormTime(len(conf.Nodes))}

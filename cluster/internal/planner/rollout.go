@@ -132,7 +132,8 @@ func (r *rollout) planReplacement(what string, conf *corosyncconf.File) error {
 		stayed := slices.DeleteFunc(slices.Clone(r.members), func(m node.Member) bool { return !slices.Contains(r.before, m) })
 		seen := r.wantAfter(c.undo)
 		seen.Members, seen.Links = stayed, r.linksBefore
-		back := r.reloadAct(stayed, c.back.Hash, seen, append(regainOps(c.conf.Config(), c.undo.Config()), expectFewer(c.conf.Config(), c.undo.Config())...)...)
+		back := r.reloadAct(stayed, c.back.Hash, seen,
+			append(regainOps(c.conf.Config(), c.undo.Config()), expectFewer(c.conf.Config(), c.undo.Config())...)...)
 		back.Carry = carryingLinks(stayed, r.linksAfter, r.linksBefore)
 		// From here on a node that restarts runs the new version, before any
 		// reload. So the way back needs a higher version.
@@ -232,14 +233,16 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 	switch {
 	case !r.quorate || r.force:
 	case !now.Quorate:
-		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first", "to %s would cost quorum: %s of %d, %d needed", what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
+			"to %s would cost quorum: %s of %d, %d needed", what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
 	case waits && now.Votes < now.Expected:
 		remedy := "bring nodes that are offline back first, or take them out, or update corosync"
 		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
 			remedy = "update corosync, or first: " + problem.ToolCommand("conf", "set", "quorum.wait_for_all", "0", "--restart")
 		}
 		ps.Add(problem.CodeQuorum, "", remedy,
-			"to %s would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are %d of %d", what, version, now.Votes, now.Expected)
+			"to %s would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are %d of %d",
+			what, version, now.Votes, now.Expected)
 	}
 	return ps.Err()
 }
@@ -258,7 +261,9 @@ func (r *rollout) votesAfter(conf corosyncconf.Config, members []node.Member) qu
 // hash conf. The operations in first come before the reload.
 func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
-	return node.Act{Nodes: node.MemberNames(members), One: true, Ops: append(first, node.Op{Kind: node.OpReload}), Conf: conf, Waits: waits, Want: want}
+	return node.Act{
+		Nodes: node.MemberNames(members), One: true, Ops: append(first, node.Op{Kind: node.OpReload}), Conf: conf, Waits: waits, Want: want,
+	}
 }
 
 // addExpectedVotes adds votes, which may be negative, to quorum.expected_votes.
@@ -377,7 +382,8 @@ func findWaitForAll(v *view.View) (node.Version, bool) {
 		if !view.IsActive(&n) || !listed && !slices.Contains(n.Facts.Runtime.Quorum.Flags, "WaitForAll") {
 			continue
 		}
-		if c := n.Facts.Corosync; c.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0 || c.Major == 3 && c.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0 {
+		if c := n.Facts.Corosync; c.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0 ||
+			c.Major == 3 && c.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0 {
 			return c, true
 		}
 	}

@@ -63,7 +63,8 @@ func LeftToDoBy(name string, v *view.View, complete problem.CompleteCommand) []s
 		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",
 		fmt.Sprintf("%s.bak and %s.bak on it, when they are not needed any more", node.ConfPath, node.KeyPath),
 	)
-	left = append(left, "to make a cluster of it: "+problem.ToolCommand("create", "NAME", n.Name)+"; to take it back: "+problem.ToolCommand("add", n.Name))
+	left = append(left,
+		"to make a cluster of it: "+problem.ToolCommand("create", "NAME", n.Name)+"; to take it back: "+problem.ToolCommand("add", n.Name))
 	for i := range left {
 		left[i] = problem.CompleteCommands(left[i], complete)
 	}

@@ -116,15 +116,19 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			}
 		}
 		if !after.Quorate {
-			p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(names[0], after.Votes), "the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
+			p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(names[0], after.Votes),
+				"the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
 				after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
 		}
 	}
 	if running := v.RunningMembers(nil); len(names) == 0 && len(running) > 0 && !v.IsQuorate() {
-		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes), "corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
+		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
+			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
 			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
 	}
-	seen := &node.Want{Members: members, Quorate: after.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes))}
+	seen := &node.Want{
+		Members: members, Quorate: after.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
+	}
 	companionSteps, last := companion.AfterStart(v, nodes, names, after.Quorate)
 	switch {
 	case len(names) > 0 && (s.All || s.Each):
@@ -150,8 +154,13 @@ func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) 
 	start.Do.Soft, start.Stands = true, stands
 	most, all := seen, seen
 	most.Most, all.Quorate, all.Deadline = true, true, 10*time.Second
-	form := node.Step{ID: "form", What: "wait until they form one cluster", Class: node.ClassStart, Do: node.Act{Nodes: names, Soft: true, Want: &most}}
-	rest := node.Step{ID: "rest", What: "check that all came up", Class: node.ClassStart, Do: node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all}}
+	form := node.Step{
+		ID: "form", What: "wait until they form one cluster", Class: node.ClassStart, Do: node.Act{Nodes: names, Soft: true, Want: &most},
+	}
+	rest := node.Step{
+		ID: "rest", What: "check that all came up", Class: node.ClassStart,
+		Do: node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
+	}
 	for i := range companionSteps {
 		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, stands
 	}

@@ -102,7 +102,8 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 	if from != "" {
 		return fileOf(sy.view, ps, from)
 	}
-	remedy := "look with " + problem.ToolCommand("status") + ", and name the node whose file is right: " + problem.ToolCommand("conf", "sync", "--from", "NODE")
+	remedy := "look with " + problem.ToolCommand("status") + ", and name the node whose file is right: " +
+		problem.ToolCommand("conf", "sync", "--from", "NODE")
 	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
 		ps.Add(problem.CodeNotQuorate, "", remedy, "no partition is quorate, so nothing says whose corosync.conf is right")
 		return nil
@@ -113,7 +114,8 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 	case 0:
 		ps.Add(problem.CodeConfigPending, "", remedy, "no member has the corosync.conf that it runs: every file was changed since")
 	default:
-		ps.Add(problem.CodeConfigDrift, "", remedy, "%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
+		ps.Add(problem.CodeConfigDrift, "", remedy,
+			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
 	}
 	return nil
 }
@@ -195,10 +197,12 @@ func (sy *syncing) getsFiles(ps *problem.Problems, n *view.Node, listed bool) bo
 // checkUnlisted refuses to continue without a member that the configuration does not list.
 func checkUnlisted(n *view.Node, ps *problem.Problems) {
 	if view.IsActive(n) && n.Conf != nil {
-		ps.Add(problem.CodeUnknownMember, n.Name, problem.ToolCommand("delnode", n.Name)+" first, or name another node", "it is a member, and this configuration does not list it")
+		ps.Add(problem.CodeUnknownMember, n.Name, problem.ToolCommand("delnode", n.Name)+" first, or name another node",
+			"it is a member, and this configuration does not list it")
 		return
 	}
-	ps.Warn(problem.CodeEditedConfig, n.Name, problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none", "it is no node of this configuration and gets nothing")
+	ps.Warn(problem.CodeEditedConfig, n.Name, problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none",
+		"it is no node of this configuration and gets nothing")
 }
 
 // checkReload refuses a reload that would cut off members, or that would not bring truth
@@ -211,12 +215,15 @@ func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
 		ps.Add(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
 			"the cluster is split into %d partitions that run different configurations", len(sy.parts))
 	case len(separatedNodes) > 0:
-		ps.Add(problem.CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again", "a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
+		ps.Add(problem.CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again",
+			"a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
 	}
 	if len(sy.runs) == 1 { // it is known which file runs
 		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, truth, node.OldestRelease(sy.view.ReachedFacts())) {
 			if c.Effect > corosyncconf.Reload || c.Node {
-				ps.Add(problem.CodeNeedsRestart, "", problem.ToolCommand("conf", "sync")+" without --from takes the file back; "+problem.ToolCommand("conf", "set", "--restart")+", link, add and delnode make such changes",
+				ps.Add(problem.CodeNeedsRestart, "",
+					problem.ToolCommand("conf", "sync")+" without --from takes the file back; "+problem.ToolCommand("conf",
+						"set", "--restart")+", link, add and delnode make such changes",
 					"%s: a reload is not enough, it takes: %s", c.Words, c.Effect)
 			}
 		}
@@ -228,7 +235,8 @@ func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
 		if p := n.Facts.NoAnswer(); p != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
 			*ps = append(*ps, *p)
 		}
-		if n.Facts == nil && n.Conf != nil && slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) }) {
+		if n.Facts == nil && n.Conf != nil &&
+			slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) }) {
 			p := view.NodeProblem(n.Name, n.Err)
 			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
 			*ps = append(*ps, p)
@@ -297,9 +305,10 @@ func (sy *syncing) planFiles(p *node.Plan, truth *corosyncconf.File) {
 	if len(sy.confs) > 0 {
 		file := p.ConfFile(truth)
 		p.Steps = append(p.Steps, node.Step{
-			ID: "conf", What: fmt.Sprintf("put corosync.conf, version %d, on %s", truth.ConfigVersion(), problem.AndList(sy.confs)), Class: node.ClassSwitch,
-			Do:   node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(truth, 0)),
-			Undo: []node.Act{node.ActOn(sy.confs, node.RestoreUnlessUsed(node.ConfPath, "corosync"))},
+			ID: "conf", What: fmt.Sprintf("put corosync.conf, version %d, on %s", truth.ConfigVersion(), problem.AndList(sy.confs)),
+			Class: node.ClassSwitch,
+			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(truth, 0)),
+			Undo:  []node.Act{node.ActOn(sy.confs, node.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
 	companion.SyncPVEConf(sy.view, p, truth)
@@ -372,7 +381,8 @@ func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]nod
 			}
 		}
 		if len(seen) > 1 {
-			ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"), "the members do not have the same authkey, so nothing says which is right")
+			ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
+				"the members do not have the same authkey, so nothing says which is right")
 			return nil, ps
 		}
 		return SharedKey(ctx, v, nodes)
@@ -381,11 +391,13 @@ func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]nod
 	if n.Facts == nil || !n.Facts.Key.Exists || n.Facts.UID != 0 {
 		return nil, nil
 	}
-	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() && len(main.Ids) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
+	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() &&
+		len(main.Ids) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
 		for _, m := range main.Seen {
 			if m.Facts.Key.Hash != n.Facts.Key.Hash { // otherwise each member that restarts would fall out
 				var ps problem.Problems
-				ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
+				ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+
+					problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
 				return nil, ps
 			}
 		}

@@ -220,11 +220,13 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:
 		return silently(repair, "corosync-qnetd does not run on %s", host)
 	case m != nil && !m.Reached:
-		return silently(fmt.Sprintf("check that corosync-qnetd runs on %s, and that its TCP port is open there", host), "it does not reach corosync-qnetd at %s", host)
+		return silently(fmt.Sprintf("check that corosync-qnetd runs on %s, and that its TCP port is open there", host),
+			"it does not reach corosync-qnetd at %s", host)
 	case d.State == "stopped":
 		return silently(problem.ToolCommand("start", n.Name), "corosync-qdevice is not running")
 	case d.State == "connected":
-		return silently("compare corosync.conf on all nodes: "+problem.ToolCommand("status"), "it waits for the decision of %s, or another partition has the vote", host)
+		return silently("compare corosync.conf on all nodes: "+problem.ToolCommand("status"),
+			"it waits for the decision of %s, or another partition has the vote", host)
 	}
 	return silently("see why: journalctl -u corosync-qdevice", "corosync-qdevice is %s", d.State)
 }
@@ -238,7 +240,8 @@ func strangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 	for _, id := range slices.Sorted(maps.Keys(clients)) {
 		if !view.HasNodeID(conf.Nodes, id) {
 			ps.Add(problem.CodeDeviceSilent, "", "on that machine: systemctl disable --now corosync-qdevice corosync",
-				"node id %d at %s is connected to the arbiter as a node of this cluster, which does not list it: it can block the quorum device", id, clients[id].Address)
+				"node id %d at %s is connected to the arbiter as a node of this cluster, which does not list it: it can block the quorum device",
+				id, clients[id].Address)
 		}
 	}
 	return ps

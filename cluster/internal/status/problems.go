@@ -86,7 +86,8 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if len(silent) > 0 {
-		ps.Warn(problem.CodeDeviceSilent, "", problem.ToolCommand("qdevice", "status")+" says why", "the quorum device does not vote on %s", problem.AndList(silent))
+		ps.Warn(problem.CodeDeviceSilent, "", problem.ToolCommand("qdevice", "status")+" says why",
+			"the quorum device does not vote on %s", problem.AndList(silent))
 	}
 }
 
@@ -98,7 +99,8 @@ func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 	}
 	remedy := cmp.Or(view.HowToRejoin(parts), "check the network between them; "+problem.ToolCommand("doctor")+" looks for the cause")
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
-		remedy = "the others do not have " + problem.AndList(view.NamesOf(gone)) + " in their configuration (any more), and corosync is to be stopped there"
+		remedy = "the others do not have " + problem.AndList(view.NamesOf(gone)) +
+			" in their configuration (any more), and corosync is to be stopped there"
 		for _, n := range gone {
 			remedy += ": " + view.CommandOnNode(n, "systemctl disable --now corosync")
 		}
@@ -114,7 +116,8 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 		if op.State == operation.StateRunning {
 			ps.Warn(problem.CodeRunning, "", op.Advice(), "operation %s is going on, %s", op.ID, by)
 		} else if op.State == operation.StateDone {
-			ps.Warn(problem.CodeUnfinished, "", op.Advice(), "operation %s was carried out, but not every node has noted its end; started %s", op.ID, by)
+			ps.Warn(problem.CodeUnfinished, "", op.Advice(),
+				"operation %s was carried out, but not every node has noted its end; started %s", op.ID, by)
 		} else if op.State != operation.StateBegun {
 			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s stopped midway (%s), started %s", op.ID, op.Step, by)
 		}
@@ -144,7 +147,8 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 		return problem.ToolCommand(append([]string{"start"}, down...)...)
 	}
 	if v.HasDevice() {
-		return "bring back the nodes that are offline; if the host of the quorum device is dead for good: " + problem.ToolCommand("qdevice", "remove", "--host-gone")
+		return "bring back the nodes that are offline; if the host of the quorum device is dead for good: " +
+			problem.ToolCommand("qdevice", "remove", "--host-gone")
 	}
 	return "bring back the nodes that are offline"
 }
@@ -160,7 +164,8 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case f.UID != 0:
 		ps.Add(problem.CodeNotRoot, n.Name, "log in as root (-l root), or give --sudo", "the login is not root, to whom alone corosync answers")
 	case n.Conf == nil:
-		ps.Warn(problem.CodeEditedConfig, n.Name, "only if it is to be one of its nodes: "+problem.ToolCommand("add", n.Name), "it answers, but is not in the cluster's nodelist")
+		ps.Warn(problem.CodeEditedConfig, n.Name, "only if it is to be one of its nodes: "+problem.ToolCommand("add", n.Name),
+			"it answers, but is not in the cluster's nodelist")
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0:
@@ -175,13 +180,15 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 		}
 		*ps = append(*ps, p)
 	case s.Corosync == "failed":
-		ps.Add(problem.CodeCorosync, n.Name, "start it again: "+startAgain(v, n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")
+		ps.Add(problem.CodeCorosync, n.Name,
+			"start it again: "+startAgain(v, n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")
 	case s.Corosync == "inactive":
 		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
 	case f.Runtime == nil:
 		ps.Add(problem.CodeCorosync, n.Name, "wait some seconds; if it stays so, "+problem.ToolCommand("doctor")+" says why", "corosync is starting")
 	case f.Runtime.Err != nil:
-		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says more; its log may say why (journalctl -n 50 _COMM=corosync there)", "corosync does not answer: %v", f.Runtime.Err)
+		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says more; its log may say why (journalctl -n 50 _COMM=corosync there)",
+			"corosync does not answer: %v", f.Runtime.Err)
 	}
 }
 
@@ -210,13 +217,15 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 			continue
 		}
 		if !n.Reachable {
-			ps.Add(problem.CodeAbsent, n.Name, "bring it back; only if it will not come back: "+problem.ToolCommand("delnode", "--offline", n.Name), "configured, but not a member")
+			ps.Add(problem.CodeAbsent, n.Name, "bring it back; only if it will not come back: "+problem.ToolCommand("delnode", "--offline", n.Name),
+				"configured, but not a member")
 		}
 	}
 	for _, n := range s.Nodes {
 		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
 			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name), "%s", strings.TrimSuffix(
-				fmt.Sprintf("it last ran version %d of corosync.conf, and the cluster runs version %d by now; %s", last, s.Cluster.ConfigVersion, v.OldFileDanger()), "; "))
+				fmt.Sprintf("it last ran version %d of corosync.conf, and the cluster runs version %d by now; %s",
+					last, s.Cluster.ConfigVersion, v.OldFileDanger()), "; "))
 		}
 	}
 	for _, p := range parts {
@@ -283,7 +292,8 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
-		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v), "the key is still the one that %s %s, which left", problem.AndList(gone), phrase.SingularOrPlural(len(gone), "has", "have"))
+		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+			"the key is still the one that %s %s, which left", problem.AndList(gone), phrase.SingularOrPlural(len(gone), "has", "have"))
 	}
 	if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
@@ -292,7 +302,8 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 			most = max(most, conf.ExpectedVotes())
 		}
 		if q.Expected < ExpectedBy(conf, q) || q.Expected > most {
-			ps.Warn(problem.CodeExpected, "", "the next reload takes the file's number again", "expected votes are %d, the file says %d", q.Expected, conf.ExpectedVotes())
+			ps.Warn(problem.CodeExpected, "", "the next reload takes the file's number again",
+				"expected votes are %d, the file says %d", q.Expected, conf.ExpectedVotes())
 		}
 	}
 }
@@ -309,7 +320,8 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 		}
 		ps.Warn(problem.CodeHAOff, n.Name, remedy, "HA does not run there, and does not watch over its guests")
 	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
-		ps.Add(problem.CodePmxcfs, n.Name, "wait some seconds; if it stays so: "+view.CommandOnNode(n, "systemctl restart pve-cluster"), "corosync is quorate there, but /etc/pve cannot be written")
+		ps.Add(problem.CodePmxcfs, n.Name, "wait some seconds; if it stays so: "+view.CommandOnNode(n, "systemctl restart pve-cluster"),
+			"corosync is quorate there, but /etc/pve cannot be written")
 	}
 }
 
@@ -367,7 +379,8 @@ func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
 	}
 	for _, link := range conf.Links() {
 		if faulty := faultyOn(v, link); len(faulty) > 0 {
-			ps.Add(problem.CodeLinkDown, "", "check its network and firewall; corosync takes the ring back when it works again, or by: corosync-cfgtool -r",
+			ps.Add(problem.CodeLinkDown, "",
+				"check its network and firewall; corosync takes the ring back when it works again, or by: corosync-cfgtool -r",
 				"ring %d is out of use, as it was found faulty on %s", link, problem.AndList(faulty))
 			continue
 		}

@@ -85,7 +85,8 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 	case FileInvalid:
 		return newFault(problem.CodeConfigInvalid, j.howTo(), "%v", c.Err)
 	case FileForeign:
-		return newFault(problem.CodeEditedConfig, "if it is a node of this cluster: "+j.howTo(), "its %s is not that of this cluster, but of %s", node.ConfPath, c.ClusterName())
+		return newFault(problem.CodeEditedConfig, "if it is a node of this cluster: "+j.howTo(),
+			"its %s is not that of this cluster, but of %s", node.ConfPath, c.ClusterName())
 	case FileDiffers:
 		return newFault(problem.CodeConfigDrift, "put the cluster's in its place: "+j.howTo(),
 			"its corosync.conf (version %d) is not that of the cluster (version %d)", c.File.ConfigVersion(), j.version)
@@ -135,7 +136,8 @@ func (v *View) NewestGoodNode() *Node {
 			continue
 		}
 		file := n.Facts.Conf.File
-		if file.Config().Totem.ClusterName == v.Conf.Config().Totem.ClusterName && file.ConfigVersion() >= newest && FirstRefusal(file, n.Facts) == nil {
+		if file.Config().Totem.ClusterName == v.Conf.Config().Totem.ClusterName &&
+			file.ConfigVersion() >= newest && FirstRefusal(file, n.Facts) == nil {
 			return n
 		}
 	}
@@ -161,9 +163,11 @@ func (v *View) WhoseFile() string {
 	const unsettled = "nothing runs that says whose file counts: "
 	newest := v.nodeWithNewestFile()
 	if newest == nil {
-		return unsettled + "compare them, and name the node whose file is right, with " + problem.ToolCommand("conf", "sync", "--from", "NODE") + "; then " + problem.ToolCommand("start", "--all")
+		return unsettled + "compare them, and name the node whose file is right, with " + problem.ToolCommand("conf",
+			"sync", "--from", "NODE") + "; then " + problem.ToolCommand("start", "--all")
 	}
-	return fmt.Sprintf("%sthe highest version is the newest, as a rule, and that is version %d on %s: %s; then: "+problem.ToolCommand("start", "--all"),
+	return fmt.Sprintf("%sthe highest version is the newest, as a rule, and that is version %d on %s: %s; then: "+
+		problem.ToolCommand("start", "--all"),
 		unsettled, newest.Facts.Conf.File.ConfigVersion(), newest.Name, problem.ToolCommand("conf", "sync", "--from", newest.Name))
 }
 

@@ -117,13 +117,16 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 	conf := v.EffectiveConfig()
 	switch {
 	case !conf.Totem.Encrypted() || conf.Totem.Transport != "knet" && node.OldestRelease(v.ReachedFacts()) != corosyncconf.V24:
-		ps.Add(problem.CodeKeyUnused, "", "encryption is crypto_cipher and crypto_hash in the totem section, with transport knet", "the cluster does not encrypt, so no key is in use")
+		ps.Add(problem.CodeKeyUnused, "", "encryption is crypto_cipher and crypto_hash in the totem section, with transport knet",
+			"the cluster does not encrypt, so no key is in use")
 		return nil
 	case conf.Totem.KeyFile != node.KeyPath:
-		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload", "totem.keyfile says that the key is %s; only %s is changed", conf.Totem.KeyFile, node.KeyPath)
+		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
+			"totem.keyfile says that the key is %s; only %s is changed", conf.Totem.KeyFile, node.KeyPath)
 		return nil
 	case v.HasKeyInConf():
-		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first", "the key stands in corosync.conf itself, as totem.key")
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
+			"the key stands in corosync.conf itself, as totem.key")
 		return nil
 	}
 	var old node.Version // the oldest version that cannot change its key while it runs
@@ -144,7 +147,8 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 		}
 	}
 	if old.Major > 0 {
-		ps.Add(problem.CodeVersion, "", problem.ToolCommand("stop", "--all")+"; on "+first+": corosync-keygen; then: "+problem.ToolCommand("conf", "sync", "--from", first)+", and: "+problem.ToolCommand("start", "--all"),
+		ps.Add(problem.CodeVersion, "", problem.ToolCommand("stop", "--all")+"; on "+first+": corosync-keygen; then: "+
+			problem.ToolCommand("conf", "sync", "--from", first)+", and: "+problem.ToolCommand("start", "--all"),
 			"corosync %s takes a new key only when it starts", old)
 	}
 	return away

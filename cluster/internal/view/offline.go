@@ -12,12 +12,14 @@ import (
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.
 func SyncFirst(node string) string {
-	return "boot it with the kernel parameter nocluster, then: " + problem.ToolCommand("conf", "sync") + ", then reboot " + node + " without the parameter"
+	return "boot it with the kernel parameter nocluster, then: " + problem.ToolCommand("conf",
+		"sync") + ", then reboot " + node + " without the parameter"
 }
 
 // WarnOffline warns that a node is offline and does not get a change.
 func (v *View) WarnOffline(ps *problem.Problems, node string) {
-	ps.Warn(problem.CodeOwed, node, SyncFirst(node), "it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others, or cannot join them%s",
+	ps.Warn(problem.CodeOwed, node, SyncFirst(node),
+		"it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others, or cannot join them%s",
 		phrase.OrNothing("; ", v.OldFileDanger()))
 }
 

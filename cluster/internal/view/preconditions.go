@@ -35,7 +35,8 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 	}
 	member := conf.Nodes[0].Label()
 	ps.Add(problem.CodeNoCluster, left.Name,
-		"to change the cluster of the others, name one of them: -H "+member+"; to take this node back in: "+problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname),
+		"to change the cluster of the others, name one of them: -H "+member+"; to take this node back in: "+
+			problem.ToolCommand("-H", member, "add", "--force", left.Facts.Hostname),
 		"it is in no cluster any more: %s, which its %s names, do not list it", problem.AndList(v.Names()), node.ConfPath)
 	return false
 }
@@ -105,7 +106,9 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 func (v *View) CheckNodeIDs(ps *problem.Problems) {
 	for _, n := range v.Conf.Config().Nodes {
 		if n.ID == 0 {
-			ps.Add(problem.CodeConfigInvalid, n.Label(), "write the nodeid that "+problem.ToolCommand("status")+" shows into the file of every node, and reload", "it has no nodeid in corosync.conf")
+			ps.Add(problem.CodeConfigInvalid, n.Label(),
+				"write the nodeid that "+problem.ToolCommand("status")+" shows into the file of every node, and reload",
+				"it has no nodeid in corosync.conf")
 		}
 	}
 	listed := v.EffectiveConfig().Nodes

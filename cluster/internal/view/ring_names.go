@@ -43,7 +43,8 @@ func (v *View) MovedNames() []MovedName {
 func (v *View) CheckRingNames(ps *problem.Problems) {
 	for _, m := range v.MovedNames() {
 		n := v.ByID(m.Node)
-		ps.Add(problem.CodeNames, n.Name, problem.ToolCommand("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())+" writes the address into corosync.conf",
+		ps.Add(problem.CodeNames, n.Name,
+			problem.ToolCommand("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())+" writes the address into corosync.conf",
 			"link %d: %s stands for another address now than %s, which corosync uses", m.Link, m.Name, m.Used)
 	}
 }
