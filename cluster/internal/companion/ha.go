@@ -47,6 +47,7 @@ func HAStopOps(v *view.View, nodes []string) (quiet, check []node.Op) {
 	return quiet, check
 }
 
+// WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	if rest, _ := AroundHA(v, nodes); len(rest) > 0 {
 		ps.Warn(problem.CodeUnmanaged, "", problem.ToolCommand("start")+" starts HA again, too",

@@ -68,6 +68,7 @@ func isMigrationNetwork(text string) bool {
 // datacenter is datacenter.cfg as a list of lines, unchanged.
 type datacenter []string
 
+// ParseDatacenter splits a datacenter.cfg into its lines.
 func ParseDatacenter(text []byte) datacenter { return strings.SplitAfter(string(text), "\n") }
 
 // setting matches a line that sets a key, and splits it into key, value and the blanks

@@ -275,7 +275,8 @@ func LeavePVEByHand(v *view.View) string {
 	if !v.IsPVE() {
 		return ""
 	}
-	return "systemctl disable --now pve-ha-lrm pve-ha-crm; systemctl stop pve-cluster corosync; pmxcfs -l; rm -r /etc/pve/corosync.conf /etc/corosync/*; kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster"
+	return "systemctl disable --now pve-ha-lrm pve-ha-crm; systemctl stop pve-cluster corosync; pmxcfs -l; " +
+		"rm -r /etc/pve/corosync.conf /etc/corosync/*; kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster"
 }
 
 // joinPmxcfs returns the step that makes pmxcfs of nodes that of the cluster,

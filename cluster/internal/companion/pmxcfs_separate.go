@@ -65,7 +65,8 @@ func leftInPVE(n *view.Node, v *view.View) []string {
 	var left []string
 	if guests := n.Facts.PVE.Guests; len(guests) > 0 {
 		left = append(left,
-			fmt.Sprintf("its guests (%s) are known on both sides, and may run on one only: what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks",
+			fmt.Sprintf("its guests (%s) are known on both sides, and may run on one only: "+
+				"what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks",
 				problem.AndList(guests), n.Name))
 	}
 	return append(left,

@@ -17,6 +17,7 @@ import (
 // corosync, but does not start it with corosync.
 type qdevice struct{ noMoments }
 
+// QdeviceUnit is the systemd unit of the quorum device's daemon on a node.
 const QdeviceUnit = "corosync-qdevice"
 
 func (qdevice) units(v *view.View) []string {

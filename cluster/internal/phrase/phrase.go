@@ -13,6 +13,7 @@ func SingularOrPlural(n int, one, many string) string {
 	return many
 }
 
+// OrNothing returns head followed by text, or "" if text is empty.
 func OrNothing(head, text string) string {
 	if text == "" {
 		return ""

@@ -32,6 +32,7 @@ type FileJudge struct {
 	howTo   func() string // the command that gives a node the cluster's file
 }
 
+// NewFileJudge returns a FileJudge for the cluster's corosync.conf.
 func (v *View) NewFileJudge() FileJudge {
 	return FileJudge{
 		Cluster: v.Conf.Config().Totem.ClusterName, Hash: node.Hash(v.Conf.Bytes()), version: v.Conf.ConfigVersion(),

@@ -82,6 +82,7 @@ func (v *View) ListedEntry(f *node.Facts) *corosyncconf.Node {
 	return nil
 }
 
+// Names returns the names of the nodes in the nodelist.
 func (v *View) Names() []string {
 	var names []string
 	for _, n := range v.Nodes {
@@ -109,6 +110,7 @@ func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
 	ps.Add(problem.CodeNoSuchNode, name, "the cluster has "+problem.AndList(v.Names()), "no such node")
 }
 
+// NamesOf returns the names of nodes.
 func NamesOf(nodes []*Node) []string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -117,6 +119,7 @@ func NamesOf(nodes []*Node) []string {
 	return names
 }
 
+// LabelsOf returns what the entries of a nodelist are called: their names, or else their addresses.
 func LabelsOf(nodes []corosyncconf.Node) []string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -125,6 +128,7 @@ func LabelsOf(nodes []corosyncconf.Node) []string {
 	return names
 }
 
+// HasNodeID reports whether a nodelist has a node with this id.
 func HasNodeID(nodes []corosyncconf.Node, id node.ID) bool {
 	return slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.ID == id })
 }
@@ -215,6 +219,7 @@ func CommandOnNode(n *Node, script string) string {
 	return c.InText()
 }
 
+// AddressTexts returns a machine's addresses, without the loopback ones.
 func AddressTexts(f *node.Facts) []string {
 	var texts []string
 	for _, p := range f.Addrs {
@@ -225,6 +230,7 @@ func AddressTexts(f *node.Facts) []string {
 	return texts
 }
 
+// IsAmong reports whether one of nodes has this name.
 func IsAmong(nodes []*Node, name string) bool { return slices.Contains(NamesOf(nodes), name) }
 
 // ResolveOn is the address that a ring address stands for on a node.

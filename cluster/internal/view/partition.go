@@ -48,10 +48,13 @@ func Partitions(v *View) []*Partition {
 	return parts
 }
 
+// QuorumStatus returns what corosync-quorumtool reports in the partition.
 func (p *Partition) QuorumStatus() quorum.Status { return p.Seen[0].Facts.Runtime.Quorum }
 
+// IsQuorate reports whether the partition has quorum.
 func (p *Partition) IsQuorate() bool { return p.QuorumStatus().Quorate }
 
+// IsQuorate reports whether any partition has quorum.
 func (v *View) IsQuorate() bool {
 	parts := Partitions(v)
 	return len(parts) > 0 && parts[0].IsQuorate()

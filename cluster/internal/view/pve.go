@@ -22,7 +22,8 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	if !v.IsPVE() || p.Code != problem.CodeAuth && (p.Code != problem.CodeUnreachable || !offline) {
 		return
 	}
-	const way = "pmxcfs may not run there, in which Proxmox VE has the keys that root logs in with: at its console, systemctl restart pve-cluster (a key in /root/.ssh/authorized_keys2 works without it)"
+	const way = "pmxcfs may not run there, in which Proxmox VE has the keys that root logs in with: " +
+		"at its console, systemctl restart pve-cluster (a key in /root/.ssh/authorized_keys2 works without it)"
 	if p.Code == problem.CodeAuth && offline {
 		p.SetRemedy(way)
 		return

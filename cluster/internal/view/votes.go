@@ -72,6 +72,7 @@ func (v *View) UnchangedQuorum(conf corosyncconf.Config) node.QuorumRange {
 	return node.QuorumRange{Before: now, Lowest: now, After: now}
 }
 
+// QuorumPoint returns a tally in the form that a plan has.
 func QuorumPoint(t quorum.Tally) node.QuorumPoint {
 	return node.QuorumPoint{Votes: t.Votes, Expected: t.Expected, Quorum: t.Quorum}
 }
