@@ -34,7 +34,7 @@ test-all: test test-long
 # A test keeps one processor busy. With more than two labs at a time, a corosync that
 # gets no processor time loses its token.
 NODE_TESTS = $(GO) test -count=1 -p 1 -parallel 2 -timeout 80m
-files      = $(shell grep -rl --include='*_test.go' '^//go:build linux && $(1)' ./cmd ./corosyncconf ./interfaces ./internal ./ssh)
+files      = $(shell grep -rl --include='*_test.go' '^//go:build linux && $(1)' ./corosyncconf ./interfaces ./internal ./ssh ./test)
 packages   = $(sort $(dir $(call files,$(1))))
 
 # The tests that need no root and no lab.
@@ -67,7 +67,7 @@ sim:
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.
 faults: setup
-	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node,long -count=1 -parallel 3 -timeout 60m -run TestNodeDoctor -v ./cmd/clusterctl
+	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node,long -count=1 -parallel 3 -timeout 60m -run TestNodeDoctor -v ./test
 
 lint:
 	$(GO) vet -tags node,long ./...

@@ -1,0 +1,25 @@
+//go:build linux && node && long
+
+package test
+
+import (
+	"os"
+	"testing"
+
+	"clusterctl/internal/termtest"
+)
+
+// Where ssh has a connection to each node open, clusterctl uses it and asks nothing.
+func TestNodeOpenConnectionsOfSSH(t *testing.T) {
+	t.Parallel()
+	s := newLoginSite(t)
+	for _, n := range s.names() {
+		master := s.Command(t.Context(), "/bin/sh", "-c", termtest.OpenMaster, s.config, "root@"+n)
+		null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
+		try(s.site, err)
+		master.Stdin, master.Stdout, master.Stderr = null, null, null
+		s.run(0, "root", master)
+		try(s.site, null.Close())
+	}
+	s.changesAsked("root", 0, "--ssh", "ssh -F "+s.config)
+}

@@ -1,0 +1,48 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// tool is the path of the clusterctl under test. It is linked statically, so it also runs on the nodes.
+var tool string
+
+func TestMain(m *testing.M) {
+	code, err := buildAndRun(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
+	os.Exit(code)
+}
+
+// buildAndRun builds clusterctl once for all tests, and runs them.
+func buildAndRun(m *testing.M) (code int, err error) {
+	dir, err := os.MkdirTemp("", "clusterctl-test")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	tool = filepath.Join(dir, "clusterctl")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", tool, "clusterctl/cmd/clusterctl")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return 0, fmt.Errorf("build clusterctl: %w\n%s", err, out)
+	}
+	return m.Run(), nil
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

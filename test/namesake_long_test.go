@@ -1,0 +1,16 @@
+//go:build linux && node && long
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/lab"
+)
+
+func TestNodeNamesakesAreNotTouchedByMoreCommands(t *testing.T) {
+	t.Parallel()
+	admin, east := twoSites(t)
+	admin.changesWestOnly(east, "conf set totem.token 1200", "link remove 1", "key rotate", "delnode n2",
+		"add n2,ssh=root@"+admin.Node("n2").Addr(lab.Mgmt).String(), "stop --all", "doctor --fix")
+}

@@ -1,0 +1,101 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/lab"
+)
+
+// newNetSite is a cluster whose nodes have ifupdown2, and a file that describes their
+// interfaces. link2 is free.
+func newNetSite(t *testing.T) *site {
+	t.Helper()
+	return newNetSiteWith(t, "ifreload -a", "ifupdown2", "iptables")
+}
+
+// newNetSiteWith is newNetSite with other packages. They read the file with a command.
+func newNetSiteWith(t *testing.T, read string, packages ...string) *site {
+	t.Helper()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 3, Packages: packages})
+	for _, n := range s.Nodes() {
+		file := "auto lo\niface lo inet loopback\n"
+		for name, link := range map[string]int{"mgmt0": lab.Mgmt, "link0": 0, "link1": 1} {
+			file += fmt.Sprintf("\nauto %s\niface %s inet static\n\taddress %s/24\n", name, name, n.Addr(link))
+		}
+		if err := n.WriteFile(cluster.InterfacesPath, []byte(file), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		s.on(n.Name(), "ip addr flush dev link2 && "+read)
+	}
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String(), "--token", "1000")
+	return s
+}
+
+// has checks which interface of a node has an address, in the kernel and in the file.
+func (s *site) has(node, device string, link int) {
+	s.t.Helper()
+	address := s.Node(node).Addr(link).String() + "/24"
+	if now := s.on(node, "ip -o -4 addr show dev "+device); !strings.Contains(now, address) {
+		s.t.Errorf("%s: %s does not have %s: %s", node, device, address, now)
+	}
+	_, stanza, _ := strings.Cut(s.on(node, "cat "+cluster.InterfacesPath), "iface "+device+" ")
+	if stanza, _, _ = strings.Cut(stanza, "\n\n"); !strings.Contains(stanza, address) {
+		s.t.Errorf("%s: the file does not give %s to %s", node, address, device)
+	}
+}
+
+// networks returns the network of each node: in the kernel, and in the file.
+func (s *site) networks() map[string]string {
+	s.t.Helper()
+	return s.readEach(`ip -o addr show scope global | awk '{print $2, $4}' | sort; ip route | sort; ls /sys/class/net
+ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + cluster.InterfacesPath)
+}
+
+// hasNetworks checks that the nodes have the networks that they had.
+func (s *site) hasNetworks(before map[string]string) {
+	s.t.Helper()
+	if diff := cmp.Diff(before, s.networks()); diff != "" {
+		s.t.Fatalf("the networks are not as before (-before +now):\n%s", diff)
+	}
+}
+
+// failsAndReturns checks that a change fails with a message, and leaves all networks as they were.
+func (s *site) failsAndReturns(message string, args ...string) {
+	s.t.Helper()
+	before := s.networks()
+	if r := s.must(cli.ExitFailed, append(args, "--confirm", "15s")...); !strings.Contains(r.err, message) {
+		s.t.Errorf("the message lacks %q: %v", message, r)
+	}
+	s.hasNetworks(before)
+}
+
+// Networks are changed while the cluster runs, and it keeps its quorum. A change that does not work
+// on one node is undone on all.
+func TestNodeNetworks(t *testing.T) {
+	t.Parallel()
+	s := newNetSite(t)
+	watchers := s.watch(s.names()...)
+	s.on("n2", "touch /run/broken")
+	s.failsAndReturns("test ! -e /run/broken", "net", "add", "vmbr0", "--take", "link0", "--run", "post-up test ! -e /run/broken")
+	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--stage")
+	s.must(cli.ExitOK, "net", "add", "vmbr0", "--take", "link0", "--stage")
+	s.must(cli.ExitOK, "net", "apply")
+	s.onEach("test ! -e " + cluster.PendingPath)
+	for _, n := range s.names() {
+		s.has(n, "link2", 2)
+		s.has(n, "vmbr0", 0)
+	}
+	s.must(cli.ExitOK, "net", "check")
+	s.failsAndReturns("link 0 of corosync uses", "net", "set", "vmbr0", "10.99.78.0/24")
+	for _, w := range watchers {
+		w.unbroken(t)
+	}
+}

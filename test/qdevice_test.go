@@ -1,0 +1,130 @@
+//go:build linux && node
+
+package test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/lab"
+)
+
+// voting checks that the quorum device votes on the nodes, by what each of them and
+// `qdevice status` say.
+func (s *site) voting(nodes ...string) {
+	s.t.Helper()
+	s.awaitDeviceVotes(nodes...)
+	r := s.must(cli.ExitOK, "-H", nodes[0], "qdevice", "status", "-o", "json")
+	var st cluster.DeviceStatus
+	if err := json.Unmarshal([]byte(r.out), &st); err != nil {
+		s.t.Fatal(err)
+	}
+	s.sameQuorum(nodes...)
+	if st.State != cluster.DeviceVotes || len(st.Problems) > 0 || !st.Arbiter.Reachable {
+		s.t.Errorf("qdevice status: %s", r.out)
+	}
+}
+
+// awaitDeviceVotes waits until corosync counts the vote of the quorum device on each of the nodes.
+func (s *site) awaitDeviceVotes(nodes ...string) {
+	s.t.Helper()
+	for _, n := range nodes {
+		s.await("the quorum device votes on "+n, func() bool {
+			return strings.Contains(s.on(n, "corosync-quorumtool -s | grep '(local)'; true"), " A,V,")
+		})
+	}
+}
+
+// withoutDevice checks that the nodes agree on their votes, and that nothing is left of a quorum device.
+func (s *site) withoutDevice(nodes ...string) {
+	s.t.Helper()
+	s.sameQuorum(nodes...)
+	s.noDeviceLeft(nodes...)
+}
+
+// noDeviceLeft checks that nothing of a quorum device runs or is registered on the nodes.
+func (s *site) noDeviceLeft(nodes ...string) {
+	s.t.Helper()
+	for _, n := range nodes {
+		left := s.on(n, "corosync-quorumtool -s | grep -i qdevice; systemctl is-active corosync-qdevice | grep -v inactive; systemctl is-enabled corosync-qdevice | grep -v disabled; ls -d /etc/corosync/qdevice/net/nssdb 2>/dev/null; true")
+		if left != "" {
+			s.t.Errorf("%s still has of its quorum device: %s", n, left)
+		}
+	}
+}
+
+// seesMembers waits until a node has so many members.
+func (s *site) seesMembers(node string, count int) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("%s sees %d members", node, count), func() bool { return s.ownViews(node)[node].quorum.Nodes == count })
+}
+
+// sameQuorum waits until status and corosync-quorumtool say the same of the votes on each of
+// the nodes, and that they are quorate.
+func (s *site) sameQuorum(nodes ...string) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("status and corosync-quorumtool agree on %v", nodes), func() bool {
+		said := s.status("-H", nodes[0]).Quorum
+		for _, own := range s.ownViews(nodes...) {
+			if q := own.quorum; !q.Quorate || !said.Quorate || q.Total != said.TotalVotes || q.Expected != said.ExpectedVotes || q.Quorum != said.Quorum {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// reachesArbiter checks that each node reaches the arbiter, or that none does, as check measures it.
+// Other findings do not matter here: on a busy machine, packets take long.
+func (s *site) reachesArbiter(open bool, nodes ...string) {
+	s.t.Helper()
+	r := s.ctl("check", "--quick", "-o", "json")
+	var f cluster.Fitness
+	if err := json.Unmarshal([]byte(r.out), &f); err != nil || len(f.Arbiter) != len(nodes) {
+		s.t.Fatalf("%v: %v", err, r)
+	}
+	for i, p := range f.Arbiter {
+		if p.From != nodes[i] || p.PortOpen != open || (p.RTTAvg != nil) != open {
+			s.t.Errorf("want open %v from %s, got %+v", open, nodes[i], p)
+		}
+	}
+}
+
+// Two nodes get an arbiter. Each of the three machines can then be lost, and the device
+// removed without it. Nobody loses quorum meanwhile.
+func TestNodeQuorumDevice(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})
+	s.must(cli.ExitOK, s.create()...)
+	watchers := s.watch("n1", "n2")
+	s.must(cli.ExitOK, "qdevice", "add", "q1")
+	s.voting("n1", "n2")
+	if r := s.must(cli.ExitOK, "qdevice", "add", "q1", "--if-missing"); !strings.Contains(r.out, "nothing to change") {
+		t.Error(r)
+	}
+	s.must(cli.ExitFailed, "qdevice", "add", "q1")
+	s.reachesArbiter(true, "n1", "n2")
+
+	power(false, "q1")(s)
+	if r := s.must(cli.ExitBad, "qdevice", "status"); !strings.Contains(r.out, "does not reach corosync-qnetd") {
+		t.Error(r)
+	}
+	s.sameQuorum("n1", "n2")
+	s.reachesArbiter(false, "n1", "n2")
+	s.must(cli.ExitOK, "qdevice", "remove")
+	s.withoutDevice("n1", "n2")
+	power(true, "q1")(s)
+	s.must(cli.ExitOK, "qdevice", "add", "q1")
+	s.voting("n1", "n2")
+	watchers[1].unbroken(t)
+
+	power(false, "n2")(s)
+	s.seesMembers("n1", 1)
+	s.must(cli.ExitOK, "qdevice", "remove")
+	s.withoutDevice("n1")
+	watchers[0].unbroken(t)
+}
