@@ -196,6 +196,7 @@ func (l *Lab) raiseLimit() error {
 
 // holderScript sets up the controller's namespaces and then sleeps until its standard input ends: then it ends the lab.
 // Nothing that happens to mounts here is seen outside, but what is mounted outside is seen here.
+// If this machine is a node of a real cluster, clusterctl in the lab must not find that cluster in /etc/corosync.
 const holderScript = `
 set -e
 mount --make-rslave /
@@ -204,6 +205,7 @@ mkdir /run/netns /run/systemd
 mount -t sysfs sysfs /sys
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
 [ ! -e /etc/hosts ] || mount --bind "$1" /etc/hosts
+[ ! -d /etc/corosync ] || mount -t tmpfs -o mode=0755 tmpfs /etc/corosync
 echo controller > /proc/sys/kernel/hostname
 echo ready
 exec > /dev/null 2>&1
