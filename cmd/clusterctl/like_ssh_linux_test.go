@@ -20,6 +20,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"clusterctl/internal/termtest"
 	"clusterctl/ssh/sshtest"
 )
 
@@ -105,7 +106,7 @@ func (l *loginTest) try(t *testing.T, cmd *exec.Cmd) (server, shown string, aske
 	if l.distrusts {
 		trusts = "no"
 	}
-	u := userAtTerminal{answers: [][2]string{
+	u := termtest.User{Answers: [][2]string{
 		{"(yes/no/[fingerprint])? ", trusts}, {"Please type 'yes', 'no' or the fingerprint: ", trusts}, {"Trust these keys? [y/N] ", trusts},
 		{"assword: ", password}, {"on n1: ", password}, {"locked': ", l.passphrase}, {"locked: ", l.passphrase},
 	}}
@@ -114,13 +115,13 @@ func (l *loginTest) try(t *testing.T, cmd *exec.Cmd) (server, shown string, aske
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(""), &output, &output
 	}
 	one, other := l.one.Sessions(), l.other.Sessions()
-	screen, _ := u.run(t, cmd) // it fails, for no server has a cluster
+	screen, _ := u.Run(t, cmd) // it fails, for no server has a cluster
 	if l.one.Sessions() > one {
 		server = "one"
 	} else if l.other.Sessions() > other {
 		server = "other"
 	}
-	return server, screen + output.String(), u.asked
+	return server, screen + output.String(), u.Asked
 }
 
 // replacer puts in what the words in braces stand for. Each program has files of its own, since both change them.
@@ -413,18 +414,14 @@ func TestAddKeysToAgentSavesTheOtherProgramAQuestion(t *testing.T) {
 			slices.Reverse(commands)
 		}
 		for i, cmd := range commands {
-			u := userAtTerminal{answers: [][2]string{{"locked", "open"}}}
+			u := termtest.User{Answers: [][2]string{{"locked", "open"}}}
 			before := server.Sessions()
-			if screen, _ := u.run(t, cmd); len(u.asked) != 1-i || server.Sessions() == before {
-				t.Errorf("%s first: the other asks %q:\n%s", first, u.asked, screen)
+			if screen, _ := u.Run(t, cmd); len(u.Asked) != 1-i || server.Sessions() == before {
+				t.Errorf("%s first: the other asks %q:\n%s", first, u.Asked, screen)
 			}
 		}
 	}
 }
-
-// openMaster is a shell's script that has ssh(1) open a connection to $1 for others, as its configuration $0 says. The check
-// is answered when the process in the background has left the terminal, which ends with the script.
-const openMaster = `/usr/bin/ssh -F "$0" -M -N -f "$1" && /usr/bin/ssh -F "$0" -O check "$1"`
 
 // With --ssh, clusterctl uses a connection that ssh(1) has open. Nothing else could log in here without a question.
 func TestAConnectionThatSSHHasOpenIsUsed(t *testing.T) {
@@ -442,10 +439,10 @@ func TestAConnectionThatSSHHasOpenIsUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer null.Close()
-	master := exec.Command("sh", "-c", openMaster, config, "n1")
+	master := exec.Command("sh", "-c", termtest.OpenMaster, config, "n1")
 	master.Stdin, master.Stdout, master.Stderr = null, null, null
-	u := userAtTerminal{answers: [][2]string{{"password: ", rightPassword}}}
-	if screen, err := u.run(t, master); err != nil {
+	u := termtest.User{Answers: [][2]string{{"password: ", rightPassword}}}
+	if screen, err := u.Run(t, master); err != nil {
 		t.Fatalf("%v: %s", err, screen)
 	}
 	t.Cleanup(func() { _ = exec.Command("ssh", "-F", config, "-O", "exit", "n1").Run() })
