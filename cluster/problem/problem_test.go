@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 )
 
@@ -29,5 +30,16 @@ func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {
 	ps := problem.ProblemsOf(multierror.Append(nil, listingError{errors.New("unfinished")}, errors.New("the disk is full")))
 	if len(ps) != 2 || !ps.HasCode(problem.CodeQuorum, "") || !ps.HasCode(problem.CodeFailed, "") {
 		t.Errorf("got %v", ps)
+	}
+}
+
+// Who lists the problems of an error may change them; the error stays what it was.
+func TestProblemsOfAnErrorAreACopy(t *testing.T) {
+	err := problem.Problems{{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}}
+	p := view.NodeProblem("n1", err)
+	p.Severity = problem.Warning
+	problem.ProblemsOf(err)[0].Message = "changed"
+	if want := (problem.Problem{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}); err[0] != want {
+		t.Errorf("the error became %+v", err[0])
 	}
 }
