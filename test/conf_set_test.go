@@ -66,11 +66,11 @@ func (s *site) setsKeys() {
 		return strings.Replace(conf, fmt.Sprintf("config_version: %d", versionOf(t, conf)), "", 1)
 	}
 	before := s.conf("n1")
-	s.on("n3", "mkdir /etc/corosync/corosync.conf.bak.tmp") // where the old file goes on its way to .bak
+	s.on("n3", blockBackup)
 	if r := s.must(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "1700"); !strings.Contains(r.err, "n3: put it in place") {
 		t.Errorf("it did not fail where it should: %v", r)
 	}
-	s.on("n3", "rm -r /etc/corosync/corosync.conf.bak.tmp")
+	s.on("n3", unblockBackup)
 	s.openOperation("conf set totem.token 1700")
 	s.elsewhere().must(0, "-H", "n2", "op", "undo", "--yes")
 	s.awaitWhole(s.Links())

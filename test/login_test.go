@@ -169,9 +169,9 @@ func (s *loginSite) changesAsked(user string, questions int, flags ...string) {
 		}
 	}
 	ctl(0, "create", "prod", "n1", "n2", "--link", s.Net(0).String(), "-v")
-	s.on("n2", "mkdir /etc/corosync/corosync.conf.bak.tmp") // so that a change stops midway
+	s.on("n2", blockBackup)
 	ctl(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "7000", "-v")
-	s.on("n2", "rm -r /etc/corosync/corosync.conf.bak.tmp")
+	s.on("n2", unblockBackup)
 	ctl(0, "-H", "n1", "op", "undo", "--yes", "-v")
 	ctl(0, "-H", "n1", "status", "--watch")
 	if conf := s.conf("n1"); strings.Contains(conf, "7000") {

@@ -471,6 +471,18 @@ func (s *site) killMidway(node string, args ...string) {
 // slowStop makes a step that stops corosync wait for what midway does.
 const slowStop = "[Service]\nExecStop=/bin/sh -c \"until [ -e /run/struck ]; do sleep 0.1; done\""
 
+// blockBackup makes a change of corosync.conf fail midway on a node, and its rollback too: a directory is where the
+// old file goes on its way to .bak. A wrapper of cp creates it at the last moment, or the change would be refused.
+const blockBackup = `cat >/usr/local/bin/cp <<'END'
+#!/bin/sh
+case "$*" in *' /etc/corosync/corosync.conf.bak.tmp') mkdir -p /etc/corosync/corosync.conf.bak.tmp ;; esac
+exec /bin/cp "$@"
+END
+chmod 755 /usr/local/bin/cp`
+
+// unblockBackup repairs what blockBackup has done.
+const unblockBackup = "rm -r /usr/local/bin/cp /etc/corosync/corosync.conf.bak.tmp"
+
 // failedCreates checks that a create that is refused, or interrupted, leaves no node changed.
 func (s *site) failedCreates() {
 	t, n3 := s.t, s.Node("n3")
