@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -178,7 +179,7 @@ func (c *Connector) addDetours(t *ssh.Target, n node.PlanNode) {
 func (c *Connector) withDefaultPort(detours []ssh.Detour) []ssh.Detour {
 	const defaultPort = 22
 	for _, way := range detours {
-		if way.Jump != "" && c.Dialer.Effective(way.Login).Port != defaultPort {
+		if way.Jump != "" && c.Dialer.Effective(cmp.Or(way.UserOf, way.Login)).Port != defaultPort {
 			way.Port = defaultPort
 			detours = append(detours, way)
 		}
@@ -232,22 +233,22 @@ func (c *Connector) detoursToListed(ctx context.Context, host *jumpHost, n node.
 	if len(resolved) > 0 {
 		knownAs = slices.Concat(byName, []string{n.Name}, hosts)
 	}
-	login := jump
+	login, userOf := n.Name, jump
 	for _, name := range slices.Backward(slices.Concat([]string{n.Name}, byName, hosts)) {
 		if c.Dialer.Knows(name) {
-			login = c.Dialer.LoginLike(name, jump)
+			login, userOf = c.Dialer.LoginLike(name, jump), ""
 		}
 	}
 	var detours []ssh.Detour
 	isNameUseful := len(byName) > 0 || host.hasRingName(n.Name)
 	for _, address := range hosts {
 		if address != n.Name || isNameUseful {
-			detours = append(detours, ssh.Detour{Jump: jump, Host: address, Login: login, KnownAs: knownAs})
+			detours = append(detours, ssh.Detour{Jump: jump, Host: address, Login: login, UserOf: userOf, KnownAs: knownAs})
 		}
 	}
 	for _, address := range byName {
 		if !n.IsChanged || slices.ContainsFunc(n.Addresses, func(a string) bool { return node.HostOf(a) == address }) {
-			detours = append(detours, ssh.Detour{Host: address, Login: login, KnownAs: knownAs})
+			detours = append(detours, ssh.Detour{Host: address, Login: login, UserOf: userOf, KnownAs: knownAs})
 		}
 	}
 	return detours

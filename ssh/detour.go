@@ -20,6 +20,10 @@ type Detour struct {
 	Port  int    // 0 is that of Login
 	Login string // [user@]host[:port], whose user, port and ssh_config count for the login
 
+	// UserOf, if it is set, is a [user@]host[:port] whose user, port and identities replace those of Login. Its known_hosts
+	// files are read too. Nothing else of its ssh_config counts, such as StrictHostKeyChecking or a proxy.
+	UserOf string
+
 	// KnownAs are the hosts under which known_hosts may have the key. A new key is added under the first one. If there is none,
 	// the machine must have the key that is known for Login.
 	KnownAs []string
@@ -62,6 +66,9 @@ func (d *Dialer) dialDetour(ctx context.Context, t Target, way Detour) (*Client,
 	if err != nil {
 		return nil, &DialError{Target: t.Name, Address: way.Login, Stage: StageResolve, Err: err}
 	}
+	if way.UserOf != "" {
+		e.borrowLogin(d.Effective(way.UserOf))
+	}
 	aliases := d.keyAliases(e, way.KnownAs)
 	if len(way.KnownAs) == 0 || t.MovedTo.IsValid() {
 		e.NewHostKeys = onlyKnownKeys
@@ -89,6 +96,44 @@ func (d *Dialer) dialDetour(ctx context.Context, t Target, way Detour) (*Client,
 		}
 	}
 	return nil, first
+}
+
+// borrowLogin gives e the user, the port and the identities of another host: see Detour.UserOf.
+func (e *Endpoint) borrowLogin(other Endpoint) {
+	e.User, e.Port = other.User, other.Port
+	e.IdentityFiles, e.CertificateFiles = other.IdentityFiles, other.CertificateFiles
+	e.IdentitiesOnly, e.IdentityAgent = other.IdentitiesOnly, other.IdentityAgent
+	for _, file := range other.UserKnownHostsFiles {
+		// New keys go to the first file, which must be one of its own.
+		if len(e.UserKnownHostsFiles) > 0 && !slices.Contains(e.UserKnownHostsFiles, file) {
+			e.UserKnownHostsFiles = append(e.UserKnownHostsFiles, file)
+		}
+	}
+}
+
+// borrowedArgs returns the arguments that tell ssh(1) of the files that borrowLogin has set.
+func (e Endpoint) borrowedArgs() []string {
+	var args, known []string
+	quote := func(path string) string { return quoteConfig(escapeTokens(path)) }
+	for _, file := range e.IdentityFiles {
+		args = append(args, "-o", "IdentityFile="+quote(file))
+	}
+	for _, file := range e.CertificateFiles {
+		args = append(args, "-o", "CertificateFile="+quote(file))
+	}
+	if e.IdentitiesOnly {
+		args = append(args, "-o", "IdentitiesOnly=yes")
+	}
+	if e.IdentityAgent != "" {
+		args = append(args, "-o", "IdentityAgent="+quote(e.IdentityAgent))
+	}
+	for _, file := range e.UserKnownHostsFiles {
+		known = append(known, quote(file))
+	}
+	if len(known) > 0 {
+		args = append(args, "-o", "UserKnownHostsFile="+strings.Join(known, " "))
+	}
+	return args
 }
 
 // dialThrough connects to e through the jump host of a detour, if it has one.
@@ -145,6 +190,9 @@ func (d *Dialer) launchDetour(ctx context.Context, t Target, way Detour, e Endpo
 	args := []string{"-o", "HostName=" + escapeTokens(e.HostName), "-o", "HostKeyAlias=" + quoteConfig(e.HostKeyAlias), "-o", "ControlPath=none"}
 	if e.NewHostKeys == onlyKnownKeys {
 		args = append(args, "-o", "StrictHostKeyChecking=yes")
+	}
+	if way.UserOf != "" {
+		args = append(args, e.borrowedArgs()...)
 	}
 	jump := d.opts.Jump
 	if way.Jump != "" {

@@ -73,6 +73,36 @@ func TestDetours(t *testing.T) {
 	}
 }
 
+func TestOnlyTheLoginOfAJumpHostIsBorrowed(t *testing.T) {
+	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "")
+	target := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
+	_, hostKey, _ := strings.Cut(target.KnownHosts(), " ")
+	for _, program := range []string{"", "ssh -o BatchMode=yes"} {
+		for known, fault := range map[string]error{"": ssh.ErrUnknownHostKey, "n2 " + hostKey: nil} {
+			home := t.TempDir()
+			config := filepath.Join(home, "config")
+			write(t, filepath.Join(home, "known_n1"), known)
+			write(t, config, fmt.Sprintf(`Host n1
+Port %[1]d
+IdentityFile %[2]s
+StrictHostKeyChecking no
+UserKnownHostsFile %[3]s/known_n1
+ProxyCommand false
+Host *
+IdentityAgent none
+UserKnownHostsFile %[3]s/known
+`, target.Port(), key, home))
+			d := newDialer(t, ssh.Options{ConfigFiles: []string{config}, KnownHosts: []string{}, Program: program})
+			_, err := d.Dial(t.Context(), ssh.Target{Name: "n2", OnlyDetours: true, Detours: func(context.Context) []ssh.Detour {
+				return []ssh.Detour{{Host: "127.0.0.1", Login: "n2", UserOf: "n1", KnownAs: []string{"n2"}}}
+			}})
+			if !errors.Is(err, fault) {
+				t.Errorf("program %q, known key %q: error %v, want %v", program, known, err, fault)
+			}
+		}
+	}
+}
+
 func TestAJumpHostThatForbidsForwardingIsNamed(t *testing.T) {
 	d, jump := connected(t, sshtest.Config{NoForward: true}, ssh.Options{})
 	_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", OnlyDetours: true, Detours: func(context.Context) []ssh.Detour {
