@@ -233,6 +233,11 @@ func (c *Connector) detoursToListed(ctx context.Context, host *jumpHost, n node.
 	if len(resolved) > 0 {
 		knownAs = slices.Concat(byName, []string{n.Name}, hosts)
 	}
+	for _, address := range n.Addresses { // known_hosts may have the key only with the port of an address
+		if host := node.HostOf(address); host != address && slices.Contains(hosts, host) {
+			knownAs = append(knownAs, address)
+		}
+	}
 	login, userOf := n.Name, jump
 	for _, name := range slices.Backward(slices.Concat([]string{n.Name}, byName, hosts)) {
 		if c.Dialer.Knows(name) {

@@ -24,8 +24,8 @@ type Detour struct {
 	// files are read too. Nothing else of its ssh_config counts, such as StrictHostKeyChecking or a proxy.
 	UserOf string
 
-	// KnownAs are the hosts under which known_hosts may have the key. A new key is added under the first one. If there is none,
-	// the machine must have the key that is known for Login.
+	// KnownAs are the [user@]host[:port] under which known_hosts may have the key. A new key is added under the first one.
+	// If there is none, the machine must have the key that is known for Login.
 	KnownAs []string
 }
 
@@ -159,8 +159,10 @@ func (d *Dialer) keyAliases(login Endpoint, hosts []string) []string {
 		return login.hostNames()[:1]
 	}
 	var names []string
-	for _, host := range hosts {
-		names = append(names, Endpoint{HostName: host, Port: login.Port}.hostNames()...)
+	for _, dest := range hosts {
+		if _, host, port, err := splitDestination(dest); err == nil {
+			names = append(names, Endpoint{HostName: host, Port: cmp.Or(port, login.Port)}.hostNames()...)
+		}
 	}
 	for _, host := range hosts { // ssh_config may have another name for it
 		names = append(names, d.Effective(host).hostNames()...)

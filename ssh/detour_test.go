@@ -47,6 +47,8 @@ func TestDetours(t *testing.T) {
 		{name: "an unknown key", own: dropping, knownAs: hosts, fault: ssh.ErrUnknownHostKey},
 		{name: "a changed key is not new under another name", known: keyOf(stranger, "n1"), own: dropping, knownAs: hosts,
 			opts: ssh.Options{AcceptNew: true}, fault: ssh.ErrHostKeyChanged},
+		{name: "a changed key is not new under another port", known: keyOf(stranger, "[n1]:2222"), own: dropping,
+			knownAs: []string{"n1", "root@n1:2222"}, opts: ssh.Options{AcceptNew: true}, fault: ssh.ErrHostKeyChanged},
 		{name: "the key of its own address has changed", known: keyOf(jump, fmt.Sprintf("[127.0.0.1]:%d", stranger.Port())) + keyOf(target, "n1"),
 			own: stranger, knownAs: hosts, fault: ssh.ErrHostKeyChanged},
 		{name: "only its usual key will do", own: dropping, opts: ssh.Options{AcceptNew: true}, fault: ssh.ErrUnknownHostKey},
