@@ -115,6 +115,22 @@ func TestAJumpHostThatForbidsForwardingIsNamed(t *testing.T) {
 	}
 }
 
+func TestAHostThatIsOffIsNotBlamedOnTheJumpHost(t *testing.T) {
+	d, jump := connected(t, sshtest.Config{NoForward: true}, ssh.Options{})
+	off, err := sshtest.Start(sshtest.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	off.Close()
+	_, err = d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{off.Addr()}, Detours: func(context.Context) []ssh.Detour {
+		return []ssh.Detour{{Jump: jump.Addr(), Host: "127.0.0.1", Login: off.Addr()}}
+	}})
+	remedy := dialError(t, err, ssh.StageTCP).Remedy()
+	if !strings.HasPrefix(remedy, "check that the host is up") || !strings.Contains(remedy, "AllowTcpForwarding") {
+		t.Error(remedy)
+	}
+}
+
 func TestAFailureIsToldOnce(t *testing.T) {
 	server, err := sshtest.Start(sshtest.Config{})
 	if err != nil {

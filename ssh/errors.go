@@ -105,7 +105,11 @@ func (e *DialError) Remedy() string {
 	case StageResolve:
 		return "check the name, or give an address, as in -H 10.0.0.1; for a new node: n1,ssh=10.0.0.1"
 	case StageTCP, StageHandshake:
-		return "check that the host is up, that sshd runs on it and that no firewall is in between"
+		remedy := "check that the host is up, that sshd runs on it and that no firewall is in between"
+		if i := slices.IndexFunc(e.Others, func(other *DialError) bool { return errors.Is(other, errNoForwarding) }); i >= 0 {
+			remedy += "; if only the jump host reaches it: " + e.Others[i].Remedy()
+		}
+		return remedy
 	}
 	return ""
 }

@@ -148,13 +148,7 @@ func furthestFailure(t Target, failed []*DialError) *DialError {
 	if len(failed) == 0 {
 		return &DialError{Target: t.Name, Address: t.Addresses[0], Stage: StageTCP, Err: errors.New("no jump host answers")}
 	}
-	rank := func(e *DialError) int {
-		if errors.Is(e, errNoForwarding) { // it has a remedy, and an address that is silent has none
-			return 2*StageTCP.stageRank() + 1
-		}
-		return 2 * e.Stage.stageRank()
-	}
-	slices.SortStableFunc(failed, func(a, b *DialError) int { return rank(b) - rank(a) })
+	slices.SortStableFunc(failed, func(a, b *DialError) int { return b.Stage.stageRank() - a.Stage.stageRank() })
 	failed[0].Others = failed[1:]
 	return failed[0]
 }
