@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/view"
@@ -25,8 +26,14 @@ type jumpHost struct {
 	reach node.PlanNode // with its name in the nodelist
 	conf  corosyncconf.Config
 
-	mu       sync.Mutex
-	resolved map[string][]netip.Addr // the addresses that the members' names have there; nil: it was not asked yet
+	mu      sync.Mutex
+	lookups map[string]*nameLookup // by name; those that have failed are removed
+}
+
+// nameLookup is one request to a jump host for the addresses of names.
+type nameLookup struct {
+	done  chan struct{}
+	addrs map[string][]netip.Addr // by name; may be read once done is closed
 }
 
 // jumpHosts is what a Connector has learnt about ways to the members.
@@ -277,18 +284,51 @@ func hostsBehindJump(n node.PlanNode) []string {
 
 var resolveNamesScript = node.Script("resolve_names.sh")
 
-// ResolveOn returns the addresses that a name has on a jump host; none if the host does not answer.
-// The names of all members are asked for at once.
+// lookupTimeout ends a lookup on a jump host whose resolver hangs.
+const lookupTimeout = time.Minute
+
+// resolveOn returns the addresses that a name has on a jump host; none if the host does not answer.
+// The names of all members are asked for at once. Callers that wait share the answer, or the failure.
 func (c *Connector) resolveOn(ctx context.Context, host *jumpHost, name string) []netip.Addr {
+	lookup := c.beginLookup(context.WithoutCancel(ctx), host, name)
+	select {
+	case <-lookup.done:
+		return lookup.addrs[name]
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// beginLookup returns the lookup that has a name, and begins one if there is none.
+func (c *Connector) beginLookup(ctx context.Context, host *jumpHost, name string) *nameLookup {
 	host.mu.Lock()
 	defer host.mu.Unlock()
-	if addrs, wasAsked := host.resolved[name]; wasAsked {
-		return addrs
+	if lookup := host.lookups[name]; lookup != nil {
+		return lookup
 	}
 	names := []string{name}
-	if host.resolved == nil {
-		names = append(names, view.LabelsOf(host.conf.Nodes)...)
+	if len(host.lookups) == 0 {
+		names, host.lookups = append(names, view.LabelsOf(host.conf.Nodes)...), map[string]*nameLookup{}
 	}
+	lookup := &nameLookup{done: make(chan struct{})}
+	for _, asked := range names {
+		host.lookups[asked] = lookup
+	}
+	go func() {
+		defer close(lookup.done)
+		if lookup.addrs = c.askAddresses(ctx, host, names); lookup.addrs == nil {
+			host.mu.Lock()
+			defer host.mu.Unlock()
+			maps.DeleteFunc(host.lookups, func(_ string, other *nameLookup) bool { return other == lookup })
+		}
+	}()
+	return lookup
+}
+
+// askAddresses returns the addresses that names have on a jump host; nil if it does not answer.
+func (c *Connector) askAddresses(ctx context.Context, host *jumpHost, names []string) map[string][]netip.Addr {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
 	client, err := c.Dialer.Dial(ctx, ssh.Target{Name: host.seed, Addresses: c.namedFirst(host.reach)[:1]})
 	if err != nil {
 		return nil
@@ -302,14 +342,12 @@ func (c *Connector) resolveOn(ctx context.Context, host *jumpHost, name string) 
 	if err != nil {
 		return nil
 	}
-	if host.resolved == nil {
-		host.resolved = map[string][]netip.Addr{}
-	}
+	addrs := map[string][]netip.Addr{}
 	for line := range strings.Lines(string(answer.Stdout)) {
 		name, addresses, _ := strings.Cut(line, " ")
-		host.resolved[name] = node.ParseHosts(strings.ReplaceAll(addresses, " ", "\n"))
+		addrs[name] = node.ParseHosts(strings.ReplaceAll(addresses, " ", "\n"))
 	}
-	return host.resolved[name]
+	return addrs
 }
 
 // detourEndpoint returns how a node was reached, if that was by a detour. Its jump host has the
