@@ -77,14 +77,16 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 		}
 		address = taken.Addresses[0]
 		c.taken.from, c.taken.to = s.Take, s.Name
-		if metric := taken.Value("metric"); metric != "" {
-			main.Set = append(main.Set, interfaces.Option{Name: "metric", Value: metric})
-		}
 		s.takeOver(taken, kind)
 		for i, a := range taken.Addresses {
 			edits = append(edits, withoutAddress(s.Take, a))
+			edit := &main
 			if i > 0 {
-				second = append(second, addressEdit(Change{Name: s.Name, Gateway: gatewayFor(taken, a)}, a))
+				second = []interfaces.Edit{addressEdit(Change{Name: s.Name, Gateway: gatewayFor(taken, a)}, a)}
+				edit = &second[0]
+			}
+			if metric := routeMetrics(file, a.Addr())[s.Take]; metric != "" {
+				edit.Set = append(edit.Set, interfaces.Option{Name: "metric", Value: metric})
 			}
 		}
 	}
@@ -286,12 +288,16 @@ func addressEdit(s Change, address netip.Prefix) interfaces.Edit {
 // for each family. A gateway in another VRF, or with another metric, is no rival and stays.
 func gatewayEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
 	var edits []interfaces.Edit
-	vrf, metric := "", ""
-	if own := file.Interface(cmp.Or(s.Take, s.Name)); own != nil {
-		vrf, metric = own.Value("vrf"), own.Value("metric")
+	name, vrf := cmp.Or(s.Take, s.Name), ""
+	if own := file.Interface(name); own != nil {
+		vrf = own.Value("vrf")
+	}
+	metrics, usual := routeMetrics(file, s.Gateway), "0"
+	if s.Gateway.Is6() {
+		usual = "1024"
 	}
 	for _, i := range file.Interfaces() {
-		if i.Value("vrf") != vrf || i.Value("metric") != metric && (metric != "" || s.Take != "") {
+		if i.Value("vrf") != vrf || cmp.Or(metrics[i.Name], usual) != cmp.Or(metrics[name], usual) {
 			continue
 		}
 		if i.Name != s.Name && i.Name != s.Take &&
@@ -302,6 +308,22 @@ func gatewayEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
 		}
 	}
 	return edits
+}
+
+// routeMetrics returns the metrics that interfaces set for the family of an address. A metric counts
+// only for its own stanza, which with ifupdown2 may have both families.
+func routeMetrics(file *interfaces.Reading, like netip.Addr) map[string]string {
+	isOfFamily := func(o interfaces.Option) bool {
+		return (o.Name == "address" || o.Name == "gateway") && strings.Contains(o.Value, ":") == like.Is6()
+	}
+	metrics := map[string]string{}
+	for _, s := range file.Stanzas {
+		i := slices.IndexFunc(s.Options, func(o interfaces.Option) bool { return o.Name == "metric" })
+		if i >= 0 && slices.ContainsFunc(s.Options, isOfFamily) {
+			metrics[s.Name] = s.Options[i].Value
+		}
+	}
+	return metrics
 }
 
 // mtuEdits raises the MTU of what the interface is built on. A bond gives its own to its

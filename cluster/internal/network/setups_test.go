@@ -252,6 +252,24 @@ func TestTheFileMayUseAlternativeNames(t *testing.T) {
 	})
 }
 
+func TestMetricsCountForEachFamily(t *testing.T) {
+	gateway := func(address string) cluster.NetworkChange {
+		return cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno1", Gateway: netip.MustParseAddr(address)}
+	}
+	backup := plainNetwork + secondCard + "\tgateway 10.0.7.254\n\tmetric 200\n"
+	const ipv6 = "\niface eno2 inet6 static\n\taddress fd07::@/64\n\tgateway fd07::ff\n"
+	take := cluster.NetworkChange{Name: "vmbr1", Take: "eno2"}
+	runNetworkCases(t, map[string]networkCase{
+		"a backup gateway stays": {backup, gateway("10.0.0.253"), nil, []string{"gateway 10.0.0.253", "gateway 10.0.7.254"}},
+		"0 is the usual metric": {strings.Replace(backup, "metric 200", "metric 0", 1), gateway("10.0.0.253"), nil,
+			[]string{"accepted", "!gateway 10.0.7.254"}},
+		"and 1024 for IPv6": {backup + ipv6 + "\tmetric 1024\n\niface eno1 inet6 static\n\taddress fd00::@/64\n",
+			gateway("fd00::ff"), nil, []string{"accepted", "!gateway fd07::ff", "gateway 10.0.7.254"}},
+		"both are taken over": {backup + ipv6 + "\tmetric 300\n", take, nil,
+			[]string{"gateway 10.0.7.254\n\tmetric 200\n", "gateway fd07::ff\n\tmetric 300\n"}},
+	})
+}
+
 func TestChangesLeaveTheRestOfASetupAlone(t *testing.T) {
 	set, remove := cluster.SetInterface, cluster.RemoveInterface
 	inVRF := plainNetwork + secondCard + "\tgateway 10.0.7.254\n\tvrf red\n"
