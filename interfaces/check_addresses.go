@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"unique"
@@ -25,44 +24,6 @@ var addressCodes = []CodeInfo{
 	{CodeNetworkAddress, Warning, "an address is that of its network, or the broadcast address"},
 	{CodeGatewayTwice, Bad, "there are two default gateways with the same metric for IPv4, or for IPv6"},
 	{CodeGatewayOutside, Warning, "the gateway is not in the network of its interface"},
-}
-
-var (
-	joinsVRF   = regexp.MustCompile(`\bip\s+link\s+set\s.*\s(?:vrf|master)\s+(\S+)`)
-	addsRoute  = regexp.MustCompile(`\b(?:ip\s+(?:-[46]\s+)?r(?:o|oute)?|route(?:\s+-\S+|\s+inet6?)*)\s+(?:a|add|replace)\s`)
-	hasNextHop = regexp.MustCompile(`\s(?:via|gw)\s`)
-	usesPolicy = regexp.MustCompile(`\bip\s+(?:-[46]\s+)?(?:rule\s|r.*\stable\s)`)
-)
-
-// routing is how packets find a device.
-type routing struct {
-	vrf unique.Handle[string] // "" is the main table
-	// hasOwnRoutes says that host routes, routing rules or a peer choose the device. Then its
-	// network does not have to.
-	hasOwnRoutes bool
-}
-
-// routings returns the routing of each device.
-func (c *checker) routings() map[*entry]routing {
-	all := map[*entry]routing{}
-	for _, e := range c.entries {
-		if e.device != e {
-			continue
-		}
-		vrf, hasOwnRoutes := e.Value("vrf"), e.has("pointopoint")
-		if e.has("vrf-table") {
-			vrf = e.Name
-		}
-		for _, o := range e.commands() {
-			if m := joinsVRF.FindStringSubmatch(o.Value); m != nil {
-				vrf = m[1]
-			}
-			isOnLink := addsRoute.MatchString(o.Value) && !hasNextHop.MatchString(o.Value)
-			hasOwnRoutes = hasOwnRoutes || isOnLink || usesPolicy.MatchString(o.Value)
-		}
-		all[e] = routing{unique.Make(vrf), hasOwnRoutes}
-	}
-	return all
 }
 
 // isProfile reports whether the interface is one of several alternatives, which are never up
@@ -119,20 +80,21 @@ func (c *checker) checkAddresses() {
 	var networks []ownedNetwork
 	for _, e := range c.entriesByBoot() {
 		r := routings[e.device]
-		if r.hasOwnRoutes {
-			continue
-		}
 		lines := e.addressLines()
 		for _, p := range e.Addresses {
-			if p.IsSingleIP() || p.Addr().IsLinkLocalUnicast() {
+			if p.IsSingleIP() || p.Addr().IsLinkLocalUnicast() || r.family(p.Addr()).choosesDeviceIn(p) {
 				continue
 			}
 			line := lines[p.Addr()]
+			// A device with routes to other networks may only be there for those.
+			isNeeded := func(other *entry) bool {
+				return e.comesUp && !r.family(p.Addr()).hasRoutes() && !routings[other.device].family(p.Addr()).hasRoutes()
+			}
 			address, network := routedPrefix{r.vrf, netip.PrefixFrom(p.Addr(), p.Addr().BitLen())}, routedPrefix{r.vrf, p.Masked()}
 			if other := owners[address]; other != nil {
 				c.report(CodeAddressTwice, line, "give one of them another address",
 					"%s has the address %s, and so has %s", e.Name, p.Addr(), other.Name).
-					about(e.Name, other.Name).errorIf(e.comesUp && other.device != e.device)
+					about(e.Name, other.Name).errorIf(isNeeded(other) && other.device != e.device)
 				continue
 			}
 			owners[address] = e
@@ -140,7 +102,7 @@ func (c *checker) checkAddresses() {
 				owners[network] = e
 				networks = append(networks, ownedNetwork{network, e, line})
 			} else if other.device != e.device {
-				c.reportOverlap(ownedNetwork{network, e, line}, network.prefix, other).errorIf(e.comesUp && !canShareNetwork(e, other))
+				c.reportOverlap(ownedNetwork{network, e, line}, network.prefix, other).errorIf(isNeeded(other) && !canShareNetwork(e, other))
 			}
 		}
 	}
