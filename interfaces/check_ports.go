@@ -121,8 +121,11 @@ func (c *checker) checkNames() {
 	for _, e := range c.entries {
 		isNoDevice := c.Program == Ifupdown && !e.comesUp && e.Kind == NIC // a profile, or there for inherits
 		if len(e.Name) > 15 && !isNoDevice && !strings.ContainsAny(e.Name, "$[") {
-			c.report(CodeName, e.Line, "use at most 15 characters", "the name %s is too long for Linux", quote(e.Name)).
+			f := c.report(CodeName, e.Line, "use at most 15 characters", "the name %s is too long for Linux", quote(e.Name)).
 				about(e.Name, "length")
+			if e.Kind == NIC && c.target.isPlainFile() {
+				f.Severity, f.Message = Warning, f.Message+", unless it is an alternative name of a NIC"
+			}
 		}
 		if e.Kind == Bond && !bondName.MatchString(e.Name) && c.target.has(ProxmoxVE) {
 			c.report(CodeName, e.Line, "call it bond0, bond1 or so",

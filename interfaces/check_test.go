@@ -37,7 +37,7 @@ func TestCheckFindsFaults(t *testing.T) {
 		"a VLAN on a bridge that knows them": {"auto x\niface x inet manual\n bridge-ports a\n bridge-vlan-aware yes\n\nauto x.5\niface x.5 inet manual\n", nil},
 		"a VLAN that there is not":           {"auto a.4095\niface a.4095 inet manual\n", []string{"2:1 error bad-value"}},
 		"a port with a smaller MTU":          {"iface a inet manual\n\nauto x\niface x inet manual\n bridge-ports a\n mtu 9000\n", []string{"6:2 warning port-mtu"}},
-		"a name that is too long":            {"auto abcdefghijklmnop\niface abcdefghijklmnop inet manual\n", []string{"2:1 error interface-name"}},
+		"a name that is too long":            {"auto abcdefghijklmnop\niface abcdefghijklmnop inet manual\n", []string{"2:1 warning interface-name"}},
 		"NAT by an interface with no gateway": {"auto a\niface a inet static\n address 10.0.0.2/24\n post-up echo 1 > /proc/sys/net/ipv4/ip_forward\n" +
 			" post-up iptables -t nat -C POSTROUTING -o a -j MASQUERADE || iptables -t nat -A POSTROUTING -o a -j MASQUERADE\n", []string{"5:2 warning nat-interface"}},
 		"a template":                  {"# 100 %\niface a inet manual\n up echo ${x}\n", []string{"3:2 warning template"}},

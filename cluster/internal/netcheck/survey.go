@@ -160,7 +160,8 @@ func (s *Survey) parseInterfaces(text []byte) {
 	ofOneProgram := []interfaces.Code{interfaces.CodeDiffers, interfaces.CodeLoose, interfaces.CodeTemplate, interfaces.CodeRulePiles,
 		interfaces.CodeEmpty, interfaces.CodeNoAddress}
 	s.inFile = slices.DeleteFunc(f.Check(interfaces.Target{}), func(f interfaces.Finding) bool {
-		return slices.Contains(ofOneProgram, f.Code) || f.Code == interfaces.CodeRefused && f.Severity != interfaces.Bad
+		isAltName := f.Code == interfaces.CodeName && s.firstNames[f.Interface] != ""
+		return isAltName || slices.Contains(ofOneProgram, f.Code) || f.Code == interfaces.CodeRefused && f.Severity != interfaces.Bad
 	})
 }
 

@@ -41,7 +41,7 @@ func Check(v *view.View, all []Host) []Finding {
 		if n.File == nil {
 			continue
 		}
-		for _, f := range n.File.Check(n.programTarget()) {
+		for _, f := range n.checkFile(n.File) {
 			found = append(found, Finding{f, n.Node})
 		}
 		for _, i := range n.File.Read(n.Programs[0]).Interfaces() {
@@ -56,6 +56,15 @@ func Check(v *view.View, all []Host) []Finding {
 		})
 	}
 	return found
+}
+
+// checkFile returns the faults that a file has on this node. An alternative name of one of its
+// devices may be longer than a first name.
+func (n *Host) checkFile(file *interfaces.File) []interfaces.Finding {
+	return slices.DeleteFunc(file.Check(n.programTarget()), func(f interfaces.Finding) bool {
+		hasName := func(d Device) bool { return slices.Contains(d.AltNames, f.Interface) }
+		return f.Code == interfaces.CodeName && f.Subject == "length" && slices.ContainsFunc(n.Devices, hasName)
+	})
 }
 
 // findBadUse finds what check finds without a measurement: bonds and other traffic under the links

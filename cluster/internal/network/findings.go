@@ -14,11 +14,10 @@ import (
 
 // newFaults returns the faults of the new file that none of the earlier ones has.
 func (c *nodeChange) newFaults(earlier ...*interfaces.File) []interfaces.Finding {
-	target := c.programTarget()
-	faults := c.file.Check(target)
+	faults := c.checkFile(c.file)
 	for _, file := range earlier {
 		known := map[faultKey]int{}
-		for _, f := range file.Check(target) {
+		for _, f := range c.checkFile(file) {
 			known[c.keyOfFault(f)]++
 		}
 		faults = slices.DeleteFunc(faults, func(f interfaces.Finding) bool {

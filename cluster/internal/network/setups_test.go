@@ -373,3 +373,18 @@ func TestCheckKnowsWhereAnAddressIsAtBoot(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAlternativeNameMayBeLong(t *testing.T) {
+	v := clustertest.Running(t, 3, 3, nil).View(t)
+	all := networksOf(plainNetwork + "\nauto enp175s0f0np0v12\niface enp175s0f0np0v12 inet manual\n")
+	all[0].Devices[1].AltNames = []string{"enp175s0f0np0v12"}
+	var faulty []string
+	for _, f := range cluster.CheckNetworks(v, all) {
+		if f.Code == interfaces.CodeName {
+			faulty = append(faulty, f.Node)
+		}
+	}
+	if !slices.Equal(faulty, []string{"n2", "n3"}) {
+		t.Errorf("the name is too long on %v", faulty)
+	}
+}
