@@ -2,6 +2,7 @@ package interfaces
 
 import (
 	"cmp"
+	"math"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -184,23 +185,20 @@ var setsMTU = regexp.MustCompile(`\bmtu\b`)
 // checkMTU reports ports and parents with a smaller MTU than what uses them. A bond gives its MTU
 // to its ports.
 func (c *checker) checkMTU() {
-	isByCommand := map[*entry]bool{}
+	known := map[*entry]int{}
 	for _, e := range c.entries {
-		isByCommand[e] = e.runs(setsMTU) || e.has("ovs-mtu")
-	}
-	for _, e := range c.entries {
-		if e.Kind == Bond || e.mtu == 0 || isByCommand[e] {
+		if e.Kind == Bond || e.mtu == 0 || c.effectiveMTU(e, known) == unknownMTU {
 			continue
 		}
 		for _, name := range append([]string{e.Parent}, e.ports...) {
 			lower := c.byName[name]
-			if lower != nil && lower.mtu == 0 && lower.Kind == VLAN { // it follows its parent
+			if lower != nil && lower.mtu == 0 && lower.Kind == VLAN { // its parent is the one to change
 				lower = c.byName[shorten(lower.Parent)]
 			}
-			if lower == nil || isByCommand[lower] {
+			if lower == nil {
 				continue
 			}
-			if mtu := cmp.Or(lower.mtu, 1500); mtu < e.mtu {
+			if mtu := c.effectiveMTU(lower, known); mtu < e.mtu {
 				isRaised := c.Program == Ifupdown && lower.mtu == 0 // by the hooks for bridges and VLANs
 				c.report(CodeMTU, e.lineOf("mtu"), "set the MTU of "+shorten(lower.Name)+" first",
 					"%s has an MTU of %d, and %s below it only %d",
@@ -208,4 +206,32 @@ func (c *checker) checkMTU() {
 			}
 		}
 	}
+}
+
+const (
+	usualMTU   = 1500
+	unknownMTU = math.MaxInt // large enough for everything that is built on it
+)
+
+// effectiveMTU returns the MTU that an interface gets. Without an mtu line, a VLAN has that of its
+// parent, and a bridge the smallest one of its ports. known has the results so far.
+func (c *checker) effectiveMTU(e *entry, known map[*entry]int) int {
+	if mtu, isKnown := known[e]; isKnown {
+		return mtu
+	}
+	known[e] = unknownMTU // also for interfaces that are built on each other
+	if e.runs(setsMTU) || e.has("ovs-mtu") {
+		return unknownMTU
+	}
+	mtu := cmp.Or(e.mtu, usualMTU)
+	if below := c.below(e); e.mtu == 0 && (e.Kind == VLAN || e.Kind == Bridge) && len(below) > 0 {
+		if len(below) >= len(e.ports) { // else a port has no stanza, and so the usual MTU
+			mtu = unknownMTU
+		}
+		for _, lower := range below {
+			mtu = min(mtu, c.effectiveMTU(lower, known))
+		}
+	}
+	known[e] = mtu
+	return mtu
 }
