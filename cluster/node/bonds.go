@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
 )
 
 // BondsScript reads the bonds of a node for FindBondFaults. It follows SectionsScript.
@@ -23,14 +24,17 @@ type BondFault struct {
 }
 
 // FindBondFaults reads the sections of BondsScript, and returns the faults in the order of the bonds.
+// With the sections of script/doctor.sh, it also finds the ports of the interfaces file that a bond lacks.
 func FindBondFaults(sec map[string]Section) []BondFault {
 	var faults []BondFault
+	configured := configuredBondPorts(sec)
 	for _, section := range slices.Sorted(maps.Keys(sec)) {
 		name, isBond := strings.CutPrefix(section, "bond:")
 		if !isBond {
 			continue
 		}
 		b := parseBond(name, string(sec[section].Out))
+		b.configured = configured[name]
 		for i, port := range b.ports {
 			if strings.TrimSpace(string(sec["carrier:"+port.name].Out)) == "0" {
 				b.ports[i].isUp = false
@@ -41,6 +45,29 @@ func FindBondFaults(sec map[string]Section) []BondFault {
 	return faults
 }
 
+// configuredBondPorts returns the ports of each bond that the interfaces file brings up.
+func configuredBondPorts(sec map[string]Section) map[string][]string {
+	program := interfaces.Ifupdown
+	if len(sec["ifreload"].Out) > 0 {
+		program = interfaces.Ifupdown2
+	}
+	all := interfaces.Parse(sec["interfacesfile"].Out).Read(program).Interfaces()
+	isUsed := map[string]bool{}
+	for _, i := range all {
+		for _, lower := range append(i.NamedPorts(), i.Parent) {
+			device, _, _ := strings.Cut(lower, ".")
+			isUsed[device] = true
+		}
+	}
+	ports := map[string][]string{}
+	for _, i := range all {
+		if i.Kind == interfaces.Bond && (i.Auto || isUsed[i.Name]) {
+			ports[i.Name] = slices.Compact(slices.Sorted(slices.Values(i.NamedPorts())))
+		}
+	}
+	return ports
+}
+
 // bond is what a file in /proc/net/bonding says. Linux shows aggregator and partner only for
 // 802.3ad, and only to root.
 type bond struct {
@@ -48,6 +75,7 @@ type bond struct {
 	aggregator string // the id of the group of ports that carries the traffic
 	partner    string // the MAC address of the switch at that group
 	ports      []bondPort
+	configured []string // its ports in the interfaces file
 }
 
 type bondPort struct {
@@ -86,6 +114,11 @@ func (b bond) faults() []BondFault {
 	var faults []BondFault
 	add := func(remedy, format string, args ...any) {
 		faults = append(faults, BondFault{b.name, fmt.Sprintf(format, args...), remedy})
+	}
+	if len(b.ports) < len(b.configured) { // the names prove nothing, since the file may use alternative ones
+		add("see what the kernel log says there, and whether the name of a NIC has changed",
+			"the bond %s has %d of the ports that %s gives it (%s)",
+			b.name, len(b.ports), InterfacesPath, problem.AndList(b.configured))
 	}
 	var down, idle []string
 	for _, port := range b.ports {

@@ -54,3 +54,26 @@ func TestDegradedBondsAreFound(t *testing.T) {
 		})
 	}
 }
+
+func TestABondIsComparedWithTheInterfacesFile(t *testing.T) {
+	const (
+		bond    = "iface bond0 inet manual\n\tbond-slaves xa xb\n"
+		onePort = "Slave Interface: xa\nMII Status: up\n"
+	)
+	for name, tt := range map[string]struct{ file, running, want string }{
+		"a port is gone":          {"auto bond0\n" + bond, onePort, "bond0 has 1 of the ports"},
+		"no port, under a bridge": {bond + "auto br0\niface br0 inet manual\n\tbridge-ports bond0.5\n", "", "bond0 has 0 of the ports"},
+		"an alternative name":     {"auto bond0\n" + bond, onePort + "Slave Interface: eno2\nMII Status: up\n", ""},
+		"a bond that stays down":  {bond, "", ""},
+		"the driver's own bond0":  {},
+	} {
+		got := ""
+		sec := map[string]node.Section{"bond:bond0": {Out: []byte(tt.running)}, "interfacesfile": {Out: []byte(tt.file)}}
+		for _, f := range node.FindBondFaults(sec) {
+			got += f.Message
+		}
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
