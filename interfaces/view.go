@@ -146,7 +146,8 @@ func (r *Reading) Interfaces() []Interface {
 	return all
 }
 
-// Interface returns the interface with a name; nil if there is none.
+// Interface returns the interface with a name; nil if there is none. Each call looks at all
+// stanzas, so use Interfaces for many names.
 func (r *Reading) Interface(name string) *Interface {
 	var stanzas []Stanza
 	for _, s := range r.Stanzas {

@@ -20,7 +20,7 @@ type deviceAddress struct {
 
 // findGained finds the addresses that the node gets. Those on a bridge without ports do not count.
 func (c *nodeChange) findGained() {
-	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+	for _, i := range c.read(c.file).Interfaces() {
 		if isInnerInterface(&i) || !i.Auto || !slices.Contains(c.changed, i.Name) {
 			continue
 		}
@@ -61,7 +61,7 @@ func checkNewAddresses(ps *problem.Problems, changes []*nodeChange, networks []H
 // lostAddresses returns the addresses of a device that the node does not have with the new file.
 // ifupdown2 leaves one that neither file has, unless the interface goes or no longer has addresses.
 func (c *nodeChange) lostAddresses(d *Device) []netip.Addr {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	old, now := was.Interface(c.nameInFile(was, d.Name)), is.Interface(c.nameInFile(is, d.Name))
 	var lost []netip.Addr
 	for _, p := range d.Addresses {
@@ -76,7 +76,7 @@ func (c *nodeChange) lostAddresses(d *Device) []netip.Addr {
 }
 
 // givesAddress reports whether a file gives an address to some interface.
-func givesAddress(file *interfaces.Reading, a netip.Addr) bool {
+func givesAddress(file *reading, a netip.Addr) bool {
 	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {
 		return slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr() == a })
 	})

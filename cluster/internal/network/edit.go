@@ -17,7 +17,7 @@ import (
 
 // editFile adds, changes or removes the interface in the new file.
 func (c *nodeChange) editFile(s Change, v *view.View) error {
-	before := c.file.Read(c.Programs[0])
+	before := c.read(c.file)
 	err := c.checkNotSourced(s.interfaceNames())
 	switch {
 	case err != nil:
@@ -38,11 +38,11 @@ func (c *nodeChange) editFile(s Change, v *view.View) error {
 // applyEdits edits the new file. An edit replaces all address lines of a stanza. So it is refused if
 // the interface with this name would lose an address or the gateway of the other family that way.
 func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
-	old := c.file.Read(c.Programs[0]).Interface(name)
+	old := c.read(c.file).Interface(name)
 	if err := c.file.ApplyFor(c.programTarget(), edits...); err != nil || old == nil {
 		return err
 	}
-	now := c.file.Read(c.Programs[0]).Interface(name)
+	now := c.read(c.file).Interface(name)
 	setsAddress := func(o interfaces.Option) bool { return o.Name == "address" || o.Name == "gateway" }
 	for _, p := range old.Addresses {
 		isEdited := slices.ContainsFunc(edits, func(e interfaces.Edit) bool {
@@ -57,7 +57,7 @@ func (c *nodeChange) applyEdits(name string, edits ...interfaces.Edit) error {
 
 // edits returns the edits of a node's file that add or change the interface.
 func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
-	file := c.file.Read(c.Programs[0])
+	file := c.read(c.file)
 	main, kind, err := c.beginEdit(s, file.Interface(s.Name))
 	if err != nil {
 		return nil, err
@@ -144,7 +144,7 @@ func (c *nodeChange) inheritedMAC(s Change) string {
 }
 
 // portEdits returns the edits of the interface's ports, and of the bridge whose port it becomes.
-func (c *nodeChange) portEdits(s Change, file *interfaces.Reading) ([]interfaces.Edit, error) {
+func (c *nodeChange) portEdits(s Change, file *reading) ([]interfaces.Edit, error) {
 	var edits []interfaces.Edit
 	for _, name := range append([]string{s.Name, s.NAT, s.Routed}, s.Ports...) {
 		card, _, _ := strings.Cut(name, ".") // a VLAN is made when it is needed
@@ -180,7 +180,7 @@ func (c *nodeChange) checkTakeable(name string, taken *interfaces.Interface) err
 		return fmt.Errorf("%s has no fixed address in %s", name, InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
 		return c.refuseEdit("%s has several addresses of one family, or one that is not fixed", name)
-	case hasAlias(c.file.Read(c.Programs[0]), name):
+	case hasAlias(c.read(c.file), name):
 		return c.refuseEdit("%s has an alias, whose address would not work on a port", name)
 	case taken.Value("vrf") != "":
 		return c.refuseEdit("%s is in the VRF %s", name, taken.Value("vrf"))
@@ -286,7 +286,7 @@ func addressEdit(s Change, address netip.Prefix) interfaces.Edit {
 
 // gatewayEdits takes the default gateway from the interface that has it, since there is one
 // for each family. A gateway in another VRF, or with another metric, is no rival and stays.
-func gatewayEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
+func gatewayEdits(s Change, file *reading) []interfaces.Edit {
 	var edits []interfaces.Edit
 	name, vrf := cmp.Or(s.Take, s.Name), ""
 	if own := file.Interface(name); own != nil {
@@ -312,7 +312,7 @@ func gatewayEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
 
 // routeMetrics returns the metrics that interfaces set for the family of an address. A metric counts
 // only for its own stanza, which with ifupdown2 may have both families.
-func routeMetrics(file *interfaces.Reading, like netip.Addr) map[string]string {
+func routeMetrics(file *reading, like netip.Addr) map[string]string {
 	isOfFamily := func(o interfaces.Option) bool {
 		return (o.Name == "address" || o.Name == "gateway") && strings.Contains(o.Value, ":") == like.Is6()
 	}
@@ -328,7 +328,7 @@ func routeMetrics(file *interfaces.Reading, like netip.Addr) map[string]string {
 
 // mtuEdits raises the MTU of what the interface is built on. A bond gives its own to its
 // ports.
-func mtuEdits(s Change, file *interfaces.Reading) []interfaces.Edit {
+func mtuEdits(s Change, file *reading) []interfaces.Edit {
 	var edits []interfaces.Edit
 	below := s.Ports
 	if old := file.Interface(s.Name); old != nil && len(below) == 0 {
@@ -458,7 +458,7 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 	case !s.Network.IsValid():
 		return netip.Prefix{}, nil
 	case s.Network.Addr() != s.Network.Masked().Addr():
-		old := c.file.Read(c.Programs[0]).Interface(s.Name)
+		old := c.read(c.file).Interface(s.Name)
 		isInner := kind == interfaces.Bridge && len(s.Ports) == 0 && (old == nil || len(old.Ports) == 0)
 		if !isInner && len(s.Nodes) != 1 {
 			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s",

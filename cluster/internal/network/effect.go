@@ -93,7 +93,7 @@ func withoutForwarding(i interfaces.Interface) *interfaces.Interface {
 // findChanged finds the interfaces that differ between the old and the new file, and those
 // among them that are in use.
 func (c *nodeChange) findChanged() {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	noteUse := func(name string) {
 		if slices.ContainsFunc(c.devicesOn(name), c.isInUse) && !slices.Contains(c.touched, name) {
 			c.touched = append(c.touched, name)
@@ -179,7 +179,7 @@ func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 		ps.Warn(problem.CodeAddress, c.Node, "afterwards, correct DNS, /etc/hosts and your ssh_config",
 			"SSH will reach it at %s, and no longer at %s", c.movesTo, c.loginAddress())
 	}
-	for _, bond := range c.file.Read(c.Programs[0]).Interfaces() {
+	for _, bond := range c.read(c.file).Interfaces() {
 		mode := interfaces.BondMode(bond.Value("bond-mode"))
 		if bond.Kind != interfaces.Bond || mode == "active-backup" || !slices.Contains(c.changed, bond.Name) {
 			continue

@@ -75,7 +75,7 @@ const forceAdvice = "; if you know that it works, add --force"
 // checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
 // a finding for that too, but --force overrides findings.
 func (c *nodeChange) checkLinkPorts() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range c.changed {
 		master, old := is.Interface(name), was.Interface(name)
 		if master == nil {
@@ -97,7 +97,7 @@ func (c *nodeChange) checkLinkPorts() error {
 }
 
 // hasOtherUse reports whether a file gives a port of master the address of a link, or a second master.
-func (c *nodeChange) hasOtherUse(file *interfaces.Reading, port, master string, link int) bool {
+func (c *nodeChange) hasOtherUse(file *reading, port, master string, link int) bool {
 	isPort := func(name string) bool { return c.deviceName(name) == c.deviceName(port) }
 	isOfLink := func(p netip.Prefix) bool { return c.isLinkAddress(link, p.Addr()) }
 	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {

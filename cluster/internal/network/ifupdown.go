@@ -17,10 +17,10 @@ func (c *nodeChange) checkIfupdown() error {
 	if c.Programs[0] != interfaces.Ifupdown {
 		return nil
 	}
-	is := c.file.Read(interfaces.Ifupdown)
+	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		isPort := !slices.Contains(c.changed, name) // it is in use, and becomes one
-		if isPort || c.isNeeded(name) {
+		if isPort || c.isNeeded(was, name) {
 			return c.refuse("install ifupdown2", "ifupdown cannot change %s while it is in use", name)
 		}
 		i := is.Interface(name)
@@ -41,9 +41,8 @@ func (c *nodeChange) checkIfupdown() error {
 
 // isNeeded reports whether something would notice that an interface goes down for a moment. An
 // address alone does not count, if the node sets it at each start.
-func (c *nodeChange) isNeeded(name string) bool {
+func (c *nodeChange) isNeeded(was *reading, name string) bool {
 	card, _, isAlias := strings.Cut(name, ":")
-	was := c.File.Read(interfaces.Ifupdown)
 	old := was.Interface(c.nameInFile(was, name))
 	returns := old != nil && old.Auto && !isAlias && !hasAlias(was, name)
 	return name == "lo" || slices.ContainsFunc(c.devicesOn(card), func(d *Device) bool {
@@ -56,7 +55,7 @@ func (c *nodeChange) isNeeded(name string) bool {
 // switchedInterfaces returns those changed interfaces that come up when the node starts, before
 // or after the change. Others are ports, which come up with their bridge.
 func (c *nodeChange) switchedInterfaces() []string {
-	was, is := c.File.Read(interfaces.Ifupdown), c.file.Read(interfaces.Ifupdown)
+	was, is := c.read(c.File), c.read(c.file)
 	return slices.DeleteFunc(slices.Clone(c.changed), func(name string) bool {
 		return !slices.Contains(was.Auto, name) && !slices.Contains(is.Auto, name)
 	})

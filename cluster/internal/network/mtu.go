@@ -18,26 +18,33 @@ func warnOfMTUs(ps *problem.Problems, changes []*nodeChange, networks []Host) {
 		return slices.ContainsFunc(changes, func(c *nodeChange) bool { return c.Node == n.Node })
 	})
 	for _, c := range changes {
-		is := c.file.Read(c.Programs[0])
-		for _, name := range c.changed {
-			if i := is.Interface(name); i != nil && c.getsOtherMTU(is, i) {
-				c.warnOfMTU(ps, i, others)
-			}
+		for _, i := range c.withOtherMTU() {
+			c.warnOfMTU(ps, i, others)
 		}
 	}
 }
 
-// getsOtherMTU reports whether a changed interface reaches other machines with a new MTU. Of a bridge
+// withOtherMTU returns the changed interfaces that reach other machines with a new MTU. Of a bridge
 // and its ports, only the bridge counts.
-func (c *nodeChange) getsOtherMTU(is *interfaces.Reading, i *interfaces.Interface) bool {
-	oldMTU := 0
-	if old := c.File.Read(c.Programs[0]).Interface(i.Name); old != nil {
-		oldMTU = old.MTU()
+func (c *nodeChange) withOtherMTU() []*interfaces.Interface {
+	was, is := c.read(c.File), c.read(c.file)
+	var changed []*interfaces.Interface
+	isPort := map[string]bool{}
+	for _, name := range c.changed {
+		if i := is.Interface(name); i != nil {
+			changed = append(changed, i)
+			for _, port := range i.Ports {
+				isPort[port] = true
+			}
+		}
 	}
-	isPort := slices.ContainsFunc(is.Interfaces(), func(other interfaces.Interface) bool {
-		return slices.Contains(other.Ports, i.Name) && slices.Contains(c.changed, other.Name)
+	return slices.DeleteFunc(changed, func(i *interfaces.Interface) bool {
+		oldMTU := 0
+		if old := was.Interface(i.Name); old != nil {
+			oldMTU = old.MTU()
+		}
+		return i.MTU() == oldMTU || isPort[i.Name] || isInnerInterface(i)
 	})
-	return i.MTU() != oldMTU && !isPort && !isInnerInterface(i)
 }
 
 func (c *nodeChange) warnOfMTU(ps *problem.Problems, i *interfaces.Interface, others []Host) {

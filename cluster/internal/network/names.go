@@ -34,7 +34,7 @@ func (n *Host) deviceName(name string) string {
 // nameInFile returns the name by which a file knows an interface. It is the given one, unless the
 // file has only another name of that device. If the file has none, it is the first name, which every
 // program understands.
-func (n *Host) nameInFile(file *interfaces.Reading, name string) string {
+func (n *Host) nameInFile(file *reading, name string) string {
 	d := n.FindDevice(name)
 	if d == nil || len(d.AltNames) == 0 {
 		return name
@@ -51,7 +51,7 @@ func (n *Host) nameInFile(file *interfaces.Reading, name string) string {
 // withNamesOfFile returns the request with the names that the node's file has for its interfaces.
 // Otherwise one NIC would get two stanzas.
 func (c *nodeChange) withNamesOfFile(s Change) Change {
-	file := c.file.Read(c.Programs[0])
+	file := c.read(c.file)
 	s.Ports = slices.Clone(s.Ports)
 	for i, port := range s.Ports {
 		s.Ports[i] = c.nameInFile(file, port)
@@ -75,7 +75,7 @@ func (c *nodeChange) portNames(ports []string) []string {
 }
 
 // hasAlias reports whether a file has an alias of the interface as an interface of its own.
-func hasAlias(file *interfaces.Reading, name string) bool {
+func hasAlias(file *reading, name string) bool {
 	return slices.ContainsFunc(file.Stanzas, func(s interfaces.Stanza) bool { return strings.HasPrefix(s.Name, name+":") })
 }
 

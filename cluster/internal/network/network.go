@@ -205,3 +205,21 @@ func (n *Host) CheckSupported() error {
 func (n *Host) programTarget() interfaces.Target {
 	return interfaces.Target{Programs: n.Programs}
 }
+
+// reading is an interfaces.Reading that finds an interface without a search through all stanzas.
+type reading struct {
+	*interfaces.Reading
+	byName map[string]*interfaces.Interface
+}
+
+// read returns what the program that configures the node's interfaces makes of a file.
+func (n *Host) read(file *interfaces.File) *reading {
+	r := &reading{Reading: file.Read(n.Programs[0]), byName: map[string]*interfaces.Interface{}}
+	for _, i := range r.Interfaces() {
+		r.byName[i.Name] = &i
+	}
+	return r
+}
+
+// Interface returns the interface with a name; nil if there is none.
+func (r *reading) Interface(name string) *interfaces.Interface { return r.byName[name] }

@@ -14,7 +14,7 @@ import (
 // checkLosses refuses a new file without something that is in use: an address, the default
 // gateway, or a bridge with guests.
 func (c *nodeChange) checkLosses() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	type table struct {
 		vrf    string
 		isIPv6 bool
@@ -60,7 +60,7 @@ func (c *nodeChange) checkLosses() error {
 
 // checkKnownKinds refuses to touch what clusterctl cannot check or return from.
 func (c *nodeChange) checkKnownKinds() error {
-	was := c.File.Read(c.Programs[0])
+	was := c.read(c.File)
 	for _, name := range slices.Concat(c.changed, c.touched) {
 		if old := was.Interface(name); old != nil && old.Value("ovs-type") != "" { // Linux may have no device for it
 			return c.refuse("change it by hand", "%s belongs to Open vSwitch, which clusterctl does not change", name)
@@ -90,7 +90,7 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 
 // checkCards refuses a new file with network cards and ports that the node does not have.
 func (c *nodeChange) checkCards() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, i := range is.Interfaces() {
 		isMissing := func(name string) bool {
 			name, _, _ = strings.Cut(name, ".") // a VLAN is made when it is needed
@@ -126,7 +126,7 @@ func (c *nodeChange) checkRunsAsWritten() error {
 	isNeeded := func(d *Device) bool {
 		return slices.ContainsFunc(d.Addresses, func(p netip.Prefix) bool { return c.checkAddressUnused(p.Addr()) != nil })
 	}
-	for _, i := range c.File.Read(c.Programs[0]).Interfaces() {
+	for _, i := range c.read(c.File).Interfaces() {
 		if !i.Auto || !slices.ContainsFunc(c.devicesOn(i.Name), isNeeded) {
 			continue
 		}
@@ -164,7 +164,7 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 
 // checkTrialShowsAll refuses changes whose effect clusterctl cannot see, and the next boot would.
 func (c *nodeChange) checkTrialShowsAll() error {
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range c.changed {
 		i := is.Interface(name)
 		if i != nil && !i.Auto && (len(globalAddresses(i)) > 0 || i.IsDynamic(false) || i.IsDynamic(true)) {
@@ -188,7 +188,7 @@ func (c *nodeChange) checkGuestVLANs() error {
 	if c.Programs[0] != interfaces.Ifupdown2 || strings.Contains(c.Version, "pmx") || strings.Contains(c.Version, "pve") {
 		return nil
 	}
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, i := range slices.Concat(was.Interfaces(), is.Interfaces()) { // a return reloads the old file
 		old := was.Interface(i.Name)
 		if old != nil && old.Value("bridge-vlan-aware") == "yes" && i.Value("bridge-ports-condone-regex") == "" && len(c.guestsOn(i.Name)) > 0 {
@@ -201,7 +201,7 @@ func (c *nodeChange) checkGuestVLANs() error {
 
 // checkOtherAddresses refuses to take away an IPv4 address that a service or an admin has added.
 func (c *nodeChange) checkOtherAddresses() error {
-	was := c.File.Read(c.Programs[0])
+	was := c.read(c.File)
 	for _, name := range c.changed {
 		d, old := c.FindDevice(name), was.Interface(name)
 		if d == nil || old == nil || old.IsDynamic(false) || len(d.Addresses) <= len(old.Addresses) {

@@ -12,7 +12,7 @@ import (
 // removeInterface takes an interface out of the file. If the request has a network, only the address
 // in that network goes.
 func (c *nodeChange) removeInterface(s Change) error {
-	file := c.file.Read(c.Programs[0])
+	file := c.read(c.file)
 	old := file.Interface(s.Name)
 	if s.Network.IsValid() && old != nil {
 		return c.removeAddress(old, s.Network)
@@ -23,7 +23,7 @@ func (c *nodeChange) removeInterface(s Change) error {
 		}
 	}
 	c.file.Remove(s.Name)
-	for _, user := range c.file.Read(c.Programs[0]).Interfaces() {
+	for _, user := range c.read(c.file).Interfaces() {
 		if isBuiltOn(user, s.Name) {
 			return c.refuse(c.adviseFreeing(s.Name, old, user), "%s is used by %s", s.Name, user.Name)
 		}
@@ -46,7 +46,7 @@ func (c *nodeChange) removeAddress(old *interfaces.Interface, network netip.Pref
 }
 
 // replacePort gives the bridge or bond that has a port other ones in its place.
-func (c *nodeChange) replacePort(file *interfaces.Reading, name string, others []string) error {
+func (c *nodeChange) replacePort(file *reading, name string, others []string) error {
 	for _, master := range file.Interfaces() {
 		at := slices.Index(master.Ports, name)
 		if at < 0 {
@@ -101,9 +101,9 @@ func (c *nodeChange) adviseFreeing(name string, old *interfaces.Interface, user 
 // settleUnused takes care of interfaces without an auto line that came up only with one that no
 // longer uses them. A bare VLAN goes, since net add has written it for that one. Any other gets
 // an auto line, and comes up as before.
-func (c *nodeChange) settleUnused(before *interfaces.Reading) error {
+func (c *nodeChange) settleUnused(before *reading) error {
 	for {
-		unused := findUnused(before, c.file.Read(c.Programs[0]))
+		unused := findUnused(before, c.read(c.file))
 		if unused == nil {
 			return nil
 		}
@@ -114,14 +114,14 @@ func (c *nodeChange) settleUnused(before *interfaces.Reading) error {
 		} else if err := c.applyEdits(unused.Name, keepUp); err != nil {
 			return err
 		}
-		if i := c.file.Read(c.Programs[0]).Interface(unused.Name); i != nil && !i.Auto {
+		if i := c.read(c.file).Interface(unused.Name); i != nil && !i.Auto {
 			return c.refuseEdit("%s would not come up when the machine starts", unused.Name)
 		}
 	}
 }
 
 // findUnused returns a bond, bridge or VLAN without an auto line that has lost its last user; nil if there is none.
-func findUnused(before, after *interfaces.Reading) *interfaces.Interface {
+func findUnused(before, after *reading) *interfaces.Interface {
 	was, is := before.Interfaces(), after.Interfaces()
 	for _, i := range is {
 		isUser := func(other interfaces.Interface) bool { return isBuiltOn(other, i.Name) }

@@ -171,7 +171,7 @@ func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*n
 // mac:DEVICE=MAC and gateway=ADDRESS. Devices have the names that /sys/class/net knows.
 func (c *nodeChange) describePlanned() []string {
 	var words []string
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range c.changed {
 		i := is.Interface(name)
 		if i == nil || !i.Auto {
@@ -215,7 +215,7 @@ var vlanNumber = regexp.MustCompile(`(?:\.|^vlan)(\d+)$`)
 // check these. The executor names them if the node is cut off.
 func (c *nodeChange) describeVLANs() []string {
 	var words []string
-	was, is := c.File.Read(c.Programs[0]), c.file.Read(c.Programs[0])
+	was, is := c.read(c.File), c.read(c.file)
 	for _, changed := range c.changed {
 		i, old := is.Interface(changed), was.Interface(changed)
 		if i == nil || old != nil && slices.Equal(old.Addresses, i.Addresses) && slices.Equal(old.Ports, i.Ports) {
@@ -243,12 +243,12 @@ func (c *nodeChange) describeVLANs() []string {
 func (c *nodeChange) describeDropped() []string {
 	var words []string
 	planned := map[deviceAddress]bool{}
-	for _, i := range c.file.Read(c.Programs[0]).Interfaces() {
+	for _, i := range c.read(c.file).Interfaces() {
 		for _, p := range i.Addresses {
 			planned[deviceAddress{p, c.deviceName(i.Name)}] = true
 		}
 	}
-	for _, old := range c.File.Read(c.Programs[0]).Interfaces() {
+	for _, old := range c.read(c.File).Interfaces() {
 		for _, p := range old.Addresses {
 			if device := c.deviceName(old.Name); !planned[deviceAddress{p, device}] {
 				words = append(words, device+"~"+p.String())
