@@ -250,13 +250,13 @@ var howToReunite = problem.ToolCommand("doctor") + " looks for the cause; " +
 func (c *comparison) compareMembers(name string, was *node.Baseline, is node.Seen) {
 	var unseen []string
 	var seen []node.Member
-	var planned []node.ID
+	isPlanned := map[node.ID]bool{}
 	for _, other := range c.plan.NodeNames() {
 		peer := c.plan.Seen[other].Baseline
 		if peer == nil || peer.Membership != was.Membership {
 			continue
 		}
-		planned = append(planned, peer.ID)
+		isPlanned[peer.ID] = true
 		if peer.ID == was.ID || c.left[other] || !c.states[other].Active {
 			continue
 		}
@@ -266,7 +266,7 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 			unseen = append(unseen, other)
 		}
 	}
-	switch hasUnplanned := len(planned) < was.Members; { // members that clusterctl has not reached are known only by their number
+	switch hasUnplanned := len(isPlanned) < was.Members; { // members that clusterctl has not reached are known only by their number
 	case len(unseen) > 0:
 		c.addPassing(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
 	case hasUnplanned && len(is.Members) < was.Members && !c.hasMilestone:
@@ -275,7 +275,7 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 	}
 	if was.Membership == is.Baseline.Membership {
 		for _, id := range is.Members {
-			if !slices.Contains(planned, id) {
+			if !isPlanned[id] {
 				seen = append(seen, node.Member{Name: fmt.Sprint("node id ", id), ID: id})
 			}
 		}
