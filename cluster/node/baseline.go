@@ -31,7 +31,8 @@ type Baseline struct {
 	Links      map[int][]ID `json:"links,omitempty"`    // for each link, the members that it does not reach
 }
 
-func (f *Facts) baseline() *Baseline {
+// Baseline returns the baseline of the node. It is costly, so SeenState leaves it out.
+func (f *Facts) Baseline() *Baseline {
 	b := &Baseline{Content: hashWithoutVersion(f.Conf.Bytes), IsInCluster: f.Conf.File != nil && !f.Conf.IsDefault()}
 	if f.PVE != nil {
 		b.IsMounted = f.PVE.Mounted

@@ -85,9 +85,9 @@ type Seen struct {
 	Baseline *Baseline `json:"baseline,omitempty"` // nil in the journals of older versions
 }
 
-// SeenState returns the state of the node that a plan relies on.
+// SeenState returns the state of the node that a plan relies on, without its Baseline.
 func (f *Facts) SeenState() Seen {
-	s := Seen{Conf: f.Conf.Hash, Key: f.Key.Hash, Machine: f.Machine, Baseline: f.baseline()}
+	s := Seen{Conf: f.Conf.Hash, Key: f.Key.Hash, Machine: f.Machine}
 	if rt := f.Runtime; rt != nil && rt.Err == nil {
 		s.Active, s.Quorate = true, rt.Quorum.Quorate
 		s.Version, _ = rt.Cmap.Uint("totem.config_version")
@@ -106,7 +106,7 @@ func (p *Plan) RelyOn(facts ...*Facts) {
 	}
 	for _, f := range facts {
 		seen := f.SeenState()
-		seen.AddrsHash = f.addrsHash()
+		seen.AddrsHash, seen.Baseline = f.addrsHash(), f.Baseline()
 		p.Seen[f.Node] = seen
 	}
 }

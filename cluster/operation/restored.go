@@ -74,6 +74,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	}
 	hasBlockedOthers := u.late == nil && u.last >= 0
 	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}
+	state.Baseline = f.Baseline()
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}
