@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
+	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
 
@@ -18,10 +20,13 @@ type Baseline struct {
 	IsLoaded    bool   `json:"loaded,omitempty"`     // corosync runs the config_version of that file
 	IsPublished bool   `json:"published,omitempty"`  // /etc/pve has the same file
 	IsMounted   bool   `json:"mounted,omitempty"`    // pmxcfs answers
+	// Unloaded is a hash of the keys that were edited without a new config_version, and that corosync
+	// has not loaded; "" if there are none.
+	Unloaded string `json:"unloaded,omitempty"`
 
 	Running []string     `json:"running,omitempty"` // units
 	Enabled []string     `json:"enabled,omitempty"` // units
-	Addrs   []netip.Addr `json:"addrs,omitempty"`
+	Addrs   []netip.Addr `json:"addrs,omitempty"`   // a change of the network keeps only those that cannot move
 
 	ID         ID           `json:"id,omitempty"`
 	Membership string       `json:"membership,omitempty"` // the same on nodes that see the same members
@@ -55,9 +60,37 @@ func (f *Facts) Baseline() *Baseline {
 	if rt := f.Runtime; rt != nil && rt.Err == nil {
 		version, _ := rt.Cmap.Uint("totem.config_version")
 		b.IsLoaded = f.Conf.File != nil && f.Conf.File.ConfigVersion() == version
+		if b.IsLoaded {
+			b.Unloaded = f.hashUnloaded()
+		}
 		b.noteMembers(rt)
 	}
 	return b
+}
+
+// hashUnloaded returns Baseline.Unloaded. Ring addresses are left out: a name may stand for the
+// same address, and another address shows as a lost link.
+func (f *Facts) hashUnloaded() string {
+	if _, isWhole := f.Runtime.CmapValue("totem.version"); !isWhole {
+		return ""
+	}
+	db := map[string]string{}
+	for key, value := range f.Runtime.CmapValues() {
+		if !strings.HasPrefix(key, "runtime.") && !strings.HasPrefix(key, "resources.") {
+			db[key] = value.Text
+		}
+	}
+	var paths []string
+	for _, change := range corosyncconf.Unloaded(db, f.Conf.File, OldestRelease([]*Facts{f})) {
+		if !strings.HasSuffix(change.Path, "_addr") {
+			paths = append(paths, change.Path)
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	slices.Sort(paths)
+	return Hash(fmt.Append(nil, paths))[:12]
 }
 
 func (b *Baseline) noteMembers(rt *Runtime) {

@@ -125,6 +125,7 @@ func (c *comparison) compareNode(name string) {
 // journal has only the hashes of the files, whether corosync ran, and whether it had quorum.
 func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 	b := &node.Baseline{IsInCluster: was.Version > 0, IsLoaded: is.Baseline.IsLoaded, Enabled: is.Baseline.Enabled}
+	b.Unloaded = is.Baseline.Unloaded
 	if c.putsBack(is.Conf) {
 		b.Content, b.IsLoaded = is.Baseline.Content, true
 	}
@@ -164,11 +165,26 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	if !was.IsLoaded && before.Version != now.Version && !c.hasMilestone {
 		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
 	}
+	if was.IsLoaded && is.IsLoaded && was.Content == is.Content && !c.hasMilestone {
+		c.compareUnloaded(name, was, is)
+	}
 	switch {
 	case was.IsMounted && !is.IsMounted:
 		c.addPassing(name, "run there: systemctl restart pve-cluster", "pmxcfs does not answer")
 	case was.IsPublished && !is.IsPublished:
 		c.addPassing(name, sync, "/etc/pve has another corosync.conf than corosync")
+	}
+}
+
+// compareUnloaded finds that corosync runs other settings, although its file is the one from before.
+func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
+	switch {
+	case was.Unloaded == is.Unloaded:
+	case was.Unloaded == "":
+		c.addPassing(name, problem.ToolCommand("status")+" names them", "corosync runs other settings than its corosync.conf has")
+	default:
+		c.add(name, "if that edit is not wanted, revert it: "+problem.ToolCommand("conf", "edit"),
+			"corosync has loaded an edit of corosync.conf that it did not run before")
 	}
 }
 

@@ -34,6 +34,7 @@ func TestStatesAreCompared(t *testing.T) {
 		{"the expected votes", trial, func(s *nodeState) { s.Baseline.Expected = 4 }, "clusterctl expected 3"},
 		{"the vote of the device", trial, func(s *nodeState) { s.Baseline.HasDevice = false }, "no longer votes"},
 		{"the version that runs", trial, func(s *nodeState) { s.Baseline.IsLoaded = false }, "another config_version"},
+		{"a setting that runs", trial, func(s *nodeState) { s.Baseline.Unloaded = "a hash" }, "runs other settings"},
 		{"/etc/pve", trial, func(s *nodeState) { s.Baseline.IsPublished = false }, "/etc/pve has another"},
 		{"tools that time out", trial, func(s *nodeState) { s.err = errors.New("no answer") }, "its state is unknown"},
 		{"what a milestone has stopped", dropsDevice, func(s *nodeState) { s.Baseline.Running = []string{"corosync"} }, ""},

@@ -64,6 +64,24 @@ func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
 	}
 }
 
+func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Trouble = nil
+	clustertest.Replacing(w, "totem {", "totem {\n\tmax_messages: 20", "n1", "n2", "n3")
+	p := planLongerToken(t, w)
+	for _, name := range p.NodeNames() {
+		w.Machine(name).Fail = func(n cluster.Note, o cluster.Op) error {
+			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+				return errors.New("it broke")
+			}
+			return nil
+		}
+	}
+	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "has loaded an edit") {
+		t.Error(said)
+	}
+}
+
 func dropBaselines(p *cluster.Plan) {
 	for name, was := range p.Seen {
 		was.Baseline = nil
