@@ -200,6 +200,7 @@ func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 }
 
 // compareAddresses looks only after a change of the network, since a resource may move an address at any time.
+// The plan of such a change has only the addresses that do not move.
 func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	if c.plan.TrialTime() == 0 {
 		return

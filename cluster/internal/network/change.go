@@ -281,6 +281,7 @@ func planNetworks(v *view.View, t task, networks []Host, change func(*nodeChange
 	checkNewAddresses(&ps, changes, networks)
 	warnOfMTUs(&ps, changes, networks)
 	p := v.NewPlan()
+	forgetFloatingAddresses(p, v, networks)
 	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
 	if t.stage {
 		p.Steps = slices.Concat(planStage(p, changes), planUnstage(emptyPending))

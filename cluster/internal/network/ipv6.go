@@ -59,6 +59,7 @@ func (s IPv6Change) Check() error {
 func PlanIPv6(s IPv6Change, v *view.View, networks []Host) (*node.Plan, error) {
 	var ps problem.Problems
 	p := v.NewPlan()
+	forgetFloatingAddresses(p, v, networks)
 	var trials []nodeTrial
 	for _, c := range chooseNetworks(v, &ps, task{command: "net ipv6", nodes: s.Nodes}, networks) {
 		text, err := c.editIPv6(s.Off)

@@ -2,6 +2,7 @@ package network_test
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -386,5 +387,19 @@ func TestAnAlternativeNameMayBeLong(t *testing.T) {
 	}
 	if !slices.Equal(faulty, []string{"n2", "n3"}) {
 		t.Errorf("the name is too long on %v", faulty)
+	}
+}
+
+func TestARollbackNeedNotRestoreFloatingAddresses(t *testing.T) {
+	v := clustertest.Running(t, 3, 3, nil).View(t)
+	v.Nodes[0].Facts.Addrs = prefixes("10.0.0.1/24", "10.0.7.1/24", "192.0.2.1/24", "10.0.0.100/24")
+	all := networksOf(secondCard)
+	all[0].Login = netip.MustParseAddr("192.0.2.1")
+	p, err := cluster.PlanNetwork(cluster.NetworkChange{Action: cluster.AddInterface, Name: "vmbr1", Confirm: time.Minute}, v, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(p.Seen["n1"].Baseline.Addrs); got != "[10.0.0.1 10.0.7.1 192.0.2.1]" {
+		t.Errorf("it has to restore %s", got)
 	}
 }

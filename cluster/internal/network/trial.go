@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -43,6 +44,45 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		steps = append(steps, try, keep)
 	}
 	return append(steps, after...)
+}
+
+// forgetFloatingAddresses leaves in the plan's baselines the addresses that a rollback has to restore:
+// those of corosync, of the login and of the interfaces file. Others come and go by themselves, as
+// those of Pacemaker, of keepalived and temporary ones of IPv6 do.
+func forgetFloatingAddresses(p *node.Plan, v *view.View, networks []Host) {
+	for _, n := range networks {
+		baseline := p.Seen[n.Node].Baseline
+		if baseline == nil {
+			continue
+		}
+		isFixed := n.configuredAddresses()
+		isFixed[n.Login.Unmap().WithZone("")] = true
+		member := v.Node(n.Node)
+		for link := range member.Conf.Addrs {
+			if a, isKnown := view.AddressOnLink(member, link); isKnown {
+				isFixed[a] = true
+			}
+		}
+		baseline.Addrs = slices.DeleteFunc(baseline.Addrs, func(a netip.Addr) bool { return !isFixed[a] })
+	}
+}
+
+// configuredAddresses returns the addresses in the node's interfaces file, and in the files that it names.
+func (n *Host) configuredAddresses() map[netip.Addr]bool {
+	var all []interfaces.Interface
+	if n.File != nil && len(n.Programs) > 0 {
+		all = n.File.Read(n.Programs[0]).Interfaces()
+	}
+	if n.survey.WithSources != nil {
+		all = append(all, n.survey.WithSources.Interfaces()...)
+	}
+	addresses := map[netip.Addr]bool{}
+	for _, i := range all {
+		for _, p := range i.Addresses {
+			addresses[p.Addr()] = true
+		}
+	}
+	return addresses
 }
 
 // groupChanges returns the nodes that try their networks at the same time, in their order. First
