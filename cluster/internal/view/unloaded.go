@@ -107,6 +107,10 @@ func (u Unloaded) Describe() string {
 // IsReloadable reports whether a reload activates all changes.
 func (u Unloaded) IsReloadable() bool { return corosyncconf.EffectOf(u.Changes) <= corosyncconf.Reload }
 
+// IsOnlyKey reports whether the authkey is the only change. Nothing but its modification time
+// shows that, so the same key may have been copied again.
+func (u Unloaded) IsOnlyKey() bool { return len(u.Changes) == 1 && u.Changes[0].Path == node.KeyPath }
+
 // SplitsCluster reports whether a node that starts with the changes would be cut off from
 // members that run without them, or would count votes differently.
 func (u Unloaded) SplitsCluster() bool {
@@ -121,7 +125,10 @@ func (u Unloaded) SplitsCluster() bool {
 
 // howToActivate returns the remedy: the least disruptive commands that activate all changes.
 func (u Unloaded) howToActivate(v *View) string {
-	const undo = "undo the edit on every node; or "
+	undo := "undo the edit on every node; or "
+	if u.IsOnlyKey() { // is_key_unloaded in script/files.sh compares the times of these files
+		undo = "if it is still the same key, run on every node: touch -r /run/corosync.pid " + node.KeyPath + "; if not, "
+	}
 	switch {
 	case u.IsReloadable() && v.IsQuorate() && v.HaveOneFile():
 		return undo + "activate it with a reload: " + problem.ToolCommand("conf", "sync")
@@ -141,7 +148,7 @@ func (u Unloaded) AsProblem(v *View, more string) problem.Problem {
 }
 
 // DiagnoseUnloaded finds edits that corosync has not loaded. Those that cannot split the
-// cluster are warnings.
+// cluster are warnings, and so is a key that may be the same.
 func DiagnoseUnloaded(ps *problem.Problems, v *View) {
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.Holder != nil }) {
 		return // an operation may be between writing a file and loading it
@@ -151,7 +158,7 @@ func DiagnoseUnloaded(ps *problem.Problems, v *View) {
 		if u.SplitsCluster() && len(v.Nodes) > 1 {
 			more = "; a node that restarts or reboots now may be cut off from the others"
 		}
-		ps.Report(!u.SplitsCluster(), u.AsProblem(v, more))
+		ps.Report(!u.SplitsCluster() || u.IsOnlyKey(), u.AsProblem(v, more))
 	}
 }
 

@@ -115,3 +115,14 @@ func TestAKeyThatNoMemberHasReadBlocksARestart(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyThatMayBeTheSameIsAWarning(t *testing.T) {
+	v := clustertest.Running(t, 3, 3, nil).View(t)
+	for _, n := range v.Nodes {
+		n.Facts.KeyUnloaded = true
+	}
+	ps := cluster.NewStatus(v).Problems
+	if ps.Err() != nil || !mentions(ps, cluster.CodeConfigPending, "touch -r /run/corosync.pid /etc/corosync/authkey") {
+		t.Error(ps)
+	}
+}
