@@ -29,7 +29,8 @@ func (r *rollout) noteUnloaded() error {
 		case u.IsReloadable() || p.StopsAll():
 			ps.Warn(problem.CodeConfigPending, "", "", "this also activates an earlier edit that corosync has not loaded (%s)", u.Describe())
 		default:
-			ps.Report(r.force || !u.SplitsCluster(), u.AsProblem(v, "; the reload of this change is not enough for it"))
+			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key
+			ps.Report(r.force || isHarmless, u.AsProblem(v, "; the reload of this change is not enough for it"))
 		}
 	}
 	p.Notes = append(p.Notes, ps...)

@@ -126,3 +126,14 @@ func TestAKeyThatMayBeTheSameIsAWarning(t *testing.T) {
 		t.Error(ps)
 	}
 }
+
+func TestAnUnreadKeyDoesNotBlockAReloadOfCorosync30(t *testing.T) {
+	v := clustertest.Running(t, 3, 3, nil).View(t)
+	for _, n := range v.Nodes {
+		n.Facts.KeyUnloaded, n.Facts.Corosync.Minor = true, 0
+	}
+	p, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), v)
+	if err != nil || !mentions(p.Notes, cluster.CodeConfigPending, "touch -r") {
+		t.Errorf("want a warning, got the error %v", err)
+	}
+}
