@@ -106,6 +106,10 @@ func TestWhatACheckFinds(t *testing.T) {
 		{name: "a port that is blocked, and the rule", paths: on(0, blocked, "n1-n2", "n3-n2"),
 			says: edits{2: {looking("filter", "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy accept;\n\t\tudp dport 5400-5410 drop\n\t}\n}\n")}},
 			want: []string{"error port-blocked n2: nothing gets through to it from n1 and n3, sent to the UDP port of the link; its firewall: udp dport 5400-5410 drop"}},
+		{name: "a rule for the other IP version", paths: on(0, blocked, "n1-n2", "n3-n2"),
+			says: edits{2: {looking("filter", "# rules of ip6tables-legacy\n-A INPUT -p udp -j DROP\n"+
+				"# rules of iptables-legacy\n-A INPUT -p udp --dport 5405 -j REJECT\n")}},
+			want: []string{"error port-blocked n2: its firewall: -A INPUT -p udp --dport 5405 -j REJECT"}},
 		{name: "a rule that blocks nothing", says: edits{2: {looking("filter", "-A INPUT -p udp -m udp --dport 5405 -j DROP\n")}}},
 		{name: "a far network", paths: on(1, func(p *cluster.Path) { p.RTTAvg = value(7.123) }, "n1-n2", "n2-n1"),
 			want: []string{"error latency n2: link 1: a round trip takes 7.12 ms between it and n1, both ways (limit 5 ms)"}},

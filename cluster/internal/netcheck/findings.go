@@ -239,7 +239,7 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 		text := fmt.Sprintf("link %d: nothing gets through %s, sent to the UDP port of the link", l.number, g.Where)
 		fix := fmt.Sprintf("let UDP port %d through, in every firewall on the way, and check the network", l.port)
 		if s := c.surveys[g.Node]; s != nil {
-			if f := s.findBlocking(t.blocked[0].Port); f != nil {
+			if f := s.findBlocking(l.addrs[g.Node], t.blocked[0].Port); f != nil {
 				from, to := node.PortsToOpen(l.port)
 				text += "; its firewall: " + f.RuleText()
 				fix = "on that node: " + f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).String()

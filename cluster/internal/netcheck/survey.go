@@ -196,10 +196,10 @@ func (s *Survey) sharesHardware(a, b string) bool {
 }
 
 // findBlocking finds the rule of a node's packet filter that seems to block packets to a
-// UDP port; nil if none does. Only a measurement shows whether packets really are blocked.
-func (s *Survey) findBlocking(port int) *node.Filter {
+// UDP port at an address; nil if none does. Only a measurement shows whether packets really are blocked.
+func (s *Survey) findBlocking(address netip.Addr, port int) *node.Filter {
 	for i, f := range s.filter {
-		if (f.Hook == "input" || f.Hook == "prerouting") && f.Blocks(port) {
+		if (f.Hook == "input" || f.Hook == "prerouting") && f.AppliesTo(address) && f.Blocks(port) {
 			return &s.filter[i]
 		}
 	}
