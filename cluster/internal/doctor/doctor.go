@@ -14,7 +14,7 @@ import (
 )
 
 // Cause is one thing to fix in an unhealthy cluster, with its evidence. Its JSON is that of
-// `doctor -o json`. Code is one of CodeTable or, if the content of corosync.conf is the
+// `doctor -o json`. Code is one of problem.CodeTable or, if the content of corosync.conf is the
 // cause, one of corosyncconf's.
 type Cause struct {
 	Code     problem.Code     `json:"code"`
@@ -59,14 +59,30 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
 	for _, rule := range []func(*diagnosis){
 		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
-		(*diagnosis).findLoginFaults, (*diagnosis).findReinstalled, (*diagnosis).findHeldNodes,
-		(*diagnosis).findOpenOperations, (*diagnosis).findFullDisks, (*diagnosis).findKeyFaults, (*diagnosis).findBadFiles,
+		(*diagnosis).findLoginFaults,
+		(*diagnosis).findReinstalled,
+		(*diagnosis).findHeldNodes,
+		(*diagnosis).findOpenOperations,
+		(*diagnosis).findFullDisks,
+		(*diagnosis).findKeyFaults,
+		(*diagnosis).findBadFiles,
 		(*diagnosis).findPathFaults,
-		(*diagnosis).findFirewalls, (*diagnosis).findInterfaceFaults, (*diagnosis).findNameFaults, (*diagnosis).oldAddresses,
+		(*diagnosis).findFirewalls,
+		(*diagnosis).findInterfaceFaults,
+		(*diagnosis).findNameFaults,
+		(*diagnosis).findOldAddresses,
 		(*diagnosis).findBootFaults,
-		(*diagnosis).findOutdatedApart, (*diagnosis).findOtherVersions, (*diagnosis).findUnitFaults, (*diagnosis).findPmxcfsFaults,
-		(*diagnosis).findDeviceFaults, (*diagnosis).findQuorumLoss, (*diagnosis).findClockFaults, (*diagnosis).findRisks, (*diagnosis).findLogFaults,
-		(*diagnosis).findVoteRisks, (*diagnosis).findBondFaults,
+		(*diagnosis).findOutdatedApart,
+		(*diagnosis).findOtherVersions,
+		(*diagnosis).findUnitFaults,
+		(*diagnosis).findPmxcfsFaults,
+		(*diagnosis).findDeviceFaults,
+		(*diagnosis).findQuorumLoss,
+		(*diagnosis).findClockFaults,
+		(*diagnosis).findRisks,
+		(*diagnosis).findLogFaults,
+		(*diagnosis).findVoteRisks,
+		(*diagnosis).findBondFaults,
 	} {
 		rule(d)
 	}
@@ -221,7 +237,7 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 	switch p.Code {
 	case problem.CodePartition, problem.CodeLinkDown:
 		c.rank = rankNetwork
-		d.whereCut(c)
+		d.addWhereCut(c)
 	case problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey, problem.CodeFacts, problem.CodeNotTheNode:
 		c.explaining(problem.CodeAbsent)
 	case problem.CodeInactive:

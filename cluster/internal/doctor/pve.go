@@ -31,9 +31,11 @@ func (d *diagnosis) findPmxcfsFaults() {
 			}
 		case !runs:
 		case !p.Conf.Exists:
-			const dir = "/var/lib/pve-cluster" // without a database pmxcfs imports the node's own corosync.conf; config.db-wal has the latest changes
+			// Without a database, pmxcfs imports the node's own corosync.conf. config.db-wal has the latest changes.
+			const dir = "/var/lib/pve-cluster"
 			tells(d.add(rankHung, problem.CodePmxcfs, n,
-				"start it without its database, which is kept beside: it then joins the others, and has what they have in /etc/pve; what it had by itself can be looked up in the database",
+				"start it without its database, which is kept beside: it then joins the others, "+
+					"and has what they have in /etc/pve; what it had by itself can be looked up in the database",
 				"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster",
 				node.PVEConfPath)).command = view.CommandOnNode(n,
 				"systemctl stop pve-cluster; mkdir -p "+dir+"/aside && mv "+dir+"/config.db* "+dir+"/aside; systemctl start pve-cluster")
@@ -51,7 +53,8 @@ func (d *diagnosis) findPmxcfsFaults() {
 		case d.hasOtherFileInPVE([]string{n.Name}): // findOtherVersions reports the local file
 		case local.File != nil && p.Version < local.File.ConfigVersion():
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
-				"its corosync.conf (version %d) is newer than that in /etc/pve (version %d), which pmxcfs therefore does not put in its place: what Proxmox VE changes does not get there",
+				"its corosync.conf (version %d) is newer than that in /etc/pve (version %d), "+
+					"which pmxcfs therefore does not put in its place: what Proxmox VE changes does not get there",
 				local.File.ConfigVersion(), p.Version), "local corosync.conf is newer"))
 		default:
 			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",

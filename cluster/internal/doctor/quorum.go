@@ -31,7 +31,9 @@ func (d *diagnosis) findQuorumLoss() {
 	away, startable := d.offlineNodes()
 	code, message := problem.CodeNotQuorate, ""
 	if q.Total >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
-		code, message = problem.CodeWaiting, fmt.Sprintf("votes are enough (%d of %d), and corosync waits until all nodes have been there once since it was started (wait_for_all): not yet %s",
+		code = problem.CodeWaiting
+		message = fmt.Sprintf("votes are enough (%d of %d), and corosync waits until all nodes have been there "+
+			"once since it was started (wait_for_all): not yet %s",
 			q.Total, q.Expected, problem.AndList(away))
 	} else {
 		message = fmt.Sprintf("no quorum: %d of %d votes are there, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(away))
@@ -158,9 +160,9 @@ func (d *diagnosis) findExpectedVotes(q quorum.Status) {
 	}
 }
 
-// whereCut adds evidence to a cause: the nodes between which packets do not arrive. For a
+// addWhereCut adds evidence to a cause: the nodes between which packets do not arrive. For a
 // split it also sets the remedy.
-func (d *diagnosis) whereCut(c *Cause) {
+func (d *diagnosis) addWhereCut(c *Cause) {
 	for _, s := range d.status.Nodes {
 		for _, l := range s.Links {
 			var down []string

@@ -12,9 +12,9 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// oldAddresses finds nodes whose corosync uses an address that a name in the nodelist no
+// findOldAddresses finds nodes whose corosync uses an address that a name in the nodelist no
 // longer resolves to. corosync resolves names when it starts.
-func (d *diagnosis) oldAddresses() {
+func (d *diagnosis) findOldAddresses() {
 	for _, c := range d.conf.Nodes {
 		for _, link := range d.conf.Links() {
 			d.oldAddress(c, link)

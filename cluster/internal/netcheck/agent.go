@@ -117,4 +117,5 @@ func PackProgram(p *Program) (packed []byte, platform string, err error) {
 	return packed, p.platform, err
 }
 
+// ErrSlow is the error of a node that is connected, but does not answer in time.
 var ErrSlow = errors.New("it does not answer in time")

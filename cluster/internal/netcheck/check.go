@@ -508,7 +508,8 @@ func (m *measurement) addPath(l checkLink, from, to string, sender, receiver pro
 	p := Path{Link: l.number, From: from, To: to, Port: int(m.bound[to][l.number].Port), MTU: sent.MTU, PortOpen: got.Probes > 0,
 		Loss: lossPercent(sent.Sent, got.Probes)}
 	if sent.Echoed > 0 {
-		p.RTTAvg, p.RTTP99, p.RTTMax, p.Jitter = inMilliseconds(sent.RTT.Avg), inMilliseconds(sent.RTT.P99), inMilliseconds(sent.RTT.Max), inMilliseconds(sent.RTT.Jitter)
+		p.RTTAvg, p.RTTP99 = inMilliseconds(sent.RTT.Avg), inMilliseconds(sent.RTT.P99)
+		p.RTTMax, p.Jitter = inMilliseconds(sent.RTT.Max), inMilliseconds(sent.RTT.Jitter)
 	}
 	if l.group.IsValid() {
 		p.setMulticast(lossPercent(sender.Multicast[l.number], got.Multicast))

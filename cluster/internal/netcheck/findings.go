@@ -144,6 +144,7 @@ func (c *Check) findLibraries(ps *problem.Problems) {
 	}
 }
 
+// BondRemedy is the remedy for a bond whose mode does not suit corosync.
 const BondRemedy = "use active-backup, or give corosync two links and no bond"
 
 // findDevices finds interfaces that corosync would share with other traffic, and bonds that are

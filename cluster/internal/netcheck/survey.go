@@ -16,6 +16,7 @@ import (
 	"clusterctl/ssh"
 )
 
+// SurveyScript prints the sections that ParseSurvey reads. It follows node.SectionsScript.
 var SurveyScript = node.Script("survey.sh")
 
 // survey reads what a check needs of a node besides its Facts. The node also resolves
@@ -58,6 +59,7 @@ type device struct {
 	lower []string // the interfaces below it: ports of a bridge, slaves of a bond, the parent of a VLAN
 }
 
+// ParseSurvey reads the sections of SurveyScript and node.BondsScript.
 func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
 		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},

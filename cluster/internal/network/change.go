@@ -17,7 +17,7 @@ import (
 	"clusterctl/interfaces"
 )
 
-// Action is what a NetworkChange does with the interface.
+// Action is what a Change does with the interface.
 type Action string
 
 // The actions, as the commands of net are called.
@@ -35,7 +35,7 @@ const (
 // the interfaces that take the place of the removed one in its bridge or bond.
 type Change struct {
 	Action  Action
-	Name    string   // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a network card
+	Name    string   // of the interface. For a new one: vmbrN is a bridge, bondN a bond, X.VID a VLAN, and any other one a NIC
 	Nodes   []string // names or node ids; empty: all nodes
 	Network netip.Prefix
 	Addrs   map[string]netip.Prefix // addresses by node
@@ -114,7 +114,7 @@ func (s Change) interfaceNames() []string {
 	return append(names, slices.DeleteFunc([]string{s.Take, s.Under, s.NAT, s.Routed}, func(name string) bool { return name == "" })...)
 }
 
-// splitPort splits an element of NetworkChange.Ports. nodeName is "" if it is for all nodes.
+// splitPort splits an element of Change.Ports. nodeName is "" if it is for all nodes.
 func splitPort(port string) (nodeName, name string) {
 	if nodeName, name, ok := strings.Cut(port, "="); ok {
 		return nodeName, name
@@ -226,7 +226,7 @@ func PlanFile(s File, v *view.View, networks []Host) (*node.Plan, error) {
 		case c.Pending != nil:
 			c.file = c.Pending.Clone()
 		}
-		return c.checkCards()
+		return c.checkNICs()
 	})
 }
 

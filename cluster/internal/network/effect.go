@@ -63,7 +63,7 @@ func (c *nodeChange) refuse(remedy, format string, args ...any) error {
 	return (&problem.NodeError{Node: c.Node, Code: problem.CodeNetwork, Err: fmt.Errorf(format, args...)}).Advise(remedy)
 }
 
-// AsProblem returns why the node's network cannot be changed.
+// asProblem returns why the node's network cannot be changed.
 func (c *nodeChange) asProblem(err error) problem.Problem {
 	refused, ok := errors.AsType[*problem.NodeError](err)
 	if !ok {

@@ -50,7 +50,7 @@ type Host struct {
 // Device is a network interface of a node as it is now.
 type Device struct {
 	Name      string
-	Kind      string // bridge, bond, vlan, veth or so; empty for a network card
+	Kind      string // bridge, bond, vlan, veth or so; empty for a NIC
 	Up        bool
 	Carrier   bool
 	MTU       int

@@ -88,17 +88,17 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 	return nil
 }
 
-// checkCards refuses a new file with network cards and ports that the node does not have.
-func (c *nodeChange) checkCards() error {
+// checkNICs refuses a new file with NICs and ports that the node does not have.
+func (c *nodeChange) checkNICs() error {
 	was, is := c.read(c.File), c.read(c.file)
 	for _, i := range is.Interfaces() {
 		isMissing := func(name string) bool {
 			name, _, _ = strings.Cut(name, ".") // a VLAN is made when it is needed
 			return c.FindDevice(name) == nil && was.Interface(name) == nil &&
-				(is.Interface(name) == nil || isCard(is.Interface(name)))
+				(is.Interface(name) == nil || isNIC(is.Interface(name)))
 		}
 		missing := slices.DeleteFunc(slices.Clone(i.NamedPorts()), func(port string) bool { return !isMissing(port) })
-		if isCard(&i) && isMissing(i.Name) {
+		if isNIC(&i) && isMissing(i.Name) {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
@@ -108,9 +108,9 @@ func (c *nodeChange) checkCards() error {
 	return nil
 }
 
-// isCard reports whether an interface is hardware. Package interfaces calls everything a NIC that is
+// isNIC reports whether an interface is hardware. Package interfaces calls everything a NIC that is
 // no bridge, bond or VLAN.
-func isCard(i *interfaces.Interface) bool {
+func isNIC(i *interfaces.Interface) bool {
 	makesDevice := func(o interfaces.Option) bool {
 		return slices.Contains([]string{"vrf-table", "vxlan-id", "link-type", "ovs-type", "tunnel-mode"}, o.Name)
 	}
@@ -153,7 +153,7 @@ func (c *nodeChange) findDrift(i interfaces.Interface) string {
 	}
 	mtu := i.MTU()
 	isByCommand := slices.ContainsFunc(i.Options, func(o interfaces.Option) bool { return strings.Contains(o.Value, "mtu") })
-	if isCard(&i) && len(globalAddresses(&i)) > 0 { // others get their MTU from somewhere
+	if isNIC(&i) && len(globalAddresses(&i)) > 0 { // others get their MTU from somewhere
 		mtu = cmp.Or(mtu, 1500)
 	}
 	if mtu > 0 && d.MTU > 0 && d.MTU != mtu && !isByCommand {
