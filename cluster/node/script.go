@@ -1,14 +1,31 @@
 package node
 
-import "embed"
+import (
+	"embed"
+	"strings"
+)
 
-//go:embed script/*.sh
+//go:embed script/*.sh script/joined.txt
 var scriptFiles embed.FS
 
-// Script returns the text of a file in the folder script, such as "survey.sh". It panics if
-// there is none. The packages of clusterctl use it; which scripts there are, and what they
-// print, may change in any release.
+// Script returns a file of the folder script, such as "invite.sh", or a script that
+// script/joined.txt makes of several files, such as "facts". It panics if there is none. The
+// packages of clusterctl use it; which scripts there are, and what they print, may change in
+// any release.
 func Script(name string) string {
+	for line := range strings.Lines(scriptFile("joined.txt")) {
+		if files, ok := strings.CutPrefix(line, name+" "); ok {
+			var joined strings.Builder
+			for file := range strings.FieldsSeq(files) {
+				joined.WriteString(scriptFile(file))
+			}
+			return joined.String()
+		}
+	}
+	return scriptFile(name)
+}
+
+func scriptFile(name string) string {
 	text, err := scriptFiles.ReadFile("script/" + name)
 	if err != nil {
 		panic(err)

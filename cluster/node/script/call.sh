@@ -1,0 +1,2 @@
+# Calls the function that the arguments name.
+"$@"

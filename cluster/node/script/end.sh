@@ -1,0 +1,2 @@
+# Marks the answer as complete.
+put end 0 ''
