@@ -1,7 +1,6 @@
 package node
 
 import (
-	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,9 +11,7 @@ import (
 )
 
 // BondsScript reads the bonds of a node for FindBondFaults. It follows SectionsScript.
-//
-//go:embed script/bonds.sh
-var BondsScript string
+var BondsScript = Script("bonds.sh")
 
 // BondFault says why a bond has less redundancy or bandwidth than its ports promise.
 type BondFault struct {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,9 +10,6 @@ import (
 	"clusterctl/quorum"
 	"clusterctl/ssh"
 )
-
-//go:embed script/device.sh
-var deviceScript string
 
 // CertificatePath is the folder with a node's own key and certificate for the quorum
 // device. They are in a database of NSS.
@@ -49,7 +45,7 @@ func DeviceMachineOf(n Node) DeviceMachine {
 
 // runDevice calls a function of script/device.sh.
 func (n deviceShell) runDevice(ctx context.Context, stdin []byte, args ...string) ([]byte, error) {
-	return n.RunScript(ctx, ssh.Command{Script: deviceScript + "\n\"$@\"\n", Args: args, Stdin: [][]byte{stdin}})
+	return n.RunScript(ctx, ssh.Command{Script: Script("device"), Args: args, Stdin: [][]byte{stdin}})
 }
 
 func (n deviceShell) Request(ctx context.Context, cluster string, authority []byte) (string, error) {
@@ -72,9 +68,6 @@ func (n deviceShell) Sign(ctx context.Context, cluster string, requests []string
 	}
 	return certificates, nil
 }
-
-//go:embed script/device_look.sh
-var deviceLookScript string
 
 // DeviceMember is what a node of a cluster says of its quorum device.
 type DeviceMember struct {
@@ -105,7 +98,7 @@ type ArbiterClient struct {
 }
 
 func (n deviceShell) lookAtDevice(ctx context.Context, args ...string) (map[string]Section, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: SectionsScript + deviceLookScript + "\n\"$@\"\nput end 0 ''\n", Args: args})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("device-look"), Args: args})
 	if err != nil {
 		return nil, fmt.Errorf("look at the quorum device: %w", err)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -13,11 +12,7 @@ import (
 	"clusterctl/ssh"
 )
 
-//go:embed script/equipment.sh
-var equipmentScript string
-
-//go:embed script/prepare.sh
-var prepareScript string
+var prepareScript = Script("prepare.sh")
 
 // Equipment is what a machine has before it becomes a node: programs, a package manager,
 // a firewall, and what else `clusterctl prepare` looks at.
@@ -58,7 +53,7 @@ func PreparedMachineOf(n Node) PreparedMachine {
 }
 
 func (n prepareShell) Equipment(ctx context.Context, programs []string) (*Equipment, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: SectionsScript + equipmentScript, Args: programs, Timeout: 3 * time.Minute})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("equipment"), Args: programs, Timeout: 3 * time.Minute})
 	if err != nil {
 		return nil, fmt.Errorf("look at its packages and its firewall: %w", err)
 	}

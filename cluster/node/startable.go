@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -15,9 +14,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/ssh"
 )
-
-//go:embed script/startable.sh
-var startableScript string
 
 // neededKB is the free space without which corosync does not work, in KiB. Each client takes
 // 3 MiB of shared memory, and the pid file is in /run.
@@ -97,7 +93,7 @@ func (r *restart) refuse(remedy, format string, args ...any) {
 func (r *restart) askNode(ctx context.Context, n scriptRunner, file *corosyncconf.File) error {
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	out, err := n.RunScript(ctx, ssh.Command{
-		Script: SectionsScript + startableScript, Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},
+		Script: Script("startable"), Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},
 	})
 	if err != nil {
 		return err

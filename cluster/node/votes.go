@@ -17,11 +17,7 @@ type VotesReader interface {
 	Votes(ctx context.Context) (quorum.Status, error)
 }
 
-// votesScript prints nothing if the tool was ended. The tool's own exit status depends on quorum
-// and on its version.
-const votesScript = `# Reads members and votes.
-out=$(exec timeout 1 corosync-quorumtool -si)
-[ $? -ge 124 ] || printf '%s\n' "$out"`
+var votesScript = Script("votes.sh")
 
 func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error) {
 	err = n.runLong(ctx, ssh.Command{Script: votesScript, Look: true}, func(out []byte, _, _ time.Time) error {

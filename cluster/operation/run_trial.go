@@ -140,8 +140,7 @@ func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault 
 	if !ok {
 		return nil
 	}
-	script := node.SectionsScript + node.BondsScript + "put end 0 ''\n"
-	out, _ := shell.RunScript(ctx, ssh.Command{Script: script, Timeout: bondPatience})
+	out, _ := shell.RunScript(ctx, ssh.Command{Script: node.Script("bonds"), Timeout: bondPatience})
 	sections, _ := node.ParseSections(out)
 	return node.FindBondFaults(sections)
 }

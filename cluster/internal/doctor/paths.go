@@ -18,7 +18,7 @@ import (
 	"clusterctl/ssh"
 )
 
-var pathsScript = node.Script("paths.sh")
+var pathsScript = node.Script("paths")
 
 // maxPaths is how many paths are read on one node. A node that has lost more peers has one fault for all.
 const maxPaths = 16
@@ -127,7 +127,7 @@ func readLostPaths(ctx context.Context, v *view.View, nodes map[string]node.Node
 		for _, p := range lost[name] {
 			args = append(args, p.family(), p.source.String(), p.target.String())
 		}
-		out, err := shell.RunScript(ctx, ssh.Command{Script: node.SectionsScript + pathsScript, Args: args})
+		out, err := shell.RunScript(ctx, ssh.Command{Script: pathsScript, Args: args})
 		if err != nil {
 			return err
 		}

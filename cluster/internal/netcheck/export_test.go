@@ -9,7 +9,7 @@ import (
 )
 
 // MeasuredNode is a Node that a check can measure on: Start returns what the agent
-// there prints and reads, when it runs. Says is what SurveyScript prints there.
+// there prints and reads, when it runs. Says is what survey.sh prints there.
 type MeasuredNode struct {
 	node.Node
 	Start func() (io.Reader, io.WriteCloser)
@@ -47,7 +47,7 @@ func Measured(s Spec, facts []*node.Facts, surveys map[string]string, paths []Pa
 // SetMulticast tells how much of the multicast was lost.
 func (p *Path) SetMulticast(loss float64) { p.setMulticast(loss) }
 
-// BondModes are the modes of bonds in what SurveyScript prints.
+// BondModes are the modes of bonds in what survey.sh prints.
 func BondModes(out []byte) map[string]string {
 	sec, err := node.ParseSections(out)
 	if err != nil {

@@ -16,13 +16,12 @@ import (
 	"clusterctl/ssh"
 )
 
-// SurveyScript prints the sections that ParseSurvey reads. It follows node.SectionsScript.
-var SurveyScript = node.Script("survey.sh")
+var surveyScript = node.Script("survey")
 
 // survey reads what a check needs of a node besides its Facts. The node also resolves
 // the names.
 func (n surveyShell) survey(ctx context.Context, names []string) (*Survey, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + node.BondsScript + SurveyScript, Args: names})
+	out, err := n.RunScript(ctx, ssh.Command{Script: surveyScript, Args: names})
 	if err != nil {
 		return nil, fmt.Errorf("look around: %w", err)
 	}

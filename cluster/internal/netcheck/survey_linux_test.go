@@ -31,7 +31,7 @@ func TestBondsAreFoundInFilesThatAreSourced(t *testing.T) {
 		}
 	}
 	none := map[string]string{"nft": "", "ss": "", "dpkg-query": "", "rpm": "", "ip": ""}
-	out := nodetest.RunScript(t, node.SectionsScript+strings.ReplaceAll(netcheck.SurveyScript, "/etc/network", dir), none)
+	out := nodetest.RunScript(t, node.SectionsScript+strings.ReplaceAll(node.Script("survey.sh"), "/etc/network", dir), none)
 	want := map[string]string{"bond0": "802.3ad", "bond1": "balance-rr", "bond2": "balance-xor"}
 	if diff := cmp.Diff(want, netcheck.BondModes(out)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

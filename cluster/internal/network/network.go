@@ -15,7 +15,7 @@ import (
 	"clusterctl/ssh"
 )
 
-var readScript = node.Script("network.sh")
+var readScript = node.Script("network")
 
 // InterfacesPath is the file that configures the interfaces of a node. Proxmox VE's GUI
 // writes its changes to PendingPath, and the next boot activates them.
@@ -83,7 +83,7 @@ func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Ho
 }
 
 func readNetwork(ctx context.Context, name string, f *node.Facts, n netcheck.ScriptRunner) Host {
-	out, err := n.RunScript(ctx, ssh.Command{Script: node.SectionsScript + readScript + node.BondsScript + netcheck.SurveyScript})
+	out, err := n.RunScript(ctx, ssh.Command{Script: readScript})
 	if err == nil {
 		var found Host
 		if found, err = Parse(out); err == nil {
