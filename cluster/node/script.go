@@ -8,6 +8,25 @@ import (
 //go:embed script/*.sh script/joined.txt
 var scriptFiles embed.FS
 
+// SectionsScript has the functions with which all scripts write their answers.
+var SectionsScript = Script("sections.sh")
+
+// These scripts run on all nodes at once. They are loaded here, so that all nodes share one text.
+var (
+	factsCall   = Script("facts")
+	examineCall = Script("examine")
+	reliedCall  = Script("relied")
+	runtimeCall = Script("runtime")
+	lockScript  = Script("lock.sh")
+
+	changeCall     = Script("change")
+	companionsCall = Script("change-companions")
+	networkCall    = Script("change-network")
+
+	changeScript     = Script("change.sh")
+	companionsScript = Script("companions.sh")
+)
+
 // Script returns a file of the folder script, such as "invite.sh", or a script that
 // script/joined.txt makes of several files, such as "facts". It panics if there is none. The
 // packages of clusterctl use it; which scripts there are, and what they print, may change in

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,66 +12,6 @@ import (
 	"time"
 
 	"clusterctl/ssh"
-)
-
-// SectionsScript has the functions with which all scripts write their answers.
-//
-//go:embed script/sections.sh
-var SectionsScript string
-
-//go:embed script/facts.sh
-var factsScript string
-
-//go:embed script/files.sh
-var filesScript string
-
-//go:embed script/relied.sh
-var reliedScript string
-
-//go:embed script/doctor.sh
-var doctorScript string
-
-//go:embed script/runtime.sh
-var runtimeScript string
-
-//go:embed script/knock.sh
-var knockScript string
-
-//go:embed script/links.sh
-var linksScript string
-
-//go:embed script/history.sh
-var historyScript string
-
-//go:embed script/change.sh
-var changeScript string
-
-//go:embed script/companions.sh
-var companionsScript string
-
-//go:embed script/keeper.sh
-var keeperScript string
-
-//go:embed script/keeper_network.sh
-var keeperNetworkScript string
-
-//go:embed script/keeper_checks.sh
-var keeperChecksScript string
-
-//go:embed script/lock.sh
-var lockScript string
-
-// These scripts run on all nodes at once. They are put together here, so that all nodes
-// share one text.
-var (
-	factsCall   = SectionsScript + factsScript + filesScript + reliedScript + runtimeScript
-	examineCall = SectionsScript + factsScript + filesScript + deviceLookScript + doctorScript + BondsScript + reliedScript + runtimeScript
-	reliedCall  = SectionsScript + reliedScript + runtimeScript
-	runtimeCall = SectionsScript + runtimeScript
-	changeCall  = changeScript + "\n\"$@\"\n" // calls the function that the arguments name
-
-	companionsCall = companionsScript + changeCall
-	networkCall    = keeperScript + keeperNetworkScript + keeperChecksScript + companionsCall
 )
 
 // scriptFor returns the shortest script that has the functions for the operations.
@@ -323,7 +262,7 @@ func (n *shellNode) Retire(ctx context.Context, op string) error {
 }
 
 func (n *shellNode) Journal(ctx context.Context, op string) (*Entry, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: SectionsScript + changeScript + "\n\"$@\"\n", Args: []string{"journal", op}})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("journal"), Args: []string{"journal", op}})
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
@@ -365,7 +304,7 @@ func (n *shellNode) Blobs(ctx context.Context, op string) (map[string][]byte, er
 }
 
 func (n *shellNode) LinkStats(ctx context.Context) ([]LinkStat, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: SectionsScript + linksScript})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("links")})
 	if err != nil {
 		return nil, fmt.Errorf("read link state: %w", err)
 	}
@@ -377,7 +316,7 @@ func (n *shellNode) LinkStats(ctx context.Context) ([]LinkStat, error) {
 }
 
 func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: SectionsScript + historyScript})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("history")})
 	if err != nil {
 		return nil, fmt.Errorf("read the history: %w", err)
 	}
