@@ -1,79 +1,130 @@
-# The remote end of a Shell: answers the requests that frame.go writes, until it reads end of file or has heard nothing
-# for $_silence seconds. Names that begin with _ are its own; scripts run in it (mode s) must leave them alone.
+# The remote end of a Shell. It answers the requests that frame.go writes, until it reads end of file or has heard
+# nothing for $_silence seconds. Names that begin with _ are its own; scripts run in it (mode s) must not use them.
+# shellcheck disable=SC2154 # shell.go sets _marker and _silence
 export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin${PATH:+:$PATH}"
 unset BASH_ENV CDPATH TMOUT
-# A full tmpfs still takes a directory, but no output.
-if ! { _dir=$(mktemp -d /run/clusterctl.XXXXXXXXXX) && printf '%65536s' '' >"$_dir/room" && : >"$_dir/room"; } 2>/dev/null; then
-	[[ -z $_dir ]] || rm -rf "$_dir"
-	_dir=$(mktemp -d /tmp/clusterctl.XXXXXXXXXX) || exit
-fi
-trap 'rm -rf "$_dir"' EXIT
-_scripts=() # those that are kept, by the ID of their request
+
+# _make_dir_in_run: sets _dir. It also writes 64 KiB, because a full tmpfs still takes a directory.
+_make_dir_in_run() {
+  _dir=$(mktemp -d /run/clusterctl.XXXXXXXXXX) || return
+  printf '%65536s' '' >"$_dir/room" || return
+  : >"$_dir/room"
+} 2>/dev/null
 
 _eval() {
-	local _script=$1
-	shift
-	eval "$_script"
+  local _script=$1
+  shift
+  eval "$_script"
 }
 
-# _load FILE sets _size to its size and, when it is short and holds no NUL, _text to its content and _whole to yes:
-# most output is like that and then costs no process.
+# _receive SIZE: reads that many bytes into _text.
+_receive() {
+  local _bytes=$1
+  if ((_bytes >= 2048)); then # with a timeout, read takes one byte at a time, which costs more than two processes
+    _text=$(timeout -k 5 "$_silence" head -c "$_bytes" && echo .) || exit
+    ((${#_text} > _bytes)) || exit
+  elif ((_bytes > 0)); then
+    IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
+  fi
+}
+
+# _receive_with_input SIZE INPUT-SIZE FILE: reads SIZE bytes into _text, and the rest into the file. A pipe would not
+# do, because a script may leave its input unread.
+_receive_with_input() {
+  local _bytes=$1 _input_bytes=$2 _file=$3
+  # One head takes both parts, because it may read ahead. A slow connection gets a second for each 16 KiB.
+  timeout -k 5 $((_silence + _input_bytes / 16384)) head -c $((_bytes + _input_bytes)) >"$_file.all" || exit
+  if ((_bytes > 0)); then
+    IFS= read -r -N "$_bytes" _text <"$_file.all" || exit
+  fi
+  tail -c +$((_bytes + 1)) "$_file.all" >"$_file" || exit
+  : >"$_file.all" || exit
+  [[ $(stat -c %s "$_file") == "$_input_bytes" ]] || exit # the client has gone: never start with half of the input
+}
+
+# _load FILE: sets _size to its size. If it is short and has no NUL byte, it also sets _text to its content and _whole
+# to yes. Most output is like that, and then costs no process.
 _load() {
-	_whole=yes _text='' _size=0
-	[[ -s $1 ]] || return 0
-	if IFS= read -r -d '' -n 65536 _text <"$1"; then
-		_whole='' _size=$(stat -c %s "$1")
-	else
-		_size=${#_text}
-	fi
+  _whole=yes
+  _text=''
+  _size=0
+  [[ -s $1 ]] || return 0
+  if IFS= read -r -d '' -n 65536 _text <"$1"; then
+    _whole=''
+    _size=$(stat -c %s "$1")
+  else
+    _size=${#_text}
+  fi
 }
 
-# _answer ID MODE LIMIT SIZE INPUT LENGTH...: SIZE bytes of script and arguments follow, cut by the LENGTHs, and then
-# INPUT bytes for the script's standard input.
-_answer() {
-	local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input=$5 _text _args=() _at=0 _n _status
-	local _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
-	shift 5
-	if ((_input)); then
-		# A file and not a pipe, for a script may leave its input unread. One head takes the script too, since it may read
-		# ahead. A slow line has a second for each 16 KiB.
-		_in=$_dir/$_id.in
-		timeout -k 5 $((_silence + _input / 16384)) head -c $((_bytes + _input)) >"$_in.all" || exit
-		((_bytes == 0)) || IFS= read -r -N "$_bytes" _text <"$_in.all" || exit
-		tail -c +$((_bytes + 1)) "$_in.all" >"$_in" && : >"$_in.all" || exit
-		[[ $(stat -c %s "$_in") = "$_input" ]] || exit # the client has gone: never start with half of the input
-	elif ((_bytes < 2048)); then
-		((_bytes == 0)) || IFS= read -r -t "$_silence" -N "$_bytes" _text || exit
-	else # with a time limit, read takes each byte by itself, which costs more than two processes
-		_text=$(timeout -k 5 "$_silence" head -c "$_bytes" && echo .) && ((${#_text} > _bytes)) || exit
-	fi
-	case $1 in
-	+*) _scripts[_id]=${_text:0:${1#+}} ;;
-	@*) _args=("${_scripts[${1#@}]}") && shift ;;
-	esac
-	for _n; do
-		_args+=("${_text:_at:_n}")
-		((_at += _n))
-	done
-	if [[ $_mode = s ]]; then
-		_eval "${_args[@]}" <"$_in" >"$_out" 2>"$_err"
-	else
-		timeout -k 5 "$_limit" bash -c "${_args[0]}" bash "${_args[@]:1}" <"$_in" >"$_out" 2>"$_err"
-	fi
-	_status=$?
-	_load "$_out"
-	local _out_size=$_size _out_text=$_text _out_whole=$_whole
-	_load "$_err"
-	printf 'a %s %s %s %s\n' "$_id" "$_status" "$_out_size" "$_size"
-	# head and not cat, for something that the script left running may still be writing.
-	if [[ $_out_whole ]]; then printf %s "$_out_text"; else head -c "$_out_size" "$_out"; fi
-	if [[ $_whole ]]; then printf %s "$_text"; else head -c "$_size" "$_err"; fi
-	# To empty the files costs no process, so they are removed only now and then.
-	if ((_input || _id % 32 == 0)); then rm -f "$_dir"/*; else : >"$_out" 2>"$_err"; fi
-	echo # by now the answer is on its way, and this comes in a packet of its own: the client keeps the last one in memory
+# _reply ID STATUS STDOUT-FILE STDERR-FILE: uses head and not cat, because something that the script has left running
+# may still be writing.
+_reply() {
+  local _text _size _whole
+  _load "$3"
+  local _out_size=$_size _out_text=$_text _out_whole=$_whole
+  _load "$4"
+  printf 'a %s %s %s %s\n' "$1" "$2" "$_out_size" "$_size"
+  if [[ $_out_whole ]]; then
+    printf %s "$_out_text"
+  else
+    head -c "$_out_size" "$3"
+  fi
+  if [[ $_whole ]]; then
+    printf %s "$_text"
+  else
+    head -c "$_size" "$4"
+  fi
 }
+
+# _answer ID MODE LIMIT SIZE INPUT-SIZE LENGTH...: SIZE bytes of script and arguments follow, cut by the LENGTHs, and
+# then the script's standard input. A first LENGTH of +N keeps the script, and @ID stands for a kept one.
+_answer() {
+  local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input_bytes=$5 _text _args=() _offset=0 _length
+  local _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
+  shift 5
+  if ((_input_bytes)); then
+    _in=$_dir/$_id.in
+    _receive_with_input "$_bytes" "$_input_bytes" "$_in"
+  else
+    _receive "$_bytes"
+  fi
+  case $1 in
+  +*) _kept_scripts[_id]=${_text:0:${1#+}} ;;
+  @*)
+    _args=("${_kept_scripts[${1#@}]}")
+    shift
+    ;;
+  esac
+  for _length; do
+    _args+=("${_text:_offset:_length}")
+    ((_offset += _length))
+  done
+  if [[ $_mode == s ]]; then
+    _eval "${_args[@]}" <"$_in" >"$_out" 2>"$_err"
+  else
+    timeout -k 5 "$_limit" bash -c "${_args[0]}" bash "${_args[@]:1}" <"$_in" >"$_out" 2>"$_err"
+  fi
+  _reply "$_id" $? "$_out" "$_err"
+  # Emptying the files costs no process, so they are removed only now and then.
+  if ((_input_bytes || _id % 32 == 0)); then
+    rm -f "$_dir"/*
+  else
+    : >"$_out" 2>"$_err"
+  fi
+  echo # this comes in a packet of its own, after the answer: the client keeps the last packet in memory
+}
+
+if ! _make_dir_in_run; then
+  [[ -z $_dir ]] || rm -rf "$_dir"
+  _dir=$(mktemp -d /tmp/clusterctl.XXXXXXXXXX) || exit
+fi
+trap 'rm -rf "$_dir"' EXIT
+_kept_scripts=() # by the ID of their request
 
 printf '\n%s\n' "$_marker"
 while IFS=' ' read -r -t "$_silence" -a _request; do
-	if [[ ${_request[0]} = r ]]; then _answer "${_request[@]:1}"; fi # anything else is a heartbeat
+  if [[ ${_request[0]} == r ]]; then # anything else is a heartbeat
+    _answer "${_request[@]:1}"
+  fi
 done

@@ -247,8 +247,8 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
-	if _, isLate := sec["late:systemd"]; isLate {
-		return nil, fmt.Errorf("%s: systemd does not answer, so it is unknown what runs there", node)
+	if s, isLate := sec["late:systemd"]; isLate {
+		return nil, systemdError(node, s)
 	}
 	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
 	f := &Facts{Node: node, Hostname: text("hostname"), Machine: text("machine"), Systemd: sec["systemd"].status == 0, PVE: parsePVE(sec)}

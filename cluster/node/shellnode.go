@@ -150,7 +150,7 @@ func (n *shellNode) Relied(ctx context.Context) (*Facts, error) {
 // runFacts reads facts. If a tool times out, it tries once more: load comes and goes.
 func (n *shellNode) runFacts(ctx context.Context, script string, names []string) (*Facts, error) {
 	f, err := n.runFactsOnce(ctx, script, names)
-	if err == nil && f.isLate {
+	if _, timedOut := errors.AsType[noAnswerError](err); timedOut || err == nil && f.isLate {
 		return n.runFactsOnce(ctx, script, names)
 	}
 	return f, err

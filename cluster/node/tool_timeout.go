@@ -37,11 +37,32 @@ func withToolLimit(ctx context.Context, c ssh.Command) ssh.Command {
 	return c
 }
 
-// noAnswerError reports that corosync's tools were ended because they took too long.
-type noAnswerError struct{ seconds int }
+// noAnswerError reports that the tools that ask a daemon were ended because they took too long.
+type noAnswerError struct {
+	daemon  string
+	seconds int
+}
 
 func (e noAnswerError) Error() string {
-	return fmt.Sprintf("corosync did not answer within %d s", e.seconds)
+	return fmt.Sprintf("%s did not answer within %d s", e.daemon, e.seconds)
+}
+
+func (e noAnswerError) remedy() string {
+	return fmt.Sprintf("the node may be overloaded: run the command again with --tool-timeout %ds", 6*e.seconds)
+}
+
+// systemdError reads the section that script/facts.sh writes if systemd has not answered. It
+// has no time if systemctl failed by itself.
+func systemdError(node string, s Section) error {
+	seconds, err := strconv.Atoi(string(s.Out))
+	if err != nil {
+		return fmt.Errorf("%s: systemd does not answer, so it is unknown what runs there", node)
+	}
+	late := noAnswerError{"systemd", seconds}
+	return &problem.NodeError{
+		Node: node, Code: problem.CodeNoAnswer, Remedy: late.remedy(),
+		Err: fmt.Errorf("%w, so it is unknown what runs there", late),
+	}
 }
 
 // parseTimeout reads the section that script/runtime.sh writes if a tool took too long. It
@@ -52,7 +73,7 @@ func parseTimeout(sec map[string]Section) error {
 		return nil
 	}
 	seconds, _ := strconv.Atoi(string(s.Out))
-	return noAnswerError{seconds}
+	return noAnswerError{"corosync", seconds}
 }
 
 // NoAnswer returns the problem of a node on which corosync's tools timed out, or nil. Such a
@@ -65,7 +86,6 @@ func (f *Facts) NoAnswer() *problem.Problem {
 	if !ok {
 		return nil
 	}
-	remedy := fmt.Sprintf("the node may be overloaded: run the command again with --tool-timeout %ds", 6*late.seconds)
-	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, remedy, "%v, so its state is unknown", late)
+	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, late.remedy(), "%v, so its state is unknown", late)
 	return &p
 }

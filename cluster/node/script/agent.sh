@@ -1,23 +1,33 @@
-# Takes a clusterctl from its standard input, gzipped, and becomes it. Arguments: how many bytes that is, what uname -sm says
-# where it runs. The program is gone from the disk before it begins, so that nothing is left whatever happens then.
+# Reads a gzipped clusterctl from standard input, and replaces itself with it. Arguments: its size in bytes, and what
+# uname -sm prints where it can run. The program is deleted before it starts, so nothing is left whatever happens then.
 export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin${PATH:+:$PATH}"
 umask 077
-here=$(uname -sm)
-if [ "$here" != "$2" ]; then
-  echo "it is $here, and this clusterctl is for $2"
+size=$1
+wanted_platform=$2
+
+# can_execute PATH: creates an empty program there and runs it. That fails where the file system is noexec or full.
+can_execute() {
+  printf '#!/bin/sh\n' >"$1" || return
+  chmod 700 "$1" || return
+  "$1"
+} 2>/dev/null
+
+platform=$(uname -sm)
+if [ "$platform" != "$wanted_platform" ]; then
+  echo "it is $platform, and this clusterctl is for $wanted_platform"
   exit
 fi
-for at in /tmp /run /var/tmp /root; do
-  dir=$(mktemp -d "$at/clusterctl.XXXXXXXXXX" 2>/dev/null) || continue
+for parent in /tmp /run /var/tmp /root; do
+  dir=$(mktemp -d "$parent/clusterctl.XXXXXXXXXX" 2>/dev/null) || continue
   trap 'rm -rf "$dir"' EXIT
-  # Not everywhere may programs be run.
-  if { printf '#!/bin/sh\n' >"$dir/clusterctl" && chmod 700 "$dir/clusterctl" && "$dir/clusterctl"; } 2>/dev/null; then
+  if can_execute "$dir/clusterctl"; then
     echo send
-    head -c "$1" | gzip -dc >"$dir/clusterctl" && exec {program}<"$dir/clusterctl" || exit
+    head -c "$size" | gzip -dc >"$dir/clusterctl" || exit
+    exec {program_fd}<"$dir/clusterctl" || exit
     rm -rf "$dir"
     trap - EXIT
     echo started
-    exec "/proc/self/fd/$program" probe
+    exec "/proc/self/fd/$program_fd" probe
   fi
   rm -rf "$dir"
 done

@@ -1,15 +1,20 @@
-# What a machine says of a quorum device.
+# Reads what a machine knows about a quorum device.
 
-# look_member HOST PORT: a node of the cluster
+# look_member HOST PORT: runs on a node of the cluster.
 look_member() {
-  local db=/etc/corosync/qdevice/net/nssdb file
+  local host=$1 port=$2 database=/etc/corosync/qdevice/net/nssdb settings
   start_tool daemon corosync-qdevice-tool -sv
-  start_tool certificate certutil -L -d "$db" -n 'Cluster Cert'
-  start_tool valid certutil -V -d "$db" -n 'Cluster Cert' -u C
-  start_tool authority certutil -L -d "$db" -n 'QNet CA' -a
-  [ -z "$1" ] || run reach timeout 5 bash -c ': <"/dev/tcp/$0/$1"' "$1" "$2"
-  for file in /etc/default/sbd /etc/sysconfig/sbd; do
-    [ ! -r "$file" ] || run sbd sed -n 's/^\(SBD_[A-Z_]*\)=["'\'']*\([^"'\'']*\).*/\1=\2/p' "$file"
+  start_tool certificate certutil -L -d "$database" -n 'Cluster Cert'
+  start_tool valid certutil -V -d "$database" -n 'Cluster Cert' -u C
+  start_tool authority certutil -L -d "$database" -n 'QNet CA' -a
+  if [ -n "$host" ]; then
+    # shellcheck disable=SC2016 # the inner bash expands its arguments
+    run reach timeout 5 bash -c ': <"/dev/tcp/$0/$1"' "$host" "$port"
+  fi
+  for settings in /etc/default/sbd /etc/sysconfig/sbd; do
+    if [ -r "$settings" ]; then # NAME=VALUE, without quotes
+      run sbd sed -n 's/^\(SBD_[A-Z_]*\)=["'\'']*\([^"'\'']*\).*/\1=\2/p' "$settings"
+    fi
   done
   put_tool daemon
   put_tool certificate
@@ -17,10 +22,10 @@ look_member() {
   put_tool authority
 }
 
-# look_arbiter: the host of corosync-qnetd
+# look_arbiter: runs on the host of corosync-qnetd.
 look_arbiter() {
-  command -v corosync-qnetd >/dev/null; put installed $? ''
-  active corosync-qnetd; put active $? ''
+  put_status installed has_program corosync-qnetd
+  put_status active active corosync-qnetd
   run unit systemctl show -p LoadState --value corosync-qnetd
   run version corosync-qnetd -v
   run summary timeout 5 corosync-qnetd-tool -s

@@ -1,33 +1,57 @@
 # Reads what a machine has and lacks before it becomes a node. Arguments: programs to look for.
-missing=
-for program; do
-  command -v "$program" >/dev/null
-  code=$?
-  put "program:$program" $code ''
-  [ "$code" = 0 ] || missing=1
-done
-file os /etc/os-release
-# The repository that has corosync is needed only to install it.
-[ -z "$missing" ] || ! command -v dnf >/dev/null || run repositories timeout 60 dnf -q repolist
-[ -e /etc/products.d/sle-ha.prod ]; put extension $? ''
-run synchronized timeout 10 timedatectl show -p NTPSynchronized --value
-! selinuxenabled 2>/dev/null || run labels timeout 60 restorecon -nrv /etc/corosync /var/lib/corosync
-if active firewalld; then
+
+# put_programs PROGRAM...: records which are installed. It fails if one is missing.
+put_programs() {
+  local program status=0
+  for program; do
+    if has_program "$program"; then
+      put "program:$program" 0 ''
+    else
+      put "program:$program" 1 ''
+      status=1
+    fi
+  done
+  return "$status"
+}
+
+put_firewalld() {
   start_tool zone timeout 30 firewall-cmd --get-default-zone
   start_tool zones timeout 30 firewall-cmd --list-all-zones
   start_tool lasting timeout 30 firewall-cmd --permanent --list-all-zones
   put_tool zone
   put_tool zones
   put_tool lasting
+}
+
+put_nftables_conf() {
+  local conf
+  for conf in /etc/nftables.conf /etc/sysconfig/nftables.conf; do # each distribution has one of them
+    if [ -e "$conf" ]; then
+      file nftables "$conf"
+    fi
+  done
+}
+
+put_programs "$@"
+lacks_program=$?
+file os /etc/os-release
+if ((lacks_program)) && has_program dnf; then # the repository that has corosync is needed only to install it
+  run repositories timeout 60 dnf -q repolist
 fi
-if command -v ufw >/dev/null; then
+put_status extension test -e /etc/products.d/sle-ha.prod
+run synchronized timeout 10 timedatectl show -p NTPSynchronized --value
+if selinuxenabled 2>/dev/null; then
+  run labels timeout 60 restorecon -nrv /etc/corosync /var/lib/corosync
+fi
+if active firewalld; then
+  put_firewalld
+fi
+if has_program ufw; then
   run ufw timeout 30 ufw status
   run ufwrules timeout 30 ufw show added
 fi
 if active nftables || systemctl -q is-enabled nftables 2>/dev/null; then
-  for conf in /etc/nftables.conf /etc/sysconfig/nftables.conf; do # each distribution has one of them
-    [ ! -e "$conf" ] || file nftables "$conf"
-  done
+  put_nftables_conf
 fi
 filter
 run ifaces ip -o link show

@@ -1,122 +1,230 @@
-# Reads the facts of a node. Arguments: the units to show, then names to resolve.
+# Reads the facts of a node. Arguments: the units to show, in one word, then names to resolve.
+# It sets active_units and corosync_version for the scripts that follow.
 tool_limit=${tool_limit:-5}
+
+# unit_exists UNIT: reports whether a unit has a file or a process.
+unit_exists() {
+  local dir
+  for dir in /{etc,run,usr/lib,lib,usr/local/lib}/systemd/system /run/systemd/{generator,generator.late,transient} \
+    /sys/fs/cgroup/{,systemd/}system.slice; do
+    if [ -e "$dir/$1" ] || [ -L "$dir/$1" ]; then
+      return 0
+    fi
+  done
+  return 1
+}
+
+# ask_systemd UNITS: starts the tool "units". systemd needs time for each unit, even for one that does not exist. So it
+# is asked only about existing_units, and missing_units gets what it would say about the others.
+ask_systemd() {
+  local unit
+  existing_units=()
+  missing_units=''
+  for unit in $1; do
+    if unit_exists "$unit"; then
+      existing_units+=("$unit")
+    else
+      missing_units+=$'\n\n'"Id=$unit"$'\nLoadState=not-found\nActiveState=inactive'
+    fi
+  done
+  if [ ${#existing_units[@]} != 0 ]; then
+    start_tool units systemctl show -p Id,LoadState,ActiveState,UnitFileState "${existing_units[@]}"
+  fi
+}
+
+# put_units: records the answer to ask_systemd, and sets active_units. It fails if systemd has not answered: that must
+# not read as "nothing runs".
+put_units() {
+  local tool_output='' key value unit
+  if [ ${#existing_units[@]} != 0 ]; then
+    if ! read_tool units "$tool_limit"; then
+      kill "${tool_pids[units]}" 2>/dev/null
+      put late:systemd 0 "$tool_limit"
+      return 1
+    fi
+    if [[ -z $tool_output && $EUID == 0 && -d /run/systemd/system ]]; then # systemctl has given up
+      put late:systemd 0 ''
+      return 1
+    fi
+  fi
+  put units 0 "$tool_output$missing_units"
+  active_units=' '
+  while IFS='=' read -r key value; do
+    case $key=$value in
+    Id=*) unit=${value%.service} ;;
+    ActiveState=active) active_units+="$unit " ;;
+    esac
+  done <<<"$tool_output$missing_units"
+}
+
+put_machine() {
+  if [ -r /proc/sys/kernel/hostname ]; then
+    file hostname /proc/sys/kernel/hostname
+  else
+    run hostname uname -n
+  fi
+  put uid 0 "$EUID"
+  file machine /etc/machine-id
+  file os /etc/os-release
+  put_status systemd test -d /run/systemd/system
+}
+
+# ask_pmxcfs COMMAND...: runs a command that reads /etc/pve, and sets pmxcfs_output and pmxcfs_status. A pmxcfs that
+# hangs is not waited for: after one timeout, no other command is run.
+pmxcfs_status=0
+ask_pmxcfs() {
+  local answer killed=137
+  pmxcfs_output=''
+  [ "$pmxcfs_status" != "$killed" ] || return
+  answer=$(
+    timeout -s KILL "$tool_limit" "$@" 2>/dev/null </dev/null
+    echo ".$?" # this also preserves the last newlines of the output
+  )
+  pmxcfs_status=${answer##*.}
+  pmxcfs_output=${answer%.*}
+  [ "$pmxcfs_status" = 0 ]
+}
+
+# run_on_pmxcfs NAME COMMAND...: like run, for a command that reads /etc/pve.
+run_on_pmxcfs() {
+  ask_pmxcfs "${@:2}"
+  put "$1" "$pmxcfs_status" "$pmxcfs_output"
+}
+
+# put_pve_files: records the files that may name a node that leaves. It runs in a bash of its own, under a timeout.
+put_pve_files() {
+  local name
+  shopt -s nullglob dotglob
+  for name in {storage,replication,jobs}.cfg ha/{groups,rules,resources}.cfg priv/{known_hosts,authorized_keys}; do
+    file "pve:$name" "/etc/pve/$name"
+  done
+  if [ -e /etc/pve/nodes ]; then
+    cd /etc/pve/nodes || return
+    put pvehomes 0 "$(printf '%s\n' */ */{qemu-server,lxc}/*)"
+  else # pvecm updatecerts creates it
+    put pvehomes 0 ''
+  fi
+}
+
+put_pmxcfs() {
+  local host home
+  ask_pmxcfs stat -c %a /etc/pve/local || return
+  put pvelocal 0 "$pmxcfs_output"
+  run_on_pmxcfs pvehash sha256sum /etc/pve/corosync.conf
+  run_on_pmxcfs pveconf cat /etc/pve/corosync.conf
+  run_on_pmxcfs pvedatacenter cat /etc/pve/datacenter.cfg
+  host=$(uname -n)
+  home=/etc/pve/nodes/${host%%.*}
+  run_on_pmxcfs pvelrm cat "$home/lrm_status"
+  run_on_pmxcfs pvemembers cat /etc/pve/.members
+  run_on_pmxcfs pveguests ls "$home/qemu-server" "$home/lxc"
+  if ask_pmxcfs bash -c "$(declare -f put file put_pve_files); put_pve_files"; then
+    printf '%s' "$pmxcfs_output"
+  fi
+  file pvekey /root/.ssh/id_rsa.pub
+}
+
+put_proxmox() {
+  if [ ! -x /usr/bin/pmxcfs ]; then
+    put pve 1 ''
+    return
+  fi
+  if grep -q ' /etc/pve fuse' /proc/mounts; then
+    put pve 0 mounted
+    put_pmxcfs
+  else
+    put pve 0 ''
+  fi
+  put_status watchdog test -e /run/watchdog-mux.active
+}
+
+# resolve_with_ring_names NAME...: resolves the names, and the ring addresses in corosync.conf that are names.
+resolve_with_ring_names() {
+  local key value names=("$@")
+  while read -r key value; do
+    case $key:$value in
+    *::*:*) ;; # an IPv6 address
+    ring[0-7]_addr::*[!0-9.[:space:]]*) names+=("${value//[[:space:]]/}") ;;
+    esac
+  done 2>/dev/null </etc/corosync/corosync.conf
+  resolve "${names[@]}"
+}
+
+# ask_pacemaker NAME PROPERTY DEFAULT: starts a tool that prints a cluster property.
+ask_pacemaker() {
+  start_tool "$1" timeout "$tool_limit" crm_attribute -t crm_config -n "$2" -q -d "$3"
+}
+
+put_pacemaker() {
+  local asked_at=$SECONDS
+  ask_pacemaker fencing fencing-enabled unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
+  ask_pacemaker stonith stonith-enabled true
+  ask_pacemaker maintenance maintenance-mode false
+  put_tool fencing
+  put_tool stonith
+  put_tool maintenance
+  if ((SECONDS - asked_at >= tool_limit)); then
+    put late:pacemaker 0 "$tool_limit"
+  fi
+}
+
+# glob_matches PATTERN: the caller's shell expands the pattern.
+glob_matches() {
+  [ -e "$1" ]
+}
+
+put_companion_files() {
+  put_status cib glob_matches /var/lib/pacemaker/cib/*
+  if [ -e /etc/default/sbd ]; then
+    file sbd /etc/default/sbd
+  elif [ -e /etc/sysconfig/sbd ]; then
+    file sbd /etc/sysconfig/sbd
+  fi
+  put_status dlm glob_matches /sys/kernel/dlm/*/
+  put_status certified glob_matches /etc/corosync/qdevice/net/nssdb/key*.db
+}
+
+put_lock_holder() {
+  if [ -s /var/lib/clusterctl/holder ] && ! flock -s -n /var/lib/clusterctl/lock true 2>/dev/null; then
+    file holder /var/lib/clusterctl/holder
+  fi
+}
+
+# put_addresses: records the output of the tool "addrs", and the MTU of each interface in it.
+put_addresses() {
+  local tool_output device mtu mtus=''
+  read_tool addrs
+  put addrs 0 "$tool_output"
+  while read -r _ device _; do
+    if read -r mtu 2>/dev/null <"/sys/class/net/$device/mtu"; then
+      mtus+="$device=$mtu"$'\n'
+    fi
+  done <<<"$tool_output"
+  put mtus 0 "$mtus"
+}
+
 put clock 0 "${EPOCHREALTIME:-$(date +%s.%6N)}"
 start_tool corosync corosync -v
 start_tool addrs ip -o addr show up
 start_tool disk df -Pk /etc /var/lib
-# systemd needs time for each unit, even for one that does not exist. So it is asked only about units that have a file
-# or a process.
-present=() absent=
-for unit in $1; do
-  for dir in /{etc,run,usr/lib,lib,usr/local/lib}/systemd/system /run/systemd/{generator,generator.late,transient} /sys/fs/cgroup/{,systemd/}system.slice; do
-    if [ -e "$dir/$unit" ] || [ -L "$dir/$unit" ]; then present+=("$unit"); continue 2; fi
-  done
-  absent+=$'\n\n'"Id=$unit"$'\n'LoadState=not-found$'\n'ActiveState=inactive
-done
-[ ${#present[@]} = 0 ] || start_tool units systemctl show -p Id,LoadState,ActiveState,UnitFileState "${present[@]}"
-if [ -r /proc/sys/kernel/hostname ]; then file hostname /proc/sys/kernel/hostname; else run hostname uname -n; fi
-put uid 0 "$EUID"
-file machine /etc/machine-id
-file os /etc/os-release
-[ -d /run/systemd/system ]; put systemd $? ''
-# pmxcfs COMMAND...: runs a command that reads /etc/pve, and sets out and code. After one timeout, no other command is
-# run.
-hangs=
-pmxcfs() {
-  out='' code=137
-  [ -z "$hangs" ] || return
-  out=$(timeout -s KILL "$tool_limit" "$@" 2>/dev/null </dev/null; echo ".$?") # the output with its last newlines
-  code=${out##*.} out=${out%.*}
-  [ "$code" != 137 ] || hangs=1
-}
-if [ -x /usr/bin/pmxcfs ]; then # a node of Proxmox VE; a pmxcfs that hangs is not waited for
-  if grep -q ' /etc/pve fuse' /proc/mounts; then
-    put pve 0 mounted
-    pmxcfs stat -c %a /etc/pve/local
-    if [ "$code" = 0 ]; then
-      put pvelocal 0 "$out"
-      pmxcfs sha256sum /etc/pve/corosync.conf; put pvehash "$code" "$out"
-      pmxcfs cat /etc/pve/corosync.conf; put pveconf "$code" "$out"
-      pmxcfs cat /etc/pve/datacenter.cfg; put pvedatacenter "$code" "$out"
-      node=$(uname -n)
-      pmxcfs cat "/etc/pve/nodes/${node%%.*}/lrm_status"; put pvelrm "$code" "$out"
-      pmxcfs cat /etc/pve/.members; put pvemembers "$code" "$out"
-      pmxcfs ls "/etc/pve/nodes/${node%%.*}/qemu-server" "/etc/pve/nodes/${node%%.*}/lxc"; put pveguests "$code" "$out"
-      # Files that may name a node that leaves: see cluster/purge.go.
-      pmxcfs bash -c "$(declare -f put file)"'
-        shopt -s nullglob dotglob
-        for name in storage.cfg replication.cfg jobs.cfg ha/groups.cfg ha/rules.cfg ha/resources.cfg priv/known_hosts priv/authorized_keys; do
-          file "pve:$name" "/etc/pve/$name"
-        done
-        [ -e /etc/pve/nodes ] || { put pvehomes 0 ""; exit; } # pvecm updatecerts makes it
-        cd /etc/pve/nodes && put pvehomes 0 "$(printf "%s\n" */ */{qemu-server,lxc}/*)"'
-      [ "$code" != 0 ] || printf '%s' "$out"
-      file pvekey /root/.ssh/id_rsa.pub
-    fi
-  else
-    put pve 0 ''
-  fi
-  [ -e /run/watchdog-mux.active ]; put watchdog $? ''
-else
-  put pve 1 ''
+ask_systemd "$1"
+put_machine
+put_proxmox
+if ! put_units; then # the rest would be of no use, and would wait for systemd again
+  put end 0 ''
+  exit 0
 fi
-out=
-[ ${#present[@]} = 0 ] || read_tool units
-# systemctl prints nothing if it times out. That must not read as "nothing runs".
-[[ -n $out || ${#present[@]} = 0 || $EUID != 0 || ! -d /run/systemd/system ]] || put late:systemd 0 ''
-units=$out$absent
-put units 0 "$units"
-running=' '
-while IFS='=' read -r key value; do
-  case $key in
-  Id) unit=${value%.service} ;;
-  ActiveState) [ "$value" = active ] && running+="$unit " ;;
-  esac
-done <<<"$units"
-active() { [[ $running == *" $1 "* ]]; }
-# Ring addresses that are names are resolved too, with the names that were asked for.
-while read -r key value; do
-  case $key:$value in
-  *::*:*) ;; # an IPv6 address
-  ring[0-7]_addr::*[!0-9.[:space:]]*) set -- "$@" "${value//[[:space:]]/}" ;;
-  esac
-done 2>/dev/null </etc/corosync/corosync.conf
-resolve "${@:2}"
+resolve_with_ring_names "${@:2}"
 file ids /var/lib/clusterctl/ids
 file keyowed /var/lib/clusterctl/keyowed
 if active pacemaker; then
-  asked_at=$SECONDS
-  start_tool fencing timeout "$tool_limit" crm_attribute -t crm_config -n fencing-enabled -q -d unset # since pacemaker 3.0.2; if it is unset, stonith-enabled counts
-  start_tool stonith timeout "$tool_limit" crm_attribute -t crm_config -n stonith-enabled -q -d true
-  start_tool maintenance timeout "$tool_limit" crm_attribute -t crm_config -n maintenance-mode -q -d false
-  put_tool fencing
-  put_tool stonith
-  put_tool maintenance
-  ((SECONDS - asked_at < tool_limit)) || put late:pacemaker 0 "$tool_limit"
+  put_pacemaker
 fi
-set -- /var/lib/pacemaker/cib/*
-[ -e "$1" ]; put cib $? ''
-if [ -e /etc/default/sbd ]; then
-  file sbd /etc/default/sbd
-elif [ -e /etc/sysconfig/sbd ]; then
-  file sbd /etc/sysconfig/sbd
-fi
-set -- /sys/kernel/dlm/*/
-[ -d "$1" ]; put dlm $? ''
-set -- /etc/corosync/qdevice/net/nssdb/key*.db
-[ -e "$1" ]; put certified $? ''
-if [ -s /var/lib/clusterctl/holder ] && ! flock -s -n /var/lib/clusterctl/lock true 2>/dev/null; then
-  file holder /var/lib/clusterctl/holder
-fi
+put_companion_files
+put_lock_holder
 read_tool corosync
-corosync_version=$out
-put corosync 0 "$out"
-read_tool addrs
-put addrs 0 "$out"
-mtus=
-while read -r _ device _; do
-  { read -r mtu <"/sys/class/net/$device/mtu"; } 2>/dev/null && mtus+="$device=$mtu"$'\n'
-done <<<"$out"
-put mtus 0 "$mtus"
+corosync_version=$tool_output
+put corosync 0 "$corosync_version"
+put_addresses
 put_tool disk
 file conf /etc/corosync/corosync.conf

@@ -1,51 +1,69 @@
 # Finds out whether the files that clusterctl replaces can be replaced, and whether corosync has read its key.
-# shellcheck disable=SC2154 # facts.sh sets corosync_version and tool_limit
+# It follows facts.sh.
 
-# list_obstacles PATH...: prints "KIND PATH" for each path that cannot be replaced. Directories end with a slash: files are
-# created and renamed in them. Only lsattr costs a process.
+# list_obstacles PATH...: prints "KIND PATH" for each path that cannot be replaced. Directories end with a slash: files
+# are created and renamed in them. Only lsattr costs a process. Run it in a subshell, because it changes directory.
 list_obstacles() {
-  local path real mounts='' attributes='' line kind present=()
-  local -A flags=()
+  local path real_path mounts='' listing flags existing=()
+  local -A attributes=()
   for path; do
-    if [ -L "$path" ] || [ -e "$path" ]; then present+=("$path"); fi
-  done
-  [ ${#present[@]} != 0 ] || return 0
-  IFS= read -r -N 100000000 mounts </proc/self/mountinfo
-  attributes=$(exec lsattr -d "${present[@]}" </dev/null)
-  while read -r line path; do
-    [ -z "$path" ] || flags[$path]=$line
-  done <<<"$attributes"
-  for path in "${present[@]}"; do
-    cd -P "${path%/*}/" || continue
-    real=$PWD/${path##*/} kind=
-    if [ -L "$path" ]; then kind=symlink
-    elif [[ $path != */ && ! -f $path ]]; then kind=special
-    elif [[ $path != */ && $mounts == *" $real "[r][ow][,\ ]* ]]; then kind=mount
-    elif [[ ${flags[$path]-} == *i* ]]; then kind=immutable
-    elif [[ ${flags[$path]-} == *a* ]]; then kind=append-only
-    elif [[ $path == */ && ! -w $path ]]; then kind=read-only
-    elif [[ ! -w $path && -w $PWD ]]; then kind=immutable # without lsattr
+    if [ -L "$path" ] || [ -e "$path" ]; then
+      existing+=("$path")
     fi
-    [ -z "$kind" ] || echo "$kind $path"
+  done
+  [ ${#existing[@]} != 0 ] || return 0
+  IFS= read -r -N 100000000 mounts </proc/self/mountinfo
+  listing=$(exec lsattr -d "${existing[@]}" </dev/null)
+  while read -r flags path; do
+    [ -z "$path" ] || attributes[$path]=$flags
+  done <<<"$listing"
+  for path in "${existing[@]}"; do
+    cd -P "${path%/*}/" || continue
+    real_path=$PWD/${path##*/}
+    if [ -L "$path" ]; then
+      echo "symlink $path"
+    elif [[ $path != */ && ! -f $path ]]; then
+      echo "special $path"
+    elif [[ $path != */ && $mounts == *" $real_path "[r][ow][,\ ]* ]]; then
+      echo "mount $path"
+    elif [[ ${attributes[$path]-} == *i* ]]; then
+      echo "immutable $path"
+    elif [[ ${attributes[$path]-} == *a* ]]; then
+      echo "append-only $path"
+    elif [[ $path == */ && ! -w $path ]]; then
+      echo "read-only $path"
+    elif [[ ! -w $path && -w $PWD ]]; then # without lsattr
+      echo "immutable $path"
+    fi
   done
 } 2>/dev/null
 
-# is_key_unloaded KEY PID-FILE: reports whether the key was written after corosync last read it. corosync 3.1 reads it at
-# each reload, which only its log shows. A log that does not go back far enough proves nothing.
+put_obstacles() {
+  local corosync=(/etc/corosync/{,{corosync.conf,authkey}{,.new,.bak,.tmp,.new.tmp,.bak.tmp}})
+  local network=(/etc/network/{,interfaces{,.new,.bak}})
+  local journal=(/var/lib/clusterctl/{,op/,done/,ids,keyowed})
+  [ -d /var/lib/clusterctl ] || journal=(/var/lib/)
+  put obstacles 0 "$(list_obstacles "${corosync[@]}" "${network[@]}" "${journal[@]}")"
+}
+
+# is_key_unloaded KEY PID-FILE: reports whether the key was written after corosync last read it. corosync 3.1 reads it
+# at each reload, which only its log shows. A log that does not go back far enough proves nothing.
 is_key_unloaded() {
-  local pid written
-  [[ -e $2 && $1 -nt $2 ]] && read -r pid <"$2" && [ -d "/proc/$pid" ] || return
+  local key=$1 pid_file=$2 pid written read_log
+  [[ -e $pid_file && $key -nt $pid_file ]] || return
+  read -r pid <"$pid_file" || return
+  [ -d "/proc/$pid" ] || return
   [[ $corosync_version != *"version '"@(2.|3.0.)* ]] || return 0
-  written=$(exec date -r "$1" +%s.%6N) || return
-  timeout "$tool_limit" journalctl -q -o cat --since "@$written" _COMM=corosync "_PID=$pid" | grep -q 'Config reload requested'
-  [ "${PIPESTATUS[*]}" = '0 1' ] || return
-  [ -n "$(timeout "$tool_limit" journalctl -q -o cat -n 1 -p notice..notice --until "@$written" _COMM=corosync "_PID=$pid")" ]
+  written=$(exec date -r "$key" +%s.%6N) || return
+  read_log=(timeout "$tool_limit" journalctl -q -o cat)
+  "${read_log[@]}" --since "@$written" _COMM=corosync "_PID=$pid" | grep -q 'Config reload requested'
+  [ "${PIPESTATUS[*]}" = '0 1' ] || return # the log was read, and has no reload
+  [ -n "$("${read_log[@]}" -n 1 -p notice..notice --until "@$written" _COMM=corosync "_PID=$pid")" ]
 } 2>/dev/null </dev/null
 
 if [ "$EUID" = 0 ]; then
-  journal=(/var/lib/clusterctl/{,op/,done/,ids,keyowed})
-  [ -d /var/lib/clusterctl ] || journal=(/var/lib/)
-  put obstacles 0 "$(list_obstacles /etc/corosync/{,{corosync.conf,authkey}{,.new,.bak,.tmp,.new.tmp,.bak.tmp}} \
-    /etc/network/{,interfaces{,.new,.bak}} "${journal[@]}")"
-  ! is_key_unloaded /etc/corosync/authkey /run/corosync.pid || put keyunloaded 0 ''
+  put_obstacles
+  if is_key_unloaded /etc/corosync/authkey /run/corosync.pid; then
+    put keyunloaded 0 ''
+  fi
 fi

@@ -1,16 +1,10 @@
-# What an invitation leaves on members, and how that ends. The arguments are a function and what it takes.
+# Installs an invitation on a member, and removes it. The arguments name a function and what it takes.
 umask 077
 export LC_ALL=C
-invited=/var/lib/clusterctl/invite
+invitations=/var/lib/clusterctl/invite
 
-keys_file() { # root's authorized_keys
-  local file
-  file=$(sshd_settings | sed -n 's/^authorizedkeysfile \([^ ]*\).*/\1/p')
-  file=${file//%h/$HOME} file=${file//%u/root}
-  [[ $file = /* ]] || file=$HOME/$file
-  readlink -m "$file"
-}
-sshd_settings() { # with the keywords in lower case, as before OpenSSH 10.4
+# sshd_settings: prints the settings for root, with the keywords in lower case as before OpenSSH 10.4.
+sshd_settings() {
   local settings keyword value
   settings=$(sshd -T -C user=root,host=localhost,addr=127.0.0.1) || return
   while read -r keyword value; do
@@ -18,8 +12,19 @@ sshd_settings() { # with the keywords in lower case, as before OpenSSH 10.4
   done <<<"$settings"
 }
 
-login() { # how others log in to root here: the port, then the public host keys
-  local settings file
+# keys_file: prints the path of root's authorized_keys.
+keys_file() {
+  local path
+  path=$(sshd_settings | sed -n 's/^authorizedkeysfile \([^ ]*\).*/\1/p')
+  path=${path//%h/$HOME}
+  path=${path//%u/root}
+  [[ $path == /* ]] || path=$HOME/$path
+  readlink -m "$path"
+}
+
+# login: prints how others log in as root here: the port, then the public host keys.
+login() {
+  local settings host_key
   HOME=~root
   settings=$(sshd_settings) || return
   if grep -qE '^(permitrootlogin (no|forced-commands-only)|pubkeyauthentication no)$' <<<"$settings"; then
@@ -27,76 +32,120 @@ login() { # how others log in to root here: the port, then the public host keys
     return 1
   fi
   sed -n 's/^port //p' <<<"$settings" | head -n 1
-  sed -n 's/^hostkey //p' <<<"$settings" | while read -r file; do cat "$file.pub"; done
+  sed -n 's/^hostkey //p' <<<"$settings" | while read -r host_key; do
+    cat "$host_key.pub"
+  done
 }
 
-begin() { # ID UNTIL: makes a folder, and has it and all else removed at a time, in seconds since 1970
-  local dir=$invited/$1 unit=clusterctl-invite-$1 file
-  HOME=~root
-  file=$(keys_file) && mkdir -p "$dir" "${file%/*}" || return
-  cat >"$dir/end" <<END
+# write_end_script ID AUTHORIZED-KEYS
+write_end_script() {
+  local id=$1 keys=$2 unit=clusterctl-invite-$1
+  cat >"$invitations/$id/end" <<END
 #!/bin/sh
-# Removes all that invitation $1 has left on this machine.
+# Removes all that invitation $id has left on this machine.
 umask 077
-keys='$file'
-exec 9<"\${keys%/*}" && flock 9 || exit # other invitations may end at the same time
-[ ! -e "\$keys" ] || { cp -p "\$keys" "\$keys.new" && { grep -v ' clusterctl-invite-$1\$' "\$keys" >"\$keys.new" || [ \$? = 1 ]; } && mv -f "\$keys.new" "\$keys"; } || exit
+keys='$keys'
+exec 9<"\${keys%/*}" || exit
+flock 9 || exit # other invitations may end at the same time
+if [ -e "\$keys" ]; then
+  cp -p "\$keys" "\$keys.new" || exit
+  grep -v ' clusterctl-invite-$id\$' "\$keys" >"\$keys.new" || [ \$? = 1 ] || exit
+  mv -f "\$keys.new" "\$keys" || exit
+fi
 exec 9<&-
 systemctl stop $unit.timer
-rm -rf $dir /etc/systemd/system/$unit.* /etc/systemd/system/timers.target.wants/$unit.timer /var/lib/systemd/timers/stamp-$unit.timer
-rmdir $invited 2>/dev/null
+rm -rf $invitations/$id /etc/systemd/system/$unit.* \\
+  /etc/systemd/system/timers.target.wants/$unit.timer /var/lib/systemd/timers/stamp-$unit.timer
+rmdir $invitations 2>/dev/null
 systemctl daemon-reload
 END
+}
+
+# start_timer ID EXPIRY: makes systemd run the end script at that time.
+start_timer() {
+  local id=$1 expiry=$2 unit=clusterctl-invite-$1
   cat >"/etc/systemd/system/$unit.service" <<END
 [Unit]
 Description=End an invitation of clusterctl
 [Service]
 Type=oneshot
-ExecStart=/bin/sh $dir/end
+ExecStart=/bin/sh $invitations/$id/end
 END
   cat >"/etc/systemd/system/$unit.timer" <<END
 [Unit]
 Description=End an invitation of clusterctl in time
 [Timer]
-OnCalendar=$(date -u -d "@$2" '+%F %T UTC')
+OnCalendar=$(date -u -d "@$expiry" '+%F %T UTC')
 AccuracySec=1s
 Persistent=yes
 [Install]
 WantedBy=timers.target
 END
-  chmod 644 /etc/systemd/system/$unit.* && systemctl enable -q --now "$unit.timer"
+  chmod 644 "/etc/systemd/system/$unit".* || return
+  systemctl enable -q --now "$unit.timer"
 }
 
-admit() { # ID UNTIL LINE: lets a key in; @UNTIL@ in the line becomes that time
-  local file
-  [[ -e $invited/$1/end ]] || begin "$1" "$2" || return
+# begin ID EXPIRY: creates the directory of an invitation. Everything is removed at the expiry, in seconds since 1970.
+begin() {
+  local id=$1 expiry=$2 keys
   HOME=~root
-  file=$(keys_file) && exec 9<"${file%/*}" && flock 9 || return
-  [[ ! -s $file || -z $(tail -c 1 "$file") ]] || echo >>"$file"
-  printf '%s clusterctl-invite-%s\n' "${3//@UNTIL@/$(date -d "@$2" +%Y%m%d%H%M%S)}" "$1" >>"$file"
+  keys=$(keys_file) || return
+  mkdir -p "$invitations/$id" "${keys%/*}" || return
+  write_end_script "$id" "$keys"
+  start_timer "$id" "$expiry"
 }
 
-keep() { cat >"$invited/$1/$2"; } # ID FILE
+# admit ID EXPIRY LINE: adds a line to authorized_keys. @UNTIL@ in the line becomes the expiry.
+admit() {
+  local id=$1 expiry=$2 line=$3 keys
+  if [[ ! -e $invitations/$id/end ]]; then
+    begin "$id" "$expiry" || return
+  fi
+  HOME=~root
+  keys=$(keys_file) || return
+  exec 9<"${keys%/*}" || return
+  flock 9 || return
+  if [[ -s $keys && -n $(tail -c 1 "$keys") ]]; then # the last line has no newline
+    echo >>"$keys"
+  fi
+  line=${line//@UNTIL@/$(date -d "@$expiry" +%Y%m%d%H%M%S)}
+  printf '%s clusterctl-invite-%s\n' "$line" "$id" >>"$keys"
+}
 
-keep_program() { # ID PLATFORM SIZE: so many bytes of a gzipped clusterctl, and what uname -sm says where it runs
-  local here
-  here=$(uname -sm)
-  if [[ $here != "$2" ]]; then
-    echo "it is $here, and this clusterctl is for $2"
-  elif head -c "$3" | gzip -dc >"$invited/$1/clusterctl" && chmod 700 "$invited/$1/clusterctl"; then
+# keep ID NAME: stores standard input as a file of the invitation.
+keep() {
+  cat >"$invitations/$1/$2"
+}
+
+# keep_program ID PLATFORM SIZE: stores a gzipped clusterctl of that size. It runs where uname -sm prints PLATFORM.
+keep_program() {
+  local program=$invitations/$1/clusterctl wanted_platform=$2 size=$3 platform
+  platform=$(uname -sm)
+  if [[ $platform != "$wanted_platform" ]]; then
+    echo "it is $platform, and this clusterctl is for $wanted_platform"
+  elif head -c "$size" | gzip -dc >"$program" && chmod 700 "$program"; then
     echo kept
   fi
 }
 
-try() { # ID: what the host sees with its key
-  "$invited/$1/clusterctl" -F "$invited/$1/ssh_config" --connect-timeout 5s status -o json
-  [[ $? != 12[67] ]] # then it cannot be run here
+# try ID: prints the status that the host sees with its key. It fails only if clusterctl cannot be executed here.
+try() {
+  local dir=$invitations/$1
+  "$dir/clusterctl" -F "$dir/ssh_config" --connect-timeout 5s status -o json
+  [[ $? != 12[67] ]]
 }
 
-list() { cat "$invited"/*/invitation* 2>/dev/null; true; } # also one that is in use
+# list: prints all invitations, including one that is in use.
+list() {
+  cat "$invitations"/*/invitation* 2>/dev/null
+  return 0
+}
 
-end() { # ID
-  [[ ! -e $invited/$1/end ]] || sh "$invited/$1/end"
+# end ID
+end() {
+  if [[ -e $invitations/$1/end ]]; then
+    sh "$invitations/$1/end"
+  fi
 }
 
 "$@"

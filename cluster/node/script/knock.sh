@@ -1,15 +1,17 @@
-# Sends a packet to UDP ports of other nodes, with nothing but bash. Arguments, for each: a key, an address, a port, and another
-# port. Where nobody listens on a port the other kernel says so, and thereby that the packet got there. Answers:
-# there; no KIND: it did not get there, for a reason that is certain; silent.
+# Sends a packet to UDP ports of other nodes, with nothing but bash. Arguments, for each: a key, an address, a port,
+# and another port. Where nobody listens on a port, the other kernel says so, which proves that the packet has arrived.
+# Answers: "there"; "no KIND" if the packet is certain not to have arrived; otherwise "silent".
 export LC_ALL=C
 
-# try ADDRESS PORT sends a packet and prints what comes back within 0.3 s, or what is wrong.
-try() {
-  { exec 3<>"/dev/udp/$1/$2" && printf x >&3 && IFS= read -r -t 0.3 -N 1 -u 3; } 2>&1
-}
+# send_packet ADDRESS PORT: prints the error that comes back within 0.3 s, if any.
+send_packet() {
+  exec 3<>"/dev/udp/$1/$2" || return
+  printf x >&3 || return
+  IFS= read -r -t 0.3 -N 1 -u 3
+} 2>&1
 
-# tell_result KEY TEXT prints the answer that a text of try stands for. It fails if the text proves nothing.
-tell_result() {
+# print_answer KEY ERROR: prints the answer that an error of send_packet stands for. It fails if that proves nothing.
+print_answer() {
   case $2 in
   *'Connection refused'*) echo "$1 there" ;;
   *'Operation not permitted'*) echo "$1 no firewall" ;;
@@ -18,8 +20,8 @@ tell_result() {
   esac
 }
 
-# has_no_neighbour ADDRESS reports whether Linux finds no hardware address for it. Linux asks three
-# times, a second apart, so one lost answer proves nothing.
+# has_no_neighbour ADDRESS: reports whether Linux finds no hardware address for it. Linux asks three times, a second
+# apart, so one lost answer proves nothing.
 has_no_neighbour() {
   for _ in {1..14}; do
     case $(ip -o neigh show to "$1" 2>/dev/null) in
@@ -33,22 +35,22 @@ has_no_neighbour() {
 }
 
 knock() {
-  local key=$1 address=$2 port=$3 other=$4 text
-  for _ in 1 2; do # the first packet may get lost while the hardware address is asked for
-    text=$(try "$address" "$port")
-    tell_result "$key" "$text" && return
+  local key=$1 address=$2 port=$3 other_port=$4 error
+  for _ in 1 2; do # the first packet may get lost while the hardware address is looked up
+    error=$(send_packet "$address" "$port")
+    print_answer "$key" "$error" && return
   done
   if has_no_neighbour "$address"; then
     echo "$key no neighbour"
     return
   fi
-  # A kernel answers a sender about once a second. Only if it does so for another port, and never for this one, is it sure that
-  # packets to this one are held back; else it may be the answers that are.
+  # A kernel answers a sender about once a second. Packets to this port are certainly dropped only if it answers for
+  # another port and never for this one. Otherwise it may be the answers that are dropped.
   for _ in 1 2; do
     sleep 1.1
-    text=$(try "$address" "$port")
-    tell_result "$key" "$text" && return
-    if [[ -n $text || $(try "$address" "$other") != *'Connection refused'* ]]; then
+    error=$(send_packet "$address" "$port")
+    print_answer "$key" "$error" && return
+    if [[ -n $error || $(send_packet "$address" "$other_port") != *'Connection refused'* ]]; then
       echo "$key silent"
       return
     fi
@@ -56,14 +58,16 @@ knock() {
   echo "$key no port"
 }
 
-# Each child writes a line, at once; records of two lines would get into each other.
-while read -r key answer; do
-  put "$key" 0 "$answer"
-done < <(
+# knock_all: each child prints one line, in one write. Records have two lines, and would get mixed up.
+knock_all() {
   while (($#)); do
     knock "$1" "$2" "$3" "$4" &
     shift 4
   done
   wait
-)
+}
+
+while read -r key answer; do
+  put "$key" 0 "$answer"
+done < <(knock_all "$@")
 put end 0 ''

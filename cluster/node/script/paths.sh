@@ -1,9 +1,15 @@
-# Reads how a node sends packets to its peers. Arguments: for each path -4 or -6, the node's own address, and the peer's.
-path=0
-while [ $# -gt 0 ]; do
-  put "route:$path" 0 "$(ip "$1" -o route get "$3" from "$2" 2>&1 </dev/null)"
-  run "matches:$path" ip "$1" -o route show table all match "$3"
-  path=$((path + 1))
+# Reads how a node routes packets to its peers. Arguments, for each path: -4 or -6, the node's address, and the peer's.
+
+# put_path NUMBER FAMILY OWN-ADDRESS PEER-ADDRESS
+put_path() {
+  local number=$1 family=$2 own=$3 peer=$4
+  put "route:$number" 0 "$(ip "$family" -o route get "$peer" from "$own" 2>&1 </dev/null)"
+  run "matches:$number" ip "$family" -o route show table all match "$peer"
+}
+
+path_count=0
+while (($#)); do
+  put_path $((path_count++)) "$1" "$2" "$3"
   shift 3
 done
 run rules-4 ip -4 rule show

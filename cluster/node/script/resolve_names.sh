@@ -1,5 +1,5 @@
-# Prints a line for each name in the arguments: the name, and the addresses that it has on this machine. A slow DNS server is
-# not waited for.
+# Prints a line for each name in the arguments: the name, and the addresses that it has on this machine. A slow DNS
+# server is not waited for.
 resolve_name() {
   local address addresses=()
   while read -r address _; do

@@ -1,74 +1,132 @@
-# What the scripts that read a node have in common. Every answer is one record: name, exit status, length in bytes, newline, the
-# bytes, newline. Bash itself does what it can, since each process costs time.
+# What the scripts that read a node have in common. An answer consists of records. Each record is a line with its name,
+# an exit status and a length in bytes, followed by the bytes and a newline.
+# Bash does what it can without other programs, because each process costs time.
+# tool_limit is set only if the admin has chosen a timeout for tools, in seconds.
 export LC_ALL=C
-put() { printf '%s %s %s\n%s\n' "$1" "$2" "${#3}" "$3"; }
+
+# put NAME STATUS TEXT: prints a record.
+put() {
+  printf '%s %s %s\n%s\n' "$1" "$2" "${#3}" "$3"
+}
+
+# put_status NAME COMMAND...: records the exit status of a command that prints nothing.
+put_status() {
+  "${@:2}"
+  put "$1" $? ''
+}
+
+# run NAME COMMAND...: records the exit status and the output of a command.
 run() {
-  local name=$1 out
+  local name=$1 output
   shift
-  out=$("$@" 2>/dev/null </dev/null)
-  put "$name" $? "$out"
+  output=$("$@" 2>/dev/null </dev/null)
+  put "$name" $? "$output"
 }
-# Tools run at the same time: start_tool starts one, and put_tool later makes a record of its output. A missing tool
-# has no output.
-declare -A tools=()
-pids=()
-start_tool() { # NAME COMMAND...
+
+# file NAME PATH: records a whole file. A NUL byte ends it early, which its hash then reveals.
+file() {
+  local content=''
+  if { IFS= read -r -d '' content <"$2" || [ -r "$2" ]; } 2>/dev/null; then
+    put "$1" 0 "$content"
+  else
+    put "$1" 1 ''
+  fi
+}
+
+has_program() {
+  command -v "$1" >/dev/null
+}
+
+# active UNIT: reports whether a unit is active. After facts.sh, systemd is not asked again.
+active() {
+  if [[ -v active_units ]]; then
+    [[ $active_units == *" $1 "* ]]
+  else
+    systemctl -q is-active "$1" 2>/dev/null
+  fi
+}
+
+# Tools run in parallel: start_tool starts one, and read_tool or put_tool collects its output later. A missing tool has
+# no output.
+declare -A tool_fds=() tool_pids=()
+
+# start_tool NAME COMMAND...
+start_tool() {
   local fd pid
-  exec {fd}< <(echo "$BASHPID"; exec "${@:2}" 2>/dev/null </dev/null)
+  exec {fd}< <(
+    echo "$BASHPID"
+    exec "${@:2}" 2>/dev/null </dev/null
+  )
   IFS= read -r -u "$fd" pid
-  tools[$1]=$fd pids+=("$pid")
+  tool_fds[$1]=$fd
+  # shellcheck disable=SC2034 # only some scripts end their tools
+  tool_pids[$1]=$pid
 }
-read_tool() { # NAME: sets out to the whole output of the tool
-  local fd=${tools[$1]}
-  IFS= read -r -N 1000000000 -u "$fd" out # not -d or -t, which read byte by byte (bash 4.2 always does)
+
+# read_tool NAME [SECONDS]: sets tool_output to the whole output of a tool. It fails if the time runs out.
+# Give a time only for short output: with -t or -d, read takes one byte at a time (bash 4.2 always does).
+read_tool() {
+  local fd=${tool_fds[$1]} limit=${2-} status
+  IFS= read -r ${limit:+"-t$limit"} -N 1000000000 -u "$fd" tool_output
+  status=$?
   exec {fd}<&-
-  out=${out%$'\n'}
+  tool_output=${tool_output%$'\n'}
+  ((status <= 128))
 }
-put_tool() { # NAME
-  local out
+
+# put_tool NAME: records the output of a tool, without its exit status.
+put_tool() {
+  local tool_output
   read_tool "$1"
-  put "$1" 0 "$out"
+  put "$1" 0 "$tool_output"
 }
-# Whether a unit is active.
-active() { systemctl -q is-active "$1" 2>/dev/null; }
-# Resolves names, each once, and all at the same time: where no DNS server answers, each takes all the time it has. One that
-# takes longer is not found.
-declare -A asked=()
+
+# resolve NAME...: records the addresses of each name, once. All names are looked up in parallel, because each lookup
+# uses up its time if no DNS server answers. A name that times out is not found.
+declare -A resolved_names=()
 resolve() {
-  local name fd out names=() fds=()
+  local name fd addresses index names=() fds=()
   for name; do
-    [ -z "$name" ] || [ -n "${asked[$name]}" ] && continue
-    asked[$name]=1
+    if [ -z "$name" ] || [ -n "${resolved_names[$name]}" ]; then
+      continue
+    fi
+    resolved_names[$name]=1
     exec {fd}< <(exec timeout "${tool_limit:-5}" getent ahosts "$name" 2>/dev/null </dev/null)
-    names+=("$name") fds+=("$fd")
+    names+=("$name")
+    fds+=("$fd")
   done
-  for name in "${names[@]}"; do
-    out='' fd=${fds[0]} fds=("${fds[@]:1}")
-    IFS= read -r -d '' -u "$fd" out
+  for index in "${!names[@]}"; do
+    fd=${fds[index]}
+    addresses=''
+    IFS= read -r -d '' -u "$fd" addresses
     exec {fd}<&-
-    [ -n "$out" ]
-    put "resolve:$name" $? "$out"
+    if [ -n "$addresses" ]; then
+      put "resolve:${names[index]}" 0 "$addresses"
+    else
+      put "resolve:${names[index]}" 1 ''
+    fi
   done
 }
-# The rules of the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's firewall uses.
+
+# filter: records the rules of the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's
+# firewall uses. The status is 124 if any tool timed out: then rules may be missing.
 filter() {
-  local rules='' family program
-  if command -v nft >/dev/null; then
-    rules=$(timeout 5 nft -a list ruleset 2>/dev/null </dev/null)
-  elif command -v iptables >/dev/null; then
-    rules=$(timeout 5 iptables -S 2>/dev/null </dev/null)
+  local limit=${tool_limit:-5} rules='' status=0 family program
+  if has_program nft; then
+    rules=$(timeout "$limit" nft -a list ruleset 2>/dev/null </dev/null)
+    status=$?
+  elif has_program iptables; then
+    rules=$(timeout "$limit" iptables -S 2>/dev/null </dev/null)
+    status=$?
   fi
   for family in ip ip6; do
     program=${family}tables-legacy
-    command -v "$program" >/dev/null || continue
+    has_program "$program" || continue
     # Asking for a table that is not in use would load its kernel module.
     grep -qsx filter "/proc/net/${family}_tables_names" || continue
-    rules+=$'\n'"# rules of $program"$'\n'$(timeout 5 "$program" -w -S 2>/dev/null </dev/null)
+    rules+=$'\n'"# rules of $program"$'\n'
+    rules+=$(timeout "$limit" "$program" -w -S 2>/dev/null </dev/null)
+    [ $? != 124 ] || status=124
   done
-  put filter 0 "$rules"
-}
-# A whole file; a NUL in it ends it early, which its hash then gives away.
-file() {
-  local out=
-  if { IFS= read -r -d '' out <"$2" || [ -r "$2" ]; } 2>/dev/null; then put "$1" 0 "$out"; else put "$1" 1 ''; fi
+  put filter "$status" "$rules"
 }

@@ -1,15 +1,13 @@
-# Finds out whether corosync could start again, while it still runs. Standard input is the corosync.conf that it would start
-# with. The argument is its state directory. Nothing is changed.
+# Finds out whether corosync could start again, while it still runs. Standard input is the corosync.conf that it would
+# start with. The argument is its state directory. Nothing is changed.
 tool_limit=${tool_limit:-5}
-state_dir=$1
-IFS= read -r -N 100000000 conf
-unit=$(timeout "$tool_limit" systemctl show corosync.service 2>/dev/null) || put late 0 "$tool_limit"
-put unit 0 "$unit"
 
 # property NAME: prints the values of a property of the unit, one per line.
-property() { sed -n "s/^$1=//p" <<<"$unit"; }
+property() {
+  sed -n "s/^$1=//p" <<<"$unit_properties"
+}
 
-# missing_files: prints the programs and environment files that the unit needs and that are not there.
+# missing_files: prints the programs and environment files that the unit needs and that do not exist.
 missing_files() {
   local path
   property 'ExecStart\(Pre\)\?' | sed -n 's/^{ path=\(\/[^ ]*\) .*ignore_errors=no.*/\1/p' | while read -r path; do
@@ -20,7 +18,15 @@ missing_files() {
   done
 }
 
-# unmet_conditions: prints the conditions of the unit that do not hold. systemd would skip the start and report success.
+# is_unmet CONDITION...: systemd-analyze can test conditions since systemd 243.
+is_unmet() {
+  if [[ $1 == 'ConditionKernelCommandLine=!nocluster' && " $(</proc/cmdline) " == *' nocluster'[\ =]* ]]; then
+    return 0
+  fi
+  [[ $(timeout "$tool_limit" systemd-analyze condition "$@" 2>&1) == *@(Conditions|Asserts)' failed'* ]]
+}
+
+# unmet_conditions: prints the unit's conditions that do not hold. systemd would skip the start and report success.
 unmet_conditions() {
   local line conditions=() asserts=() triggers=()
   while read -r line; do
@@ -28,23 +34,26 @@ unmet_conditions() {
     Condition*=*%* | Assert*=*%*) ;; # only systemd can expand specifiers
     Condition*=\|*) triggers+=("$line") ;;
     Condition*=?*) conditions+=("$line") ;;
-    Condition*=) conditions=() triggers=() ;;
+    Condition*=)
+      conditions=()
+      triggers=()
+      ;;
     Assert*=[!\|]*) asserts+=("$line") ;;
     Assert*=) asserts=() ;;
     esac
   done < <(timeout "$tool_limit" systemctl cat corosync.service)
   for line in "${conditions[@]}" "${asserts[@]}"; do
-    ! is_unmet "$line" || echo "$line"
+    if is_unmet "$line"; then
+      echo "$line"
+    fi
   done
-  [ ${#triggers[@]} = 0 ] || ! is_unmet "${triggers[@]}" || echo "${triggers[*]}"
+  if [ ${#triggers[@]} != 0 ] && is_unmet "${triggers[@]}"; then
+    echo "${triggers[*]}"
+  fi
 } 2>/dev/null
-is_unmet() { # CONDITION...: systemd-analyze can test them since systemd 243
-  [[ $1 == 'ConditionKernelCommandLine=!nocluster' && " $(</proc/cmdline) " == *' nocluster'[\ =]* ]] ||
-    [[ $(timeout "$tool_limit" systemd-analyze condition "$@" 2>&1) == *@(Conditions|Asserts)' failed'* ]]
-}
 
-# unit_makes_directory: reports whether a directory is missing that systemd creates at the start, as for corosync 3.1.10.
-# corosync -t would fail without it.
+# unit_makes_directory: reports whether a directory is missing that systemd creates at the start, as for
+# corosync 3.1.10. corosync -t would fail without it.
 unit_makes_directory() {
   local name
   for name in $(property LogsDirectory); do
@@ -56,14 +65,16 @@ unit_makes_directory() {
   return 1
 }
 
-# test_conf: prints what corosync -t says. It tests a copy that logs to standard error only. Otherwise "exiting normally"
-# would appear in the log of the corosync that runs. The log file is opened all the same.
+# test_conf CONF: prints what corosync -t says. It tests a copy that logs to standard error only. Otherwise "exiting
+# normally" would appear in the log of the corosync that runs. The log file is opened all the same.
 test_conf() {
-  local dir options
+  local conf=$1 dir options
   dir=$(mktemp -d /run/clusterctl.XXXXXX || mktemp -d) || return
   ln -s /etc/corosync/uidgid.d "$dir/uidgid.d"
   options=(-c "$dir/corosync.conf")
-  [[ $(corosync -v) != *"version '2."* ]] || options=()
+  if [[ $(corosync -v) == *"version '2."* ]]; then
+    options=()
+  fi
   if printf '%s\nlogging {\nto_syslog: no\nto_logfile: no\nto_stderr: yes\n}\n' "$conf" >"$dir/corosync.conf"; then
     COROSYNC_MAIN_CONFIG_FILE=$dir/corosync.conf timeout $((2 * tool_limit)) corosync -t "${options[@]}" 2>&1 |
       sed "s|$dir|/etc/corosync|g"
@@ -72,18 +83,38 @@ test_conf() {
   rm -rf "$dir"
 } 2>/dev/null
 
+put_required_units() {
+  local required
+  required=$(property Requires)
+  if [ -n "$required" ]; then
+    # shellcheck disable=SC2086 # a list of units
+    run required timeout "$tool_limit" systemctl show -p Id,LoadState -- $required
+  fi
+}
+
+# put_readonly_files STATE-DIRECTORY
+put_readonly_files() {
+  local path paths=''
+  for path in "$1" "$1"/ringid_*; do
+    if [ -e "$path" ] && [ ! -w "$path" ]; then
+      paths+=$path$'\n'
+    fi
+  done
+  put readonly 0 "$paths"
+}
+
+IFS= read -r -N 100000000 next_conf
+if ! unit_properties=$(timeout "$tool_limit" systemctl show corosync.service 2>/dev/null); then
+  put late 0 "$tool_limit"
+fi
+put unit 0 "$unit_properties"
 put missing 0 "$(missing_files)"
 put conditions 0 "$(unmet_conditions)"
-required=$(property Requires)
-# shellcheck disable=SC2086 # a list of units
-[ -z "$required" ] || run required timeout "$tool_limit" systemctl show -p Id,LoadState -- $required
-unit_makes_directory || put test 0 "$(test_conf)"
-for dir in /dev/shm /run; do
-  run "free:$dir" df -Pk "$dir"
-done
-readonly_files=
-for path in "$state_dir" "$state_dir"/ringid_*; do
-  [ ! -e "$path" ] || [ -w "$path" ] || readonly_files+=$path$'\n'
-done
-put readonly 0 "$readonly_files"
+put_required_units
+if ! unit_makes_directory; then
+  put test 0 "$(test_conf "$next_conf")"
+fi
+run free:/dev/shm df -Pk /dev/shm
+run free:/run df -Pk /run
+put_readonly_files "$1"
 put end 0 ''

@@ -1,46 +1,85 @@
-# Reads what a check wants to know besides the facts. Arguments: names to resolve.
-resolve "$@"
-# Interfaces: name, MTU, mode of a bond, what it is made of. An interface without an address may be part of one with.
-devices=
-for dir in /sys/class/net/*/; do
-  mtu=0 mode=- lower=
-  dev=${dir%/}
-  IFS= read -r mtu <"$dir/mtu"
-  [ -e "$dir/bonding/mode" ] && IFS=' ' read -r mode _ <"$dir/bonding/mode"
-  for part in "$dir"lower_*; do [ -e "$part" ] && lower+=" ${part##*/lower_}"; done
-  devices+="${dev##*/} $mtu $mode$lower"$'\n'
-done 2>/dev/null
-put devices 0 "$devices"
-run addrs ip -o addr show up
-run links ip -o link show
-# What the interfaces are to be at the next boot, with the files that are named there.
-interfaces=
-add() {
-  local name out
-  for name; do
-    out=
-    [ -f "$name" ] && IFS= read -r -d '' out <"$name"
-    interfaces+=$out$'\n'
+# Reads what a check needs besides the facts. Arguments: names to resolve.
+
+# put_devices: records a line for each interface: its name, its MTU, its mode if it is a bond, and the interfaces below
+# it. An interface without an address may be part of one that has one.
+put_devices() {
+  local dir device mtu bond_mode link lower devices=''
+  for dir in /sys/class/net/*/; do
+    device=${dir%/}
+    mtu=0
+    IFS= read -r mtu <"$dir/mtu"
+    bond_mode=-
+    if [ -e "$dir/bonding/mode" ]; then
+      IFS=' ' read -r bond_mode _ <"$dir/bonding/mode"
+    fi
+    lower=''
+    for link in "$dir"lower_*; do
+      if [ -e "$link" ]; then
+        lower+=" ${link##*/lower_}"
+      fi
+    done
+    devices+="${device##*/} $mtu $bond_mode$lower"$'\n'
+  done 2>/dev/null
+  put devices 0 "$devices"
+}
+
+# add_boot_config PATH...: appends the files to boot_config.
+add_boot_config() {
+  local path content
+  for path; do
+    content=''
+    if [ -f "$path" ]; then
+      IFS= read -r -d '' content <"$path"
+    fi
+    boot_config+=$content$'\n'
   done
 }
-if cd /etc/network 2>/dev/null; then
-  add interfaces
-  while read -r word names || [ -n "$word" ]; do
-    case $word in
-    source) add $names ;;
-    source-directory) for dir in $names; do add "$dir"/*; done ;;
-    esac
-  done 2>/dev/null <interfaces
+
+# put_boot_config: records how the interfaces are configured at the next boot, including the files that are sourced.
+put_boot_config() {
+  local boot_config='' keyword patterns dir
+  if cd /etc/network 2>/dev/null; then
+    add_boot_config interfaces
+    while read -r keyword patterns || [ -n "$keyword" ]; do
+      # shellcheck disable=SC2086 # the patterns are meant to be split and expanded
+      case $keyword in
+      source) add_boot_config $patterns ;;
+      source-directory)
+        for dir in $patterns; do
+          add_boot_config "$dir"/*
+        done
+        ;;
+      esac
+    done 2>/dev/null <interfaces
+  fi
+  put interfaces 0 "$boot_config"
+}
+
+put_storage_connections() {
+  local nfs='dport = :2049' smb='dport = :445' iscsi='dport = :3260' nvme='dport = :4420'
+  local ceph='dport = :3300 or dport = :6789 or ( dport >= :6800 and dport <= :7300 )'
+  run storage ss -Htn state established "( $nfs or $smb or $iscsi or $nvme or $ceph )"
+}
+
+put_library_versions() {
+  if has_program dpkg-query; then
+    # shellcheck disable=SC2016 # dpkg-query expands the fields
+    run packages dpkg-query -W -f '${Package} ${Version} ${db:Status-Status}\n' 'libqb[0-9]*' 'libknet[0-9]*'
+  elif has_program rpm; then
+    run packages rpm -q --qf '%{NAME} %{VERSION}-%{RELEASE} installed\n' libqb libknet1
+  fi
+}
+
+resolve "$@"
+put_devices
+run addrs ip -o addr show up
+run links ip -o link show
+put_boot_config
+if [ -x /usr/bin/pmxcfs ]; then
+  run datacenter timeout -s KILL 3 cat /etc/pve/datacenter.cfg
 fi
-put interfaces 0 "$interfaces"
-[ ! -x /usr/bin/pmxcfs ] || run datacenter timeout -s KILL 3 cat /etc/pve/datacenter.cfg
 file meminfo /proc/meminfo
-# Storage by network: NFS, SMB, iSCSI, NVMe, Ceph.
-run storage ss -Htn state established '( dport = :2049 or dport = :445 or dport = :3260 or dport = :4420 or dport = :3300 or dport = :6789 or ( dport >= :6800 and dport <= :7300 ) )'
-if command -v dpkg-query >/dev/null; then
-  run packages dpkg-query -W -f '${Package} ${Version} ${db:Status-Status}\n' 'libqb[0-9]*' 'libknet[0-9]*'
-elif command -v rpm >/dev/null; then
-  run packages rpm -q --qf '%{NAME} %{VERSION}-%{RELEASE} installed\n' libqb libknet1
-fi
+put_storage_connections
+put_library_versions
 filter
 put end 0 ''
