@@ -203,7 +203,7 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 	err := node.Each(names, func(name string) error {
 		f, err := nodes[name].Facts(ctx, hosts)
 		if err != nil {
-			return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
+			return factsError(name, err)
 		}
 		facts[index[name]] = f
 		return nil
@@ -414,11 +414,17 @@ func (l *looker) connectAndRead(ctx context.Context, target node.PlanNode) (node
 	f, err := l.readFacts(ctx, n)
 	if err != nil {
 		_ = n.Close()
-		return nil, nil, &problem.NodeError{
-			Node: target.Name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node",
-		}
+		return nil, nil, factsError(target.Name, err)
 	}
 	return n, f, nil
+}
+
+// factsError says why the facts of a node could not be read. A timeout keeps its code and its remedy.
+func factsError(name string, err error) error {
+	if late, ok := errors.AsType[*problem.NodeError](err); ok && late.Code == problem.CodeNoAnswer {
+		return &problem.NodeError{Node: name, Code: late.Code, Err: late.Err, Remedy: late.Remedy}
+	}
+	return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
 }
 
 // untriedAddresses returns the addresses of a target without used, which led to
