@@ -2,6 +2,7 @@
 # What was written against a released commit keeps working: the exported Go API of every package
 # outside internal, the commands, their flags and the JSON keys. They may grow, but not shrink.
 # A type may move to another package if an alias stays.
+# shellcheck disable=SC2086 # commands are lists of words
 set -eu
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -14,60 +15,72 @@ trap 'rm -rf "$work"' EXIT
 
 # has_go_api: compiles and runs a program that uses all that the release in $old exports.
 has_go_api() (
-	export GOROOT PATH
-	GOROOT=$("$go" env GOROOT)
-	PATH=$GOROOT/bin:$PATH
-	(cd "$old" && go list -f '{{if ne .Name "main"}}{{.ImportPath}}{{end}}' ./... | grep -v /internal/ | xargs "$work/api" >uses.txt) || exit
-	printf '{"Replace": {"%s/hack/released/uses.go": "%s/uses.txt"}}' "$PWD" "$old" >"$old/overlay"
-	go run -gcflags=-e -overlay "$old/overlay" ./hack/released
+  export GOROOT PATH
+  GOROOT=$("$go" env GOROOT)
+  PATH=$GOROOT/bin:$PATH
+  (cd "$old" && go list -f '{{if ne .Name "main"}}{{.ImportPath}}{{end}}' ./... | grep -v /internal/ | xargs "$work/api" >uses.txt) || exit
+  printf '{"Replace": {"%s/hack/released/uses.go": "%s/uses.txt"}}' "$PWD" "$old" >"$old/overlay"
+  go run -gcflags=-e -overlay "$old/overlay" ./hack/released
 )
 # words PROGRAM COMMAND...: prints what the shell's completion offers after the command.
 words() { "$@" 2>/dev/null | sed -n 's/\t.*//p'; }
 # commands COMMAND...: prints the released commands from this one down, one on each line.
 commands() {
-	echo "$*"
-	"$old/released" "$@" --help | grep -q -e '\[command\]' -e '^  clusterctl.* COMMAND$' || return 0
-	for word in $(words "$old/released" __complete "$@" ''); do (commands "$@" "$word"); done
+  echo "$*"
+  "$old/released" "$@" --help | grep -q -e '\[command\]' -e '^  clusterctl.* COMMAND$' || return 0
+  for word in $(words "$old/released" __complete "$@" ''); do (commands "$@" "$word"); done
 }
 # flags PROGRAM: prints each released command with each flag that it has in the program.
 flags() {
-	while read -r command; do
-		"$1" $command --help 2>/dev/null | grep -q -e "^  clusterctl $command" -e "^  clusterctl ${command% *} .*|${command#* }" || continue
-		words "$1" __complete $command - | sed "s/^/clusterctl $command /"
-	done <"$old/commands"
+  while read -r command; do
+    "$1" $command --help 2>/dev/null | grep -q -e "^  clusterctl $command" -e "^  clusterctl ${command% *} .*|${command#* }" || continue
+    words "$1" __complete $command - | sed "s/^/clusterctl $command /"
+  done <"$old/commands"
 }
 # json_keys DIR: prints the keys of the documents that the commands put together themselves.
 json_keys() {
-	grep -rhE --include='*.go' --exclude='*_test.go' 'json:"|map\[string\]any\{|"schema": 1|^\s+"[a-z_]+": .*, "[a-z_]+": ' "$1/cmd/clusterctl" "$1/cluster" |
-		grep -oE 'json:"[a-z0-9_]+|"[a-z0-9_]+":' | sed 's/^json://; s/[":]//g; s/^/JSON key /'
+  grep -rhE --include='*.go' --exclude='*_test.go' 'json:"|map\[string\]any\{|"schema": 1|^\s+"[a-z_]+": .*, "[a-z_]+": ' "$1/cmd/clusterctl" "$1/cluster" |
+    grep -oE 'json:"[a-z0-9_]+|"[a-z0-9_]+":' | sed 's/^json://; s/[":]//g; s/^/JSON key /'
 }
 
 broken=0
 for release in $releases; do
-	git cat-file -e "$release^{commit}" 2>/dev/null || {
-		echo "api: commit $release is not in this clone: git fetch --unshallow" >&2
-		exit 1
-	}
-	old=$work/$release
-	mkdir "$old"
-	git archive "$release" | tar -x -C "$old"
-	if ! has_go_api; then
-		echo "the Go API is not compatible with commit $release any more"
-		broken=1
-	fi
-	(cd "$old" && "$go" build -trimpath -buildvcs=false -o released ./cmd/clusterctl)
-	commands >"$old/commands"
-	{ flags "$old/released"; json_keys "$old"; } | sort -u >"$old/promised"
-	{ flags "$work/today"; json_keys .; } >"$old/kept"
-	grep -qx 'clusterctl conf set --file' "$old/promised" || { echo "api: the released flags were not found" >&2; exit 1; }
-	if grep -vxFf "$old/kept" "$old/promised"; then
-		echo "commit $release had the commands, flags or JSON keys above, and they are gone"
-		broken=1
-	fi
+  git cat-file -e "$release^{commit}" 2>/dev/null || {
+    echo "api: commit $release is not in this clone: git fetch --unshallow" >&2
+    exit 1
+  }
+  old=$work/$release
+  mkdir "$old"
+  git archive "$release" | tar -x -C "$old"
+  if ! has_go_api; then
+    echo "the Go API is not compatible with commit $release any more"
+    broken=1
+  fi
+  (cd "$old" && "$go" build -trimpath -buildvcs=false -o released ./cmd/clusterctl)
+  commands >"$old/commands"
+  {
+    flags "$old/released"
+    json_keys "$old"
+  } | sort -u >"$old/promised"
+  {
+    flags "$work/today"
+    json_keys .
+  } >"$old/kept"
+  grep -qx 'clusterctl conf set --file' "$old/promised" || {
+    echo "api: the released flags were not found" >&2
+    exit 1
+  }
+  if grep -vxFf "$old/kept" "$old/promised"; then
+    echo "commit $release had the commands, flags or JSON keys above, and they are gone"
+    broken=1
+  fi
 done
 # Completion offers neither aliases nor the hidden flags of pvecm.
 while IFS=: read -r typed meant; do
-	[ "$("$work/today" $typed --help)" = "$("$work/today" $meant --help)" ] || { echo "clusterctl $typed is gone"; broken=1; }
+  [ "$("$work/today" $typed --help)" = "$("$work/today" $meant --help)" ] || {
+    echo "clusterctl $typed is gone"
+    broken=1
+  }
 done <<'END'
 remove:delnode
 rm:delnode
