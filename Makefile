@@ -70,6 +70,8 @@ faults: setup
 	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node,long -count=1 -parallel 3 -timeout 60m -run TestNodeDoctor -v ./test
 
 lint:
+	sh hack/setup.sh lint
+	sh hack/lint-scripts.sh
 	$(GO) vet -tags node,long ./...
 	$(LINT) run ./...
 

@@ -6,8 +6,8 @@ set -eu
 cd "$(dirname "$0")/.."
 
 if [ "$(id -u)" -ne 0 ]; then
-	echo "demo: the nodes are made of namespaces, mounts and control groups: run it as root" >&2
-	exit 1
+  echo "demo: the nodes are made of namespaces, mounts and control groups: run it as root" >&2
+  exit 1
 fi
 
 lab=demo-$$
@@ -24,28 +24,28 @@ heading() { printf '\n== %s\n' "$*"; }
 
 # show EXIT-CODE ARG... shows a run of clusterctl, which must end like that.
 show() {
-	want=$1 code=0
-	shift
-	echo "\$ clusterctl $*"
-	ctl "$@" || code=$?
-	[ "$code" -eq 0 ] || echo "(exit code $code)"
-	if [ "$code" -ne "$want" ]; then
-		echo "demo: clusterctl $* ended with exit code $code, not $want" >&2
-		exit 1
-	fi
+  want=$1 code=0
+  shift
+  echo "\$ clusterctl $*"
+  ctl "$@" || code=$?
+  [ "$code" -eq 0 ] || echo "(exit code $code)"
+  if [ "$code" -ne "$want" ]; then
+    echo "demo: clusterctl $* ended with exit code $code, not $want" >&2
+    exit 1
+  fi
 }
 
 # await SECONDS COMMAND... repeats a command until it succeeds.
 await() {
-	end=$(($(date +%s) + $1))
-	shift
-	until "$@"; do
-		if [ "$(date +%s)" -ge "$end" ]; then
-			echo "demo: waited in vain: $*" >&2
-			exit 1
-		fi
-		sleep 1
-	done
+  end=$(($(date +%s) + $1))
+  shift
+  until "$@"; do
+    if [ "$(date +%s)" -ge "$end" ]; then
+      echo "demo: waited in vain: $*" >&2
+      exit 1
+    fi
+    sleep 1
+  done
 }
 # votes N and healthy are what status says.
 votes() { ctl status --connect-timeout 1s -o json | grep -q "\"total_votes\": $1,"; }

@@ -18,29 +18,29 @@ rm -rf $out $stage
 mkdir -p $out $stage
 # The licences of what is linked into the program are passed on with it.
 for system in linux darwin windows; do
-	GOOS=$system $go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/clusterctl
+  GOOS=$system $go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/clusterctl
 done | LC_ALL=C sort -u | while read -r library dir; do
-	printf '\n==== %s\n\n' "$library"
-	cat "$dir"/LICENSE*
+  printf '\n==== %s\n\n' "$library"
+  cat "$dir"/LICENSE*
 done >$stage/libraries
 # The standard library has the same licence as these of Go's authors.
 grep -q '^==== golang.org/x/' $stage/libraries
 
 # install_to DIRECTORY PREFIX
 install_to() {
-	make --no-print-directory -s install DESTDIR="$stage/$1" PREFIX="$2"
-	install -m 644 $stage/libraries "$stage/$1$2/share/doc/clusterctl/LICENSES-OF-LIBRARIES"
+  make --no-print-directory -s install DESTDIR="$stage/$1" PREFIX="$2"
+  install -m 644 $stage/libraries "$stage/$1$2/share/doc/clusterctl/LICENSES-OF-LIBRARIES"
 }
 
 for binary in dist/clusterctl-*-*; do
-	platform=${binary#dist/clusterctl-} program=clusterctl
-	case $platform in *.exe) platform=${platform%.exe} program=clusterctl.exe ;; esac
-	name=clusterctl-$VERSION-$platform
-	install_to "$name" ""
-	rm "$stage/$name/bin/clusterctl"
-	install -m 755 "$binary" "$stage/$name/bin/$program"
-	tar -C $stage --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
-		gzip -9n >"$out/$name.tar.gz"
+  platform=${binary#dist/clusterctl-} program=clusterctl
+  case $platform in *.exe) platform=${platform%.exe} program=clusterctl.exe ;; esac
+  name=clusterctl-$VERSION-$platform
+  install_to "$name" ""
+  rm "$stage/$name/bin/clusterctl"
+  install -m 755 "$binary" "$stage/$name/bin/$program"
+  tar -C $stage --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
+    gzip -9n >"$out/$name.tar.gz"
 done
 
 # What only one of the two has, and where each wants the rest.
@@ -48,11 +48,11 @@ install_to deb /usr
 install_to rpm /usr
 gzip -9n $stage/*/usr/share/man/man1/clusterctl.1
 (
-	cd $stage/deb/usr/share
-	mv zsh/site-functions zsh/vendor-completions
-	rm doc/clusterctl/LICENSE
-	install -m 644 "$OLDPWD/hack/debian/copyright" doc/clusterctl/
-	install -D -m 644 "$OLDPWD/hack/debian/lintian-overrides" lintian/overrides/clusterctl
+  cd $stage/deb/usr/share
+  mv zsh/site-functions zsh/vendor-completions
+  rm doc/clusterctl/LICENSE
+  install -m 644 "$OLDPWD/hack/debian/copyright" doc/clusterctl/
+  install -D -m 644 "$OLDPWD/hack/debian/lintian-overrides" lintian/overrides/clusterctl
 )
 install -d $stage/rpm/usr/share/licenses/clusterctl
 mv $stage/rpm/usr/share/doc/clusterctl/LICENSE* $stage/rpm/usr/share/licenses/clusterctl/
@@ -66,22 +66,22 @@ cat >$stage/changelog.yaml <<END
 END
 
 for ARCH in amd64 arm64; do
-	export ARCH
-	for format in deb rpm; do
-		install -m 755 dist/clusterctl-linux-$ARCH $stage/$format/usr/bin/clusterctl
-		{
-			cat hack/nfpm.yaml
-			(cd $stage/$format && find usr -type f) | LC_ALL=C sort | while read -r file; do
-				type=file
-				case $format/$file in
-				rpm/*/licenses/*) type=license ;;
-				rpm/*/doc/* | rpm/*/man/*) type=doc ;;
-				esac
-				echo "  - {src: $stage/$format/$file, dst: /$file, type: $type}"
-			done
-		} >$stage/nfpm.yaml
-		$go tool -modfile=hack/tools/nfpm.mod nfpm package -f $stage/nfpm.yaml -p $format -t $out
-	done
+  export ARCH
+  for format in deb rpm; do
+    install -m 755 dist/clusterctl-linux-$ARCH $stage/$format/usr/bin/clusterctl
+    {
+      cat hack/nfpm.yaml
+      (cd $stage/$format && find usr -type f) | LC_ALL=C sort | while read -r file; do
+        type='file'
+        case $format/$file in
+        rpm/*/licenses/*) type=license ;;
+        rpm/*/doc/* | rpm/*/man/*) type=doc ;;
+        esac
+        echo "  - {src: $stage/$format/$file, dst: /$file, type: $type}"
+      done
+    } >$stage/nfpm.yaml
+    $go tool -modfile=hack/tools/nfpm.mod nfpm package -f $stage/nfpm.yaml -p $format -t $out
+  done
 done
 rm -r $stage
 cd $out
