@@ -128,8 +128,9 @@ func OfNodes(s Spec, facts []*node.Facts, unreached problem.Problems) *Check {
 	c.transport = create.Transport
 	c.named = len(create.Names()) > 0
 	for _, p := range ps {
-		if p.Severity == problem.Error || p.Code != problem.CodeOtherCluster && p.Code != problem.CodeKeyExists {
-			// create sets old files aside, so they do no harm
+		isSetAside := p.Code == problem.CodeOtherCluster || p.Code == problem.CodeKeyExists // create does that with old files
+		isMeasured := p.Code == problem.CodeMTU                                             // the check reports it later
+		if p.Severity == problem.Error || !isSetAside && !isMeasured {
 			c.found = append(c.found, p)
 		}
 	}
