@@ -19,7 +19,7 @@ func TestAFileIsTestedOnANodeWhereCorosyncNeverRan(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := strings.NewReplacer("/var/lib/corosync", root+"/var/lib/corosync", "/var/log/cluster", root+"/var/log/cluster").Replace(node.ChangeScript)
-	out := nodetest.RunScript(t, script+`check "$1" 2>&1; cat "$ASKED"; stat -c %a "$2"`, map[string]string{
+	out := nodetest.RunScript(t, script+`test_config "$1" 2>&1; cat "$ASKED"; stat -c %a "$2"`, map[string]string{
 		"corosync":   `[ "$1" = -v ] && echo "version '3.1.10'" || { cd "` + root + `/var/lib/corosync" && cd "` + root + `/var/log/cluster"; }`,
 		"restorecon": `echo "${1#"` + root + `"}" >>"$ASKED"`,
 	}, conf, root+"/var/lib/corosync")

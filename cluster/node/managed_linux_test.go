@@ -11,7 +11,7 @@ import (
 // firstRefusal is what script/change.sh says against an operation before anything is done.
 func firstRefusal(t *testing.T, o node.Op) string {
 	t.Helper()
-	return string(nodetest.RunScript(t, node.ChangeScript+`checked "$@" 2>&1 || :`, nil, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit, o.Name, "0", "0"))
+	return string(nodetest.RunScript(t, node.ChangeScript+`check_ops "$@" 2>&1 || :`, nil, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit, o.Name, "0", "0"))
 }
 
 // A damaged journal cannot have other files and units changed than those that plans

@@ -100,7 +100,7 @@ func tree(t *testing.T, dir string) map[string]string {
 // changes runs operations of script/companions.sh on a folder in place of /etc/pve.
 func changes(t *testing.T, dir, journal, commands string) string {
 	t.Helper()
-	const lead = "\nE=$J/op/7; mounted() { :; }; writable() { :; }; uname() { echo n1; }\nmkdir -p \"$E/blobs\"\n"
+	const lead = "\nENTRY=$JOURNAL/op/7; is_pve_mounted() { :; }; is_pve_writable() { :; }; uname() { echo n1; }\nmkdir -p \"$ENTRY/blobs\"\n"
 	script := strings.NewReplacer("/etc/pve", dir, node.JournalDir, journal).Replace(node.ChangeScript)
 	return string(nodetest.RunScript(t, "{ "+script+lead+commands+"; } 2>&1; echo $?", nil))
 }
@@ -139,9 +139,9 @@ func TestADirectoryIsKeptBeforeItIsRemoved(t *testing.T) {
 func TestADirectoryIsRemovedOnlyWherePmxcfsCanBeWritten(t *testing.T) {
 	const waits = "sleep() { SECONDS=$((SECONDS + 20)); "
 	for name, c := range map[string]struct{ state, want string }{
-		"soon":  {"writable() { return 1; }; " + waits + "writable() { :; }; }", "0\n"},
-		"never": {"writable() { return 1; }; " + waits + "}", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
-		"gone":  {"mounted() { return 1; }; writable() { mounted; }; " + waits + "}; rm -r /etc/pve/nodes", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
+		"soon":  {"is_pve_writable() { return 1; }; " + waits + "is_pve_writable() { :; }; }", "0\n"},
+		"never": {"is_pve_writable() { return 1; }; " + waits + "}", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
+		"gone":  {"is_pve_mounted() { return 1; }; is_pve_writable() { is_pve_mounted; }; " + waits + "}; rm -r /etc/pve/nodes", "/etc/pve/nodes/n3 cannot be removed: pmxcfs has no quorum, or does not run\n1\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, journal := pmxcfs(t, map[string]string{"nodes/n3/pve-ssl.pem": "3"}), t.TempDir()
@@ -160,7 +160,7 @@ func TestAFileIsKeptBeforeItIsEdited(t *testing.T) {
 	dir, journal := pmxcfs(t, map[string]string{"ha/rules.cfg": "old\n", "priv/lock/x": ""}), t.TempDir()
 	edit := func(base, text string) string {
 		hash := node.Hash([]byte(text))
-		return changes(t, dir, journal, "printf %s '"+text+"' >\"$E/blobs/"+hash+"\"; path="+dir+"/ha/rules.cfg blob="+hash+" base="+node.Hash([]byte(base))+" op_share")
+		return changes(t, dir, journal, "printf %s '"+text+"' >\"$ENTRY/blobs/"+hash+"\"; path="+dir+"/ha/rules.cfg blob="+hash+" base="+node.Hash([]byte(base))+" op_share")
 	}
 	if out := edit("another\n", "new"); out != dir+"/ha/rules.cfg was changed by someone else meanwhile\n77\n" {
 		t.Errorf("%q", out)

@@ -165,7 +165,7 @@ func TestAFileIsNotPutBackUnderWhatHasComeUpWithIt(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			out := nodetest.RunScript(t, node.ChangeScript+`E=$1; path=$2 unit=corosync op_restore && cat "$2"`, map[string]string{"systemctl": "echo " + c.is}, entry, file)
+			out := nodetest.RunScript(t, node.ChangeScript+`ENTRY=$1; path=$2 unit=corosync op_restore && cat "$2"`, map[string]string{"systemctl": "echo " + c.is}, entry, file)
 			if string(out) != c.want {
 				t.Errorf("it has %q, not %q", out, c.want)
 			}
@@ -226,10 +226,10 @@ func TestFilesAreSharedByPmxcfs(t *testing.T) {
 				name = "back"
 			}
 			script := strings.ReplaceAll(node.ChangeScript, "/etc/pve", pve) + `
-mounted() { true; }
-writable() { true; }
+is_pve_mounted() { true; }
+is_pve_writable() { true; }
 sleep() { SECONDS=$((SECONDS + 100)); }
-E=$1 P=$2
+ENTRY=$1 P=$2
 path=$P/datacenter.cfg blob=$3 base=$4 name=$5 op_share 2>/dev/null
 echo $?`
 			out := nodetest.RunScript(t, script, nil, dir, pve, hash(tt.blob), hash(tt.base), name)
@@ -261,7 +261,7 @@ func TestPmxcfsIsWaitedFor(t *testing.T) {
 sleep() { SECONDS=$((SECONDS + 1)); }
 SECONDS=0
 late=$1
-writable() { [ "$SECONDS" -ge "$late" ]; }
+is_pve_writable() { [ "$SECONDS" -ge "$late" ]; }
 op_writable 2>/dev/null
 echo $?`, nil, c.late)
 			if got := strings.TrimSpace(string(out)); got != c.want {
@@ -275,18 +275,18 @@ echo $?`, nil, c.late)
 // started once more.
 func TestPmxcfsMayHang(t *testing.T) {
 	const hangs = `
-stop() { :; }
+stop_unit() { :; }
 systemctl() { :; }
 sleep() { SECONDS=$((SECONDS + 1)); }
 kill() { case "$1 $obeys" in -0*) [ -z "$dead" ] ;; -KILL*|*yes) dead=$1 ;; esac; }
 timeout() { while [ "$1" != pmxcfs ]; do shift; done; started=$((started + 1)); [ "$started" -gt "$stuck" ]; }
 `
 	for name, c := range map[string]struct{ script, want string }{
-		"it ends":               {"obeys=yes pmxcfs_ends; echo $? $dead", "0 1"},
-		"it does not end":       {"pmxcfs_ends; echo $? $dead", "0 -KILL"},
-		"it starts":             {"stuck=0; by_itself echo done; echo $? $started", "done\n0 1"},
-		"it hangs once":         {"stuck=1; by_itself echo done; echo $? $started", "done\n0 2"},
-		"it hangs all the time": {"stuck=9; by_itself echo done; echo $? $started", "1 3"},
+		"it ends":               {"obeys=yes stop_pmxcfs; echo $? $dead", "0 1"},
+		"it does not end":       {"stop_pmxcfs; echo $? $dead", "0 -KILL"},
+		"it starts":             {"stuck=0; in_local_mode echo done; echo $? $started", "done\n0 1"},
+		"it hangs once":         {"stuck=1; in_local_mode echo done; echo $? $started", "done\n0 2"},
+		"it hangs all the time": {"stuck=9; in_local_mode echo done; echo $? $started", "1 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			proc := processes(t, process{"1", "pmxcfs", "/usr/bin/pmxcfs", "/proc/self/ns/pid"})
@@ -332,9 +332,9 @@ func TestPmxcfsStartedByHandEnds(t *testing.T) {
 		process{"78", "pmxcfs", "/usr/bin/pmxcfs (deleted)", "/proc/self/ns/pid"},
 		process{"90", "pmxcfs", "/usr/bin/bash", "/proc/self/ns/pid"})
 	out := nodetest.RunScript(t, strings.ReplaceAll(node.ChangeScript, "/proc/[0-9]*", proc+"/[0-9]*")+`
-stop() { :; }
+stop_unit() { :; }
 kill() { [ "$1" != -0 ] || return; echo "$@"; }
-pmxcfs_ends
+stop_pmxcfs
 echo $?`, nil)
 	if got := strings.Fields(string(out)); !slices.Equal(got, []string{"34", "78", "0"}) {
 		t.Errorf("ended, and status: %q", got)

@@ -45,7 +45,7 @@ func runAll(steps ...func() error) error {
 	return nil
 }
 
-// installFile is `install_file`.
+// installFile is `install_blob`.
 func (sh *shell) installFile(hash, name, mode string) error {
 	text, err := sh.readBlob(hash)
 	if err != nil {
@@ -75,7 +75,7 @@ func parseMode(mode string) uint32 {
 	return uint32(m)
 }
 
-// keepFile is `keep`.
+// keepFile is `make_backup`.
 func (sh *shell) keepFile(name string) error {
 	was := sh.entry.before[name]
 	if was == nil || sh.w.Broken[NoBackup] {
@@ -93,7 +93,7 @@ func (sh *shell) copyBack(was *inode, name string) error {
 	)
 }
 
-// checkConfig is `check`, which runs corosync -t.
+// checkConfig is `test_config`, which runs corosync -t.
 func (sh *shell) checkConfig(name string) error {
 	if err := sh.takeStep(5*time.Millisecond, 20*time.Millisecond); err != nil {
 		return err
@@ -334,7 +334,7 @@ func (sh *shell) opReach(o cluster.Op) error {
 	return sh.takeStep(time.Millisecond, 400*time.Millisecond)
 }
 
-// restoreFile is `restore`.
+// restoreFile is `restore_with_copies`.
 func (sh *shell) restoreFile(name string) error {
 	for _, p := range []string{name, name + ".new", name + ".bak"} {
 		if err := sh.removeFile(p + ".tmp"); err != nil {

@@ -1,129 +1,361 @@
-# Changes a node. The first argument names a function below, and the others are its
-# arguments.
-# A new file is written beside the old one, flushed to the disk and renamed.
-# Everything can be repeated without harm. Each process costs time, so bash does
-# what it can itself, and one process does the work of two.
-# Exit status: 75 another clusterctl holds the lock, 76 an operation is unfinished,
-# 77 something was changed meanwhile, 78 another clusterctl has ended the operation.
+# Changes a node. The first argument names an entry point (begin, step, end, retire, journal or blobs), and the others
+# are its arguments.
+#
+# A new file is written beside the old one, flushed to the disk and renamed. Everything can be repeated without harm.
+# Each process costs time, so bash does what it can itself, and some functions set variables instead of printing.
+#
+# Exit status: 76 an operation is unfinished, 77 something was changed meanwhile, 78 another clusterctl has ended the
+# operation.
 export LC_ALL=C
 umask 077
-J=/var/lib/clusterctl
+JOURNAL=/var/lib/clusterctl
+ENTRY= # the directory of the current operation, $JOURNAL/op/ID; the entry points set it
 
-fail() { echo "$*" >&2; return 1; }
-# sync FILE...: flushes the files or directories. Only the sync of GNU does just that. That of uutils flushes all file
-# systems, and would hang on a dead NFS mount, so it is told to flush only those that have the files. Its option -d is not
-# enough, because it may lose the mode of a key.
+# fail MESSAGE: prints the message and fails. A plain return after it passes its status on.
+fail() {
+  echo "$*" >&2
+  return 1
+}
+
+fail_as_changed() { # MESSAGE
+  fail "$@"
+  return 77
+}
+
+fail_as_ended() { # ID
+  fail "operation $1 was ended by another clusterctl"
+  return 78
+}
+
+# --- Files ---
+
+# sync FILE...: flushes the files or directories. Only GNU's sync does just that. That of uutils flushes all file
+# systems, and would hang on a dead NFS mount, so it is told to flush only those that have the files. Its option -d is
+# not enough, because it may lose the mode of a key.
+# shellcheck disable=SC2032 # sync_tree means the program
 sync() {
   find_sync_option
-  command sync ${sync_option:+"$sync_option"} "$@"
+  command sync ${SYNC_OPTION:+"$SYNC_OPTION"} "$@"
 }
+
 sync_tree() { # DIRECTORY
   find_sync_option
-  find "$1" -depth -exec sync ${sync_option:+"$sync_option"} {} +
+  # shellcheck disable=SC2033 # the program, not the function
+  find "$1" -depth -exec sync ${SYNC_OPTION:+"$SYNC_OPTION"} {} +
 }
+
+# find_sync_option: sets SYNC_OPTION, unless that is known already.
 find_sync_option() {
-  [ -z "${sync_option+known}" ] || return 0
-  sync_option=-f
-  [[ $(exec sync --version 2>&1) != *'(GNU coreutils)'* ]] || sync_option=
+  [ -z "${SYNC_OPTION+known}" ] || return 0
+  if [[ $(exec sync --version 2>&1) == *'(GNU coreutils)'* ]]; then
+    SYNC_OPTION=
+  else
+    SYNC_OPTION=-f
+  fi
 }
-# digest FILE: sets sum to its SHA-256, or to absent.
-digest() { if [ -e "$1" ]; then sum=$(exec sha256sum <"$1") && sum=${sum%% *}; else sum=absent; fi; }
-# is FILE DIGEST: reports whether FILE has this digest, and sets sum.
-is() { digest "$1" && [ "$sum" = "$2" ]; }
-# note WORDS: writes one line to the journal. It is on the disk when this returns.
-# Each entry begins a new line, because a power cut may have torn the one before. If
-# the disk is full, this uses the space that begin has reserved, because an undo
-# must be noted too.
+
+# read_digest VARIABLE FILE: sets the variable to the SHA-256 of the file, or to "absent".
+read_digest() {
+  local checksum_line=absent status=0
+  if [ -e "$2" ]; then
+    checksum_line=$(exec sha256sum <"$2")
+    status=$?
+  fi
+  printf -v "$1" %s "${checksum_line%% *}"
+  return "$status"
+}
+
+has_digest() { # FILE DIGEST
+  local digest
+  read_digest digest "$1" && [ "$digest" = "$2" ]
+}
+
+# check_unchanged FILE DIGEST PLANNED: refuses if the digest of the file is not the one that the plan was made from.
+# Without PLANNED, any file will do.
+check_unchanged() {
+  local file=$1 digest=$2 planned=$3
+  if [ -n "$planned" ] && [ "$digest" != "$planned" ]; then
+    fail_as_changed "$file was changed by someone else meanwhile"
+  fi
+}
+
+# commit_file FILE: flushes FILE.tmp and renames it. The caller flushes the directory.
+commit_file() {
+  sync "$1.tmp" || return
+  mv -f "$1.tmp" "$1"
+}
+
+install_blob() { # DIGEST FILE MODE
+  local digest=$1 file=$2 mode=$3 directory=${2%/*}
+  [ -d "$directory" ] || mkdir -p "$directory" || return
+  install -m "$mode" "$ENTRY/blobs/$digest" "$file.tmp" || return
+  commit_file "$file" || return
+  sync "$directory"
+}
+
+write_lines() { # FILE LINE...
+  local file=$1
+  shift
+  printf '%s\n' "$@" >"$file.tmp" || return
+  commit_file "$file" || return
+  sync "${file%/*}"
+}
+
+# make_backup FILE: makes FILE.bak what the file was when the operation began.
+make_backup() {
+  local original=$ENTRY/before$1 backup=$1.bak
+  [ -e "$original" ] || return 0
+  cp -a "$original" "$backup.tmp" || return
+  protect_if_key "$backup.tmp" || return
+  commit_file "$backup"
+}
+
+# protect_if_key FILE: nobody else may read a key, whatever its mode was.
+protect_if_key() {
+  if [[ $1 == */authkey* ]]; then
+    chmod go= "$1"
+  fi
+}
+
+restore_with_copies() { # FILE
+  restore_files "$1" "$1.new" "$1.bak"
+}
+
+# restore_files FILE...: makes them what they were when the operation began. All are in one directory.
+restore_files() {
+  local file original
+  for file; do
+    original=$ENTRY/before$file
+    rm -rf "$file.tmp" || return
+    if [ ! -e "$original" ]; then
+      rm -rf "$file" || return
+    elif [ -d "$original" ]; then
+      cp -a "$original" "$file.tmp" || return
+      sync_tree "$file.tmp" || return
+      rm -rf "$file" || return
+      mv "$file.tmp" "$file" || return
+    elif ! is_exact_copy "$original" "$file"; then
+      cp -a "$original" "$file.tmp" || return
+      commit_file "$file" || return
+    fi
+  done
+  sync "${1%/*}"
+}
+
+is_exact_copy() { # FILE FILE: in content, mode and owner
+  cmp -s "$1" "$2" && [ "$(stat -c %a:%u:%g "$1")" = "$(stat -c %a:%u:%g "$2")" ]
+}
+
+# --- The journal ---
+
+# note WORDS: writes one line to the log of the operation. It is on the disk when this returns. If the disk is full,
+# this uses the space that begin has reserved, because an undo must be noted too.
 note() {
   local line
   TZ=UTC0 printf -v line '%(%FT%TZ)T %s' -1 "$*"
-  { printf '\n%s\n' "$line" >>"$E/log" && sync "$E/log" "$E"; } 2>/dev/null ||
-    { rm -f "$E/reserve" && printf '\n%s\n' "$line" >>"$E/log" && sync "$E/log" "$E"; }
-}
-over() { grep -qE ' (done|undone)$' "$1/log" 2>/dev/null; }
-
-# retire ID: puts away an operation that is over here, or never did anything. The
-# files that it put in place are not kept twice, least of all keys. Only the last 50
-# operations are kept.
-retire() {
-  local entry=$J/op/$1
-  managed_id "$1" || return
-  [ -d "$entry" ] || return 0
-  [ ! -s "$entry/log" ] || over "$entry" || { fail "operation $1 is not over"; return; }
-  rm -rf "$entry"/{blobs,reserve,keeper,answer,network,tokens} "$entry/before/etc/corosync"/{authkey*,qdevice} "$J/done/$1" &&
-    mv "$entry" "$J/done/$1" && sync "$J/op" "$J/done" || return
-  set -- "$J"/done/*
-  while [ $# -gt 50 ]; do rm -rf "$1"; shift; done
+  append_to_log "$line" 2>/dev/null && return
+  rm -f "$ENTRY/reserve" || return
+  append_to_log "$line"
 }
 
-# begin COUNT ID-OVER... ID JSON-LENGTH COUNT (HASH LENGTH)... COUNT PATH... COUNT UNIT... <json+blobs
+# append_to_log LINE: begins a new line first, because a power cut may have torn the one before.
+append_to_log() {
+  printf '\n%s\n' "$1" >>"$ENTRY/log" || return
+  sync "$ENTRY/log" "$ENTRY"
+}
+
+# is_unfinished DIRECTORY: reports whether the operation has begun a step, and is not over.
+is_unfinished() {
+  [ -s "$1/log" ] && ! grep -qE ' (done|undone)$' "$1/log" 2>/dev/null
+}
+
+# is_done_or_rolling_back: reports whether the log has one of the phases done, undo, undid and undone. After that no
+# step may go forward: a clusterctl that was suspended must not continue an operation that another one has ended.
+is_done_or_rolling_back() {
+  local log=''
+  { IFS= read -r -d '' log <"$ENTRY/log"; } 2>/dev/null
+  [[ $log == *' undo'* || $log == *' undi'* || $log == *$' done\n'* ]]
+}
+
+# begin COUNT (ID PHASE)... ID JSON-LENGTH COUNT (DIGEST LENGTH)... COUNT PATH... COUNT UNIT...
+# Creates the entry of an operation. Standard input has its JSON, and then its blobs. The first list has operations
+# that are over on the other nodes: this node may have missed their end.
 begin() {
-  local id new entry other n=$1
+  local count=$1 id entry other status
   shift
-  while [ "$n" -gt 0 ]; do # these are over on the other nodes: this node missed the end
-    managed_id "$1" || return
-    E=$J/op/$1
-    [ ! -d "$E" ] || over "$E" || [ ! -s "$E/log" ] || note "${2}" || return
-    n=$((n - 1)); shift 2
+  while [ "$count" -gt 0 ]; do
+    note_missed_end "$1" "$2" || return
+    count=$((count - 1))
+    shift 2
   done
-  id=$1 new=$J/op/.$1
-  for entry in "$J"/op/.[0-9]*; do [ ! -e "$entry" ] || rm -rf "$entry"; done
-  for entry in "$J"/op/*/; do
-    other=${entry%/} other=${other##*/}
-    [ "$other" = '*' ] && continue
-    [ "$other" = "$id" ] && return 0
-    if [ ! -s "$entry/log" ] || over "$entry"; then
-      retire "$other" || return
-    else
+  id=$1
+  for entry in "$JOURNAL"/op/.[0-9]*; do # drafts that were left behind
+    [ ! -e "$entry" ] || rm -rf "$entry"
+  done
+  for entry in "$JOURNAL"/op/*/; do
+    other=${entry%/}
+    other=${other##*/}
+    [ "$other" != '*' ] || continue # there is none
+    [ "$other" != "$id" ] || return 0
+    if is_unfinished "$entry"; then
       echo "$other" >&2
       return 76
     fi
+    retire "$other" || return
   done
-  fill "$@" && return
-  n=$?
-  rm -rf "$new"
-  return $n
-}
-fill() { # the arguments of begin, from ID on
-  local id=$1 new=$J/op/.$1 n path dir units unit active key value sums=()
-  managed_id "$id" || return
-  mkdir -p "$new/before" "$new/blobs" && head -c 4096 /dev/zero >"$new/reserve" && head -c "$2" >"$new/op.json" || return
-  n=$3; shift 3
-  while [ "$n" -gt 0 ]; do
-    head -c "$2" >"$new/blobs/$1" || return
-    sums+=("$1  $new/blobs/$1")
-    n=$((n - 1)); shift 2
-  done
-  [ ${#sums[@]} = 0 ] || printf '%s\n' "${sums[@]}" | sha256sum -c --status || return
-  n=$1; shift
-  while [ "$n" -gt 0 ]; do
-    managed_path "$1" || return
-    dir=$new/before${1%/*}
-    for path in "$1" "$1.new" "$1.bak"; do
-      [ ! -e "$path" ] || { { [ -d "$dir" ] || mkdir -p "$dir"; } && cp -a "$path" "$dir"; } || return
-    done
-    n=$((n - 1)); shift
-  done
-  for unit in "${@:2}"; do managed_unit "$unit" || return; done
-  if [ "$1" -gt 0 ]; then
-    units=$(systemctl show -p Id,ActiveState,UnitFileState "${@:2}") || return
-    unit=
-    while IFS='=' read -r key value; do
-      case $key in
-      Id) unit=${value%.service} ;;
-      ActiveState) active=$value ;;
-      UnitFileState) printf '%s %s %s\n' "$unit" "$active" "$value" >>"$new/units" || return ;;
-      esac
-    done <<<"$units"
-  fi
-  sync_tree "$new" && mv "$new" "$J/op/$id" && sync "$J/op"
+  create_entry "$@" && return
+  status=$?
+  rm -rf "$JOURNAL/op/.$id"
+  return "$status"
 }
 
-# journal ID: prints the entry, its log, and where they are: op, done or none.
+note_missed_end() { # ID PHASE
+  check_id "$1" || return
+  ENTRY=$JOURNAL/op/$1
+  if is_unfinished "$ENTRY"; then
+    note "$2"
+  fi
+}
+
+# create_entry: takes the arguments of begin, from ID on. It fills a draft, which gets its name when it is complete.
+create_entry() {
+  local id=$1 json_length=$2 draft=$JOURNAL/op/.$1 count checksums=()
+  shift 2
+  check_id "$id" || return
+  mkdir -p "$draft/before" "$draft/blobs" || return
+  head -c 4096 /dev/zero >"$draft/reserve" || return
+  head -c "$json_length" >"$draft/op.json" || return
+
+  count=$1
+  shift
+  while [ "$count" -gt 0 ]; do # DIGEST LENGTH
+    head -c "$2" >"$draft/blobs/$1" || return
+    checksums+=("$1  $draft/blobs/$1")
+    count=$((count - 1))
+    shift 2
+  done
+  if [ ${#checksums[@]} -gt 0 ]; then
+    printf '%s\n' "${checksums[@]}" | sha256sum -c --status || return
+  fi
+
+  count=$1
+  shift
+  while [ "$count" -gt 0 ]; do # PATH
+    save_with_copies "$draft" "$1" || return
+    count=$((count - 1))
+    shift
+  done
+
+  count=$1
+  shift
+  if [ "$count" -gt 0 ]; then
+    save_units "$draft" "$@" || return
+  fi
+
+  sync_tree "$draft" || return
+  mv "$draft" "$JOURNAL/op/$id" || return
+  sync "$JOURNAL/op"
+}
+
+# save_with_copies DRAFT FILE: copies the file, its .new and its .bak to DRAFT/before.
+save_with_copies() {
+  local directory=$1/before${2%/*} file
+  check_managed_path "$2" || return
+  for file in "$2" "$2.new" "$2.bak"; do
+    [ -e "$file" ] || continue
+    [ -d "$directory" ] || mkdir -p "$directory" || return
+    cp -a "$file" "$directory" || return
+  done
+}
+
+# save_units DRAFT UNIT...: writes a line such as "corosync active enabled" for each unit to DRAFT/units.
+save_units() {
+  local draft=$1 unit properties key value active
+  shift
+  for unit; do
+    check_managed_unit "$unit" || return
+  done
+  properties=$(systemctl show -p Id,ActiveState,UnitFileState "$@") || return
+  unit=
+  while IFS='=' read -r key value; do
+    case $key in
+    Id) unit=${value%.service} ;;
+    ActiveState) active=$value ;;
+    UnitFileState) printf '%s %s %s\n' "$unit" "$active" "$value" >>"$draft/units" || return ;;
+    esac
+  done <<<"$properties"
+  return 0
+}
+
+# step ID PHASE PHASE-AFTER STEP OP...: carries out the Ops, with a note before and after.
+step() {
+  local id=$1 phase=$2 phase_after=$3 step=$4
+  local kind path blob base mode unit name n version
+  shift 4
+  check_id "$id" || return
+  ENTRY=$JOURNAL/op/$id
+  if [ ! -d "$ENTRY" ]; then
+    if [ -s "$JOURNAL/done/$id/log" ]; then
+      fail_as_ended "$id"
+    elif [ "$phase" != undo ]; then # there is nothing to undo: it would have been noted first
+      fail "operation $id is not in the journal"
+    fi
+    return
+  fi
+  if [ "$phase" = 'do' ] && is_done_or_rolling_back; then
+    fail_as_ended "$id"
+    return
+  fi
+  check_ops "$@" || return
+  note "$phase $step" || return
+  while [ $# -gt 0 ]; do
+    read_op "$@"
+    "op_$kind" || return
+    shift 9
+  done
+  note "$phase_after $step"
+}
+
+# An Op is nine words, which are the fields of Op in cluster/node/op.go. The functions op_KIND read them from the
+# variables that read_op sets. op.go says what each kind does.
+read_op() {
+  kind=$1 path=$2 blob=$3 base=$4 mode=$5 unit=$6 name=$7 n=$8 version=$9
+}
+
+# end ID PHASE: notes that the operation is over.
+end() {
+  check_id "$1" || return
+  ENTRY=$JOURNAL/op/$1
+  [ -d "$ENTRY" ] || return 0
+  note "$2"
+}
+
+# retire ID: puts away an operation that is over here, or never did anything. The files that it installed are not kept
+# twice, least of all keys. Only the last 50 operations are kept.
+retire() {
+  local id=$1 entry=$JOURNAL/op/$1 retired=$JOURNAL/done/$1
+  check_id "$id" || return
+  [ -d "$entry" ] || return 0
+  if is_unfinished "$entry"; then
+    fail "operation $id is not over"
+    return
+  fi
+  rm -rf "$entry"/{blobs,reserve,keeper,answer,network,tokens} \
+    "$entry/before/etc/corosync"/{authkey*,qdevice} "$retired" || return
+  mv "$entry" "$retired" || return
+  sync "$JOURNAL/op" "$JOURNAL/done" || return
+  set -- "$JOURNAL"/done/* # the oldest comes first
+  while [ $# -gt 50 ]; do
+    rm -rf "$1"
+    shift
+  done
+}
+
+# journal ID: prints the entry, its log, and where they are: op, done or none. It needs sections.sh.
 journal() {
   local where entry
-  for where in op done; do
-    entry=$J/$where/$1
+  for where in op 'done'; do
+    entry=$JOURNAL/$where/$1
     [ -d "$entry" ] || continue
     put where 0 "$where"
     file op "$entry/op.json"
@@ -135,318 +367,547 @@ journal() {
   put end 0 ''
 }
 
-# blobs ID: prints name, length and content of each.
+# blobs ID: prints name, length and content of each blob, in the format of sections.sh.
 blobs() {
-  local blob
-  managed_id "$1" || return
-  [ -d "$J/op/$1/blobs" ] || { fail "operation $1 is not in the journal"; return; }
-  for blob in "$J/op/$1/blobs/"*; do
-    [ -e "$blob" ] || continue
-    printf '%s 0 %s\n' "${blob##*/}" "$(stat -c %s "$blob")" && cat "$blob" && echo || return
+  local directory=$JOURNAL/op/$1/blobs file
+  check_id "$1" || return
+  if [ ! -d "$directory" ]; then
+    fail "operation $1 is not in the journal"
+    return
+  fi
+  for file in "$directory"/*; do
+    [ -e "$file" ] || continue
+    printf '%s 0 %s\n' "${file##*/}" "$(stat -c %s "$file")" || return
+    cat "$file" || return
+    echo || return
   done
   printf 'end 0 0\n\n'
 }
 
-# A journal may be damaged or planted, and names come from other nodes. So nothing
-# is done to a file or a unit that clusterctl does not manage. A name that means
-# something else to a tool is refused too. The lists are those of
-# cluster/node/managed.go.
-managed_path() {
+# --- What is refused ---
+# A journal may be damaged or planted, and names come from other nodes. So nothing is done to a file or a unit that
+# clusterctl does not manage. The lists are those of cluster/node/managed.go.
+
+check_managed_path() {
   case $1 in
-  */corosync/ringid_*/*) ;;
-  '' | /etc/corosync/corosync.conf | /etc/corosync/authkey | /etc/corosync/qdevice/net/nssdb | /var/lib/clusterctl/keyowed | /var/lib/pacemaker/cib) return 0 ;;
-  /etc/network/interfaces | /etc/sysctl.d/disable-ipv6.conf) return 0 ;;
+  '') return 0 ;;
+  */corosync/ringid_*/*) ;; # the pattern ringid_* below must not lead into another directory
+  /etc/corosync/corosync.conf | /etc/corosync/authkey | /etc/corosync/qdevice/net/nssdb) return 0 ;;
   /var/lib/corosync/ev_tracking | /var/lib/corosync/ringid_*) return 0 ;;
-  /etc/pve/corosync.conf | /etc/pve/datacenter.cfg | /etc/pve/storage.cfg | /etc/pve/replication.cfg | /etc/pve/jobs.cfg) return 0 ;;
-  /etc/pve/ha/groups.cfg | /etc/pve/ha/rules.cfg | /etc/pve/ha/resources.cfg | /etc/pve/priv/known_hosts | /etc/pve/priv/authorized_keys) return 0 ;;
+  /var/lib/clusterctl/keyowed | /var/lib/pacemaker/cib) return 0 ;;
+  /etc/network/interfaces | /etc/sysctl.d/disable-ipv6.conf) return 0 ;;
+  /etc/pve/corosync.conf | /etc/pve/datacenter.cfg | /etc/pve/storage.cfg) return 0 ;;
+  /etc/pve/replication.cfg | /etc/pve/jobs.cfg) return 0 ;;
+  /etc/pve/ha/groups.cfg | /etc/pve/ha/rules.cfg | /etc/pve/ha/resources.cfg) return 0 ;;
+  /etc/pve/priv/known_hosts | /etc/pve/priv/authorized_keys) return 0 ;;
   esac
   fail "clusterctl does not manage the file $1: the plan or its journal is damaged"
 }
-managed_unit() {
+
+check_managed_unit() {
   case $1 in
   '' | corosync | corosync-qdevice | pacemaker | sbd | dlm | pve-cluster | pve-ha-lrm | pve-ha-crm) ;;
   *) fail "clusterctl does not manage the unit $1: the plan or its journal is damaged" ;;
   esac
 }
-managed_id() { case $1 in '' | *[!0-9A-Za-z-]*) fail "no operation is called '$1'" ;; esac; }
-# An operation is nine words, which are the fields of Op in cluster/node/op.go. The functions
-# op_... read them from the variables that read_op sets.
-read_op() { kind=$1 path=$2 blob=$3 base=$4 mode=$5 unit=$6 name=$7 n=$8 version=$9; }
-checked() { # OPERATION...
+
+check_id() {
+  case $1 in
+  '' | *[!0-9A-Za-z-]*) fail "no operation is called '$1'" ;;
+  esac
+}
+
+# check_name KIND NAME: refuses a name that a tool would take for a path or an option.
+check_name() {
+  case $1:$2 in
+  purge: | purge:.* | purge:*/* | forget:-* | reach:-* | reach:*' -'*)
+    fail "no node is called '$2': the plan or its journal is damaged"
+    ;;
+  esac
+}
+
+check_ops() { # OP...
   local kind path blob base mode unit name n version
   while [ $# -gt 0 ]; do
     read_op "$@"
-    managed_path "$path" && managed_unit "$unit" || return
-    case $kind:$name in purge: | purge:.* | purge:*/* | forget:-* | reach:-* | reach:*' -'*) fail "no node is called '$name': the plan or its journal is damaged"; return ;; esac
-    case $blob$base:$mode$n$version in *[!0-9a-z]*:* | *:*[!0-9]*) fail "the plan or its journal is damaged: $kind $path $blob $base $mode $n $version"; return ;; esac
+    check_managed_path "$path" || return
+    check_managed_unit "$unit" || return
+    check_name "$kind" "$name" || return
+    if [[ $blob$base == *[!0-9a-z]* || $mode$n$version == *[!0-9]* ]]; then
+      fail "the plan or its journal is damaged: $kind $path $blob $base $mode $n $version"
+      return
+    fi
     shift 9
   done
 }
 
-# step ID PHASE PHASE-AFTER STEP OPERATION...
-step() {
-  local after=$3 step=$4 log= kind path blob base mode unit name n version
-  managed_id "$1" || return
-  E=$J/op/$1
-  if [ ! -d "$E" ]; then
-    [ ! -s "$J/done/$1/log" ] || { fail "operation $1 was ended by another clusterctl"; return 78; }
-    [ "$2" != undo ] || return 0 # nothing was done here: that would have been noted first
-    fail "operation $1 is not in the journal"
-    return
-  fi
-  { IFS= read -r -d '' log <"$E/log"; } 2>/dev/null
-  case "$2 in$log" in # a clusterctl that was suspended must not continue an operation that another one has ended
-  do\ in*\ und[oi]* | do\ in*\ done$'\n'*)
-    fail "operation $1 was ended by another clusterctl"
-    return 78
-    ;;
-  esac
-  checked "${@:5}" && note "$2 $4" || return
-  shift 4
-  while [ $# -gt 0 ]; do
-    read_op "$@"
-    "op_$kind" || return
-    shift 9
-  done
-  note "$after $step"
-}
-
-# end ID PHASE
-end() {
-  managed_id "$1" || return
-  E=$J/op/$1
-  [ ! -d "$E" ] || note "$2"
-}
-
-unchanged() { # PATH BASE: needs digest PATH before
-  [ -z "$2" ] || [ "$sum" = "$2" ] || { fail "$1 was changed by someone else meanwhile"; return 77; }
-}
-install_file() { # SOURCE PATH MODE
-  { [ -d "${2%/*}" ] || mkdir -p "${2%/*}"; } && install -m "$3" "$1" "$2.tmp" && sync "$2.tmp" && mv -f "$2.tmp" "$2" && sync "${2%/*}"
-}
-keep() { # PATH: makes PATH.bak what PATH was when the operation began
-  [ ! -e "$E/before$1" ] || { cp -a "$E/before$1" "$1.bak.tmp" && secret "$1.bak.tmp" && sync "$1.bak.tmp" && mv -f "$1.bak.tmp" "$1.bak"; }
-}
-secret() { case $1 in */authkey*) chmod go= "$1" ;; esac; } # nobody else may read a key, whatever its mode was
-folder() { # DIRECTORY: makes it as the first start of corosync does (3.1.10); corosync -t fails without it
-  [ -d "$1" ] || { install -d -m 0755 "$1" && { ! command -v restorecon >/dev/null || restorecon "$1"; }; }
-}
-check() { # FILE
-  local out
-  folder /var/lib/corosync || return
-  [[ $(<"$1") != */var/log/cluster/* ]] || folder /var/log/cluster || return
-  out=$(exec corosync -t -c "$1" 2>&1) && return
-  # corosync 2 has no -c.
-  [[ $(corosync -v) == *"version '2."* ]] && out=$(COROSYNC_MAIN_CONFIG_FILE=$1 corosync -t 2>&1) && return
-  fail "corosync -t refuses the new configuration: $out"
-}
+# --- Ops on files ---
 
 op_put() {
-  is "$path" "$blob" && { chmod "$mode" "$path" && sync "${path%/*}"; return; } # a run that was killed may have got this far
-  unchanged "$path" "$base" && keep "$path" && install_file "$E/blobs/$blob" "$path" "$mode"
+  local digest
+  if read_digest digest "$path" && [ "$digest" = "$blob" ]; then # a run that was killed may have got this far
+    chmod "$mode" "$path" || return
+    sync "${path%/*}"
+    return
+  fi
+  check_unchanged "$path" "$digest" "$base" || return
+  make_backup "$path" || return
+  install_blob "$blob" "$path" "$mode"
 }
+
 op_write() {
-  is "$path" "$blob" && return
-  unchanged "$path" "$base" && install_file "$E/blobs/$blob" "$path.new" "$mode"
+  local digest
+  read_digest digest "$path" && [ "$digest" = "$blob" ] && return
+  check_unchanged "$path" "$digest" "$base" || return
+  install_blob "$blob" "$path.new" "$mode"
 }
-op_pending() { is "$path.new" "$blob" || unchanged "$path.new" "$base"; }
+
 op_stage() {
-  op_write || return
-  [ "$sum" = "$blob" ] || check "$path.new"
+  local digest
+  read_digest digest "$path" && [ "$digest" = "$blob" ] && return
+  check_unchanged "$path" "$digest" "$base" || return
+  install_blob "$blob" "$path.new" "$mode" || return
+  test_config "$path.new"
 }
+
+op_pending() {
+  local digest
+  read_digest digest "$path.new" && [ "$digest" = "$blob" ] && return
+  check_unchanged "$path.new" "$digest" "$base"
+}
+
 op_test() {
-  [ -n "$blob" ] || { check "$path"; return; }
-  check "$E/blobs/$blob"
+  if [ -n "$blob" ]; then
+    test_config "$ENTRY/blobs/$blob"
+  else
+    test_config "$path"
+  fi
 }
-op_unstage() { rm -f "$path.new" "$path.new.tmp" "$path.tmp" "$path.bak.tmp"; }
+
+test_config() { # FILE
+  local file=$1 output
+  make_corosync_directory /var/lib/corosync || return
+  if [[ $(<"$file") == */var/log/cluster/* ]]; then
+    make_corosync_directory /var/log/cluster || return
+  fi
+  output=$(exec corosync -t -c "$file" 2>&1) && return
+  if [[ $(corosync -v) == *"version '2."* ]]; then # it has no -c
+    output=$(COROSYNC_MAIN_CONFIG_FILE=$file corosync -t 2>&1) && return
+  fi
+  fail "corosync -t refuses the new configuration: $output"
+}
+
+# make_corosync_directory DIRECTORY: makes it as the first start of corosync does (3.1.10). corosync -t needs it.
+make_corosync_directory() {
+  [ ! -d "$1" ] || return 0
+  install -d -m 0755 "$1" || return
+  if command -v restorecon >/dev/null; then
+    restorecon "$1"
+  fi
+}
+
+op_unstage() {
+  rm -f "$path.new" "$path.new.tmp" "$path.tmp" "$path.bak.tmp"
+}
+
 op_swap() {
-  is "$path" "$blob" && { sync "${path%/*}"; return; }
-  unchanged "$path" "$base" || return
-  is "$path.new" "$blob" || { fail "$path.new is not what was staged"; return 77; }
-  keep "$path" && mv -f "$path.new" "$path" && sync "${path%/*}"
+  local digest
+  if read_digest digest "$path" && [ "$digest" = "$blob" ]; then # a run that was killed may have got this far
+    sync "${path%/*}"
+    return
+  fi
+  check_unchanged "$path" "$digest" "$base" || return
+  if ! has_digest "$path.new" "$blob"; then
+    fail_as_changed "$path.new is not what was staged"
+    return
+  fi
+  make_backup "$path" || return
+  mv -f "$path.new" "$path" || return
+  sync "${path%/*}"
 }
+
 op_unswap() {
   rm -f "$path.new"
-  is "$path" "$base" || return 0
-  if [ -z "$blob" ] || is "$E/before$path" "$blob"; then restore "$path"; else install_file "$E/blobs/$blob" "$path" 0644; fi
-}
-op_aside() { # the path may be a directory
-  [ ! -e "$path" ] || { { [ ! -d "$path.bak" ] || rm -rf "$path.bak"; } && secret "$path" && mv -f "$path" "$path.bak" && sync "${path%/*}"; }
-}
-op_restore() { # does nothing if the unit has been started since, because it runs with this file
-  case ${unit:+$(systemctl is-active "$unit")} in
-  active | activating | reloading) ran "$unit" || return 0 ;;
-  esac
-  restore "$path"
-}
-restore() { restore_each "$1" "$1.new" "$1.bak"; }
-restore_each() { # FILE...: all are in one directory
-  local file was
-  for file; do
-    was=$E/before$file
-    rm -rf "$file.tmp" || return
-    if [ ! -e "$was" ]; then
-      rm -rf "$file" || return
-    elif [ -d "$was" ]; then
-      cp -a "$was" "$file.tmp" && sync_tree "$file.tmp" && rm -rf "$file" && mv "$file.tmp" "$file" || return
-    elif ! cmp -s "$was" "$file" || [ "$(stat -c %a:%u:%g "$was")" != "$(stat -c %a:%u:%g "$file")" ]; then
-      cp -a "$was" "$file.tmp" && sync "$file.tmp" && mv -f "$file.tmp" "$file" || return
-    fi
-  done
-  sync "${1%/*}"
-}
-start() { # UNIT OPTION...
-  systemctl reset-failed "$1" 2>/dev/null
-  systemctl start "${@:2}" "$1" 2>/dev/null && { [ "$1" != corosync ] || restore_votes; return; }
-  fail "systemctl start $1 failed; its journal ends:
-$(journalctl -q -o cat --no-pager -n 12 _SYSTEMD_UNIT="$1.service" + UNIT="$1.service" + _COMM="$1")"
-}
-restore_votes() { # systemd ends corosync-qdevice with corosync, but does not start it with corosync
-  command -v corosync-qdevice >/dev/null || return 0
-  ! { systemctl -q is-enabled corosync-qdevice || ran corosync-qdevice; } 2>/dev/null || systemctl -q is-active corosync-qdevice || start corosync-qdevice || :
-}
-is_up() { case $(systemctl is-active "$1") in active | activating | reloading | deactivating) ;; *) return 1 ;; esac; } # UNIT
-stop() { # UNIT
-  if is_up "$1"; then
-    systemctl stop "$1"
-  elif [ "$1" = corosync ] && command -v corosync-qdevice >/dev/null; then # it would start corosync again, and may just have done so
-    stop corosync-qdevice && { ! is_up corosync || systemctl stop corosync; }
+  has_digest "$path" "$base" || return 0
+  if [ -z "$blob" ] || has_digest "$ENTRY/before$path" "$blob"; then
+    restore_with_copies "$path"
+  else
+    install_blob "$blob" "$path" 0644
   fi
 }
-ran() { grep -q "^$1 active " "$E/units"; } # UNIT: reports whether it ran when the operation began
-op_start() { start "$unit"; }
-op_stop() { # the name "off" also disables the unit, at the same time, because that takes a while too
-  local off=
-  [ "$name" != off ] || { op_disable & off=$!; }
-  stop "$unit" && { [ -z "$off" ] || wait "$off"; }
+
+op_aside() { # the path may be a directory
+  [ -e "$path" ] || return 0
+  if [ -d "$path.bak" ]; then
+    rm -rf "$path.bak" || return
+  fi
+  protect_if_key "$path" || return
+  mv -f "$path" "$path.bak" || return
+  sync "${path%/*}"
 }
-op_enable() { systemctl -q is-enabled "$unit" 2>/dev/null || systemctl -q enable "$unit"; } # enabling takes 0.3 s
-op_disable() { case $(systemctl is-enabled "$unit" 2>/dev/null) in enabled*) systemctl -q disable "$unit" ;; esac; }
+
+op_restore() { # does nothing if the unit has been started since, because it runs with this file
+  if [ -n "$unit" ]; then
+    case $(systemctl is-active "$unit") in
+    active | activating | reloading) was_active "$unit" || return 0 ;;
+    esac
+  fi
+  restore_with_copies "$path"
+}
+
+op_owe() { # the file has two lines: the digest of a key, and the nodes that have left with it
+  local key_digest nodes node
+  { read -r key_digest && read -r nodes; } <"$path" 2>/dev/null
+  [ "$key_digest" = "$blob" ] || nodes=
+  for node in $name; do
+    [[ " $nodes " == *" $node "* ]] || nodes+=" $node"
+  done
+  write_lines "$path" "$blob" "${nodes# }"
+}
+
+op_ids() { # remembers the highest node id and config_version of cluster $name, which are not used again
+  local cluster old_id old_version new_id new_version
+  {
+    read -r cluster
+    read -r old_id
+    read -r old_version
+  } <"$JOURNAL/ids" 2>/dev/null
+  if [ "$cluster" != "$name" ]; then
+    old_id=0
+    old_version=0
+  fi
+  new_id=$((n > ${old_id:-0} ? n : old_id))
+  new_version=$((version > ${old_version:-0} ? version : old_version))
+  [ "$new_id $new_version" != "$old_id $old_version" ] || return 0
+  write_lines "$JOURNAL/ids" "$name" "$new_id" "$new_version"
+}
+
+# --- Ops on units ---
+
+# was_active UNIT: reports whether it ran when the operation began.
+was_active() {
+  grep -q "^$1 active " "$ENTRY/units"
+}
+
+is_unit_up() { # UNIT
+  case $(systemctl is-active "$1") in
+  active | activating | reloading | deactivating) return 0 ;;
+  *) return 1 ;;
+  esac
+}
+
+start_unit() { # UNIT OPTION...
+  local unit=$1 log
+  shift
+  systemctl reset-failed "$unit" 2>/dev/null
+  if ! systemctl start "$@" "$unit" 2>/dev/null; then
+    log=$(journalctl -q -o cat --no-pager -n 12 _SYSTEMD_UNIT="$unit.service" + UNIT="$unit.service" + _COMM="$unit")
+    fail "systemctl start $unit failed; its journal ends:"$'\n'"$log"
+    return
+  fi
+  if [ "$unit" = corosync ]; then
+    revive_qdevice
+  fi
+  return 0 # even if corosync-qdevice has not started
+}
+
+# revive_qdevice: systemd stops corosync-qdevice with corosync, but does not start it with corosync.
+revive_qdevice() {
+  command -v corosync-qdevice >/dev/null || return 0
+  if { systemctl -q is-enabled corosync-qdevice || was_active corosync-qdevice; } 2>/dev/null; then
+    systemctl -q is-active corosync-qdevice || start_unit corosync-qdevice
+  fi
+}
+
+stop_unit() { # UNIT
+  if is_unit_up "$1"; then
+    systemctl stop "$1"
+  elif [ "$1" = corosync ] && command -v corosync-qdevice >/dev/null; then
+    # corosync-qdevice would start corosync again, and may just have done so.
+    stop_unit corosync-qdevice || return
+    is_unit_up corosync || return 0
+    systemctl stop corosync
+  fi
+}
+
+op_start() {
+  start_unit "$unit"
+}
+
+op_stop() {
+  local disabling_pid
+  if [ "$name" != off ]; then
+    stop_unit "$unit"
+    return
+  fi
+  op_disable & # at the same time, because that takes a while too
+  disabling_pid=$!
+  stop_unit "$unit" || return
+  wait "$disabling_pid"
+}
+
+op_enable() { # asks first, because enabling takes 0.3 s
+  systemctl -q is-enabled "$unit" 2>/dev/null || systemctl -q enable "$unit"
+}
+
+op_disable() {
+  if [[ $(systemctl is-enabled "$unit" 2>/dev/null) == enabled* ]]; then
+    systemctl -q disable "$unit"
+  fi
+}
+
 op_reset() {
   op_boot || return
-  if ! grep -q "^$unit " "$E/units"; then
-    return 0
-  elif ran "$unit"; then
-    systemctl is-active -q "$unit" || start "$unit"
+  grep -q "^$unit " "$ENTRY/units" || return 0
+  if was_active "$unit"; then
+    systemctl is-active -q "$unit" || start_unit "$unit"
   else
-    stop "$unit"
+    stop_unit "$unit"
   fi
 }
+
 op_boot() {
-  local enabled
-  enabled=$(sed -n "s/^$unit [^ ]* //p" "$E/units")
-  case $enabled in enabled | disabled) [ "$(systemctl is-enabled "$unit")" = "$enabled" ] || systemctl -q "${enabled%d}" "$unit" ;; esac
+  local old_state verb
+  old_state=$(sed -n "s/^$unit [^ ]* //p" "$ENTRY/units")
+  case $old_state in
+  enabled) verb=enable ;;
+  disabled) verb=disable ;;
+  *) return 0 ;;
+  esac
+  [ "$(systemctl is-enabled "$unit")" = "$old_state" ] || systemctl -q "$verb" "$unit"
 }
+
 op_again() { # the name is a step; pacemaker stops before corosync, and starts again after it
-  local paced=
-  [ -z "$name" ] || grep -q " do $name$" "$E/log" || return 0
-  ! systemctl -q is-active pacemaker || paced=pacemaker
-  [ -z "$paced" ] || stop pacemaker || return
-  stop "$unit" && start "$unit" || return
-  [ -z "$paced" ] || start pacemaker
+  local has_pacemaker=''
+  if [ -n "$name" ]; then
+    grep -q " do $name$" "$ENTRY/log" || return 0
+  fi
+  if systemctl -q is-active pacemaker; then
+    has_pacemaker=yes
+    stop_unit pacemaker || return
+  fi
+  stop_unit "$unit" || return
+  start_unit "$unit" || return
+  if [ -n "$has_pacemaker" ]; then
+    start_unit pacemaker
+  fi
 }
-op_revive() { ! ran "$unit" || systemctl -q is-active "$unit" || start "$unit"; }
-totem() { # sets what corosync runs with: now (its config_version), own (its node id), error (of the last reload), joined (how many members it sees); and more, the seconds that a change may take longer than usual, as Runtime.MoreTime
-  local out key value token=0 consensus=0
-  now= own= error= joined=0
-  out=$(exec corosync-cmapctl config.reload_error_message totem.config_version runtime.config.totem.{token,consensus} runtime.members. runtime.votequorum.this_node_id 2>/dev/null)
+
+op_revive() {
+  was_active "$unit" || return 0
+  systemctl -q is-active "$unit" || start_unit "$unit"
+}
+
+# --- Ops on the running corosync ---
+
+cmap_value() { # OPTION... of corosync-cmapctl
+  local output
+  output=$(exec corosync-cmapctl "$@" 2>/dev/null)
+  echo "${output##* }"
+}
+
+# read_corosync_state: fails if corosync does not answer. It sets these variables, which the caller declares:
+#   running_version  its config_version
+#   own_id           its node id
+#   reload_error     why its last reload failed
+#   member_count     how many members it sees
+#   extra_seconds    how much longer than usual a change may take, as Runtime.MoreTime
+read_corosync_state() {
+  local output key value token=0 consensus=0
+  running_version='' own_id='' reload_error='' member_count=0
+  output=$(exec corosync-cmapctl config.reload_error_message totem.config_version \
+    runtime.config.totem.{token,consensus} runtime.members. runtime.votequorum.this_node_id 2>/dev/null)
   while read -r key _ _ value; do
     case $key in
-    totem.config_version) now=$value ;;
-    config.reload_error_message) error=$value ;;
-    runtime.votequorum.this_node_id) own=$value ;;
-    runtime.members.*.status) [ "$value" != joined ] || joined=$((joined + 1)) ;;
+    totem.config_version) running_version=$value ;;
+    config.reload_error_message) reload_error=$value ;;
+    runtime.votequorum.this_node_id) own_id=$value ;;
+    runtime.members.*.status) [ "$value" != joined ] || member_count=$((member_count + 1)) ;;
     runtime.config.totem.token) token=$value ;;
     runtime.config.totem.consensus) consensus=$value ;;
     esac
-  done <<<"$out"
-  more=$(((3 * token + 2 * consensus) / 1000 - 20))
-  [ "$more" -gt 0 ] || more=0
-  [ -n "$own" ]
+  done <<<"$output"
+  extra_seconds=$(((3 * token + 2 * consensus) / 1000 - 20))
+  [ "$extra_seconds" -gt 0 ] || extra_seconds=0
+  [ -n "$own_id" ]
 }
+
 op_reload() {
-  local out now own error joined more end=
+  local running_version own_id reload_error member_count extra_seconds
+  local output deadline=''
   while :; do
-    out=$(exec corosync-cfgtool -R 2>&1)
-    case $out in
+    output=$(exec corosync-cfgtool -R 2>&1)
+    case $output in
     *TRY_AGAIN* | *"rror 6"*) ;; # a membership is forming
     *"Could not"* | *"Errors in app"* | *ERROR*) break ;;
     *) return 0 ;;
     esac
-    [ -n "$end" ] || { totem; end=$((SECONDS + 10 + more)); }
-    [ "$SECONDS" -lt "$end" ] || break
+    if [ -z "$deadline" ]; then
+      read_corosync_state
+      deadline=$((SECONDS + 10 + extra_seconds))
+    fi
+    [ "$SECONDS" -lt "$deadline" ] || break
     sleep 0.5
   done
-  fail "corosync-cfgtool -R: $out"
+  fail "corosync-cfgtool -R: $output"
 }
-op_expect() { # also ends wait_for_all, or the partition would continue to wait for nodes that it no longer expects
-  local out
-  out=$(corosync-quorumtool -e "$n" 2>&1) || { [ "$name" = try ] && return; fail "corosync-quorumtool -e $n: $out"; return; }
-  [ "$(cmap -g runtime.votequorum.wait_for_all_status)" != 1 ] || corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 ||
-    fail "corosync goes on waiting for all nodes"
+
+op_expect() {
+  local output
+  if ! output=$(corosync-quorumtool -e "$n" 2>&1); then
+    [ "$name" = try ] || fail "corosync-quorumtool -e $n: $output"
+    return
+  fi
+  # With wait_for_all, the partition would continue to wait for nodes that it no longer expects.
+  if [ "$(cmap_value -g runtime.votequorum.wait_for_all_status)" = 1 ]; then
+    corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 || fail "corosync goes on waiting for all nodes"
+  fi
 }
-op_votes() { corosync-quorumtool -n "$n" -v "$name" >/dev/null 2>&1 || return 0; }
-op_rekey() { # the corosync that runs must have this function of knet, or the reload fails (totemknet.c); the installed one does not count
+
+op_votes() {
+  corosync-quorumtool -n "$n" -v "$name" >/dev/null 2>&1
+  return 0
+}
+
+# The corosync that runs must have this function of knet, or the reload fails (totemknet.c). The installed one does not
+# count.
+op_rekey() {
   local pid
   pid=$(systemctl show -p MainPID --value corosync)
-  [ "${pid:-0}" = 0 ] || grep -qa knet_handle_crypto_use_config "/proc/$pid/exe" ||
+  [ "${pid:-0}" != 0 ] || return 0
+  if ! grep -qa knet_handle_crypto_use_config "/proc/$pid/exe"; then
     fail "corosync was built without what it takes to change the key while it runs"
+  fi
 }
+
 op_hasten() {
-  local out
-  out=$(exec corosync-cmapctl -s totem.miss_count_const u32 1 2>&1) || ! systemctl -q is-active corosync || fail "corosync-cmapctl -s totem.miss_count_const: $out"
+  local output
+  output=$(exec corosync-cmapctl -s totem.miss_count_const u32 1 2>&1) && return
+  if systemctl -q is-active corosync; then
+    fail "corosync-cmapctl -s totem.miss_count_const: $output"
+  fi
 }
-cmap() { local out; out=$(exec corosync-cmapctl "$@" 2>/dev/null); echo "${out##* }"; }
-settled() { # knet may stall for ten seconds if the key changes while it looks for the MTU, which it does after each reload
-  local end=$((SECONDS + 6))
-  while [ "$SECONDS" -lt "$end" ] && journalctl -q -o cat --since -3s _SYSTEMD_UNIT=corosync.service + _COMM=corosync 2>/dev/null | grep -q 'Config reload requested'; do sleep 0.3; done
+
+op_reread() { # $n is the node that asks for the reload; $name is the round: first, again, or empty for both in one
+  local running_version own_id reload_error member_count extra_seconds
+  local members_before tokens_before=''
+  read_corosync_state || systemctl -q is-active corosync || return 0
+  members_before=$member_count
+  if [ "$name" = again ]; then # counts from before the reload, whose message makes the token come round at once
+    { read -r tokens_before <"$ENTRY/tokens"; } 2>/dev/null
+  fi
+  await_reload || return
+  if ! has_digest "$path" "$blob"; then
+    fail_as_changed "$path was changed by someone else meanwhile"
+    return
+  fi
+  [ "$members_before" != 1 ] || return 0
+  if [ "$name" = first ]; then
+    count_tokens >"$ENTRY/tokens"
+    return 0
+  fi
+  [ -n "$tokens_before" ] || tokens_before=$(count_tokens)
+  await_two_tokens "$tokens_before" $((SECONDS + 30 + extra_seconds))
 }
-op_reread() {
-  local file='' now own error joined more members tokens='' reloaded='' late end key value
-  totem || systemctl -q is-active corosync || return 0
-  late=$((SECONDS + 8)) end=$((SECONDS + 60 + more)) members=$joined
-  while read -r key value; do [ "$key" != config_version: ] || file=$value; done </etc/corosync/corosync.conf
-  [ "$name" != again ] || { read -r tokens <"$E/tokens"; } 2>/dev/null # from before the reload, whose message makes the token come round at once
-  # A corosync that was started between the two swaps has the new version, but the old key.
-  until [ "$now" = "$file" ] && [ -z "$error" ] && [[ $reloaded || $name:$own != "first:$n" ]]; do
-    [ $SECONDS -lt $end ] || { fail "it runs config_version $now, not $file"; return; }
-    # In a partition of its own, or after a reload that failed, the node asks for a
-    # reload itself.
-    if [ "$own" = "$n" ] || [ $SECONDS -ge $late ]; then
-      [ -n "$name" ] || settled
+
+# await_reload: waits until corosync runs its corosync.conf. It uses and updates the variables of read_corosync_state.
+await_reload() {
+  local overdue=$((SECONDS + 8)) deadline=$((SECONDS + 60 + extra_seconds))
+  local file_version='' has_reloaded='' key value
+  while read -r key value; do
+    [ "$key" != config_version: ] || file_version=$value
+  done </etc/corosync/corosync.conf
+  while needs_reload "$file_version" "$has_reloaded"; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "it runs config_version $running_version, not $file_version"
+      return
+    fi
+    # In a partition of its own, or after a reload that failed, the node asks for a reload itself.
+    if [ "$own_id" = "$n" ] || [ "$SECONDS" -ge "$overdue" ]; then
+      [ -n "$name" ] || await_mtu_discovery
       op_reload || return
-      reloaded=yes
+      has_reloaded=yes
     else
       sleep 0.03
     fi
-    totem
+    read_corosync_state
   done
-  is "$path" "$blob" || { fail "$path was changed by someone else meanwhile"; return 77; }
-  # Members that do not hear each other lose the token at once. It comes round again
-  # when those that hear each other have formed a membership. Until then everything
-  # looks as before.
-  [ "$members" != 1 ] || return 0
-  [ "$name" != first ] || { received_tokens >"$E/tokens"; return 0; }
-  [ -n "$tokens" ] || tokens=$(received_tokens)
-  end=$((SECONDS + 30 + more))
-  until value=$(received_tokens) && ((value - tokens >= 2)); do
-    ((${value:-tokens} >= tokens)) || tokens=0 # corosync was restarted
-    [ $SECONDS -lt $end ] || { fail "no token has come round since it took the key: some member has another one"; return; }
+  return 0
+}
+
+needs_reload() { # FILE-VERSION HAS-RELOADED
+  local file_version=$1 has_reloaded=$2
+  [ "$running_version" = "$file_version" ] || return 0
+  [ -z "$reload_error" ] || return 0
+  # A corosync that was started between the two swaps has the new version, but the old key. So the first round always
+  # has a reload.
+  [[ $name == first && $own_id == "$n" && -z $has_reloaded ]]
+}
+
+# await_mtu_discovery: knet looks for the MTU after each reload. If the key changes meanwhile, it may stall for 10 s.
+await_mtu_discovery() {
+  local deadline=$((SECONDS + 6))
+  while [ "$SECONDS" -lt "$deadline" ] && was_just_reloaded; do
+    sleep 0.3
+  done
+}
+
+was_just_reloaded() {
+  journalctl -q -o cat --since -3s _SYSTEMD_UNIT=corosync.service + _COMM=corosync 2>/dev/null |
+    grep -q 'Config reload requested'
+}
+
+# await_two_tokens COUNT DEADLINE: waits until the token has come round twice since count_tokens printed COUNT.
+# Members that do not hear each other lose the token at once. It comes round again when those that hear each other have
+# formed a membership. Until then everything looks as before.
+await_two_tokens() {
+  local before=$1 deadline=$2 count
+  until count=$(count_tokens) && ((count - before >= 2)); do
+    ((${count:-before} >= before)) || before=0 # corosync was restarted
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "no token has come round since it took the key: some member has another one"
+      return
+    fi
     sleep 0.1
   done
 }
-received_tokens() { cmap -m stats -g stats.srp.orf_token_rx; }
-answers() { # ADDRESS: a ping, ARP, or TCP port 22, which may be closed
-  local out
+
+count_tokens() {
+  cmap_value -m stats -g stats.srp.orf_token_rx
+}
+
+# --- Reaching other nodes ---
+
+op_reach() {
+  local silent
+  silent=$(list_silent_addresses "$name")
+  [ -n "$silent" ] || return 0
+  fail "no answer from ${silent//$'\n'/ } (ping, ARP, TCP port 22):" \
+    "check the network, and what a firewall lets through"
+}
+
+list_silent_addresses() { # 'ADDRESS...': tries all at the same time
+  local address
+  for address in $1; do
+    is_reachable "$address" || echo "$address" &
+  done
+  wait
+}
+
+# is_reachable ADDRESS: reports whether it answers a ping, ARP, or on TCP port 22, which may be closed.
+is_reachable() {
+  local output
   ping -q -c 1 -i 0.2 -w 3 "$1" && return
-  out=$(timeout 2 bash -c ': <"/dev/tcp/$0/22"' "$1" 2>&1) && return
-  [[ $out == *refused* ]] || has_answered_arp "$1"
+  # shellcheck disable=SC2016 # the inner bash expands $0
+  output=$(timeout 2 bash -c ': <"/dev/tcp/$0/22"' "$1" 2>&1) && return
+  [[ $output == *refused* ]] || has_answered_arp "$1"
 } >/dev/null 2>&1 </dev/null
-# has_answered_arp ADDRESS: reports whether the machine has answered ARP, or the like for IPv6, when packets were just sent to
-# it. The firewall of Proxmox VE drops everything else in a network until corosync.conf has a link there.
+
+# has_answered_arp ADDRESS: reports whether the machine has answered ARP, or the like for IPv6, when packets were just
+# sent to it. The firewall of Proxmox VE drops everything else in a network until corosync.conf has a link there.
 has_answered_arp() {
-  local end=$((SECONDS + 6))
-  while [ "$SECONDS" -lt "$end" ]; do
+  local deadline=$((SECONDS + 6))
+  while [ "$SECONDS" -lt "$deadline" ]; do
     case $(ip neigh show to "$1") in
     *REACHABLE*) return 0 ;;
     *DELAY* | *PROBE*) sleep 0.2 ;; # Linux checks an old entry five seconds after it was used
@@ -454,26 +915,4 @@ has_answered_arp() {
     esac
   done
   return 1
-}
-op_reach() {
-  local addr silent
-  silent=$(for addr in $name; do answers "$addr" || echo "$addr" & done; wait)
-  [ -z "$silent" ] || fail "no answer from" $silent "(ping, ARP, TCP port 22): check the network, and what a firewall lets through"
-}
-op_owe() {
-  local hash names one
-  { read -r hash && read -r names; } <"$path" 2>/dev/null
-  [ "$hash" = "$blob" ] || names=
-  for one in $name; do
-    case " $names " in *" $one "*) ;; *) names="$names $one" ;; esac
-  done
-  printf '%s\n%s\n' "$blob" "${names# }" >"$path.tmp" && sync "$path.tmp" && mv -f "$path.tmp" "$path" && sync "$J"
-}
-op_ids() { # remembers the highest node id and config_version of cluster $name, which are not used again
-  local cluster highest latest
-  { read -r cluster; read -r highest; read -r latest; } <"$J/ids" 2>/dev/null
-  [ "$cluster" = "$name" ] || highest=0 latest=0
-  set -- "$name" "$((n > ${highest:-0} ? n : highest))" "$((version > ${latest:-0} ? version : latest))"
-  [ "$2 $3" = "$highest $latest" ] && return
-  printf '%s\n' "$@" >"$J/ids.tmp" && sync "$J/ids.tmp" && mv -f "$J/ids.tmp" "$J/ids" && sync "$J"
 }

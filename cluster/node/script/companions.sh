@@ -1,198 +1,401 @@
-# The operations for the services beside corosync. They use the functions of change.sh. A node gets this file only for a
-# step that has one of them, because bash needs time to read it.
+# The Ops for the services beside corosync. They use the functions of change.sh. A node gets this file only for a step
+# that has one of them, because bash needs time to read it.
 
-# The daemon of a quorum device.
+# --- The daemon of a quorum device ---
+
 op_certify() { # the blob has a line for each node: the SHA-256 of its request, and the certificate in base64
-  local new=$J/request request=qdevice-net-node.crq line out
-  digest "$path/$request"
-  if ! grep -q "^$sum " "$E/blobs/$blob"; then
-    digest "$new/$request"
-    line=$(grep "^$sum " "$E/blobs/$blob") || { fail "its request for a certificate has been replaced meanwhile"; return 77; }
-    out=$({ base64 -d <<<"${line#* }" >"$new/certificate" && certutil -A -d "$new" -f "$new/pwdfile.txt" -t u,u,u -n 'Cluster Cert' -i "$new/certificate" &&
-      certutil -V -d "$new" -n 'Cluster Cert' -u C; } 2>&1) || { fail "its new certificate is not valid: $out"; return; }
-    rm -rf "$path.tmp" && mkdir -p "${path%/*}" && cp -a "$new" "$path.tmp" && sync_tree "$path.tmp" && op_aside && mv "$path.tmp" "$path" && sync "${path%/*}" || return
-    ! command -v restorecon >/dev/null || restorecon -R "$path"
+  local new_database=$JOURNAL/request request=qdevice-net-node.crq certificates=$ENTRY/blobs/$blob
+  local digest line output
+  read_digest digest "$path/$request"
+  if ! grep -q "^$digest " "$certificates"; then # else an earlier run has installed it
+    read_digest digest "$new_database/$request"
+    if ! line=$(grep "^$digest " "$certificates"); then
+      fail_as_changed "its request for a certificate has been replaced meanwhile"
+      return
+    fi
+    if ! output=$(import_certificate "$new_database" "${line#* }" 2>&1); then
+      fail "its new certificate is not valid: $output"
+      return
+    fi
+    install_certificate_database "$new_database" || return
   fi
-  rm -rf "$new"
-}
-op_unregister() { # stops corosync-qdevice for good; corosync goes on showing its device until it is told to forget it
-  stop "$unit"
-  systemctl reset-failed "$unit" 2>/dev/null
-  ! systemctl -q is-active corosync || corosync-quorumtool -f >/dev/null 2>&1 || :
+  rm -rf "$new_database"
 }
 
-# Pacemaker.
-op_forget() { # by name and by node id, because pacemaker may know the node by another name
-  local out end=$((SECONDS + 30))
-  until # crm_node reports success even if one of the daemons did not get the message
-    out=$({ timeout 10 crm_node --force -R "$name" && timeout 10 crm_node --force -R "$n"; } 2>&1) &&
-      out=$(timeout 10 crm_node -l 2>&1) && [[ $'\n'$out != *$'\n'"$n "* ]] &&
-      out=$(timeout 10 cibadmin -Q -o nodes 2>&1) && [[ $out != *"<node id=\"$n\""* ]]
-  do
-    [ "$SECONDS" -lt "$end" ] || { fail "pacemaker has not forgotten $name (crm_node --force -R $name): ${out##*$'\n'}"; return; }
+import_certificate() { # DATABASE BASE64
+  local database=$1
+  base64 -d <<<"$2" >"$database/certificate" || return
+  certutil -A -d "$database" -f "$database/pwdfile.txt" -t u,u,u -n 'Cluster Cert' -i "$database/certificate" || return
+  certutil -V -d "$database" -n 'Cluster Cert' -u C
+}
+
+install_certificate_database() { # DATABASE: it becomes $path, and the old one $path.bak
+  rm -rf "$path.tmp" || return
+  mkdir -p "${path%/*}" || return
+  cp -a "$1" "$path.tmp" || return
+  sync_tree "$path.tmp" || return
+  op_aside || return
+  mv "$path.tmp" "$path" || return
+  sync "${path%/*}" || return
+  if command -v restorecon >/dev/null; then
+    restorecon -R "$path"
+  fi
+  return 0
+}
+
+op_unregister() { # stops corosync-qdevice for good; corosync goes on showing its device until it is told to forget it
+  stop_unit "$unit"
+  systemctl reset-failed "$unit" 2>/dev/null
+  if systemctl -q is-active corosync; then
+    corosync-quorumtool -f >/dev/null 2>&1
+  fi
+  return 0
+}
+
+# --- Pacemaker ---
+
+op_forget() {
+  local output deadline=$((SECONDS + 30))
+  until try_to_forget output; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "pacemaker has not forgotten $name (crm_node --force -R $name): ${output##*$'\n'}"
+      return
+    fi
     sleep 0.5
   done
 }
+
+# try_to_forget VARIABLE: if the node $name with the id $n is still known, this fails and sets the variable to the
+# output of the last tool. It looks afterwards, because crm_node reports success even if a daemon missed the message.
+try_to_forget() {
+  local answer
+  answer=$(remove_from_pacemaker 2>&1) &&
+    answer=$(timeout 10 crm_node -l 2>&1) &&
+    [[ $'\n'$answer != *$'\n'"$n "* ]] &&
+    answer=$(timeout 10 cibadmin -Q -o nodes 2>&1) &&
+    [[ $answer != *"<node id=\"$n\""* ]] &&
+    return
+  printf -v "$1" %s "$answer"
+  return 1
+}
+
+remove_from_pacemaker() { # by name and by node id, because pacemaker may know the node by another name
+  timeout 10 crm_node --force -R "$name" || return
+  timeout 10 crm_node --force -R "$n"
+}
+
 op_online() { # waits until pacemaker has joined the others, if its tools are installed to show that
-  local id end=$((SECONDS + 60))
+  local id log deadline=$((SECONDS + 60))
   command -v cibadmin >/dev/null || return 0
-  id=$(corosync-cmapctl -g runtime.votequorum.this_node_id) id=${id##* }
+  id=$(corosync-cmapctl -g runtime.votequorum.this_node_id)
+  id=${id##* }
   until timeout 5 cibadmin -Q --xpath "//node_state[@id='$id'][@join='member']" >/dev/null 2>&1; do
-    [ "$SECONDS" -lt "$end" ] || { fail "pacemaker has not joined the others after a minute; its journal ends:
-$(journalctl -q -o cat --no-pager -n 12 -u pacemaker)"; return; }
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      log=$(journalctl -q -o cat --no-pager -n 12 -u pacemaker)
+      fail "pacemaker has not joined the others after a minute; its journal ends:"$'\n'"$log"
+      return
+    fi
     sleep 0.2
   done
 }
 
-# HA and pmxcfs of Proxmox VE.
+# --- HA of Proxmox VE ---
+
 op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog running, which then resets the node
-  case $(systemctl is-active "$unit") in active | activating | reloading | deactivating) ;; *) return 0 ;; esac
-  timeout 300 systemctl stop "$unit" || fail "$unit has not ended after five minutes; what it waits for: ha-manager status"
+  is_unit_up "$unit" || return 0
+  if ! timeout 300 systemctl stop "$unit"; then
+    fail "$unit has not ended after five minutes; what it waits for: ha-manager status"
+  fi
 }
+
 op_rouse() { # if the unit is still stopping, it starts after that
-  ran "$unit" || return 0
+  local consequence='HA does not watch over the guests there'
+  was_active "$unit" || return 0
   timeout 60 systemctl start "$unit"
   case $? in
   0) ;;
-  124) fail "$unit has not started after a minute: HA does not watch over the guests there (systemctl status $unit)" ;;
-  *) fail "systemctl start $unit failed: HA does not watch over the guests there" ;;
+  124) fail "$unit has not started after a minute: $consequence (systemctl status $unit)" ;;
+  *) fail "systemctl start $unit failed: $consequence" ;;
   esac
 }
+
 op_disarmed() { # the marker disappears a moment after the last client
-  local end=$((SECONDS + 5))
+  local deadline=$((SECONDS + 5))
   while [ -e /run/watchdog-mux.active ]; do
-    [ "$SECONDS" -lt "$end" ] || { fail "its watchdog is held, and would reset it (journalctl -u watchdog-mux)"; return; }
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "its watchdog is held, and would reset it (journalctl -u watchdog-mux)"
+      return
+    fi
     sleep 0.2
   done
 }
-writable() { # pmxcfs runs, and has quorum or needs none (the tools of Proxmox VE test the same)
-  local mode
-  mode=$(timeout -s KILL 5 stat -c %a /etc/pve/local 2>/dev/null) && [ $((0$mode & 0200)) != 0 ] && mounted
+
+# --- Files in /etc/pve ---
+
+is_pve_mounted() {
+  grep -q ' /etc/pve fuse' /proc/mounts
 }
+
+# is_pve_writable: reports whether pmxcfs runs, and has quorum or needs none. The tools of Proxmox VE test the same.
+is_pve_writable() {
+  local permissions
+  permissions=$(timeout -s KILL 5 stat -c %a /etc/pve/local 2>/dev/null) || return
+  [ $((0$permissions & 0200)) != 0 ] && is_pve_mounted
+}
+
 op_writable() { # pmxcfs looks for corosync every six seconds, and then catches up
-  local end=$((SECONDS + 30))
-  until writable; do
-    [ "$SECONDS" -lt "$end" ] || { fail "/etc/pve cannot be written after half a minute (systemctl status pve-cluster)"; return; }
+  local deadline=$((SECONDS + 30))
+  until is_pve_writable; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "/etc/pve cannot be written after half a minute (systemctl status pve-cluster)"
+      return
+    fi
     sleep 0.2
   done
 }
-mounted() { grep -q ' /etc/pve fuse' /proc/mounts; }
-op_publish() { # if the node has the file already, pmxcfs does not copy it, and does not reload
-  if ! is /etc/corosync/corosync.conf "$blob"; then # pmxcfs would put the file on all nodes, and reload
-    [ -z "$base" ] || fail "it does not have what is to be put into /etc/pve"
-    return
-  fi
-  path=/etc/pve/corosync.conf
-  op_share
-}
-op_purge() {
-  local own
-  own=$(uname -n)
-  [ "${own%%.*}" != "$name" ] || { fail "it is $name itself"; return; }
-  persist '' purge "/etc/pve/nodes/$name" "$J/purged/${E##*/}"
-}
-purge() { # DIRECTORY KEPT
-  local name=${1##*/}
-  writable || { fail "$1 cannot be removed: pmxcfs has no quorum, or does not run"; return; }
-  [ -e "$1" ] || return 0
-  ! compgen -G "$1/qemu-server/*" >/dev/null && ! compgen -G "$1/lxc/*" >/dev/null || { fail "there are guests in $1: move them first"; return 77; }
-  [ -e "$2/$name" ] || { mkdir -p "$2" && rm -rf "$2/$name.tmp" && cp -a "$1" "$2/$name.tmp" && sync_tree "$2/$name.tmp" && mv "$2/$name.tmp" "$2/$name" && sync "$2"; } || return
-  # Files of guests stay, even if they came meanwhile. Then rmdir fails, because the
-  # directory is not empty.
-  find "$1" ! -type d ! -path "$1/qemu-server/*" ! -path "$1/lxc/*" -delete && find "$1" -depth -type d -exec rmdir {} +
-}
-op_share() {
-  local file=${path#/etc/pve/} lock
-  case $file in ha/*) lock=domain-ha ;; *) lock=file-${file//[.\/]/_} ;; esac # the lock of the tools of Proxmox VE (Cluster.pm, cfs_lock); they change known_hosts and authorized_keys without one (Setup.pm)
-  lock=/etc/pve/priv/lock/$lock
-  persist "$lock" publish "$path" "$lock" "$blob" "$base" "$name"
-}
-persist() { # LOCK COMMAND...: repeats COMMAND until /etc/pve accepts the change
-  local out code end=$((SECONDS + 30)) late=$((SECONDS + 130))
-  while :; do # COMMAND fails: EACCES without quorum, EPERM after it was lost, EBUSY soon after it is back, ENOENT in between
-    out=$("${@:2}" 2>&1)
-    code=$?
-    case $code in 0 | 77) break ;; esac
-    [ "$SECONDS" -lt "$end" ] || [ -d "$1" ] && [ "$SECONDS" -lt "$late" ] || break # a lock that was left behind expires on its own
+
+# retry_in_pve LOCK COMMAND...: repeats the command until /etc/pve accepts the change. It fails with EACCES without
+# quorum, with EPERM after quorum was lost, with EBUSY soon after it is back, and with ENOENT in between.
+# It waits longer while LOCK exists, because a lock that was left behind expires on its own.
+retry_in_pve() {
+  local lock=$1 deadline=$((SECONDS + 30)) deadline_if_locked=$((SECONDS + 130)) output status
+  shift
+  while :; do
+    output=$("$@" 2>&1)
+    status=$?
+    [ "$status" != 0 ] || return 0
+    [ "$status" != 77 ] || break # changed meanwhile: repeating does not help
+    if [ -d "$lock" ]; then
+      [ "$SECONDS" -lt "$deadline_if_locked" ] || break
+    else
+      [ "$SECONDS" -lt "$deadline" ] || break
+    fi
     sleep 0.3
   done
-  [ $code = 0 ] || { fail "$out"; return $code; }
+  fail "$output"
+  return "$status"
 }
-publish() { # FILE LOCK BLOB BASE HOW
-  local code
-  mounted || { fail "pmxcfs does not run"; return; }
-  is "$1" "$3" && return
-  [ "$5" != back ] || [ "$sum" = "$4" ] || return 0 # nothing to undo: this was not written, or others have changed it since
-  writable || { fail "$1 cannot be written: pmxcfs has no quorum, or does not run"; return; }
-  [ -d "${2%/*}" ] || mkdir -p "${2%/*}" || return
-  mkdir "$2" 2>/dev/null || {
-    touch -d @0 "$2" 2>/dev/null # this asks pmxcfs to remove the lock if it has expired
-    fail "another change of Proxmox VE's holds $2"
+
+op_publish() { # if the node has the file already, pmxcfs does not copy it, and does not reload
+  if has_digest /etc/corosync/corosync.conf "$blob"; then
+    path=/etc/pve/corosync.conf
+    op_share
+  elif [ -n "$base" ]; then # pmxcfs would put the file on all nodes, and reload
+    fail "it does not have what is to be put into /etc/pve"
+  fi
+}
+
+# The lock is that of the tools of Proxmox VE (Cluster.pm, cfs_lock). They change known_hosts and authorized_keys
+# without one (Setup.pm).
+op_share() {
+  local file=${path#/etc/pve/} lock
+  case $file in
+  ha/*) lock=/etc/pve/priv/lock/domain-ha ;;
+  *) lock=/etc/pve/priv/lock/file-${file//[.\/]/_} ;;
+  esac
+  retry_in_pve "$lock" try_to_share "$lock"
+}
+
+try_to_share() { # LOCK
+  local lock=$1 digest status
+  if ! is_pve_mounted; then
+    fail "pmxcfs does not run"
     return
-  }
-  digest "$1"
-  unchanged "$1" "$4" && { [ "$sum" = absent ] || cat "$1" >"$1.bak"; } &&
-    if [ "$3" = absent ]; then rm -f "$1"; else cat "$E/blobs/$3" >"$1.clusterctl" && mv -f "$1.clusterctl" "$1"; fi
-  code=$?
-  rmdir "$2"
-  [ $code = 0 ] || return $code
-  is "$1" "$3" || fail "$1 is not what was written"
+  fi
+  read_digest digest "$path" && [ "$digest" = "$blob" ] && return
+  if [ "$name" = back ] && [ "$digest" != "$base" ]; then
+    return 0 # nothing to undo: this was not written, or others have changed it since
+  fi
+  if ! is_pve_writable; then
+    fail "$path cannot be written: pmxcfs has no quorum, or does not run"
+    return
+  fi
+  take_pve_lock "$lock" || return
+  replace_pve_file
+  status=$?
+  rmdir "$lock"
+  [ "$status" = 0 ] || return "$status"
+  has_digest "$path" "$blob" || fail "$path is not what was written"
 }
-database() { # FROM TO: copies the database of pmxcfs, with the latest writes
-  local name
-  for name in config.db config.db-wal config.db-shm; do
-    rm -f "$2/$name" && { [ ! -e "$1/$name" ] || { cp -a "$1/$name" "$2" && sync "$2/$name"; }; } || return
-  done
-  sync "$2"
+
+take_pve_lock() { # LOCK
+  local lock=$1
+  [ -d "${lock%/*}" ] || mkdir -p "${lock%/*}" || return
+  mkdir "$lock" 2>/dev/null && return
+  touch -d @0 "$lock" 2>/dev/null # this asks pmxcfs to remove the lock if it has expired
+  fail "another change of Proxmox VE's holds $lock"
 }
-op_pmxcfs() { # the unit of pmxcfs wants that of corosync, which must not start here
-  local dir=/var/lib/pve-cluster saved=/var/lib/pve-cluster/backup/clusterctl-${E##*/} end out
-  [ "$name" != back ] || [ -e "$saved" ] || return 0 # the operation has not got this far
-  pmxcfs_ends || return
-  [ -e "$saved" ] || { install -d -m 0700 "${saved%/*}" "$saved.tmp" && database "$dir" "$saved.tmp" && mv "$saved.tmp" "$saved" && sync "${saved%/*}"; } || return
+
+replace_pve_file() { # the caller holds the lock
+  local digest
+  read_digest digest "$path"
+  check_unchanged "$path" "$digest" "$base" || return
+  if [ "$digest" != absent ]; then
+    cat "$path" >"$path.bak" || return
+  fi
+  if [ "$blob" = absent ]; then
+    rm -f "$path"
+  else
+    cat "$ENTRY/blobs/$blob" >"$path.clusterctl" || return
+    mv -f "$path.clusterctl" "$path"
+  fi
+}
+
+op_purge() {
+  local host_name
+  host_name=$(uname -n)
+  if [ "${host_name%%.*}" = "$name" ]; then
+    fail "it is $name itself"
+    return
+  fi
+  retry_in_pve '' try_to_purge "/etc/pve/nodes/$name" "$JOURNAL/purged/${ENTRY##*/}"
+}
+
+try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIVE, and removes it
+  local directory=$1 archive=$2 copy=$2/${1##*/}
+  if ! is_pve_writable; then
+    fail "$directory cannot be removed: pmxcfs has no quorum, or does not run"
+    return
+  fi
+  [ -e "$directory" ] || return 0
+  if compgen -G "$directory/qemu-server/*" >/dev/null || compgen -G "$directory/lxc/*" >/dev/null; then
+    fail_as_changed "there are guests in $directory: move them first"
+    return
+  fi
+  if [ ! -e "$copy" ]; then
+    mkdir -p "$archive" || return
+    rm -rf "$copy.tmp" || return
+    cp -a "$directory" "$copy.tmp" || return
+    sync_tree "$copy.tmp" || return
+    mv "$copy.tmp" "$copy" || return
+    sync "$archive" || return
+  fi
+  # Files of guests stay, even if they came meanwhile. Then rmdir fails, because the directory is not empty.
+  find "$directory" ! -type d ! -path "$directory/qemu-server/*" ! -path "$directory/lxc/*" -delete || return
+  find "$directory" -depth -type d -exec rmdir {} +
+}
+
+# --- pmxcfs ---
+
+op_pmxcfs() {
+  local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
+  if [ "$name" = back ] && [ ! -e "$backup" ]; then
+    return 0 # the operation has not got this far
+  fi
+  stop_pmxcfs || return
+  [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   case $name in
   off) return 0 ;;
-  back) database "$saved" "$dir" ;;
-  fresh) rm -f "$dir/config.db" "$dir/config.db-wal" "$dir/config.db-shm" ;;
-  alone) by_itself rm -f /etc/pve/corosync.conf ;;
-  keep) by_itself cp "$E/blobs/$blob" /etc/pve/corosync.conf ;;
+  back) copy_pmxcfs_database "$backup" "$database" ;;
+  fresh) rm -f "$database/config.db" "$database/config.db-wal" "$database/config.db-shm" ;;
+  alone) in_local_mode rm -f /etc/pve/corosync.conf ;;
+  keep) in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
   esac || return
-  timeout 30 systemctl start --job-mode=ignore-dependencies pve-cluster 2>/dev/null || stop pve-cluster # pmxcfs may hang
-  start pve-cluster --job-mode=ignore-dependencies || return
-  case $name in back | alone) return 0 ;; esac
-  end=$((SECONDS + 60)) # pmxcfs looks for corosync every six seconds
-  until writable && is /etc/pve/corosync.conf "$blob"; do
-    [ "$SECONDS" -lt "$end" ] || { fail "pmxcfs has not joined after a minute; its journal ends:
-$(journalctl -q -o cat --no-pager -n 12 -u pve-cluster)"; return; }
+  start_pmxcfs || return
+  case $name in
+  back | alone) return 0 ;;
+  esac
+  await_pmxcfs_joined || return
+  update_pve_certificates
+}
+
+back_up_pmxcfs_database() { # DIRECTORY BACKUP
+  local database=$1 backup=$2
+  install -d -m 0700 "${backup%/*}" "$backup.tmp" || return
+  copy_pmxcfs_database "$database" "$backup.tmp" || return
+  mv "$backup.tmp" "$backup" || return
+  sync "${backup%/*}"
+}
+
+copy_pmxcfs_database() { # FROM TO: with the latest writes, which are in config.db-wal
+  local from=$1 to=$2 file
+  for file in config.db config.db-wal config.db-shm; do
+    rm -f "$to/$file" || return
+    [ -e "$from/$file" ] || continue
+    cp -a "$from/$file" "$to" || return
+    sync "$to/$file" || return
+  done
+  sync "$to"
+}
+
+start_pmxcfs() { # its unit wants that of corosync, which must not start here
+  if ! timeout 30 systemctl start --job-mode=ignore-dependencies pve-cluster 2>/dev/null; then
+    stop_unit pve-cluster # pmxcfs may hang when it starts, so it gets a second try
+  fi
+  start_unit pve-cluster --job-mode=ignore-dependencies
+}
+
+await_pmxcfs_joined() { # pmxcfs looks for corosync every six seconds
+  local log deadline=$((SECONDS + 60))
+  until is_pve_writable && has_digest /etc/pve/corosync.conf "$blob"; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      log=$(journalctl -q -o cat --no-pager -n 12 -u pve-cluster)
+      fail "pmxcfs has not joined after a minute; its journal ends:"$'\n'"$log"
+      return
+    fi
     sleep 0.2
   done
-  command -v pvecm >/dev/null || return 0
-  out=$(cd / && timeout 100 pvecm updatecerts --force 2>&1) || { fail "pvecm updatecerts: ${out##*$'\n'}"; return; }
-  systemctl -q try-reload-or-restart pvedaemon pveproxy 2>/dev/null || :
+  return 0
 }
-pmxcfs_ends() { # also ends a pmxcfs that was started without its unit, but none in a container
-  local each name pids=() pid end=$((SECONDS + 20))
-  stop pve-cluster || return
-  for each in /proc/[0-9]*; do
-    { read -r name <"$each/comm"; } 2>/dev/null && [ "$name" = pmxcfs ] && [ "$each/ns/pid" -ef /proc/self/ns/pid ] || continue
-    [[ $(readlink "$each/exe") != */pmxcfs* ]] || pids+=("${each##*/}")
+
+update_pve_certificates() {
+  local output
+  command -v pvecm >/dev/null || return 0
+  if ! output=$(cd / && timeout 100 pvecm updatecerts --force 2>&1); then
+    fail "pvecm updatecerts: ${output##*$'\n'}"
+    return
+  fi
+  systemctl -q try-reload-or-restart pvedaemon pveproxy 2>/dev/null
+  return 0
+}
+
+# stop_pmxcfs: also ends a pmxcfs that was started without its unit. pmxcfs may hang while it exits. Then it is killed
+# after ten seconds, as its unit would do.
+stop_pmxcfs() {
+  local kill_time=$((SECONDS + 10)) deadline=$((SECONDS + 20)) process pid pids=()
+  stop_unit pve-cluster || return
+  for process in /proc/[0-9]*; do
+    if is_own_pmxcfs "$process"; then
+      pids+=("${process##*/}")
+    fi
   done
   for pid in "${pids[@]}"; do
     kill "$pid"
-    while kill -0 "$pid" 2>/dev/null; do # pmxcfs may hang while it ends; its unit kills it after the same time
-      [ "$SECONDS" -lt $((end - 10)) ] || kill -KILL "$pid" 2>/dev/null
-      [ "$SECONDS" -lt "$end" ] || { fail "pmxcfs (process $pid) does not end"; return; }
+    while kill -0 "$pid" 2>/dev/null; do
+      if [ "$SECONDS" -ge "$kill_time" ]; then
+        kill -KILL "$pid" 2>/dev/null
+      fi
+      if [ "$SECONDS" -ge "$deadline" ]; then
+        fail "pmxcfs (process $pid) does not end"
+        return
+      fi
       sleep 0.1
     done
   done
 }
-by_itself() { # COMMAND...: runs it while pmxcfs is in local mode, so that it changes the database of this node alone
-  local code try
-  for try in 1 2 3 ''; do # pmxcfs may hang; when it is told to end, it finishes what it has begun
-    [ -n "$try" ] || { fail "pmxcfs -l does not start"; return; }
-    timeout -k 5 20 pmxcfs -l && break
-  done
+
+# is_own_pmxcfs /proc/PID: reports whether the process is pmxcfs, and neither in a container nor a script of that name.
+is_own_pmxcfs() {
+  local process=$1 program
+  { read -r program <"$process/comm"; } 2>/dev/null || return
+  [ "$program" = pmxcfs ] || return
+  [ "$process/ns/pid" -ef /proc/self/ns/pid ] || return
+  [[ $(readlink "$process/exe") == */pmxcfs* ]]
+}
+
+# in_local_mode COMMAND...: runs it while pmxcfs is in local mode, so that it changes the database of this node alone.
+in_local_mode() {
+  local status
+  start_local_pmxcfs || return
   "$@"
-  code=$?
-  pmxcfs_ends && return $code
+  status=$?
+  stop_pmxcfs || return
+  return "$status"
+}
+
+start_local_pmxcfs() { # pmxcfs may hang; when it is told to exit, it finishes what it has begun
+  for _ in 1 2 3; do
+    timeout -k 5 20 pmxcfs -l && return
+  done
+  fail "pmxcfs -l does not start"
 }
