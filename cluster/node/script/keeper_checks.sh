@@ -193,7 +193,8 @@ has_planned() { # the words in $name are those of describePlanned in cluster/int
     case $word in
     vlan:*) ;;
     mac:*) check_mac "${device#mac:}" "$value" && pin_mac "${device#mac:}" "$value" ;;
-    gateway=*) check_gateway "$value" ;;
+    gateway:*) check_gateway "${device#gateway:}" "$value" ;;
+    gateway=*) check_gateway '' "$value" ;; # older journals do not name the interface
     *=*) check_address "$device" "$value" ;;
     *@*) check_port "$device" "$value" ;;
     *'#'*) check_mtu "$device" "$value" ;;
@@ -217,14 +218,22 @@ pin_mac() {
   fi
 }
 
-check_gateway() { # ADDRESS
-  [[ $(list_default_routes) == *" via $1 "* ]] || fail "there is no default route over $1"
+check_gateway() { # DEVICE ADDRESS
+  [[ $(list_default_routes "$1") == *" via $2 "* ]] || fail "there is no default route over $2"
 }
 
-list_default_routes() { # also those of VRFs
-  ip -4 route show default table all
-  ip -6 route show default table all
-}
+# list_default_routes DEVICE: prints those of the main table, and of the device's VRF if it is in one. A route in any
+# other table would hide that the planned one is missing.
+list_default_routes() {
+  local device=$1 table tables=(main) vrf_table=' vrf(_slave)? table ([0-9]+)'
+  if [[ -n $device && $(ip -d -o link show dev "$device") =~ $vrf_table ]]; then
+    tables+=("${BASH_REMATCH[2]}")
+  fi
+  for table in "${tables[@]}"; do
+    ip -4 route show default table "$table"
+    ip -6 route show default table "$table"
+  done
+} 2>/dev/null
 
 check_address() { # DEVICE ADDRESS/LENGTH: with pointopoint, Linux shows no prefix length
   list_addresses | grep -qxF -e "$1 $2" -e "$1 ${2%/*}" || fail "$1 has not got the address $2"
