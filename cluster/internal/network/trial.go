@@ -208,7 +208,7 @@ func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*n
 
 // describePlanned returns what the node must have before the new network is kept, as has_planned
 // in node/script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU,
-// mac:DEVICE=MAC and gateway=ADDRESS. Devices have the names that /sys/class/net knows.
+// mac:DEVICE=MAC and gateway:DEVICE=ADDRESS. Devices have the names that /sys/class/net knows.
 func (c *nodeChange) describePlanned() []string {
 	var words []string
 	was, is := c.read(c.File), c.read(c.file)
@@ -233,7 +233,7 @@ func (c *nodeChange) describePlanned() []string {
 			words = append(words, "mac:"+device+"="+mac)
 		}
 		for _, g := range i.Gateways {
-			words = append(words, "gateway="+g.String())
+			words = append(words, "gateway:"+device+"="+g.String())
 		}
 	}
 	return words
