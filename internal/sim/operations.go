@@ -391,8 +391,17 @@ func (sh *shell) stopUnit(name string) error {
 	if u.active != "active" {
 		return nil
 	}
+	// The guard looks right before the act, and cannot know of a loss after that. But Pacemaker
+	// may take minutes to stop, and a loss during that time is no excuse.
+	asked := sh.began
+	if sh.hasStoppedPacemaker {
+		asked = sh.w.now
+	}
 	if err := sh.takeStep(50*time.Millisecond, 400*time.Millisecond); err != nil {
 		return err
+	}
+	if name == "pacemaker" {
+		sh.hasStoppedPacemaker = true
 	}
 	if name == "corosync" && sh.m.corosync != nil {
 		if sh.m.Armed() {
@@ -401,7 +410,7 @@ func (sh *shell) stopUnit(name string) error {
 		if sh.m.Active("pacemaker") {
 			sh.w.reportTrouble("corosync is stopped on %s before pacemaker", sh.m.name)
 		}
-		sh.w.noteStop(sh.m, sh.began, sh.nodes)
+		sh.w.noteStop(sh.m, asked, sh.nodes)
 		sh.m.corosync.exitInOrder("inactive")
 	}
 	if name == qdevice {

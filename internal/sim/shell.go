@@ -36,6 +36,8 @@ type shell struct {
 	err      error
 	entry    *entry
 	nodes    []string // that do the same step, going forward
+
+	hasStoppedPacemaker bool
 }
 
 // runScript runs a script. done gets its result, unless it is killed.
