@@ -81,7 +81,15 @@ func (sh *shell) keepFile(name string) error {
 	if was == nil || sh.w.Broken[NoBackup] {
 		return nil
 	}
-	return sh.copyBack(was, name+".bak")
+	return sh.copyBack(&inode{data: was.data, mode: protectIfKey(name, was.mode)}, name+".bak")
+}
+
+// protectIfKey is `protect_if_key`. It returns the new mode of a file.
+func protectIfKey(name string, mode uint32) uint32 {
+	if name == cluster.KeyPath {
+		return mode &^ 0o077
+	}
+	return mode
 }
 
 // copyBack is `cp -a`, sync and mv of what was there before.
@@ -191,7 +199,18 @@ func (sh *shell) opStage(o cluster.Op) error {
 	return runAll(func() error { return sh.opWrite(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
 }
 
-func (sh *shell) opOwe(o cluster.Op) error { return sh.replaceFile(o.Path, o.Blob+"\n"+o.Name+"\n") }
+func (sh *shell) opOwe(o cluster.Op) error {
+	var nodes []string
+	if hash, names, _ := strings.Cut(sh.m.File(o.Path), "\n"); hash == o.Blob {
+		nodes = strings.Fields(names)
+	}
+	for name := range strings.FieldsSeq(o.Name) {
+		if !slices.Contains(nodes, name) {
+			nodes = append(nodes, name)
+		}
+	}
+	return sh.replaceFile(o.Path, o.Blob+"\n"+strings.Join(nodes, " ")+"\n")
+}
 
 func (sh *shell) opTest(o cluster.Op) error {
 	if o.Blob == "" {
@@ -202,9 +221,11 @@ func (sh *shell) opTest(o cluster.Op) error {
 }
 
 func (sh *shell) opAside(o cluster.Op) error {
-	if sh.m.disk.files[o.Path] == nil {
+	file := sh.m.disk.files[o.Path]
+	if file == nil {
 		return nil
 	}
+	file.mode = protectIfKey(o.Path, file.mode)
 	return runAll(func() error { return sh.renameFile(o.Path, o.Path+".bak") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
