@@ -185,7 +185,7 @@ func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (*Status, er
 		return nil, err
 	}
 	CloseAll(nodes)
-	v.EachReached(c.noteReached)
+	v.inner().EachReached(c.noteReached)
 	status := status.New(v.inner())
 	if c.Complete != nil {
 		status.Problems = status.Problems.WithCommands(c.Complete)
@@ -243,7 +243,7 @@ func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []node.PlanNo
 	v, nodes, err := c.Connector.Look(ctx, seeds)
 	if err == nil {
 		t.View = v
-		v.EachReached(c.noteReached)
+		v.inner().EachReached(c.noteReached)
 	}
 	end(err)
 	return nodes, err

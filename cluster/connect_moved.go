@@ -13,7 +13,7 @@ import (
 // nodes.
 func (c *Connector) LookAtNewAddresses(ctx context.Context, s LinkChange, v *View, nodes map[string]node.Node) {
 	l := &looker{Connector: c}
-	id := node.NewIdentity(v.Conf, v.ReachedFacts())
+	id := node.NewIdentity(v.Conf, v.inner().ReachedFacts())
 	isMeant := func(target node.PlanNode, f *node.Facts) bool {
 		n := id.NodeOf(f)
 		return n != nil && n.Label() == target.Name

@@ -2,15 +2,12 @@ package cluster
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 )
 
 // FindOperations finds the open operations that the seeds know of. It asks the
@@ -137,20 +134,4 @@ func (l *looker) namedNodes() []node.PlanNode {
 		}
 	}
 	return all
-}
-
-// IsMember reports whether this machine is a node of a cluster. That is so if the
-// corosync.conf at path is not just a distribution's default, or if an operation of
-// clusterctl is open on the machine.
-func IsMember(path string) bool {
-	if ops, err := filepath.Glob(filepath.Join(node.JournalDir, "op", "[0-9]*")); err == nil && len(ops) > 0 {
-		return true
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return false
-	}
-	c := node.ConfFile{FileState: node.FileState{Exists: true}, Bytes: text}
-	c.File, c.Err = corosyncconf.Parse(path, text)
-	return !c.IsDefault()
 }

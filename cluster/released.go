@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net/netip"
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/doctor"
@@ -11,11 +10,9 @@ import (
 	"clusterctl/cluster/internal/network"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/status"
-	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 )
 
 // This file is frozen. It keeps the names that earlier releases exported, for programs that were
@@ -329,18 +326,6 @@ func Stood(err error) string { return operation.Stood(err) }
 // at which it was reached.
 func (v *View) EachReached(f func(name, address string)) { v.inner().EachReached(f) }
 
-// WholeQuorum returns the quorum of a cluster in which every node is present.
-func WholeQuorum(c corosyncconf.Config) QuorumPoint { return view.WholeQuorum(c) }
-
-// Release is the oldest corosync release among the nodes.
-func (v *View) Release() corosyncconf.Release { return v.inner().Release() }
-
-// Target describes the nodes, for the check of a file that is meant for all of them.
-func (v *View) Target() corosyncconf.Target { return v.inner().Target() }
-
-// NodeProblem makes a Problem of the error with which a node failed.
-func NodeProblem(node string, err error) Problem { return view.NodeProblem(node, err) }
-
 // ReachedFacts returns the facts of all nodes that were read. A nil View has none.
 func (v *View) ReachedFacts() []*Facts { return v.inner().ReachedFacts() }
 
@@ -352,49 +337,8 @@ func (v *View) Planned() { v.inner().Planned() }
 // Operations returns the operations that are open on the cluster's nodes.
 func (v *View) Operations() []*Operation { return v.inner().Operations() }
 
-// Named replaces names and node ids by the names in the nodelist.
-func (v *View) Named(nodes []string) []string { return v.inner().Named(nodes) }
-
 // Targets returns how to reach the nodes of a request.
 func Targets(specs []NodeSpec) []PlanNode { return machine.Targets(specs) }
-
-// ParseNode reads a NODE argument. It returns all mistakes at once, each as a
-// Problem of class Usage.
-func ParseNode(arg string) (NodeSpec, Problems) { return machine.ParseNode(arg) }
-
-// ParseNodes reads all NODE arguments. It refuses a name, an id or an address
-// that is given twice.
-func ParseNodes(args []string) ([]NodeSpec, Problems) { return machine.ParseNodes(args) }
-
-// ParseLinks reads the values of --link: N=CIDR or CIDR. A network without a
-// number gets the next one.
-func ParseLinks(args []string) ([]LinkSpec, Problems) { return machine.ParseLinks(args) }
-
-// ParseID reads a node id, 1 to 65535 (the range that knet takes).
-func ParseID(s string) (uint32, error) { return machine.ParseID(s) }
-
-// ParseVotes reads a number of votes, 0 or more.
-func ParseVotes(s string) (int, error) { return machine.ParseVotes(s) }
-
-// NodeNames returns the names of the nodes of a request.
-func NodeNames(specs []NodeSpec) []string { return machine.NodeNames(specs) }
-
-// StillJoining returns the nodes on which pacemaker joins the others on its own when an add
-// is done: see AddSpec.Wait.
-func StillJoining(p *Plan) []string { return companion.StillJoining(p) }
-
-// MigrationAddrs returns the addresses that each node has in a network, by node name. Nodes
-// that were not reached are left out.
-//
-// The problems name the nodes to which Proxmox VE could not move guests. It needs exactly
-// one address of the node in the network (pve-cluster, pvecm mtunnel).
-func (v *View) MigrationAddrs(network string) (map[string][]netip.Addr, Problems) {
-	return companion.MigrationAddrs(v.inner(), network)
-}
-
-// Migration returns how guests are moved in the cluster. The error, if any, is Problems.
-// The Problems returned beside it are warnings.
-func (v *View) Migration() (Migration, Problems, error) { return companion.CurrentMigration(v.inner()) }
 
 // PlanMigration plans to change how guests are moved, and returns the new Migration. The
 // plan has no steps if nothing needs to change. The error, if any, is Problems.
@@ -412,17 +356,8 @@ func Links(ctx context.Context, v *View, nodes map[string]Node) ([]LinkInfo, err
 	return status.Links(ctx, v.inner(), nodes)
 }
 
-// Confs returns the corosync.conf of each node, in the order of the View.
-func (v *View) Confs() []NodeConf { return status.Confs(v.inner()) }
-
-// PeersOf makes Peers from states by name.
-func PeersOf(states map[string]string) Peers { return status.PeersOf(states) }
-
 // NewStatus makes the Status of a View.
 func NewStatus(v *View) *Status { return status.New(v.inner()) }
-
-// Names returns the names that the nodes have to resolve before PlanAdd.
-func (s AddSpec) Names() []string { return planner.AddSpec(s).Names() }
 
 // PlanAdd plans that nodes join a running cluster. The facts are those of
 // s.Nodes, in that order. The key is the cluster's authkey, or nil if it has
@@ -446,15 +381,6 @@ func PlanAdd(s AddSpec, v *View, facts []*Facts, key []byte) (*Plan, error) {
 func SharedKey(ctx context.Context, v *View, nodes map[string]Node) ([]byte, error) {
 	return planner.SharedKey(ctx, v.inner(), nodes)
 }
-
-// PlanConf plans that a running cluster gets a changed corosync.conf, on every
-// node. It chooses the least disruptive way that brings the whole change into
-// effect. That is one reload, after which the running values are compared with
-// the file. If s allows it, nodes may restart too.
-//
-// A change that makes the file worse than it was is refused. A plan without
-// steps means that the file has this content already.
-func PlanConf(s ConfSpec, v *View) (*Plan, error) { return planner.Conf(s, v.inner()) }
 
 // PlanCreate plans a new cluster. The facts are those of s.Nodes, in that
 // order. The key is a new authkey. The error, if any, is Problems, with every
@@ -574,13 +500,6 @@ func PlanLinkRemove(s LinkChange, v *View) (*Plan, error) { return planner.Remov
 // and start of all nodes.
 func PlanLinkSet(s LinkChange, v *View) (*Plan, error) { return planner.SetLink(s, v.inner()) }
 
-// Present reports whether the cluster already has the nodes as asked: listed,
-// members, and with their votes. missing lists the nodes that it does not have.
-// ps reports the nodes that it has, but not as asked.
-func (s AddSpec) Present(v *View) (missing []NodeSpec, ps Problems) {
-	return planner.AddSpec(s).Present(v.inner())
-}
-
 // PlanRestart plans a restart of corosync on one node after the other, and of
 // its companions there. Each node is a member again before the next one
 // is stopped. Nodes on which corosync does not run are left alone. A plan
@@ -640,10 +559,6 @@ func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) { return planner.S
 func SyncKey(ctx context.Context, s SyncSpec, v *View, nodes map[string]Node) ([]byte, error) {
 	return planner.SyncKey(ctx, s, v.inner(), nodes)
 }
-
-// NewProgram makes a Program of the file at path. goos and goarch name the platform that it
-// was built for, as Go does.
-func NewProgram(path, goos, goarch string) *Program { return netcheck.NewProgram(path, goos, goarch) }
 
 // CheckCluster begins a check of the cluster's own nodes and links.
 func CheckCluster(s CheckSpec, v *View) *Check { return netcheck.OfCluster(s, v.inner()) }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/contacts"
 	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/netcheck"
@@ -29,6 +30,10 @@ type NodeSpec = machine.NodeSpec
 
 // LinkSpec is one --link: the network in which each node's address is picked.
 type LinkSpec = machine.LinkSpec
+
+// Contacts is the folder in which clusterctl keeps an ssh_config for each cluster that it knows.
+// An AddressBook keeps these files right.
+type Contacts = contacts.Folder
 
 // Migration describes how Proxmox VE moves guests from node to node.
 type Migration = companion.Migration

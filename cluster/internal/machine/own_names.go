@@ -1,4 +1,4 @@
-package cluster
+package machine
 
 import (
 	"strings"
@@ -15,12 +15,12 @@ import (
 //
 // The facts are those of the specs, in that order. nodes has the nodes by name.
 // v is nil for a new cluster.
-func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node, v *View) problem.Problems {
+func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node, v *view.View) problem.Problems {
 	var ps problem.Problems
 	typed := map[string]string{} // the typed names, by own name
 	for i := range specs {
 		from, f := specs[i].Name, facts[i]
-		name := ownName(f, from, v.inner())
+		name := ownName(f, from, v)
 		if other, twice := typed[name]; twice {
 			ps.Add(problem.CodeDuplicate, from, "name each node once", "it is the same node as %s", other)
 			continue

@@ -1,4 +1,5 @@
-package cluster
+// Package contacts keeps the files in which an account remembers how the nodes of its clusters are reached.
+package contacts
 
 import (
 	"errors"
@@ -13,25 +14,25 @@ import (
 	"clusterctl/ssh"
 )
 
-const contactsSuffix = ".ssh_config"
+const suffix = ".ssh_config"
 
-// Contacts is the folder in which clusterctl keeps an ssh_config for each cluster
+// Folder is the folder in which clusterctl keeps an ssh_config for each cluster
 // that it knows. The file has a Host block for each node.
-type Contacts struct{ Dir string }
+type Folder struct{ Dir string }
 
 // Path returns the path of a cluster's file.
-func (c Contacts) Path(cluster string) string {
-	return filepath.Join(c.Dir, cluster+contactsSuffix)
+func (c Folder) Path(cluster string) string {
+	return filepath.Join(c.Dir, cluster+suffix)
 }
 
 // Clusters returns the names of the clusters that have a file, sorted.
-func (c Contacts) Clusters() ([]string, error) {
-	files, err := filepath.Glob(filepath.Join(c.Dir, "*"+contactsSuffix))
+func (c Folder) Clusters() ([]string, error) {
+	files, err := filepath.Glob(filepath.Join(c.Dir, "*"+suffix))
 	if err != nil {
 		return nil, fmt.Errorf("list known clusters: %w", err)
 	}
 	for i, f := range files {
-		files[i] = strings.TrimSuffix(filepath.Base(f), contactsSuffix)
+		files[i] = strings.TrimSuffix(filepath.Base(f), suffix)
 	}
 	slices.Sort(files)
 	return files, nil
@@ -40,7 +41,7 @@ func (c Contacts) Clusters() ([]string, error) {
 // Write writes how the nodes of a cluster are reached, one endpoint for each name.
 // It fails if the cluster's name cannot be the name of a file. corosync accepts any
 // name, even an empty one.
-func (c Contacts) Write(cluster string, names []string, endpoints []ssh.Endpoint) error {
+func (c Folder) Write(cluster string, names []string, endpoints []ssh.Endpoint) error {
 	if !machine.IsClusterName(cluster) {
 		return fmt.Errorf("remember how the nodes are reached: the cluster's name is %q", cluster)
 	}
@@ -77,7 +78,7 @@ func (c Contacts) Write(cluster string, names []string, endpoints []ssh.Endpoint
 }
 
 // Keep copies the file of a cluster to one that ends with .bak, before another cluster gets its name.
-func (c Contacts) Keep(cluster string) error {
+func (c Folder) Keep(cluster string) error {
 	text, err := os.ReadFile(c.Path(cluster))
 	if err == nil {
 		err = os.WriteFile(c.Path(cluster)+".bak", text, 0o600)
@@ -90,7 +91,7 @@ func (c Contacts) Keep(cluster string) error {
 
 // Rename renames the file of a cluster that has got a new name. It does nothing if
 // the new name is empty or cannot be the name of a file.
-func (c Contacts) Rename(old, name string) error {
+func (c Folder) Rename(old, name string) error {
 	if !machine.IsClusterName(name) {
 		return nil
 	}
@@ -105,7 +106,7 @@ func (c Contacts) Rename(old, name string) error {
 
 // Names returns the names of the nodes in a cluster's file, in the order of the
 // file.
-func (c Contacts) Names(cluster string) ([]string, error) {
+func (c Folder) Names(cluster string) ([]string, error) {
 	text, err := os.ReadFile(c.Path(cluster))
 	if err != nil {
 		return nil, fmt.Errorf("read the known nodes of cluster %s: %w", cluster, err)

@@ -1,4 +1,4 @@
-package cluster
+package local
 
 import (
 	"context"
@@ -265,4 +265,20 @@ func statAsRoot(path string) (fs.FileInfo, error) {
 		err = p.Err
 	}
 	return info, err
+}
+
+// IsMember reports whether this machine is a node of a cluster. That is so if the
+// corosync.conf at path is not just a distribution's default, or if an operation of
+// clusterctl is open on the machine.
+func IsMember(path string) bool {
+	if ops, err := filepath.Glob(filepath.Join(node.JournalDir, "op", "[0-9]*")); err == nil && len(ops) > 0 {
+		return true
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return false
+	}
+	c := node.ConfFile{FileState: node.FileState{Exists: true}, Bytes: text}
+	c.File, c.Err = corosyncconf.Parse(path, text)
+	return !c.IsDefault()
 }

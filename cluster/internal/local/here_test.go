@@ -1,4 +1,4 @@
-package cluster_test
+package local_test
 
 import (
 	"net/netip"
@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/internal/local"
 )
 
 // tools makes programs of the machine: scripts by name.
@@ -41,7 +41,7 @@ echo "Available compression models: zlib lz4"
 esac
 `,
 	})
-	m := cluster.Here(t.Context())
+	m := local.Here(t.Context())
 	if diff := cmp.Diff([3]int{3, 1, 7}, m.Version); diff != "" {
 		t.Errorf("version (-want +got):\n%s", diff)
 	}
@@ -76,7 +76,7 @@ esac
 
 func TestHereWithoutCorosync(t *testing.T) {
 	tools(t, map[string]string{"corosync": "exit 1\n"})
-	if m := cluster.Here(t.Context()); m.Version != [3]int{} || m.Crypto != nil {
+	if m := local.Here(t.Context()); m.Version != [3]int{} || m.Crypto != nil {
 		t.Errorf("version %v, crypto %v", m.Version, m.Crypto)
 	}
 }
@@ -88,7 +88,7 @@ func TestHereLooksAtFiles(t *testing.T) {
 	if err := os.WriteFile(at("key"), make([]byte, 256), 0o400); err != nil {
 		t.Fatal(err)
 	}
-	m := cluster.Here(t.Context())
+	m := local.Here(t.Context())
 	size := func(path string) error {
 		n, err := m.KeySize(path)
 		if err == nil && n != 256 {
@@ -138,7 +138,7 @@ func TestNamesAreLookedUpAtOnce(t *testing.T) {
 *) exit 2 ;;
 esac
 `})
-	m := cluster.Here(t.Context(), "n1", "n5", "n9")
+	m := local.Here(t.Context(), "n1", "n5", "n9")
 	for name, want := range map[string]string{"n1": "10.0.0.1", "n9": "10.0.0.9"} {
 		if got, err := m.Lookup(name, 0); err != nil || len(got) != 1 || got[0].String() != want {
 			t.Errorf("%s: %v, %v", name, got, err)
@@ -160,10 +160,10 @@ func TestFilesOfUsersAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string][]byte{filepath.Join(dir, "pacemaker"): []byte("uidgid {\n}\n"), filepath.Join(dir, "pacemaker~"): []byte("x")}
-	if diff := cmp.Diff(want, cluster.UserFiles(dir)); diff != "" {
+	if diff := cmp.Diff(want, local.UserFiles(dir)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if none := cluster.UserFiles(filepath.Join(dir, "none")); len(none) > 0 {
+	if none := local.UserFiles(filepath.Join(dir, "none")); len(none) > 0 {
 		t.Errorf("of no directory: %v", none)
 	}
 }
