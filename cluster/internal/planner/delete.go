@@ -18,7 +18,8 @@ type DeleteSpec struct {
 	Offline bool     // the nodes are dead, and nothing waits for them
 	Force   bool     // even if the remaining nodes have no quorum, or will lose it
 	Purge   bool     // remove what /etc/pve of Proxmox VE has of the nodes, except guests
-	NewKey  []byte   // the authkey that the remaining nodes change to in the end; nil: they keep theirs
+	NewKey  []byte   // the authkey that the remaining nodes change to in the end; nil: Client.Delete makes one
+	KeepKey bool     // Client.Delete leaves the remaining nodes their key, as the planner does without a NewKey
 }
 
 // Delete plans that nodes leave a running cluster. The error, if any, is
