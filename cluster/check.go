@@ -2,14 +2,50 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
+
+// Check tests whether nodes and their network are fit for a cluster. If s names no nodes, it tests
+// the cluster of the seeds. p is copied to the nodes to measure there.
+func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s CheckSpec, p *Program) (*Fitness, error) {
+	end := c.start("connect to the nodes")
+	check, nodes, err := c.beginCheck(ctx, seeds, s)
+	defer CloseAll(nodes)
+	end(err)
+	if err != nil {
+		return nil, err
+	}
+	end = c.startReading(fmt.Sprintf("measure the network for about %s", check.Time().Round(time.Second)+time.Second))
+	err = check.Measure(ctx, nodes, p)
+	end(err)
+	if err != nil {
+		return nil, err
+	}
+	fitness := check.Result()
+	fitness.Findings = c.withCommands(fitness.Findings)
+	return fitness, nil
+}
+
+// beginCheck connects to the nodes that are to be checked. The caller closes them.
+func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckSpec) (*Check, map[string]node.Node, error) {
+	if len(s.Nodes) > 0 {
+		return CheckNodes(ctx, c.Connector, s)
+	}
+	v, nodes, err := c.Connector.Look(ctx, seeds)
+	if err != nil {
+		return nil, nil, err
+	}
+	v.inner().EachReached(c.noteReached)
+	return netcheck.OfCluster(s, v.inner()), nodes, nil
+}
 
 // CheckNodes begins a check of nodes that are to form a cluster. It fails if none of them
 // answers. The caller closes the nodes.

@@ -10,15 +10,14 @@ import (
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/status"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 )
 
-// Client carries out whole tasks: one call creates a cluster, adds nodes to a
-// cluster, changes it, or reads its status. Each call connects to the nodes, and
-// closes the connections when it is done.
+// Client carries out whole tasks, each with one call. The seeds of a call are any nodes of the
+// cluster. Each call connects to the nodes, and closes the connections when it is done.
 //
 // A task that changes a cluster makes a plan and passes it to Approve. Before that,
 // nothing is changed.
@@ -28,17 +27,19 @@ type Client struct {
 	// Approve is called with the finished plan. If it returns false or an error, the
 	// task ends without a change. If Approve is nil, every plan is carried out.
 	Approve func(ctx context.Context, t *Task) (bool, error)
-	// Execute carries out a plan. If it is nil, an Executor does that.
+	// Execute, if set, carries out new plans in place of an Executor. Most programs
+	// need only Changing.
 	Execute func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error
-	// Report receives the progress. If it is nil, nothing is reported.
+	// Report receives the progress. If it is nil, nothing is reported. Steps that only
+	// read are reported only if it also has the method Reading(what string) (end func(error)).
 	Report operation.Reporter
 	// Complete completes the commands in warnings. It may be nil.
 	Complete problem.CompleteCommand
-	// Reached is called for each node with the address at which it was reached. It
-	// may be nil.
+	// Reached is called with the address at which a node was reached. It may be nil.
 	Reached func(name, address string)
 
-	// Changing runs what changes machines without Execute. It may be nil.
+	// Changing, if set, wraps every change of machines that Execute does not carry out.
+	// It must call change once.
 	Changing func(change func() error) error
 
 	// PrepareFirst makes Create and Add prepare the machines that become nodes: see Prepare.
@@ -47,12 +48,18 @@ type Client struct {
 	SkipReachTest bool
 }
 
-// Task is a change of a cluster, as far as a Client has come with it.
+// Task is the result of a call that changes a cluster. After an error, it has what was known until then.
 type Task struct {
-	Plan  *node.Plan    // nil if the nodes are in the cluster already
-	View  *View         // the cluster before the change; nil if it is a new one
+	Plan  *node.Plan    // nil if the nodes are in the cluster already, or if no operation is open
+	View  *View         // the cluster before the change; nil if it is a new one, and for Resume and Undo
 	Facts []*node.Facts // of the machines that become nodes
 	Done  bool          // the plan was carried out, and had at least one step
+
+	// Committed is set if the plan failed after a commit point, so its purpose is achieved: see node.Step.Stands.
+	Committed bool
+	// Operation is the open operation that the task resumes or undoes. Plan then shows the steps that are left.
+	Operation *operation.Operation
+	Undoes    bool
 }
 
 // Create creates a cluster. The nodes of the request get the names that the machines
@@ -164,7 +171,8 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
 // nodes are connected while makePlan runs.
 func (c *Client) Change(
-	ctx context.Context, seeds []node.PlanNode, makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
+	ctx context.Context, seeds []node.PlanNode,
+	makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
 ) (*Task, error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
@@ -176,21 +184,6 @@ func (c *Client) Change(
 		return t, err
 	}
 	return t, c.carryOut(ctx, t, nodes)
-}
-
-// Status reads the status of the cluster that the seeds belong to.
-func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (*Status, error) {
-	v, nodes, err := c.Connector.Look(ctx, seeds)
-	if err != nil {
-		return nil, err
-	}
-	CloseAll(nodes)
-	v.inner().EachReached(c.noteReached)
-	status := status.New(v.inner())
-	if c.Complete != nil {
-		status.Problems = status.Problems.WithCommands(c.Complete)
-	}
-	return status, nil
 }
 
 // carryOut carries out the plan of a task if it is approved.
@@ -216,15 +209,23 @@ func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Nod
 	if len(t.Plan.Steps) == 0 {
 		return nil
 	}
-	execute := c.Execute
-	if execute == nil {
-		x := NewExecutor(c.Connector, c.Report)
-		x.Complete = c.Complete
-		execute = x.Run
-	}
-	err := execute(ctx, t.Plan, nodes)
-	t.Done = err == nil
+	err := c.runPlan(ctx, t.Plan, nodes)
+	t.Done, t.Committed = err == nil, operation.Stood(err) != ""
 	return err
+}
+
+// runPlan carries out a plan with Execute, or else with an Executor.
+func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
+	if c.Execute != nil {
+		return c.Execute(ctx, p, nodes)
+	}
+	return c.runChange(func() error { return c.executor().Run(ctx, p, nodes) })
+}
+
+func (c *Client) executor() *operation.Executor {
+	x := NewExecutor(c.Connector, c.Report)
+	x.Complete = c.Complete
+	return x
 }
 
 // NewExecutor returns an Executor for the person and the machine that run this program.
@@ -322,7 +323,7 @@ type silentReporter struct{}
 func (silentReporter) Start(string) func(error) { return func(error) {} }
 func (silentReporter) Warn(string)              {}
 
-// runChange runs what changes machines without Execute.
+// runChange runs a change of machines within Changing.
 func (c *Client) runChange(f func() error) error {
 	if c.Changing == nil {
 		return f()
@@ -350,6 +351,33 @@ func withReachedAddress(target node.PlanNode, n node.Node) node.PlanNode {
 func asError(ps problem.Problems) error {
 	if len(ps) == 0 {
 		return nil
+	}
+	return ps
+}
+
+// viewPlanner makes a plan that needs nothing more from the nodes than their facts.
+type viewPlanner func(*view.View) (*node.Plan, error)
+
+// changeBy is Change for a viewPlanner.
+func (c *Client) changeBy(ctx context.Context, seeds []node.PlanNode, makePlan viewPlanner) (*Task, error) {
+	return c.Change(ctx, seeds, func(_ context.Context, v *View, _ map[string]node.Node) (*node.Plan, error) {
+		return makePlan(v.inner())
+	})
+}
+
+// complete is Complete, or changes nothing if that is nil.
+func (c *Client) complete(command problem.Command) problem.Command {
+	if c.Complete == nil {
+		return command
+	}
+	return c.Complete(command)
+}
+
+// asWarnings returns the problems in err as warnings.
+func asWarnings(err error) problem.Problems {
+	ps := slices.Clone(problem.ProblemsOf(err))
+	for i := range ps {
+		ps[i].Severity = problem.Warning
 	}
 	return ps
 }

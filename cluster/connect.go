@@ -56,6 +56,14 @@ type Connector struct {
 	sharedJumps *jumpHosts // in place of ownJumps, if it is set
 }
 
+// fresh returns a Connector with the settings of c that knows no jump hosts yet.
+func (c *Connector) fresh() *Connector {
+	return &Connector{
+		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
+		Closely: c.Closely, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
+	}
+}
+
 // dialerFor returns Dialer or, for a node that is reached through another one,
 // Through.
 func (c *Connector) dialerFor(n node.PlanNode) *ssh.Dialer {

@@ -2,14 +2,127 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
-// Diagnose is the function Diagnose with follow-up questions. It asks the arbiter if the quorum device
-// does not vote, and reads the routes and ARP entries of nodes that have lost a peer. nodes are the
-// connected nodes of v.
+// Diagnose finds out why a cluster is unhealthy, the most likely cause first. It asks the arbiter if
+// the quorum device does not vote, and reads the routes and ARP entries of nodes that have lost a peer.
+// v must have been read Closely, and nodes are its connected nodes.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
 	return doctor.Investigate(ctx, v.inner(), nodes, c.lookAtArbiter)
+}
+
+// Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
+func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, error) {
+	e, err := c.examine(ctx, seeds)
+	if err != nil {
+		return nil, err
+	}
+	defer CloseAll(e.nodes)
+	return e.completedCauses(), nil
+}
+
+// FixHooks tell the caller of Fix how far it is. Each may be nil.
+type FixHooks struct {
+	Begin  func(Cause)            // Fix turns to this cause
+	Failed func(problem.Problems) // the warnings say why that cause stays; Fix continues with the next one
+}
+
+// mostLooks limits how often Fix plans again because the cluster has changed since it was examined.
+const mostLooks = 5
+
+// Fix fixes one cause after the other, and passes each plan to Approve. After each it examines the
+// nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
+// not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
+func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
+	tried := map[string]bool{}
+	keyOf := func(cause Cause) string { return string(cause.Code) + cause.Command }
+	for looks := 1; ; {
+		e, err := c.examine(ctx, seeds)
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[keyOf(cause)] })
+		if i < 0 {
+			CloseAll(e.nodes)
+			return e.completedCauses(), nil
+		}
+		if hooks.Begin != nil {
+			hooks.Begin(e.causes[i])
+		}
+		canContinue, err := e.fix(ctx, &e.causes[i])
+		CloseAll(e.nodes)
+		hasChanged := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeChanged })
+		if hasChanged && looks < mostLooks { // the membership can still change soon after a failure
+			looks++
+			continue
+		}
+		tried[keyOf(e.causes[i])] = true
+		if err != nil && (!canContinue || ctx.Err() != nil) {
+			return nil, err
+		}
+		if err != nil && hooks.Failed != nil {
+			hooks.Failed(asWarnings(err))
+		}
+	}
+}
+
+// examination is one close look at a cluster.
+type examination struct {
+	client Client // with the Connector that has looked
+	view   *View
+	nodes  map[string]node.Node
+	causes []Cause
+}
+
+// examine looks at the cluster closely. The caller closes the nodes.
+func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examination, err error) {
+	conn := c.Connector.fresh()
+	conn.Closely = true
+	e := &examination{client: *c}
+	e.client.Connector = conn
+	end := c.startReading("examine the nodes")
+	e.view, e.nodes, err = conn.Look(ctx, seeds)
+	end(err)
+	if err != nil {
+		return nil, err
+	}
+	e.causes = conn.Diagnose(ctx, e.view, e.nodes)
+	return e, nil
+}
+
+func (e *examination) completedCauses() []Cause {
+	for i, cause := range e.causes {
+		e.causes[i] = cause.WithCommands(e.client.complete)
+	}
+	return e.causes
+}
+
+// fix fixes one cause if that is approved. After an error, canContinue says whether other causes
+// may still be fixed.
+func (e *examination) fix(ctx context.Context, cause *Cause) (canContinue bool, err error) {
+	t := &Task{View: e.view}
+	if t.Operation, t.Undoes = cause.Operation(); t.Operation != nil {
+		err = e.client.endOperation(ctx, t, e.nodes)
+		if left, ok := errors.AsType[*operation.UnfinishedOpError](err); ok && t.Undoes && left.NotRestored {
+			return true, left.Undo // the next look finds what can be fixed of that
+		}
+		return false, err
+	}
+	if t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes); err == nil {
+		err = t.Preflight(ctx, e.nodes)
+	}
+	if err != nil {
+		return true, err
+	}
+	if isApproved, err := e.client.approve(ctx, t); err != nil || !isApproved {
+		return false, err
+	}
+	return false, e.client.execute(ctx, t, e.nodes)
 }

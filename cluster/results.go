@@ -26,6 +26,20 @@ func (v *View) Target() corosyncconf.Target { return v.inner().Target() }
 // Confs returns the corosync.conf of each node, in the order of the View.
 func (v *View) Confs() []NodeConf { return status.Confs(v.inner()) }
 
+// ConfValues returns what the nodes have at a path of corosync.conf, or everything if path is nil.
+func (v *View) ConfValues(path *corosyncconf.KeyPath) (*ConfValues, error) {
+	return status.Values(v.inner(), path)
+}
+
+// CompareConfs compares the files of the nodes, and each file with the running corosync.
+func (v *View) CompareConfs() *ConfDiff { return status.CompareConfs(v.inner()) }
+
+// CheckConfs checks the file of every node as corosync there would see it. If release is not nil,
+// it replaces the releases of the nodes.
+func (v *View) CheckConfs(release *corosyncconf.Release) *ConfCheck {
+	return status.CheckConfs(v.inner(), release)
+}
+
 // Migration returns how guests are moved in the cluster. The error, if any, is Problems.
 // The Problems returned beside it are warnings.
 func (v *View) Migration() (Migration, problem.Problems, error) {
@@ -47,7 +61,8 @@ func (v *View) MigrationAddrs(network string) (map[string][]netip.Addr, problem.
 // the file. If s allows it, nodes may restart too.
 //
 // A change that makes the file worse than it was is refused. A plan without
-// steps means that the file has this content already.
+// steps means that the file has this content already. Client.ChangeConf
+// carries the plan out; PlanConf alone tries a change without connecting.
 func PlanConf(s ConfSpec, v *View) (*node.Plan, error) { return planner.Conf(s, v.inner()) }
 
 // NodeProblem makes a Problem of the error with which a node failed.

@@ -67,6 +67,15 @@ type LinkPeer = status.LinkPeer
 // runs.
 type NodeConf = status.NodeConf
 
+// ConfValues is what the nodes of a cluster have at one path of corosync.conf.
+type ConfValues = status.ConfValues
+
+// ConfDiff says how the nodes' files differ from the cluster's, and from what corosync runs.
+type ConfDiff = status.ConfDiff
+
+// ConfCheck is what is wrong with the corosync.conf of the nodes.
+type ConfCheck = status.ConfCheck
+
 // Peers holds the state of a node's link to each of the other nodes, by name:
 // connected, disconnected or unknown. Its JSON is an object.
 type Peers = status.Peers

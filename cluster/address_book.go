@@ -1,0 +1,174 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// AddressBook keeps Contacts right when a cluster is created or changed. Its methods return
+// warnings and no errors, since the change of the cluster is done by then.
+type AddressBook struct {
+	Contacts  Contacts
+	Connector *Connector // the one that has carried out the task
+	// Open returns a Connector that reads the given ssh_config before all others.
+	Open func(ctx context.Context, sshConfig string) (*Connector, error)
+}
+
+// Conflict returns why the name of a cluster that t is about to create stands for another cluster
+// in Contacts. It returns "" if the name is free.
+func (b AddressBook) Conflict(ctx context.Context, name string, t *Task) string {
+	return b.otherCluster(ctx, name, t.Plan.Nodes, t.Facts, true)
+}
+
+// NoteCreated writes down how the nodes of a new cluster are reached.
+func (b AddressBook) NoteCreated(name string, nodes []node.PlanNode) problem.Problems {
+	names, ends := b.endpoints(nodes)
+	return notRemembered(b.Contacts.Write(name, names, ends))
+}
+
+// NoteMembers writes down how the nodes of a cluster are reached after some came or left. v is the
+// cluster before that. If its name stands for another cluster in Contacts, that one keeps it.
+func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanNode, left []string) problem.Problems {
+	nodes := membersAfter(v, came, left)
+	name := v.Conf.Config().Totem.ClusterName
+	if name == "" { // the cluster keeps the name that this account uses
+		name = b.Connector.Cluster
+	} else if why := b.otherCluster(ctx, name, nodes, v.inner().ReachedFacts(), false); why != "" {
+		return notRemembered(fmt.Errorf("-c %s still means another cluster here, and %s", name, why))
+	}
+	names, ends := b.endpoints(nodes)
+	var ps problem.Problems
+	for _, gone := range v.Nodes { // a jump host that has left loses its Host block, so it is written with its address
+		if !slices.Contains(left, gone.Name) || len(gone.Reach.Addresses) == 0 {
+			continue
+		}
+		var behind []string
+		jump := b.Connector.Endpoint(gone.Reach)
+		for i := range ends {
+			if ends[i].ProxyJump == gone.Name {
+				ends[i].ProxyJump = strings.TrimPrefix(jump.ProxyJump+","+jump.Destination(), ",")
+				behind = append(behind, names[i])
+			}
+		}
+		if len(behind) > 0 {
+			remedy := "before you switch it off, correct HostName and ProxyJump in " + b.Contacts.Path(name) + "; or name a member with -H"
+			ps.Warn("", gone.Name, remedy,
+				"it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
+		}
+	}
+	return append(ps, notRemembered(b.Contacts.Write(name, names, ends))...)
+}
+
+// NoteNewName follows a finished plan that has renamed its cluster.
+func (b AddressBook) NoteNewName(p *node.Plan) problem.Problems {
+	return notRemembered(b.Contacts.Rename(p.Cluster, p.NewName()))
+}
+
+// NoteMoves writes down the new SSH addresses that a finished plan has given to nodes.
+func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Problems {
+	if !slices.ContainsFunc(p.Nodes, func(n node.PlanNode) bool { return n.MovesTo.IsValid() }) {
+		return nil
+	}
+	names, known := b.read(ctx, p.Cluster)
+	ends, hasChanged := make([]ssh.Endpoint, len(names)), false
+	for i, name := range names {
+		ends[i] = known.Dialer.Effective(name)
+		for _, n := range p.Nodes { // the file may be that of another cluster with this name
+			if n.Name == name && n.MovesTo.IsValid() && slices.Contains(n.Addresses, ends[i].Destination()) {
+				ends[i], hasChanged = ends[i].MovedTo(n.MovesTo), true
+			}
+		}
+	}
+	if !hasChanged {
+		return nil
+	}
+	return notRemembered(b.Contacts.Write(p.Cluster, names, ends))
+}
+
+// read returns the nodes in the file of a cluster, and a Connector for them. A file that is missing,
+// or that ssh cannot read, has no nodes.
+func (b AddressBook) read(ctx context.Context, cluster string) ([]string, *Connector) {
+	names, err := b.Contacts.Names(cluster)
+	if err != nil || len(names) == 0 {
+		return nil, nil
+	}
+	conn, err := b.Open(ctx, b.Contacts.Path(cluster))
+	if err != nil {
+		return nil, nil
+	}
+	return names, conn
+}
+
+// otherCluster returns why name stands for another cluster than the one that has the nodes, or "".
+func (b AddressBook) otherCluster(ctx context.Context, name string, nodes []node.PlanNode, facts []*node.Facts, isNew bool) string {
+	names, old := b.read(ctx, name)
+	if len(names) == 0 {
+		return ""
+	}
+	_, reached := b.endpoints(nodes)
+	known := Known{Name: name}
+	for _, n := range names {
+		end := old.Dialer.Effective(n)
+		if slices.ContainsFunc(reached, func(e ssh.Endpoint) bool { return isSameHost(e, end) }) {
+			known.Shared = true
+		} else {
+			known.Nodes = append(known.Nodes, n)
+		}
+	}
+	if len(known.Nodes) > 0 && (isNew || !known.Shared) {
+		known = old.Known(ctx, known)
+	}
+	return known.OtherThan(facts, isNew)
+}
+
+func (b AddressBook) endpoints(nodes []node.PlanNode) (names []string, ends []ssh.Endpoint) {
+	for _, n := range nodes {
+		names, ends = append(names, n.Name), append(ends, b.Connector.Endpoint(n))
+	}
+	return names, ends
+}
+
+// membersAfter returns the listed nodes of v without those that left, and the nodes that came.
+func membersAfter(v *View, came []node.PlanNode, left []string) []node.PlanNode {
+	var nodes []node.PlanNode
+	add := func(n node.PlanNode) {
+		isKnown := slices.ContainsFunc(nodes, func(k node.PlanNode) bool { return k.Name == n.Name })
+		if !isKnown && !slices.Contains(left, n.Name) && len(n.Addresses) > 0 {
+			nodes = append(nodes, n)
+		}
+	}
+	for _, n := range v.Nodes {
+		if n.Conf == nil {
+			continue
+		}
+		// A node that came back may have a new address.
+		if i := slices.IndexFunc(came, func(c node.PlanNode) bool { return c.Name == n.Name }); i >= 0 {
+			n.Reach = came[i]
+		}
+		add(n.Reach)
+	}
+	for _, n := range came {
+		add(n)
+	}
+	return nodes
+}
+
+// isSameHost reports whether two endpoints lead to the same machine, as far as that shows
+// without a connection.
+func isSameHost(a, b ssh.Endpoint) bool {
+	return a.HostName == b.HostName && a.Port == b.Port && a.ProxyJump == b.ProxyJump
+}
+
+// notRemembered returns the warning that the file of a cluster was not written, if err is not nil.
+func notRemembered(err error) problem.Problems {
+	if err == nil {
+		return nil
+	}
+	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: "use -H in place of -c"}}
+}

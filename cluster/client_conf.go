@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// ChangeConf changes the corosync.conf of a running cluster, on every node or on none.
+func (c *Client) ChangeConf(ctx context.Context, seeds []node.PlanNode, s ConfSpec) (*Task, error) {
+	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Conf(s, v) })
+}
+
+// ReplaceConf is ChangeConf for a text that was made from the file base. It is refused if the
+// cluster has another file by now.
+func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []byte, s ConfSpec) (*Task, error) {
+	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
+		if !bytes.Equal(v.Conf.Bytes(), base) {
+			var ps problem.Problems
+			ps.Add(problem.CodeChanged, "", "edit it once more", "the corosync.conf of the cluster was changed while you edited it")
+			return nil, ps
+		}
+		return planner.Conf(s, v)
+	})
+}
+
+// SyncConf gives every node that answers the cluster's corosync.conf and key.
+func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec) (*Task, error) {
+	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		key, err := planner.SyncKey(ctx, s, v.inner(), nodes)
+		if err != nil {
+			return nil, err
+		}
+		return planner.Sync(s, v.inner(), key)
+	})
+}
+
+// RestoreConf returns a running cluster to a corosync.conf that History lists, named by its
+// Label. restart allows changes that need a restart of corosync.
+func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label string, restart bool) (*Task, error) {
+	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		all, err := planner.History(ctx, v.inner(), nodes)
+		if err != nil {
+			return nil, err
+		}
+		earlier, err := planner.FindVersion(all, label)
+		if err != nil {
+			return nil, err
+		}
+		return planner.Restore(earlier, restart, v.inner())
+	})
+}
+
+// RotateKey gives a running cluster another authkey. If key is empty, it makes one.
+func (c *Client) RotateKey(ctx context.Context, seeds []node.PlanNode, key []byte) (*Task, error) {
+	key, err := keyOrNew(key)
+	if err != nil {
+		return &Task{}, err
+	}
+	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.RotateKey(key, v) })
+}
+
+func keyOrNew(key []byte) ([]byte, error) {
+	if len(key) > 0 {
+		return key, nil
+	}
+	return NewKey(node.KeySize)
+}
+
+// AddLink adds a link to a running cluster.
+func (c *Client) AddLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+	return c.changeLink(ctx, seeds, s, planner.AddLink)
+}
+
+// RemoveLink removes a link. Another link must connect all members.
+func (c *Client) RemoveLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+	return c.changeLink(ctx, seeds, s, planner.RemoveLink)
+}
+
+// SetLink gives a link other addresses, another port or another priority.
+func (c *Client) SetLink(ctx context.Context, seeds []node.PlanNode, s LinkChange) (*Task, error) {
+	return c.changeLink(ctx, seeds, s, planner.SetLink)
+}
+
+// changeLink carries out the plan for a link. Nodes that do not answer may have their new address already.
+func (c *Client) changeLink(
+	ctx context.Context, seeds []node.PlanNode, s LinkChange, makePlan func(LinkChange, *view.View) (*node.Plan, error),
+) (*Task, error) {
+	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		if len(s.Addrs) > 0 {
+			c.Connector.fresh().LookAtNewAddresses(ctx, s, v, nodes) // a jump host would lead to the old addresses
+		}
+		return makePlan(s, v.inner())
+	})
+}
+
+// SetMigration changes how Proxmox VE migrates guests, and returns the new settings.
+func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s MigrationSpec) (*Task, Migration, error) {
+	var after Migration
+	t, err := c.changeBy(ctx, seeds, func(v *view.View) (p *node.Plan, err error) {
+		p, after, err = companion.PlanMigration(s, v)
+		return p, err
+	})
+	return t, after, err
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"clusterctl/cluster/internal/network"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+)
+
+// defaultConfirm is the time after which a node rolls a new network back, if the request names none.
+const defaultConfirm = 30 * time.Second
+
+// ChangeNetwork adds, changes or removes an interface on the nodes. A Confirm of 0 means 30 seconds.
+func (c *Client) ChangeNetwork(ctx context.Context, seeds []node.PlanNode, s NetworkChange) (*Task, error) {
+	s.Confirm = cmp.Or(s.Confirm, defaultConfirm)
+	return changeNetworks(ctx, c, seeds, s, network.PlanChange)
+}
+
+// ApplyNetwork makes the nodes use their staged interfaces file, or gives one node a new file.
+// A Confirm of 0 means 30 seconds.
+func (c *Client) ApplyNetwork(ctx context.Context, seeds []node.PlanNode, s NetworkFile) (*Task, error) {
+	s.Confirm = cmp.Or(s.Confirm, defaultConfirm)
+	return changeNetworks(ctx, c, seeds, s, network.PlanFile)
+}
+
+// SetIPv6 turns IPv6 on or off on the nodes. A Confirm of 0 means 30 seconds.
+func (c *Client) SetIPv6(ctx context.Context, seeds []node.PlanNode, s IPv6Change) (*Task, error) {
+	s.Confirm = cmp.Or(s.Confirm, defaultConfirm)
+	return changeNetworks(ctx, c, seeds, s, network.PlanIPv6)
+}
+
+// changeNetworks checks a request, reads the networks of the nodes, and carries out the plan for them.
+func changeNetworks[S interface{ Check() error }](
+	ctx context.Context, c *Client, seeds []node.PlanNode, s S, makePlan func(S, *view.View, []NodeNetwork) (*node.Plan, error),
+) (*Task, error) {
+	if err := s.Check(); err != nil {
+		return &Task{}, err
+	}
+	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+		return makePlan(s, v.inner(), network.ReadAll(ctx, v.inner(), nodes))
+	})
+}
+
+// NetworkStatus has the networks of the nodes of a cluster.
+type NetworkStatus struct {
+	Nodes []NodeNetwork // in the order of the nodelist
+	view  *view.View
+}
+
+// Findings returns what is wrong with the networks. A node that was not read, or that has another
+// program for its network, has one finding that says so.
+func (s *NetworkStatus) Findings() []NetworkFinding { return network.Check(s.view, s.Nodes) }
+
+// Networks reads the networks of the nodes.
+func (c *Client) Networks(ctx context.Context, seeds []node.PlanNode) (s *NetworkStatus, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
+		s = &NetworkStatus{Nodes: network.ReadAll(ctx, v.inner(), nodes), view: v.inner()}
+		return nil
+	})
+	return s, err
+}

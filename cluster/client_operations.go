@@ -1,0 +1,104 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+)
+
+// Operations lists the open operations that the seeds and the nodes of their clusters know of.
+func (c *Client) Operations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, error) {
+	ops, nodes, err := c.findOperations(ctx, seeds)
+	CloseAll(nodes)
+	return ops, err
+}
+
+// Operation returns the open operation with that id. If id is "", it returns the only open one,
+// or nil if there is none.
+func (c *Client) Operation(ctx context.Context, seeds []node.PlanNode, id string) (*operation.Operation, error) {
+	ops, err := c.Operations(ctx, seeds)
+	if err != nil {
+		return nil, err
+	}
+	return pickOperation(ops, id)
+}
+
+// Resume finishes an open operation, if Approve agrees to the steps that are left. id is as for Operation.
+func (c *Client) Resume(ctx context.Context, seeds []node.PlanNode, id string) (*Task, error) {
+	t := &Task{}
+	return t, c.findAndEnd(ctx, t, seeds, id)
+}
+
+// Undo rolls an open operation back, if Approve agrees to the steps. id is as for Operation.
+func (c *Client) Undo(ctx context.Context, seeds []node.PlanNode, id string) (*Task, error) {
+	t := &Task{Undoes: true}
+	return t, c.findAndEnd(ctx, t, seeds, id)
+}
+
+func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode, id string) error {
+	ops, nodes, err := c.findOperations(ctx, seeds)
+	if err != nil {
+		return err
+	}
+	defer CloseAll(nodes)
+	if t.Operation, err = pickOperation(ops, id); t.Operation == nil {
+		return err
+	}
+	if err := t.Operation.Check(); err != nil {
+		return err
+	}
+	return c.endOperation(ctx, t, nodes)
+}
+
+// endOperation resumes or undoes the operation of a task, if that is approved.
+func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	o := t.Operation
+	t.Plan = o.Left(t.Undoes)
+	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
+		return err
+	}
+	end := c.executor().Resume
+	if t.Undoes {
+		end = c.executor().Undo
+	}
+	err := c.runChange(func() error { return end(ctx, o, o.Readable(nodes)) })
+	t.Done = err == nil
+	return err
+}
+
+// findOperations is Connector.FindOperations with progress and warnings. The caller closes the nodes.
+func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) ([]*operation.Operation, map[string]node.Node, error) {
+	end := c.start("look for open operations")
+	ops, nodes, warnings, err := c.Connector.FindOperations(ctx, seeds)
+	end(err)
+	for _, o := range ops {
+		o.CompleteCommands(c.complete)
+	}
+	for _, w := range warnings {
+		c.warn(w)
+	}
+	return ops, nodes, err
+}
+
+// pickOperation chooses among the open operations: see Client.Operation.
+func pickOperation(ops []*operation.Operation, id string) (*operation.Operation, error) {
+	var ids []string
+	for _, o := range ops {
+		if o.ID == id || id == "" && len(ops) == 1 {
+			return o, nil
+		}
+		ids = append(ids, o.ID)
+	}
+	if id != "" {
+		return nil, fmt.Errorf("operation %s is not open on the nodes that answer", id)
+	}
+	var ps problem.Problems
+	if len(ops) > 1 {
+		ps.Add(problem.CodeUsage, "", "", "several operations are open: name one of %s", strings.Join(ids, ", "))
+	}
+	return nil, asError(ps)
+}

@@ -1,0 +1,127 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/status"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// askNodes is the step of most calls that only read.
+const askNodes = "ask the nodes"
+
+// Look reads the cluster that the seeds belong to. The methods of the View compare and check the
+// nodes' corosync.conf, and say how guests are migrated.
+func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *View, _ map[string]node.Node) error {
+		found = v
+		return nil
+	})
+	return found, err
+}
+
+// Status reads the status of the cluster that the seeds belong to.
+func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (*Status, error) {
+	v, err := c.Look(ctx, seeds)
+	if err != nil {
+		return nil, err
+	}
+	s := status.New(v.inner())
+	s.Problems = c.withCommands(s.Problems)
+	return s, nil
+}
+
+// History lists the versions of corosync.conf that the nodes have kept, the newest first. If only
+// some nodes fail, that is reported as a warning.
+func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		if all, err = planner.History(ctx, v.inner(), nodes); err == nil || len(all) == 0 {
+			return err
+		}
+		c.reporter().Warn("warning: " + err.Error())
+		return nil
+	})
+	return all, err
+}
+
+// Links lists the links of the cluster as its nodes see them. Missing measurements are reported as a warning.
+func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []LinkInfo, err error) {
+	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		if links, err = status.Links(ctx, v.inner(), nodes); err != nil {
+			c.reporter().Warn("warning: latency and MTU are not known: " + err.Error())
+		}
+		return nil
+	})
+	return links, err
+}
+
+// DeviceStatus asks the nodes and the arbiter about the quorum device. The arbiter is not dialled
+// through a member.
+func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *DeviceStatus, err error) {
+	err = c.read(ctx, seeds, "ask the nodes and the arbiter", func(v *View, nodes map[string]node.Node) error {
+		s = c.Connector.fresh().DeviceStatus(ctx, v, nodes)
+		s.Problems = c.withCommands(s.Problems)
+		return nil
+	})
+	return s, err
+}
+
+// read connects to the cluster and calls ask, as one step that is reported as what.
+func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, ask func(*View, map[string]node.Node) error) error {
+	end := c.startReading(what)
+	v, nodes, err := c.Connector.Look(ctx, seeds)
+	if err == nil {
+		defer CloseAll(nodes)
+		v.inner().EachReached(c.noteReached)
+		err = ask(v, nodes)
+	}
+	end(err)
+	return err
+}
+
+// startReading reports a step that only reads: see Client.Report.
+func (c *Client) startReading(what string) (end func(error)) {
+	if r, ok := c.Report.(interface{ Reading(what string) func(error) }); ok {
+		return r.Reading(what)
+	}
+	return func(error) {}
+}
+
+// withCommands completes the commands in the remedies of problems.
+func (c *Client) withCommands(ps problem.Problems) problem.Problems {
+	if c.Complete == nil {
+		return ps
+	}
+	return ps.WithCommands(c.Complete)
+}
+
+// Watcher reads the status of a cluster again and again, over connections that it keeps.
+type Watcher struct {
+	client Client
+	seeds  []node.PlanNode
+	last   *Status
+}
+
+// Watch returns a Watcher for the cluster of the seeds. wait is how long a connected node may take
+// to answer; 0 means 5 seconds. The connections are closed when ctx ends.
+func (c *Client) Watch(ctx context.Context, seeds []node.PlanNode, wait time.Duration) *Watcher {
+	conn := c.Connector.fresh()
+	pool := NewPool(ctx, conn, cmp.Or(wait, 5*time.Second))
+	context.AfterFunc(ctx, pool.Close)
+	conn.Connect = pool.Connect
+	return &Watcher{client: Client{Connector: conn, Complete: c.Complete}, seeds: seeds}
+}
+
+// Next reads the status. changes says what has changed since the last status that it returned,
+// the most important first.
+func (w *Watcher) Next(ctx context.Context) (s *Status, changes []string, err error) {
+	if s, err = w.client.Status(ctx, w.seeds); err != nil {
+		return nil, nil, err
+	}
+	changes, w.last = status.Changes(w.last, s), s
+	return s, changes, nil
+}
