@@ -63,7 +63,7 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 
 // Answer runs on the host of an invitation. It adds the machine at the other end of in and out,
 // where the line was pasted, to the cluster of the seeds. That machine carries out commands and
-// gives none. If it has joined, the invitation ends. Execute must be set.
+// gives none. If it has joined, the invitation ends.
 func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, in io.ReadCloser, out io.WriteCloser) (*Task, error) {
 	inv, release, err := invite.Claim(id)
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 		if err := invite.CheckGuest(inv, p); err != nil {
 			return err
 		}
-		return c.Execute(ctx, p, nodes)
+		return c.runPlan(ctx, p, nodes)
 	}
 	t, err := with.Add(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false)
 	guest.Close()
