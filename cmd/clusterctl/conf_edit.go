@@ -1,24 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"os/signal"
 	"path/filepath"
-	"runtime"
-	"strings"
-	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/editfile"
 )
 
 func (a *app) confEditCmd() *cobra.Command {
@@ -68,13 +62,6 @@ warnings needs --yes.`,
 	return c
 }
 
-// draft is a corosync.conf while the admin edits it.
-type draft struct {
-	path string // of the copy that is edited
-	base []byte // as it was
-	text []byte // as it was written last
-}
-
 // review is the verdict on an edited file.
 type review struct {
 	problems cluster.Problems // the file cannot be used with them
@@ -83,44 +70,20 @@ type review struct {
 	question string           // whether to use it; empty: there is no question
 }
 
-// editUntilUsable lets the admin edit base until the result can be used. It returns nil if
-// nothing was changed. agreed is true if the admin was asked whether to use the draft, and said
-// yes. If an edit fails, the draft is kept. If the admin gives up, it is removed.
-func (a *app) editUntilUsable(ctx context.Context, base []byte, look func([]byte) review) (d *draft, agreed bool, err error) {
-	dir, err := os.MkdirTemp("", "clusterctl-")
-	if err != nil {
-		return nil, false, err
+// editUntilUsable lets the admin edit base until the result can be used: see editfile.Edit. agreed
+// is true if the admin was asked whether to use the draft, and said yes.
+func (a *app) editUntilUsable(ctx context.Context, base []byte, look func([]byte) review) (d *editfile.Draft, agreed bool, err error) {
+	verdicts := map[byte]editfile.Verdict{'y': editfile.Use, 'e': editfile.EditAgain, 'q': editfile.Discard}
+	edit := func(d *editfile.Draft) error { return a.runEditor(ctx, d) }
+	d, err = editfile.Edit("corosync.conf", base, edit, func(text []byte) (editfile.Verdict, error) {
+		answer, isAsked, err := a.reviewDraft(ctx, look(text))
+		agreed = isAsked && answer == 'y'
+		return verdicts[answer], err
+	})
+	if errors.Is(err, editfile.ErrDiscarded) {
+		err = errDeclined
 	}
-	d = &draft{path: filepath.Join(dir, "corosync.conf"), base: base, text: base}
-	keep := false
-	defer func() {
-		if !keep {
-			_ = os.RemoveAll(dir)
-		}
-	}()
-	if err := os.WriteFile(d.path, base, 0o600); err != nil {
-		return nil, false, err
-	}
-	for {
-		if err := a.runEditor(ctx, d); err != nil {
-			keep = !bytes.Equal(d.text, base)
-			return d, false, err
-		}
-		if bytes.Equal(d.text, base) {
-			return nil, false, nil
-		}
-		keep = true
-		answer, isAsked, err := a.reviewDraft(ctx, look(d.text))
-		switch {
-		case err != nil:
-			return d, false, err
-		case answer == 'q':
-			keep = false
-			return d, false, errDeclined
-		case answer == 'y':
-			return d, isAsked, nil
-		}
-	}
+	return d, agreed, err
 }
 
 // reviewDraft shows what is wrong with a draft and what it changes, and asks what to do. The
@@ -156,24 +119,21 @@ func (a *app) reviewDraft(ctx context.Context, r review) (answer byte, isAsked b
 // canInteract reports whether questions can be asked.
 func (a *app) canInteract() bool { return a.streams.InTTY && a.streams.ErrTTY }
 
-// removeDraft removes the files of a draft that was used.
-func (d *draft) removeDraft() { _ = os.RemoveAll(filepath.Dir(d.path)) }
-
 // keepDraft prints where a draft is kept that was not used, so that the admin's work is not
 // lost.
-func (a *app) keepDraft(d *draft, err error) error {
+func (a *app) keepDraft(d *editfile.Draft, err error) error {
 	if err == nil || d == nil {
 		return err
 	}
-	if _, there := os.Stat(d.path); there == nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: "what you wrote is kept in " + d.path}})
+	if _, there := os.Stat(d.Path); there == nil {
+		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: "what you wrote is kept in " + d.Path}})
 	}
 	return err
 }
 
 // runEditor runs an editor on a draft, and reads the result.
-func (a *app) runEditor(ctx context.Context, d *draft) error {
-	editor, named := a.findEditor()
+func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
+	editor, named := editfile.FindEditor(a.env.LookupEnv)
 	switch {
 	case editor == "":
 		return confProblem(cluster.CodeConfFile, "name one in the variable EDITOR", "there is no editor on this machine")
@@ -181,26 +141,17 @@ func (a *app) runEditor(ctx context.Context, d *draft) error {
 		return confProblem(cluster.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with",
 			"there is no terminal for the editor %s", editor)
 	}
-	run := editor
-	if !strings.ContainsAny(editor, "=;&|(){}\n") {
-		run = "exec " + editor // otherwise only the shell would get SIGTERM
-	}
-	cmd := exec.Command("/bin/sh", "-c", run+` "$1"`, editor, d.path)
-	if runtime.GOOS == "windows" {
-		words := append(strings.Fields(editor), d.path)
-		cmd = exec.Command(words[0], words[1:]...)
-	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.raw.In, a.raw.Out, a.raw.Err
+	stdout := a.raw.Out
 	if !a.streams.OutTTY {
-		cmd.Stdout = a.raw.Err // results only go to stdout
+		stdout = a.raw.Err // results only go to stdout
 	}
 	if a.env.Editing != nil {
 		a.env.Editing.Store(true)
 		defer a.env.Editing.Store(false)
 	}
-	err := runToEnd(cmd)
-	if f, readErr := a.readConf(context.WithoutCancel(ctx), d.path); readErr == nil {
-		d.text = f.Bytes() // the text is kept even if an error follows
+	err := editfile.RunEditor(editor, d.Path, a.raw.In, stdout, a.raw.Err)
+	if f, readErr := a.readConf(context.WithoutCancel(ctx), d.Path); readErr == nil {
+		d.Text = f.Bytes() // the text is kept even if an error follows
 	} else if err == nil {
 		return readErr
 	}
@@ -211,49 +162,6 @@ func (a *app) runEditor(ctx context.Context, d *draft) error {
 		return confProblem(cluster.CodeConfFile, "", "the editor %s failed: %v", editor, err)
 	}
 	return nil
-}
-
-// runToEnd runs an editor. If clusterctl gets SIGTERM or SIGHUP meanwhile, it ends the editor.
-// Ctrl-C is left to the editor, where it may mean something else.
-func runToEnd(cmd *exec.Cmd) error {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
-	defer signal.Stop(signals)
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
-	select {
-	case err := <-done:
-		return err
-	case <-signals:
-	}
-	_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(editorEnds):
-		return errors.New("it still runs after SIGTERM")
-	}
-}
-
-// editorEnds is how long an editor may take to end after SIGTERM.
-const editorEnds = 2 * time.Second
-
-// findEditor returns the editor to use. named is true if the admin has chosen it.
-func (a *app) findEditor() (program string, named bool) {
-	for _, name := range []string{"VISUAL", "EDITOR"} {
-		if text, _ := a.env.LookupEnv(name); text != "" {
-			return text, true
-		}
-	}
-	for _, name := range []string{"sensible-editor", "editor", "nano", "vi", "notepad"} {
-		if _, err := exec.LookPath(name); err == nil {
-			return name, false
-		}
-	}
-	return "", false
 }
 
 func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
@@ -286,7 +194,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 	if err := a.keepDraft(d, a.saveConf(f, after, r)); err != nil || d == nil {
 		return err
 	}
-	d.removeDraft()
+	d.Remove()
 	return nil
 }
 
@@ -336,7 +244,7 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 	}
 	text := base
 	if d != nil {
-		text = d.text
+		text = d.Text
 	}
 	err = a.keepDraft(d, a.runConfPlan(ctx, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
 		if cluster.Hash(v.Conf.Bytes()) != cluster.Hash(base) {
@@ -350,7 +258,7 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 		return fmt.Sprintf("Stop corosync on every node of cluster %s, and start it again with what was edited?", c.plan.Cluster)
 	}))
 	if err == nil && d != nil {
-		d.removeDraft()
+		d.Remove()
 	}
 	return err
 }

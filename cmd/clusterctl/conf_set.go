@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/editfile"
 )
 
 // confEdit is a set of changes of one corosync.conf.
@@ -302,7 +303,7 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 	if bytes.Equal(after, f.Bytes()) {
 		return nil
 	}
-	if err := replaceFile(f.path, f.data, after); err != nil {
+	if err := editfile.Replace(f.path, f.data, after); err != nil {
 		return confProblem(cluster.CodeConfFile, "", "write %s: %v", f.path, err)
 	}
 	return nil

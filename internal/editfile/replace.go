@@ -1,4 +1,4 @@
-package main
+package editfile
 
 import (
 	"bytes"
@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 )
 
-// replaceFile replaces the content old of a file by new in one step. Whoever reads the file
+// Replace replaces the content old of a file by new in one step. Whoever reads the file
 // sees one or the other, even after a crash. Links are followed, and mode and owner stay. If
 // the content is no longer old, or the file would get another owner, it fails and changes
 // nothing.
-func replaceFile(path string, old, new []byte) error {
+func Replace(path string, old, new []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
