@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/ssh"
 )
 
 // addOptions are the flags of add and join.
@@ -55,7 +55,7 @@ node id and votes back.`,
   clusterctl -H n1 add n4 --if-missing`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			var ps cluster.Problems
+			var ps problem.Problems
 			o.spec.Nodes, ps = parseNodes(args)
 			if err := o.finishSpec(ps); err != nil {
 				return err
@@ -119,7 +119,7 @@ back.`,
 }
 
 // finishSpec adds the flags to the spec. ps has the problems that were found before.
-func (o *addOptions) finishSpec(ps cluster.Problems) error {
+func (o *addOptions) finishSpec(ps problem.Problems) error {
 	links, lps := cluster.ParseLinks(o.links)
 	o.spec.Links = links
 	ps = append(ps, checkAddresses(o.spec.Nodes)...)
@@ -153,7 +153,7 @@ func (a *app) joinCluster(ctx context.Context, host string, o *addOptions) error
 	if o.votes != "" {
 		arg += ",votes=" + o.votes
 	}
-	var ps cluster.Problems
+	var ps problem.Problems
 	o.spec.Nodes, ps = cluster.ParseNodes([]string{arg})
 	for i := range o.spec.Nodes {
 		o.spec.Nodes[i].AddressOption = "--linkN ADDR or --link CIDR"
@@ -165,11 +165,11 @@ func (a *app) joinCluster(ctx context.Context, host string, o *addOptions) error
 	if err != nil {
 		return err
 	}
-	return a.addNodes(ctx, conn, []cluster.PlanNode{{Name: host, Addresses: []string{host}}}, o)
+	return a.addNodes(ctx, conn, []node.PlanNode{{Name: host, Addresses: []string{host}}}, o)
 }
 
 // addNodes adds nodes to the cluster of the seeds.
-func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []cluster.PlanNode, o *addOptions) error {
+func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode, o *addOptions) error {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	p := a.progress()
@@ -182,16 +182,16 @@ func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []clu
 		return err
 	}
 	if !areThere {
-		a.rememberView(conn, t.View, t.Plan.Nodes, nil)
+		a.rememberMembers(conn, t.View, t.Plan.Nodes, nil)
 	}
 	return a.printAdded(t.View.Conf.Config().Totem.ClusterName, o.spec.Nodes, t.Plan)
 }
 
 // printAdded prints that the cluster has the nodes. plan is nil if it had them before.
-func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *cluster.Plan) error {
+func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan) error {
 	names := cluster.NodeNames(nodes)
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": name, "nodes": names, "changed": plan != nil})
+		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: names, Changed: plan != nil})
 	}
 	text := "%s now has %s as well\n"
 	switch {
@@ -204,82 +204,16 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *cluster.Pl
 		return err
 	}
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
-		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there after its next election, in some 20 s (crm_mon shows it; --wait waits for it)\n",
+		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there after its next election, "+
+			"in some 20 s (crm_mon shows it; --wait waits for it)\n",
 			strings.Join(joining, ", ")))
 	}
 	return nil
 }
 
 // isReturn reports whether all of the nodes were on the cluster's list before.
-func isReturn(plan *cluster.Plan, names []string) bool {
+func isReturn(plan *node.Plan, names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool {
-		return !slices.ContainsFunc(plan.Notes, func(p cluster.Problem) bool { return p.Code == cluster.CodeReinstalled && p.Node == name })
+		return !slices.ContainsFunc(plan.Notes, func(p problem.Problem) bool { return p.Code == problem.CodeReinstalled && p.Node == name })
 	})
-}
-
-// rememberView writes down how the nodes of a cluster are reached after a change. These are the
-// nodes of the view without those that left, and the nodes that came.
-func (a *app) rememberView(conn *cluster.Connector, v *cluster.View, came []cluster.PlanNode, left []string) {
-	var nodes []cluster.PlanNode
-	add := func(n cluster.PlanNode) {
-		known := slices.ContainsFunc(nodes, func(k cluster.PlanNode) bool { return k.Name == n.Name })
-		if !known && !slices.Contains(left, n.Name) && len(n.Addresses) > 0 {
-			nodes = append(nodes, n)
-		}
-	}
-	for _, n := range v.Nodes {
-		if n.Conf == nil {
-			continue
-		}
-		// A node that came back may have a new address.
-		if i := slices.IndexFunc(came, func(c cluster.PlanNode) bool { return c.Name == n.Name }); i >= 0 {
-			n.Reach = came[i]
-		}
-		add(n.Reach)
-	}
-	for _, n := range came {
-		add(n)
-	}
-	name := v.Conf.Config().Totem.ClusterName
-	var err error
-	if name == "" {
-		// The corosync.conf has no name, so the cluster keeps the one that this account uses.
-		name = conn.Cluster
-	} else {
-		err = a.checkKnownName(conn, v, nodes)
-	}
-	if err == nil {
-		err = a.rememberMembers(conn, v, name, nodes, left)
-	}
-	if err != nil {
-		a.warnNotRemembered(err)
-	}
-}
-
-// rememberMembers writes down how nodes are reached. If their jump host has left the cluster, it
-// loses its Host block, and is written with its address.
-func (a *app) rememberMembers(conn *cluster.Connector, v *cluster.View, name string, nodes []cluster.PlanNode, left []string) error {
-	names, ends := make([]string, len(nodes)), make([]ssh.Endpoint, len(nodes))
-	for i, n := range nodes {
-		names[i], ends[i] = n.Name, conn.Endpoint(n)
-	}
-	for _, gone := range v.Nodes {
-		if !slices.Contains(left, gone.Name) || len(gone.Reach.Addresses) == 0 {
-			continue
-		}
-		var behind []string
-		jump := conn.Endpoint(gone.Reach)
-		for i := range ends {
-			if ends[i].ProxyJump == gone.Name {
-				ends[i].ProxyJump = strings.TrimPrefix(jump.ProxyJump+","+jump.Destination(), ",")
-				behind = append(behind, names[i])
-			}
-		}
-		if len(behind) > 0 {
-			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Node: gone.Name,
-				Message: fmt.Sprintf("it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind)),
-				Remedy:  "before you switch it off, correct HostName and ProxyJump in " + a.contacts().Path(name) + "; or name a member with -H"}})
-		}
-	}
-	return a.contacts().Write(name, names, ends)
 }

@@ -4,61 +4,70 @@ import (
 	"context"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
-// changeResult is the result of a change.
-type changeResult struct {
-	plan  *cluster.Plan
-	view  *cluster.View // the cluster before
-	done  bool          // false with --dry-run, and when there was nothing to do
-	stood bool          // it failed, but its purpose was achieved before that: see cluster.Step.Stands
+// clientCall is a call of a Client for the cluster of the seeds. Its form is that of a method
+// expression, such as (*cluster.Client).Status.
+type clientCall[R any] func(*cluster.Client, context.Context, []node.PlanNode) (R, error)
+
+// changeCall is a clientCall with a request, such as (*cluster.Client).Stop.
+type changeCall[S any] func(*cluster.Client, context.Context, []node.PlanNode, S) (*cluster.Task, error)
+
+// withRequest returns a call with its request filled in.
+func withRequest[S any](call changeCall[S], request S) clientCall[*cluster.Task] {
+	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
+		return call(c, ctx, seeds, request)
+	}
 }
 
-// planMaker makes a plan for the cluster of v, whose nodes are connected.
-type planMaker func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error)
+// askFunc is called before a plan is carried out or printed. An error ends the task.
+type askFunc func(context.Context, *cluster.Task) error
 
-// changeCluster is changeClusterWith for a plan that needs nothing more from the nodes.
-func (a *app) changeCluster(
-	ctx context.Context, makePlan func(*cluster.View) (*cluster.Plan, error), question func(changeResult) string, after func(*cluster.Connector, changeResult),
-) (changeResult, error) {
-	return a.changeClusterWith(ctx, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-		return makePlan(v)
-	}, question, after)
-}
-
-// changeClusterWith changes the cluster that the flags name. If question returns a text, the
-// admin is asked before anything is changed. after is called if the change was carried out, or
-// failed only after its purpose was achieved.
-func (a *app) changeClusterWith(
-	ctx context.Context, makePlan planMaker, question func(changeResult) string, after func(*cluster.Connector, changeResult),
-) (changeResult, error) {
+// callCluster makes one call for the cluster that the flags name, within --timeout, and shows its
+// progress. ask may be nil.
+func callCluster[R any](ctx context.Context, a *app, call clientCall[R], ask askFunc) (result R, err error) {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {
-		return changeResult{}, err
+		return result, err
 	}
 	p := a.progress()
-	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
-		if q := question(changeResult{plan: t.Plan, view: t.View}); q != "" && len(t.Plan.Steps) > 0 {
+	defer p.Close()
+	return call(a.client(conn, p, ask), ctx, seeds)
+}
+
+// briefly returns a call that closes each connection as soon as the node has been read.
+func briefly[R any](call clientCall[R]) clientCall[R] {
+	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (R, error) {
+		c.Connector.Brief = true
+		return call(c, ctx, seeds)
+	}
+}
+
+// look reads the cluster that the flags name.
+func (a *app) look(ctx context.Context) (*cluster.View, error) {
+	return callCluster(ctx, a, briefly((*cluster.Client).Look), nil)
+}
+
+// asking returns what asks the admin to confirm a plan, if question returns a text for it.
+func (a *app) asking(question func(*cluster.Task) string) askFunc {
+	return func(ctx context.Context, t *cluster.Task) error {
+		if q := question(t); q != "" && len(t.Plan.Steps) > 0 {
 			return a.askToContinue(ctx, q)
 		}
 		return nil
-	})
-	t, err := client.Change(ctx, seeds, makePlan)
-	p.Close()
-	c := changeResult{plan: t.Plan, view: t.View, done: t.Done, stood: cluster.Stood(err) != ""}
-	if (c.done || c.stood) && after != nil {
-		after(conn, c)
 	}
-	return c, err
 }
+
+// hasChanged reports whether a task was carried out, or failed only after its commit point. t may be nil.
+func hasChanged(t *cluster.Task) bool { return t != nil && (t.Done || t.Committed) }
 
 // client returns what carries out whole tasks. ask is called when a plan is finished and its
 // warnings are printed. With --dry-run, the plan is printed instead of being carried out.
-func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.Context, *cluster.Task) error) *cluster.Client {
-	var view *cluster.View
+func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *cluster.Client {
 	return &cluster.Client{
 		Complete:  a.complete,
 		Connector: conn,
@@ -66,10 +75,12 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.
 		Reached:   a.noteAddress,
 		Changing:  a.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
-			t.Plan.Command, view = a.commandLine(), t.View
+			t.Plan.Command = a.commandLine()
 			if !a.dryRun {
 				// The warnings come before the question, since the answer depends on them.
-				printWarnings(p, t.Plan.Notes.WithCommands(a.complete))
+				for _, w := range t.Plan.Notes.WithCommands(a.complete) {
+					p.Warn("warning: " + w.String())
+				}
 			}
 			if ask != nil {
 				if err := ask(ctx, t); err != nil {
@@ -82,33 +93,29 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask func(context.
 			}
 			return true, nil
 		},
-		Execute: func(ctx context.Context, plan *cluster.Plan, nodes map[string]cluster.Node) error {
-			view.Planned()
-			return a.runChange(func() error { return a.newExecutor(conn, p).Run(ctx, plan, nodes) })
-		},
 	}
 }
 
-// runPlan runs a plan, or prints it for --dry-run.
-func (a *app) runPlan(ctx context.Context, conn *cluster.Connector, p *cli.Progress, plan *cluster.Plan, nodes map[string]cluster.Node) error {
-	client := a.client(conn, p, nil)
-	isApproved, err := client.Approve(ctx, &cluster.Task{Plan: plan})
-	if err != nil || !isApproved || len(plan.Steps) == 0 {
-		return err
+// reporter shows an Executor's reports as progress.
+type reporter struct{ p *cli.Progress }
+
+func (r reporter) Start(what string) func(error) { return r.step(what, (*cli.Task).Done) }
+
+// Reading shows a step that leaves no line behind unless it fails. The result is printed in its place.
+func (r reporter) Reading(what string) func(error) { return r.step(what, (*cli.Task).Clear) }
+
+func (r reporter) step(what string, succeed func(*cli.Task)) func(error) {
+	t := r.p.Start(what)
+	return func(err error) {
+		if err != nil {
+			t.Fail()
+		} else {
+			succeed(t)
+		}
 	}
-	return client.Execute(ctx, plan, nodes)
 }
 
-func printWarnings(p *cli.Progress, notes cluster.Problems) {
-	for _, w := range notes {
-		p.Warn("warning: " + w.String())
-	}
-}
+func (r reporter) Warn(text string) { r.p.Warn(text) }
 
-// theCluster names a cluster in a sentence; it may have no name.
-func theCluster(name string) string {
-	if name == "" {
-		return "the cluster"
-	}
-	return "cluster " + name
-}
+// Wait explains a step that takes long.
+func (r reporter) Wait(what string) { r.p.Explain(what) }

@@ -8,11 +8,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/probe"
 )
@@ -44,7 +45,7 @@ Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
   # test a cluster that runs, for ten minutes
   clusterctl -c prod check --duration 10m`,
 		RunE: func(c *cobra.Command, args []string) error {
-			var ps, lps cluster.Problems
+			var ps, lps problem.Problems
 			spec.Nodes, ps = parseNodes(args)
 			ps = append(ps, checkAddresses(spec.Nodes)...)
 			spec.Links, lps = cluster.ParseLinks(links)
@@ -78,29 +79,26 @@ func (a *app) probeCmd() *cobra.Command {
 func (a *app) checkFitness(ctx context.Context, spec cluster.CheckSpec) error {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("connect to the nodes")
-	c, nodes, err := a.startCheck(ctx, spec)
-	defer func() { cluster.CloseAll(nodes) }()
-	if err != nil {
-		failStep(t, err)
-		return err
-	}
-	t.Done()
-	t = p.Start(fmt.Sprintf("measure the network for about %s", c.Time().Round(time.Second)+time.Second))
 	exe, err := os.Executable()
-	if err == nil {
-		err = c.Measure(ctx, nodes, cluster.NewProgram(exe, runtime.GOOS, runtime.GOARCH))
-	}
 	if err != nil {
-		t.Fail()
 		return err
 	}
-	t.Clear()
+	var conn *cluster.Connector
+	var seeds []node.PlanNode
+	if len(spec.Nodes) == 0 {
+		conn, seeds, err = a.seeds(ctx)
+	} else {
+		conn, err = a.connector(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	p := a.progress()
+	fitness, err := a.client(conn, p, nil).Check(ctx, seeds, spec, cluster.NewProgram(exe, runtime.GOOS, runtime.GOARCH))
 	p.Close()
-	fitness := c.Result()
-	fitness.Findings = fitness.Findings.WithCommands(a.complete)
+	if err != nil {
+		return err
+	}
 	if a.json() {
 		err = cli.JSON(a.env.Out, fitness)
 	} else {
@@ -110,22 +108,6 @@ func (a *app) checkFitness(ctx context.Context, spec cluster.CheckSpec) error {
 		err = badNews{cli.ExitBad}
 	}
 	return err
-}
-
-// startCheck connects to the nodes that are to be checked. The caller closes them.
-func (a *app) startCheck(ctx context.Context, spec cluster.CheckSpec) (*cluster.Check, map[string]cluster.Node, error) {
-	if len(spec.Nodes) == 0 {
-		view, nodes, err := a.look(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		return cluster.CheckCluster(spec, view), nodes, nil
-	}
-	conn, err := a.connector(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	return cluster.CheckNodes(ctx, conn, spec)
 }
 
 // printFitness prints tables that fit 80 columns, and what was found.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 )
@@ -93,9 +93,9 @@ func (a *app) readPlainFile(ctx context.Context, path, kind string) ([]byte, err
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
-		return nil, confProblem(cluster.CodeConfFile, "", "%v", err)
+		return nil, confProblem(problem.CodeConfFile, "", "%v", err)
 	case len(data) > maxConf:
-		return nil, confProblem(cluster.CodeConfFile, "name a file like "+kind,
+		return nil, confProblem(problem.CodeConfFile, "name a file like "+kind,
 			"%s is longer than %d bytes: no %s is", displayName(path), maxConf, kind)
 	}
 	return data, nil
@@ -142,25 +142,25 @@ var carriageReturn = regexp.MustCompile(`\r[^\n]`)
 // warnOfErrors warns if corosync's parser refuses the file.
 func (a *app) warnOfErrors(f *confFile) {
 	if f.savedAs != "" {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
+		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: fmt.Sprintf("corosync does not read %s: it is saved as %s", f.displayName(), f.savedAs),
 			Remedy:  "save it as UTF-8 without a byte order mark"}})
 	}
 	if carriageReturn.Match(f.data) {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
+		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: f.displayName() + " has a carriage return within a line, and corosync reads what follows as part of that line",
 			Remedy:  "end each line with a line feed"}})
 	}
 	if len(f.errs) > 0 {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning,
+		a.printProblems(problem.Problems{{Severity: problem.Warning,
 			Message: fmt.Sprintf("corosync refuses %s: %s", f.displayName(), f.errs[0].Error()[len(f.displayName())+1:]),
 			Remedy:  "see " + proposal("conf", "check", "--file", f.path)}})
 	}
 }
 
 // confProblem is an error with a code and a remedy.
-func confProblem(code cluster.Code, remedy, format string, args ...any) error {
-	return cluster.Problems{{Severity: cluster.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy}}
+func confProblem(code problem.Code, remedy, format string, args ...any) error {
+	return problem.Problems{{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy}}
 }
 
 // printText writes text that may contain parts of a file to stdout.

@@ -82,7 +82,7 @@ func (a *app) releaseHere(m *corosyncconf.Machine) corosyncconf.Release {
 	if m.Version[0] > 0 {
 		text = fmt.Sprintf("the corosync here is %d.%d", m.Version[0], m.Version[1])
 	}
-	a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: text, Remedy: "the file is checked for " + corosyncconf.V31.String()}})
+	a.printProblems(problem.Problems{{Severity: problem.Warning, Message: text, Remedy: "the file is checked for " + corosyncconf.V31.String()}})
 	return corosyncconf.V31
 }
 
@@ -93,7 +93,7 @@ func (a *app) confCheck(ctx context.Context, f *confFile, t corosyncconf.Target)
 		return err
 	}
 	if a.json() {
-		err = cli.JSON(a.env.Out, map[string]any{"schema": 1, "findings": findingsJSON(f.path, findings)})
+		err = cli.JSON(a.env.Out, findingsDocument{Findings: findingsJSON(f.path, findings)})
 	} else {
 		err = a.printFindings(f, t, findings)
 	}

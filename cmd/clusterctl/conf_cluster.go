@@ -4,31 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 )
-
-// lookAtConfs reads the corosync.conf of every node of the cluster.
-func (a *app) lookAtConfs(ctx context.Context) (*cluster.View, []cluster.NodeConf, error) {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	view, err := a.lookBriefly(ctx)
-	if err != nil {
-		failStep(t, err)
-		return nil, nil, err
-	}
-	t.Clear()
-	return view, view.Confs(), nil
-}
 
 // nodeFileJSON is the corosync.conf of one node.
 type nodeFileJSON struct {
@@ -66,7 +52,7 @@ func whyUnknown(c cluster.NodeConf) string {
 	case !c.Reached:
 		return cluster.NodeProblem(c.Node, c.Err).Message
 	case c.File == nil:
-		return "there is no " + cluster.ConfPath
+		return "there is no " + node.ConfPath
 	case c.Err != nil:
 		return c.Err.Error()
 	}
@@ -76,24 +62,24 @@ func whyUnknown(c cluster.NodeConf) string {
 // warnOfNodes warns of nodes whose file is not known, and of nodes whose file differs from
 // the cluster's.
 func (a *app) warnOfNodes(confs []cluster.NodeConf) {
-	var ps cluster.Problems
+	var ps problem.Problems
 	var others []string
 	for _, c := range confs {
 		switch {
 		case !c.Reached:
 			p := cluster.NodeProblem(c.Node, c.Err)
-			p.Severity = cluster.Warning
+			p.Severity = problem.Warning
 			ps = append(ps, p)
 		case c.File == nil:
-			ps = append(ps, cluster.Problem{
-				Severity: cluster.Warning, Code: cluster.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c), Remedy: proposal("conf", "sync"),
+			ps = append(ps, problem.Problem{
+				Severity: problem.Warning, Code: problem.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c), Remedy: proposal("conf", "sync"),
 			})
 		case !c.Same:
 			others = append(others, c.Node)
 		}
 	}
 	if others != nil {
-		ps = append(ps, cluster.Problem{Severity: cluster.Warning, Code: cluster.CodeConfigDrift,
+		ps = append(ps, problem.Problem{Severity: problem.Warning, Code: problem.CodeConfigDrift,
 			Message: fmt.Sprintf("the corosync.conf of %s differs from the cluster's", strings.Join(others, ", ")),
 			Remedy:  proposal("conf", "diff") + " shows what differs"})
 	}
@@ -102,7 +88,7 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 
 // confShowCluster shows the cluster's file, and which nodes have another one.
 func (a *app) confShowCluster(ctx context.Context, release string) error {
-	v, confs, err := a.lookAtConfs(ctx)
+	v, err := a.look(ctx)
 	if err != nil {
 		return err
 	}
@@ -110,12 +96,9 @@ func (a *app) confShowCluster(ctx context.Context, release string) error {
 	if err != nil {
 		return err
 	}
-	conf := v.Conf.ConfigIn(r)
+	conf, confs := v.Conf.ConfigIn(r), v.Confs()
 	if a.json() {
-		return cli.JSON(a.env.Out, struct {
-			confJSON
-			Files []nodeFileJSON `json:"files"`
-		}{newConfJSON(cluster.ConfPath, conf, r), nodeFilesJSON(confs)})
+		return cli.JSON(a.env.Out, confShowDocument{newConfJSON(node.ConfPath, conf, r), nodeFilesJSON(confs)})
 	}
 	if err := a.printConf(conf, r); err != nil {
 		return err
@@ -174,102 +157,40 @@ type runningJSON struct {
 // confGetCluster prints what is set in the cluster's file. It warns of nodes that have another
 // value in their file, or run with another one.
 func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) error {
-	v, confs, err := a.lookAtConfs(ctx)
+	v, err := a.look(ctx)
 	if err != nil {
 		return err
 	}
 	const name = "the corosync.conf of the cluster"
-	found, err := settingsAt(v.Conf, path)
+	values, err := v.ConfValues(path)
 	if err != nil {
-		return confProblem(cluster.CodeConfEdit, "", "%s: %v", name, err)
+		return confProblem(problem.CodeConfEdit, "", "%s: %v", name, err)
 	}
-	var nodes []keyOnNode
-	var differ cluster.Problems
-	made := map[string]bool{}
-	for _, c := range confs {
-		k := keyOnNode{nodeFileJSON: newNodeFileJSON(c), Settings: []settingJSON{}, Runs: []runningJSON{}, Effective: map[string]string{}}
-		has, runs := found, found
-		if c.File != nil {
-			// For a node that is not in the file, there are no settings.
-			has, _ = settingsAt(c.File, path)
-			k.Settings = settingsJSON(has)
+	var confs []cluster.NodeConf
+	var files []keyOnNode
+	var effective []string
+	for _, n := range values.Nodes {
+		k := keyOnNode{nodeFileJSON: newNodeFileJSON(n.Conf), Settings: settingsJSON(n.InFile), Runs: []runningJSON{}, Effective: n.Effective}
+		for _, s := range n.Running {
+			k.Runs = append(k.Runs, runningJSON{s.Path.String(), shownValue(s.Path, s.Value)})
 		}
-		if c.Runs != nil {
-			runs, _ = settingsAt(c.Runs, path)
-			for _, s := range runs {
-				k.Runs = append(k.Runs, runningJSON{s.Path.String(), shownValue(s.Path, s.Value)})
-			}
-			asked := runs
-			if path != nil && path.Name() != "" {
-				asked = append(asked, corosyncconf.Setting{Path: *path})
-			}
-			for _, s := range asked {
-				if value := c.Effective(s.Path); value != "" {
-					k.Effective[s.Path.String()] = value
-					made[value] = true
-				}
-			}
-		}
-		nodes = append(nodes, k)
-		if path == nil {
-			continue
-		}
-		if !slices.Equal(valuesOf(has), valuesOf(found)) {
-			differ = append(differ, cluster.Problem{
-				Severity: cluster.Warning, Code: cluster.CodeConfigDrift, Node: c.Node, Message: "its corosync.conf has " + valuesText(has),
-			})
-		}
-		if !slices.Equal(valuesOf(runs), valuesOf(has)) && !onlyListed(*path) {
-			differ = append(differ, cluster.Problem{
-				Severity: cluster.Warning, Code: cluster.CodeConfigPending, Node: c.Node, Message: "corosync runs with " + valuesText(runs),
-			})
-		}
+		confs, files = append(confs, n.Conf), append(files, k)
+		effective = slices.AppendSeq(effective, maps.Values(n.Effective))
 	}
 	if !a.json() {
 		a.warnOfNodes(confs)
-		a.printProblems(differ)
+		a.printProblems(values.Differences)
 	}
-	if path != nil && len(found) == 0 {
-		err := notSet(name, *path)
-		if len(made) == 1 {
-			for value := range made {
-				err = confProblem(cluster.CodeNotSet, "corosync runs with "+value, "%s is not set in %s", path, name)
-			}
+	if path != nil && len(values.Settings) == 0 {
+		if len(slices.Compact(effective)) == 1 { // all nodes agree
+			return confProblem(problem.CodeNotSet, "corosync runs with "+effective[0], "%s is not set in %s", path, name)
 		}
-		return err
+		return notSet(name, *path)
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "settings": settingsJSON(found), "files": nodes})
+		return cli.JSON(a.env.Out, confGetDocument{Settings: settingsJSON(values.Settings), Files: files})
 	}
-	return a.printSettings(path, found)
-}
-
-// onlyListed reports whether corosync's database has a key in another form than the file.
-func onlyListed(path corosyncconf.KeyPath) bool {
-	top, _, _ := strings.Cut(path.String(), ".")
-	return top == "uidgid" || top == "resources" || strings.HasSuffix(path.String(), "bindnetaddr")
-}
-
-// valuesOf returns the paths and values of settings, sorted.
-func valuesOf(found []corosyncconf.Setting) []string {
-	var all []string
-	for _, s := range found {
-		all = append(all, s.Path.String()+" "+s.Value)
-	}
-	slices.Sort(all)
-	return all
-}
-
-// valuesText returns settings as they may be printed.
-func valuesText(found []corosyncconf.Setting) string {
-	if len(found) == 0 {
-		return "nothing there"
-	}
-	printed := slices.Clone(found)
-	for i, s := range printed {
-		printed[i].Value = shownValue(s.Path, s.Value)
-	}
-	return strings.Join(valuesOf(printed), ", ")
+	return a.printSettings(path, values.Settings)
 }
 
 // fileDiffJSON says how one node's file differs from the cluster's, and how the running
@@ -282,65 +203,44 @@ type fileDiffJSON struct {
 
 // confDiffCluster compares the nodes' files, and each file with the running corosync.
 func (a *app) confDiffCluster(ctx context.Context) error {
-	v, confs, err := a.lookAtConfs(ctx)
+	v, err := a.look(ctx)
 	if err != nil {
 		return err
 	}
-	r := v.Release()
-	reference := cluster.ConfPath
-	for _, c := range confs {
-		if c.Same {
-			reference = c.Node + ":" + cluster.ConfPath
-			break
-		}
-	}
-	var files []fileDiffJSON
-	var all []corosyncconf.Change
-	equal, diffs := true, ""
-	shown := map[string][]string{} // the nodes whose file is not the cluster's, by its hash
-	pending := map[string][]cluster.NodeConf{}
-	var order, orderPending []string
-	for _, c := range confs {
-		d := fileDiffJSON{nodeFileJSON: newNodeFileJSON(c), Changes: []changeJSON{}, Pending: changesJSON(c.Pending)}
-		if c.File != nil && !c.Same {
-			changes := corosyncconf.Compare(v.Conf, c.File, r)
-			d.Changes = changesJSON(changes)
-			if shown[c.Hash] == nil {
-				order = append(order, c.Hash)
-				all = append(all, changes...)
-				diffs += corosyncconf.UnifiedDiff(reference, c.Node+":"+cluster.ConfPath, v.Conf.Bytes(), c.File.Bytes())
-			}
-			shown[c.Hash] = append(shown[c.Hash], c.Node)
-		}
-		if len(c.Pending) > 0 {
-			key := fmt.Sprint(c.Pending)
-			if pending[key] == nil {
-				orderPending = append(orderPending, key)
-			}
-			pending[key] = append(pending[key], c)
-		}
-		equal = equal && c.Same && len(c.Pending) == 0
-		files = append(files, d)
-	}
+	diff := v.CompareConfs()
 	if a.json() {
-		err = cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "equal": equal, "diff": diffs, "changes": changesJSON(all), "effect": corosyncconf.EffectOf(all).String(), "files": files,
-		})
+		err = cli.JSON(a.env.Out, newConfDiffDocument(v.Confs(), diff))
 	} else {
-		err = a.printFileDiffs(v, reference, confs, order, shown, orderPending, pending)
+		err = a.printFileDiffs(v.Confs(), diff)
 	}
-	if err == nil && !equal {
+	if err == nil && !diff.Equal {
 		err = badNews{cli.ExitBad}
 	}
 	return err
 }
 
-func (a *app) printFileDiffs(
-	v *cluster.View, reference string, confs []cluster.NodeConf, order []string, shown map[string][]string, orderPending []string, pending map[string][]cluster.NodeConf,
-) error {
+func newConfDiffDocument(confs []cluster.NodeConf, diff *cluster.ConfDiff) confDiffDocument {
+	doc := confDiffDocument{Equal: diff.Equal}
+	var all []corosyncconf.Change
+	byNode := map[string][]corosyncconf.Change{}
+	for _, d := range diff.Files {
+		all = append(all, d.Changes...)
+		doc.Diff += d.Diff
+		for _, name := range d.Nodes {
+			byNode[name] = d.Changes
+		}
+	}
+	doc.Changes, doc.Effect = changesJSON(all), corosyncconf.EffectOf(all).String()
+	for _, c := range confs {
+		doc.Files = append(doc.Files, fileDiffJSON{newNodeFileJSON(c), changesJSON(byNode[c.Node]), changesJSON(c.Pending)})
+	}
+	return doc
+}
+
+func (a *app) printFileDiffs(confs []cluster.NodeConf, diff *cluster.ConfDiff) error {
 	for _, c := range confs {
 		if why := whyUnknown(c); why != "" && (!c.Reached || c.File == nil) {
-			a.printProblems(cluster.Problems{{Severity: cluster.Warning, Node: c.Node, Message: why}})
+			a.printProblems(problem.Problems{{Severity: problem.Warning, Node: c.Node, Message: why}})
 		}
 	}
 	parts := 0
@@ -350,115 +250,63 @@ func (a *app) printFileDiffs(
 		}
 		printHeading(a.env.Out, fmt.Sprintf(format, args...))
 	}
-	for _, hash := range order {
-		i := slices.IndexFunc(confs, func(c cluster.NodeConf) bool { return c.Hash == hash })
-		part("The file of %s is not the cluster's", strings.Join(shown[hash], ", "))
-		diff := corosyncconf.UnifiedDiff(reference, confs[i].Node+":"+cluster.ConfPath, v.Conf.Bytes(), confs[i].File.Bytes())
-		if err := a.printDiff(a.env.Out, diff, corosyncconf.Compare(v.Conf, confs[i].File, v.Release())); err != nil {
+	for _, d := range diff.Files {
+		part("The file of %s is not the cluster's", strings.Join(d.Nodes, ", "))
+		if err := a.printDiff(a.env.Out, d.Diff, d.Changes); err != nil {
 			return err
 		}
 	}
-	for _, key := range orderPending {
-		var names []string
-		for _, c := range pending[key] {
-			names = append(names, c.Node)
-		}
-		part("What runs on %s is not what the file says", strings.Join(names, ", "))
-		if err := a.printChanges(a.env.Out, pending[key][0].Pending); err != nil {
+	for _, d := range diff.Pending {
+		part("What runs on %s is not what the file says", strings.Join(d.Nodes, ", "))
+		if err := a.printChanges(a.env.Out, d.Changes); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// nodeFinding is a finding in the file of some nodes.
-type nodeFinding struct {
-	corosyncconf.Finding
-	hash  string // of the file
-	nodes []string
-}
-
-// checkNodeConfs checks the file of every node. Findings that several nodes have in the same
-// file are returned once. checked has the number of nodes with each file, by hash. releases are
-// those of corosync for which the files were checked. A release given by the admin replaces
-// those of the nodes.
-func checkNodeConfs(confs []cluster.NodeConf, release string) (found []nodeFinding, checked map[string]int, releases []string) {
-	checked = map[string]int{}
-	for _, c := range confs {
-		if c.File == nil {
-			continue
-		}
-		r := c.Release()
-		if release != "" {
-			r, _ = parseRelease(release) // confCheckCluster has parsed it
-		}
-		if !slices.Contains(releases, r.String()) {
-			releases = append(releases, r.String())
-		}
-		checked[c.Hash]++
-		for _, f := range c.Check(r) {
-			i := slices.IndexFunc(found, func(n nodeFinding) bool { return n.Finding == f && n.hash == c.Hash })
-			if i < 0 {
-				i = len(found)
-				found = append(found, nodeFinding{f, c.Hash, nil})
-			}
-			found[i].nodes = append(found[i].nodes, c.Node)
-		}
-		if c.Err != nil && len(c.Check(r)) == 0 { // the part that cannot be read
-			found = append(found, nodeFinding{
-				corosyncconf.Finding{
-					Code: corosyncconf.CodeSyntax, Severity: corosyncconf.Bad, Message: c.Err.Error(), RefusedBy: corosyncconf.ByParser,
-				}, c.Hash, []string{c.Node},
-			})
-		}
-	}
-	return found, checked, releases
-}
-
 // confCheckCluster checks the file of every node as corosync there would see it.
 func (a *app) confCheckCluster(ctx context.Context, release string) error {
-	v, confs, err := a.lookAtConfs(ctx)
+	v, err := a.look(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := a.releaseOf(v, release); err != nil {
-		return err
+	var given *corosyncconf.Release
+	if release != "" {
+		r, err := parseRelease(release)
+		if err != nil {
+			return err
+		}
+		given = &r
 	}
-	found, checked, releases := checkNodeConfs(confs, release)
+	check, confs := v.CheckConfs(given), v.Confs()
+	found := check.Findings
 	findings := make([]corosyncconf.Finding, len(found))
 	for i, f := range found {
 		findings[i] = f.Finding
 	}
 	missing := slices.ContainsFunc(confs, func(c cluster.NodeConf) bool { return c.Reached && c.File == nil })
 	if a.json() {
-		out := findingsJSON(cluster.ConfPath, findings)
+		out := findingsJSON(node.ConfPath, findings)
 		for i := range out {
-			out[i].Nodes = found[i].nodes
+			out[i].Nodes = found[i].Nodes
 		}
-		err = cli.JSON(a.env.Out, map[string]any{"schema": 1, "findings": out, "files": nodeFilesJSON(confs)})
+		err = cli.JSON(a.env.Out, confCheckDocument{Findings: out, Files: nodeFilesJSON(confs)})
 	} else {
 		a.printEachFinding(findings, func(i int) string {
-			if f := found[i]; len(f.nodes) < checked[f.hash] || len(checked) > 1 {
-				return strings.Join(f.nodes, ",") + ":" + cluster.ConfPath
+			if f := found[i]; len(f.Nodes) < check.Checked {
+				return strings.Join(f.Nodes, ",") + ":" + node.ConfPath
 			}
-			return cluster.ConfPath
+			return node.ConfPath
 		})
 		a.warnOfNodes(confs)
 		err = a.printSummary(fmt.Sprintf("%s of %s (corosync %s)",
-			cluster.ConfPath, problem.CountOf(sumCounts(checked), "node"), strings.Join(releases, ", ")), findings)
+			node.ConfPath, problem.CountOf(check.Checked, "node"), strings.Join(check.Releases, ", ")), findings)
 	}
 	if _, bad := countFindings(findings); err == nil && (bad > 0 || missing) {
 		err = badNews{cli.ExitBad}
 	}
 	return err
-}
-
-func sumCounts(counts map[string]int) int {
-	n := 0
-	for _, c := range counts {
-		n += c
-	}
-	return n
 }
 
 // errOnlyFile returns the error for a flag that is for plain files only.

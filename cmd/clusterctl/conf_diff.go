@@ -77,8 +77,8 @@ func (a *app) confDiff(c *cobra.Command, r corosyncconf.Release, old, new string
 		return err
 	}
 	if a.json() {
-		err = cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "equal": equal, "diff": diff, "changes": changesJSON(changes), "effect": corosyncconf.EffectOf(changes).String(),
+		err = cli.JSON(a.env.Out, fileDiffDocument{
+			Equal: equal, Diff: diff, Changes: changesJSON(changes), Effect: corosyncconf.EffectOf(changes).String(),
 		})
 	} else {
 		a.warnOfErrors(before)

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/editfile"
 )
@@ -64,8 +66,8 @@ warnings needs --yes.`,
 
 // review is the verdict on an edited file.
 type review struct {
-	problems cluster.Problems // the file cannot be used with them
-	warnings cluster.Problems // the file can be used with them
+	problems problem.Problems // the file cannot be used with them
+	warnings problem.Problems // the file can be used with them
 	show     func() error     // shows what it changes
 	question string           // whether to use it; empty: there is no question
 }
@@ -106,7 +108,7 @@ func (a *app) reviewDraft(ctx context.Context, r review) (answer byte, isAsked b
 	case a.yes || a.dryRun:
 		return 'y', false, nil
 	case !a.canInteract() && len(r.warnings) > 0:
-		return 0, false, confProblem(cluster.CodeNeedsYes, "add --yes",
+		return 0, false, confProblem(problem.CodeNeedsYes, "add --yes",
 			"conf edit asks for confirmation if there are warnings, and there is no terminal to ask on")
 	case a.canInteract() && (r.question != "" || len(r.warnings) > 0):
 		question := cmp.Or(r.question, "Continue?")
@@ -126,7 +128,7 @@ func (a *app) keepDraft(d *editfile.Draft, err error) error {
 		return err
 	}
 	if _, there := os.Stat(d.Path); there == nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: "what you wrote is kept in " + d.Path}})
+		a.printProblems(problem.Problems{{Severity: problem.Warning, Message: "what you wrote is kept in " + d.Path}})
 	}
 	return err
 }
@@ -136,9 +138,9 @@ func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
 	editor, named := editfile.FindEditor(a.env.LookupEnv)
 	switch {
 	case editor == "":
-		return confProblem(cluster.CodeConfFile, "name one in the variable EDITOR", "there is no editor on this machine")
+		return confProblem(problem.CodeConfFile, "name one in the variable EDITOR", "there is no editor on this machine")
 	case !named && (!a.streams.InTTY || !a.streams.OutTTY):
-		return confProblem(cluster.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with",
+		return confProblem(problem.CodeNeedsYes, "set EDITOR to a program that changes the file it is called with",
 			"there is no terminal for the editor %s", editor)
 	}
 	stdout := a.raw.Out
@@ -159,7 +161,7 @@ func (a *app) runEditor(ctx context.Context, d *editfile.Draft) error {
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return confProblem(cluster.CodeConfFile, "", "the editor %s failed: %v", editor, err)
+		return confProblem(problem.CodeConfFile, "", "the editor %s failed: %v", editor, err)
 	}
 	return nil
 }
@@ -188,7 +190,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 		after = f.Clone()
 	} else if version := f.ConfigVersion(); version > 0 {
 		if err := after.SetConfigVersion(version + 1); err != nil {
-			return a.keepDraft(d, confProblem(cluster.CodeConfEdit, "", "%s: %v", f.displayName(), err))
+			return a.keepDraft(d, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err))
 		}
 	}
 	if err := a.keepDraft(d, a.saveConf(f, after, r)); err != nil || d == nil {
@@ -199,11 +201,11 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 }
 
 func (a *app) confEditCluster(ctx context.Context, restart bool) error {
-	seen, _, err := a.lookAtConfs(ctx)
+	seen, err := a.look(ctx)
 	if err != nil {
 		return err
 	}
-	name, r := filepath.Base(cluster.ConfPath), seen.Release()
+	name, r := filepath.Base(node.ConfPath), seen.Release()
 	base := seen.Conf.Bytes()
 	spec := func(text []byte) cluster.ConfSpec {
 		return cluster.ConfSpec{What: "as it was edited", Text: text, Restart: restart || a.canInteract() && !a.yes}
@@ -219,15 +221,15 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 			return v
 		}
 		if wanted.ConfigVersion() != seen.Conf.ConfigVersion() {
-			a.printProblems(cluster.Problems{{Severity: cluster.Warning,
+			a.printProblems(problem.Problems{{Severity: problem.Warning,
 				Message: "config_version is counted up by clusterctl: what you wrote there does not count"}})
 		}
 		changes := corosyncconf.Compare(seen.Conf, wanted, r)
 		v.show = func() error {
-			return a.printDiff(a.env.Err, corosyncconf.UnifiedDiff(cluster.ConfPath, name, base, text), changes)
+			return a.printDiff(a.env.Err, corosyncconf.UnifiedDiff(node.ConfPath, name, base, text), changes)
 		}
 		if _, err := cluster.PlanConf(spec(text), seen); err != nil {
-			v.problems = cluster.ProblemsOf(err)
+			v.problems = problem.ProblemsOf(err)
 			return v
 		}
 		v.question = fmt.Sprintf("Give it to %s, by a reload?", theCluster(seen.Conf.Config().Totem.ClusterName))
@@ -246,16 +248,14 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 	if d != nil {
 		text = d.Text
 	}
-	err = a.keepDraft(d, a.runConfPlan(ctx, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-		if cluster.Hash(v.Conf.Bytes()) != cluster.Hash(base) {
-			return nil, confProblem(cluster.CodeChanged, "edit it once more", "the corosync.conf of the cluster was changed while you edited it")
-		}
-		return cluster.PlanConf(spec(text), v)
-	}, func(c changeResult) string {
-		if agreed || !c.plan.StopsAll() {
+	replace := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
+		return c.ReplaceConf(ctx, seeds, base, spec(text))
+	}
+	err = a.keepDraft(d, a.runConfChange(ctx, replace, func(t *cluster.Task) string {
+		if agreed || !t.Plan.StopsAll() {
 			return ""
 		}
-		return fmt.Sprintf("Stop corosync on every node of cluster %s, and start it again with what was edited?", c.plan.Cluster)
+		return fmt.Sprintf("Stop corosync on every node of cluster %s, and start it again with what was edited?", t.Plan.Cluster)
 	}))
 	if err == nil && d != nil {
 		d.Remove()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 )
@@ -56,20 +56,20 @@ Exit code 1: the key is not set.`,
 }
 
 // badPath returns the error for a path, or for a value at a path, that makes no sense.
-func badPath(err error) error { return confProblem(cluster.CodeBadPath, "", "%v", err) }
+func badPath(err error) error { return confProblem(problem.CodeBadPath, "", "%v", err) }
 
 func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath) error {
 	a.warnOfErrors(f)
 	found, err := settingsAt(f.File, path)
 	switch {
 	case errors.Is(err, corosyncconf.ErrNoNode):
-		return confProblem(cluster.CodeNotSet, "", "%s: %v", f.displayName(), err)
+		return confProblem(problem.CodeNotSet, "", "%s: %v", f.displayName(), err)
 	case err != nil:
-		return confProblem(cluster.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+		return confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	case path != nil && len(found) == 0:
 		return notSet(f.displayName(), *path)
 	case a.json():
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "settings": settingsJSON(found)})
+		return cli.JSON(a.env.Out, settingsDocument{Settings: settingsJSON(found)})
 	}
 	return a.printSettings(path, found)
 }
@@ -130,5 +130,5 @@ func notSet(name string, path corosyncconf.KeyPath) error {
 	} else if err := path.Check("", corosyncconf.V31); !known && path.Name() != "" && err != nil {
 		remedy = err.Error()
 	}
-	return confProblem(cluster.CodeNotSet, remedy, "%s is not set in %s", path, name)
+	return confProblem(problem.CodeNotSet, remedy, "%s is not set in %s", path, name)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
@@ -38,21 +39,15 @@ members reload.`,
 }
 
 func (a *app) confSync(ctx context.Context, s cluster.SyncSpec) error {
-	c, err := a.changeClusterWith(ctx, func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-		key, err := cluster.SyncKey(ctx, s, v, nodes)
-		if err != nil {
-			return nil, err
-		}
-		return cluster.PlanSync(s, v, key)
-	}, func(changeResult) string { return "" }, nil)
+	t, err := callCluster(ctx, a, withRequest((*cluster.Client).SyncConf, s), nil)
 	if err != nil || a.dryRun {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "changed": c.done})
+		return cli.JSON(a.env.Out, changeDocument{Cluster: t.Plan.Cluster, Changed: t.Done})
 	}
 	text := "all nodes that answer have the same corosync.conf already"
-	if c.done {
+	if t.Done {
 		text = "all nodes that answer have the same corosync.conf now"
 	}
 	_, err = fmt.Fprintln(a.env.Out, text)
@@ -74,29 +69,12 @@ another program, or by a change that is no longer kept.`,
 }
 
 func (a *app) confHistory(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	view, nodes, err := a.look(ctx)
+	all, err := callCluster(ctx, a, (*cluster.Client).History, nil)
 	if err != nil {
-		failStep(t, err)
 		return err
 	}
-	defer cluster.CloseAll(nodes)
-	all, err := cluster.History(ctx, view, nodes)
-	if err != nil && len(all) == 0 {
-		t.Fail()
-		return err
-	}
-	t.Clear()
-	if err != nil {
-		p.Warn("warning: " + err.Error())
-	}
-	p.Close()
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "versions": historyJSON(all)})
+		return cli.JSON(a.env.Out, historyDocument{Versions: historyJSON(all)})
 	}
 	table := cli.NewTable("VERSION", "WRITTEN", "BY", "COMMAND")
 	for _, c := range all {
@@ -140,37 +118,34 @@ func historyJSON(all []cluster.ConfVersion) []versionJSON {
 
 // changeConf carries out a change of corosync.conf on the running cluster.
 func (a *app) changeConf(ctx context.Context, s cluster.ConfSpec) error {
-	return a.runConfPlan(ctx, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-		return cluster.PlanConf(s, v)
-	}, func(c changeResult) string {
-		if c.plan.StopsAll() {
-			return fmt.Sprintf("Stop corosync on every node of cluster %s, %s, and start it again?", c.plan.Cluster, s.What)
+	return a.runConfChange(ctx, withRequest((*cluster.Client).ChangeConf, s), func(t *cluster.Task) string {
+		if t.Plan.StopsAll() {
+			return fmt.Sprintf("Stop corosync on every node of cluster %s, %s, and start it again?", t.Plan.Cluster, s.What)
 		}
 		return ""
 	})
 }
 
-// runConfPlan carries out a plan that changes corosync.conf.
-func (a *app) runConfPlan(ctx context.Context, plan planMaker, question func(changeResult) string) error {
-	c, err := a.changeClusterWith(ctx, plan, question, func(_ *cluster.Connector, c changeResult) {
-		if err := a.contacts().Rename(c.plan.Cluster, c.plan.NewName()); err != nil {
-			a.warnNotRemembered(err)
-		}
-	})
+// runConfChange makes a call that changes corosync.conf, and prints the version that runs then.
+func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task], question func(*cluster.Task) string) error {
+	t, err := callCluster(ctx, a, call, a.asking(question))
+	if hasChanged(t) {
+		a.printProblems(a.addressBook(nil).NoteNewName(t.Plan))
+	}
 	if err != nil || a.dryRun {
 		return err
 	}
-	version := c.view.Conf.ConfigVersion()
-	if c.done {
-		version = c.plan.Version()
+	version := t.View.Conf.ConfigVersion()
+	if t.Done {
+		version = t.Plan.Version()
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "changed": c.done, "config_version": version})
+		return cli.JSON(a.env.Out, confChangeDocument{Cluster: t.Plan.Cluster, Changed: t.Done, ConfigVersion: version})
 	}
-	if !c.done {
-		_, err = fmt.Fprintf(a.env.Out, "nothing to change: cluster %s is set up like this already (config_version %d)\n", c.plan.Cluster, version)
+	if !t.Done {
+		_, err = fmt.Fprintf(a.env.Out, "nothing to change: cluster %s is set up like this already (config_version %d)\n", t.Plan.Cluster, version)
 	} else {
-		_, err = fmt.Fprintf(a.env.Out, "cluster %s runs config_version %d\n", c.plan.Cluster, version)
+		_, err = fmt.Fprintf(a.env.Out, "cluster %s runs config_version %d\n", t.Plan.Cluster, version)
 	}
 	return err
 }
@@ -197,18 +172,11 @@ nodes is refused: use add and delnode.`,
 			if err := a.canAsk("conf restore"); err != nil {
 				return err
 			}
-			return a.runConfPlan(c.Context(), func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-				all, err := cluster.History(ctx, v, nodes)
-				if err != nil {
-					return nil, err
-				}
-				was, err := cluster.FindVersion(all, args[0])
-				if err != nil {
-					return nil, err
-				}
-				return cluster.PlanRestore(was, restart, v)
-			}, func(c changeResult) string {
-				return fmt.Sprintf("Restore version %s of the corosync.conf of cluster %s?", args[0], c.plan.Cluster)
+			restore := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
+				return client.RestoreConf(ctx, seeds, args[0], restart)
+			}
+			return a.runConfChange(c.Context(), restore, func(t *cluster.Task) string {
+				return fmt.Sprintf("Restore version %s of the corosync.conf of cluster %s?", args[0], t.Plan.Cluster)
 			})
 		},
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
@@ -21,7 +23,7 @@ type confEdit struct {
 	force         bool
 	restart       bool // on the cluster: allow changes that need a restart
 	changes       []confSetting
-	problems      cluster.Problems // errors in the changes that show without the file
+	problems      problem.Problems // errors in the changes that show without the file
 }
 
 // confSetting gives a key a value, or removes what is at its path.
@@ -140,7 +142,7 @@ func (e *confEdit) addChange(path string, change confSetting) {
 		}
 	}
 	if err != nil {
-		e.problems = append(e.problems, cluster.Problem{Severity: cluster.Error, Code: cluster.CodeBadPath, Message: err.Error(), Remedy: remedy})
+		e.problems = append(e.problems, problem.Problem{Severity: problem.Error, Code: problem.CodeBadPath, Message: err.Error(), Remedy: remedy})
 	}
 	change.path = p
 	e.changes = append(e.changes, change)
@@ -162,7 +164,7 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 			return usageText("--for is for a plain file: the nodes have a release of their own")
 		}
 		if slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
-			return confProblem(cluster.CodeBadPath, "leave it out", "totem.config_version: on the cluster, clusterctl raises it itself")
+			return confProblem(problem.CodeBadPath, "leave it out", "totem.config_version: on the cluster, clusterctl raises it itself")
 		}
 		return a.changeConf(c.Context(), cluster.ConfSpec{What: e.describeChanges(), Edit: e.applyChanges, Restart: e.restart, Force: e.force})
 	}
@@ -184,7 +186,7 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 		return err
 	}
 	if was, is := f.ConfigVersion(), after.ConfigVersion(); is < was {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning,
+		a.printProblems(problem.Problems{{Severity: problem.Warning,
 			Message: fmt.Sprintf("%s: config_version falls from %d to %d: corosync exits on a node whose version is lower than that of the others",
 				f.displayName(), was, is),
 			Remedy: "use a higher one, or leave it out: clusterctl conf set then raises it"}})
@@ -195,7 +197,7 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 // saveConf writes an edited file. With --dry-run it prints what would be written.
 func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Release) error {
 	if f.savedAs != "" && !bytes.Equal(after.Bytes(), f.Bytes()) {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
+		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: fmt.Sprintf("%s is saved as %s, which corosync does not read: with the change it becomes UTF-8", f.displayName(), f.savedAs)}})
 	}
 	if a.dryRun {
@@ -210,18 +212,18 @@ func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 // applyToCopy returns a copy of the file with the changes.
 func (e *confEdit) applyToCopy(f *confFile) (*corosyncconf.File, error) {
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !e.force {
-		return nil, confProblem(cluster.CodeConfErrors, "fix it first (see: "+proposal("conf", "check", "--file", f.path)+"), or add --force",
+		return nil, confProblem(problem.CodeConfErrors, "fix it first (see: "+proposal("conf", "check", "--file", f.path)+"), or add --force",
 			"%v: it is not clear what belongs to which section", f.errs[i])
 	}
 	after := f.Clone()
 	after.EditFor(releaseOr31(e.release))
 	if err := e.applyChanges(after); err != nil {
-		return nil, confProblem(cluster.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+		return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	}
 	setsVersion := slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" })
 	if !setsVersion && !bytes.Equal(after.Bytes(), f.Bytes()) {
 		if err := after.BumpVersion(); err != nil {
-			return nil, confProblem(cluster.CodeConfEdit, "", "%s: %v", f.displayName(), err)
+			return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 		}
 	}
 	return after, nil
@@ -270,21 +272,21 @@ func (a *app) checkNewErrors(f *confFile, after *corosyncconf.File, r corosyncco
 	if problems == nil {
 		return nil
 	}
-	return append(problems, cluster.Problem{Severity: cluster.Error, Code: cluster.CodeConfErrors,
+	return append(problems, problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors,
 		Message: f.displayName() + " was not changed, since the change causes errors", Remedy: "or add --force"})
 }
 
 // newFindings returns the findings that an edit adds. Each has its line number if lines is
 // true.
-func newFindings(name string, lines bool, old, new *corosyncconf.File, t corosyncconf.Target, force bool) (problems, warnings cluster.Problems) {
+func newFindings(name string, lines bool, old, new *corosyncconf.File, t corosyncconf.Target, force bool) (problems, warnings problem.Problems) {
 	for _, f := range corosyncconf.Worse(old, new, t) {
 		at := name
 		if lines && f.Line > 0 {
 			at = fmt.Sprintf("%s:%d:%d", name, f.Line, f.Col)
 		}
-		p := cluster.Problem{Severity: cluster.Error, Code: cluster.CodeConfErrors, Message: at + ": " + f.Message, Remedy: f.Remedy}
+		p := problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: f.Remedy}
 		if force || f.Severity == corosyncconf.Warning {
-			p.Severity = cluster.Warning
+			p.Severity = problem.Warning
 			warnings = append(warnings, p)
 		} else {
 			problems = append(problems, p)
@@ -304,7 +306,7 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 		return nil
 	}
 	if err := editfile.Replace(f.path, f.data, after); err != nil {
-		return confProblem(cluster.CodeConfFile, "", "write %s: %v", f.path, err)
+		return confProblem(problem.CodeConfFile, "", "write %s: %v", f.path, err)
 	}
 	return nil
 }
@@ -343,25 +345,25 @@ func (a *app) printEdit(f *confFile, after *corosyncconf.File, r corosyncconf.Re
 	return nil
 }
 
-func (a *app) editJSON(f *confFile, after *corosyncconf.File, r corosyncconf.Release) any {
+func (a *app) editJSON(f *confFile, after *corosyncconf.File, r corosyncconf.Release) fileEditDocument {
 	diff := corosyncconf.UnifiedDiff(f.displayName(), f.displayName(), f.Bytes(), after.Bytes())
-	doc := map[string]any{
-		"schema": 1, "file": f.path, "changed": !bytes.Equal(f.Bytes(), after.Bytes()), "config_version": after.ConfigVersion(),
-		"diff": diff, "changes": changesJSON(corosyncconf.Compare(f.File, after, r)),
+	doc := fileEditDocument{
+		File: f.path, Changed: !bytes.Equal(f.Bytes(), after.Bytes()), ConfigVersion: after.ConfigVersion(),
+		Diff: diff, Changes: changesJSON(corosyncconf.Compare(f.File, after, r)),
 	}
 	if a.dryRun {
-		plan := &cluster.Plan{Diff: diff}
+		plan := &node.Plan{Diff: diff}
 		before, then := cluster.WholeQuorum(f.ConfigIn(r)), cluster.WholeQuorum(after.ConfigIn(r))
-		plan.Quorum = cluster.QuorumRange{Before: before, Lowest: before, After: then}
+		plan.Quorum = node.QuorumRange{Before: before, Lowest: before, After: then}
 		if then.Votes-then.Quorum < before.Votes-before.Quorum {
 			plan.Quorum.Lowest = then
 		}
 		if diff != "" {
-			plan.Steps = []cluster.Step{{
-				ID: "write", What: "write " + f.displayName(), Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{}},
+			plan.Steps = []node.Step{{
+				ID: "write", What: "write " + f.displayName(), Class: node.ClassPrepare, Do: node.Act{Nodes: []string{}},
 			}}
 		}
-		doc["plan"] = a.planJSON(plan)
+		doc.Plan = a.planJSON(plan)
 	}
 	return doc
 }

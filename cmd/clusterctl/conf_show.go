@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
@@ -51,7 +50,7 @@ release of corosync that it assumes.`,
 				a.warnOfErrors(f)
 			}
 			if !hasSetting.Match(f.data) {
-				a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeConfErrors,
+				a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 					Message: f.displayName() + " is empty, so these are only the defaults of corosync",
 					Remedy:  "write a corosync.conf, or copy that of another node"}})
 			}
@@ -299,11 +298,11 @@ func newConfJSON(file string, c corosyncconf.Config, r corosyncconf.Release) con
 			q.LastManStanding, q.ExpectedVotesTracking, q.AllowDownscale, nil},
 	}
 	for _, n := range c.Nodes {
-		node := confNodeJSON{n.Name, n.ID, n.Votes, []confLinkJSON{}}
+		entry := confNodeJSON{n.Name, n.ID, n.Votes, []confLinkJSON{}}
 		for _, link := range slices.Sorted(maps.Keys(n.Addrs)) {
-			node.Links = append(node.Links, confLinkJSON{link, n.Addrs[link]})
+			entry.Links = append(entry.Links, confLinkJSON{link, n.Addrs[link]})
 		}
-		out.Nodes = append(out.Nodes, node)
+		out.Nodes = append(out.Nodes, entry)
 	}
 	if d := q.Device; d != nil {
 		out.Quorum.Device = &deviceJSON{d.Model, d.Votes, d.Host, d.Algorithm, d.TieBreaker, d.TLS}

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/ssh"
 )
 
 // createOptions are the flags of create.
@@ -109,7 +109,7 @@ and --votes N.`,
 
 // readSpec makes the spec from the arguments and flags.
 func (o *createOptions) readSpec(args []string) error {
-	var ps cluster.Problems
+	var ps problem.Problems
 	s := &o.spec
 	s.Name = args[0]
 	s.Nodes, ps = parseNodes(args[1:])
@@ -133,10 +133,10 @@ func (o *createOptions) readSpec(args []string) error {
 }
 
 // readPvecmOptions adds the options that are written as for pvecm create.
-func (o *createOptions) readPvecmOptions() cluster.Problems {
-	var ps cluster.Problems
-	bad := func(code cluster.Code, remedy, format string, args ...any) {
-		ps = append(ps, cluster.Problem{Severity: cluster.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy})
+func (o *createOptions) readPvecmOptions() problem.Problems {
+	var ps problem.Problems
+	bad := func(code problem.Code, remedy, format string, args ...any) {
+		ps = append(ps, problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	used := o.nodeid != "" || o.votes != ""
 	s := &o.spec
@@ -145,12 +145,12 @@ func (o *createOptions) readPvecmOptions() cluster.Problems {
 			used = used || o.link[n]+o.ring[n]+o.bindnet[n] != ""
 		}
 		if used {
-			bad(cluster.CodeBadOption, "write them into the NODE: NAME,link0=ADDR,id=N,votes=N",
+			bad(problem.CodeBadOption, "write them into the NODE: NAME,link0=ADDR,id=N,votes=N",
 				"--linkN, --ringN_addr, --bindnetN_addr, --nodeid and --votes are for a cluster of one node")
 		}
 		return ps
 	}
-	node := &s.Nodes[0]
+	only := &s.Nodes[0]
 	for n := range o.link {
 		addr, rest, _ := strings.Cut(o.link[n], ",")
 		addr = strings.TrimPrefix(addr, "address=")
@@ -158,7 +158,7 @@ func (o *createOptions) readPvecmOptions() cluster.Problems {
 			value, ok := strings.CutPrefix(rest, "priority=")
 			prio, err := strconv.Atoi(value)
 			if !ok || err != nil {
-				bad(cluster.CodeBadLink, "write ADDR,priority=P", "--link%d %s: %q cannot be understood", n, o.link[n], rest)
+				bad(problem.CodeBadLink, "write ADDR,priority=P", "--link%d %s: %q cannot be understood", n, o.link[n], rest)
 			}
 			if s.Priorities == nil {
 				s.Priorities = map[int]int{}
@@ -169,29 +169,29 @@ func (o *createOptions) readPvecmOptions() cluster.Problems {
 			if given == "" {
 				continue
 			}
-			if old := node.Links[n]; old != "" && old != given {
-				bad(cluster.CodeDuplicate, "give it once", "link %d has two addresses: %s and %s", n, old, given)
+			if old := only.Links[n]; old != "" && old != given {
+				bad(problem.CodeDuplicate, "give it once", "link %d has two addresses: %s and %s", n, old, given)
 			}
-			node.Links[n] = given
+			only.Links[n] = given
 		}
 		// In corosync 2, bindnetN_addr names the node's network. The address is enough to find it.
-		if o.bindnet[n] != "" && node.Links[n] == "" {
-			bad(cluster.CodeBadOption, fmt.Sprintf("add --ring%d_addr ADDR", n), "--bindnet%d_addr alone does not name an address", n)
+		if o.bindnet[n] != "" && only.Links[n] == "" {
+			bad(problem.CodeBadOption, fmt.Sprintf("add --ring%d_addr ADDR", n), "--bindnet%d_addr alone does not name an address", n)
 		}
 	}
 	if o.nodeid != "" {
 		id, err := cluster.ParseID(o.nodeid)
 		if err != nil {
-			bad(cluster.CodeBadID, "use an id from 1 to 65535", "--nodeid: %v", err)
+			bad(problem.CodeBadID, "use an id from 1 to 65535", "--nodeid: %v", err)
 		}
-		node.ID = id
+		only.ID = id
 	}
 	if o.votes != "" {
 		v, err := cluster.ParseVotes(o.votes)
 		if err != nil {
-			bad(cluster.CodeBadVotes, "use 1 or more", "--votes: %v", err)
+			bad(problem.CodeBadVotes, "use 1 or more", "--votes: %v", err)
 		} else {
-			node.Votes = &v
+			only.Votes = &v
 		}
 	}
 	return ps
@@ -207,7 +207,7 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	}
 	p := a.progress()
 	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
-		return a.checkNewName(ctx, conn, spec.Name, t.Plan.Nodes, t.Facts)
+		return a.checkNewName(ctx, conn, spec.Name, t)
 	})
 	client.PrepareFirst, client.SkipReachTest = o.prepare, o.skipCheck
 	t, err := client.Create(ctx, spec)
@@ -220,26 +220,14 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	if isThere {
 		return a.printCreated(spec.Name, names, false, nil)
 	}
-	if err := a.rememberCluster(conn, spec.Name, t.Plan.Nodes); err != nil {
-		a.warnNotRemembered(err)
-	}
+	a.printProblems(a.addressBook(conn).NoteCreated(spec.Name, t.Plan.Nodes))
 	return a.printCreated(spec.Name, names, true, t.Plan)
 }
 
-// rememberCluster writes down how the nodes of a cluster are reached.
-func (a *app) rememberCluster(c *cluster.Connector, name string, nodes []cluster.PlanNode) error {
-	names := make([]string, len(nodes))
-	ends := make([]ssh.Endpoint, len(nodes))
-	for i, n := range nodes {
-		names[i], ends[i] = n.Name, c.Endpoint(n)
-	}
-	return a.contacts().Write(name, names, ends)
-}
-
 // printCreated prints that the cluster exists. plan is nil if it existed before.
-func (a *app) printCreated(name string, nodes []string, changed bool, plan *cluster.Plan) error {
+func (a *app) printCreated(name string, nodes []string, changed bool, plan *node.Plan) error {
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": name, "nodes": nodes, "changed": changed})
+		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: nodes, Changed: changed})
 	}
 	if !changed {
 		_, err := fmt.Fprintf(a.env.Out, "cluster %s exists already, as asked for\n", name)

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -38,58 +38,35 @@ Exit code 0: nothing is wrong. 3: something is. 4: no node answers.`,
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !fix {
-				return a.diagnose(c.Context())
+				return a.diagnose(c.Context(), (*cluster.Client).Diagnose)
 			}
 			if err := a.canAsk("doctor --fix"); err != nil {
 				return err
 			}
-			return a.fixCauses(c.Context(), a.examineNodes)
+			return a.diagnose(c.Context(), a.fixCall())
 		},
 	}
 	c.Flags().BoolVar(&fix, "fix", false, "carry out the safe fixes, and ask before each")
 	return c
 }
 
-// examineNodes finds the cluster and examines its nodes closely. The caller closes the nodes.
-func (a *app) examineNodes(ctx context.Context) (*cluster.Connector, *cluster.View, map[string]cluster.Node, error) {
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("examine the nodes")
-	c, seeds, err := a.seeds(ctx)
-	if err != nil {
-		failStep(t, err)
-		return nil, nil, nil, err
-	}
-	c.Closely = true
-	v, nodes, err := c.Look(ctx, seeds)
-	if err != nil {
-		t.Fail()
-		return nil, nil, nil, err
-	}
-	t.Clear()
-	return c, v, nodes, nil
-}
-
-func (a *app) diagnose(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	conn, v, nodes, err := a.examineNodes(ctx)
-	if err != nil {
+// diagnose prints the causes that a call finds, or leaves.
+func (a *app) diagnose(ctx context.Context, call clientCall[[]cluster.Cause]) error {
+	causes, err := callCluster(ctx, a, call, nil)
+	switch {
+	case errors.Is(err, errPlanPrinted):
+		return nil
+	case err != nil:
 		return err
 	}
-	causes := conn.Diagnose(ctx, v, nodes)
-	cluster.CloseAll(nodes)
 	return a.printCauses(causes)
 }
 
 // printCauses prints causes. If there are any, it returns the error for exit code 3.
 func (a *app) printCauses(causes []cluster.Cause) error {
 	var err error
-	for i, c := range causes {
-		causes[i] = c.WithCommands(a.complete)
-	}
 	if a.json() {
-		err = cli.JSON(a.env.Out, map[string]any{"schema": 1, "causes": causes})
+		err = cli.JSON(a.env.Out, doctorDocument{Causes: causes})
 	} else {
 		for i, c := range causes {
 			if i > 0 {
@@ -114,7 +91,7 @@ const maxEvidence = 7
 // printCause prints one cause.
 func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	style := cli.Bad
-	if c.Severity == cluster.Warning {
+	if c.Severity == problem.Warning {
 		style = cli.Warn
 	}
 	text := c.Message
@@ -136,114 +113,46 @@ func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	}
 }
 
-// examineFunc finds the cluster and examines its nodes. The caller closes the nodes.
-type examineFunc func(context.Context) (*cluster.Connector, *cluster.View, map[string]cluster.Node, error)
+// errPlanPrinted ends doctor --fix --dry-run after the first plan. Later ones would depend on its result.
+var errPlanPrinted = errors.New("the plan was printed")
 
-// fixCauses fixes one cause after the other. After each it examines the nodes again, since the
-// fix of one cause often removes others. It leaves a cause that it may not or cannot fix, and
-// continues with the next. At the end it prints the causes that are left.
-func (a *app) fixCauses(ctx context.Context, examine examineFunc) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	var seen []string
-	for looks := 1; ; {
-		conn, v, nodes, err := examine(ctx)
-		if err != nil {
-			return err
+// fixCall returns the call of doctor --fix. It prints each cause with its plan, and asks. That
+// happens between steps, when the progress has nothing on the screen.
+func (a *app) fixCall() clientCall[[]cluster.Cause] {
+	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) ([]cluster.Cause, error) {
+		approve := c.Approve
+		c.Approve = func(ctx context.Context, t *cluster.Task) (bool, error) {
+			if err := a.askToFix(ctx, t); errors.Is(err, errDeclined) {
+				a.printProblems(problem.Problems{{Severity: problem.Warning, Message: err.Error()}})
+				return false, nil
+			} else if err != nil {
+				return false, err
+			}
+			isApproved, err := approve(ctx, t)
+			if err == nil && a.dryRun {
+				err = errPlanPrinted
+			}
+			return isApproved, err
 		}
-		causes := conn.Diagnose(ctx, v, nodes)
-		i := slices.IndexFunc(causes, func(c cluster.Cause) bool {
-			return c.Fixable() && !slices.Contains(seen, string(c.Code)+c.Command)
+		return c.Fix(ctx, seeds, cluster.FixHooks{
+			Begin:  func(cause cluster.Cause) { a.printCause(a.env.Err, cause) },
+			Failed: a.printProblems,
 		})
-		if i < 0 {
-			cluster.CloseAll(nodes)
-			return a.printCauses(causes)
-		}
-		err = a.fixCause(ctx, conn, &causes[i], v, nodes)
-		cluster.CloseAll(nodes)
-		if looks < 5 && slices.ContainsFunc(cluster.ProblemsOf(err), func(p cluster.Problem) bool { return p.Code == cluster.CodeChanged }) {
-			looks++ // the membership can still change soon after a failure
-			continue
-		}
-		seen = append(seen, string(causes[i].Code)+causes[i].Command)
-		if left, ok := errors.AsType[*notFixedError](err); ok && ctx.Err() == nil {
-			a.printProblems(left.warnings())
-		} else if err != nil || a.dryRun {
-			return err
-		}
 	}
 }
 
-// notFixedError is the reason why a cause was not fixed. Nothing was changed.
-type notFixedError struct{ err error }
-
-func (e *notFixedError) Error() string { return e.err.Error() }
-func (e *notFixedError) Unwrap() error { return e.err }
-
-// warnings returns the problems in the error as warnings.
-func (e *notFixedError) warnings() cluster.Problems {
-	notes := slices.Clone(cluster.ProblemsOf(e.err))
-	for i := range notes {
-		notes[i].Severity = cluster.Warning
+// askToFix shows how a cause would be fixed, and asks whether to do that.
+func (a *app) askToFix(ctx context.Context, t *cluster.Task) error {
+	if t.Operation != nil {
+		return a.askToContinue(ctx, endQuestion(t))
 	}
-	return notes
-}
-
-// askToFix asks whether to fix a cause. If the answer is no, it returns a notFixedError.
-func (a *app) askToFix(ctx context.Context, question string) error {
-	err := a.askToContinue(ctx, question)
-	if errors.Is(err, errDeclined) {
-		return &notFixedError{err}
-	}
-	return err
-}
-
-// fixCause fixes one cause, after asking.
-func (a *app) fixCause(ctx context.Context, conn *cluster.Connector, c *cluster.Cause, v *cluster.View, nodes map[string]cluster.Node) error {
-	a.printCause(a.env.Err, *c)
-	if op, undo := c.Operation(); op != nil {
-		return a.fixOperation(ctx, conn, op, undo, nodes)
-	}
-	plan, err := cluster.PlanFix(ctx, c, v, nodes)
-	if err == nil {
-		err = (&cluster.Task{Plan: plan, View: v}).Preflight(ctx, nodes)
-	}
-	if err != nil {
-		return &notFixedError{err}
-	}
-	for i, s := range plan.Steps {
+	for i, s := range t.Plan.Steps {
 		fmt.Fprintf(a.env.Err, "  %d. %s\n", i+1, s.What)
 	}
-	if plan.Diff != "" && !a.dryRun {
-		fmt.Fprint(a.env.Err, plan.Diff)
-	}
 	if !a.dryRun {
-		a.printProblems(plan.Notes) // shown first, since the answer depends on them
-		plan.Notes = nil
+		fmt.Fprint(a.env.Err, t.Plan.Diff)
+		a.printProblems(t.Plan.Notes) // shown first, since the answer depends on them
+		t.Plan.Notes = nil
 	}
-	if err := a.askToFix(ctx, "Do this?"); err != nil {
-		return err
-	}
-	p := a.progress()
-	defer p.Close()
-	return a.runPlan(ctx, conn, p, plan, nodes)
-}
-
-// fixOperation finishes or undoes an open operation, after asking.
-func (a *app) fixOperation(ctx context.Context, conn *cluster.Connector, op *cluster.Operation, undo bool, nodes map[string]cluster.Node) error {
-	if a.dryRun {
-		return a.printPlan(op.Left(undo))
-	}
-	question := fmt.Sprintf("Finish %q on %s?", op.Command, strings.Join(op.Nodes, ", "))
-	if undo {
-		question = fmt.Sprintf("Undo %q on %s?", op.Command, strings.Join(op.Nodes, ", "))
-	}
-	if err := a.askToFix(ctx, question); err != nil {
-		return err
-	}
-	err := a.endOperation(ctx, conn, op, undo, nodes)
-	if left, ok := errors.AsType[*cluster.UnfinishedOpError](err); ok && undo && left.NotRestored {
-		return &notFixedError{left.Undo} // doctor looks again, and fixes what it can of that
-	}
-	return err
+	return a.askToContinue(ctx, "Do this?")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,11 +39,13 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 	a.streams = cli.NewStreams(nil, out, out, func(string) (string, bool) { return "", false }, "never")
 	a.streams.In, a.streams.InTTY, a.streams.ErrTTY = iotest.OneByteReader(strings.NewReader(answers)), true, true
 	admin := w.Admin(1)
-	err = a.fixCauses(t.Context(), func(ctx context.Context) (*cluster.Connector, *cluster.View, map[string]cluster.Node, error) {
-		c := &cluster.Connector{Closely: true, Connect: admin.Connect}
-		v, nodes, err := c.Look(ctx, []cluster.PlanNode{{Name: "n1"}})
-		return c, v, nodes, err
-	})
+	p := a.progress()
+	client := a.client(&cluster.Connector{Connect: admin.Connect}, p, nil)
+	left, err := a.fixCall()(client, t.Context(), []cluster.PlanNode{{Name: "n1"}})
+	p.Close()
+	if err == nil {
+		err = a.printCauses(left)
+	}
 	text2, rerr := os.ReadFile(out.Name())
 	if rerr != nil {
 		t.Fatal(rerr)

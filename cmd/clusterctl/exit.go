@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"os"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -22,20 +23,20 @@ func exitCode(ctx context.Context, err error) int {
 		return cli.ExitOK
 	}
 	interrupted := errors.Is(err, errInterrupted) || errors.Is(context.Cause(ctx), errInterrupted)
-	problems := cluster.ProblemsOf(err).Errors()
+	problems := problem.ProblemsOf(err).Errors()
 	if news, ok := errors.AsType[badNews](err); ok {
 		return news.code
 	}
-	if _, ok := errors.AsType[*usageError](err); ok || problems.Has(cluster.Usage) {
+	if _, ok := errors.AsType[*usageError](err); ok || problems.Has(problem.Usage) {
 		return cli.ExitUsage
 	}
-	if _, ok := errors.AsType[*cluster.UnfinishedOpError](err); ok {
+	if _, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		return cli.ExitPartial
 	}
 	if interrupted {
 		return cli.ExitInterrupted
 	}
-	if _, ok := errors.AsType[*cluster.UndoneError](err); !ok && problems.Has(cluster.Unreachable) {
+	if _, ok := errors.AsType[*operation.UndoneError](err); !ok && problems.Has(problem.Unreachable) {
 		return cli.ExitUnreachable
 	}
 	return cli.ExitFailed
@@ -47,16 +48,16 @@ func (a *app) reportError(ctx context.Context, err error) int {
 	if _, shown := errors.AsType[badNews](err); err == nil || shown {
 		return code
 	}
-	problems := cluster.ProblemsOf(err).WithCommands(a.complete)
-	if wrong, ok := errors.AsType[*usageError](err); ok && len(problems) == 1 && problems[0].Code == cluster.CodeFailed {
-		problems[0].Code, problems[0].Remedy = cluster.CodeUsage, a.withFlags(wrong.remedy)
+	problems := problem.ProblemsOf(err).WithCommands(a.complete)
+	if wrong, ok := errors.AsType[*usageError](err); ok && len(problems) == 1 && problems[0].Code == problem.CodeFailed {
+		problems[0].Code, problems[0].Remedy = problem.CodeUsage, a.withFlags(wrong.remedy)
 	}
 	if a.timeout > 0 && errors.Is(err, context.DeadlineExceeded) {
-		problems = append(problems, cluster.Problem{Severity: cluster.Error, Code: cluster.CodeTimeout,
+		problems = append(problems, problem.Problem{Severity: problem.Error, Code: problem.CodeTimeout,
 			Message: fmt.Sprintf("the whole operation took longer than --timeout %s", a.timeout), Remedy: "give it more time"})
 	}
 	head := ""
-	if open, ok := errors.AsType[*cluster.UnfinishedOpError](err); ok {
+	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		verb := "resume"
 		if open.Undo != nil {
 			verb = "undo"
@@ -68,7 +69,7 @@ func (a *app) reportError(ctx context.Context, err error) int {
 		if open.Stood != "" {
 			head = open.Stood + "; " + head
 		}
-	} else if undone, ok := errors.AsType[*cluster.UndoneError](err); ok {
+	} else if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		head = "failed; everything that was done has been undone"
 		if undone.Stood != "" {
 			head = undone.Stood + "; what came after that failed and has been undone"
@@ -114,7 +115,7 @@ func asksJSON(args []string) bool {
 }
 
 // printProblems prints problems on stderr. The remedy of each is on a line of its own.
-func (a *app) printProblems(ps cluster.Problems) {
+func (a *app) printProblems(ps problem.Problems) {
 	if a.streams == nil { // before any flag was read
 		a.streams = cli.NewStreams(a.env.In, a.env.Out, a.env.Err, os.LookupEnv, "never")
 	}
@@ -124,7 +125,7 @@ func (a *app) printProblems(ps cluster.Problems) {
 			text = p.Node + ": " + text
 		}
 		word := "error"
-		if p.Severity == cluster.Warning {
+		if p.Severity == problem.Warning {
 			word = "warning"
 		}
 		fmt.Fprintf(a.streams.Err, "%s: %s\n", word, cli.Lines(text))

@@ -102,7 +102,7 @@ func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
 	until := i.Expires.Local().Format(time.DateTime)
 	switch {
 	case a.json():
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "invitation": i, "line": line})
+		return cli.JSON(a.env.Out, inviteDocument{Invitation: i, Line: line})
 	case a.dryRun:
 		_, err = fmt.Fprintf(a.env.Out, "%s would let one new machine join %s until %s\n", i.Host, theCluster(i.Cluster), until)
 		return err
@@ -128,7 +128,7 @@ func (a *app) listInvitations(ctx context.Context, node string, revoke bool) err
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "invitations": all, "revoked": revoke && !a.dryRun})
+		return cli.JSON(a.env.Out, invitationsDocument{Invitations: all, Revoked: revoke && !a.dryRun})
 	}
 	if len(all) == 0 {
 		_, err = fmt.Fprintln(a.env.Out, "no invitation is open")

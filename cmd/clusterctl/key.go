@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
@@ -46,8 +47,8 @@ with --force, and kept as FILE.bak.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringVarP(&file, "file", "k", cluster.KeyPath, "the `file` to write")
-	f.IntVarP(&size, "size", "s", cluster.KeySize, fmt.Sprintf("length in `bytes`, %d to %d", cluster.MinKeySize, cluster.MaxKeySize))
+	f.StringVarP(&file, "file", "k", node.KeyPath, "the `file` to write")
+	f.IntVarP(&size, "size", "s", node.KeySize, fmt.Sprintf("length in `bytes`, %d to %d", node.MinKeySize, node.MaxKeySize))
 	f.BoolVar(&force, "force", false, "replace an existing file; it is kept as FILE.bak")
 	return c
 }
@@ -62,16 +63,16 @@ func (a *app) keyGenerate(file string, size int, force bool) error {
 	}
 	if a.dryRun {
 		here, _ := os.Hostname() // without one it is still this machine
-		return a.printPlan(&cluster.Plan{Steps: []cluster.Step{{
+		return a.printPlan(&node.Plan{Steps: []node.Step{{
 			ID: "write", What: fmt.Sprintf("write a key of %d bytes to %s", size, file),
-			Class: cluster.ClassPrepare, Do: cluster.Act{Nodes: []string{here}},
+			Class: node.ClassPrepare, Do: node.Act{Nodes: []string{here}},
 		}}})
 	}
 	if err := cluster.WriteKey(file, key); err != nil {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "file": file, "size": size, "changed": true})
+		return cli.JSON(a.env.Out, keyFileDocument{File: file, Size: size, Changed: true})
 	}
 	_, err = fmt.Fprintf(a.env.Out, "wrote a key of %d bytes to %s\n", size, file)
 	return err
@@ -86,7 +87,7 @@ func (a *app) keyRotateCmd() *cobra.Command {
 The old key is then worthless. Every node must answer, even if corosync does not
 run on it: a node without the new key could not come back. The cluster must run
 corosync 3.1 with knet. Each node keeps the old key as
-` + cluster.KeyPath + `.bak.`,
+` + node.KeyPath + `.bak.`,
 		Example: `  # see whether it is possible now
   clusterctl key rotate --dry-run
   # do it
@@ -94,8 +95,8 @@ corosync 3.1 with knet. Each node keeps the old key as
 		Args: args(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error { return a.keyRotate(c.Context(), size) },
 	}
-	c.Flags().IntVarP(&size, "size", "s", cluster.KeySize,
-		fmt.Sprintf("length of the key in `bytes`, %d to %d", cluster.MinKeySize, cluster.MaxKeySize))
+	c.Flags().IntVarP(&size, "size", "s", node.KeySize,
+		fmt.Sprintf("length of the key in `bytes`, %d to %d", node.MinKeySize, node.MaxKeySize))
 	return c
 }
 
@@ -104,15 +105,13 @@ func (a *app) keyRotate(ctx context.Context, size int) error {
 	if err != nil {
 		return err
 	}
-	c, err := a.changeCluster(ctx,
-		func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanRotate(key, v) },
-		func(changeResult) string { return "" }, nil)
-	if err != nil || !c.done {
+	t, err := callCluster(ctx, a, withRequest((*cluster.Client).RotateKey, key), nil)
+	if err != nil || !t.Done {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "nodes": c.plan.NodeNames(), "changed": true})
+		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: t.Plan.NodeNames(), Changed: true})
 	}
-	_, err = fmt.Fprintf(a.env.Out, "cluster %s has a new key\n", c.plan.Cluster)
+	_, err = fmt.Fprintf(a.env.Out, "cluster %s has a new key\n", t.Plan.Cluster)
 	return err
 }

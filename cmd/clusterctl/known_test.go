@@ -35,8 +35,8 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := cluster.PlanNode{Name: "n1", Addresses: []string{"root@" + server.Addr()}}
-	if err := a.rememberCluster(conn, "prod", []cluster.PlanNode{known}); err != nil {
-		t.Fatal(err)
+	if warnings := a.addressBook(conn).NoteCreated("prod", []cluster.PlanNode{known}); len(warnings) > 0 {
+		t.Fatal(warnings)
 	}
 	other := cluster.PlanNode{Name: "n1", Addresses: []string{"root@127.0.0.1:1"}} // which nobody connects to
 	for _, tt := range []struct {
@@ -51,7 +51,8 @@ func TestAKnownNameStandsForItsCluster(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			facts := []*cluster.Facts{{Node: "n1", Hostname: "n1", Machine: tt.machine}}
-			if got := a.otherCluster(t.Context(), conn, tt.cluster, []cluster.PlanNode{tt.node}, facts, true); got != tt.want {
+			task := &cluster.Task{Plan: &cluster.Plan{Nodes: []cluster.PlanNode{tt.node}}, Facts: facts}
+			if got := a.addressBook(conn).Conflict(t.Context(), tt.cluster, task); got != tt.want {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})

@@ -142,7 +142,7 @@ all nodes and started again.`,
 			if !l.Network.IsValid() && len(l.Addrs) == 0 {
 				return usageText("link add %s: name a network, as in 10.0.1.0/24, or each node's address with --address NODE=ADDR", list[0])
 			}
-			return a.linkChange(c.Context(), cluster.PlanLinkAdd, l)
+			return a.linkChange(c.Context(), (*cluster.Client).AddLink, l)
 		},
 	}
 	o.addFlags(a, c, false)
@@ -165,7 +165,7 @@ connects all members. With corosync 2 it takes --restart; see link add.`,
 			if err != nil {
 				return err
 			}
-			return a.linkChange(c.Context(), cluster.PlanLinkRemove, l)
+			return a.linkChange(c.Context(), (*cluster.Client).RemoveLink, l)
 		},
 	}
 	o.restartFlag(c)
@@ -210,26 +210,17 @@ With corosync 2, udpu and udp it takes --restart; see link add.`,
 			if !l.Network.IsValid() && len(l.Addrs) == 0 && l.Priority == nil && l.Port == nil {
 				return usageText("link set %s: name what to change: a network, as in 10.0.7.0/24, --address, --priority or --port", list[0])
 			}
-			return a.linkChange(c.Context(), cluster.PlanLinkSet, l)
+			return a.linkChange(c.Context(), (*cluster.Client).SetLink, l)
 		},
 	}
 	o.addFlags(a, c, true)
 	return c
 }
 
-func (a *app) linkChange(ctx context.Context, plan func(cluster.LinkChange, *cluster.View) (*cluster.Plan, error), l cluster.LinkChange) error {
-	return a.runConfPlan(ctx, func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-		if len(l.Addrs) > 0 && slices.ContainsFunc(v.Nodes, func(n cluster.ViewNode) bool { return n.Facts == nil }) {
-			conn, err := a.connector(ctx)
-			if err != nil {
-				return nil, err
-			}
-			conn.LookAtNewAddresses(ctx, l, v, nodes)
-		}
-		return plan(l, v)
-	}, func(c changeResult) string {
-		if c.plan.StopsAll() {
-			return fmt.Sprintf("Stop corosync on every node of %s, change link %d, and start it again?", theCluster(c.plan.Cluster), l.Number)
+func (a *app) linkChange(ctx context.Context, call changeCall[cluster.LinkChange], l cluster.LinkChange) error {
+	return a.runConfChange(ctx, withRequest(call, l), func(t *cluster.Task) string {
+		if t.Plan.StopsAll() {
+			return fmt.Sprintf("Stop corosync on every node of %s, change link %d, and start it again?", theCluster(t.Plan.Cluster), l.Number)
 		}
 		return ""
 	})
@@ -247,25 +238,12 @@ func (a *app) linkListCmd() *cobra.Command {
 }
 
 func (a *app) linkList(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	view, nodes, err := a.look(ctx)
+	links, err := callCluster(ctx, a, (*cluster.Client).Links, nil)
 	if err != nil {
-		failStep(t, err)
 		return err
 	}
-	defer cluster.CloseAll(nodes)
-	links, err := cluster.Links(ctx, view, nodes)
-	t.Clear()
-	p.Close()
-	if err != nil {
-		a.printProblems(cluster.Problems{{Severity: cluster.Warning, Message: "latency and MTU are not known: " + err.Error()}})
-	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "links": links})
+		return cli.JSON(a.env.Out, linksDocument{Links: links})
 	}
 	return printLinks(a.streams, links)
 }

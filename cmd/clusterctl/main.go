@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
-func main() { os.Exit(mainExit(cluster.ConfPath)) }
+func main() { os.Exit(mainExit(node.ConfPath)) }
 
 // mainExit runs the command line on a machine with that corosync.conf. The first Ctrl-C,
 // SIGTERM or SIGHUP cancels the command, which then undoes what it did. The second one ends

@@ -94,12 +94,12 @@ func (a *app) netCheckFile(ctx context.Context, path string) error {
 }
 
 func (a *app) netCheck(ctx context.Context) error {
-	v, all, err := a.lookAtNetworks(ctx)
+	s, err := callCluster(ctx, a, (*cluster.Client).Networks, nil)
 	if err != nil {
 		return err
 	}
 	return a.printNetFindings(cluster.InterfacesPath,
-		fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(all), "node")), cluster.CheckNetworks(v, all))
+		fmt.Sprintf("%s of %s", cluster.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
 }
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
@@ -117,7 +117,7 @@ func (a *app) printNetFindings(path, title string, found []cluster.NetworkFindin
 				out[i].Nodes = []string{f.Node}
 			}
 		}
-		err = cli.JSON(a.env.Out, map[string]any{"schema": 1, "findings": out})
+		err = cli.JSON(a.env.Out, findingsDocument{Findings: out})
 	} else {
 		a.printEachFinding(findings, func(i int) string {
 			switch f := found[i]; {
@@ -135,24 +135,6 @@ func (a *app) printNetFindings(path, title string, found []cluster.NetworkFindin
 		err = badNews{cli.ExitBad}
 	}
 	return err
-}
-
-// lookAtNetworks reads the networks of the nodes of the cluster.
-func (a *app) lookAtNetworks(ctx context.Context) (*cluster.View, []cluster.NodeNetwork, error) {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	v, nodes, err := a.look(ctx)
-	if err != nil {
-		failStep(t, err)
-		return nil, nil, err
-	}
-	defer func() { cluster.CloseAll(nodes) }()
-	all := cluster.Networks(ctx, v, nodes)
-	t.Clear()
-	return v, all, nil
 }
 
 func (a *app) netListCmd() *cobra.Command {
@@ -182,30 +164,32 @@ type interfaceInfo struct {
 	Configured bool     `json:"configured"`
 }
 
+// nodeNetworkJSON is the network of a node as `net list` shows it.
+type nodeNetworkJSON struct {
+	Name       string          `json:"name"`
+	Program    string          `json:"program"` // that configures the interfaces
+	Pending    bool            `json:"pending"`
+	Error      string          `json:"error"`
+	Interfaces []interfaceInfo `json:"interfaces"`
+}
+
 func (a *app) netList(ctx context.Context) error {
-	_, all, err := a.lookAtNetworks(ctx)
+	s, err := callCluster(ctx, a, (*cluster.Client).Networks, nil)
 	if err != nil {
 		return err
 	}
-	type nodeInfo struct {
-		Name       string          `json:"name"`
-		Program    string          `json:"program"` // that configures the interfaces
-		Pending    bool            `json:"pending"`
-		Error      string          `json:"error"`
-		Interfaces []interfaceInfo `json:"interfaces"`
-	}
-	out := []nodeInfo{}
+	out := []nodeNetworkJSON{}
 	table := cli.NewTable("NODE", "INTERFACE", "KIND", "STATE", "ADDRESSES", "PORTS", "MTU", "CONFIGURED")
-	var problems cluster.Problems
-	for k := range all {
-		n := &all[k]
-		info := nodeInfo{Name: n.Node, Program: n.Manager, Pending: n.Pending != nil, Interfaces: listInterfaces(n)}
+	var problems problem.Problems
+	for k := range s.Nodes {
+		n := &s.Nodes[k]
+		info := nodeNetworkJSON{Name: n.Node, Program: n.Manager, Pending: n.Pending != nil, Interfaces: listInterfaces(n)}
 		if len(n.Programs) > 0 && n.Manager == "" {
 			info.Program = string(n.Programs[0])
 		}
 		if err := n.CheckSupported(); err != nil {
 			info.Error = err.Error()
-			problems.Warn(cluster.CodeUnmanaged, n.Node, "", "%v", err)
+			problems.Warn(problem.CodeUnmanaged, n.Node, "", "%v", err)
 		}
 		out = append(out, info)
 		for _, i := range info.Interfaces {
@@ -218,7 +202,7 @@ func (a *app) netList(ctx context.Context) error {
 		}
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "nodes": out})
+		return cli.JSON(a.env.Out, netListDocument{Nodes: out})
 	}
 	a.printProblems(problems)
 	return table.Render(a.streams)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 	"clusterctl/internal/cli"
@@ -211,27 +212,26 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 	if s.Stage {
 		done = "the change waits"
 	}
-	return a.changeNetworks(ctx, s.Name, done, func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-		return cluster.PlanNetwork(s, v, all)
-	})
+	return a.changeNetworks(ctx, s.Name, done, withRequest((*cluster.Client).ChangeNetwork, s))
 }
 
-// changeNetworks carries out a plan for the nodes' networks. name is the interface, if it is
+// changeNetworks makes a call that changes the nodes' networks. name is the interface, if it is
 // about one, and done what to print at the end.
-func (a *app) changeNetworks(ctx context.Context, name, done string, plan func(*cluster.View, []cluster.NodeNetwork) (*cluster.Plan, error)) error {
-	c, err := a.changeClusterWith(ctx, func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
-		return plan(v, cluster.Networks(ctx, v, nodes))
-	}, func(changeResult) string { return "" }, func(_ *cluster.Connector, c changeResult) { a.rememberMoves(ctx, c.plan) })
+func (a *app) changeNetworks(ctx context.Context, name, done string, call clientCall[*cluster.Task]) error {
+	t, err := callCluster(ctx, a, call, nil)
+	if hasChanged(t) {
+		a.printProblems(a.addressBook(nil).NoteMoves(ctx, t.Plan))
+	}
 	if err != nil || a.dryRun {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "interface": name, "changed": c.done})
+		return cli.JSON(a.env.Out, netChangeDocument{Cluster: t.Plan.Cluster, Interface: name, Changed: t.Done})
 	}
 	text := "nothing to change: the networks are as asked for"
-	if c.done {
-		text = fmt.Sprintf("%s on %s", done, problem.NamesOrCount(c.plan.ChangedNodes()))
-		if c.plan.Steps[0].Do.HasOp(cluster.OpWrite) {
+	if t.Done {
+		text = fmt.Sprintf("%s on %s", done, problem.NamesOrCount(t.Plan.ChangedNodes()))
+		if t.Plan.Steps[0].Do.HasOp(node.OpWrite) {
 			text += a.withFlags("; to use it: " + proposal("net", "apply"))
 		}
 	}
@@ -268,10 +268,7 @@ With FILE, one node gets that file as its ` + cluster.InterfacesPath + `.
 			if err := s.Check(); err != nil {
 				return err
 			}
-			return a.changeNetworks(c.Context(), "",
-				"the new network is in use", func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-					return cluster.PlanNetworkFile(s, v, all)
-				})
+			return a.changeNetworks(c.Context(), "", "the new network is in use", withRequest((*cluster.Client).ApplyNetwork, s))
 		},
 	}
 	c.Flags().SortFlags = false
@@ -305,9 +302,7 @@ setting unless clusterctl reaches it anew within --confirm.`,
 				return err
 			}
 			done := map[bool]string{false: "IPv6 is enabled", true: "IPv6 is disabled"}[s.Off]
-			return a.changeNetworks(c.Context(), "", done, func(v *cluster.View, all []cluster.NodeNetwork) (*cluster.Plan, error) {
-				return cluster.PlanIPv6(s, v, all)
-			})
+			return a.changeNetworks(c.Context(), "", done, withRequest((*cluster.Client).SetIPv6, s))
 		},
 	}
 	c.Flags().SortFlags = false

@@ -25,11 +25,11 @@ const nodeHelp = `A NODE is the name that uname -n prints there, with options af
 
 // parseNodes reads NODE arguments as cluster.ParseNodes does. It also recognizes names that are
 // separated by commas, and says how to write them.
-func parseNodes(list []string) ([]cluster.NodeSpec, cluster.Problems) {
+func parseNodes(list []string) ([]cluster.NodeSpec, problem.Problems) {
 	for _, arg := range list {
 		names := strings.Split(arg, ",")
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
-			return nil, cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeBadNodeSpec,
+			return nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeBadNodeSpec,
 				Message: arg + ": separate nodes with blanks", Remedy: "write " + strings.Join(names, " ")}}
 		}
 	}
@@ -42,18 +42,18 @@ var likeAddress = regexp.MustCompile(`^[0-9.]+$|:`)
 
 // checkAddresses refuses addresses and ports that cannot exist. Otherwise they would only show
 // when clusterctl connects to a node.
-func checkAddresses(nodes []cluster.NodeSpec) cluster.Problems {
-	var ps cluster.Problems
+func checkAddresses(nodes []cluster.NodeSpec) problem.Problems {
+	var ps problem.Problems
 	for _, n := range nodes {
 		for link := range cluster.MaxLink + 1 {
 			addr := n.Links[link]
 			if _, err := netip.ParseAddr(addr); err != nil && likeAddress.MatchString(addr) {
-				ps = append(ps, cluster.Problem{Severity: cluster.Error, Code: cluster.CodeBadLink, Node: n.Name,
+				ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadLink, Node: n.Name,
 					Message: fmt.Sprintf("link%d=%s: not an IP address", link, addr), Remedy: fmt.Sprintf("write it as in link%d=10.0.0.1", link)})
 			}
 		}
 		if port := invalidPort(n.SSH); port != "" {
-			ps = append(ps, cluster.Problem{Severity: cluster.Error, Code: cluster.CodeBadNodeSpec, Node: n.Name,
+			ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadNodeSpec, Node: n.Name,
 				Message: fmt.Sprintf("ssh=%s: %q is not a port", n.SSH, port), Remedy: "use a port from 1 to 65535"})
 		}
 	}
@@ -105,15 +105,15 @@ func (a *app) checkNameGiven(ctx context.Context, name string, list []string) er
 	if isLikeNode := isSimilarName(name, nodes) || interactive && isHostName(ctx, name); !isLikeNode {
 		return nil
 	}
-	p := cluster.Problem{Severity: cluster.Error, Code: cluster.CodeNeedsYes,
+	p := problem.Problem{Severity: problem.Error, Code: problem.CodeNeedsYes,
 		Message: fmt.Sprintf("this would create a cluster called %s of %s: is the cluster's name missing?", name, problem.NamesOrCount(nodes)),
 		Remedy: fmt.Sprintf("put the name first: %s; or add --yes if the name is %s",
 			proposal(append([]string{"create", "NAME", name}, list...)...), name)}
 	if !interactive && !a.dryRun {
-		return cluster.Problems{p}
+		return problem.Problems{p}
 	}
-	p.Severity = cluster.Warning
-	a.printProblems(cluster.Problems{p})
+	p.Severity = problem.Warning
+	a.printProblems(problem.Problems{p})
 	return a.askToContinue(ctx, fmt.Sprintf("Is %s the name of the cluster?", name))
 }
 

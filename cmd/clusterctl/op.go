@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/internal/cli"
 )
 
@@ -50,39 +53,13 @@ open operation.`,
 	return c
 }
 
-// openOps returns the open operations. It looks for them on the cluster's nodes, and on other
-// nodes that the operations name. The caller closes the nodes.
-func (a *app) openOps(ctx context.Context) (*cluster.Connector, []*cluster.Operation, map[string]cluster.Node, error) {
-	c, seeds, err := a.seeds(ctx)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("look for open operations")
-	ops, nodes, warnings, err := c.FindOperations(ctx, seeds)
-	if err != nil {
-		t.Fail()
-		return nil, nil, nil, err
-	}
-	t.Done()
-	for _, o := range ops {
-		o.CompleteCommands(a.complete)
-	}
-	printWarnings(p, warnings.WithCommands(a.complete))
-	return c, ops, nodes, nil
-}
-
 func (a *app) opList(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	_, ops, nodes, err := a.openOps(ctx)
+	ops, err := callCluster(ctx, a, (*cluster.Client).Operations, nil)
 	if err != nil {
 		return err
 	}
-	defer cluster.CloseAll(nodes)
 	if a.json() {
-		return cli.JSON(a.streams.Out, map[string]any{"schema": 1, "operations": append([]*cluster.Operation{}, ops...)})
+		return cli.JSON(a.streams.Out, operationsDocument{Operations: append([]*operation.Operation{}, ops...)})
 	}
 	if len(ops) == 0 {
 		_, err := fmt.Fprintln(a.streams.Out, "no operation is open")
@@ -108,56 +85,30 @@ func (a *app) opList(ctx context.Context) error {
 	return nil
 }
 
-// pickOperation returns the operation that the arguments name. Without arguments it
-// returns the only one, or nil if none is open.
-func pickOperation(ops []*cluster.Operation, args []string) (*cluster.Operation, error) {
-	if len(args) == 0 {
-		switch len(ops) {
-		case 0:
-			return nil, nil
-		case 1:
-			return ops[0], nil
-		}
-		var ids []string
-		for _, o := range ops {
-			ids = append(ids, o.ID)
-		}
-		return nil, usageText("several operations are open: name one of %s", strings.Join(ids, ", "))
+// operationID returns the ID in the arguments, or "" for the only open operation. It refuses an
+// empty argument, which would otherwise stand for that one.
+func operationID(args []string) (string, error) {
+	if slices.Contains(args, "") {
+		return "", errors.New("the ID of the operation is empty")
 	}
-	i := slices.IndexFunc(ops, func(o *cluster.Operation) bool { return o.ID == args[0] })
-	if i < 0 {
-		return nil, fmt.Errorf("operation %s is not open on the nodes that answer", args[0])
-	}
-	return ops[i], nil
-}
-
-// openOp returns the open operation that the arguments name. Without arguments it is the only
-// open one, or nil if none is open. The caller closes the nodes.
-func (a *app) openOp(ctx context.Context, args []string) (*cluster.Connector, *cluster.Operation, map[string]cluster.Node, error) {
-	c, ops, nodes, err := a.openOps(ctx)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	o, err := pickOperation(ops, args)
-	if err != nil {
-		cluster.CloseAll(nodes)
-		return nil, nil, nil, err
-	}
-	return c, o, nodes, nil
+	return strings.Join(args, ""), nil
 }
 
 func (a *app) opShow(ctx context.Context, list []string) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	_, o, nodes, err := a.openOp(ctx, list)
+	id, err := operationID(list)
 	if err != nil {
 		return err
 	}
-	defer cluster.CloseAll(nodes)
+	o, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*operation.Operation, error) {
+		return c.Operation(ctx, seeds, id)
+	}, nil)
+	if err != nil {
+		return err
+	}
 	if a.json() {
-		doc := map[string]any{"schema": 1, "operation": o}
+		doc := operationDocument{Operation: o}
 		if o != nil {
-			doc["plan"] = a.planJSON(o.Plan())
+			doc.Plan = a.planJSON(o.Plan())
 		}
 		return cli.JSON(a.streams.Out, doc)
 	}
@@ -191,37 +142,34 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 
 // resumeOrUndo resumes or undoes the operation that the arguments name.
 func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	conn, o, nodes, err := a.openOp(ctx, list)
+	id, err := operationID(list)
 	if err != nil {
 		return err
 	}
-	defer cluster.CloseAll(nodes)
+	call := (*cluster.Client).Resume
+	if verb == "undo" {
+		call = (*cluster.Client).Undo
+	}
+	t, err := callCluster(ctx, a, withRequest(call, id), a.askToEnd)
+	if err != nil {
+		return err
+	}
+	o := t.Operation
 	if o == nil {
 		if a.json() {
-			return cli.JSON(a.streams.Out, map[string]any{"schema": 1, "changed": false})
+			return cli.JSON(a.streams.Out, operationEndDocument{})
 		}
 		_, err := fmt.Fprintln(a.streams.Out, "no operation is open: nothing to "+verb)
 		return err
 	}
-	if err := o.Check(); err != nil {
-		return err
-	}
 	if a.dryRun {
-		return a.printPlan(o.Left(verb == "undo"))
+		return nil
 	}
-	if err := a.askToEnd(ctx, o, verb); err != nil {
-		return err
-	}
-	if err := a.endOperation(ctx, conn, o, verb == "undo", nodes); err != nil {
-		return err
-	}
-	if verb == "resume" {
-		a.rememberMoves(ctx, o.Plan())
+	if !t.Undoes {
+		a.printProblems(a.addressBook(nil).NoteMoves(ctx, o.Plan()))
 	}
 	if a.json() {
-		return cli.JSON(a.streams.Out, map[string]any{"schema": 1, "changed": true, "id": o.ID})
+		return cli.JSON(a.streams.Out, operationEndDocument{Changed: true, ID: o.ID})
 	}
 	past := map[string]string{"resume": "finished", "undo": "undone"}[verb]
 	if stood := o.Stood(); verb == "undo" && stood != "" {
@@ -231,33 +179,28 @@ func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string) erro
 	return err
 }
 
-// endOperation undoes an open operation, or finishes it.
-func (a *app) endOperation(ctx context.Context, conn *cluster.Connector, o *cluster.Operation, undo bool, nodes map[string]cluster.Node) error {
-	nodes = o.Readable(nodes)
-	p := a.progress()
-	defer p.Close()
-	return a.runChange(func() error {
-		if undo {
-			return a.newExecutor(conn, p).Undo(ctx, o, nodes)
-		}
-		return a.newExecutor(conn, p).Resume(ctx, o, nodes)
-	})
-}
-
 // askToEnd asks whether to resume or undo an operation. Scripts may resume without --yes, so
 // this question is only asked on a terminal. It comes with the steps, since the plan was read
 // from the nodes.
-func (a *app) askToEnd(ctx context.Context, o *cluster.Operation, verb string) error {
-	where := strings.Join(o.Nodes, ", ")
-	if verb == "undo" {
+func (a *app) askToEnd(ctx context.Context, t *cluster.Task) error {
+	if t.Undoes {
 		if err := a.canAsk("op undo"); err != nil {
 			return err
 		}
-		return a.askToContinue(ctx, fmt.Sprintf("Undo %q on %s?", o.Command, where))
+		return a.askToContinue(ctx, endQuestion(t))
 	}
-	if a.yes || !a.streams.InTTY || !a.streams.ErrTTY {
+	if a.yes || a.dryRun || !a.canInteract() {
 		return nil
 	}
-	printSteps(a.streams.Err, o.Left(false))
-	return a.askToContinue(ctx, fmt.Sprintf("Finish %q on %s?", o.Command, where))
+	printSteps(a.streams.Err, t.Plan)
+	return a.askToContinue(ctx, endQuestion(t))
+}
+
+// endQuestion asks whether to finish or undo the operation of a task.
+func endQuestion(t *cluster.Task) string {
+	verb := "Finish"
+	if t.Undoes {
+		verb = "Undo"
+	}
+	return fmt.Sprintf("%s %q on %s?", verb, t.Operation.Command, strings.Join(t.Operation.Nodes, ", "))
 }

@@ -3,15 +3,17 @@ package main
 import (
 	"fmt"
 	"io"
+	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
 // printPlan prints what would be done, for --dry-run.
-func (a *app) printPlan(p *cluster.Plan) error {
+func (a *app) printPlan(p *node.Plan) error {
 	if a.json() {
-		return cli.JSON(a.streams.Out, map[string]any{"schema": 1, "plan": a.planJSON(p)})
+		return cli.JSON(a.streams.Out, planDocument{Plan: *a.planJSON(p)})
 	}
 	a.printProblems(p.Notes)
 	w := a.streams.Out
@@ -32,7 +34,7 @@ func (a *app) printPlan(p *cluster.Plan) error {
 }
 
 // printSteps lists the steps of a plan.
-func printSteps(w io.Writer, p *cluster.Plan) {
+func printSteps(w io.Writer, p *node.Plan) {
 	fmt.Fprintln(w, "This would be done:")
 	stands := ""
 	for i, s := range p.Steps {
@@ -44,20 +46,29 @@ func printSteps(w io.Writer, p *cluster.Plan) {
 	}
 }
 
+type planJSON struct {
+	Changes  []changeJSON     `json:"changes"`
+	Diff     string           `json:"diff"`
+	Quorum   node.QuorumRange `json:"quorum"`
+	Steps    []stepJSON       `json:"steps"`
+	Warnings problem.Problems `json:"warnings"`
+}
+
+type stepJSON struct {
+	ID    string   `json:"id"`
+	Nodes []string `json:"nodes"`
+	What  string   `json:"what"`
+	Class string   `json:"class"`
+}
+
 // planJSON returns a plan as -o json prints it.
-func (a *app) planJSON(p *cluster.Plan) any {
-	type step struct {
-		ID    string   `json:"id"`
-		Nodes []string `json:"nodes"`
-		What  string   `json:"what"`
-		Class string   `json:"class"`
-	}
-	steps := []step{}
+func (a *app) planJSON(p *node.Plan) *planJSON {
+	steps := []stepJSON{}
 	for _, s := range p.Steps {
-		steps = append(steps, step{s.ID, s.Do.Nodes, s.What, s.Class})
+		steps = append(steps, stepJSON{s.ID, s.Do.Nodes, s.What, s.Class})
 	}
-	return map[string]any{
-		"steps": steps, "diff": p.Diff, "quorum": p.Quorum, "warnings": p.Notes.WithCommands(a.complete), "changes": changesJSON(p.Changes),
+	return &planJSON{
+		Steps: steps, Diff: p.Diff, Quorum: p.Quorum, Warnings: p.Notes.WithCommands(a.complete), Changes: changesJSON(p.Changes),
 	}
 }
 
@@ -65,17 +76,10 @@ func nodesText(nodes []string) string {
 	if len(nodes) > 4 {
 		return fmt.Sprintf("%s ... %s, %d nodes", nodes[0], nodes[len(nodes)-1], len(nodes))
 	}
-	text := ""
-	for i, n := range nodes {
-		if i > 0 {
-			text += ", "
-		}
-		text += n
-	}
-	return text
+	return strings.Join(nodes, ", ")
 }
 
-func pointText(q cluster.QuorumPoint) string {
+func pointText(q node.QuorumPoint) string {
 	if q.Expected == 0 {
 		return "none"
 	}

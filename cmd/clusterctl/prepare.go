@@ -42,7 +42,7 @@ installed stays if a later step fails. Ports that were opened are closed again.
 				return usageText("prepare needs no cluster, only machines: leave out --host and --cluster")
 			}
 			s := cluster.PrepareSpec{}
-			var ps, lps cluster.Problems
+			var ps, lps problem.Problems
 			s.Nodes, ps = parseNodes(args)
 			s.Links, lps = cluster.ParseLinks(links)
 			if ps = append(append(ps, lps...), checkAddresses(s.Nodes)...); len(ps) > 0 {
@@ -75,7 +75,7 @@ func (a *app) prepareMachines(ctx context.Context, s cluster.PrepareSpec) error 
 	}
 	names := cluster.NodeNames(s.Nodes)
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "nodes": names, "changed": t.Done, "warnings": t.Plan.Notes.WithCommands(a.complete)})
+		return cli.JSON(a.env.Out, prepareDocument{Nodes: names, Changed: t.Done, Warnings: t.Plan.Notes.WithCommands(a.complete)})
 	}
 	text := "nothing to change: all that a node needs is there on %s\n"
 	if t.Done {

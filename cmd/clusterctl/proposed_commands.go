@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -15,14 +14,14 @@ import (
 var withoutCluster = []string{"create", "join", "key generate", "probe", "version"}
 
 // proposal returns a command of clusterctl, for the text of a remedy.
-func proposal(words ...string) string { return cluster.Command{Args: words}.InText() }
+func proposal(words ...string) string { return problem.Command{Args: words}.InText() }
 
 // withFlags writes out the commands in the text of a remedy.
 func (a *app) withFlags(text string) string { return problem.CompleteCommands(text, a.complete) }
 
 // complete adds flags to a proposed command: those that chose the cluster, and those by which
 // its nodes are reached. Without them the command could change another cluster.
-func (a *app) complete(c cluster.Command) cluster.Command {
+func (a *app) complete(c problem.Command) problem.Command {
 	if c.Args == nil {
 		return a.completeForNode(c)
 	}
@@ -53,7 +52,7 @@ func (a *app) complete(c cluster.Command) cluster.Command {
 
 // completeForNode adds the flags of SSH to a command for the shell of a node. It also adds sudo
 // if the command needs it.
-func (a *app) completeForNode(c cluster.Command) cluster.Command {
+func (a *app) completeForNode(c problem.Command) problem.Command {
 	user, _, _ := strings.Cut(c.Login, "@")
 	c.Sudo = a.ssh.Sudo && user != "root" && (c.Login != "" || os.Geteuid() != 0)
 	jump := a.ssh.Jump

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -49,7 +51,7 @@ func (a *app) migrationSetCmd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set",
 		Short: "Set whether guests migrate encrypted, and on which network",
-		Long: `Set migration in ` + cluster.PVEDatacenterPath + `, and change nothing else there. The old
+		Long: `Set migration in ` + node.PVEDatacenterPath + `, and change nothing else there. The old
 file is kept as datacenter.cfg.bak. Flags that you leave out keep their value.
 
 Each node must have exactly one address in the network.`,
@@ -73,37 +75,30 @@ Each node must have exactly one address in the network.`,
 	return c
 }
 
+// nodeAddressesJSON has the addresses of a node in the migration network.
+type nodeAddressesJSON struct {
+	Name      string   `json:"name"`
+	Addresses []string `json:"addresses"`
+}
+
 func (a *app) migrationShow(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	v, nodes, err := a.look(ctx)
+	v, err := a.look(ctx)
 	if err != nil {
-		failStep(t, err)
 		return err
 	}
-	t.Clear()
-	cluster.CloseAll(nodes)
-	p.Close()
 	m, problems, err := v.Migration()
 	if err != nil {
 		return err
 	}
 	addrs, wrong := v.MigrationAddrs(m.Network)
 	for i := range wrong { // guests of other nodes can still move
-		wrong[i].Severity = cluster.Warning
+		wrong[i].Severity = problem.Warning
 	}
 	problems = append(problems, wrong...)
-	type row struct {
-		Name      string   `json:"name"`
-		Addresses []string `json:"addresses"`
-	}
-	rows := []row{}
+	rows := []nodeAddressesJSON{}
 	for _, n := range v.Nodes {
 		if found, known := addrs[n.Name]; known {
-			r := row{n.Name, []string{}}
+			r := nodeAddressesJSON{n.Name, []string{}}
 			for _, addr := range found {
 				r.Addresses = append(r.Addresses, addr.String())
 			}
@@ -111,10 +106,9 @@ func (a *app) migrationShow(ctx context.Context) error {
 		}
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "cluster": v.Conf.Config().Totem.ClusterName, "type": m.Type,
-			"network": m.Network, "migration": m.Text, "migration_unsecure": m.Legacy,
-			"nodes": rows, "problems": append(cluster.Problems{}, problems.WithCommands(a.complete)...),
+		return cli.JSON(a.env.Out, migrationDocument{
+			Cluster: v.Conf.Config().Totem.ClusterName, Type: m.Type, Network: m.Network, Migration: m.Text, MigrationUnsecure: m.Legacy,
+			Nodes: rows, Problems: append(problem.Problems{}, problems.WithCommands(a.complete)...),
 		})
 	}
 	a.printProblems(problems)
@@ -131,20 +125,18 @@ func (a *app) migrationShow(ctx context.Context) error {
 
 func (a *app) migrationSet(ctx context.Context, s cluster.MigrationSpec) error {
 	var now cluster.Migration
-	c, err := a.changeCluster(ctx, func(v *cluster.View) (p *cluster.Plan, err error) {
-		p, now, err = cluster.PlanMigration(s, v)
-		return p, err
-	}, func(changeResult) string { return "" }, nil)
+	t, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (t *cluster.Task, err error) {
+		t, now, err = c.SetMigration(ctx, seeds, s)
+		return t, err
+	}, nil)
 	if err != nil || a.dryRun {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "cluster": c.plan.Cluster, "type": now.Type, "network": now.Network, "changed": c.done,
-		})
+		return cli.JSON(a.env.Out, migrationSetDocument{Cluster: t.Plan.Cluster, Type: now.Type, Network: now.Network, Changed: t.Done})
 	}
 	text := "guests are moved " + now.String()
-	if !c.done {
+	if !t.Done {
 		text = "nothing to change: " + text + " already"
 	}
 	_, err = fmt.Fprintln(a.env.Out, text)

@@ -63,7 +63,7 @@ only while the arbiter is up.`,
 			if host == "" {
 				return usageText("%q names no host: write it as [user@]host[:port]", list[0])
 			}
-			s.Host = cluster.PlanNode{Name: host, Addresses: []string{list[0]}}
+			s.Host = node.PlanNode{Name: host, Addresses: []string{list[0]}}
 			s.Address = cmp.Or(s.Address, host)
 			if err := s.Check(); err != nil {
 				return err
@@ -85,24 +85,15 @@ only while the arbiter is up.`,
 }
 
 func (a *app) qdeviceAdd(ctx context.Context, s cluster.DeviceSpec, prepare bool) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	conn, seeds, err := a.seeds(ctx)
-	if err != nil {
-		return err
-	}
-	p := a.progress()
-	client := a.client(conn, p, nil)
-	client.PrepareFirst = prepare
-	t, err := client.AddDevice(ctx, seeds, s)
-	p.Close()
+	t, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
+		c.PrepareFirst = prepare
+		return c.AddDevice(ctx, seeds, s)
+	}, nil)
 	if err != nil || a.dryRun {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "cluster": t.Plan.Cluster, "host": s.Host.Name, "address": s.Address, "changed": t.Done,
-		})
+		return cli.JSON(a.env.Out, deviceAddDocument{Cluster: t.Plan.Cluster, Host: s.Host.Name, Address: s.Address, Changed: t.Done})
 	}
 	text := "nothing to change: %s has this quorum device already, at %s\n"
 	if t.Done {
@@ -140,33 +131,32 @@ asks first.`,
 }
 
 func (a *app) qdeviceRemove(ctx context.Context, hostGone bool) error {
-	c, err := a.changeCluster(ctx,
-		func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanNoDevice(hostGone, v) },
-		func(c changeResult) string { return a.hostGoneQuestion(hostGone, c) }, nil)
+	question := func(t *cluster.Task) string { return a.hostGoneQuestion(hostGone, t) }
+	t, err := callCluster(ctx, a, withRequest((*cluster.Client).RemoveDevice, hostGone), a.asking(question))
 	if err != nil || a.dryRun {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "changed": c.done})
+		return cli.JSON(a.env.Out, changeDocument{Cluster: t.Plan.Cluster, Changed: t.Done})
 	}
 	text := "nothing to change: %s has no quorum device\n"
-	if c.done {
+	if t.Done {
 		text = "%s has no quorum device any more\n"
 	}
-	_, err = fmt.Fprintf(a.env.Out, text, theCluster(c.plan.Cluster))
+	_, err = fmt.Fprintf(a.env.Out, text, theCluster(t.Plan.Cluster))
 	return err
 }
 
 // hostGoneQuestion returns what is asked before a removal with --host-gone. Without a terminal
 // nothing is asked, because scripts run the command without --yes.
-func (a *app) hostGoneQuestion(hostGone bool, c changeResult) string {
-	device := c.view.Conf.Config().Quorum.Device
+func (a *app) hostGoneQuestion(hostGone bool, t *cluster.Task) string {
+	device := t.View.Conf.Config().Quorum.Device
 	if !hostGone || device == nil || !a.streams.InTTY || !a.streams.ErrTTY {
 		return ""
 	}
 	return fmt.Sprintf("If other nodes still reach %s, this causes a split brain. "+
 		"Is it dead for good, and should %s continue without it?",
-		cmp.Or(device.Host, "the arbiter"), theCluster(c.plan.Cluster))
+		cmp.Or(device.Host, "the arbiter"), theCluster(t.Plan.Cluster))
 }
 
 func (a *app) qdeviceStatusCmd() *cobra.Command {
@@ -184,25 +174,10 @@ Exit code 0: the device votes on every member. 3: it does not, or there is none.
 }
 
 func (a *app) qdeviceStatus(ctx context.Context) error {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes and the arbiter")
-	v, nodes, err := a.look(ctx)
-	if err != nil {
-		failStep(t, err)
-		return err
-	}
-	defer cluster.CloseAll(nodes)
-	conn, err := a.connector(ctx)
+	s, err := callCluster(ctx, a, (*cluster.Client).DeviceStatus, nil)
 	if err != nil {
 		return err
 	}
-	s := conn.DeviceStatus(ctx, v, nodes)
-	s.Problems = s.Problems.WithCommands(a.complete)
-	t.Clear()
-	p.Close()
 	if a.json() {
 		err = cli.JSON(a.env.Out, s)
 	} else {

@@ -14,7 +14,7 @@ func TestHostGoneAsksOnlyOnATerminal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := changeResult{plan: &cluster.Plan{Cluster: "prod"}, view: &cluster.View{Conf: conf}}
+	c := &cluster.Task{Plan: &cluster.Plan{Cluster: "prod"}, View: &cluster.View{Conf: conf}}
 	for _, tt := range []struct{ hostGone, terminal, asks bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
 		a := &app{streams: &cli.Streams{InTTY: tt.terminal, ErrTTY: tt.terminal}}
 		if q := a.hostGoneQuestion(tt.hostGone, c); (q != "") != tt.asks || tt.asks && !strings.Contains(q, "q1, this causes a split brain") {

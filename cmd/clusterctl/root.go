@@ -22,6 +22,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/ssh"
 )
@@ -363,15 +364,10 @@ func (a *app) isNode() bool { return a.env.OwnConf != "" && cluster.IsMember(a.e
 // seeds returns the nodes from which the cluster is found, and a connector for them. The flags
 // --host and --cluster name them. Without these flags it is this machine if it is a node, and
 // otherwise the only known cluster.
-func (a *app) seeds(ctx context.Context) (_ *cluster.Connector, _ []cluster.PlanNode, err error) {
-	defer func() {
-		if err != nil {
-			err = &notAskedError{err}
-		}
-	}()
+func (a *app) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, error) {
 	if a.host != "" {
 		c, err := a.connector(ctx)
-		return c, []cluster.PlanNode{{Name: a.host, Addresses: []string{a.host}}}, err
+		return c, []node.PlanNode{{Name: a.host, Addresses: []string{a.host}}}, err
 	}
 	contacts := a.contacts()
 	name := a.cluster
@@ -381,7 +377,7 @@ func (a *app) seeds(ctx context.Context) (_ *cluster.Connector, _ []cluster.Plan
 			if err != nil {
 				return nil, nil, err
 			}
-			return c, []cluster.PlanNode{{Name: c.Hostname}}, nil
+			return c, []node.PlanNode{{Name: c.Hostname}}, nil
 		}
 		known, err := contacts.Clusters()
 		if err != nil {
@@ -389,13 +385,13 @@ func (a *app) seeds(ctx context.Context) (_ *cluster.Connector, _ []cluster.Plan
 		}
 		switch len(known) {
 		case 0:
-			return nil, nil, cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNoCluster,
+			return nil, nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
 				Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir,
 				Remedy:  "name any node of it, as in: " + proposal("-H", "n1", "status")}}
 		case 1:
 			name = known[0]
 		default:
-			return nil, nil, cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNoCluster,
+			return nil, nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
 				Message: "which cluster? Several are known: " + strings.Join(known, ", "),
 				Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
 		}
@@ -409,26 +405,11 @@ func (a *app) seeds(ctx context.Context) (_ *cluster.Connector, _ []cluster.Plan
 		return nil, nil, err
 	}
 	c.Cluster = name
-	var seeds []cluster.PlanNode
+	var seeds []node.PlanNode
 	for _, n := range names {
-		seeds = append(seeds, cluster.PlanNode{Name: n, Addresses: []string{n}})
+		seeds = append(seeds, node.PlanNode{Name: n, Addresses: []string{n}})
 	}
 	return c, seeds, err
-}
-
-// notAskedError is an error that occurred before any node was asked.
-type notAskedError struct{ error }
-
-func (e *notAskedError) Unwrap() error { return e.error }
-
-// failStep shows that a step failed. If no node was asked, the step has not begun, and is
-// removed from the screen.
-func failStep(t *cli.Task, err error) {
-	if _, ok := errors.AsType[*notAskedError](err); ok {
-		t.Clear()
-		return
-	}
-	t.Fail()
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.
@@ -437,63 +418,9 @@ func unknownCluster(contacts cluster.Contacts, name string) error {
 	if known, _ := contacts.Clusters(); len(known) > 0 {
 		remedy = "known are " + strings.Join(known, ", ") + "; of another one name any node with -H"
 	}
-	return cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNoCluster,
+	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
 		Message: fmt.Sprintf("cluster %s is not known: there is no %s", name, contacts.Path(name)), Remedy: remedy}}
 }
-
-// look finds the cluster and reads everything about it. The caller closes the nodes.
-func (a *app) look(ctx context.Context) (*cluster.View, map[string]cluster.Node, error) {
-	c, seeds, err := a.seeds(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	v, nodes, err := c.Look(ctx, seeds)
-	if err == nil {
-		v.EachReached(a.noteAddress)
-	}
-	return v, nodes, err
-}
-
-// lookBriefly is look for commands that ask the nodes nothing more. It closes the connections
-// itself.
-func (a *app) lookBriefly(ctx context.Context) (*cluster.View, error) {
-	c, seeds, err := a.seeds(ctx)
-	if err != nil {
-		return nil, err
-	}
-	c.Brief = true
-	v, _, err := c.Look(ctx, seeds)
-	if err == nil {
-		v.EachReached(a.noteAddress)
-	}
-	return v, err
-}
-
-// newExecutor returns what carries out plans. It reports to p.
-func (a *app) newExecutor(c *cluster.Connector, p *cli.Progress) *cluster.Executor {
-	x := cluster.NewExecutor(c, reporter{p})
-	x.Complete = a.complete
-	return x
-}
-
-// reporter shows an Executor's reports as progress.
-type reporter struct{ p *cli.Progress }
-
-func (r reporter) Start(what string) func(error) {
-	t := r.p.Start(what)
-	return func(err error) {
-		if err != nil {
-			t.Fail()
-		} else {
-			t.Done()
-		}
-	}
-}
-
-func (r reporter) Warn(text string) { r.p.Warn(text) }
-
-// Wait explains a step that takes long.
-func (r reporter) Wait(what string) { r.p.Explain(what) }
 
 // runChange runs f, which changes nodes. If a second Ctrl-C ends clusterctl meanwhile, the
 // change stays half done. SIGPIPE does not end f: it only means that nobody reads the output
@@ -527,7 +454,7 @@ func (a *app) canAsk(what string) error {
 	if a.yes || a.dryRun || a.streams.InTTY && a.streams.ErrTTY {
 		return nil
 	}
-	return cluster.Problems{{Severity: cluster.Error, Code: cluster.CodeNeedsYes,
+	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNeedsYes,
 		Message: what + " asks for confirmation, and there is no terminal to ask on", Remedy: "add --yes"}}
 }
 

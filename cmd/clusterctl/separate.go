@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -37,50 +36,22 @@ and the cluster share must not be used by both.`,
 	}
 }
 
-func (a *app) separateNode(ctx context.Context, node string) error {
-	key, err := cluster.NewKey(cluster.KeySize)
-	if err != nil {
+func (a *app) separateNode(ctx context.Context, name string) error {
+	r, err := removeNodes(ctx, a, (*cluster.Client).Separate, name, func(t *cluster.Task) string {
+		return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it?",
+			t.View.Named([]string{name})[0], theCluster(t.Plan.Cluster))
+	})
+	if err != nil || !hasChanged(r.Task) {
 		return err
 	}
-	named := func(c changeResult) []string { return c.view.Named([]string{node}) }
-	c, err := a.changeCluster(ctx,
-		func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanSeparate(node, key, v) },
-		func(c changeResult) string {
-			return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it?",
-				named(c)[0], theCluster(c.plan.Cluster))
-		},
-		func(conn *cluster.Connector, c changeResult) { a.rememberView(conn, c.view, nil, named(c)) })
-	if err = a.keyStays(c, err); err != nil || !c.done && !c.stood {
-		return err
-	}
-	name := named(c)[0]
-	left := cluster.LeftToDoBy(name, c.view, a.complete)
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "cluster": c.plan.Cluster, "node": name, "changed": true, "new_key": c.done && c.plan.Rekeys(), "left": left,
+		return cli.JSON(a.env.Out, separateDocument{
+			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: r.LeftToDo,
 		})
 	}
-	fmt.Fprintf(a.env.Out, "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(c.plan.Cluster), name)
-	for _, l := range left {
+	fmt.Fprintf(a.env.Out, "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(r.Plan.Cluster), r.Nodes[0])
+	for _, l := range r.LeftToDo {
 		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", l))
 	}
-	return nil
-}
-
-// keyStays handles a change that failed when the key was changed, after nodes had left. That
-// they left is not undone, so the failure is printed as warnings. Any other failure is
-// returned.
-func (a *app) keyStays(c changeResult, err error) error {
-	u, ok := errors.AsType[*cluster.UndoneError](err)
-	if !ok || !c.stood || !c.plan.Rekeys() || errors.Is(err, errInterrupted) {
-		return err
-	}
-	for _, p := range cluster.ProblemsOf(u.Cause) {
-		p.Severity = cluster.Warning
-		a.printProblems(cluster.Problems{p})
-	}
-	a.printProblems(cluster.Problems{{Severity: cluster.Warning, Code: cluster.CodeKeyOwed,
-		Message: u.Stood + ", but the key is still the old one: changing it failed and was undone",
-		Remedy:  "when the cause is fixed: " + proposal("key", "rotate")}})
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
@@ -32,7 +33,7 @@ quorum.`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
-			return a.changeServices(c.Context(), "start", s, cluster.PlanStart)
+			return a.changeServices(c.Context(), "start", s, (*cluster.Client).Start)
 		},
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
@@ -61,7 +62,7 @@ script.`,
 					return err
 				}
 			}
-			return a.changeServices(c.Context(), "stop", s, cluster.PlanStop)
+			return a.changeServices(c.Context(), "stop", s, (*cluster.Client).Stop)
 		},
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
@@ -84,7 +85,7 @@ it is this machine.`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
-			return a.changeServices(c.Context(), "restart", s, cluster.PlanRestart)
+			return a.changeServices(c.Context(), "restart", s, (*cluster.Client).Restart)
 		},
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node on which corosync runs")
@@ -94,7 +95,9 @@ it is this machine.`,
 func (a *app) enableCmd(enable bool) *cobra.Command {
 	s := cluster.ServiceSpec{}
 	verb, short, also := "enable", "Start corosync at boot", "and pacemaker"
+	call := (*cluster.Client).Enable
 	if !enable {
+		call = (*cluster.Client).Disable
 		verb, short, also = "disable", "Do not start corosync at boot", "nor pacemaker"
 	}
 	c := &cobra.Command{
@@ -109,41 +112,35 @@ Nothing is started or stopped now. Without NODE and --all it is this machine.`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
-			return a.changeServices(c.Context(), verb, s, func(s cluster.ServiceSpec, v *cluster.View) (*cluster.Plan, error) {
-				return cluster.PlanEnable(s, v, enable)
-			})
+			return a.changeServices(c.Context(), verb, s, call)
 		},
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
 	return c
 }
 
-// changeServices plans and carries out a change to the services of nodes.
-func (a *app) changeServices(
-	ctx context.Context, verb string, s cluster.ServiceSpec, makePlan func(cluster.ServiceSpec, *cluster.View) (*cluster.Plan, error),
-) error {
-	c, err := a.changeCluster(ctx,
-		func(v *cluster.View) (*cluster.Plan, error) { return makePlan(s, v) },
-		func(c changeResult) string {
-			if verb == "stop" && s.All {
-				return fmt.Sprintf("Stop corosync on every node of cluster %s?", c.plan.Cluster)
-			}
-			return ""
-		}, nil)
+// changeServices changes the services of nodes, and prints which nodes that were.
+func (a *app) changeServices(ctx context.Context, verb string, s cluster.ServiceSpec, call changeCall[cluster.ServiceSpec]) error {
+	t, err := callCluster(ctx, a, withRequest(call, s), a.asking(func(t *cluster.Task) string {
+		if verb == "stop" && s.All {
+			return fmt.Sprintf("Stop corosync on every node of cluster %s?", t.Plan.Cluster)
+		}
+		return ""
+	}))
 	if err != nil || a.dryRun {
 		return err
 	}
-	var nodes []string
-	for _, n := range c.view.Nodes { // in the order of the cluster
-		touched := func(s cluster.Step) bool { return slices.Contains(s.Do.Nodes, n.Name) }
-		if c.done && slices.ContainsFunc(c.plan.Steps, touched) {
+	nodes := []string{}
+	for _, n := range t.View.Nodes { // in the order of the cluster
+		touched := func(s node.Step) bool { return slices.Contains(s.Do.Nodes, n.Name) }
+		if t.Done && slices.ContainsFunc(t.Plan.Steps, touched) {
 			nodes = append(nodes, n.Name)
 		}
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "cluster": c.plan.Cluster, "nodes": append([]string{}, nodes...), "changed": c.done})
+		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: nodes, Changed: t.Done})
 	}
-	if !c.done {
+	if !t.Done {
 		_, err = fmt.Fprintf(a.env.Out, "nothing to %s\n", verb)
 	} else {
 		past := map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "enable": "enabled", "disable": "disabled"}[verb]

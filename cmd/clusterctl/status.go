@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -64,30 +63,7 @@ func (a *app) nodesCmd() *cobra.Command {
 
 // findStatus asks all nodes.
 func (a *app) findStatus(ctx context.Context) (*cluster.Status, error) {
-	ctx, cancel := a.context(ctx)
-	defer cancel()
-	p := a.progress()
-	defer p.Close()
-	t := p.Start("ask the nodes")
-	var status *cluster.Status
-	conn, seeds, err := a.seeds(ctx)
-	if err == nil {
-		conn.Brief = true
-		status, err = a.client(conn, p, nil).Status(ctx, seeds)
-	}
-	if err != nil {
-		failStep(t, err)
-		return nil, err
-	}
-	t.Clear()
-	return status, nil
-}
-
-// newStatus returns the status of a cluster. Its remedies have the flags that lead to the cluster.
-func (a *app) newStatus(v *cluster.View) *cluster.Status {
-	s := cluster.NewStatus(v)
-	s.Problems = s.Problems.WithCommands(a.complete)
-	return s
+	return callCluster(ctx, a, briefly((*cluster.Client).Status), nil)
 }
 
 func (a *app) showStatus(ctx context.Context) error {
@@ -361,40 +337,13 @@ func shortList(names []string, of int) string {
 	return fmt.Sprintf("%d of %d", len(names), of)
 }
 
-// printProblemSection prints problems under a heading, if there are any.
-func (a *app) printProblemSection(w io.Writer, ps cluster.Problems) {
-	if len(ps) == 0 {
-		return
-	}
-	fmt.Fprintln(w)
-	printHeading(w, "Problems")
-	for _, p := range ps {
-		a.printProblem(w, p)
-	}
-}
-
-func (a *app) printProblem(w io.Writer, p cluster.Problem) {
-	text := p.Message
-	if p.Node != "" {
-		text = p.Node + ": " + text
-	}
-	style := cli.Bad
-	if p.Severity == cluster.Warning {
-		style = cli.Warn
-	}
-	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
-	if p.Remedy != "" {
-		fmt.Fprint(w, a.streams.Paragraph("         -> ", p.Remedy))
-	}
-}
-
 func (a *app) listNodes(ctx context.Context) error {
 	s, err := a.findStatus(ctx)
 	if err != nil {
 		return err
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{"schema": 1, "nodes": s.Nodes})
+		return cli.JSON(a.env.Out, nodesDocument{Nodes: s.Nodes})
 	}
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "ADDRESSES")
 	for _, n := range s.Nodes {
@@ -405,24 +354,4 @@ func (a *app) listNodes(ctx context.Context) error {
 		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(n.Name), membershipCell(n), cli.Text(strings.Join(addrs, " ")))
 	}
 	return t.Render(a.streams)
-}
-
-func printHeading(w io.Writer, text string) {
-	fmt.Fprintf(w, "%s\n%s\n", text, strings.Repeat("-", len(text)))
-}
-
-func printField(w io.Writer, name string, value any) { fmt.Fprintf(w, "%-17s %v\n", name+":", value) }
-
-func idText(id uint32) string {
-	if id == 0 {
-		return "-"
-	}
-	return strconv.FormatUint(uint64(id), 10)
-}
-
-func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
 }

@@ -31,11 +31,10 @@ type event struct {
 // statusWatch looks at a cluster again and again.
 type statusWatch struct {
 	*app
-	conn   *cluster.Connector
-	seeds  []cluster.PlanNode
-	status *cluster.Status
-	err    error // of the last look; if it failed, status is older
-	past   []event
+	watcher *cluster.Watcher
+	status  *cluster.Status
+	err     error // of the last look; if it failed, status is older
+	past    []event
 }
 
 // watchStatus shows the status until q or Ctrl-C. Without a terminal it prints it once,
@@ -50,10 +49,8 @@ func (a *app) watchStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pool := cluster.NewPool(ctx, conn, watchWait+2*max(0, a.toolTimeout-watchWait))
-	defer pool.Close()
-	conn.Connect = pool.Connect
-	w := &statusWatch{app: a, conn: conn, seeds: seeds}
+	client := &cluster.Client{Connector: conn, Complete: a.complete}
+	w := &statusWatch{app: a, watcher: client.Watch(ctx, seeds, watchWait+2*max(0, a.toolTimeout-watchWait))}
 	if err := w.lookAgain(ctx); err != nil { // if the first look fails, there is nothing to watch
 		return err
 	}
@@ -79,15 +76,13 @@ func watchEnd(ctx context.Context) error {
 
 // lookAgain reads the status, and notes what has changed since the last time.
 func (w *statusWatch) lookAgain(ctx context.Context) error {
-	v, nodes, err := w.conn.Look(ctx, w.seeds)
+	s, changes, err := w.watcher.Next(ctx)
 	now := time.Now()
 	w.past = slices.DeleteFunc(w.past, func(e event) bool { return now.Sub(e.at) > watchPast })
 	if w.err = err; err != nil {
 		return err
 	}
-	cluster.CloseAll(nodes)
-	s := w.newStatus(v)
-	for _, text := range cluster.Changes(w.status, s) {
+	for _, text := range changes {
 		w.past = append(w.past, event{now, text})
 	}
 	w.status = s
@@ -202,7 +197,7 @@ func (w *statusWatch) chooseNodes(count int) []cluster.StatusNode {
 // nodesWithProblems returns those of the nodes that have a problem.
 func (w *statusWatch) nodesWithProblems(nodes []cluster.StatusNode) []cluster.StatusNode {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n cluster.StatusNode) bool {
-		return n.Member && n.Reachable && !slices.ContainsFunc(w.status.Problems, func(p cluster.Problem) bool { return p.Node == n.Name })
+		return n.Member && n.Reachable && !slices.ContainsFunc(w.status.Problems, func(p problem.Problem) bool { return p.Node == n.Name })
 	})
 }
 
@@ -251,7 +246,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 		fmt.Fprintf(out, "\nProblems (to fix them: %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
 	}
 	for _, p := range s.Problems {
-		style := map[cluster.Severity]cli.Style{cluster.Error: cli.Bad, cluster.Warning: cli.Warn}[p.Severity]
+		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]
 		text, _, _ := strings.Cut(p.Message, "\n")
 		if p.Node != "" {
 			text = p.Node + ": " + text

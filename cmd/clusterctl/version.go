@@ -33,9 +33,7 @@ func (a *app) printVersion() error {
 		}
 	}
 	if a.json() {
-		return cli.JSON(a.env.Out, map[string]any{
-			"schema": 1, "version": v, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH,
-		})
+		return cli.JSON(a.env.Out, versionDocument{Version: v, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH})
 	}
 	_, err := fmt.Fprintf(a.env.Out, "clusterctl %s (%s %s/%s)\n", v, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	return err

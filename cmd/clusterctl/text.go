@@ -1,0 +1,66 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+func printHeading(w io.Writer, text string) {
+	fmt.Fprintf(w, "%s\n%s\n", text, strings.Repeat("-", len(text)))
+}
+
+func printField(w io.Writer, name string, value any) { fmt.Fprintf(w, "%-17s %v\n", name+":", value) }
+
+func idText(id uint32) string {
+	if id == 0 {
+		return "-"
+	}
+	return strconv.FormatUint(uint64(id), 10)
+}
+
+func orDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// printProblemSection prints problems under a heading, if there are any.
+func (a *app) printProblemSection(w io.Writer, ps problem.Problems) {
+	if len(ps) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	printHeading(w, "Problems")
+	for _, p := range ps {
+		a.printProblem(w, p)
+	}
+}
+
+func (a *app) printProblem(w io.Writer, p problem.Problem) {
+	text := p.Message
+	if p.Node != "" {
+		text = p.Node + ": " + text
+	}
+	style := cli.Bad
+	if p.Severity == problem.Warning {
+		style = cli.Warn
+	}
+	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
+	if p.Remedy != "" {
+		fmt.Fprint(w, a.streams.Paragraph("         -> ", p.Remedy))
+	}
+}
+
+// theCluster names a cluster in a sentence; it may have no name.
+func theCluster(name string) string {
+	if name == "" {
+		return "the cluster"
+	}
+	return "cluster " + name
+}
