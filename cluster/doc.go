@@ -2,8 +2,8 @@
 // cluster are, plans a change, carries the plan out, and rolls it back if a step
 // fails.
 //
-// A program that uses this package begins with a Client. Each task is one call: Create,
-// Add, Status, or Change with a planner such as PlanDelete.
+// A program that uses this package begins with a Client. Each task is one call, such as
+// Create, Delete, Stop, ChangeConf, Status or Fix. The zero values of a request are the safe ones.
 //
 // These nouns appear in most files:
 //
@@ -27,35 +27,32 @@
 //
 // # Where things are
 //
-//	client.go                          whole tasks, for other programs
-//	connect.go view.go                 connect to nodes, and find out what their cluster is
-//	contacts.go known.go               the clusters that an account knows
+//	client*.go check.go doctor.go    the calls of a Client, with prepare*.go and invite*.go
+//	types.go                         its requests and results
+//	requests.go results.go           functions to make requests and to read results
+//	connect*.go findops.go pool.go   the Connector: connect to nodes, and find their cluster
+//	address_book.go known.go         the clusters that an account knows
+//	local.go                         the machine that runs the program
+//	released.go                      names that are kept for compatibility; new code does not use them
 //
-// Plans:
+// What needs no Connector is in the packages below internal, one for each subject:
 //
-//	add.go create.go service.go ...    plan one task each: PlanAdd, PlanCreate, PlanStop
-//	rollout.go                         brings a new corosync.conf to all nodes
-//	link*.go                           links and rings, and nodes whose addresses have changed
-//	device_*.go                        quorum devices
-//	network*.go                        the nodes' own networks; network_trial.go has the order of the nodes
-//	prepare.go preparation.go          packages and open ports of new machines
-//	companion*.go                      services beside corosync; whether a stop would fence a node
+//	doctor      causes of problems, their order, and repairs
+//	network     the nodes' own networks
+//	netcheck    measures the network between nodes
+//	planner     the plans for members, services, corosync.conf, links, the key and the quorum device
+//	status      the state of a cluster and its problems; compares the nodes' corosync.conf
+//	companion   services beside corosync; whether a stop would fence a node
+//	machine     whether a machine can become a node
+//	view        a cluster as it was found: partitions, votes, preconditions
+//	contacts    the ssh_config files of known clusters
+//	local       corosync, names and key files on this machine
 //
-// Checks:
-//
-//	machine_checks.go                  whether a machine can become a node
-//	file_verdict.go                    how a node's corosync.conf compares with the cluster's
-//	status*.go                         the state of a cluster, and its problems
-//	doctor*.go                         causes of problems, their order, and repairs
-//	fitness*.go                        the network between nodes, for the command check
-//
-// The file names.go has aliases for what the packages below export.
-//
-// Below are three packages. Package operation carries plans out. Package node has the facts,
+// Three more packages are public. Package operation carries plans out. Package node has the facts,
 // the journal and the shell of one machine, and plans as data. Package problem has codes,
 // messages and remedies.
 //
-// Planning is pure: functions such as PlanCreate, PlanStart and PlanStop take values.
-// They return a Plan, or all the Problems at once. The Executor carries a Plan out
-// over the Node interface, which package node implements for machines with a shell.
+// Planning is pure: a planner takes values, and returns a Plan or all the Problems at once.
+// The Executor carries a Plan out over the Node interface, which package node implements for
+// machines with a shell.
 package cluster

@@ -6,6 +6,7 @@ import (
 	"log"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/sim"
 	"clusterctl/ssh"
 )
@@ -45,7 +46,7 @@ func ExampleClient_Add() {
 		log.Fatal(err)
 	}
 
-	seeds := []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}} // any node of the cluster
+	seeds := []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}} // any node of the cluster
 	third, _ := cluster.ParseNodes([]string{"n3"})
 	if _, err := client.Add(ctx, seeds, cluster.AddSpec{Nodes: third}, false); err != nil {
 		log.Fatal(err)
@@ -58,7 +59,7 @@ func ExampleClient_Add() {
 	// Output: 3 nodes, quorate: true
 }
 
-func ExampleClient_Change() {
+func ExampleClient_Stop() {
 	ctx := context.Background()
 	client := threeMachines()
 	nodes, _ := cluster.ParseNodes([]string{"n1", "n2", "n3"})
@@ -67,10 +68,8 @@ func ExampleClient_Change() {
 		log.Fatal(err)
 	}
 
-	seeds := []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
-	task, err := client.Change(ctx, seeds, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-		return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
-	})
+	seeds := []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+	task, err := client.Stop(ctx, seeds, cluster.ServiceSpec{Nodes: []string{"n3"}})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -86,7 +85,7 @@ func ExampleClient_Status() {
 	}
 	defer func() { _ = dialer.Close() }()
 	client := &cluster.Client{Connector: &cluster.Connector{Dialer: dialer}}
-	status, err := client.Status(context.Background(), []cluster.PlanNode{{Name: "n1"}})
+	status, err := client.Status(context.Background(), []node.PlanNode{{Name: "n1"}})
 	if err != nil {
 		log.Print(err)
 		return

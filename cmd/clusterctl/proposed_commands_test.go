@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/sim"
 	"clusterctl/ssh"
 )
 
@@ -104,23 +104,25 @@ func TestEveryCommandThatIsProposedIsAboutTheSameCluster(t *testing.T) {
 	}
 }
 
-// stoppedCluster is a cluster of one node, on which corosync does not run.
-func stoppedCluster(t *testing.T) *cluster.View {
+// stoppedCluster returns a client and the seeds for a cluster of one node, on which corosync does not run.
+func stoppedCluster(t *testing.T, a *app) (*cluster.Client, []cluster.PlanNode) {
 	t.Helper()
-	conf, err := corosyncconf.Parse("corosync.conf", []byte("totem {\n  version: 2\n}\nnodelist {\n  node {\n    ring0_addr: 10.0.0.1\n    name: n1\n    nodeid: 1\n  }\n}\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := cluster.ConfFile{FileState: cluster.FileState{Exists: true, Hash: cluster.Hash(conf.Bytes())}, File: conf, Bytes: conf.Bytes()}
-	return &cluster.View{Conf: conf, Nodes: []cluster.ViewNode{{Name: "n1", Conf: &conf.Config().Nodes[0], Facts: &cluster.Facts{
-		Node: "n1", Corosync: cluster.Version{Major: 3, Minor: 1, Patch: 7}, Conf: file,
-	}}}}
+	w := sim.New("n1")
+	text := "totem {\n version: 2\n cluster_name: prod\n}\nnodelist {\n node {\n  ring0_addr: 10.0.0.1\n  name: n1\n  nodeid: 1\n }\n}\n"
+	w.Machine("n1").SetFile(cluster.ConfPath, text)
+	progress := (&cli.Streams{}).NewProgress(true)
+	t.Cleanup(progress.Close)
+	return a.client(&cluster.Connector{Connect: w.Admin(1).Connect}, progress, nil), []cluster.PlanNode{{Name: "n1"}}
 }
 
 func TestStatusRepeatsWhichCluster(t *testing.T) {
-	a := &app{host: "prod1"}
+	client, seeds := stoppedCluster(t, &app{host: "prod1"})
+	status, err := client.Status(t.Context(), seeds)
+	if err != nil {
+		t.Fatal(err)
+	}
 	remedies := ""
-	for _, p := range a.newStatus(stoppedCluster(t)).Problems {
+	for _, p := range status.Problems {
 		remedies += p.Remedy + "\n"
 	}
 	if all, right := strings.Count(remedies, "clusterctl "), strings.Count(remedies, "clusterctl -H prod1 "); all == 0 || right != all {
@@ -129,7 +131,6 @@ func TestStatusRepeatsWhichCluster(t *testing.T) {
 }
 
 func TestDoctorRepeatsWhichCluster(t *testing.T) {
-	view := stoppedCluster(t)
 	for _, output := range []string{"table", "json"} {
 		out, err := os.Create(filepath.Join(t.TempDir(), "out"))
 		if err != nil {
@@ -137,7 +138,12 @@ func TestDoctorRepeatsWhichCluster(t *testing.T) {
 		}
 		a := &app{host: "prod1", output: output, env: Env{Out: out, Err: out}}
 		a.streams = cli.NewStreams(nil, out, out, func(string) (string, bool) { return "", false }, "never")
-		if err := a.printCauses(cluster.Diagnose(view)); exitCode(t.Context(), err) != cli.ExitBad {
+		client, seeds := stoppedCluster(t, a)
+		causes, err := client.Diagnose(t.Context(), seeds)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := a.printCauses(causes); exitCode(t.Context(), err) != cli.ExitBad {
 			t.Fatal(err)
 		}
 		got, err := os.ReadFile(out.Name())

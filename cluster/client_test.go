@@ -1,0 +1,106 @@
+package cluster_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+)
+
+var fromN1 = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
+
+// runningCluster returns a simulated cluster of four nodes, and a Client for it.
+func runningCluster(t *testing.T) (*clustertest.World, *cluster.Client) {
+	w := clustertest.Running(t, 4, 4, nil)
+	return w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+}
+
+func TestDeleteChangesTheKeyUnlessAskedNotTo(t *testing.T) {
+	for _, keep := range []bool{false, true} {
+		w, c := runningCluster(t)
+		before := w.Machine("n1").File(node.KeyPath)
+		r, err := c.Delete(t.Context(), fromN1, cluster.DeleteSpec{Nodes: []string{"4"}, KeepKey: keep})
+		if err != nil {
+			t.Fatal(err)
+		}
+		isKept := w.Machine("n1").File(node.KeyPath) == before
+		if isKept != keep || r.KeyChanged == keep || !slices.Equal(r.Nodes, []string{"n4"}) {
+			t.Errorf("KeepKey %v: the key is kept: %v, result %+v", keep, isKept, r)
+		}
+	}
+}
+
+func TestChangingWrapsAPlan(t *testing.T) {
+	w, c := runningCluster(t)
+	var runs []bool
+	c.Changing = func(change func() error) error {
+		runs = append(runs, w.Machine("n4").Active("corosync"))
+		err := change()
+		runs = append(runs, w.Machine("n4").Active("corosync"))
+		return err
+	}
+	_, err := c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n4"}})
+	if err != nil || !slices.Equal(runs, []bool{true, false}) {
+		t.Errorf("corosync runs before and after: %v; %v", runs, err)
+	}
+}
+
+func TestResumeAndUndoEndAnOperationOnlyIfApproved(t *testing.T) {
+	for _, undo := range []bool{false, true} {
+		w, c := runningCluster(t)
+		plan, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		clustertest.KillAtStep(t, w, plan, "n2", plan.Steps[1].ID)
+		c.Connector.Connect = w.Admin.Connect
+		end := c.Resume
+		if undo {
+			end = c.Undo
+		}
+		if _, err := end(t.Context(), fromN1, "another"); err == nil {
+			t.Error("an operation was taken for another one")
+		}
+		for _, isApproved := range []bool{false, true} {
+			c.Approve = func(context.Context, *cluster.Task) (bool, error) { return isApproved, nil }
+			task, err := end(t.Context(), fromN1, "")
+			if err != nil || task.Done != isApproved || (len(w.Open()) == 0) != isApproved {
+				t.Fatalf("undo %v, approved %v: done %v, open on %v; %v", undo, isApproved, task.Done, w.Open(), err)
+			}
+		}
+		if isSet := strings.Contains(w.Machine("n1").File(node.ConfPath), "token: 5000"); isSet == undo {
+			t.Errorf("undo %v: the token is set: %v", undo, isSet)
+		}
+	}
+}
+
+func TestAWatcherReportsEachChangeOnce(t *testing.T) {
+	w, c := runningCluster(t)
+	watcher := c.Watch(t.Context(), fromN1, 0)
+	for look, hasChanged := range []bool{false, true, false} {
+		if hasChanged {
+			w.Machine("n4").Stop("corosync")
+			w.Settle()
+		}
+		if _, changes, err := watcher.Next(t.Context()); err != nil || (len(changes) > 0) != hasChanged {
+			t.Errorf("look %d: %q, %v", look, changes, err)
+		}
+	}
+}
+
+func TestNodesWithTheSameOtherFileAreOneDifference(t *testing.T) {
+	w, c := runningCluster(t)
+	w.WriteConf(strings.Replace(w.Machine("n1").File(node.ConfPath), "totem {", "totem {\n  join: 77", 1), "n4")
+	w.WriteConf(w.Machine("n4").File(node.ConfPath), "n3")
+	v, err := c.Look(t.Context(), fromN1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := v.CompareConfs(); diff.Equal || len(diff.Files) != 1 || len(diff.Files[0].Nodes) != 2 {
+		t.Errorf("got %+v", diff)
+	}
+}
