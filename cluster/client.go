@@ -293,7 +293,7 @@ func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.N
 		return nil
 	}
 	end := c.start("test the connections between the nodes")
-	ps := t.Plan.Knock(ctx, t.View, t.Facts, nodes)
+	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
 	err := ps.Err()
 	end(err)
 	if err != nil {
