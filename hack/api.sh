@@ -1,7 +1,7 @@
 #!/bin/sh
 # What was written against a released commit keeps working: the exported Go API of every package
-# outside internal, the commands, their flags and the JSON keys. They may grow, but not shrink.
-# A type may move to another package if an alias stays.
+# outside internal, the commands, and the flags and JSON fields of each. They may grow, but not
+# shrink. A type may move to another package if an alias stays.
 # shellcheck disable=SC2086 # commands are lists of words
 set -eu
 cd "$(dirname "$0")/.."
@@ -37,11 +37,6 @@ flags() {
     words "$1" __complete $command - | sed "s/^/clusterctl $command /"
   done <"$old/commands"
 }
-# json_keys DIR: prints the keys of the documents that the commands put together themselves.
-json_keys() {
-  grep -rhE --include='*.go' --exclude='*_test.go' 'json:"|map\[string\]any\{|"schema": 1|^\s+"[a-z_]+": .*, "[a-z_]+": ' "$1/cmd/clusterctl" "$1/cluster" |
-    grep -oE 'json:"[a-z0-9_]+|"[a-z0-9_]+":' | sed 's/^json://; s/[":]//g; s/^/JSON key /'
-}
 
 broken=0
 for release in $releases; do
@@ -58,23 +53,19 @@ for release in $releases; do
   fi
   (cd "$old" && "$go" build -trimpath -buildvcs=false -o released ./cmd/clusterctl)
   commands >"$old/commands"
-  {
-    flags "$old/released"
-    json_keys "$old"
-  } | sort -u >"$old/promised"
-  {
-    flags "$work/today"
-    json_keys .
-  } >"$old/kept"
+  flags "$old/released" | sort -u >"$old/promised"
+  flags "$work/today" >"$old/kept"
   grep -qx 'clusterctl conf set --file' "$old/promised" || {
     echo "api: the released flags were not found" >&2
     exit 1
   }
   if grep -vxFf "$old/kept" "$old/promised"; then
-    echo "commit $release had the commands, flags or JSON keys above, and they are gone"
+    echo "commit $release had the commands or flags above, and they are gone"
     broken=1
   fi
 done
+# The JSON fields of the releases are in cmd/clusterctl/testdata/released-json.txt.
+"$go" test ./cmd/clusterctl -run '^TestEachCommandHasItsReleasedJSONFields$' || broken=1
 # Completion offers neither aliases nor the hidden flags of pvecm.
 while IFS=: read -r typed meant; do
   [ "$("$work/today" $typed --help)" = "$("$work/today" $meant --help)" ] || {
