@@ -174,10 +174,23 @@ type newVotes struct {
 	force   bool
 }
 
+// runningVotes returns the cluster's configuration with the voting rules that are in force. The
+// file may have an edit that corosync has not loaded.
+func runningVotes(v *view.View) corosyncconf.Config {
+	conf, parts := v.Conf.Config(), view.Partitions(v)
+	if len(parts) == 0 {
+		return conf
+	}
+	rt := parts[0].Seen[0].Facts.Runtime
+	loaded, isLoaded := rt.CmapValue("quorum.two_node") // the flag is off where corosync ignores the key
+	conf.Quorum.TwoNode = slices.Contains(rt.Quorum.Flags, "2Node") || isLoaded && loaded.Text != "0"
+	return conf
+}
+
 // check warns of a risk that the change brings, or refuses the change. A risk that the cluster
 // has already is left to doctor.
 func (c newVotes) check(ps *problem.Problems) {
-	before, setup := c.view.Conf.Config(), VoterSetup(c.view, c.after, c.joining...)
+	before, setup := runningVotes(c.view), VoterSetup(c.view, c.after, c.joining...)
 	if setup.disklessSBD && view.CountVoters(before) == 1 && view.CountVoters(c.after) > 1 && len(c.joining) > 0 {
 		ps.Warn(problem.CodeTwoNode, "", "", "two_node is set while the second node gets its vote: "+
 			"if that node fails then, or the add is rolled back, sbd without a disk can reset the first one")

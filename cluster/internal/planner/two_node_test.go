@@ -445,3 +445,27 @@ func TestDelnodeCountsTheVotesAgainWhenPacemakerHasStopped(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestATwoNodeThatWasNeverLoadedCountsAsNew(t *testing.T) {
+	for _, tt := range []struct {
+		kind hostKind
+		want string
+	}{{disklessHosts, "refused: reset"}, {pveHosts, "two_node, guests twice"}} {
+		w := pair(t, tt.kind, false)
+		w.WriteConf(string(fileWithTwoNode(t, w.View(t)).Bytes()), "n1", "n2")
+		v := w.View(t)
+		if tt.kind.isPVE {
+			for _, f := range v.ReachedFacts() {
+				f.PVE.Conf = f.Conf.FileState
+			}
+		}
+		p, err := cluster.PlanSync(cluster.SyncSpec{}, tt.kind.on(v), clustertest.Key)
+		if got := outcomeOf(t, p, err); got != tt.want {
+			t.Errorf("%s: conf sync: got %q, want %q", tt.kind.name, got, tt.want)
+		}
+		p, err = cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), v)
+		if got := outcomeOf(t, p, err); got != tt.want {
+			t.Errorf("%s: conf set: got %q, want %q", tt.kind.name, got, tt.want)
+		}
+	}
+}
