@@ -168,10 +168,11 @@ func checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosync
 
 // newVotes are the votes and voting rules that a change gives to a cluster that exists.
 type newVotes struct {
-	view    *view.View
-	after   corosyncconf.Config
-	joining []*node.Facts
-	force   bool
+	view     *view.View
+	after    corosyncconf.Config
+	joining  []*node.Facts
+	force    bool
+	restarts bool // the change stops and starts all nodes
 }
 
 // runningVotes returns the cluster's configuration with the voting rules that are in force. The
@@ -184,7 +185,16 @@ func runningVotes(v *view.View) corosyncconf.Config {
 	rt := parts[0].Seen[0].Facts.Runtime
 	loaded, isLoaded := rt.CmapValue("quorum.two_node") // the flag is off where corosync ignores the key
 	conf.Quorum.TwoNode = slices.Contains(rt.Quorum.Flags, "2Node") || isLoaded && loaded.Text != "0"
+	conf.Quorum.AutoTieBreaker = conf.Quorum.AutoTieBreaker && !IgnoresTieBreaker(v)
 	return conf
+}
+
+// IgnoresTieBreaker reports whether the file has auto_tie_breaker, but corosync was started without
+// it. With an odd number of votes that is not known: corosync suspends it then, and does not show it.
+func IgnoresTieBreaker(v *view.View) bool {
+	conf, parts := v.Conf.Config(), view.Partitions(v)
+	return conf.Quorum.AutoTieBreaker && CanTie(conf) && len(parts) > 0 &&
+		!slices.Contains(parts[0].QuorumStatus().Flags, "AutoTieBreaker")
 }
 
 // check warns of a risk that the change brings, or refuses the change. A risk that the cluster
@@ -198,6 +208,9 @@ func (c newVotes) check(ps *problem.Problems) {
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
 		ps.Add(problem.CodeQuorum, "", "first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
 			"with an odd number of votes, auto_tie_breaker and last_man_standing, corosync does not start without wait_for_all")
+	}
+	if !c.restarts && IgnoresTieBreaker(c.view) {
+		c.after.Quorum.AutoTieBreaker = false
 	}
 	risk := setup.RiskOf(c.after)
 	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
@@ -257,7 +270,7 @@ func hasSeenMember(rt *node.Runtime, id node.ID) bool {
 // checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
 func (r *rollout) checkVotes() error {
 	var ps problem.Problems
-	newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force}.check(&ps)
+	newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force, restarts: r.plan.StopsAll()}.check(&ps)
 	r.plan.Notes = append(r.plan.Notes, ps...)
 	return ps.Err()
 }

@@ -469,3 +469,15 @@ func TestATwoNodeThatWasNeverLoadedCountsAsNew(t *testing.T) {
 		}
 	}
 }
+
+func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, nil)
+	for _, m := range w.Machines() {
+		w.Change(t, m.Name(), func(f *corosyncconf.File) error { return errors.Join(tieBreaker(f), f.BumpVersion()) })
+	}
+	w.Machine("n1").Reload()
+	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}, disklessHosts.on(w.View(t), "n3", "n4"))
+	if got := outcomeOf(t, p, err); got != "refused: reset" {
+		t.Errorf("got %q", got)
+	}
+}
