@@ -13,9 +13,7 @@ import (
 // without Pacemaker, two nodes of Proxmox VE without two_node, and auto_tie_breaker beside sbd.
 func (d *diagnosis) findVoteRisks() {
 	conf := d.conf
-	// With an odd number of votes corosync suspends auto_tie_breaker, and does not show it.
-	isIgnored := conf.Quorum.AutoTieBreaker && planner.CanTie(conf) && len(d.parts) > 0 &&
-		!slices.Contains(d.parts[0].QuorumStatus().Flags, "AutoTieBreaker")
+	isIgnored := planner.IgnoresTieBreaker(d.v)
 	if isIgnored {
 		conf.Quorum.AutoTieBreaker = false
 	}

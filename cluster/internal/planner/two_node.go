@@ -66,7 +66,7 @@ func (s nodeSetup) wantsTwoNode(conf corosyncconf.Config) bool {
 
 // wantsTieBreaker reports whether a new cluster gets auto_tie_breaker, as pcs sets it.
 func (s nodeSetup) wantsTieBreaker(conf corosyncconf.Config) bool {
-	return s.disklessSBD && CanTie(conf)
+	return s.disklessSBD && canTie(conf)
 }
 
 // lacksTieBreaker reports whether nothing decides between two equal halves.
@@ -74,8 +74,8 @@ func lacksTieBreaker(conf corosyncconf.Config) bool {
 	return !conf.Quorum.AutoTieBreaker && conf.Quorum.Device == nil
 }
 
-// CanTie reports whether the votes can split into equal halves.
-func CanTie(conf corosyncconf.Config) bool {
+// canTie reports whether the votes can split into equal halves.
+func canTie(conf corosyncconf.Config) bool {
 	return view.CountVoters(conf) > 1 && conf.ExpectedVotes()%2 == 0
 }
 
@@ -106,16 +106,16 @@ func (s nodeSetup) RiskOf(conf corosyncconf.Config) voteRisk {
 	case q.Device != nil:
 	case s.disklessSBD && isPair && q.TwoNode: // sbd reads the key, even if corosync ignores it beside auto_tie_breaker
 		return RiskTwoNodeReset
-	case s.disklessSBD && isPair && q.AutoTieBreaker && CanTie(conf):
+	case s.disklessSBD && isPair && q.AutoTieBreaker && canTie(conf):
 		return RiskWinnerNeeded
 	case s.disklessSBD && isPair:
 		return RiskLastReset
-	case s.disklessSBD && CanTie(conf) && !q.AutoTieBreaker:
+	case s.disklessSBD && canTie(conf) && !q.AutoTieBreaker:
 		return RiskHalvesReset
 	case !isPair || q.AutoTieBreaker:
 	case s.pve && q.TwoNode:
 		return RiskGuestsTwice
-	case s.pve && CanTie(conf):
+	case s.pve && canTie(conf):
 		return RiskBothNeeded
 	case q.TwoNode && !s.fencingOn:
 		return RiskSplitBrain
@@ -193,7 +193,7 @@ func runningVotes(v *view.View) corosyncconf.Config {
 // it. With an odd number of votes that is not known: corosync suspends it then, and does not show it.
 func IgnoresTieBreaker(v *view.View) bool {
 	conf, parts := v.Conf.Config(), view.Partitions(v)
-	return conf.Quorum.AutoTieBreaker && CanTie(conf) && len(parts) > 0 &&
+	return conf.Quorum.AutoTieBreaker && canTie(conf) && len(parts) > 0 &&
 		!slices.Contains(parts[0].QuorumStatus().Flags, "AutoTieBreaker")
 }
 
