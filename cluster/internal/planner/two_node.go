@@ -218,11 +218,19 @@ func (c newVotes) check(ps *problem.Problems) {
 	}
 	p := risk.Warning()
 	survivor, missing := LoneSurvivor(c.view, c.after)
+	isRemoval := len(c.after.Nodes) < len(before.Nodes)
+	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
+		"; or " + companion.SetTieBreaker + "; delnode --force continues without any of these"
 	switch {
-	case risk == RiskLastReset && len(c.after.Nodes) < len(before.Nodes) && !c.force:
+	case risk == RiskLastReset && isRemoval && !c.force:
 		p.Severity = problem.Error
-		p.SetRemedy("first add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
-			"; or " + companion.SetTieBreaker + "; delnode --force continues without any of these")
+		p.SetRemedy("first " + beforeRemoval)
+	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
+		p.Severity = problem.Error
+		p.SetRemedy(companion.UnsetTwoNode + "; then " + beforeRemoval)
+	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
+		p.Severity = problem.Error
+		p.SetRemedy(companion.UnsetTwoNode + "; then " + p.Advice())
 	case risk == RiskTwoNodeReset && survivor == nil:
 		p.Severity = problem.Error
 		p.SetRemedy("leave two_node off, and " + p.Advice())

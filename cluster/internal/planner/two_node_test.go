@@ -481,3 +481,14 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
+	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
+	if ps := cluster.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, "clusterctl conf unset quorum.two_node") {
+		t.Errorf("got %v", err)
+	}
+	if _, err := cluster.PlanConf(twoNodeTo(false), disklessHosts.on(w.View(t))); err != nil {
+		t.Errorf("the remedy: %v", err)
+	}
+}
