@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -34,11 +35,15 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 		p.Quorum = v.UnchangedQuorum(v.Conf.Config())
 		return p, nil
 	}
+	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
+	if hostGone {
+		ps.Warn(problem.CodeDevice, "", "make sure that it is dead for good",
+			"if other nodes still reach %s, they keep quorum too (split brain)", host)
+	}
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
 			ps.Warn(problem.CodeDevice, n.Name, "",
-				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone",
-				v.Conf.Config().Quorum.Device.Host)
+				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone", host)
 		}
 	}
 	return planTwice(func(rollouts int) (*rollout, error) {
@@ -96,7 +101,9 @@ func (r *rollout) dropDevice(f *corosyncconf.File) error {
 			q.RemoveSection(device)
 		}
 	}
-	if survivor, _ := LoneSurvivor(r.view, f.Config()); survivor != nil && lacksTieBreaker(f.Config()) {
+	conf := f.Config()
+	survivor, _ := LoneSurvivor(r.view, conf)
+	if survivor != nil && lacksTieBreaker(conf) && !view.VotesAfter(conf, r.members).Tally().Quorate {
 		return f.SetTwoNode(true)
 	}
 	return r.setTwoNodeIfWanted(f)

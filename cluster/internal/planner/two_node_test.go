@@ -492,3 +492,25 @@ func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
 		t.Errorf("the remedy: %v", err)
 	}
 }
+
+func TestHostGoneAlwaysWarnsOfSplitBrain(t *testing.T) {
+	p, err := removingDevice(true, "n2")(t, fencedHosts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "split brain") }) {
+		t.Errorf("the plan warns of: %v", p.Notes)
+	}
+}
+
+func TestASurvivorWithMostVotesGetsNoTwoNode(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, func(f *corosyncconf.File) error { return f.SetNodeVotes(1, 3) })
+	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	w.Lose("n2")
+	p, err := cluster.PlanNoDevice(false, disklessHosts.on(w.View(t)))
+	if got := outcomeOf(t, p, err); got != "none, reset" {
+		t.Errorf("got %q", got)
+	}
+}
