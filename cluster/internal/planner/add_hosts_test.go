@@ -155,3 +155,36 @@ func TestAnotherMTUIsWarnedOf(t *testing.T) {
 		}
 	}
 }
+
+// crmsh enables only pacemaker, which starts corosync.
+func TestTheQuorumDeviceStartsAtBootWhereCorosyncDoes(t *testing.T) {
+	for _, viaPacemaker := range []bool{true, false} {
+		setBoot := func(f *cluster.Facts) {
+			for unit, isEnabled := range map[string]bool{"corosync": false, "corosync-qdevice": false, "pacemaker": viaPacemaker} {
+				f.Units[unit] = cluster.Unit{Loaded: true, Active: f.Units[unit].Active, Enabled: isEnabled}
+			}
+		}
+		w := clustertest.Running(t, 3, 4, nil)
+		v := w.View(t)
+		for _, f := range v.ReachedFacts() {
+			setBoot(f)
+		}
+		spec := cluster.DeviceSpec{Address: "q1", Algorithm: "lms", TLS: "on"}
+		device, err := cluster.PlanDevice(spec, v, &cluster.Arbiter{Facts: &cluster.Facts{}, Installed: true}, nil)
+		if err == nil {
+			err = w.Device("lms", "n1", "n2", "n3")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for command, p := range map[string]*cluster.Plan{"qdevice add": device, "add": planN4(t, w, setBoot)} {
+			enables := slices.ContainsFunc(p.Steps, func(s cluster.Step) bool {
+				return slices.Contains(s.Do.Ops, cluster.Op{Kind: cluster.OpEnable, Unit: "corosync-qdevice"})
+			})
+			warns := slices.ContainsFunc(p.Notes, func(p cluster.Problem) bool { return strings.Contains(p.Message, "after a reboot") })
+			if enables != viaPacemaker || warns == viaPacemaker {
+				t.Errorf("%s, pacemaker enabled: %v: enables: %v, warns: %v", command, viaPacemaker, enables, warns)
+			}
+		}
+	}
+}

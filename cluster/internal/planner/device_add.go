@@ -134,7 +134,7 @@ func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[st
 		start := view.UnitStep("qdevice", node.OpStart, companion.QdeviceUnit, off)
 		// it reads its certificate when it starts
 		start.Do.Ops = []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
-		start.Do.Ops = append(start.Do.Ops, enableDevice(v, off)...)
+		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, off)...)
 		start.Do.Want = companion.WantDevice(v.AsMembers(off), false)
 		p.Steps = append(p.Steps, start)
 	}
@@ -162,7 +162,7 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	// An undo takes the device out of corosync.conf first. The other way round, the last
 	// node that is left would lose quorum in between.
 	swap.Undo = append(swap.Undo, node.ActOn(members, companion.UnregisterDevice(), node.ResetBoot(companion.QdeviceUnit)))
-	start := append([]node.Op{node.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, members)...)
+	start := append([]node.Op{node.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
 	p.Steps = append(p.Steps, node.Step{
 		ID: "device", What: "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote", Class: node.ClassStart,
 		Do: node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
@@ -180,15 +180,20 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 
 // enableDevice returns the operations that start corosync-qdevice at boot, on those of the
 // nodes where corosync starts at boot. Elsewhere its unit would pull corosync in.
-func enableDevice(v *view.View, nodes []string) []node.Op {
+func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.Op {
 	var ops []node.Op
+	var disabled []string
 	for _, name := range nodes {
-		if v.Node(name).Facts.Units["corosync"].Enabled {
+		switch f := v.Node(name).Facts; {
+		case startsCorosyncAtBoot(f):
 			op := node.EnableUnit(companion.QdeviceUnit)
 			op.Node = name
 			ops = append(ops, op)
+		case !f.Units[companion.QdeviceUnit].Enabled:
+			disabled = append(disabled, name)
 		}
 	}
+	warnOfDisabledDevice(notes, disabled)
 	if len(ops) == len(nodes) {
 		return []node.Op{node.EnableUnit(companion.QdeviceUnit)}
 	}
