@@ -54,6 +54,9 @@ func MemberNetworks(v *view.View) map[int]LinkNetwork {
 // that is the one that corosync uses, or else those that the machines resolve it to.
 func ringAddresses(n corosyncconf.Node, link int, machines []*node.Facts) []netip.Addr {
 	ring := n.Addrs[link]
+	if ring == "" {
+		return nil
+	}
 	if a, err := netip.ParseAddr(ring); err == nil {
 		return []netip.Addr{a.Unmap().WithZone("")}
 	}
@@ -202,6 +205,9 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 // those of the nodes and of the members, who have the entries in listed.
 func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []*node.Facts) {
 	for link := range view.MaxLink + 1 {
+		if !slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.Addrs[link] != "" }) {
+			continue
+		}
 		mtuOf := func(n corosyncconf.Node) int {
 			i := slices.IndexFunc(facts, func(f *node.Facts) bool { return f.Node == n.Label() })
 			if i < 0 {

@@ -44,16 +44,19 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 // planRollingRestart returns the steps that restart nodes one after the other.
 // It lowers q.Lowest to the lowest point on the way.
 func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange, nodes []*view.Node) []node.Step {
-	conf := v.EffectiveConfig()
-	quorate := v.IsQuorate()
+	if len(nodes) == 0 {
+		return nil
+	}
+	quorate, judge := v.IsQuorate(), newStopJudge(v)
 	members := v.RunningMembers(nil)
+	links, deadline := v.ConnectedLinks(members), view.FormTime(len(v.EffectiveConfig().Nodes))
 	var steps []node.Step
 	for i, n := range nodes {
-		away, loss := quorumAfterStop(v, n.Conf.ID)
+		away, loss := judge.quorumWithout(n.Conf.ID)
 		alone := len(members) == 1 && away.Votes == 0
 		if loss != "" && !alone {
-			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+problem.ToolCommand("stop",
-				"--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
+			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+
+				problem.ToolCommand("stop", "--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
 				"without it the cluster %s", loss)
 		}
 		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
@@ -62,15 +65,15 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 		rest := v.RunningMembers([]string{n.Name})
 		one := []string{n.Name}
 		before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: one, ID: fmt.Sprint(i + 1), Quorate: quorate})
-		stop, start := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync",
-			one), view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
+		stop := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync", one)
+		start := view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
 		companion.CheckBeforeStop(v, &stop)
 		stop.Do.Leave = []node.ID{n.Conf.ID}
-		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Deadline: view.FormTime(len(conf.Nodes))}
-		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Deadline: view.FormTime(len(conf.Nodes))}
+		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Deadline: deadline}
+		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Deadline: deadline}
 		start.Undo = nil         // the undo of stop starts corosync again
 		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
-		steps = slices.Concat(steps, before, []node.Step{stop, start}, after)
+		steps = append(steps, slices.Concat(before, []node.Step{stop, start}, after)...)
 	}
 	return steps
 }

@@ -190,7 +190,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		}
 	}
 	before, _ := v.VotingNow(conf)
-	after, loss := quorumAfterStop(v, ids...)
+	after, loss := newStopJudge(v).quorumWithout(ids...)
 	if !s.All && loss != "" && len(names) > 0 {
 		ps.Add(problem.CodeQuorum, "", "stop fewer nodes at once, or the whole cluster with: "+problem.ToolCommand("stop", "--all"),
 			"without %s the cluster %s", problem.AndList(names), loss)
@@ -236,29 +236,46 @@ func keepOutdatedOff(v *view.View, steps []node.Step, stopped []string) {
 	}
 }
 
-// quorumAfterStop returns the votes that are left when nodes have stopped. loss is empty if
-// they may stop, and otherwise says what happens to quorum. For that, members that cannot be
-// reached are not counted, because corosync takes a while to notice that one has died.
-func quorumAfterStop(v *view.View, ids ...node.ID) (after quorum.Tally, loss string) {
+// stopJudge says what stopping nodes does to quorum. It does not count members that cannot be
+// reached, because corosync takes a while to notice that one has died.
+type stopJudge struct {
+	idle    quorum.Tally  // the votes if corosync runs nowhere
+	runtime *node.Runtime // what the main partition reports; nil if there is none
+	unseen  []node.Member // the members that cannot be reached
+}
+
+func newStopJudge(v *view.View) stopJudge {
 	parts := view.Partitions(v)
 	if len(parts) == 0 {
-		return view.VotingRules(v.EffectiveConfig()).Tally(), ""
+		return stopJudge{idle: view.VotingRules(v.EffectiveConfig()).Tally()}
 	}
-	rt := parts[0].Seen[0].Facts.Runtime
-	after = rt.QuorumWithout(ids...)
-	gone, unseen := slices.Clone(ids), []string(nil)
+	j := stopJudge{runtime: parts[0].Seen[0].Facts.Runtime}
 	for _, n := range v.Nodes {
-		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
-			gone, unseen = append(gone, n.Conf.ID), append(unseen, n.Name)
+		isCounted := func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) }
+		if n.Facts == nil && n.Conf != nil && slices.ContainsFunc(parts, isCounted) {
+			j.unseen = append(j.unseen, node.Member{Name: n.Name, ID: n.Conf.ID})
 		}
 	}
-	sure := rt.QuorumWithout(gone...)
-	if sure.Quorate || !rt.Quorum.Quorate {
+	return j
+}
+
+// quorumWithout returns the votes that are left when nodes have stopped. loss is empty if they
+// may stop, and otherwise says what happens to quorum.
+func (j stopJudge) quorumWithout(ids ...node.ID) (after quorum.Tally, loss string) {
+	if j.runtime == nil {
+		return j.idle, ""
+	}
+	gone := slices.Clone(ids)
+	for _, m := range j.unseen {
+		gone = append(gone, m.ID)
+	}
+	after, sure := j.runtime.QuorumWithout(ids...), j.runtime.QuorumWithout(gone...)
+	if sure.Quorate || !j.runtime.Quorum.Quorate {
 		return after, ""
 	}
 	loss = "loses quorum"
-	if len(unseen) > 0 {
-		loss = "could lose quorum, since " + problem.AndList(unseen) + " cannot be reached"
+	if len(j.unseen) > 0 {
+		loss = "could lose quorum, since " + problem.AndList(node.MemberNames(j.unseen)) + " cannot be reached"
 	}
 	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed", loss, sure.Votes, sure.Expected, sure.Quorum)
 }
