@@ -51,11 +51,19 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 	if act.One {
 		act.Nodes = u.oneOfEach(act, seen)
 	}
+	if stopsNewVoters(act) {
+		want := *act.Want
+		want.Quorate = false // with wait_for_all, quorum may return only when the nodes are off the nodelist
+		act.Want = &want
+	}
 	if len(act.Ops) == 0 {
 		act.Nodes = nil // the journal gets no note, because the act is still to be done
 	}
 	return act
 }
+
+// stopsNewVoters reports whether an act of a rollback stops voters for good, and does not restart them.
+func stopsNewVoters(act node.Act) bool { return act.StopsVoters() && !act.HasOp(node.OpAgain) }
 
 // lateAct returns the part of an act that is left for late nodes. They get back their
 // files. They also reload if corosync runs there, since it may have read a file that is
@@ -177,7 +185,9 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 	if err == nil && u.late == nil && left.NeedsQuorum() {
 		err = u.checkReload(left, seen)
 	}
-	if err == nil && whole.StopsVoters() { // also if nobody waits for the effect of what is left
+	// New nodes may stop if that costs nothing. Only the rest of the rollback may bring quorum back.
+	costsVotes := slices.ContainsFunc(left.Nodes, seen.isRunning) && seen.hasQuorum(u.presentNodes()...)
+	if err == nil && whole.StopsVoters() && (costsVotes || !stopsNewVoters(whole)) { // also if nobody waits for the effect of what is left
 		err = checkVotesWithout(whole, seen)
 	}
 	if err == nil && len(left.Carry) > 0 && left.Want != nil {
