@@ -176,6 +176,7 @@ func votingScenarios() []Scenario {
 		{Name: "votes-tie-delnode-2-1", Machines: 2, Members: 2, Quorum: lowest, Plan: Remove("n2"), Refused: true},
 		{Name: "votes-tie-delnode-2-1-down", Machines: 2, Members: 2, Quorum: lowest, Down: "n2", Plan: Remove("n2")},
 		{Name: "votes-standing-restart", Machines: 3, Members: 3, Quorum: standing, Plan: restart},
+		{Name: "votes-standing-add-3-4", Machines: 4, Members: 3, Quorum: standing, Plan: Add("n4")},
 		{Name: "votes-standing-delnode-4-3", Machines: 4, Members: 4, Quorum: standing, Plan: Remove("n4")},
 		{Name: "votes-standing-tie-stop", Machines: 4, Members: 4, Quorum: both, Plan: stop("n2")},
 	}

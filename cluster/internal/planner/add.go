@@ -487,7 +487,15 @@ func (a *adding) planStart(nodes []corosyncconf.Node) {
 		Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync"), node.EnableUnit("corosync")}, Want: a.roll.wantAfter(a.roll.conf)},
 		Undo: []node.Act{{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}},
 	}
+	if conf := a.v.Conf.Config(); conf.Quorum.LastManStanding && !a.v.HasDevice() && a.roll.count > 0 {
+		// The nodes have votes, so an undo waits until last_man_standing can do without them. Lowering
+		// the expected votes instead could give quorum to both sides of a split.
+		start.Undo[0].Leave = gone.Gone
+	}
 	start.Undo = a.join.StopFirst(start.Undo, names)
+	if len(start.Undo[0].Leave) > 0 {
+		start.Undo = append([]node.Act{node.ActOn(node.MemberNames(a.roll.before), node.StartUnit("corosync"))}, start.Undo...)
+	}
 	if device := a.v.Conf.Config().Quorum.Device; device != nil && device.Algorithm != "lms" { // with lms, a single member does without their votes
 		a.unlistFirst(&start, gone)
 	}
