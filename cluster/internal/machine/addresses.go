@@ -109,6 +109,7 @@ func (n NodeSpec) resolveOwn(ps *problem.Problems, host string, link int, f *nod
 	return netip.Addr{}, false
 }
 
+// InNetwork returns the machine's addresses in a network.
 func InNetwork(f *node.Facts, p netip.Prefix) []netip.Addr {
 	var found []netip.Addr
 	for _, a := range f.Addrs {
@@ -137,6 +138,7 @@ func WhoHasAddress(a netip.Addr, f *node.Facts, all []*node.Facts) string {
 	return ", which " + problem.AndList(names) + " have"
 }
 
+// JoinAddrs lists addresses for a message.
 func JoinAddrs(as []netip.Addr) string {
 	texts := make([]string, len(as))
 	for i, a := range as {

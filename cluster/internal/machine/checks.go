@@ -76,6 +76,7 @@ func CheckBuild(ps *problem.Problems, facts []*node.Facts, transport string, enc
 	}
 }
 
+// InstallHint returns how to install a package on a distribution.
 func InstallHint(os, pkg string) string {
 	switch {
 	case strings.Contains(os, "Debian"), strings.Contains(os, "Ubuntu"):

@@ -40,10 +40,12 @@ var (
 	linkKey     = regexp.MustCompile(`^(?:link(\d+)|ring(\d+)_addr)$`)
 )
 
-// The two functions limit the length, and not the patterns: {0,251} would take longer to
-// compile than all other patterns together, at each start of the program.
+// IsClusterName reports whether a cluster can have this name. The pattern does not limit the length:
+// a counted repetition would take longer to compile than all other patterns together, at each start.
 func IsClusterName(name string) bool { return len(name) <= 63 && clusterName.MatchString(name) }
-func IsNodeName(name string) bool    { return len(name) <= 253 && nodeName.MatchString(name) }
+
+// IsNodeName reports whether a node can have this name.
+func IsNodeName(name string) bool { return len(name) <= 253 && nodeName.MatchString(name) }
 
 // ParseNode reads a NODE argument. It returns all mistakes at once, each as a
 // Problem of class Usage.
@@ -189,6 +191,7 @@ func ParseVotes(s string) (int, error) {
 	return v, nil
 }
 
+// CheckLinkNumber refuses a number that no link can have.
 func CheckLinkNumber(n int) error {
 	if n < 0 || n > view.MaxLink {
 		return fmt.Errorf("link number is not within 0..%d", view.MaxLink)

@@ -2,9 +2,7 @@ package planner
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 
@@ -25,7 +23,7 @@ type AddSpec struct {
 	Wait  bool // wait until pacemaker has joined on the nodes, too
 }
 
-// Names returns the names that the nodes have to resolve before PlanAdd.
+// Names returns the names that the nodes have to resolve before Add.
 func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names() }
 
 // Add plans that nodes join a running cluster. The facts are those of
@@ -156,7 +154,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Facts, returning []*corosyncconf.Node) []corosyncconf.Node {
 	conf := v.Conf.Config()
 	taken := map[uint32]string{}
-	highest := highestID(v)
+	highest := v.UsedIDs().Highest
 	for _, n := range conf.Nodes {
 		taken[n.ID] = n.Label()
 	}
@@ -199,7 +197,7 @@ func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Fa
 	return nodes
 }
 
-// PickAddresses picks the addresses of a node, as the request says. If the
+// pickAddresses picks the addresses of a node, as the request says. If the
 // request names no links, the node gets its address in the members' network on
 // each of links.
 func (s AddSpec) pickAddresses(
@@ -211,32 +209,7 @@ func (s AddSpec) pickAddresses(
 	return machine.AddressesBeside(n, ps, links, networks, f, all)
 }
 
-// networksOfLinks returns the network of each link. It is read from the
-// addresses that the listed nodes have on their interfaces.
-func networksOfLinks(v *view.View) map[int]netip.Prefix {
-	found := map[int]netip.Prefix{}
-	for _, n := range v.Nodes {
-		if n.Conf == nil || n.Facts == nil {
-			continue
-		}
-		for link, addr := range n.Conf.Addrs {
-			for _, p := range n.Facts.Addrs {
-				if n.Facts.IsRingAddress(addr, p.Addr()) && !p.IsSingleIP() && !p.Addr().IsLoopback() {
-					found[link] = p.Masked()
-				}
-			}
-		}
-	}
-	return found
-}
-
-// highestID returns the highest node id that the cluster has or had, as far as
-// the nodes remember.
-func highestID(v *view.View) uint32 {
-	return v.UsedIDs().Highest
-}
-
-// adding is the state of PlanAdd while it plans.
+// adding is the state of Add while it plans.
 type adding struct {
 	v     *view.View
 	plan  *node.Plan
@@ -248,6 +221,11 @@ type adding struct {
 	returning []*corosyncconf.Node // for each node its entry in the nodelist if the node returns; nil for a new node
 
 	withoutPings *corosyncconf.File // the configuration planned last, before pingQuickly changed it; nil if it has not
+
+	// The test of the next configuration runs while new nodes look for the others. These are the
+	// wait that ends that test, and its description.
+	deferredWant *node.Want
+	deferredText string
 }
 
 // planAll plans that the nodes join. While the cluster has at most two voters,
@@ -261,9 +239,9 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 		}
 	}
 	if len(running) > 0 {
-		a.plan.Steps = append(a.plan.Steps, planDefaultStop(running))
+		a.roll.addSteps(planDefaultStop(running))
 	}
-	a.plan.Steps = append(a.plan.Steps, a.join.BeforeJoin(&a.plan.Notes)...)
+	a.roll.addSteps(a.join.BeforeJoin(&a.plan.Notes)...)
 	listed := listedAsBefore(nodes, a.returning)
 	a.planReturning(listed)
 	isListed := func(n corosyncconf.Node) bool { return view.HasNodeID(listed, n.ID) }
@@ -289,11 +267,14 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 		}
 		rest = rest[n:]
 	}
-	if err := a.roll.dropTwoNode(); err != nil {
-		return err
+	if a.roll.dropsTwoNode(a.roll.conf.Config()) {
+		c, err := a.roll.beginTwoNodeDrop()
+		if err != nil {
+			return err
+		}
+		a.roll.planChange(c)
 	}
-	a.plan.Steps = append(a.plan.Steps, a.join.AfterJoin(&a.plan.Notes)...)
-	a.bootLikeMembers()
+	a.planCompanions()
 	return nil
 }
 
@@ -340,7 +321,6 @@ func (a *adding) planBatch(nodes []corosyncconf.Node, equal bool) error {
 	if err := a.planListing(nodes, equal); err != nil || equal {
 		return err
 	}
-	next := len(a.plan.Steps)
 	for rest := nodes; len(rest) > 0; {
 		n, err := a.countAffordable(rest)
 		if err != nil {
@@ -351,27 +331,7 @@ func (a *adding) planBatch(nodes []corosyncconf.Node, equal bool) error {
 		}
 		rest = rest[n:]
 	}
-	a.testMeanwhile(next)
 	return nil
-}
-
-// testMeanwhile saves time when nodes start and the next step only tests a
-// configuration. It moves the wait for the new members to the end of that step,
-// so the test runs while corosync looks for the other nodes. next is the index
-// of the step after the start.
-func (a *adding) testMeanwhile(next int) {
-	if len(a.plan.Steps) <= next || a.plan.Steps[next].Class != node.ClassPrepare {
-		return
-	}
-	start, test := &a.plan.Steps[next-1], &a.plan.Steps[next]
-	if start.Class != node.ClassStart || start.Do.Want == nil || test.Do.Want != nil {
-		// the step before may be that of pmxcfs, which needs the members
-		return
-	}
-	start.Do.Want, test.Do.Want = nil, start.Do.Want
-	test.What = fmt.Sprintf("see %s as %s, and %s",
-		phrase.SingularOrPlural(len(start.Do.Nodes), "it", "them"), phrase.SingularOrPlural(len(start.Do.Nodes), "a member", "members"), test.What)
-	start.What = "start corosync on " + problem.AndList(start.Do.Nodes)
 }
 
 // planVotes plans the reload that gives new members their votes.
@@ -391,7 +351,14 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 	if err := a.settleVotes(f, nodes, before); err != nil {
 		return fmt.Errorf("edit corosync.conf: %w", err)
 	}
-	return a.roll.planReplacement(what, f)
+	c, err := a.roll.beginChange(what, f)
+	if err != nil {
+		return err
+	}
+	c.stageWant, c.stageWantText = a.deferredWant, a.deferredText
+	a.deferredWant = nil
+	a.roll.planChange(c)
+	return nil
 }
 
 func hasVotes(nodes []corosyncconf.Node) bool {
@@ -435,8 +402,7 @@ func setVotes(f *corosyncconf.File, n corosyncconf.Node) error {
 // none.
 func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 	names := view.LabelsOf(nodes)
-	at := len(a.plan.Steps)
-	err := a.roll.planEdit("list "+problem.AndList(names), func(f *corosyncconf.File) error {
+	c, err := a.roll.beginEdit("list "+problem.AndList(names), func(f *corosyncconf.File) error {
 		for _, n := range nodes {
 			if !equal {
 				n.Votes = 0
@@ -456,75 +422,55 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 	if err != nil {
 		return err
 	}
-	a.plan.Steps = slices.Insert(a.plan.Steps, at+1, a.planFiles(nodes)) // after the members have tested the new configuration and noted its version
-	a.planStart(nodes)
+	c.beforeSwap = []node.Step{a.filesStep(nodes)} // after the members have tested the new configuration and noted its version
+	stop := a.stopActs(nodes)
+	switch quorum := a.v.Conf.Config().Quorum; {
+	case quorum.Device != nil && quorum.Device.Algorithm != "lms": // with lms, a single member does without their votes
+		c, stop = a.unlistBeforeStop(c, nodes, stop), nil
+	case quorum.Device == nil && quorum.LastManStanding:
+		stop = a.guardedStop(nodes, stop)
+	}
 	if strangers := slices.DeleteFunc(slices.Clone(nodes), a.isReturning); len(strangers) > 0 {
-		swap := a.roll.lastStep("swap") // undoing this step makes the members reload
 		for _, forget := range companion.ForgetInPacemaker(a.v, strangers) {
-			swap.Undo = append(swap.Undo, forget.Do)
+			c.undoLast = append(c.undoLast, forget.Do) // after the members have reloaded without them
 		}
 	}
+	a.roll.planChange(c)
+	a.planStart(nodes, stop, !equal && hasVotes(nodes))
 	return nil
 }
 
-// planStart plans that nodes which have the files start and become members.
-func (a *adding) planStart(nodes []corosyncconf.Node) {
+// planStart plans that nodes which have the files start and become members. votesFollow is set
+// if planVotes comes next.
+func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFollow bool) {
 	names := view.LabelsOf(nodes)
-	gone := a.roll.wantAfter(a.roll.conf) // the undo must not take a node off the list while it is still a member
-	gone.Version = 0
-	for _, n := range nodes {
-		gone.Gone = append(gone.Gone, n.ID)
-	}
 	for _, n := range nodes {
 		a.roll.nodes = append(slices.Clone(a.roll.nodes), n.Name)
 		a.roll.members = append(slices.Clone(a.roll.members), node.Member{Name: n.Name, ID: n.ID})
 		a.join.Added = append(a.join.Added, node.Member{Name: n.Name, ID: n.ID})
 	}
+	companions := a.join.JoinCluster(names, fmt.Sprint(a.roll.count), a.plan.ConfFile(a.roll.conf))
 	start := node.Step{
-		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names) + " and see " +
-			phrase.SingularOrPlural(len(names), "it as a member", "them as members"), Class: node.ClassStart,
+		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names), Class: node.ClassStart,
 		// corosync looks for the others while systemd enables the unit
-		Do:   node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync"), node.EnableUnit("corosync")}, Want: a.roll.wantAfter(a.roll.conf)},
-		Undo: []node.Act{{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}},
+		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
+		Undo: undo,
 	}
-	if conf := a.v.Conf.Config(); conf.Quorum.LastManStanding && !a.v.HasDevice() && a.roll.count > 0 {
-		// The nodes have votes, so an undo waits until last_man_standing can do without them. Lowering
-		// the expected votes instead could give quorum to both sides of a split.
-		start.Undo[0].Leave = gone.Gone
+	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")
+	if votesFollow && len(companions) == 0 { // a companion needs the members first
+		a.deferredWant, a.deferredText = a.roll.wantAfter(a.roll.conf), see
+	} else {
+		start.Do.Want, start.What = a.roll.wantAfter(a.roll.conf), start.What+" and "+see
 	}
-	start.Undo = a.join.StopFirst(start.Undo, names)
-	if len(start.Undo[0].Leave) > 0 {
-		start.Undo = append([]node.Act{node.ActOn(node.MemberNames(a.roll.before), node.StartUnit("corosync"))}, start.Undo...)
-	}
-	if device := a.v.Conf.Config().Quorum.Device; device != nil && device.Algorithm != "lms" { // with lms, a single member does without their votes
-		a.unlistFirst(&start, gone)
-	}
-	a.plan.Steps = append(a.plan.Steps, start)
-	for _, s := range a.join.JoinCluster(names, fmt.Sprint(a.roll.count), a.plan.ConfFile(a.roll.conf)) {
+	a.roll.addSteps(a.bootLikeMembers(start))
+	for _, s := range companions {
 		s.Undo = a.join.StopFirst(s.Undo, names)
-		a.plan.Steps = append(a.plan.Steps, s)
+		a.roll.addSteps(a.bootLikeMembers(s))
 	}
 }
 
-// unlistFirst makes an undo take new nodes off the list before it stops them. Until they are
-// off the list, a single member that is left may need their votes. After the reload, the
-// members and the new nodes are separate partitions. But the members may still expect the
-// votes of the new nodes, until an operation corrects that.
-//
-// The last member asks for the reload. Then the token is lost before any member can say how many
-// votes it expects. They say so when the new nodes are gone, and so expect the right votes even if
-// one of them has died.
-func (a *adding) unlistFirst(start *node.Step, gone *node.Want) {
-	swap := a.roll.lastStep("swap")
-	at := findReload(swap.Undo)
-	swap.Undo[at].Want.Gone = gone.Gone
-	slices.Reverse(swap.Undo[at].Nodes)
-	expect := node.Act{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []node.Op{node.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())}}
-	swap.Undo, start.Undo = append(slices.Insert(swap.Undo, at+1, expect), start.Undo...), nil
-}
-
-// planFiles returns the step that gives nodes the key and the configuration.
-func (a *adding) planFiles(nodes []corosyncconf.Node) node.Step {
+// filesStep returns the step that gives nodes the key and the configuration.
+func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	conf := a.plan.ConfFile(a.roll.conf)
 	step := node.Step{ID: a.roll.stepID("prepare"),
 		What: "give " + problem.AndList(view.LabelsOf(nodes)) + " the cluster's files and test them", Class: node.ClassPrepare,
@@ -541,36 +487,4 @@ func (a *adding) planFiles(nodes []corosyncconf.Node) node.Step {
 	}
 	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
 	return step
-}
-
-// SharedKey reads the cluster's authkey from a member. It returns nil if the
-// cluster does not encrypt, or has its key in corosync.conf.
-func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, error) {
-	totem := v.EffectiveConfig().Totem
-	if !totem.Encrypted() || v.HasKeyInConf() {
-		return nil, nil
-	}
-	if totem.KeyFile != node.KeyPath {
-		var ps problem.Problems
-		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
-			"totem.keyfile says that the key is %s", totem.KeyFile)
-		return nil, ps
-	}
-	var last error
-	for _, n := range v.Nodes {
-		if view.IsActive(&n) && n.Facts.Key.Exists && nodes[n.Name] != nil && n.Facts.UID == 0 && v.HasOwnFile(n.Facts) {
-			key, err := nodes[n.Name].Key(ctx)
-			if err == nil {
-				return key, nil
-			}
-			last = node.WrapError(n.Name, err)
-		}
-	}
-	if last == nil {
-		var ps problem.Problems
-		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
-			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
-		return nil, ps
-	}
-	return nil, last
 }

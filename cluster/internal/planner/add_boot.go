@@ -56,30 +56,38 @@ func (a *adding) staysDisabled(unit string) bool {
 	return isOffAtBoot(members, unit) && (isOffAtBoot(members, "corosync") || isOffAtBoot(members, "pacemaker"))
 }
 
-// bootLikeMembers changes the plan so that the new nodes start at boot only what the members do.
-// Debian enables corosync and pacemaker when it installs them, so it is not enough to leave them alone.
-func (a *adding) bootLikeMembers() {
-	members := a.v.ReachedFacts()
+// bootLikeMembers returns a step that enables only the units that the members start at boot, and
+// disables the others. Debian enables corosync and pacemaker when it installs them, so it is not
+// enough to leave them alone.
+func (a *adding) bootLikeMembers(s node.Step) node.Step {
+	s.Do.Ops = slices.Clone(s.Do.Ops)
+	for i, op := range s.Do.Ops {
+		if op.Kind == node.OpEnable && a.staysDisabled(op.Unit) {
+			s.Do.Ops[i] = node.DisableUnit(op.Unit)
+		}
+	}
+	return s
+}
+
+// planCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
+func (a *adding) planCompanions() {
+	startsPacemaker := false
+	for _, s := range a.join.AfterJoin(&a.plan.Notes) {
+		startsPacemaker = startsPacemaker || s.ID == "pacemaker"
+		a.roll.addSteps(a.bootLikeMembers(s))
+	}
 	if a.v.HasDevice() && a.staysDisabled(companion.QdeviceUnit) {
 		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
 	}
-	for _, step := range a.plan.Steps {
-		for i, op := range step.Do.Ops {
-			if op.Kind == node.OpEnable && a.staysDisabled(op.Unit) {
-				step.Do.Ops[i] = node.DisableUnit(op.Unit)
-			}
-		}
-	}
-	// Pacemaker would start corosync, also where the members do not run it now.
+	// Pacemaker would start corosync at boot, also where the members do not run it now.
 	var names []string
 	for _, f := range a.facts {
 		if f.Units["pacemaker"].Enabled {
 			names = append(names, f.Node)
 		}
 	}
-	isPlanned := slices.ContainsFunc(a.plan.Steps, func(s node.Step) bool { return s.ID == "pacemaker" })
-	if len(names) > 0 && !isPlanned && stayOutAtBoot(members) {
-		a.plan.Steps = append(a.plan.Steps, node.Step{
+	if len(names) > 0 && !startsPacemaker && stayOutAtBoot(a.v.ReachedFacts()) {
+		a.roll.addSteps(node.Step{
 			ID: "boot", What: "do not start pacemaker at boot, as on the members", Class: node.ClassStart,
 			Do:   node.ActOn(names, node.DisableUnit("pacemaker")),
 			Undo: []node.Act{node.ActOn(names, node.ResetBoot("pacemaker"))},

@@ -1,12 +1,10 @@
 package planner
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
@@ -70,7 +68,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		same := node.Hash(wanted.Bytes()) == node.Hash(v.Conf.Bytes())
 		changes = corosyncconf.Compare(v.Conf, wanted, node.OldestRelease(v.ReachedFacts()))
 		effect := s.checkAllowed(&ps, changes)
-		warnOf(v, &ps, wanted.Config())
+		warnOfSettings(v, &ps, wanted.Config())
 		v.CheckSameKey(&ps, wanted.Config())
 		if was, is := v.Conf.Config().Totem.KeyFile, wanted.Config().Totem.KeyFile; was != is {
 			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
@@ -125,16 +123,13 @@ func (r *rollout) planActivation(s ConfSpec, effect corosyncconf.Effect, changes
 		case err == nil && effect == corosyncconf.RollingRestart:
 			return r.planRollingConf(s.What, wanted)
 		case err == nil:
-			if err := r.planReplacement(s.What, wanted); err != nil {
-				return err
-			}
-			return r.planDeviceRestart(changes)
+			return r.planSettings(s.What, wanted, changes)
 		case !s.Restart || effect != corosyncconf.LinkReplace:
 			return err
 		}
 	}
-	r.reachMoved(wanted.Config())
-	return r.planFullRestart(s.What, wanted)
+	r.planReachTests(wanted.Config())
+	return r.planFullRestart(s.What, wanted, false)
 }
 
 // prepareLinks prepares for links that are added or removed by another
@@ -171,7 +166,7 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	if len(replaced) == 0 {
 		return nil
 	}
-	r.reachMoved(wanted.Config())
+	r.planReachTests(wanted.Config())
 	without := wanted.Clone()
 	for _, link := range replaced {
 		if err := dropLink(without, link); err != nil {
@@ -185,8 +180,8 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	return nil
 }
 
-// reachMoved plans a test of the network for each link whose addresses change.
-func (r *rollout) reachMoved(wanted corosyncconf.Config) {
+// planReachTests plans a test of the network for each link whose addresses change.
+func (r *rollout) planReachTests(wanted corosyncconf.Config) {
 	for _, link := range movedLinks(r.conf.Config(), wanted) {
 		r.planReachTest(link, wanted)
 	}
@@ -242,8 +237,8 @@ func checkAddresses(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 	}
 }
 
-// warnOf warns of new settings that the admin should know about beforehand.
-func warnOf(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
+// warnOfSettings warns of new settings that the admin should know about beforehand.
+func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
 	was, is := v.Conf.Config().Totem, wanted.Totem
 	if is.Transport == "udp" && (was.Transport != "udp" || was.ClusterName != is.ClusterName) {
 		warnOfMulticast(ps, is.ClusterName)
@@ -292,128 +287,6 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		}
 	}
 	return effect
-}
-
-// planRollingConf plans a configuration that needs a restart of each node. All nodes
-// have the file, and its version runs, before the first node is restarted.
-func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
-	before, after := companion.AroundHA(r.view, node.MemberNames(r.members)) // what stops before the first node stays stopped during an undo, too
-	r.plan.Steps = append(r.plan.Steps, before...)
-	if err := r.planReplacement(what, conf); err != nil {
-		return err
-	}
-	var ps problem.Problems
-	var nodes []*view.Node
-	for i := range r.view.Nodes {
-		n := &r.view.Nodes[i]
-		if view.IsActive(n) && n.Conf != nil {
-			companion.CheckFencingAtStop(r.view, &ps, n)
-			nodes = append(nodes, n)
-		}
-	}
-	steps := planRollingRestart(r.view, &ps, &r.plan.Quorum, nodes)
-	if err := ps.Err(); err != nil {
-		return err
-	}
-	// An undo must restart the nodes that already run with the new file once
-	// more. Whatever was stopped is started only when the old file is back. So
-	// all of this is undone together with the swap.
-	swap := r.lastStep("swap")
-	var revive []node.Act
-	for i := range steps {
-		s := &steps[i]
-		undo := s.Undo
-		s.Undo = nil
-		if len(s.Do.Leave) == 0 { // this step is of a companion
-			revive = appendActs(revive, undo)
-			continue
-		}
-		want := r.wantAfter(conf)
-		want.Version = 0
-		again := node.Act{Nodes: s.Do.Nodes, Ops: []node.Op{node.RestartAfter(s.ID, "corosync")}, Want: want, Leave: s.Do.Leave}
-		quiet, _ := companion.HAStopOps(r.view, again.Nodes) // the node may have restarted meanwhile
-		again.Ops = append(quiet, again.Ops...)
-		swap.Undo = append(swap.Undo, again)
-	}
-	swap.Undo = append(swap.Undo, revive...)
-	r.plan.Steps = append(append(r.plan.Steps, steps...), after...)
-	return nil
-}
-
-// appendActs appends acts. Nodes that do the same do it at the same time.
-func appendActs(acts, more []node.Act) []node.Act {
-	for _, a := range more {
-		if last := len(acts) - 1; last >= 0 && slices.Equal(acts[last].Ops, a.Ops) {
-			acts[last].Nodes = slices.Concat(acts[last].Nodes, a.Nodes)
-		} else {
-			acts = append(acts, a)
-		}
-	}
-	return acts
-}
-
-// planFullRestart plans a configuration that cannot run beside the old one.
-// corosync is stopped on all nodes, and then started with it on all.
-func (r *rollout) planFullRestart(what string, conf *corosyncconf.File) error {
-	v := r.view
-	var ps problem.Problems
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		switch {
-		case n.Conf == nil:
-			continue
-		case n.Facts == nil:
-			p := view.NodeProblem(n.Name, n.Err)
-			p.Message = "it must take part, since it could not join the others afterwards: " + p.Message
-			ps = append(ps, p)
-			continue
-		case !view.IsActive(n):
-			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster",
-				"corosync does not run there, and every node must take part")
-		}
-		companion.CheckFencingAtStop(v, &ps, n)
-	}
-	if err := ps.Err(); err != nil {
-		return err
-	}
-	c, err := r.nextConf(conf)
-	if err != nil {
-		return err
-	}
-	p := r.plan
-	now, _ := v.VotingNow(c.old.Config())
-	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
-	names := node.MemberNames(r.members)
-	want := r.wantAfter(c.conf)
-	want.Links, want.Quorate = view.MonitoredLinks(c.conf.Config()), true
-	back := *want
-	back.Links, back.Version = r.linksBefore, c.old.ConfigVersion()
-	stage, swap := r.installSteps(what, c)
-	p.Steps = append(p.Steps, stage)
-	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
-		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
-	}
-	first, last := companion.AroundHA(v, names)
-	// changeConf waits for the quorum that a companion needs
-	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(r.count)})
-	p.Steps = slices.Concat(p.Steps, first, before)
-	stop, start := view.UnitStep(r.stepID("stop"), node.OpStop, "corosync", names), view.UnitStep(r.stepID("start"), node.OpStart, "corosync", names)
-	stop.What += " (the cluster stands still)"
-	companion.CheckBeforeStop(v, &stop)
-	stop.Undo[0].Want = &back
-	stop.Undo = r.returnConf(stop.Undo, c.back.Hash)
-	start.Do.Want = want
-	start.Undo = []node.Act{node.ActOn(names, node.StopUnit("corosync"))}
-	swap.What = "put the new corosync.conf in place"
-	// A node that restarted meanwhile runs the new version. It is stopped, so that the
-	// others do not join it.
-	swap.Undo = []node.Act{node.ActOn(names,
-		append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"), c.back.Put(), v.RememberIDs(c.old, r.top))...)}
-	start.Undo, swap.Undo = companion.StopBefore(v, start.Undo), companion.StopBefore(v, swap.Undo)
-	p.Steps = append(p.Steps, stop, swap, start)
-	p.Steps = slices.Concat(p.Steps, r.changeConf(c.is.Hash, c.was.Hash), after, last)
-	r.conf = c.conf
-	return nil
 }
 
 // checkNoWorse refuses a configuration with errors that the present one does not

@@ -16,7 +16,7 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// Names returns the names that the nodes have to resolve before PlanCreate.
+// Names returns the names that the nodes have to resolve before Create.
 func (s CreateSpec) Names() []string {
 	names := map[string]bool{}
 	for _, n := range s.Nodes {

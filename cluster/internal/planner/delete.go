@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -35,8 +36,11 @@ type DeleteSpec struct {
 // the remaining votes allow.
 //
 // At the end the remaining nodes change their key. If that fails, only the change of the
-// key is rolled back (Step.Stands): the nodes stay out.
-func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) {
+// key is rolled back: the nodes stay out.
+func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval(s, v, false) }
+
+// planRemoval is Delete. If separates is set, the nodes' state of the cluster is set aside too.
+func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error) {
 	var ps problem.Problems
 	if s.Purge && !v.IsPVE() {
 		ps.Add(problem.CodeBadOption, "", "leave it out", "--purge has nothing to remove: no service of this cluster remembers nodes that have left")
@@ -45,11 +49,14 @@ func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) {
 		return planPurge(left, s, v)
 	}
 	leaving := findLeaving(v, &ps, s)
-	checkSettledWithout(v, &ps, s, leaving)
+	checkReadyWithout(v, &ps, s, leaving)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 
+	if separates {
+		ps = append(companion.SeparationOf(v, leaving[0]).Warnings, ps...)
+	}
 	warnNotStopped(v, &ps, leaving)
 	remains := companion.FindPVELeftovers(v, view.NamesOf(leaving))
 	if remains != nil {
@@ -59,17 +66,23 @@ func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) {
 		p := v.NewPlan()
 		p.Notes = slices.Clone(ps)
 		d := newDeleting(v, p, leaving, rollouts)
-		d.roll.force = s.Force
+		d.roll.force, d.separates = s.Force, separates
+		if s.NewKey != nil {
+			d.key = checkRekey(v, &p.Notes, d.leaving())
+		}
 		if err := d.planAll(s.Force); err != nil {
 			return d.roll, err
 		}
-		if s.NewKey != nil {
-			if err := d.lockOutByKey(s.NewKey); err != nil {
-				return d.roll, err
-			}
-		}
+		var purge []node.Step
 		if s.Purge {
-			d.planPurge(remains)
+			purge = remains.PlanPurgeStep(p)
+		}
+		if d.key.isRekeyable || len(purge) > 0 {
+			d.roll.addCommitPoint(d.whatIsReached())
+		}
+		d.roll.addSteps(purge...)
+		if d.key.changesNow {
+			return d.roll, d.roll.planRekey(s.NewKey)
 		}
 		return d.roll, nil
 	})
@@ -87,33 +100,6 @@ func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) {
 		}
 	}
 	return p, nil
-}
-
-// warnNotStopped warns of leaving nodes that cannot be reached, and so are not stopped.
-func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
-	for _, n := range leaving {
-		if n.Facts == nil {
-			remedy := fmt.Sprintf("remove %s and %s on it before it is connected to this network again", node.ConfPath, node.KeyPath)
-			if commands := companion.LeavePVEByHand(v); commands != "" {
-				remedy = "before it is connected to this network again, on it: " + commands
-			}
-			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is taken off the list without being stopped; it must not come back with its old files")
-		}
-	}
-}
-
-// planPurge adds the steps that delete the removed nodes' data from /etc/pve. That comes after the
-// nodes are out for good, whether or not the key can be changed.
-func (d *deleting) planPurge(remains *companion.Leftovers) {
-	p := d.plan
-	steps := remains.PlanPurgeStep(p)
-	at := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Stands != "" && !s.Do.HasOp(node.OpStage) })
-	if at < 0 {
-		if at = len(p.Steps) - 1; len(steps) > 0 {
-			p.Steps[at].Stands = d.whatIsReached()
-		}
-	}
-	p.Steps = slices.Insert(p.Steps, at+1, steps...)
 }
 
 // planPurge plans to delete the data of nodes that left earlier from /etc/pve.
@@ -136,99 +122,20 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 	return p, nil
 }
 
-// findLeaving returns the nodes that are to leave, and reports what prevents
-// it.
-func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node {
-	var leaving []*view.Node
-	for _, name := range s.Nodes {
-		i := v.FindNode(name)
-		if i < 0 {
-			remedy := "the cluster has " + problem.AndList(v.Names())
-			if len(companion.FormerPVENodes(v, []string{name})) > 0 {
-				remedy = "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
-			}
-			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
-			continue
-		}
-		n := &v.Nodes[i]
-		if slices.Contains(leaving, n) {
-			ps.Add(problem.CodeDuplicate, name, "name each node once", "given twice")
-			continue
-		}
-		leaving = append(leaving, n)
-		isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) })
-		switch {
-		case n.Facts == nil && !s.Offline:
-			p := view.NodeProblem(n.Name, n.Err)
-			if isMember {
-				p.Message += " (the other nodes count it as a member)"
-			} else {
-				p.SetRemedy("bring it back, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
-			}
-			*ps = append(*ps, p)
-		case n.Facts == nil && isMember:
-			ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
-				"it cannot be reached, but the other nodes count it as a member: it is not dead")
-		case n.Facts != nil && s.Offline:
-			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
-		case n.Facts != nil:
-			companion.CheckFencingAtStop(v, ps, n)
-			companion.CheckNoHAGuests(ps, v, n)
-		}
-	}
-	switch {
-	case len(leaving) == 0:
-	case len(leaving) == len(v.Names()):
-		ps.Add(problem.CodeLast, "", "to end the whole cluster: "+problem.ToolCommand("stop", "--all")+", then remove "+node.ConfPath+" on each node",
-			"a cluster cannot lose its last node")
-	case !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !hasID(leaving, n.Conf.ID) }):
-		ps.Add(problem.CodeLast, "", "bring one of those that stay back first", "no node that stays can be reached, and would hear of it")
-	}
-	return leaving
-}
-
-// checkSettledWithout makes the checks of CheckReadyForChange, except for leaving nodes
-// that run no corosync. Those need not be in order.
-func checkSettledWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node) {
-	rest := &view.View{Conf: v.Conf}
-	parts := view.Partitions(v)
-	for _, n := range v.Nodes {
-		leaves := n.Conf != nil && hasID(leaving, n.Conf.ID)
-		counted := slices.ContainsFunc(parts, func(p *view.Partition) bool { return n.Conf != nil && slices.Contains(p.Ids, n.Conf.ID) })
-		switch {
-		case leaves && n.Facts == nil: // findLeaving has reported it already
-		case leaves && !counted && !n.Facts.Units["corosync"].Running():
-			view.CheckUsable(&n, ps)
-		default:
-			rest.Nodes = append(rest.Nodes, n)
-		}
-	}
-	leave := func(p *view.Partition) bool {
-		return !slices.ContainsFunc(p.Ids, func(id node.ID) bool { return !hasID(leaving, id) })
-	}
-	var found problem.Problems
-	CheckReadyForChange(rest, &found, s.Force)
-	for _, p := range found {
-		switch {
-		case p.Code == problem.CodeNotQuorate && len(parts) > 0:
-			p.SetRemedy(p.Advice() + "; --force continues without quorum")
-		case p.Code == problem.CodePartition && !slices.ContainsFunc(parts[1:], func(p *view.Partition) bool { return !leave(p) }):
-			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " +
-				problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...))
-		}
-		*ps = append(*ps, p)
-	}
-	companion.CheckDeviceLeave(v, ps, leaving)
-}
-
-// deleting is the state of PlanDelete while it plans.
+// deleting is the state of Delete while it plans.
 type deleting struct {
 	v     *view.View
 	plan  *node.Plan
 	roll  *rollout
 	down  []*view.Node // leaving nodes that run no corosync, or do not answer
 	alive []*view.Node // leaving nodes that run corosync
+
+	key       keyAfterRemoval
+	separates bool // the state of corosync and its companions is set aside too
 }
+
+// leaving returns all nodes that leave.
+func (d *deleting) leaving() []*view.Node { return slices.Concat(d.down, d.alive) }
 
 func newDeleting(v *view.View, p *node.Plan, leaving []*view.Node, rollouts int) *deleting {
 	d := &deleting{v: v, plan: p, roll: newRollout(v, p, rollouts)}
@@ -252,8 +159,8 @@ func newDeleting(v *view.View, p *node.Plan, leaving []*view.Node, rollouts int)
 // two members. With two voters and three other nodes that are leaving, a voter
 // that dies would take quorum with it.
 func (d *deleting) planAll(force bool) error {
-	before, _ := companion.AroundHA(d.v, view.NamesOf(append(slices.Clone(d.down), d.alive...))) // nothing starts again: see lockOut
-	d.plan.Steps = append(d.plan.Steps, before...)
+	before, _ := companion.AroundHA(d.v, view.NamesOf(d.leaving())) // nothing starts again: see lockOut
+	d.roll.addSteps(before...)
 	if len(d.down) > 0 {
 		d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *view.Node) bool { return n.Facts == nil }))
 		if err := d.planUnlistingOfDown(); err != nil {
@@ -282,25 +189,29 @@ func (d *deleting) planAll(force bool) error {
 				n = len(left)
 			}
 		}
-		if err := d.planBatch(left[:n], force); err != nil {
+		if err := d.planBatch(left[:n], force, n == len(left)); err != nil {
 			return err
 		}
 		left = left[n:]
 	}
-	if err := d.roll.dropTwoNode(); err != nil {
-		return err
+	if d.roll.dropsTwoNode(d.roll.conf.Config()) {
+		c, err := d.roll.beginTwoNodeDrop()
+		if err != nil {
+			return err
+		}
+		d.roll.planChange(d.withKeyNote(c))
 	}
 	var gone []corosyncconf.Node
-	for _, n := range append(slices.Clone(d.down), d.alive...) {
+	for _, n := range d.leaving() {
 		gone = append(gone, *n.Conf)
 	}
-	d.plan.Steps = append(d.plan.Steps, companion.ForgetInPacemaker(d.v, gone)...)
+	d.roll.addSteps(companion.ForgetInPacemaker(d.v, gone)...)
 	return nil
 }
 
 // whatIsReached describes what is achieved once the nodes have left.
 func (d *deleting) whatIsReached() string {
-	leaving := append(view.NamesOf(d.down), view.NamesOf(d.alive)...)
+	leaving := view.NamesOf(d.leaving())
 	return problem.AndList(leaving) + " " + phrase.SingularOrPlural(len(leaving), "is", "are") + " out of the cluster"
 }
 
@@ -342,12 +253,12 @@ func (d *deleting) finalConf() corosyncconf.Config {
 			conf.Quorum.ExpectedVotes -= n.Conf.Votes
 		}
 	}
-	conf.Quorum.TwoNode = len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.roll.dropsTwoNode()
+	conf.Quorum.TwoNode = len(conf.Nodes) <= 2 && conf.Quorum.TwoNode && !d.roll.dropsTwoNode(d.roll.conf.Config())
 	return conf
 }
 
-// planBatch plans that nodes which run corosync leave together.
-func (d *deleting) planBatch(nodes []*view.Node, force bool) error {
+// planBatch plans that nodes which run corosync leave together. isLast is set if no others follow.
+func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 	if !view.NeedsEqualVotes(d.v.Conf.Config()) {
 		if err := d.takeVotes(nodes, force); err != nil {
 			return err
@@ -357,16 +268,31 @@ func (d *deleting) planBatch(nodes []*view.Node, force bool) error {
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(nodes, name) })
 	d.planStop(nodes, with, force)
 	d.lockOut(nodes)
-	if err := d.planUnlisting(nodes); err != nil {
+	c, err := d.roll.beginUnlisting(nodes)
+	if err != nil {
 		return err
 	}
-	// Undoing this starts the stopped nodes again. Their file must not be
-	// behind the one that the others run by then.
-	if len(d.roll.members) > 0 {
-		swap := d.roll.lastStep("swap")
-		swap.Undo = append(swap.Undo, node.Act{Nodes: view.NamesOf(nodes), Ops: swap.Undo[0].Ops})
+	if isLast {
+		c = d.withKeyNote(c)
 	}
+	// The rollback starts the stopped nodes again. Their file must not be behind the one that
+	// the others run by then.
+	if len(d.roll.members) > 0 {
+		c.undoLast = []node.Act{node.ActOn(view.NamesOf(nodes), c.back.Put())}
+	}
+	d.roll.planChange(c)
 	return nil
+}
+
+// withKeyNote makes the last change of a removal record that the nodes still know the key, before
+// the commit point. It is not the last change if two_node has to go after it.
+func (d *deleting) withKeyNote(c confChange) confChange {
+	if d.key.isOwed && !d.roll.dropsTwoNode(c.conf.Config()) {
+		key := cmp.Or(view.MarkOfOtherKey(d.v.Conf), d.roll.keyHash())
+		c.stageOps = []node.Op{node.NoteOldKey(key, view.NamesOf(d.leaving()))}
+		c.stageUndo = []node.Op{node.RestoreFile(node.OwedPath)}
+	}
+	return c
 }
 
 // takeVotes plans that the leaving nodes lose their votes. One reload takes
@@ -442,21 +368,31 @@ func quorumOf(expected int) int { return expected/2 + 1 }
 func (d *deleting) planUnlistingOfDown() error {
 	r, conf := d.roll, d.roll.conf.Config()
 	t := r.votesAfter(conf, r.members).Tally()
-	if !conf.Quorum.AutoTieBreaker || len(conf.Nodes) != 2 || !r.quorate || t.Votes >= t.Quorum {
-		return d.planUnlisting(d.down)
+	needsTieBreaker := conf.Quorum.AutoTieBreaker && len(conf.Nodes) == 2 && r.quorate && t.Votes < t.Quorum
+	if needsTieBreaker {
+		r.planExpected(t.Votes)
+		r.noRollback = d.whatIsReached()
 	}
-	r.planExpected(t.Votes)
-	r.noRollback = d.whatIsReached()
-	err := d.planUnlisting(d.down)
-	d.plan.Steps[len(d.plan.Steps)-1].Stands, r.noRollback = r.noRollback, ""
-	return err
+	c, err := r.beginUnlisting(d.down)
+	if err != nil {
+		return err
+	}
+	if len(d.alive) == 0 {
+		c = d.withKeyNote(c)
+	}
+	r.planChange(c)
+	if needsTieBreaker {
+		r.addCommitPoint(d.whatIsReached())
+		r.noRollback = ""
+	}
+	return nil
 }
 
-// planUnlisting plans that nodes are taken off the list. If they still had
+// beginUnlisting begins the change that unlists nodes. If they still had
 // votes, the expected votes are lowered too. two_node is set or removed as the
 // remaining voters need it.
-func (d *deleting) planUnlisting(nodes []*view.Node) error {
-	return d.roll.planEdit("take "+problem.AndList(view.NamesOf(nodes))+" off the list", func(f *corosyncconf.File) error {
+func (r *rollout) beginUnlisting(nodes []*view.Node) (confChange, error) {
+	return r.beginEdit("take "+problem.AndList(view.NamesOf(nodes))+" off the list", func(f *corosyncconf.File) error {
 		var voting []*view.Node
 		for _, n := range nodes {
 			if slices.ContainsFunc(f.Config().Nodes, func(c corosyncconf.Node) bool { return c.ID == n.Conf.ID && c.Votes > 0 }) {
@@ -472,7 +408,7 @@ func (d *deleting) planUnlisting(nodes []*view.Node) error {
 		now := f.Config()
 		switch n := view.CountVoters(now); {
 		case n == 2 && len(voting) > 0:
-			return d.roll.setTwoNodeIfWanted(f)
+			return r.setTwoNodeIfWanted(f)
 		case n != 2 && now.Quorum.TwoNode:
 			return f.SetTwoNode(false)
 		}
@@ -513,7 +449,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 	d.roll.noteVotes(d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
 	if len(voting) > 0 { // resources can take minutes to move, so the votes are counted after that
 		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
-		d.plan.Steps = append(d.plan.Steps, before...)
+		d.roll.addSteps(before...)
 	}
 	step := node.Step{
 		ID: d.roll.stepID("stop"), What: "stop corosync on " + problem.AndList(names), Class: node.ClassStop,
@@ -524,7 +460,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		}},
 	}
 	companion.CheckBeforeStop(d.v, &step)
-	d.plan.Steps = append(d.plan.Steps, step)
+	d.roll.addSteps(step)
 }
 
 // lockOut plans that the nodes cannot return on their own. Nothing is started
@@ -535,8 +471,15 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	}
 	names := view.NamesOf(nodes)
 	stop, off, undo := companion.LeaveOps(d.v)
+	what := "configuration and key"
+	if d.separates {
+		what = "configuration, key and state"
+		for _, path := range statePaths(d.v, nodes[0]) {
+			off, undo = append(off, node.MoveAside(path)), append(undo, node.RestoreFile(path))
+		}
+	}
 	step := node.Step{
-		ID: d.roll.stepID("aside"), What: "set configuration and key of " + problem.AndList(names) + " aside", Class: node.ClassSwitch,
+		ID: d.roll.stepID("aside"), What: "set " + what + " of " + problem.AndList(names) + " aside", Class: node.ClassSwitch,
 		Do: node.ActOn(names, slices.Concat(
 			companion.OnUnits(d.v, node.DisableUnit), []node.Op{node.DisableUnit("corosync")},
 			stop, companion.OnUnits(d.v, node.StopUnit), []node.Op{node.StopUnit("corosync")}, // the node may have rebooted since
@@ -552,13 +495,13 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		step.Undo = append(step.Undo, node.ActOn([]string{n.Name}, slices.Concat(
 			[]node.Op{node.ResetBoot("corosync")}, companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.RestoreFile(node.KeyPath), conf}, undo)...))
 	}
-	d.plan.Steps = append(d.plan.Steps, step)
+	d.roll.addSteps(step)
 }
 
 // refuseForQuorum returns the error that the remaining nodes would lose quorum,
 // and says what to do first.
 func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
-	leaving := append(view.NamesOf(d.down), view.NamesOf(d.alive)...)
+	leaving := view.NamesOf(d.leaving())
 	away := slices.DeleteFunc(d.v.NodesWithout(newRollout(d.v, &node.Plan{}, 0).members), func(n string) bool { return slices.Contains(leaving, n) })
 	remedy := "remove fewer nodes at once"
 	if len(leaving) == 1 {

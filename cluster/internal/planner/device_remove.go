@@ -54,7 +54,7 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	})
 }
 
-// planNoDevice plans the steps of PlanNoDevice.
+// planNoDevice plans the steps of RemoveDevice.
 func (r *rollout) planNoDevice() error {
 	if err := r.planFewerDeviceVotes(); err != nil {
 		return err
@@ -63,30 +63,27 @@ func (r *rollout) planNoDevice() error {
 	now := r.conf.Config()
 	present := votesOfMembers(now, r.members) + now.DeviceVotes()
 	r.noRollback = removed // a single node could not return to the device: it would expect its vote before it has it
-	if err := r.planEdit("remove the quorum device", r.dropDevice); err != nil {
+	c, err := r.beginEdit("remove the quorum device", r.dropDevice)
+	if err != nil {
 		return err
 	}
-	r.noRollback = ""
-	p := r.plan
 	off := node.ActOn(r.nodes, node.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), node.MoveAside(node.CertificatePath))
-	swap := r.lastStep("swap")
-	if at := findReload(swap.Undo); at >= 0 { // members that were apart may expect the votes of offline nodes again
-		swap.Undo = slices.Insert(swap.Undo, at, node.Act{
-			Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.TryExpectVotes(present)},
-		})
-	}
-	swap.Undo = append(swap.Undo, off)
+	// Members that were apart may expect the votes of offline nodes again.
+	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.TryExpectVotes(present)}}}
+	c.undoLast = []node.Act{off}
+	r.planChange(c)
+	r.noRollback = ""
 	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {
 		want := r.wantAfter(r.conf)
 		want.Quorate = true
-		p.Steps = append(p.Steps, node.Step{
+		r.addSteps(node.Step{
 			ID: "expect", What: "let " + problem.AndList(node.MemberNames(r.members)) + " have quorum without the others", Class: node.ClassReload,
 			// this ends wait_for_all
 			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.ExpectVotes(conf.ExpectedVotes())}, Want: want},
 		})
 	}
-	p.Steps[len(p.Steps)-1].Stands = removed
-	p.Steps = append(p.Steps, node.Step{
+	r.addCommitPoint(removed)
+	r.addSteps(node.Step{
 		ID: "undevice", What: "stop corosync-qdevice, and set its keys and certificates aside", Class: node.ClassSwitch,
 		Do: off, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
 	})
@@ -140,7 +137,7 @@ func (r *rollout) planExpected(votes int) {
 	want := r.wantAfter(r.conf)
 	want.Version, want.Expected = 0, votes
 	names := node.MemberNames(r.members)
-	r.plan.Steps = append(r.plan.Steps, node.Step{
+	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
 		What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
 		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want},

@@ -22,12 +22,17 @@ func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 	}
 }
 
-// planDeviceRestart plans that corosync-qdevice reads its new settings, which it does only
-// when it starts. It restarts on one node after the other. But the host of the device refuses
+// planSettings plans a reload, and then a restart of corosync-qdevice if its settings change: it
+// reads them only when it starts. It restarts on one node after the other. But the arbiter refuses
 // a node with another tie breaker than the others have. So then all daemons are stopped first.
-func (r *rollout) planDeviceRestart(changes []corosyncconf.Change) error {
-	if !slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Effect == corosyncconf.DeviceRestart }) || len(r.members) == 0 {
-		return nil
+func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []corosyncconf.Change) error {
+	needsRestart := slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Effect == corosyncconf.DeviceRestart })
+	if !needsRestart || len(r.members) == 0 {
+		return r.planReplacement(what, conf)
+	}
+	change, err := r.beginChange(what, conf)
+	if err != nil {
+		return err
 	}
 	if now := view.VotesAfter(r.conf.Config(), r.members).Tally(); r.quorate && !now.Quorate {
 		var ps problem.Problems
@@ -36,25 +41,25 @@ func (r *rollout) planDeviceRestart(changes []corosyncconf.Change) error {
 			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
 		return ps
 	}
-	swap, all := r.lastStep("swap"), node.MemberNames(r.members)
-	swap.Undo = append(swap.Undo, node.Act{
+	all := node.MemberNames(r.members)
+	change.undoLast = []node.Act{{
 		Nodes: all, Ops: []node.Op{node.StopUnit(companion.QdeviceUnit), node.ReviveUnit(companion.QdeviceUnit)}, Soft: true,
-	})
+	}}
+	r.planChange(change)
 	again := []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
 	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
-		r.plan.Steps = append(r.plan.Steps, node.Step{
+		r.addSteps(node.Step{
 			ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop,
 			Do: node.ActOn(all, node.StopUnit(companion.QdeviceUnit)),
-		},
-			node.Step{
-				ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart, Do: node.Act{
-					Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device),
-				},
-			})
+		})
+		r.addSteps(node.Step{
+			ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart,
+			Do: node.Act{Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device)},
+		})
 		return nil
 	}
 	for i, m := range r.members {
-		r.plan.Steps = append(r.plan.Steps, node.Step{
+		r.addSteps(node.Step{
 			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,
 			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Want: companion.WantDevice([]node.Member{m}, !r.device)},
 		})

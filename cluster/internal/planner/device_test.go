@@ -220,3 +220,16 @@ func TestAQuorumDeviceOfOlderCorosync(t *testing.T) {
 		})
 	}
 }
+
+func TestAReinstalledNodeReturnsToAClusterWithAQuorumDevice(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, nil)
+	if err := w.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	w.Reinstall(t, "n2", false)
+	w.AddAgain(t, "n2")
+	w.Settle()
+	if votes := w.Machine("n2").Runtime().Quorum.Total; votes != 3 {
+		t.Errorf("n2 counts %d votes", votes)
+	}
+}

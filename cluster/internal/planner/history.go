@@ -143,7 +143,7 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 }
 
 // Restore plans that a running cluster returns to an earlier configuration,
-// by the rules of PlanConf. restart allows changes that need a restart of
+// by the rules of Conf. restart allows changes that need a restart of
 // corosync.
 func Restore(was *ConfVersion, restart bool, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems

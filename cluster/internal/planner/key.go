@@ -1,7 +1,7 @@
 package planner
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -14,7 +14,7 @@ import (
 )
 
 // rejoinTime is how long a member may take to return that was lost when the key
-// changed. Such a member has the new key too; see PlanRotate.
+// changed. Such a member has the new key too; see RotateKey.
 const rejoinTime = 20 * time.Second
 
 // RotateKey plans that a running cluster changes its key. The error, if any,
@@ -72,81 +72,80 @@ const missCount = "1"
 // it, even if only in its version. That version shows which members have taken
 // the key.
 func (r *rollout) planRekey(key []byte) error {
-	old, file := r.keyHash(), r.plan.KeyFile(key)
-	before := r.conf
-	hasty := len(r.members) > 1
-	if err := r.planEdit("change the key", func(f *corosyncconf.File) error {
-		if !hasty {
+	old, file, before := r.keyHash(), r.plan.KeyFile(key), r.conf
+	hasPeers := len(r.members) > 1
+	c, err := r.beginEdit("change the key", func(f *corosyncconf.File) error {
+		if !hasPeers {
 			return nil
 		}
 		return f.Root().Section("totem").Set("miss_count_const", missCount)
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
-	stage, swap := r.lastStep("stage"), r.lastStep("swap")
-	keep := node.RestoreFile(node.KeyPath)
+	if len(r.members) > 0 {
+		c.reload = r.asReread(c.reload, file.Hash, node.RereadFirst)
+		c.reloadBack = r.asReread(c.reloadBack, old, "")
+	}
+	if hasPeers {
+		c.reload.Want = nil // the second reload shows it
+	}
+	r.addSteps(r.stageKeyStep(c, file, old))
 
-	stage.What = "write a new key beside the old one, and test that it can be used"
-	stage.Do.Ops = append([]node.Op{file.Write(old)}, stage.Do.Ops...)
-	stage.Undo[0].Ops = append(stage.Undo[0].Ops, file.Unstage())
-
-	// The key comes last, so a node that starts in between joins with the old
-	// one.
-	swap.What = "put it in place"
+	// The key comes last, so a node that starts in between joins with the old one.
+	swap := r.swapStep(c)
 	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
-	swap.Undo[0].Ops = append([]node.Op{keep}, swap.Undo[0].Ops...)
-	if len(r.members) == 0 {
+	swap.Undo = r.undoSwap(c, node.RestoreFile(node.KeyPath))
+	reload := r.reloadSteps(c, "reload: make all members use it")
+	if !hasPeers {
+		r.addSteps(swap)
+		r.addSteps(reload...)
 		return nil
 	}
 
-	stage.Do.Ops = append([]node.Op{{Kind: node.OpRekey}}, stage.Do.Ops...)
-	// An absent member would miss the reload, and one whose last reload has failed may fail again.
-	stage.Do.Want = r.wantAfter(before)
-	if r.count > 1 { // an earlier reload of this plan has shown that reloads work
-		stage.Do.Want = r.wantMembers()
-	}
-	if hasty {
-		swap.Do.Ops = append(swap.Do.Ops, node.Op{Kind: node.OpHasten})
-	}
-
-	reload := r.lastStep("reload")
-	reload.What = "reload: make all members use it"
-	r.planReread(&reload.Do, file.Hash, node.RereadFirst)
-	r.planReread(&swap.Undo[slices.IndexFunc(swap.Undo, func(a node.Act) bool { return a.Conf != "" })], old, "")
-	if !hasty {
-		return nil
-	}
-	reload.Do.Want = nil // the next reload shows it
-	if err := r.planReplacement("set miss_count_const back", before.Clone()); err != nil {
+	reset, err := r.beginChange("set miss_count_const back", before.Clone())
+	if err != nil {
 		return err
 	}
-	r.stageEarly()
-	// If the members do not hear each other with the new key, a reload that waits for them would
-	// never end. What undoes the first swap brings back the file, too.
-	r.lastStep("swap").Undo = nil
-	reload = r.lastStep("reload")
-	reload.What += ", and see that all members hear each other with the new key"
-	r.planReread(&reload.Do, file.Hash, node.RereadAgain)
-	reload.Do.Want.Deadline = rejoinTime
+	reset.reload = r.asReread(reset.reload, file.Hash, node.RereadAgain)
+	reset.reload.Want.Deadline = rejoinTime
+	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip
+	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{{Kind: node.OpHasten}}, stageReset.Do.Ops)
+	swap.Undo = append(stageReset.Undo, swap.Undo...)
+	r.addSteps(swap)
+	r.addSteps(reload...)
+	// The second swap has no undo. If the members do not hear each other with the new key, a reload
+	// that waits for them would never end. The undo of the first swap brings back the file, too.
+	r.addSteps(r.swapStep(reset))
+	r.addSteps(r.reloadSteps(reset, "reload: "+reset.what+", and see that all members hear each other with the new key")...)
 	return nil
 }
 
-// stageEarly saves a round trip: the nodes write and test the configuration that was planned
-// last as soon as the one before is in place.
-func (r *rollout) stageEarly() {
-	i := slices.IndexFunc(r.plan.Steps, func(s node.Step) bool { return s.ID == r.stepID("stage") })
-	stage := r.plan.Steps[i]
-	r.plan.Steps = slices.Delete(r.plan.Steps, i, i+1)
-	swap := &r.plan.Steps[slices.IndexFunc(r.plan.Steps, func(s node.Step) bool { return s.ID == fmt.Sprintf("swap-%d", r.count-1) })]
-	swap.Do.Ops = append(swap.Do.Ops, stage.Do.Ops...)
-	swap.Undo = append(stage.Undo, swap.Undo...)
+// stageKeyStep returns the step that stages a new key together with its configuration. old is the
+// hash of the present key.
+func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) node.Step {
+	c.stageUndo = []node.Op{key.Unstage()}
+	var first []node.Op
+	if len(r.members) > 0 {
+		first = []node.Op{{Kind: node.OpRekey}}
+		// An absent member would miss the reload, and one whose last reload has failed may fail again.
+		c.stageWant = r.wantAfter(c.old)
+		if r.count > 1 { // an earlier reload of this plan has shown that reloads work
+			c.stageWant = r.wantMembers()
+		}
+	}
+	stage := r.stageStep(c)
+	stage.What = "write a new key beside the old one, and test that it can be used"
+	stage.Do.Ops = slices.Concat(first, []node.Op{key.Write(old)}, stage.Do.Ops)
+	return stage
 }
 
-// planReread makes each member take part in a reload, because the key has changed or changes
+// asReread returns a reload in which each member takes part, because the key has changed or changes
 // with it. The reload is not guarded: if members have fallen out, it brings them back. key is
 // the hash of the key, and how is Op.Name.
-func (r *rollout) planReread(reload *node.Act, key, how string) {
+func (r *rollout) asReread(reload node.Act, key, how string) node.Act {
 	reload.One, reload.Conf, reload.Ops = false, "", []node.Op{node.RereadKey(key, r.members[0].ID, how)}
+	return reload
 }
 
 // keyHash returns the hash of the key that all nodes have.
@@ -154,38 +153,64 @@ func (r *rollout) keyHash() string {
 	return r.view.Nodes[r.view.FindNode(r.nodes[0])].Facts.Key.Hash
 }
 
-// lockOutByKey plans a new key after nodes have left, so that their copy of the
-// old one is useless. If the key cannot be changed, that is only a warning. The
-// nodes leave all the same, and the cluster remembers that it needs a new key.
-func (d *deleting) lockOutByKey(key []byte) error {
-	leaving := append(slices.Clone(d.down), d.alive...)
-	names := problem.AndList(view.NamesOf(leaving))
+// keyAfterRemoval is what a removal of nodes does about the key that they know.
+type keyAfterRemoval struct {
+	isOwed      bool // the cluster records that it needs a new key
+	isRekeyable bool // its corosync can change the key while it runs
+	changesNow  bool // and all remaining nodes can be reached
+}
+
+// checkRekey decides whether the key changes after nodes have left. If it cannot, that is only a
+// warning: the nodes leave all the same.
+func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
+	stays := fmt.Sprintf("the key stays the one that %s %s",
+		problem.AndList(view.NamesOf(leaving)), phrase.SingularOrPlural(len(leaving), "has", "have"))
 	var ps problem.Problems
-	away := view.NamesOf(d.v.CheckRekeyable(&ps, leaving))
+	away := view.NamesOf(v.CheckRekeyable(&ps, leaving))
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			d.plan.Notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(),
-				"the key stays the one that %s %s: %s", names, phrase.SingularOrPlural(len(leaving), "has", "have"), p.Message)
+			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "%s: %s", stays, p.Message)
 		}
 	}
-	if ps.HasCode(problem.CodeKeyUnused, "") {
-		return nil
-	}
-	// The note is written before the nodes are off the list, and they are out for good after
-	// the last step so far.
-	stage := d.roll.lastStep("stage")
-	stage.Do.Ops = append(stage.Do.Ops, node.NoteOldKey(cmp.Or(view.MarkOfOtherKey(d.v.Conf), d.roll.keyHash()), view.NamesOf(leaving)))
-	stage.Undo[0].Ops = append(stage.Undo[0].Ops, node.RestoreFile(node.OwedPath))
 	if len(ps) > 0 {
-		return nil
+		return keyAfterRemoval{isOwed: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
-	d.plan.Steps[len(d.plan.Steps)-1].Stands = d.whatIsReached()
-	if len(away) == 0 {
-		return d.roll.planRekey(key)
+	if len(away) > 0 {
+		theyAre := problem.AndList(away) + " " + phrase.SingularOrPlural(len(away), "is", "are")
+		notes.Warn(problem.CodeKeyOwed, "", problem.ToolCommand("key", "rotate")+", when "+theyAre+" back",
+			"%s, since %s offline", stays, theyAre)
 	}
-	d.plan.Notes.Warn(problem.CodeKeyOwed, "",
-		problem.ToolCommand("key", "rotate")+", when "+problem.AndList(away)+" "+phrase.SingularOrPlural(len(away), "is", "are")+" back",
-		"the key stays the one that %s %s, since %s %s offline",
-		names, phrase.SingularOrPlural(len(leaving), "has", "have"), problem.AndList(away), phrase.SingularOrPlural(len(away), "is", "are"))
-	return nil
+	return keyAfterRemoval{isOwed: true, isRekeyable: true, changesNow: len(away) == 0}
+}
+
+// SharedKey reads the cluster's authkey from a member. It returns nil if the
+// cluster does not encrypt, or has its key in corosync.conf.
+func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	totem := v.EffectiveConfig().Totem
+	if !totem.Encrypted() || v.HasKeyInConf() {
+		return nil, nil
+	}
+	if totem.KeyFile != node.KeyPath {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
+			"totem.keyfile says that the key is %s", totem.KeyFile)
+		return nil, ps
+	}
+	var last error
+	for _, n := range v.Nodes {
+		if view.IsActive(&n) && n.Facts.Key.Exists && nodes[n.Name] != nil && n.Facts.UID == 0 && v.HasOwnFile(n.Facts) {
+			key, err := nodes[n.Name].Key(ctx)
+			if err == nil {
+				return key, nil
+			}
+			last = node.WrapError(n.Name, err)
+		}
+	}
+	if last == nil {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
+			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
+		return nil, ps
+	}
+	return nil, last
 }

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
@@ -15,7 +14,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/ssh"
 )
 
 // LinkChange is the request of link add, link remove and link set.
@@ -34,7 +32,7 @@ type LinkChange struct {
 // of all nodes.
 func AddLink(s LinkChange, v *view.View) (*node.Plan, error) { return planReunion(s, v, planLinkAdd) }
 
-func planLinkAdd(s LinkChange, v *view.View) (*node.Plan, error) {
+func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, error) {
 	return planTwice(func(rollouts int) (*rollout, error) {
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
@@ -48,7 +46,7 @@ func planLinkAdd(s LinkChange, v *view.View) (*node.Plan, error) {
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
-		if err := l.planBefore(ps); err != nil {
+		if err := l.planBefore(ps, first); err != nil {
 			return nil, err
 		}
 		f := l.base.Clone()
@@ -86,7 +84,7 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
-		if err := l.planBefore(ps); err != nil {
+		if err := l.planBefore(ps, nil); err != nil {
 			return nil, err
 		}
 		f := l.base.Clone()
@@ -115,7 +113,7 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 // and start of all nodes.
 func SetLink(s LinkChange, v *view.View) (*node.Plan, error) { return planReunion(s, v, planLinkSet) }
 
-func planLinkSet(s LinkChange, v *view.View) (*node.Plan, error) {
+func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, error) {
 	return planTwice(func(rollouts int) (*rollout, error) {
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
@@ -137,7 +135,7 @@ func planLinkSet(s LinkChange, v *view.View) (*node.Plan, error) {
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
-		if err := l.planBefore(ps); err != nil {
+		if err := l.planBefore(ps, first); err != nil {
 			return nil, err
 		}
 		if !replaced {
@@ -241,12 +239,15 @@ func (l *linkPlan) checkSettings(ps *problem.Problems) {
 
 // planBefore plans the steps that must come before the change itself. notes are for the
 // admin to read.
-func (l *linkPlan) planBefore(notes problem.Problems) error {
+func (l *linkPlan) planBefore(notes problem.Problems, first []node.Step) error {
 	l.r.plan.Notes = notes
-	if len(l.names) == 0 {
-		return nil
+	if len(l.names) > 0 {
+		if err := l.r.planUsedAddresses(l.base, l.names); err != nil {
+			return err
+		}
 	}
-	return l.r.planUsedAddresses(l.base, l.names)
+	l.r.addSteps(first...) // after that commit point, so that a rollback undoes them
+	return nil
 }
 
 // checkRestartAllowed refuses a change that stops all nodes, unless the admin allowed that.
@@ -309,117 +310,6 @@ func (l *linkPlan) interfaceSection() corosyncconf.Interface {
 func (l *linkPlan) port() int { return node.LinkPort(l.conf, l.Number) }
 
 func (l *linkPlan) priority() int { return view.LinkPriority(l.conf, l.Number) }
-
-// PickAddresses picks the new address of each node, by node id.
-func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID]string {
-	given := map[string]string{}
-	for name, addr := range s.Addrs {
-		i := l.v.FindNode(name)
-		if i < 0 {
-			l.v.RefuseUnknownNode(ps, name)
-			continue
-		}
-		given[l.v.Nodes[i].Name] = addr
-		if _, err := netip.ParseAddr(addr); err != nil {
-			ps.Add(problem.CodeAddress, l.v.Nodes[i].Name, "give the address that it stands for", "link %d: %s is no IP address", l.Number, addr)
-			given[l.v.Nodes[i].Name] = ""
-		}
-	}
-	addrs := map[node.ID]string{}
-	nodes := slices.Clone(l.conf.Nodes)
-	for i, n := range nodes {
-		v := l.v.Nodes[l.v.FindNode(n.Label())]
-		addr, ok := given[v.Name]
-		switch {
-		case ok && addr == "": // the address was refused above
-		case v.Facts == nil && !ok && !s.Network.IsValid() && l.presentAddresses()[n.ID] != "":
-			addrs[n.ID] = l.presentAddresses()[n.ID]
-		case v.Facts == nil && !ok:
-			p := view.NodeProblem(v.Name, v.Err)
-			p.Message = "it cannot be asked for its address: " + p.Message
-			p.SetRemedy(strings.TrimPrefix(p.Advice()+"; or give "+addressFlag(v.Name), "; or "))
-			*ps = append(*ps, p)
-		case v.Facts == nil:
-			addrs[n.ID] = addr
-		case ok:
-			if a, fits := l.checkGiven(ps, v, addr); fits {
-				addrs[n.ID] = a
-			}
-		case s.Network.IsValid():
-			if a, found := l.inNetwork(ps, v); found {
-				addrs[n.ID] = a
-			}
-		case l.presentAddresses()[n.ID] != "":
-			addrs[n.ID] = l.presentAddresses()[n.ID]
-		default:
-			ps.Add(problem.CodeUnevenLinks, v.Name, "give "+addressFlag(v.Name)+", or a network for all", "it has no address for link %d", s.Number)
-		}
-		nodes[i].Addrs = maps.Clone(n.Addrs)
-		delete(nodes[i].Addrs, s.Number)
-		if a := addrs[n.ID]; a != "" {
-			nodes[i].Addrs[s.Number] = a
-		}
-	}
-	if ps.Err() == nil {
-		machine.CheckEvenLinks(ps, nodes)
-		l.warnOfOtherNetworks(ps, addrs)
-	}
-	return addrs
-}
-
-// warnOfOtherNetworks warns of a given address that is in no network of the other nodes.
-// Such a link needs a route between the networks, which clusterctl cannot see.
-func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]string) {
-	for _, name := range slices.Sorted(maps.Keys(l.Addrs)) {
-		n := l.v.Nodes[l.v.FindNode(name)]
-		if n.Facts == nil {
-			continue
-		}
-		i := slices.IndexFunc(n.Facts.Addrs, func(p netip.Prefix) bool { return p.Addr().String() == addrs[n.Conf.ID] })
-		if i < 0 {
-			continue
-		}
-		network := n.Facts.Addrs[i].Masked()
-		shared, all := false, true // whether another node's address is in the network, and whether every other node has one address there
-		for _, other := range l.v.Nodes {
-			if other.Conf == nil || other.Name == n.Name {
-				continue
-			}
-			a, err := netip.ParseAddr(addrs[other.Conf.ID])
-			shared = shared || err != nil || network.Contains(a)
-			all = all && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
-		}
-		remedy := "check that there is a route between them"
-		if all {
-			remedy += ", or move all nodes there: " + problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())
-		}
-		if !shared && len(addrs) > 1 {
-			ps.Warn(problem.CodeAddress, n.Name, remedy, "link %d: no other node's address is in its network %s", l.Number, network)
-		}
-	}
-}
-
-// checkGiven returns the address that was given for a node, if the node has it.
-func (l *linkPlan) checkGiven(ps *problem.Problems, n view.Node, text string) (string, bool) {
-	spec := machine.NodeSpec{Name: n.Name, Links: map[int]string{l.Number: text}}
-	a, found := machine.PickAddresses(spec, ps, nil, n.Facts, l.v.ReachedFacts())[l.Number]
-	return a, found
-}
-
-// InNetwork picks a node's address in the requested network. That is the link's present
-// address if it is in the network, or else the node's only address there.
-func (l *linkPlan) inNetwork(ps *problem.Problems, n view.Node) (string, bool) {
-	present := l.presentAddresses()[n.Conf.ID]
-	if slices.ContainsFunc(machine.InNetwork(n.Facts, l.Network), func(a netip.Addr) bool { return a.String() == present }) {
-		return present, true
-	}
-	spec := machine.NodeSpec{Name: n.Name, AddressOption: addressFlag(n.Name)}
-	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{{Number: l.Number, Network: l.Network}}, n.Facts, nil)[l.Number]
-	return a, found
-}
-
-// addressFlag is the flag that gives link add and link set a node's address.
-func addressFlag(node string) string { return "--address " + ssh.Quote(node+"=ADDR") }
 
 // writeLink writes the link into f: an address for each node, the port and the priority. A
 // node without a name gets one, because several links need names.
@@ -551,7 +441,7 @@ func (l *linkPlan) planFullRestart(what string, f *corosyncconf.File, addrs map[
 	if l.rebuild {
 		return l.r.planRebuild(what, f)
 	}
-	return l.r.planFullRestart(what, f)
+	return l.r.planFullRestart(what, f, false)
 }
 
 // planReachTest plans a test: every node checks whether it reaches the addresses that conf

@@ -20,7 +20,7 @@ func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedN
 	if err := r.planReplacement("replace "+strings.Join(names, ", ")+", which corosync uses", conf); err != nil {
 		return err
 	}
-	r.plan.Steps[len(r.plan.Steps)-1].Stands = "corosync.conf has the addresses that corosync uses"
+	r.addCommitPoint("corosync.conf has the addresses that corosync uses")
 	return nil
 }
 

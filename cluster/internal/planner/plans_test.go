@@ -151,6 +151,6 @@ func TestPlansHaveTheSameSteps(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), out.String()); diff != "" {
-		t.Errorf("the plans are different; if that is meant: go test ./cluster -run %s -update (-want +got):\n%s", t.Name(), diff)
+		t.Errorf("the plans are different; if that is meant: go test ./cluster/internal/planner -run %s -update (-want +got):\n%s", t.Name(), diff)
 	}
 }

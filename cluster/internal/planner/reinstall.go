@@ -90,12 +90,12 @@ func (a *adding) planReturning(nodes []corosyncconf.Node) {
 	if len(nodes) == 0 {
 		return
 	}
-	prepare := a.planFiles(nodes)
+	prepare := a.filesStep(nodes)
 	remember := view.NoteUsedIDs(a.roll.conf, a.v.HighestVersion())
-	remember.N = highestID(a.v)
+	remember.N = a.v.UsedIDs().Highest
 	prepare.Do.Ops = append(prepare.Do.Ops, remember)
-	a.plan.Steps = append(a.plan.Steps, prepare)
-	a.planStart(nodes)
+	a.roll.addSteps(prepare)
+	a.planStart(nodes, a.stopActs(nodes), false)
 }
 
 // planUnlisting plans that nodes which return under new addresses are taken off
@@ -108,7 +108,11 @@ func (a *adding) planUnlisting(nodes []corosyncconf.Node) error {
 	for i := range nodes {
 		entries = append(entries, &view.Node{Name: nodes[i].Name, Conf: &nodes[i]})
 	}
-	return (&deleting{v: a.v, plan: a.plan, roll: a.roll}).planUnlisting(entries)
+	c, err := a.roll.beginUnlisting(entries)
+	if err == nil {
+		a.roll.planChange(c)
+	}
+	return err
 }
 
 // isNumeric reports whether all addresses of a node are IP addresses and not

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"strings"
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/view"
@@ -11,36 +10,21 @@ import (
 )
 
 // Separate plans that a node leaves a running cluster and can be used on
-// its own afterwards. It leaves as with PlanDelete. The state that corosync and
+// its own afterwards. It leaves as with Delete. The state that corosync and
 // pacemaker keep of the cluster is set aside too, as if the node had never been
 // in one. newKey is the authkey that the remaining nodes change to. The error,
 // if any, is Problems.
 func Separate(name string, newKey []byte, v *view.View) (*node.Plan, error) {
-	p, err := Delete(DeleteSpec{Nodes: []string{name}, NewKey: newKey}, v)
-	if err != nil {
-		return nil, err
-	}
-	n := &v.Nodes[v.FindNode(name)]
-	paths := []string{fmt.Sprintf(node.RingIDPath, n.Conf.ID), node.EventTrackingPath}
+	return planRemoval(DeleteSpec{Nodes: []string{name}, NewKey: newKey}, v, true)
+}
+
+// statePaths returns the files in which corosync and its companions keep a node's state of the cluster.
+func statePaths(v *view.View, n *view.Node) []string {
+	ringID := fmt.Sprintf(node.RingIDPath, n.Conf.ID)
 	if a, known := view.AddressOnLink(n, 0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
-		paths[0] = fmt.Sprintf(node.RingIDPath, a)
+		ringID = fmt.Sprintf(node.RingIDPath, a)
 	}
-	alone := companion.SeparationOf(v, n)
-	p.Notes, paths = append(alone.Warnings, p.Notes...), append(paths, alone.Paths...)
-	for i := range p.Steps {
-		s := &p.Steps[i]
-		if !strings.HasPrefix(s.ID, "aside") {
-			continue
-		}
-		s.What = "set configuration, key and state of " + n.Name + " aside"
-		for _, path := range paths {
-			s.Do.Ops = append(s.Do.Ops, node.MoveAside(path))
-			for j := range s.Undo {
-				s.Undo[j].Ops = append(s.Undo[j].Ops, node.RestoreFile(path))
-			}
-		}
-	}
-	return p, nil
+	return append([]string{ringID, node.EventTrackingPath}, companion.SeparationOf(v, n).Paths...)
 }
 
 // LeftToDo lists what only the admin can do after a node was separated. It is

@@ -149,9 +149,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 // so nothing is undone. At the end, missing nodes or missing quorum are an
 // error. The companions start before that.
 func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) []node.Step {
-	const stands = "what could be started runs"
+	const reached = "what could be started runs"
 	start := view.UnitStep("start", node.OpStart, "corosync", names)
-	start.Do.Soft, start.Stands = true, stands
+	start.Do.Soft, start.Stands = true, reached
 	most, all := seen, seen
 	most.Most, all.Quorate, all.Deadline = true, true, 10*time.Second
 	form := node.Step{
@@ -162,7 +162,7 @@ func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) 
 		Do: node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
 	}
 	for i := range companionSteps {
-		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, stands
+		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, reached
 	}
 	return slices.Concat([]node.Step{start, form}, companionSteps, []node.Step{rest})
 }
@@ -204,7 +204,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	if len(names) == 0 {
 		return p, nil
 	}
-	p.Steps, _ = companion.AroundHA(v, names)
+	haSteps, _ := companion.AroundHA(v, names)
 	companion.WarnOfHAStop(&p.Notes, v, names)
 	companionSteps, _ := companion.AroundStop(v, companion.CorosyncStop{Nodes: names})
 	stop := view.UnitStep("stop", node.OpStop, "corosync", names)
@@ -213,27 +213,33 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		stop.Do.Leave = ids
 	}
 	companion.CheckBeforeStop(v, &stop)
-	p.Steps = append(append(p.Steps, companionSteps...), stop)
-	keepOutdatedOff(v, p.Steps, names)
+	outdated := findOutdated(v, names) // a rollback must not start these
+	for _, step := range slices.Concat(haSteps, companionSteps, []node.Step{stop}) {
+		step.Undo = actsWithout(step.Undo, outdated)
+		p.Steps = append(p.Steps, step)
+	}
 	return p, nil
 }
 
-// keepOutdatedOff changes the undo of steps that stop nodes. It then starts nothing on those nodes
-// that have another corosync.conf and are outside the main partition.
-func keepOutdatedOff(v *view.View, steps []node.Step, stopped []string) {
+// findOutdated returns those of the nodes that have another corosync.conf and are outside the main partition.
+func findOutdated(v *view.View, names []string) []string {
 	parts := view.Partitions(v)
-	staysOff := func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		n := v.Node(name)
-		return slices.Contains(stopped, name) && !v.HasClusterFile(n.Facts) && len(parts) > 0 && !slices.Contains(parts[0].Seen, n)
-	}
-	for i, step := range steps {
-		steps[i].Undo = nil
-		for _, act := range step.Undo {
-			if act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), staysOff); len(act.Nodes) > 0 {
-				steps[i].Undo = append(steps[i].Undo, act)
-			}
+		return v.HasClusterFile(n.Facts) || len(parts) == 0 || slices.Contains(parts[0].Seen, n)
+	})
+}
+
+// actsWithout returns the acts without these nodes.
+func actsWithout(acts []node.Act, names []string) []node.Act {
+	var left []node.Act
+	for _, act := range acts {
+		act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(name string) bool { return slices.Contains(names, name) })
+		if len(act.Nodes) > 0 {
+			left = append(left, act)
 		}
 	}
+	return left
 }
 
 // stopJudge says what stopping nodes does to quorum. It does not count members that cannot be

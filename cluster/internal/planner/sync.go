@@ -58,7 +58,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	return p, err
 }
 
-// syncing is the state of PlanSync while it plans.
+// syncing is the state of Sync while it plans.
 type syncing struct {
 	view   *view.View
 	parts  []*view.Partition
@@ -144,7 +144,7 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 	return n.Facts.Conf.File
 }
 
-// ChooseNodes finds out which nodes need the file or the key, and reports what
+// chooseNodes finds out which nodes need the file or the key, and reports what
 // prevents the sync.
 func (sy *syncing) chooseNodes(ps *problem.Problems, truth *corosyncconf.File, key []byte) {
 	want, listed := node.Hash(truth.Bytes()), truth.Config().Nodes
@@ -358,9 +358,14 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 	)
 	reload := node.Step{
 		ID: "reload-1", What: "reload: every member runs the same corosync.conf", Class: node.ClassReload,
-		Do: do, Undo: r.reloadBack(back, sy.nodes, r.members, r.reloadAct(r.members, back.Hash, r.wantAfter(again))),
+		Do: do,
+		Undo: append([]node.Act{
+			node.ActOn(sy.nodes, back.Put()),
+			node.ActOn(node.MemberNames(r.members), node.StartUnit("corosync")),
+			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
+		}, r.publishActs(back.Hash)...),
 	}
-	p.Steps = append(p.Steps, r.withReload(reload, file.Hash, "")...)
+	p.Steps = append(p.Steps, r.withPublish(reload, file.Hash, "")...)
 	if len(sy.edits) > 0 {
 		p.Changes = sy.edits[0].Changes
 	}

@@ -21,16 +21,16 @@ import (
 //
 // A reload cannot switch auto_tie_breaker on: corosync reads it only when it starts.
 
-// nodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
-type nodeSetup struct {
+// NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
+type NodeSetup struct {
 	pve         bool // Proxmox VE's HA takes a node without quorum for fenced
 	disklessSBD bool // the watchdog resets a node without quorum, and with two_node one that is left alone
 	fencingOn   bool // Pacemaker reports that fencing is enabled
 	FencingOff  bool // Pacemaker reports that it is disabled
 }
 
-func setupOf(facts []*node.Facts) nodeSetup {
-	var s nodeSetup
+func setupOf(facts []*node.Facts) NodeSetup {
+	var s NodeSetup
 	for _, f := range facts {
 		s.pve = s.pve || f.PVE != nil
 		s.disklessSBD = s.disklessSBD || companion.HasDisklessSBD(f)
@@ -42,7 +42,7 @@ func setupOf(facts []*node.Facts) nodeSetup {
 
 // VoterSetup returns the setup of those nodes of the cluster that have votes in conf, and of
 // machines that join it.
-func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) nodeSetup {
+func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) NodeSetup {
 	var facts []*node.Facts
 	for _, n := range v.Nodes {
 		isVoter := func(c corosyncconf.Node) bool { return c.Label() == n.Name && c.Votes > 0 }
@@ -57,15 +57,15 @@ func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) 
 }
 
 // avoidsTwoNode reports whether two_node does harm on these nodes.
-func (s nodeSetup) avoidsTwoNode() bool { return s.pve || s.disklessSBD }
+func (s NodeSetup) avoidsTwoNode() bool { return s.pve || s.disklessSBD }
 
 // wantsTwoNode reports whether a command that changes the voters to those of conf sets two_node.
-func (s nodeSetup) wantsTwoNode(conf corosyncconf.Config) bool {
+func (s NodeSetup) wantsTwoNode(conf corosyncconf.Config) bool {
 	return lacksTieBreaker(conf) && view.CountVoters(conf) == 2 && !s.avoidsTwoNode()
 }
 
 // wantsTieBreaker reports whether a new cluster gets auto_tie_breaker, as pcs sets it.
-func (s nodeSetup) wantsTieBreaker(conf corosyncconf.Config) bool {
+func (s NodeSetup) wantsTieBreaker(conf corosyncconf.Config) bool {
 	return s.disklessSBD && canTie(conf)
 }
 
@@ -86,11 +86,12 @@ func refusesOddVotes(conf corosyncconf.Config) bool {
 	return q.AutoTieBreaker && q.LastManStanding && !q.WaitForAll && conf.ExpectedVotes()%2 == 1
 }
 
-// voteRisk is what a single failure does to a cluster because of its votes.
-type voteRisk int
+// VoteRisk is what a single failure does to a cluster because of its votes.
+type VoteRisk int
 
+// The risks, with the setups that have them.
 const (
-	NoVoteRisk       voteRisk = iota
+	NoVoteRisk       VoteRisk = iota
 	RiskSplitBrain            // two_node without fencing
 	RiskGuestsTwice           // two_node on Proxmox VE
 	RiskBothNeeded            // two nodes of Proxmox VE without two_node
@@ -100,7 +101,8 @@ const (
 	RiskHalvesReset           // more nodes beside such an sbd, which can split into equal halves
 )
 
-func (s nodeSetup) RiskOf(conf corosyncconf.Config) voteRisk {
+// RiskOf returns what a single failure does to these nodes with the votes of conf.
+func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 	q, isPair := conf.Quorum, view.CountVoters(conf) == 2
 	switch {
 	case q.Device != nil:
@@ -124,7 +126,7 @@ func (s nodeSetup) RiskOf(conf corosyncconf.Config) voteRisk {
 }
 
 // Warning describes the risk. Its remedy is for a cluster that has the risk already.
-func (r voteRisk) Warning() problem.Problem {
+func (r VoteRisk) Warning() problem.Problem {
 	code, remedy, message := problem.CodeTwoNode, companion.AddDevice+"; or "+companion.SetTieBreaker, ""
 	switch r {
 	case NoVoteRisk:
@@ -284,7 +286,7 @@ func (r *rollout) checkVotes() error {
 }
 
 // setupAfter returns the setup of the nodes that have votes in conf.
-func (r *rollout) setupAfter(conf corosyncconf.Config) nodeSetup {
+func (r *rollout) setupAfter(conf corosyncconf.Config) NodeSetup {
 	return VoterSetup(r.view, conf, r.joining...)
 }
 
@@ -296,8 +298,13 @@ func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
 	return f.SetTwoNode(true)
 }
 
-// dropsTwoNode reports whether two_node has to be off again after a change of the nodes: it
-// was off before, and does harm.
-func (r *rollout) dropsTwoNode() bool {
-	return !r.view.Conf.Config().Quorum.TwoNode && r.setupAfter(r.conf.Config()).avoidsTwoNode()
+// dropsTwoNode reports whether conf has a two_node that has to go again after a change of the nodes:
+// it was off before, and does harm. It kept the cluster quorate while one vote became two, or two became one.
+func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
+	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && r.setupAfter(conf).avoidsTwoNode()
+}
+
+// beginTwoNodeDrop begins the change that removes such a two_node.
+func (r *rollout) beginTwoNodeDrop() (confChange, error) {
+	return r.beginEdit("remove two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
 }
