@@ -4,7 +4,7 @@ package node
 var (
 	ManagedPaths = managedPaths
 	ManagedUnits = managedUnits
-	PlanOps      = planOps
+	Kinds        = kinds
 	ScriptFor    = scriptFor
 	IsManaged    = Op.isManaged
 )

@@ -57,12 +57,3 @@ func TestNamesThatMeanSomethingElseAreRefused(t *testing.T) {
 		}
 	}
 }
-
-func TestANodeGetsTheFunctionForEachOperation(t *testing.T) {
-	for _, kind := range node.PlanOps {
-		script := node.ScriptFor([]node.Op{{Kind: kind}})
-		if got := nodetest.RunScript(t, script+":", nil, "type", "-t", "op_"+string(kind)); string(got) != "function\n" {
-			t.Errorf("the script for %s has no function for it", kind)
-		}
-	}
-}

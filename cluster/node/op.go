@@ -15,11 +15,9 @@ type OpKind string
 // done again, or undone again.
 //
 // A new kind also needs:
-//   - the function op_KIND in script/change.sh, or in script/companions.sh
-//   - an entry in planOps (plancheck.go). Without it, op resume and op undo refuse the plan
-//   - an alias in cluster/names.go
+//   - an entry in kinds (op_kinds.go)
+//   - the function op_KIND in the script that this entry names
 //   - an entry in operations (internal/sim/operations.go)
-//   - a limit in timeLimit (operation/exec.go), if it is slow
 const (
 	OpPut   OpKind = "put"   // install Path with the content Blob and the mode Mode; the old file becomes Path.bak
 	OpStage OpKind = "stage" // write Blob to Path.new and let corosync test it

@@ -1,17 +1,146 @@
 package node
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
+
+	"clusterctl/interfaces"
 )
 
-// scriptFor returns the shortest script that has the functions for the operations.
+// kindSpec says how operations of one kind are carried out.
+type kindSpec struct {
+	script    string                  // has the function op_KIND
+	limit     time.Duration           // how long it may take on a node; 0: usualLimit
+	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
+
+	// isIrreversible is set if a rollback leaves the effect in place. A step with such an
+	// operation is a commit point as soon as it has begun.
+	isIrreversible bool
+}
+
+// Limits for the time that a step may take on one node.
+const (
+	usualLimit   = 2 * time.Minute  // systemd's own limit for starting a unit is 90 s
+	pveLimit     = 4 * time.Minute  // pmxcfs removes a stale lock, or joins the cluster
+	networkLimit = 5 * time.Minute  // ifupdown2 has 60 s, waits for another one that runs, and may have to do it twice
+	haLimit      = 7 * time.Minute  // pve-ha-lrm has 5 min to freeze its guests, and pve-ha-crm stops after it
+	moveLimit    = 31 * time.Minute // pacemaker moves its resources to other nodes; the limit of its unit is 30 min
+)
+
+// kinds has every kind of Op. Plan.Check refuses any other.
+var kinds = map[OpKind]kindSpec{
+	// Files.
+	OpPut:     {script: changeCall},
+	OpWrite:   {script: changeCall},
+	OpStage:   {script: changeCall},
+	OpUnstage: {script: changeCall},
+	OpPending: {script: changeCall},
+	OpTest:    {script: changeCall},
+	OpSwap:    {script: changeCall},
+	OpUnswap:  {script: changeCall},
+	OpAside:   {script: changeCall},
+	OpRestore: {script: changeCall},
+	OpOwe:     {script: changeCall},
+	OpIDs:     {script: changeCall},
+
+	// Units.
+	OpStart:   {script: changeCall},
+	OpStop:    {script: changeCall}, // pacemaker takes longer: see TimeLimit
+	OpEnable:  {script: changeCall},
+	OpDisable: {script: changeCall},
+	OpReset:   {script: changeCall},
+	OpBoot:    {script: changeCall},
+	OpRevive:  {script: changeCall},
+	OpAgain:   {script: changeCall, limit: moveLimit}, // it stops pacemaker first
+
+	// The running corosync.
+	OpReload: {script: changeCall},
+	OpExpect: {script: changeCall},
+	OpVotes:  {script: changeCall},
+	OpRekey:  {script: changeCall},
+	OpHasten: {script: changeCall},
+	OpReread: {script: changeCall},
+	OpReach:  {script: changeCall},
+
+	// Pacemaker and the quorum device.
+	OpForget:     {script: companionsCall},
+	OpOnline:     {script: companionsCall},
+	OpCertify:    {script: companionsCall},
+	OpUnregister: {script: companionsCall},
+
+	// Proxmox VE.
+	OpPublish:  {script: companionsCall, limit: pveLimit},
+	OpShare:    {script: companionsCall, limit: pveLimit},
+	OpPmxcfs:   {script: companionsCall, limit: pveLimit},
+	OpWritable: {script: companionsCall},
+	OpPurge:    {script: companionsCall, checkName: checkNodeDirectory},
+	OpQuiet:    {script: companionsCall, limit: haLimit},
+	OpRouse:    {script: companionsCall},
+	OpDisarmed: {script: companionsCall},
+
+	// The node's network.
+	OpTry:     {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
+	OpLaunch:  {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
+	OpAwait:   {script: networkCall, limit: networkLimit},
+	OpConfirm: {script: networkCall, limit: networkLimit, checkName: checkInterfaceStates},
+	OpReturn:  {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
+}
+
+// scriptFor returns the shortest script that has the functions for the operations. Each script
+// in kinds contains all shorter ones.
 func scriptFor(ops []Op) string {
-	switch {
-	case slices.ContainsFunc(ops, Op.ChangesNetwork):
-		return networkCall
-	case slices.ContainsFunc(ops, func(o Op) bool { return strings.Contains(companionsScript, "\nop_"+string(o.Kind)+"()") }):
-		return companionsCall
+	script := changeCall
+	for _, o := range ops {
+		if needed := kinds[o.Kind].script; len(needed) > len(script) {
+			script = needed
+		}
 	}
-	return changeCall
+	return script
+}
+
+// TimeLimit returns how long a node may take for the operations of one step, if corosync runs
+// with its usual timeouts.
+func TimeLimit(ops ...Op) time.Duration {
+	limit := usualLimit
+	for _, o := range ops {
+		limit = max(limit, kinds[o.Kind].limit)
+		if o.Kind == OpStop && o.Unit == "pacemaker" {
+			limit = max(limit, moveLimit)
+		}
+	}
+	return limit
+}
+
+// isIrreversible reports whether a rollback cannot undo the act.
+func (a Act) isIrreversible() bool {
+	return slices.ContainsFunc(a.Ops, func(o Op) bool { return kinds[o.Kind].isIrreversible })
+}
+
+// checkNodeDirectory refuses a name that would lead out of /etc/pve/nodes.
+func checkNodeDirectory(name string) error {
+	if name == "" || strings.ContainsAny(name, "/.") {
+		return fmt.Errorf("%q is no node", name)
+	}
+	return nil
+}
+
+// checkInterfaceNames refuses words that would mean something else to ifup.
+func checkInterfaceNames(names string) error {
+	if slices.ContainsFunc(strings.Fields(names), func(n string) bool { return interfaces.CheckName(n) != nil }) {
+		return fmt.Errorf("%q are no interfaces", names)
+	}
+	return nil
+}
+
+var interfaceStates = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A-Za-z.:/_-]+( |$))*$`)
+
+// checkInterfaceStates refuses words that would name other files below /sys.
+func checkInterfaceStates(states string) error {
+	if !interfaceStates.MatchString(states) {
+		return fmt.Errorf("%q does not describe interfaces", states)
+	}
+	return nil
 }

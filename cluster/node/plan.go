@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/netip"
@@ -247,14 +248,14 @@ func (p *Plan) Starts() bool {
 
 // FirstToUndo returns the index of the first step that a rollback undoes, if last
 // is the index of the last step that was begun. The steps before it stay done.
-// stood is the milestone that they reached: see Step.Stands.
+// stood describes the commit point that they reached: see Step.Stands.
 func (p *Plan) FirstToUndo(last int) (first int, stood string) {
-	for i := last - 1; i >= 0; i-- {
-		if s := p.Steps[i].Stands; s != "" {
-			return i + 1, s
+	for i, s := range p.Steps[:max(0, min(last+1, len(p.Steps)))] {
+		if s.Do.isIrreversible() || s.Stands != "" && i < last {
+			first, stood = i+1, cmp.Or(s.Stands, stood)
 		}
 	}
-	return 0, ""
+	return first, stood
 }
 
 // NeedsBlobs reports whether the plan gives any node new file contents.

@@ -5,29 +5,16 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
-
-	"clusterctl/interfaces"
 )
 
 // A plan in a journal may come from an attacker who has taken over a node. It is carried
 // out on all nodes. So it may do only what the plans of clusterctl do.
 
-// planOps are the operations that the scripts have.
-var planOps = []OpKind{
-	OpPut, OpStage, OpSwap, OpRestore, OpStart, OpStop, OpEnable, OpReset, OpBoot, OpAgain, OpRevive, OpDisable, OpTest, OpUnstage, OpUnswap, OpAside,
-	OpReload, OpExpect, OpVotes, OpForget, OpOnline, OpIDs, OpWrite, OpRekey, OpHasten,
-	OpReread, OpReach, OpPublish, OpShare, OpPmxcfs, OpWritable, OpPurge, OpOwe,
-	OpQuiet, OpRouse, OpDisarmed, OpCertify, OpUnregister,
-	OpTry, OpLaunch, OpAwait, OpConfirm, OpReturn, OpPending,
-}
-
 var (
-	operationID  = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`) // it names a directory on each node
-	stepID       = regexp.MustCompile(`^[^\s/]+$`)                  // it is a word in the journal
-	contentHash  = regexp.MustCompile(`^(|` + Absent + `|[0-9a-f]{64})$`)
-	networkWords = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A-Za-z.:/_-]+( |$))*$`)
-	fileMode     = regexp.MustCompile(`^(|0[0-7]{3})$`)
+	operationID = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`) // it names a directory on each node
+	stepID      = regexp.MustCompile(`^[^\s/]+$`)                  // it is a word in the journal
+	contentHash = regexp.MustCompile(`^(|` + Absent + `|[0-9a-f]{64})$`)
+	fileMode    = regexp.MustCompile(`^(|0[0-7]{3})$`)
 )
 
 // Check refuses a plan that does something that no plan of clusterctl does.
@@ -67,8 +54,9 @@ func (p *Plan) Check() error {
 // check refuses an unknown or malformed operation, and one on something that
 // clusterctl does not manage.
 func (o Op) check() error {
+	kind, isKnown := kinds[o.Kind]
 	switch {
-	case !slices.Contains(planOps, o.Kind):
+	case !isKnown:
 		return fmt.Errorf("there is no operation %q", o.Kind)
 	case !o.isManaged():
 		return fmt.Errorf("clusterctl does not manage %q", o.Path+o.Unit)
@@ -76,13 +64,8 @@ func (o Op) check() error {
 		return fmt.Errorf("%q and %q are not both hashes", o.Blob, o.Base)
 	case !fileMode.MatchString(o.Mode):
 		return fmt.Errorf("%q is no mode of a file", o.Mode)
-	case (o.BeginsTrial() || o.Kind == OpReturn) &&
-		slices.ContainsFunc(strings.Fields(o.Name), func(n string) bool { return interfaces.CheckName(n) != nil }):
-		return fmt.Errorf("%q are no interfaces", o.Name) // they are arguments of ifup
-	case o.Kind == OpConfirm && !networkWords.MatchString(o.Name):
-		return fmt.Errorf("%q does not describe interfaces", o.Name) // they name files below /sys
-	case o.Kind == OpPurge && (o.Name == "" || strings.ContainsAny(o.Name, "/.")):
-		return fmt.Errorf("%q is no node", o.Name) // it names a directory
+	case kind.checkName != nil:
+		return kind.checkName(o.Name)
 	}
 	return nil
 }

@@ -42,34 +42,13 @@ type Reporter interface {
 	Warn(text string)
 }
 
-// Limits for the time that a step of a plan may take on one node.
-const (
-	stepTimeout = 120 * time.Second // systemd's own limit for starting a unit is 90 s
-	moveTimeout = 31 * time.Minute  // pacemaker moves its resources to other nodes; the limit of its unit is 30 min
-	pveTimeout  = 4 * time.Minute   // pmxcfs removes a lock that was left behind, or joins the cluster
-	haTimeout   = 7 * time.Minute   // HA of Proxmox VE freezes its guests and stops: pve-ha-lrm has 5 min (op_quiet), and pve-ha-crm stops after it
-	netTimeout  = 5 * time.Minute   // ifupdown2 has 60 s, waits for another one that runs, and may have to do it twice
-	undoTimeout = 5 * time.Minute   // the rollback of a whole operation, without the time that pacemaker takes
-)
+// undoTimeout is the limit for a whole rollback, without its slow acts: see undoLimit.
+const undoTimeout = 5 * time.Minute
 
-// timeLimit returns how long ops may take on a node. OpAgain has the limit of
-// pacemaker, which may have started by the time corosync is restarted.
-func timeLimit(ops []node.Op) time.Duration {
-	moves := func(o node.Op) bool { return o.Kind == node.OpStop && o.Unit == "pacemaker" || o.Kind == node.OpAgain }
-	if slices.ContainsFunc(ops, moves) {
-		return moveTimeout
-	}
-	if slices.ContainsFunc(ops, func(o node.Op) bool { return o.Kind == node.OpQuiet }) {
-		return haTimeout
-	}
-	if slices.ContainsFunc(ops, func(o node.Op) bool { return o.WritesToPVE() || o.Kind == node.OpPmxcfs }) {
-		return pveTimeout
-	}
-	if slices.ContainsFunc(ops, node.Op.ChangesNetwork) {
-		return netTimeout
-	}
-	return stepTimeout
-}
+var (
+	stepTimeout    = node.TimeLimit() // of a step that has no slow operation
+	restartTimeout = node.TimeLimit(node.RestartAfter("", "corosync"))
+)
 
 // moreTime returns how much longer than usual each wait for corosync may take.
 func (r *run) moreTime() time.Duration { return time.Duration(r.more.Load()) }
@@ -92,11 +71,11 @@ func undoLimit(steps []node.Step, more time.Duration) time.Duration {
 	for _, s := range steps {
 		for _, act := range s.Undo {
 			limit += more
-			if l := timeLimit(act.Ops); l > stepTimeout {
+			if l := node.TimeLimit(act.Ops...); l > stepTimeout {
 				limit += l
 			}
 			if len(act.Carry) > 0 { // corosync may have to be restarted
-				limit += moveTimeout
+				limit += restartTimeout
 			}
 		}
 	}
@@ -232,8 +211,8 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 		return err
 	}
 	last := op.lastMaybeBegun()
-	if first, stood := op.entry.Plan.FirstToUndo(last); last > op.lastBegun() && first > op.lastBegun() {
-		// only a node whose journal was not read can have passed this milestone
+	_, stood := op.entry.Plan.FirstToUndo(last)
+	if op.commitsBy(last) { // only a node whose journal was not read can have passed the commit point
 		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
 			Err: fmt.Errorf("only its journal tells whether it stands that %s", stood), Remedy: "bring it back, and undo again"}, "")
 	}
@@ -242,7 +221,6 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 			Err: errors.New("it may be a step ahead, and none of the others has quorum")}).Advise(backOrQuorum), "")
 	}
 	if err := r.undoSteps(ctx, last, owed); err != nil {
-		_, stood := op.entry.Plan.FirstToUndo(last)
 		return r.failedUndoError(ctx, err, stood)
 	}
 	return nil

@@ -237,6 +237,14 @@ func (o *Operation) lastMaybeBegun() int {
 	return last
 }
 
+// commitsBy reports whether the operation has passed a commit point that the journals do not
+// show, if the step with index last was begun.
+func (o *Operation) commitsBy(last int) bool {
+	known, _ := o.entry.Plan.FirstToUndo(o.lastBegun())
+	first, stood := o.entry.Plan.FirstToUndo(last)
+	return first > known && stood != ""
+}
+
 // firstOpen returns the index of the first step that is not complete. Some of its
 // nodes have not carried it out, or its effect may not have been seen.
 func (o *Operation) firstOpen() int {

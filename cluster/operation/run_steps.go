@@ -95,7 +95,7 @@ func (r *run) runStep(ctx context.Context, step node.Step) error {
 // carryOut has all nodes of a step carry it out at once. If one node is enough
 // (Act.One), it asks one node after the other, until it has reached one.
 func (r *run) carryOut(ctx context.Context, step node.Step) error {
-	limit, nodes := timeLimit(step.Do.Ops)+r.moreTime(), step.Do.Nodes
+	limit, nodes := node.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
 	if step.Do.One {
 		nodes = nodes[:min(1, len(nodes))]
 	}

@@ -50,7 +50,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
 	}
 	trial.Kind = node.OpAwait
-	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, netTimeout))
+	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, node.TimeLimit(trial)))
 }
 
 // firstCause says why a connection has failed. A node that is cut off fails in the same way at each

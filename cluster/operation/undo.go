@@ -220,7 +220,7 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 		if err != nil {
 			return err
 		}
-		return n.Do(ctx, u.run.entry.ID, node.Note{Phase: node.Undoing, Step: name}, ops, timeLimit(ops)+u.run.moreTime())
+		return n.Do(ctx, u.run.entry.ID, node.Note{Phase: node.Undoing, Step: name}, ops, node.TimeLimit(ops...)+u.run.moreTime())
 	}
 	return node.Each(act.Nodes, func(nodeName string) error {
 		err := do(nodeName, act.OpsFor(nodeName))

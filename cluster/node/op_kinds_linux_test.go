@@ -1,0 +1,56 @@
+package node_test
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/nodetest"
+)
+
+// A step may have operations of several kinds, and the node gets one script for all of them.
+func TestANodeGetsTheFunctionForEachOperation(t *testing.T) {
+	functions := map[string]string{} // by script
+	for kind := range node.Kinds {
+		for other := range node.Kinds {
+			script := node.ScriptFor([]node.Op{{Kind: kind}, {Kind: other}})
+			if functions[script] == "" {
+				functions[script] = string(nodetest.RunScript(t, script, nil, "declare", "-F"))
+			}
+			if !strings.Contains(functions[script], " op_"+string(kind)+"\n") {
+				t.Fatalf("the script for %s and %s has no function for %[1]s", kind, other)
+			}
+		}
+	}
+}
+
+// Otherwise op resume would refuse a plan that clusterctl has made.
+func TestEachFunctionOfTheScriptsIsAKnownKind(t *testing.T) {
+	files, err := filepath.Glob("script/*.sh")
+	if err != nil || len(files) == 0 {
+		t.Fatal("no scripts", err)
+	}
+	function := regexp.MustCompile(`(?m)^op_(\w+)\(\)`)
+	for _, file := range files {
+		for _, found := range function.FindAllStringSubmatch(node.Script(filepath.Base(file)), -1) {
+			if _, isKnown := node.Kinds[node.OpKind(found[1])]; !isKnown {
+				t.Errorf("%s has op_%s, which is not in the table of kinds", file, found[1])
+			}
+		}
+	}
+}
+
+func TestAStepHasTheTimeOfItsSlowestOperation(t *testing.T) {
+	for want, ops := range map[time.Duration][]node.Op{
+		2 * time.Minute:  {node.StopUnit("corosync")},
+		4 * time.Minute:  {{Kind: node.OpPublish}, {Kind: node.OpReload}},
+		31 * time.Minute: {node.StopUnit("pacemaker"), {Kind: node.OpQuiet}},
+	} {
+		if got := node.TimeLimit(ops...); got != want {
+			t.Errorf("%+v may take %v, want %v", ops, got, want)
+		}
+	}
+}
