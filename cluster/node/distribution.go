@@ -22,6 +22,7 @@ type Distribution struct {
 // packaging is what distributions of one family have in common. Install and download are
 // commands, to which the packages are added.
 type packaging struct {
+	names       []string   // one of them is in the PRETTY_NAME of os-release(5)
 	program     string     // the package manager
 	download    [][]string // downloads packages and installs nothing
 	install     []string
@@ -34,6 +35,7 @@ type packaging struct {
 // only recommended. The functions packages and refresh are in script/prepare.sh.
 var (
 	debian = packaging{
+		names:   []string{"Debian", "Ubuntu"},
 		program: "apt-get",
 		download: [][]string{
 			{"refresh", "apt-get", "-q", "update"},
@@ -45,6 +47,7 @@ var (
 		startsUnits: true,
 	}
 	redhat = packaging{
+		names:   []string{"Red Hat", "CentOS", "Rocky", "Alma", "Fedora"},
 		program: "dnf",
 		download: [][]string{{
 			"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install", "--downloadonly",
@@ -54,6 +57,7 @@ var (
 		filterFile:  "/etc/sysconfig/nftables.conf",
 	}
 	suse = packaging{
+		names:       []string{"SUSE", "SLES"},
 		program:     "zypper",
 		download:    [][]string{{"packages", "zypper", "--non-interactive", "install", "--no-recommends", "--download-only"}},
 		install:     []string{"packages", "zypper", "--non-interactive", "install", "--no-recommends"},
@@ -117,4 +121,15 @@ func findDistribution(release map[string]string) *Distribution {
 		}
 	}
 	return nil
+}
+
+// PackageManagerOf returns the package manager of a distribution, such as "apt-get", or "" if
+// it is not known. os is the name of the distribution, as in Facts.OS.
+func PackageManagerOf(os string) string {
+	for _, d := range distributions() {
+		if slices.ContainsFunc(d.names, func(name string) bool { return strings.Contains(os, name) }) {
+			return d.program
+		}
+	}
+	return ""
 }
