@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/internal/view"
@@ -76,16 +75,10 @@ func CheckBuild(ps *problem.Problems, facts []*node.Facts, transport string, enc
 	}
 }
 
-// InstallHint returns how to install a package on a distribution.
+// InstallHint says how to install a package on the distribution with the name os.
 func InstallHint(os, pkg string) string {
-	switch {
-	case strings.Contains(os, "Debian"), strings.Contains(os, "Ubuntu"):
-		return "apt-get install " + pkg
-	case strings.Contains(os, "SUSE"), strings.Contains(os, "SLES"):
-		return "zypper install " + pkg
-	case strings.Contains(os, "Red Hat"), strings.Contains(os, "CentOS"), strings.Contains(os,
-		"Rocky"), strings.Contains(os, "Alma"), strings.Contains(os, "Fedora"):
-		return "dnf install " + pkg
+	if manager := node.PackageManagerOf(os); manager != "" {
+		return manager + " install " + pkg
 	}
 	return "package " + pkg
 }
