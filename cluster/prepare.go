@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"net/netip"
-	"slices"
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 )
 
 // PrepareSpec is everything that prepare was asked for.
@@ -37,111 +34,81 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 	if ps := OwnNames(s.Nodes, m.facts, m.nodes, nil); len(ps) > 0 {
 		return t, ps
 	}
-	machines, err := c.lookAtEquipment(ctx, m.facts, m.nodes, "corosync")
+	bare := prepare.ForCorosync(m.facts, m.nodes)
+	if err := c.lookAtEquipment(ctx, bare); err != nil {
+		return t, err
+	}
+	p, err := bare.PlanAlone(s.Nodes, s.Links)
 	if err != nil {
 		return t, err
 	}
-	var ps problem.Problems
-	nodes := make([]corosyncconf.Node, len(machines))
-	for i, m := range machines {
-		nodes[i].Name = m.facts.Node
-		if m.equipment.HasFirewall() { // its addresses do not matter otherwise
-			nodes[i].Addrs = machine.PickAddresses(s.Nodes[i], &ps, s.Links, m.facts, t.Facts)
-		}
-		noteLeftovers(&ps, m.facts)
-	}
-	for i := range machines {
-		machines[i].ports = ringPorts(corosyncconf.Config{Nodes: nodes}, machines[i].facts)
-	}
-	p, err := planPreparation(machines)
-	if ps = append(ps, problem.ProblemsOf(err)...); ps.Err() != nil {
-		return t, ps.Err()
-	}
-	p.notes = append(p.notes, ps...)
-	t.Plan = p.showIn(&node.Plan{})
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.isNeeded() {
+	t.Plan = p.ShowIn(&node.Plan{})
+	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.IsNeeded() {
 		return t, err
 	}
-	err = c.runChange(func() error { return p.run(ctx, c.reporter()) })
+	err = c.runChange(func() error { return p.Run(ctx, c.preparer(), cmp.Or(t.Plan.Command, "clusterctl prepare")) })
 	t.Done = err == nil
 	return t, err
 }
 
-// noteLeftovers names what an earlier cluster has left on a machine.
-func noteLeftovers(ps *problem.Problems, f *node.Facts) {
-	own, live := planner.ClusterOf(f)
-	const remedy = "create and add refuse the machine, unless --force tells them to set the files aside"
-	switch {
-	case live > 0: // it is in use
-	case own != "" || f.Conf.IsOfCluster():
-		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "it still has the %s of cluster %s", node.ConfPath, cmp.Or(own, "without a name"))
-	case f.Key.Exists:
-		ps.Warn(problem.CodeKeyExists, f.Node, remedy, "it still has a cluster's key, %s", node.KeyPath)
+// AddDevice gives the cluster of the seeds a quorum device. With PrepareFirst, its programs
+// are installed on the nodes and on the arbiter, and the arbiter's port is opened.
+func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceSpec) (*Task, error) {
+	if !c.PrepareFirst {
+		return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
+			return c.Connector.PlanDevice(ctx, s, v, nodes)
+		})
 	}
-}
-
-// lookAtEquipment asks machines what they have, all at once. packages are what they need.
-func (c *Client) lookAtEquipment(ctx context.Context, facts []*node.Facts, nodes map[string]node.Node, packages ...string) ([]*bareMachine, error) {
-	end := c.start("look at packages and firewalls")
-	machines := make([]*bareMachine, len(facts))
-	for i, f := range facts {
-		machines[i] = &bareMachine{node: nodes[f.Node], facts: f, packages: packages}
+	t := &Task{}
+	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	if err != nil {
+		return t, err
 	}
-	err := node.Each(machines, func(m *bareMachine) (err error) {
-		m.equipment, err = node.PreparedMachineOf(m.node).Equipment(ctx, packages)
-		return node.WrapError(m.facts.Node, err)
+	defer func() { CloseAll(nodes) }()
+	host, err := c.Connector.Node(ctx, s.Host)
+	if err != nil {
+		return t, err
+	}
+	defer func() { _ = host.Close() }()
+	arbiter, err := node.DeviceMachineOf(host).LookAtArbiter(ctx)
+	if err != nil {
+		return t, node.WrapError(s.Host.Name, err)
+	}
+	v := t.View.inner()
+	bare := prepare.ForDevice(v, nodes, arbiter.Facts, host)
+	if err := c.lookAtEquipment(ctx, bare); err != nil {
+		return t, err
+	}
+	members := lookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
+	p, err := bare.PlanDevice(v, arbiter, members)
+	if err != nil {
+		return t, err
+	}
+	if t.Plan, err = planner.AddDevice(s, v, arbiter, members); err != nil {
+		return t, err
+	}
+	if !p.IsNeeded() {
+		t.Plan = p.ShowIn(t.Plan) // with its warnings
+		return t, c.carryOut(ctx, t, nodes)
+	}
+	return t, c.carryOutPrepared(ctx, t, p, nodes, func() (err error) {
+		t.Plan, err = c.Connector.PlanDevice(ctx, s, t.View, nodes)
+		return err
 	})
+}
+
+func (c *Client) lookAtEquipment(ctx context.Context, bare prepare.Machines) error {
+	end := c.start("look at packages and firewalls")
+	err := bare.Look(ctx)
 	end(err)
-	return machines, err
+	return err
 }
 
-// ringPorts returns the ports that the other nodes must reach on a machine. The network of a
-// link may have more nodes one day, and a link may be added. So the whole network may reach
-// the ports of all links.
-func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
-	var all []node.Ports
-	add := func(network netip.Prefix, link int) {
-		from, to := node.PortsToOpen(node.LinkPort(conf, link))
-		p := node.Ports{Network: network, Protocol: "udp", From: from - 1, To: to} // udpu also uses the port below
-		if !slices.Contains(all, p) {
-			all = append(all, p)
-		}
-	}
-	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Name == f.Node })
-	if i < 0 {
-		return nil
-	}
-	for _, link := range slices.Sorted(maps.Keys(conf.Nodes[i].Addrs)) {
-		var own netip.Prefix
-		for _, p := range f.Addrs {
-			if f.IsRingAddress(conf.Nodes[i].Addrs[link], p.Addr()) && !p.IsSingleIP() {
-				own = p.Masked()
-				add(own, link)
-			}
-		}
-		for _, n := range conf.Nodes { // those in networks of their own
-			if a, err := netip.ParseAddr(n.Addrs[link]); err == nil && n.Name != f.Node && !own.Contains(a) {
-				add(netip.PrefixFrom(a, a.BitLen()), link)
-			}
-		}
-	}
-	return all
-}
-
-// plannedConf returns the corosync.conf that the plan ends with.
-func plannedConf(p *node.Plan) corosyncconf.Config {
-	var conf corosyncconf.Config
-	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Path != node.ConfPath || p.Blobs[op.Blob] == nil {
-				continue
-			}
-			if f, err := corosyncconf.Parse(node.ConfPath, p.Blobs[op.Blob]); err == nil {
-				conf = f.Config()
-			}
-		}
-	}
-	return conf
+// preparer returns the Executor for a preparation. Execute gets only the plan that follows it.
+func (c *Client) preparer() *operation.Executor {
+	x := NewExecutor(c.Connector, c.Report)
+	x.Complete = c.Complete
+	return x
 }
 
 // carryOutOn makes the plan by which machines become nodes, and carries it out. With
@@ -150,82 +117,67 @@ func plannedConf(p *node.Plan) corosyncconf.Config {
 func (c *Client) carryOutOn(
 	ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
 ) (err error) {
-	var p *preparation
 	if c.PrepareFirst {
-		p, err = c.forecast(ctx, t, nodes, makePlan)
-	} else {
-		t.Plan, err = makePlan(t.Facts)
-	}
-	if err != nil {
+		bare := prepare.ForCorosync(t.Facts, nodes)
+		if err := c.lookAtEquipment(ctx, bare); err != nil {
+			return err
+		}
+		var p *prepare.Preparation
+		if p, t.Plan, err = bare.PlanBefore(makePlan); err != nil {
+			return err
+		}
+		if p.IsNeeded() {
+			return c.carryOutPrepared(ctx, t, p, nodes, func() error { return c.planAgain(ctx, t, hosts, nodes, makePlan) })
+		}
+		t.Plan = p.ShowIn(t.Plan) // with its warnings
+	} else if t.Plan, err = makePlan(t.Facts); err != nil {
 		return err
 	}
-	if !p.isNeeded() {
-		if p != nil { // it may have warnings
-			t.Plan = p.showIn(t.Plan)
-		}
-		if err := c.testReach(ctx, t, nodes); err != nil {
-			return err
-		}
-		return c.carryOut(ctx, t, nodes)
-	}
-	return c.carryOutPrepared(ctx, t, p, nodes, func() error {
-		names := make([]string, len(t.Facts))
-		for i, f := range t.Facts {
-			names[i] = f.Node
-		}
-		if t.Facts, err = AllFacts(ctx, nodes, names, hosts); err != nil {
-			return err
-		}
-		if t.Plan, err = makePlan(t.Facts); err != nil {
-			return err
-		}
-		known := len(t.Plan.Notes)
-		err = c.testReach(ctx, t, nodes)
-		for _, note := range t.Plan.Notes[known:] {
-			c.warn(note)
-		}
+	if err := c.testReach(ctx, t, nodes); err != nil {
 		return err
-	})
+	}
+	return c.carryOut(ctx, t, nodes)
 }
 
-// forecast plans how machines are prepared, and what comes after that.
-func (c *Client) forecast(
-	ctx context.Context, t *Task, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
-) (*preparation, error) {
-	machines, err := c.lookAtEquipment(ctx, t.Facts, nodes, "corosync")
-	if err != nil {
-		return nil, err
+// planAgain replaces a forecast by the plan for the machines as they are now.
+func (c *Client) planAgain(
+	ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
+) (err error) {
+	names := make([]string, len(t.Facts))
+	for i, f := range t.Facts {
+		names[i] = f.Node
 	}
-	if _, err := planPreparation(machines); err != nil { // there is nothing to forecast
-		return nil, err
+	if t.Facts, err = AllFacts(ctx, nodes, names, hosts); err != nil {
+		return err
 	}
-	facts := make([]*node.Facts, len(machines))
-	for i, m := range machines {
-		facts[i] = m.equipment.Forecast(m.facts, m.packages)
+	for _, f := range t.Facts {
+		f.Holder = nil // the preparation has taken the lock; the Executor refuses a machine that someone else holds
 	}
-	if t.Plan, err = makePlan(facts); err != nil {
-		return nil, err
+	if t.Plan, err = makePlan(t.Facts); err != nil {
+		return err
 	}
-	conf := plannedConf(t.Plan)
-	for i := range machines {
-		machines[i].ports = ringPorts(conf, machines[i].facts)
+	known := len(t.Plan.Notes)
+	err = c.testReach(ctx, t, nodes)
+	for _, note := range t.Plan.Notes[known:] {
+		c.warn(note)
 	}
-	return planPreparation(machines)
+	return err
 }
 
-// carryOutPrepared carries out a plan if it is approved, after the machines were prepared for
-// it. planAgain makes the plan from what the machines are then. If the plan fails, the ports
-// are closed again, unless someone still has to finish or undo it.
-func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, nodes map[string]node.Node, planAgain func() error) error {
+// carryOutPrepared prepares the machines if the forecast in t is approved. Then it calls planAgain, and
+// carries that plan out. If the plan fails, the ports are closed again, unless someone still has to finish or undo it.
+func (c *Client) carryOutPrepared(
+	ctx context.Context, t *Task, p *prepare.Preparation, nodes map[string]node.Node, planAgain func() error,
+) error {
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	t.Plan = p.showIn(t.Plan)
+	t.Plan = p.ShowIn(t.Plan)
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err
 	}
 	command := t.Plan.Command
-	if err := c.runChange(func() error { return p.run(ctx, c.reporter()) }); err != nil {
+	if err := c.runChange(func() error { return p.Run(ctx, c.preparer(), command+" (preparation only)") }); err != nil {
 		return err
 	}
 	err := planAgain()
@@ -236,5 +188,5 @@ func (c *Client) carryOutPrepared(ctx context.Context, t *Task, p *preparation, 
 	if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); err == nil || isOpen {
 		return err
 	}
-	return c.runChange(func() error { return p.undo(ctx, len(p.stages), err) })
+	return c.runChange(func() error { return p.RollBack(ctx, *c.preparer(), command+" (closing its ports)", err) })
 }

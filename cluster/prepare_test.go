@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
@@ -52,20 +53,31 @@ func (n *bareNode) Equipment(_ context.Context, packages []string) (*node.Equipm
 	out := nodetest.Section("os", 0, cmp.Or(n.w.os[n.Name()], "ID=debian\nVERSION_ID=12\n")) + nodetest.Section("extension", 1, "") + nodetest.Section("synchronized", 0, "yes") + nodetest.Section("ufw", 0, "Status: active")
 	for _, p := range packages {
 		status := 1
-		if n.w.has(n.Name(), " install "+p) {
+		if n.w.has(n.Name(), "install apt-get "+p) {
 			status = 0
 		}
 		out += nodetest.Section("program:"+p, status, "")
 	}
-	if n.w.has(n.Name(), "ufw allow") {
-		out += nodetest.Section("ufwrules", 0, strings.Join(n.w.done[n.Name()], "\n"))
+	if n.w.has(n.Name(), ufwOpen) {
+		out += nodetest.Section("ufwrules", 0, "ufw allow from 10.0.0.0/24 to any port 5404:5412 proto udp")
 	}
 	return node.ParseEquipment([]byte(out + nodetest.Section("end", 0, "")))
 }
 
-func (n *bareNode) RunCommands(_ context.Context, commands [][]string, _ time.Duration) error {
-	for _, c := range commands {
-		command := strings.Join(c, " ")
+func (n *bareNode) RunCommands(context.Context, [][]string, time.Duration) error {
+	return errors.New("commands without a journal")
+}
+
+// Do records the operations that prepare a machine, which the simulator only writes to its journal.
+func (n *bareNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+	if err := n.Node.Do(ctx, id, note, ops, limit); err != nil {
+		return err
+	}
+	for _, op := range ops {
+		if !slices.Contains([]node.OpKind{node.OpDownload, node.OpInstall, node.OpOpen, node.OpClose}, op.Kind) {
+			continue
+		}
+		command := string(op.Kind) + " " + op.Name
 		if n.w.fail != nil {
 			if err := n.w.fail(n.Name(), command); err != nil {
 				return err
@@ -79,11 +91,10 @@ func (n *bareNode) RunCommands(_ context.Context, commands [][]string, _ time.Du
 }
 
 const (
-	aptUpdate   = "refresh apt-get -q update"
-	aptDownload = "packages apt-get -q -y --no-install-recommends --download-only install corosync"
-	aptInstall  = "packages apt-get -q -y -o Dpkg::Use-Pty=0 --no-install-recommends install corosync"
-	ufwOpen     = "ufw allow from 10.0.0.0/24 to any port 5404:5412 proto udp comment corosync"
-	ufwClose    = "ufw delete allow from 10.0.0.0/24 to any port 5404:5412 proto udp"
+	aptDownload = "download apt-get corosync"
+	aptInstall  = "install apt-get corosync"
+	ufwOpen     = "open ufw 10.0.0.0/24 udp 5404-5412"
+	ufwClose    = "close ufw 10.0.0.0/24 udp 5404-5412"
 )
 
 func createSpec(nodes ...string) cluster.CreateSpec {
@@ -103,7 +114,7 @@ func TestMachinesArePreparedBeforeTheyBecomeNodes(t *testing.T) {
 	if _, err := client.Add(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}, cluster.AddSpec{Nodes: third, Links: createSpec().Links}, false); err != nil {
 		t.Fatal(err)
 	}
-	all := []string{aptUpdate, aptDownload, aptInstall, ufwOpen}
+	all := []string{aptDownload, aptInstall, ufwOpen}
 	want := map[string][]string{"n1": all, "n2": all, "n3": all}
 	if diff := gocmp.Diff(want, w.done); diff != "" {
 		t.Errorf("what was done (-want +got):\n%s", diff)
@@ -149,7 +160,7 @@ func TestAPreparationIsShownWithThePlanThatFollows(t *testing.T) {
 }
 
 func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
-	prepared := []string{aptUpdate, aptDownload, aptInstall, ufwOpen, ufwClose}
+	prepared := []string{aptDownload, aptInstall, ufwOpen, ufwClose}
 	for name, c := range map[string]struct {
 		fails     string // the command, on n2
 		starts    bool   // corosync starts
@@ -161,11 +172,15 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 	}{
 		"a download": {
 			fails: aptDownload, starts: true, code: cluster.CodePackages, remedy: "check the package sources there, and that the machine reaches them",
-			onOthers: []string{aptUpdate, aptDownload}, onTheNode: []string{aptUpdate},
+			onOthers: []string{aptDownload},
+		},
+		"an installation": {
+			fails: aptInstall, starts: true, code: cluster.CodePackages, stood: "corosync stays installed",
+			onOthers: []string{aptDownload, aptInstall}, onTheNode: []string{aptDownload},
 		},
 		"a port": {
 			fails: ufwOpen, starts: true, code: cluster.CodeStep, stood: "corosync stays installed",
-			onOthers: prepared, onTheNode: []string{aptUpdate, aptDownload, aptInstall, ufwClose},
+			onOthers: prepared, onTheNode: []string{aptDownload, aptInstall, ufwClose},
 		},
 		"the cluster": {code: cluster.CodeStep, stood: "corosync stays installed", onOthers: prepared, onTheNode: prepared},
 	} {
@@ -193,7 +208,8 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 			if stood := cluster.Stood(err); stood != c.stood {
 				t.Errorf("it says %q, not %q", stood, c.stood)
 			}
-			if diff := gocmp.Diff(map[string][]string{"n1": c.onOthers, "n2": c.onTheNode, "n3": c.onOthers}, w.done); diff != "" {
+			want := map[string][]string{"n1": c.onOthers, "n2": c.onTheNode, "n3": c.onOthers}
+			if diff := gocmp.Diff(want, map[string][]string{"n1": w.done["n1"], "n2": w.done["n2"], "n3": w.done["n3"]}); diff != "" {
 				t.Errorf("what was done (-want +got):\n%s", diff)
 			}
 		})
@@ -234,5 +250,43 @@ func TestNoEarlierClusterStartsByAnInstallation(t *testing.T) {
 	_, err := client.Create(t.Context(), spec)
 	if ps := cluster.ProblemsOf(err); len(ps) != 1 || ps[0].Code != cluster.CodeOtherCluster || ps[0].Node != "n2" || len(w.done) > 0 {
 		t.Errorf("problems %+v, done %v", ps, w.done)
+	}
+}
+
+// The machines are in no cluster, so only their journals know of the operation.
+func TestAnInterruptedPreparationIsResumedOrUndone(t *testing.T) {
+	for verb, want := range map[string]string{"resume": ufwOpen, "undo": ufwClose} {
+		t.Run(verb, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { // the rollback waits for the lost nodes
+				w, client := newBareWorld("n1", "n2")
+				w.DieAt("n2", node.Note{Phase: node.Doing, Step: "open"})
+				s := createSpec("n1", "n2")
+				if _, err := client.Prepare(t.Context(), cluster.PrepareSpec{Nodes: s.Nodes, Links: s.Links}); err == nil {
+					t.Fatal("it was not interrupted")
+				}
+				w.NewAdmin()
+				ops, nodes, _, err := client.Connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
+				if err != nil || len(ops) != 1 || ops[0].Stood() != "corosync stays installed" {
+					t.Fatalf("operations %+v, %v", ops, err)
+				}
+				defer cluster.CloseAll(nodes)
+				x := cluster.NewExecutor(client.Connector, nil)
+				end := x.Resume
+				if verb == "undo" {
+					end = x.Undo
+				}
+				if err := end(t.Context(), ops[0], nodes); err != nil {
+					t.Fatal(err)
+				}
+				for _, name := range []string{"n1", "n2"} {
+					if done := w.done[name]; done[len(done)-1] != want {
+						t.Errorf("%s did %q, want %q last", name, done, want)
+					}
+				}
+				if open := w.Open(); len(open) > 0 {
+					t.Errorf("the operation is still open on %v", open)
+				}
+			})
+		})
 	}
 }

@@ -19,48 +19,32 @@ type Distribution struct {
 	enable     string // the command for that
 }
 
-// packaging is what distributions of one family have in common. Install and download are
-// commands, to which the packages are added.
+// packaging is what distributions of one family have in common.
 type packaging struct {
-	names       []string   // one of them is in the PRETTY_NAME of os-release(5)
-	program     string     // the package manager
-	download    [][]string // downloads packages and installs nothing
-	install     []string
-	synchronize string // sets the clock by NTP
-	filterFile  string // what nftables.service loads; "": there is no such unit
-	startsUnits bool   // a package starts its services, with their default configuration
+	names       []string // one of them is in the PRETTY_NAME of os-release(5)
+	program     string   // the package manager; script/prepare.sh has its options
+	synchronize string   // sets the clock by NTP
+	filterFile  string   // what nftables.service loads; "": there is no such unit
+	startsUnits bool     // a package starts its services, with their default configuration
 }
 
-// The options are those of apt-get(8), dnf(8) and zypper(8). Nothing is installed that is
-// only recommended. The functions packages and refresh are in script/prepare.sh.
 var (
 	debian = packaging{
-		names:   []string{"Debian", "Ubuntu"},
-		program: "apt-get",
-		download: [][]string{
-			{"refresh", "apt-get", "-q", "update"},
-			{"packages", "apt-get", "-q", "-y", "--no-install-recommends", "--download-only", "install"},
-		},
-		install:     []string{"packages", "apt-get", "-q", "-y", "-o", "Dpkg::Use-Pty=0", "--no-install-recommends", "install"},
+		names:       []string{"Debian", "Ubuntu"},
+		program:     "apt-get",
 		synchronize: "apt-get install chrony",
 		filterFile:  "/etc/nftables.conf",
 		startsUnits: true,
 	}
 	redhat = packaging{
-		names:   []string{"Red Hat", "CentOS", "Rocky", "Alma", "Fedora"},
-		program: "dnf",
-		download: [][]string{{
-			"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install", "--downloadonly",
-		}},
-		install:     []string{"packages", "dnf", "-y", "--setopt=exit_on_lock=True", "--setopt=install_weak_deps=False", "install"},
+		names:       []string{"Red Hat", "CentOS", "Rocky", "Alma", "Fedora"},
+		program:     "dnf",
 		synchronize: "dnf install chrony && systemctl enable --now chronyd",
 		filterFile:  "/etc/sysconfig/nftables.conf",
 	}
 	suse = packaging{
 		names:       []string{"SUSE", "SLES"},
 		program:     "zypper",
-		download:    [][]string{{"packages", "zypper", "--non-interactive", "install", "--no-recommends", "--download-only"}},
-		install:     []string{"packages", "zypper", "--non-interactive", "install", "--no-recommends"},
 		synchronize: "zypper install chrony && systemctl enable --now chronyd",
 	}
 )

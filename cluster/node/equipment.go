@@ -14,6 +14,9 @@ import (
 
 var prepareScript = Script("prepare.sh")
 
+// prepareCall has the functions of all kinds of Op.
+var prepareCall = prepareScript + networkCall
+
 // Equipment is what a machine has before it becomes a node: programs, a package manager,
 // a firewall, and what else `clusterctl prepare` looks at.
 type Equipment struct {
@@ -38,7 +41,9 @@ type PreparedMachine interface {
 	// Equipment reads what the machine has. It looks for the programs by name.
 	Equipment(ctx context.Context, programs []string) (*Equipment, error)
 	// RunCommands carries out commands in order, and stops at the first that fails. The
-	// error has the end of their output.
+	// error has the end of its output.
+	//
+	// Deprecated: it keeps no journal. Use a Plan with OpDownload, OpInstall and OpOpen.
 	RunCommands(ctx context.Context, commands [][]string, limit time.Duration) error
 }
 
@@ -61,11 +66,11 @@ func (n prepareShell) Equipment(ctx context.Context, programs []string) (*Equipm
 }
 
 func (n prepareShell) RunCommands(ctx context.Context, commands [][]string, limit time.Duration) error {
-	var args []string
+	args := []string{"run_commands"}
 	for _, c := range commands {
 		args = append(append(args, fmt.Sprint(len(c))), c...)
 	}
-	_, err := n.RunScript(ctx, ssh.Command{Script: prepareScript, Args: args, Timeout: limit})
+	_, err := n.RunScript(ctx, ssh.Command{Script: prepareCall, Args: args, Timeout: limit})
 	return err
 }
 
@@ -128,17 +133,14 @@ func (e *Equipment) MissingRepository() (what, command string) {
 	return e.Distribution.repository, e.Distribution.enable
 }
 
-// DownloadCommands returns the commands that download packages without installing them.
+// DownloadCommands returns the commands for RunCommands that download packages without installing them.
 func (d *Distribution) DownloadCommands(packages []string) [][]string {
-	commands := slices.Clone(d.download)
-	last := len(commands) - 1
-	commands[last] = slices.Concat(commands[last], packages)
-	return commands
+	return [][]string{append([]string{"download_packages", d.program}, packages...)}
 }
 
-// InstallCommand returns the command that installs packages.
+// InstallCommand returns the command for RunCommands that installs packages.
 func (d *Distribution) InstallCommand(packages []string) []string {
-	return slices.Concat(d.install, packages)
+	return append([]string{"install_packages", d.program}, packages...)
 }
 
 // Program returns the name of the package manager.

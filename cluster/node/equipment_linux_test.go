@@ -102,7 +102,7 @@ func TestEachDistributionIsPreparedWithItsOwnTools(t *testing.T) {
 	}
 	var out strings.Builder
 	write := func(what string, commands [][]string) {
-		for _, c := range commands {
+		for _, c := range programsOf(t, commands) {
 			fmt.Fprintf(&out, "  %-9s %s\n", what, ssh.Quote(c...))
 		}
 	}
@@ -115,6 +115,9 @@ func TestEachDistributionIsPreparedWithItsOwnTools(t *testing.T) {
 		write("download", e.Distribution.DownloadCommands([]string{"corosync"}))
 		write("install", [][]string{e.Distribution.InstallCommand([]string{"corosync"})})
 		if c := e.OpenPorts(node.Ports{Network: netip.MustParsePrefix("10.0.0.0/24"), Protocol: "udp", From: 5404, To: 5412}); c != nil {
+			if err := planWith(c.Ops...).Check(); err != nil {
+				t.Errorf("%s: %v", b.name, err)
+			}
 			write("open", c.Do)
 			write("close", c.Undo)
 		}
@@ -132,6 +135,23 @@ func TestEachDistributionIsPreparedWithItsOwnTools(t *testing.T) {
 	if diff := cmp.Diff(string(want), out.String()); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", golden, diff)
 	}
+}
+
+// programsOf returns what script/prepare.sh runs for the commands, with the arguments.
+func programsOf(t *testing.T, commands [][]string) [][]string {
+	t.Helper()
+	script := node.PrepareScript
+	for _, name := range strings.Fields("packages refresh firewall-cmd ufw nft keep_rule forget_rule delete_rule") {
+		script += name + `() { local IFS=$'\t'; echo "$FUNCNAME$IFS$*"; }` + "\n"
+	}
+	for _, c := range commands {
+		script += ssh.Quote(c...) + "\n"
+	}
+	var programs [][]string
+	for line := range strings.Lines(string(nodetest.RunScript(t, script, nil))) {
+		programs = append(programs, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
+	}
+	return programs
 }
 
 // unitRuns is a systemctl that knows only this unit.
@@ -182,7 +202,7 @@ func TestPortsAreOpenedInTheZoneOfTheNetwork(t *testing.T) {
 			e := equipment(t, bare{release: "ID=debian\nVERSION_ID=12\n", programs: firewalldWith(c.active, c.lasting)})
 			var got []string
 			if change := e.OpenPorts(node.Ports{Network: netip.MustParsePrefix("10.0.0.0/24"), Protocol: "udp", From: 5404, To: 5412}); change != nil {
-				for _, command := range change.Do {
+				for _, command := range programsOf(t, change.Do) {
 					got = append(got, strings.Join(command[1:len(command)-1], " "))
 				}
 			}
@@ -220,7 +240,7 @@ seq 20 >&2; echo "SAYS" >&2; exit 100`
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // it waits
-			script := "exec 2>&1; (" + strings.Replace(node.PrepareScript, "patience=60", "patience="+c.patience, 1) + "\n) || :"
+			script := "exec 2>&1; (" + strings.Replace(node.PrepareScript, "patience=60", "patience="+c.patience, 1) + `run_commands "$@") || :`
 			out := nodetest.RunScript(t, script, map[string]string{c.program: strings.NewReplacer("FREE", c.free, "SAYS", c.says).Replace(isLocked)}, "4", "packages", c.program, "install", "corosync")
 			if string(out) != c.want {
 				t.Errorf("it says %q, not %q", out, c.want)
@@ -244,8 +264,10 @@ func TestRulesAreKeptForTheNextBoot(t *testing.T) {
 			if err := os.WriteFile(file, []byte(c.before), 0o755); err != nil {
 				t.Fatal(err)
 			}
-			for _, step := range []struct{ command, want string }{{"keep_rule", c.after}, {"forget_rule", c.undone}} {
-				nodetest.RunScript(t, "("+node.PrepareScript+"\n) || :", map[string]string{"nft": c.nft}, "3", step.command, file, rule)
+			for _, step := range []struct{ command, want string }{
+				{"keep_rule", c.after}, {"keep_rule", c.after}, {"forget_rule", c.undone}, {"forget_rule", c.undone}, // op resume repeats a step
+			} {
+				nodetest.RunScript(t, node.PrepareScript+`run_commands "$@" || :`, map[string]string{"nft": c.nft}, "3", step.command, file, rule)
 				if got, err := os.ReadFile(file); err != nil || string(got) != step.want {
 					t.Errorf("after %s it has %q, not %q", step.command, got, step.want)
 				}
@@ -264,9 +286,10 @@ func TestPackageManagersAreRunSafely(t *testing.T) {
 	for name, c := range map[string]struct{ program, does, want string }{
 		"a broken repository":     {"zypper", "exit 106", "0\n"},
 		"a package that is gone":  {"zypper", "exit 104", "104\n"},
+		"the journal's umask":     {"apt-get", `[ "$(umask)" = 0022 ]`, "0\n"},
 		"needrestart after a run": {"apt-get", `[ -n "$NEEDRESTART_SUSPEND" ]`, "0\n"},
 	} {
-		script := "(" + node.PrepareScript + "\n); echo $?"
+		script := node.PrepareScript + `umask 077; run_commands "$@"; echo $?`
 		out := nodetest.RunScript(t, script, map[string]string{c.program: c.does}, "4", "packages", c.program, "install", "corosync")
 		if string(out) != c.want {
 			t.Errorf("%s: exit code %s", name, out)

@@ -72,6 +72,12 @@ const (
 	// install the node's key and certificate for the quorum device as Path; Blob has the certificates of all nodes, and Name is the cluster in them
 	OpCertify    OpKind = "certify"
 	OpUnregister OpKind = "unregister" // stop Unit, the daemon of a quorum device, and make corosync forget the device
+
+	OpDownload OpKind = "download" // download packages; Name is the package manager, and then the packages
+	OpInstall  OpKind = "install"  // install the packages that Name lists, as for OpDownload
+	OpRelabel  OpKind = "relabel"  // restore the SELinux context of corosync's files
+	OpOpen     OpKind = "open"     // add the firewall rule Name: see Equipment.OpenPorts
+	OpClose    OpKind = "close"    // remove the firewall rule Name
 )
 
 // A change of the key takes two reloads. The first one changes it, and the second one shows

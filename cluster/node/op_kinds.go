@@ -27,6 +27,7 @@ const (
 	pveLimit     = 4 * time.Minute  // pmxcfs removes a stale lock, or joins the cluster
 	networkLimit = 5 * time.Minute  // ifupdown2 has 60 s, waits for another one that runs, and may have to do it twice
 	haLimit      = 7 * time.Minute  // pve-ha-lrm has 5 min to freeze its guests, and pve-ha-crm stops after it
+	packageLimit = 20 * time.Minute // a slow mirror
 	moveLimit    = 31 * time.Minute // pacemaker moves its resources to other nodes; the limit of its unit is 30 min
 )
 
@@ -87,6 +88,13 @@ var kinds = map[OpKind]kindSpec{
 	OpAwait:   {script: networkCall, limit: networkLimit},
 	OpConfirm: {script: networkCall, limit: networkLimit, checkName: checkInterfaceStates},
 	OpReturn:  {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
+
+	// Packages and firewalls.
+	OpDownload: {script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true},
+	OpInstall:  {script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true},
+	OpRelabel:  {script: prepareCall, isIrreversible: true},
+	OpOpen:     {script: prepareCall, checkName: checkFirewallRule},
+	OpClose:    {script: prepareCall, checkName: checkFirewallRule, isIrreversible: true},
 }
 
 // scriptFor returns the shortest script that has the functions for the operations. Each script

@@ -24,19 +24,25 @@ func (p Ports) source() string {
 	return p.Network.String()
 }
 
-// Change is a change of a machine, and the way back.
+// Change is a change of a machine's firewall.
 type Change struct {
 	What     string
-	Do, Undo [][]string // commands for RunCommands
+	Ops      []Op       // of the kind OpOpen
+	Do, Undo [][]string // the same change and its rollback, as commands for RunCommands
 	Stands   string     // what Undo leaves as it is; "": nothing
 }
 
-func (c *Change) addCommands(do, undo []string) {
-	c.Do, c.Undo = append(c.Do, do), append([][]string{undo}, c.Undo...)
+// addRule adds a rule for the ports. See checkFirewallRule for firewall and place.
+func (c *Change) addRule(firewall string, p Ports, place ...string) {
+	source := p.source()
+	if firewall == inFirewalld || firewall == inFirewalldPermanent {
+		source = p.Network.String()
+	}
+	words := append([]string{firewall, source, p.Protocol, portRange(p.From, "-", p.To)}, place...)
+	c.Ops = append(c.Ops, Op{Kind: OpOpen, Name: strings.Join(words, " ")})
+	c.Do = append(c.Do, append([]string{"open_ports"}, words...))
+	c.Undo = slices.Insert(c.Undo, 0, append([]string{"close_ports"}, words...))
 }
-
-// isNeeded reports whether there is anything to do.
-func (c Change) isNeeded() bool { return len(c.Do) > 0 }
 
 // addressFamily is the address family in the words of firewalld and nft.
 func (p Ports) addressFamily() (firewalld, nft string) {
@@ -67,7 +73,7 @@ func (e *Equipment) OpenPorts(p Ports) *Change {
 	case e.filterRuns:
 		c = e.openFilter(p)
 	}
-	if !c.isNeeded() {
+	if len(c.Ops) == 0 {
 		return nil
 	}
 	return &c
@@ -158,12 +164,10 @@ func (f *firewalld) openPorts(p Ports, device string) Change {
 		family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in firewalld, zone %s", p, name)}
 	if !f.active[name].letsThrough(p, rule) {
-		c.addCommands([]string{"firewall-cmd", "--zone=" + name, "--add-rich-rule=" + rule},
-			[]string{"firewall-cmd", "--zone=" + name, "--remove-rich-rule=" + rule})
+		c.addRule(inFirewalld, p, name)
 	}
 	if !f.lasting[name].letsThrough(p, rule) {
-		c.addCommands([]string{"firewall-cmd", "--permanent", "--zone=" + name, "--add-rich-rule=" + rule},
-			[]string{"firewall-cmd", "--permanent", "--zone=" + name, "--remove-rich-rule=" + rule})
+		c.addRule(inFirewalldPermanent, p, name)
 	}
 	return c
 }
@@ -172,8 +176,7 @@ func (e *Equipment) openUFW(p Ports) Change {
 	rule := fmt.Sprintf("allow from %s to any port %s proto %s", p.source(), portRange(p.From, ":", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in ufw", p)}
 	if !strings.Contains(e.ufwRules, rule) {
-		words := strings.Fields(rule)
-		c.addCommands(slices.Concat([]string{"ufw"}, words, []string{"comment", "corosync"}), slices.Concat([]string{"ufw", "delete"}, words))
+		c.addRule(inUFW, p)
 	}
 	return c
 }
@@ -193,10 +196,9 @@ func (e *Equipment) openFilter(p Ports) Change {
 			continue
 		}
 		done = append(done, insert)
-		c.addCommands(slices.Concat([]string{"nft", "insert", "rule"}, chain, []string{rule}),
-			slices.Concat([]string{"delete_rule"}, chain, []string{rule}))
+		c.addRule(inNft, p, chain...)
 		if !slices.Contains(strings.Split(e.filterFile, "\n"), insert) {
-			c.addCommands([]string{"keep_rule", file, insert}, []string{"forget_rule", file, insert})
+			c.addRule(inNftFile, p, append(chain, file)...)
 		}
 	}
 	return c

@@ -19,7 +19,7 @@ import (
 func (r *run) runSteps(ctx context.Context, first int) error {
 	for i := first; i < len(r.entry.Plan.Steps); i++ {
 		step := r.entry.Plan.Steps[i]
-		ended := r.report(step.What)
+		ended := r.report(titleOf(step))
 		err := r.runStep(ctx, step)
 		ended(err)
 		if err == nil {
@@ -109,7 +109,7 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 			err = n.Do(ctx, r.entry.ID, note, ops, limit)
 			err = r.followTrial(ctx, name, note, ops, err)
 		}
-		return node.WrapStepError(name, step.What, err)
+		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, err))
 	}
 	if !step.Do.One {
 		if err := r.guardAct(ctx, step.Do); err != nil {

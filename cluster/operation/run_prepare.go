@@ -1,0 +1,44 @@
+package operation
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// titleOf returns the progress line of a step. A step that prepares machines names them,
+// because it skips those that need nothing.
+func titleOf(step node.Step) string {
+	if slices.ContainsFunc([]node.OpKind{node.OpDownload, node.OpInstall, node.OpRelabel, node.OpOpen}, step.Do.HasOp) {
+		return step.What + " on " + problem.NamesOrCount(step.Do.Nodes)
+	}
+	return step.What
+}
+
+// withPackageRemedy adds a remedy to the error of a step in which a package manager has failed.
+func withPackageRemedy(act node.Act, err error) error {
+	failed, ok := errors.AsType[*problem.NodeError](err)
+	runsPackageManager := act.HasOp(node.OpDownload) || act.HasOp(node.OpInstall)
+	if ok && runsPackageManager && failed.Code == problem.CodeStep {
+		failed.Code, failed.Remedy = problem.CodePackages, packageRemedy(failed.Err.Error())
+	}
+	return err
+}
+
+// packageRemedy returns what to do about the output of a package manager that has failed.
+func packageRemedy(output string) string {
+	says := func(pattern string) bool { return regexp.MustCompile("(?i)" + pattern).MatchString(output) }
+	switch {
+	case says(`could not get lock|unable to lock|(is|already) locked by`):
+		return "wait until the other package manager is done there, and run this again"
+	case says(`no space left|enough free space|more space needed|disk is full`):
+		return "make room there, and run this again"
+	case says(`unable to locate|no installation candidate|no match for|not found in package|no provider`),
+		says(`failed to fetch|resolv|repositor`):
+		return "check the package sources there, and that the machine reaches them"
+	}
+	return "run the same command there to see more"
+}
