@@ -164,6 +164,12 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpWritable: (*shell).opWritable,
 	cluster.OpDisarmed: (*shell).opDisarmed,
 	cluster.OpPurge:    (*shell).opPurge,
+
+	node.OpDownload: (*shell).opNothing,
+	node.OpInstall:  (*shell).opNothing,
+	node.OpRelabel:  (*shell).opNothing,
+	node.OpOpen:     (*shell).opNothing,
+	node.OpClose:    (*shell).opNothing,
 }
 
 func (sh *shell) runOp(o cluster.Op) error {
