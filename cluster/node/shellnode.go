@@ -63,12 +63,6 @@ func (n *shellNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error
 	return res.Stdout, nil
 }
 
-// manyNodes is the number of nodes above which long answers are compressed. A
-// compressed answer has a tenth of the size, on the network and in memory here
-// until it is read. With fewer nodes the answers are short, and one more process on
-// each node takes longer.
-const manyNodes = 50
-
 // runLong runs a script whose answer has lines for each node of the cluster. It
 // calls read with the answer. read must not keep any of its bytes.
 func (n *shellNode) runLong(ctx context.Context, c ssh.Command, read func(out []byte, sent, received time.Time) error) error {
@@ -77,26 +71,13 @@ func (n *shellNode) runLong(ctx context.Context, c ssh.Command, read func(out []
 		return err
 	}
 	defer turn()
-	if n.answers.nodes.Load() > manyNodes {
-		c.Script = packedScript(c.Script)
-	}
 	sent := time.Now()
 	out, err := n.RunScript(ctx, c)
 	received := time.Now()
 	if err != nil {
 		return err
 	}
-	n.answers.read <- struct{}{}
-	defer func() { <-n.answers.read }()
-	if out, err = unpackAnswer(out); err != nil {
-		return err
-	}
 	return read(out, sent, received)
-}
-
-// packedScript returns a script that compresses its output, if the node has gzip.
-func packedScript(script string) string {
-	return "command -v gzip >/dev/null || gzip() { cat; }\n{\n" + script + "\n} | gzip -1\n"
 }
 
 // statusError reports that a script ended with a status other than 0.
