@@ -2,12 +2,8 @@ package node
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"fmt"
-	"io"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,13 +36,13 @@ func (r *recent[V]) keptOrMade(is func(V) bool, make func() V) V {
 
 // AnswerCache keeps data that most nodes of a cluster have in common, once for all of
 // them. With hundreds of nodes, each piece of it is as long as the list of nodes.
-// Nobody may change the values that it returns.
+// Without the cache, status of 384 nodes takes five times the memory. Nobody may change the
+// values that it returns.
 type AnswerCache struct {
 	nodes atomic.Int64 // number of connections so far
 
 	begun sync.Once
 	asked chan struct{} // has an element for each long answer that is under way
-	read  chan struct{} // has an element for each long answer that is being parsed, at most one per processor
 	confs recent[ConfFile]
 	cmaps recent[*commonCmap]
 }
@@ -61,9 +57,7 @@ const MaxAnswers = 32
 // awaitTurn waits until another long answer may be requested. The caller calls done
 // when it has read the answer.
 func (a *AnswerCache) awaitTurn(ctx context.Context) (done func(), err error) {
-	a.begun.Do(func() {
-		a.asked, a.read = make(chan struct{}, MaxAnswers), make(chan struct{}, runtime.GOMAXPROCS(0))
-	})
+	a.begun.Do(func() { a.asked = make(chan struct{}, MaxAnswers) })
 	select {
 	case a.asked <- struct{}{}:
 		return func() { <-a.asked }, nil
@@ -72,30 +66,7 @@ func (a *AnswerCache) awaitTurn(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// maxAnswer is how long a compressed answer may be once it is unpacked, in bytes. A few
-// kilobytes may become gigabytes. All answers are limited by package ssh (maxOutput), and
-// facts also by maxFacts. In a cluster of 384 nodes, an answer has 0.2
-// MB, and half a megabyte more for each open operation.
-const maxAnswer = 32 << 20
-
-// unpackAnswer decompresses an answer, if it is compressed.
-func unpackAnswer(out []byte) ([]byte, error) {
-	if !bytes.HasPrefix(out, []byte{0x1f, 0x8b}) { // not compressed: only gzip data begins with these bytes
-		return out, nil
-	}
-	r, err := gzip.NewReader(bytes.NewReader(out))
-	if err == nil {
-		out, err = io.ReadAll(io.LimitReader(r, maxAnswer+1))
-	}
-	if err == nil && len(out) > maxAnswer {
-		err = fmt.Errorf("it has more than %d MB", maxAnswer>>20)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("unpack the answer: %w", err)
-	}
-	return out, nil
-}
-
+// sameConf parses a corosync.conf, unless another node has sent the same one.
 func (a *AnswerCache) sameConf(s Section) ConfFile {
 	if s.status != 0 {
 		return ParseConf(s)

@@ -12,11 +12,6 @@ func CmapOf(out []byte) (func(key string) (quorum.Value, bool), map[ID]uint64, e
 	return r.CmapValue, r.memberVersions(), err
 }
 
-// Packed is a script that packs its answer, and Unpack what makes an answer of that.
-func Packed(script string) string { return packedScript(script) }
-
-func Unpack(out []byte) ([]byte, error) { return unpackAnswer(out) }
-
 // Knocks tells which of n nodes, by their index, the one with index i sends a packet to.
 func Knocks(i, n int) (to []int) {
 	for j := range n {

@@ -3,14 +3,11 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -72,21 +69,6 @@ func (w *world) closeWorld() {
 
 func (n *node) linkAddress(link int) string {
 	return fmt.Sprintf("10.%d.%d.%d", 80+link, n.id/250, n.id%250+1)
-}
-
-// runScript answers a script. The answer is packed if the script asks for that.
-func (n *node) runScript(script string, args []string, input string) (string, int) {
-	out, status := n.answerScript(script, args, input)
-	if !strings.HasSuffix(script, "| gzip -1\n") {
-		return out, status
-	}
-	var b bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&b, 1)
-	_, err := io.WriteString(z, out)
-	if err = errors.Join(err, z.Close()); err != nil {
-		return err.Error(), 1
-	}
-	return b.String(), status
 }
 
 // answerScript answers a script. Each script is known by a comment in it.

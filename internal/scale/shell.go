@@ -57,7 +57,7 @@ func (n *node) serveShell(_ string, stdin io.Reader, stdout, _ io.Writer) uint32
 		if strings.HasPrefix(words[6], "+") {
 			kept["@"+words[1]] = args[0]
 		}
-		out, status := n.runScript(args[0], args[1:], input)
+		out, status := n.answerScript(args[0], args[1:], input)
 		if _, err := io.WriteString(stdout, fmt.Sprintf("a %s %d %d 0\n", words[1], status, len(out))+out); err != nil {
 			return 1
 		}
