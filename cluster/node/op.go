@@ -60,9 +60,9 @@ const (
 	// With Name, only these interfaces are set up
 	OpTry     OpKind = "try"
 	OpLaunch  OpKind = "launch"  // OpTry for a node that gets another SSH address: the trial begins when the executor has disconnected
-	OpAwait   OpKind = "await"   // wait until the new network is ready for OpConfirm; the executor sends it if it has connected anew during a trial
+	OpAwait   OpKind = "await"   // wait until the new network is ready for OpConfirm; the executor sends it if it has reconnected during a trial
 	OpPending OpKind = "pending" // refuse if Path.new is neither Base nor Blob
-	// put Blob in place, if its trial still runs and the node has all that Name lists; the executor connects anew first
+	// put Blob in place, if its trial still runs and the node has all that Name lists; the executor reconnects first
 	OpConfirm  OpKind = "confirm"
 	OpReturn   OpKind = "return"   // return to the old network, also after OpConfirm. ifupdown sets up only the interfaces in Name
 	OpQuiet    OpKind = "quiet"    // stop Unit, a service of Proxmox VE's HA, after it has frozen its guests
@@ -250,7 +250,7 @@ func (f PlannedFile) Swap(old string) Op {
 	return Op{Kind: OpSwap, Path: f.Path, Blob: f.Hash, Base: old}
 }
 
-// Unstage removes what stage or write has written.
+// Unstage removes what Stage or Write has written.
 func (f PlannedFile) Unstage() Op { return Op{Kind: OpUnstage, Path: f.Path} }
 
 // TakeBack replaces the file by the one with the hash old, if the file is still in place.

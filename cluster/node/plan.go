@@ -146,7 +146,7 @@ type Step struct {
 	Do    Act    `json:"do"`
 	Undo  []Act  `json:"undo"` // carried out in this order if this step or a later one fails
 
-	// Stands is set if the step is a milestone, and describes what was achieved.
+	// Stands marks a commit point, and says what is then final.
 	// Once the next step has begun, a failure rolls back to here and no further.
 	Stands string `json:"stands,omitempty"`
 }
@@ -157,7 +157,7 @@ type Act struct {
 	One   bool     `json:"one,omitempty"` // only one node carries them out: the first that can
 	Ops   []Op     `json:"ops"`
 	Conf  string   `json:"conf,omitempty"`  // hash of the configuration that a reload is about to activate
-	Waits bool     `json:"waits,omitempty"` // the reload costs quorum unless all votes are present; see findWaitForAll in package cluster
+	Waits bool     `json:"waits,omitempty"` // the reload costs quorum unless all votes are present; see findWaitForAll in package planner
 	Want  *Want    `json:"want,omitempty"`  // the state to wait for after the operations
 	Carry []int    `json:"carry,omitempty"` // one of these links must connect all members of Want before the act removes or interrupts another link
 	Soft  bool     `json:"soft,omitempty"`  // a failure is only a warning

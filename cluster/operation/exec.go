@@ -51,26 +51,26 @@ var (
 )
 
 // moreTime returns how much longer than usual each wait for corosync may take.
-func (r *run) moreTime() time.Duration { return time.Duration(r.more.Load()) }
+func (r *run) moreTime() time.Duration { return time.Duration(r.extraWait.Load()) }
 
 // noteTimeouts raises moreTime if a member runs with longer timeouts than those
 // seen so far.
 func (r *run) noteTimeouts(rt *node.Runtime) {
-	for was, is := r.more.Load(), int64(rt.MoreTime()); is > was && !r.more.CompareAndSwap(was, is); {
-		was = r.more.Load()
+	for was, is := r.extraWait.Load(), int64(rt.MoreTime()); is > was && !r.extraWait.CompareAndSwap(was, is); {
+		was = r.extraWait.Load()
 	}
 	if rt.Err == nil {
 		r.knowsTimeouts.Store(true)
 	}
 }
 
-// undoLimit returns how long the rollback of steps may take. more is how much
+// undoLimit returns how long the rollback of steps may take. extraWait is how much
 // longer than usual each wait for corosync may take.
-func undoLimit(steps []node.Step, more time.Duration) time.Duration {
+func undoLimit(steps []node.Step, extraWait time.Duration) time.Duration {
 	limit := undoTimeout
 	for _, s := range steps {
 		for _, act := range s.Undo {
-			limit += more
+			limit += extraWait
 			if l := node.TimeLimit(act.Ops...); l > stepTimeout {
 				limit += l
 			}
@@ -92,9 +92,9 @@ type run struct {
 	logs  map[string][]node.Note // the journals of an interrupted run, by node; without the nodes whose journal was not read
 	ended map[string]node.Phase  // other operations that are done, although some journals do not say so
 	op    *Operation             // the operation that was interrupted; nil: this run began it
-	more  atomic.Int64           // how much longer than usual each wait may take, as a time.Duration: see Runtime.MoreTime
 
-	knowsTimeouts atomic.Bool // whether more comes from a node
+	extraWait     atomic.Int64 // how much longer than usual each wait may take, as a time.Duration: see Runtime.MoreTime
+	knowsTimeouts atomic.Bool  // whether extraWait comes from a node
 }
 
 // Run carries plan out on nodes, which must contain every node of the plan. If it
@@ -214,7 +214,7 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 	_, stood := op.entry.Plan.FirstToUndo(last)
 	if op.commitsBy(last) { // only a node whose journal was not read can have passed the commit point
 		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
-			Err: fmt.Errorf("only its journal tells whether it stands that %s", stood), Remedy: "bring it back, and undo again"}, "")
+			Err: fmt.Errorf("its journal is needed to know whether this step was committed: %s", stood), Remedy: "bring it back, and undo again"}, "")
 	}
 	if last > op.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
 		return r.failedUndoError(ctx, (&problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,

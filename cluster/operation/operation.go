@@ -263,7 +263,7 @@ func (o *Operation) firstOpen() int {
 	return len(o.entry.Plan.Steps)
 }
 
-// Stood returns the milestone that Undo would keep, or "". See Step.Stands.
+// Stood returns the commit point that Undo would keep, or "". See Step.Stands.
 func (o *Operation) Stood() string {
 	_, stood := o.entry.Plan.FirstToUndo(o.lastBegun())
 	return stood

@@ -15,7 +15,7 @@ type UnfinishedOpError struct {
 	Node  string // a node that took part, for the option -H
 	Cause error  // why the operation stopped
 	Undo  error  // why the rollback failed; nil if it was not tried
-	Stood string // the milestone that the rollback kept, see Step.Stands; "": none
+	Stood string // the commit point that the rollback kept, see Step.Stands; "": none
 
 	// NotRestored is set if the rollback ran to its end, but the cluster is not as it was. Undo
 	// then lists what differs, with remedies. The operation no longer blocks other changes.
@@ -47,13 +47,13 @@ func (e *UnfinishedOpError) Problems() problem.Problems {
 }
 
 // UndoneError reports that an operation failed and was rolled back, to its last
-// milestone if it had reached one. The nodes were read afterwards, and are as they were.
+// commit point if it had reached one. The nodes were read afterwards, and are as they were.
 type UndoneError struct {
 	Cause error
-	Stood string // the milestone that the rollback kept, see Step.Stands; "": everything was rolled back
+	Stood string // the commit point that the rollback kept, see Step.Stands; "": everything was rolled back
 }
 
-// Stood returns the milestone that a plan has kept although it failed with err, or
+// Stood returns the commit point that a plan has kept although it failed with err, or
 // "". See Step.Stands.
 func Stood(err error) string {
 	if u, ok := errors.AsType[*UndoneError](err); ok {

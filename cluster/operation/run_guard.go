@@ -97,7 +97,7 @@ func (v reloadVotes) asError(node string) error {
 }
 
 // runtimeOf reads what corosync reports on a node, or nil if it does not run for the
-// cluster. A machine that was installed anew may run it with the package's own file.
+// cluster. A machine that was reinstalled may run it with the package's own file.
 func runtimeOf(ctx context.Context, n node.Node) (*node.Runtime, error) {
 	rt, err := n.Runtime(ctx)
 	if rt != nil && rt.IsDefault() {

@@ -33,7 +33,7 @@ type undoing struct {
 	grace time.Duration // how long to wait for a node that does not answer
 }
 
-// undoSteps rolls back the steps from index last down to the last milestone
+// undoSteps rolls back the steps from index last down to the last commit point
 // (Step.Stands), and then closes the journal. It has a deadline of its own. It returns nil
 // only if it has seen that the cluster is as it was.
 //
