@@ -214,7 +214,8 @@ func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]nod
 	_, stood := op.entry.Plan.FirstToUndo(last)
 	if op.commitsBy(last) { // only a node whose journal was not read can have passed the commit point
 		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
-			Err: fmt.Errorf("its journal is needed to know whether this step was committed: %s", stood), Remedy: "bring it back, and undo again"}, "")
+			Err:    fmt.Errorf("its journal is needed to know whether this step was committed: %s", stood),
+			Remedy: "bring it back, and undo again"}, "")
 	}
 	if last > op.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
 		return r.failedUndoError(ctx, (&problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,

@@ -51,6 +51,7 @@ func howToGiveUp(id string, gone, present []string) problem.Problems {
 	remedy := "switch off " + names + " for good, because two clusters at once destroy data; save the output of " +
 		problem.ToolCommand("op", "show") + "; " + howToSetAside(id, present)
 	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
-		"if you can never bring back %s, the last resort is to leave the operation half done; stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart",
+		"if you can never bring back %s, the last resort is to leave the operation half done; "+
+			"stopped services then stay stopped, and a restarted corosync keeps its settings until the next restart",
 		names)}
 }
