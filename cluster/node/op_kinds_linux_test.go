@@ -54,3 +54,13 @@ func TestAStepHasTheTimeOfItsSlowestOperation(t *testing.T) {
 		}
 	}
 }
+
+// Exit status 78 would mean that another clusterctl has ended the operation.
+func TestAFailedInstallationIsAnOrdinaryFailure(t *testing.T) {
+	script := node.ScriptFor([]node.Op{{Kind: node.OpInstall}})
+	zypper := map[string]string{"zypper": `echo "no ${*: -1}"; exit 78`}
+	out := nodetest.RunScript(t, script, zypper, "eval", `name='zypper corosync-qnetd'; op_install 2>&1; echo $?`)
+	if want := "no corosync-qnetd\n1\n"; string(out) != want {
+		t.Errorf("got %q, want %q", out, want)
+	}
+}
