@@ -12,11 +12,6 @@ import (
 	"clusterctl/ssh"
 )
 
-var prepareScript = Script("prepare.sh")
-
-// prepareCall has the functions of all kinds of Op.
-var prepareCall = prepareScript + networkCall
-
 // Equipment is what a machine has before it becomes a node: programs, a package manager,
 // a firewall, and what else `clusterctl prepare` looks at.
 type Equipment struct {

@@ -24,11 +24,11 @@ func Knocks(i, n int) (to []int) {
 
 // FactsScript reads what a node is, DoctorScript its signs of trouble, RuntimeScript
 // what corosync says there, and ChangeScript changes it.
-var FactsScript, DoctorScript, RuntimeScript, ChangeScript = Script("facts.sh"), Script("doctor.sh"), Script("runtime.sh"), companionsScript + changeScript
+var FactsScript, DoctorScript, RuntimeScript, ChangeScript = Script("facts.sh"), Script("doctor.sh"), Script("runtime.sh"), Script("companions.sh") + Script("change.sh")
 
 // EquipmentScript reads what a machine has before it becomes a node, and PrepareScript
 // changes it.
-var EquipmentScript, PrepareScript = Script("equipment.sh"), prepareScript
+var EquipmentScript, PrepareScript = Script("equipment.sh"), Script("prepare.sh")
 
 // ParseRuntime makes a Runtime of what RuntimeScript prints; nil where corosync does not run.
 func ParseRuntime(out []byte) (*Runtime, error) {

@@ -22,9 +22,7 @@ var (
 	changeCall     = Script("change")
 	companionsCall = Script("change-companions")
 	networkCall    = Script("change-network")
-
-	changeScript     = Script("change.sh")
-	companionsScript = Script("companions.sh")
+	prepareCall    = Script("change-prepare") // has the functions of all kinds of Op
 )
 
 // Script returns a file of the folder script, such as "invite.sh", or a script that
