@@ -49,78 +49,41 @@ linters:
           deny:
             - {pkg: clusterctl/internal/cli, desc: the domain does not print}
             - {pkg: clusterctl/cmd, desc: imports point one way}
-        # Below cluster, a package imports only those after it in this order.
-        doctor:
-          files: ["**/cluster/internal/doctor/*.go", "!$test"]
+        # The order is that of docs/dev/architecture.md. Each rule lists the packages below one.
+        below-cluster:
+          files: ["**/cluster/internal/**", "!**/clustertest/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster$, desc: imports point down}
-        network:
-          files: ["**/cluster/internal/network/*.go", "!$test"]
-          deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/invite, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/prepare, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-        netcheck:
-          files: ["**/cluster/internal/netcheck/*.go", "!$test"]
+        below-network:
+          files: ["**/cluster/internal/{netcheck,planner,status,companion,machine,view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-        planner:
-          files: ["**/cluster/internal/planner/*.go", "!$test"]
+        below-netcheck:
+          files: ["**/cluster/internal/{planner,status,companion,machine,view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
-        status:
-          files: ["**/cluster/internal/status/*.go", "!$test"]
+        below-planner:
+          files: ["**/cluster/internal/{status,companion,machine,view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
-        companion:
-          files: ["**/cluster/internal/companion/*.go", "!$test"]
+        below-status:
+          files: ["**/cluster/internal/{companion,machine,view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
-        machine:
-          files: ["**/cluster/internal/machine/*.go", "!$test"]
+        below-companion:
+          files: ["**/cluster/internal/{machine,view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
-        view:
-          files: ["**/cluster/internal/view/*.go", "!$test"]
+        below-machine:
+          files: ["**/cluster/internal/{view,phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/machine, desc: imports point down}
-        phrase:
-          files: ["**/cluster/internal/phrase/*.go", "!$test"]
+        below-view:
+          files: ["**/cluster/internal/{phrase}/*.go", "!$test"]
           deny:
-            - {pkg: clusterctl/cluster$, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/machine, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/view, desc: imports point down}
         operation:
           files: ["**/cluster/operation/*.go", "!$test"]
