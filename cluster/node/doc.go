@@ -17,12 +17,25 @@
 //	facts.go *_facts.go       what is read from a node, and its parsers
 //	identity.go               which node of a cluster a machine is
 //	plan.go                   plans as data
-//	op.go                     the kinds of Op, and what a new one needs
+//	op.go op_kinds.go         the kinds of Op, and what a new one needs
 //	plancheck.go managed.go   what a plan may do on a node
 //	want_missing.go           what a Want still lacks, from what corosync reports
+//	quorum_without.go         whether members may stop: the votes that are left then
 //	journal.go                entries of the journal
 //	node.go shellnode.go      the interface Node, and a machine with a shell
-//	recent.go                 long answers, and their limit
+//	answer_cache.go           what the answers of many nodes share
 //	filter.go firewall.go     packet filters
 //	knock.go                  test packets between nodes
+//
+// # What is written on a node, and what removes it
+//
+//	the files of managed.go             a rollback restores them; .bak stays
+//	/var/lib/clusterctl/op/ID           moves to done/ without keys; the last 50 are kept
+//	lock, holder, ids, keyowed, purged  in the same folder; they stay
+//	/var/lib/pve-cluster/backup         pmxcfs's database from before a join; it stays
+//	/run/clusterctl.*                   the shell, when it ends
+//	a copy of clusterctl for check      deleted before it starts
+//	an invitation's folder, timer, key  its own script, when it is used or expires
+//	the unit clusterctl-net-ID          systemd, when the trial ends
+//	packages and open ports             a rollback closes the ports; packages stay
 package node

@@ -54,7 +54,7 @@ const (
 	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it
 	OpPmxcfs   OpKind = "pmxcfs"
 	OpWritable OpKind = "writable" // wait until /etc/pve can be written
-	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to cluster.PurgedDir and remove it; refused if it has guests
+	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to purged/ in JournalDir and remove it; refused if it has guests
 	OpOwe      OpKind = "owe"      // remember that the nodes in Name, which left the cluster, still have the key Blob
 	// let a unit on the node try Blob as Path; it returns to the old network unless OpConfirm comes within N s.
 	// With Name, only these interfaces are set up

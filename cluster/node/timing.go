@@ -3,7 +3,7 @@ package node
 import "time"
 
 // usualTime is Runtime.formationTime for three nodes with corosync's default
-// timeouts. The deadlines in plans cover that time.
+// timeouts. The deadlines in plans (view.FormTime) cover that time.
 const usualTime = 20 * time.Second
 
 // formationTime returns how long corosync may take to form a membership, with the

@@ -24,17 +24,17 @@ type comparison struct {
 	states map[string]nodeState
 	found  []difference
 
-	// What a rollback to a milestone keeps is no difference: see Step.Stands.
-	hasMilestone bool
-	keptActs     []node.Act      // the acts that stand, and then those of the rollback
-	keptWant     *node.Want      // the last state that a step which stands has waited for
-	left         map[string]bool // the nodes that are no members in that state
+	// What a rollback to a commit point keeps is no difference: see Step.Stands.
+	hasCommitPoint bool
+	keptActs       []node.Act      // the acts that stand, and then those of the rollback
+	keptWant       *node.Want      // the last state that a step which stands has waited for
+	left           map[string]bool // the nodes that are no members in that state
 }
 
 // compareStates returns how states differ from those before the operation with this id.
 func compareStates(u *undoState, id string, states map[string]nodeState) []difference {
 	c := &comparison{undoState: u, id: id, states: states}
-	c.noteMilestone()
+	c.noteCommitPoint()
 	for _, name := range u.plan.NodeNames() {
 		if _, isKnown := u.plan.Seen[name]; isKnown && !c.left[name] && !states[name].isSuperseded {
 			c.compareNode(name)
@@ -43,9 +43,9 @@ func compareStates(u *undoState, id string, states map[string]nodeState) []diffe
 	return c.found
 }
 
-func (c *comparison) noteMilestone() {
+func (c *comparison) noteCommitPoint() {
 	first, stood := c.plan.FirstToUndo(c.last)
-	if c.hasMilestone = stood != ""; !c.hasMilestone {
+	if c.hasCommitPoint = stood != ""; !c.hasCommitPoint {
 		return
 	}
 	for _, step := range c.plan.Steps[:first] {
@@ -65,7 +65,7 @@ func (c *comparison) noteMilestone() {
 	}
 }
 
-// staysStopped reports whether the milestone includes that a unit is stopped on a node.
+// staysStopped reports whether the commit point includes that a unit is stopped on a node.
 func (c *comparison) staysStopped(name, unit string) bool {
 	isStopped := false
 	for _, act := range c.keptActs {
@@ -108,7 +108,7 @@ func (c *comparison) compareNode(name string) {
 	if was.Baseline == nil {
 		was.Baseline = c.guessBaseline(was, is.Seen)
 	}
-	if !c.hasMilestone {
+	if !c.hasCommitPoint {
 		c.compareFiles(name, was, is.Seen)
 		c.compareBoot(name, was.Baseline, is.Baseline)
 		c.compareAddresses(name, was.Baseline, is.Baseline)
@@ -162,10 +162,10 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	if was.IsLoaded && !is.IsLoaded {
 		c.addPassing(name, sync, "corosync runs another config_version than its corosync.conf has")
 	}
-	if !was.IsLoaded && before.Version != now.Version && !c.hasMilestone {
+	if !was.IsLoaded && before.Version != now.Version && !c.hasCommitPoint {
 		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
 	}
-	if was.IsLoaded && is.IsLoaded && was.Content == is.Content && !c.hasMilestone {
+	if was.IsLoaded && is.IsLoaded && was.Content == is.Content && !c.hasCommitPoint {
 		c.compareUnloaded(name, was, is)
 	}
 	switch {
@@ -178,9 +178,9 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 
 // compareUnloaded finds that corosync runs other settings, although its file is the one from before.
 func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
-	switch {
-	case was.Unloaded == is.Unloaded:
-	case was.Unloaded == "":
+	switch was.Unloaded {
+	case is.Unloaded:
+	case "":
 		c.addPassing(name, problem.ToolCommand("status")+" names them", "corosync runs other settings than its corosync.conf has")
 	default:
 		c.add(name, "if that edit is not wanted, revert it: "+problem.ToolCommand("conf", "edit"),
@@ -229,7 +229,7 @@ func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState)
 	extra := slices.DeleteFunc(withoutNames(is.Baseline.Running, was.Running), func(unit string) bool {
 		return !slices.Contains(touched, unit)
 	})
-	if len(extra) > 0 && !c.hasMilestone {
+	if len(extra) > 0 && !c.hasCommitPoint {
 		c.add(name, "if that is not wanted, run there: systemctl stop "+strings.Join(extra, " "),
 			"%s did not run before, and %s now", problem.AndList(extra), runOrRuns(extra))
 	}
@@ -286,7 +286,7 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 	switch hasUnplanned := len(isPlanned) < was.Members; { // members that clusterctl has not reached are known only by their number
 	case len(unseen) > 0:
 		c.addPassing(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
-	case hasUnplanned && len(is.Members) < was.Members && !c.hasMilestone:
+	case hasUnplanned && len(is.Members) < was.Members && !c.hasCommitPoint:
 		c.addPassing(name, problem.ToolCommand("doctor"),
 			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
 	}
@@ -324,7 +324,7 @@ func (c *comparison) compareVotes(name string, was, is node.Seen) {
 	if before.HasDevice && !now.HasDevice && slices.Contains(now.Running, "corosync-qdevice") {
 		c.addPassing(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
 	}
-	if before.Membership == now.Membership && before.Expected != now.Expected && !c.hasMilestone {
+	if before.Membership == now.Membership && before.Expected != now.Expected && !c.hasCommitPoint {
 		c.addPassing(name, problem.ToolCommand("expected", fmt.Sprint(before.Expected)),
 			"corosync expects %s, and expected %d before", problem.CountOf(now.Expected, "vote"), before.Expected)
 	}

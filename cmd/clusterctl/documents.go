@@ -5,6 +5,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"encoding/json"
 )
 
 // The documents that -o json prints. Fields are only ever added: testdata/released-json.txt has those
@@ -13,7 +14,7 @@ import (
 // schemaVersion is the field "schema" of a document. It is always 1.
 type schemaVersion struct{}
 
-func (schemaVersion) MarshalJSON() ([]byte, error) { return []byte("1"), nil }
+func (schemaVersion) MarshalJSON() ([]byte, error) { return json.Marshal(1) }
 
 // confShowDocument is the result of conf show on a cluster.
 type confShowDocument struct {

@@ -70,11 +70,11 @@ func (w *World) contentOf(conf string) string {
 	return w.contents[conf]
 }
 
-// sentences returns all that holds. If a milestone stands, that is only what no milestone changes
+// sentences returns all that holds. After a commit point, that is only what no commit point changes
 // on the nodes that stay.
-func (t truth) sentences(hasMilestone bool, stays func(name string) bool) []string {
+func (t truth) sentences(hasCommitPoint bool, stays func(name string) bool) []string {
 	all := slices.Clone(t.service)
-	if hasMilestone {
+	if hasCommitPoint {
 		all = slices.DeleteFunc(all, func(s string) bool { return strings.HasPrefix(s, qdevice) })
 	} else {
 		all = append(all, t.files...)
@@ -103,7 +103,7 @@ func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
 func (p *player) judgeUndone(a *Admin, planner, stood string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	stays := func(name string) bool { return !strings.Contains(stood, name) } // a milestone names the nodes that left
+	stays := func(name string) bool { return !strings.Contains(stood, name) } // a commit point names the nodes that left
 	for _, m := range p.all {
 		was, tookPart := p.plannedFrom[planner][m.name]
 		if !tookPart || !stays(m.name) || m.hasOperationAfter(planner) {

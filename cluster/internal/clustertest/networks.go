@@ -19,7 +19,8 @@ func NetworkAnswer(parts ...string) []byte {
 
 // Device is an interface as `ip -j -d addr` prints it.
 func Device(name, kind, master, address string) string {
-	return fmt.Sprintf(`{"ifname":%q,"flags":["UP","LOWER_UP"],"mtu":1500,"master":%q,"linkinfo":{"info_kind":%q},"addr_info":[{"local":%q,"prefixlen":24,"scope":"global"}]}`,
+	return fmt.Sprintf(`{"ifname":%q,"flags":["UP","LOWER_UP"],"mtu":1500,"master":%q,`+
+		`"linkinfo":{"info_kind":%q},"addr_info":[{"local":%q,"prefixlen":24,"scope":"global"}]}`,
 		name, master, kind, address)
 }
 

@@ -91,12 +91,13 @@ func HasDisklessSBD(f *node.Facts) bool {
 	return (sbd.Running() || sbd.Enabled) && !f.SBDDisk && f.UID == 0
 }
 
+// Remedies for votes that sbd without a disk makes dangerous.
 var (
 	AddDevice     = "add a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST")
 	UnsetTwoNode  = problem.ToolCommand("conf", "unset", "quorum.two_node")
 	stopAllByHand = "run systemctl stop pacemaker on all nodes, then systemctl stop corosync on all at the same time"
 
-	// clusterctl does not stop corosync while sbd runs.
+	// SetTieBreaker is done by hand, because clusterctl does not stop corosync while sbd runs.
 	SetTieBreaker = "switch auto_tie_breaker on, which takes a stop of the whole cluster: " + stopAllByHand +
 		", write auto_tie_breaker: 1 (and no two_node) into the quorum section of " + node.ConfPath + " on all, then: " +
 		problem.ToolCommand("start", "--all")

@@ -35,8 +35,8 @@ type DeleteSpec struct {
 // keep their votes until they are off the list. Only as many leave at a time as
 // the remaining votes allow.
 //
-// At the end the remaining nodes change their key. If that fails, only the change of the
-// key is rolled back: the nodes stay out.
+// If a purge or a change of the key follows, the removal is a commit point: a later failure
+// leaves the nodes out. An earlier one brings them back.
 func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval(s, v, false) }
 
 // planRemoval is Delete. If separates is set, the nodes' state of the cluster is set aside too.

@@ -91,7 +91,7 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 	}
 }
 
-// diagnoseSplit says which partitions there are.
+// diagnoseSplit reports a split: the nodes that answer have more than one membership.
 func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
 	var texts []string
 	for _, p := range s.Partitions {

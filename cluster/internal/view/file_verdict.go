@@ -14,6 +14,7 @@ import (
 // doctor, planners and guards all decide by it.
 type fileVerdict int
 
+// The verdicts.
 const (
 	fileInSync  fileVerdict = iota // the file is the cluster's, and corosync does not run anything else
 	FileMissing                    // there is no file

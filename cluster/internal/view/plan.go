@@ -38,7 +38,8 @@ func UnitStep(id string, kind node.OpKind, unit string, nodes []string) node.Ste
 	}
 }
 
-// FormTime returns how long a membership of n nodes may take to form.
+// FormTime returns how long a step waits for n nodes to form a membership. If corosync runs with
+// long timeouts, the executor adds Runtime.MoreTime.
 func FormTime(n int) time.Duration { return 30*time.Second + time.Duration(n)*time.Second }
 
 // UsedIDs returns what the nodes remember of the cluster: the highest node id

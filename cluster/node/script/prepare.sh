@@ -47,7 +47,7 @@ run_quietly() {
   output=$(
     exec 2>&1 9<&- # a daemon that the command leaves behind must not keep the node's lock
     umask 022      # others must be able to read what a package creates
-    export LC_ALL=C DEBIAN_FRONTEND=noninteractive
+    export DEBIAN_FRONTEND=noninteractive
     export NEEDRESTART_SUSPEND=1 # needrestart would restart corosync after apt-get, on all nodes at once
     "$@"
   )
