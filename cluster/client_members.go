@@ -16,7 +16,7 @@ type Removal struct {
 	*Task
 	Nodes      []string // the names of the nodes in the nodelist
 	KeyChanged bool     // the remaining nodes have a new authkey
-	// Warnings say why the key is still the old one, if changing it failed and was undone.
+	// Warnings say why the key is still the old one, if a step after the removal failed and was undone.
 	Warnings problem.Problems
 	// LeftToDo lists what only the admin can do after Separate.
 	LeftToDo []string
@@ -64,8 +64,8 @@ func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, names []stri
 	return r, err
 }
 
-// failedKeyChange returns err as warnings if it says that nodes have left, and that the change of
-// the key after that was undone. It returns nil for any other failure, and for an interrupt.
+// failedKeyChange returns err as warnings if it says that nodes have left, and that the steps
+// after that, up to the change of the key, were undone. It returns nil for any other failure, and for an interrupt.
 func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Problems {
 	undone, isUndone := errors.AsType[*operation.UndoneError](err)
 	isInterrupted := errors.Is(ctx.Err(), context.Canceled) && errors.Is(err, context.Cause(ctx))
@@ -74,7 +74,7 @@ func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Probl
 	}
 	ps := asWarnings(undone.Cause)
 	ps.Warn(problem.CodeKeyOwed, "", "when the cause is fixed: "+problem.ToolCommand("key", "rotate"),
-		"%s, but the key is still the old one: changing it failed and was undone", undone.Stood)
+		"%s, but the key is still the old one: a later step failed and was undone", undone.Stood)
 	return ps
 }
 

@@ -310,10 +310,7 @@ func (n *shellNode) Key(ctx context.Context) ([]byte, error) {
 }
 
 func (n *shellNode) Tail(ctx context.Context, unit string, lines int) (string, error) {
-	out, err := n.RunScript(ctx, ssh.Command{
-		Script: `journalctl -q -o cat --no-pager -n "$2" _SYSTEMD_UNIT="$1.service" + UNIT="$1.service" + _COMM="$1"`,
-		Args:   []string{unit, strconv.Itoa(lines)},
-	})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("tail.sh"), Args: []string{unit, strconv.Itoa(lines)}})
 	return strings.TrimRight(string(out), "\n"), err
 }
 

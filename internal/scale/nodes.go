@@ -98,7 +98,7 @@ func (n *node) answerScript(script string, args []string, input string) (string,
 			n.answerFacts(&a)
 		}
 		if is("Reads what corosync reports") && n.version > 0 {
-			n.answerRuntime(&a, script)
+			n.answerRuntime(&a)
 		}
 	}
 	a.putAnswer("end", 0, "")
@@ -171,7 +171,7 @@ func (n *node) answerFacts(a *answers) {
 
 // answerRuntime answers with what corosync's tools print. The text is that of 3.1.7 in
 // testdata.
-func (n *node) answerRuntime(a *answers, script string) {
+func (n *node) answerRuntime(a *answers) {
 	var b strings.Builder
 	a.putAnswer("quorum", 0, n.quorumText())
 	fmt.Fprintf(&b, "Local node ID %d, transport knet\n", n.id)
@@ -190,14 +190,14 @@ func (n *node) answerRuntime(a *answers, script string) {
 	b.Reset()
 	n.writeCmap(&b)
 	text := b.String()
-	if len(text) >= 50000 && strings.Contains(script, "(ip|join_count)") {
+	if len(text) >= 50000 {
 		text = strings.Join(slices.DeleteFunc(strings.SplitAfter(text, "\n"), counter.MatchString), "")
 	}
 	a.putAnswer("cmap", 0, text)
 }
 
 // counter is what script/runtime.sh leaves out.
-var counter = regexp.MustCompile(`^runtime\.members\.[0-9]+\.(ip|join_count) `)
+var counter = regexp.MustCompile(`^runtime\.members\.[0-9]+\.join_count `)
 
 func (n *node) neededVotes() int {
 	if len(n.nodes) == 2 {
