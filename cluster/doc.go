@@ -27,7 +27,7 @@
 //
 // # Where things are
 //
-//	client*.go check.go doctor.go    the calls of a Client, with prepare*.go and invite*.go
+//	client*.go check.go doctor.go    the calls of a Client, with prepare.go and invite.go
 //	types.go                         its requests and results
 //	requests.go results.go           functions to make requests and to read results
 //	connect*.go findops.go pool.go   the Connector: connect to nodes, and find their cluster
@@ -37,6 +37,8 @@
 //
 // What needs no Connector is in the packages below internal, one for each subject:
 //
+//	invite      invitations for new machines
+//	prepare     packages and open ports
 //	doctor      causes of problems, their order, and repairs
 //	network     the nodes' own networks
 //	netcheck    measures the network between nodes

@@ -46,7 +46,7 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.IsNeeded() {
 		return t, err
 	}
-	err = c.runChange(func() error { return p.Run(ctx, c.preparer(), cmp.Or(t.Plan.Command, "clusterctl prepare")) })
+	err = c.runChange(func() error { return p.Run(ctx, c.executor(), cmp.Or(t.Plan.Command, "clusterctl prepare")) })
 	t.Done = err == nil
 	return t, err
 }
@@ -102,13 +102,6 @@ func (c *Client) lookAtEquipment(ctx context.Context, bare prepare.Machines) err
 	err := bare.Look(ctx)
 	end(err)
 	return err
-}
-
-// preparer returns the Executor for a preparation. Execute gets only the plan that follows it.
-func (c *Client) preparer() *operation.Executor {
-	x := NewExecutor(c.Connector, c.Report)
-	x.Complete = c.Complete
-	return x
 }
 
 // carryOutOn makes the plan by which machines become nodes, and carries it out. With
@@ -177,7 +170,7 @@ func (c *Client) carryOutPrepared(
 		return err
 	}
 	command := t.Plan.Command
-	if err := c.runChange(func() error { return p.Run(ctx, c.preparer(), command+" (preparation only)") }); err != nil {
+	if err := c.runChange(func() error { return p.Run(ctx, c.executor(), command+" (preparation only)") }); err != nil {
 		return err
 	}
 	err := planAgain()
@@ -188,5 +181,5 @@ func (c *Client) carryOutPrepared(
 	if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); err == nil || isOpen {
 		return err
 	}
-	return c.runChange(func() error { return p.RollBack(ctx, *c.preparer(), command+" (closing its ports)", err) })
+	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing its ports)", err) })
 }

@@ -290,3 +290,82 @@ func TestAnInterruptedPreparationIsResumedOrUndone(t *testing.T) {
 		})
 	}
 }
+
+// slowMirrorNode takes twelve minutes to download packages. Like a real shell, it answers
+// nothing else until then, even if the download was interrupted.
+type slowMirrorNode struct {
+	*bareNode
+	interrupt func()
+	busyUntil time.Time
+}
+
+func (n *slowMirrorNode) awaitDownload(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Until(n.busyUntil)):
+		return nil
+	}
+}
+
+func (n *slowMirrorNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+	if len(ops) > 0 && ops[0].Kind == node.OpDownload {
+		n.busyUntil = time.Now().Add(12 * time.Minute)
+		time.AfterFunc(time.Second, n.interrupt)
+	}
+	if err := n.awaitDownload(ctx); err != nil {
+		return err
+	}
+	return n.bareNode.Do(ctx, id, note, ops, limit)
+}
+
+func (n *slowMirrorNode) Runtime(ctx context.Context) (*node.Runtime, error) {
+	if err := n.awaitDownload(ctx); err != nil {
+		return nil, err
+	}
+	return n.bareNode.Runtime(ctx)
+}
+
+func (n *slowMirrorNode) Facts(ctx context.Context, hosts []string) (*node.Facts, error) {
+	if err := n.awaitDownload(ctx); err != nil {
+		return nil, err
+	}
+	return n.bareNode.Facts(ctx, hosts)
+}
+
+func TestAnInterruptWaitsForThePackageManager(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, client := newBareWorld("n1")
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		client.Connector.Connect = func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+			n, err := w.Admin.Connect(ctx, p)
+			return &slowMirrorNode{bareNode: &bareNode{n, w}, interrupt: interrupt}, err
+		}
+		s := createSpec("n1")
+		_, err := client.Prepare(ctx, cluster.PrepareSpec{Nodes: s.Nodes, Links: s.Links})
+		if _, isUnfinished := errors.AsType[*cluster.UnfinishedOpError](err); isUnfinished || !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want only the interrupt", err)
+		}
+		if open := w.Open(); len(open) > 0 {
+			t.Errorf("the operation is still open on %v", open)
+		}
+	})
+}
+
+func TestADryRunOfPrepareRefusesAMachineWithAnOpenOperation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // the rollback waits for the lost nodes
+		w, client := newBareWorld("n1", "n2")
+		w.DieAt("n2", node.Note{Phase: node.Doing, Step: "install"})
+		s := createSpec("n1", "n2")
+		spec := cluster.PrepareSpec{Nodes: s.Nodes, Links: s.Links}
+		if _, err := client.Prepare(t.Context(), spec); err == nil {
+			t.Fatal("it was not interrupted")
+		}
+		w.NewAdmin()
+		client.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
+		if _, err := client.Prepare(t.Context(), spec); !cluster.ProblemsOf(err).HasCode(cluster.CodeUnfinished, "n2") {
+			t.Errorf("got %v, want the open operation named", err)
+		}
+	})
+}

@@ -31,8 +31,8 @@ func (r *run) runSteps(ctx context.Context, first int) error {
 		if errors.Is(err, node.ErrOver) {
 			return r.endedByOther()
 		}
-		if ctx.Err() != nil && step.Class == node.ClassReload {
-			r.awaitReloadEnd(ctx, step)
+		if ctx.Err() != nil {
+			r.awaitInterrupted(ctx, step)
 		}
 		undoErr := r.undoSteps(ctx, i, nil)
 		if errors.Is(undoErr, node.ErrOver) {
@@ -47,12 +47,23 @@ func (r *run) runSteps(ctx context.Context, first int) error {
 	return r.endJournal(ctx, node.Done, nil)
 }
 
-// awaitReloadEnd waits after an interrupted reload until the reload is over on the
-// node that was asked for it. The files of other nodes must not change during a
-// reload. The node answers readRuntime only when its last command has ended: see
-// node.Node.
-func (r *run) awaitReloadEnd(ctx context.Context, step node.Step) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
+// awaitInterrupted waits for an interrupted step that must end before the rollback begins. No
+// file may change during a reload, and a package manager can take longer than a rollback may.
+func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
+	switch {
+	case step.Class == node.ClassReload:
+		r.awaitLastCommand(ctx, step, 20*time.Second)
+	case step.Do.HasOp(node.OpDownload) || step.Do.HasOp(node.OpInstall):
+		ended := r.report("wait for the package manager to end")
+		r.awaitLastCommand(ctx, step, node.TimeLimit(step.Do.Ops...))
+		ended(nil)
+	}
+}
+
+// awaitLastCommand waits until a step has ended on its nodes. A node answers readRuntime
+// only when its last command has ended: see node.Node.
+func (r *run) awaitLastCommand(ctx context.Context, step node.Step, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	_ = node.Each(step.Do.Nodes, func(name string) error { // the rollback finds out what is wrong with the node
 		_, err := r.readRuntime(ctx, name)

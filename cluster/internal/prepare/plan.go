@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -42,10 +43,14 @@ func (ms Machines) plan() (*Preparation, error) {
 	p.addStep("open", ms, (*bareMachine).openPorts)
 	for _, m := range ms.all {
 		if name := m.facts.Node; slices.Contains(p.plan.ChangedNodes(), name) {
+			view.CheckIdle(&p.notes, m.facts, name)
 			p.nodes[name] = m.node
 			p.plan.Nodes = append(p.plan.Nodes, node.PlanNode{Name: name, Addresses: []string{cmp.Or(m.node.Address(), name)}})
 			p.plan.RelyOn(m.facts)
 		}
+	}
+	if err := p.notes.Err(); err != nil {
+		return nil, err
 	}
 	return p, nil
 }
