@@ -80,7 +80,7 @@ func (r *run) adviseCutOff(name string) string {
 }
 
 // newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)". The plan has them
-// from describeVLANs in cluster/network_trial.go.
+// from describeVLANs in cluster/internal/network/trial.go.
 func (r *run) newVLANs(name string) []string {
 	var vlans []string
 	for _, step := range r.entry.Plan.Steps {
@@ -116,7 +116,7 @@ const bondPatience = 10 * time.Second
 // warnOfBonds warns if a bond that the node has just kept is degraded. The network stays: it has
 // passed the trial, and the admin may be about to plug in a cable or to configure the switch.
 func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
-	if !strings.Contains(confirm.Name, "@") { // PORT@BOND: see describePlanned in cluster/network_trial.go
+	if !strings.Contains(confirm.Name, "@") { // PORT@BOND: see describePlanned in cluster/internal/network/trial.go
 		return
 	}
 	isUnchanged := func(f node.BondFault) bool { return !strings.Contains(confirm.Name+" ", "@"+f.Bond+" ") }
