@@ -41,5 +41,10 @@ func TestNodeAChangeIsGivenUpWhenANodeIsDeadForGood(t *testing.T) {
 	s.on("n1", move[1])
 	s.on("n2", move[1])
 	s.must(cli.ExitOK, "delnode", "n3", "--offline", "--yes")
+	// n1 and n2 were restarted with the change, and the undo has only restored their files.
+	if r := s.must(cli.ExitBad, "doctor"); !strings.Contains(r.out, "qb_ipc_type") || !strings.Contains(r.out, "restart --all") {
+		t.Fatalf("doctor does not name the setting that still runs: %v", r)
+	}
+	s.must(cli.ExitOK, "restart", "--all")
 	s.must(cli.ExitOK, "doctor")
 }
