@@ -74,7 +74,7 @@ func (d *diagnosis) findColdCluster() {
 func (d *diagnosis) offlineNodes() (away, startable []string) {
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		if n.Conf == nil || len(d.parts) > 0 && slices.Contains(d.parts[0].Ids, n.Conf.ID) {
+		if n.Conf == nil || len(d.parts) > 0 && slices.Contains(d.parts[0].IDs, n.Conf.ID) {
 			continue
 		}
 		away = append(away, n.Name)
@@ -93,7 +93,7 @@ func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 	votes := q.Total
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		if n.Conf == nil || slices.Contains(d.parts[0].Ids, n.Conf.ID) {
+		if n.Conf == nil || slices.Contains(d.parts[0].IDs, n.Conf.ID) {
 			continue
 		}
 		if slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank < rankQuorum && slices.Contains(c.nodes, n.Name) }) {
@@ -108,7 +108,7 @@ func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []stri
 	var lost []string
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		if n.Conf != nil && n.Facts == nil && !slices.Contains(d.parts[0].Ids, n.Conf.ID) {
+		if n.Conf != nil && n.Facts == nil && !slices.Contains(d.parts[0].IDs, n.Conf.ID) {
 			lost = append(lost, n.Name)
 		}
 	}

@@ -30,7 +30,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 			continue
 		}
 		leaving = append(leaving, n)
-		isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) })
+		isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
 		switch {
 		case n.Facts == nil && !s.Offline:
 			p := view.NodeProblem(n.Name, n.Err)
@@ -68,7 +68,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	parts := view.Partitions(v)
 	for _, n := range v.Nodes {
 		leaves := n.Conf != nil && hasID(leaving, n.Conf.ID)
-		counted := slices.ContainsFunc(parts, func(p *view.Partition) bool { return n.Conf != nil && slices.Contains(p.Ids, n.Conf.ID) })
+		counted := slices.ContainsFunc(parts, func(p *view.Partition) bool { return n.Conf != nil && slices.Contains(p.IDs, n.Conf.ID) })
 		switch {
 		case leaves && n.Facts == nil: // findLeaving has reported it already
 		case leaves && !counted && !n.Facts.Units["corosync"].Running():
@@ -78,7 +78,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		}
 	}
 	leave := func(p *view.Partition) bool {
-		return !slices.ContainsFunc(p.Ids, func(id node.ID) bool { return !hasID(leaving, id) })
+		return !slices.ContainsFunc(p.IDs, func(id node.ID) bool { return !hasID(leaving, id) })
 	}
 	var found problem.Problems
 	CheckReadyForChange(rest, &found, s.Force)

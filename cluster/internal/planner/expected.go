@@ -32,7 +32,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	var names []string
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Conf == nil || !slices.Contains(part.Ids, n.Conf.ID) || n.Facts == nil {
+		if n.Conf == nil || !slices.Contains(part.IDs, n.Conf.ID) || n.Facts == nil {
 			continue
 		}
 		view.CheckUsable(n, &ps)

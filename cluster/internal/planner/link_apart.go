@@ -72,7 +72,7 @@ func separatedBy(v *view.View, s LinkChange) []string {
 	}
 	var separatedNodes []string
 	for _, p := range view.Partitions(v) {
-		if slices.Equal(p.Ids, stays[0].Ids) {
+		if slices.Equal(p.IDs, stays[0].IDs) {
 			continue
 		}
 		if !isMoveOfAll(v, s, p) {

@@ -188,7 +188,7 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 		return
 	}
 	isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool {
-		return p.IsQuorate() && slices.Contains(p.Ids, n.Conf.ID) && slices.Contains(p.Seen, n)
+		return p.IsQuorate() && slices.Contains(p.IDs, n.Conf.ID) && slices.Contains(p.Seen, n)
 	})
 	switch {
 	case !view.IsActive(n):

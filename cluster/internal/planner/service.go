@@ -257,7 +257,7 @@ func newStopJudge(v *view.View) stopJudge {
 	}
 	j := stopJudge{runtime: parts[0].Seen[0].Facts.Runtime}
 	for _, n := range v.Nodes {
-		isCounted := func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) }
+		isCounted := func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) }
 		if n.Facts == nil && n.Conf != nil && slices.ContainsFunc(parts, isCounted) {
 			j.unseen = append(j.unseen, node.Member{Name: n.Name, ID: n.Conf.ID})
 		}

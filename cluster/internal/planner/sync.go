@@ -236,7 +236,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
 			*ps = append(*ps, *p)
 		}
 		if n.Facts == nil && n.Conf != nil &&
-			slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.Ids, n.Conf.ID) }) {
+			slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) }) {
 			p := view.NodeProblem(n.Name, n.Err)
 			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
 			*ps = append(*ps, p)
@@ -397,7 +397,7 @@ func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]nod
 		return nil, nil
 	}
 	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() &&
-		len(main.Ids) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
+		len(main.IDs) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
 		for _, m := range main.Seen {
 			if m.Facts.Key.Hash != n.Facts.Key.Hash { // otherwise each member that restarts would fall out
 				var ps problem.Problems

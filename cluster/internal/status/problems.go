@@ -129,7 +129,7 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 func unlistedPartitions(parts []*view.Partition) []*view.Node {
 	var nodes []*view.Node
 	for _, p := range parts[1:] {
-		if len(p.Ids) == 1 && len(p.Seen) == 1 && p.Seen[0].Conf == nil {
+		if len(p.IDs) == 1 && len(p.Seen) == 1 && p.Seen[0].Conf == nil {
 			nodes = append(nodes, p.Seen[0])
 		}
 	}
@@ -213,7 +213,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		return
 	}
 	for _, n := range s.Nodes {
-		if n.ID == 0 || n.Member || slices.ContainsFunc(parts, func(p *view.Partition) bool { return slices.Contains(p.Ids, n.ID) }) {
+		if n.ID == 0 || n.Member || slices.ContainsFunc(parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.ID) }) {
 			continue
 		}
 		if !n.Reachable {
@@ -229,7 +229,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		}
 	}
 	for _, p := range parts {
-		for _, id := range p.Ids {
+		for _, id := range p.IDs {
 			if names[id] == "" {
 				ps.Add(problem.CodeUnknownMember, "", "stop corosync there, or list the node in corosync.conf",
 					"node id %d is a member, but corosync.conf does not list it", id)

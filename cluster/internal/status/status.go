@@ -113,7 +113,7 @@ func New(v *view.View) *Status {
 	}
 	parts := view.Partitions(v)
 	for _, p := range parts {
-		s.Partitions = append(s.Partitions, idNames(p.Ids, names))
+		s.Partitions = append(s.Partitions, idNames(p.IDs, names))
 	}
 	var main *view.Partition
 	if len(parts) > 0 {
@@ -171,7 +171,7 @@ func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, m
 	if n.Conf != nil {
 		s.ID, s.Votes = n.Conf.ID, n.Conf.Votes
 	}
-	s.Member = main != nil && slices.Contains(main.Ids, s.ID)
+	s.Member = main != nil && slices.Contains(main.IDs, s.ID)
 	var rt *node.Runtime
 	if f := n.Facts; f != nil {
 		if !f.RunsDefault() { // a default configuration says nothing of this cluster

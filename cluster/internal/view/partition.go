@@ -11,7 +11,7 @@ import (
 
 // Partition is one membership that active nodes report.
 type Partition struct {
-	Ids  []node.ID // sorted
+	IDs  []node.ID // sorted
 	Seen []*Node   // the nodes that report it
 }
 
@@ -29,9 +29,9 @@ func Partitions(v *View) []*Partition {
 			ids = append(ids, m.NodeID)
 		}
 		slices.Sort(ids)
-		at := slices.IndexFunc(parts, func(p *Partition) bool { return slices.Equal(p.Ids, ids) })
+		at := slices.IndexFunc(parts, func(p *Partition) bool { return slices.Equal(p.IDs, ids) })
 		if at < 0 {
-			parts = append(parts, &Partition{Ids: ids})
+			parts = append(parts, &Partition{IDs: ids})
 			at = len(parts) - 1
 		}
 		parts[at].Seen = append(parts[at].Seen, n)
@@ -43,7 +43,7 @@ func Partitions(v *View) []*Partition {
 			}
 			return 1
 		}
-		return cmp.Compare(len(b.Ids), len(a.Ids))
+		return cmp.Compare(len(b.IDs), len(a.IDs))
 	})
 	return parts
 }
@@ -62,7 +62,7 @@ func (v *View) IsQuorate() bool {
 
 // CountsMember reports whether any partition counts the node id as a member.
 func (v *View) CountsMember(id node.ID) bool {
-	return slices.ContainsFunc(Partitions(v), func(p *Partition) bool { return slices.Contains(p.Ids, id) })
+	return slices.ContainsFunc(Partitions(v), func(p *Partition) bool { return slices.Contains(p.IDs, id) })
 }
 
 // OutdatedApart returns the nodes outside the quorate partition if all of them run an older

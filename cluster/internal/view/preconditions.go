@@ -113,7 +113,7 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 	}
 	listed := v.EffectiveConfig().Nodes
 	for _, p := range Partitions(v) {
-		for _, id := range p.Ids {
+		for _, id := range p.IDs {
 			if !HasNodeID(listed, id) {
 				ps.Add(problem.CodeUnknownMember, "", "stop corosync there first", "node id %d is a member, but corosync.conf does not list it", id)
 			}

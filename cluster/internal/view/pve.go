@@ -76,7 +76,7 @@ func (v *View) ReadOnly() string {
 func AbsentFrom(p *Partition, v *View) string {
 	var away []string
 	for _, n := range v.Nodes {
-		if n.Conf != nil && n.Conf.Votes > 0 && !slices.Contains(p.Ids, n.Conf.ID) {
+		if n.Conf != nil && n.Conf.Votes > 0 && !slices.Contains(p.IDs, n.Conf.ID) {
 			text := n.Name
 			if n.Conf.Votes != 1 {
 				text += " (" + problem.CountOf(n.Conf.Votes, "vote") + ")"
