@@ -17,6 +17,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/manual"
 )
 
 // More of what is done to a cluster while it runs, on the next Debian release.
@@ -85,6 +86,7 @@ func (s *site) looksAndEdits() {
 	was := s.conf("n2")
 	s.on("n2", "sed -i -e 's/token: 1200/token: 1900/' -e 's/ring1_addr: .*/ring1_addr: 127.0.0.1/' /etc/corosync/corosync.conf")
 	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitBad, "The file of n2 is not the cluster's", "token: 1200 ms -> 1900 ms", "What runs on n2 is not what the file says", "link replace in two steps  ring1_addr of n2")
+	manual.Check(s.t, "docs/conf.md", "clusterctl conf diff", s.ctl("-H", "n1", "conf", "diff").out)
 	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitBad, "n2:/etc/corosync/corosync.conf:", "127.0.0.1 is the node itself")
 	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "another one")
 	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK, "n2: its corosync.conf has totem.token 1900", "n2: corosync runs with totem.token 1200")

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/manual"
 )
 
 // plantedFault is something that is broken in a lab of five nodes, with what
@@ -255,6 +256,11 @@ func (f plantedFault) score(s *site) bool {
 		if slices.ContainsFunc(risky, func(w string) bool { return strings.Contains(c.Command, w) }) {
 			s.t.Errorf("%s: a risky command: %s", c.Code, c.Command)
 		}
+	}
+	if f.name == "firewall on a link" {
+		printed := s.ctl("doctor").out
+		manual.Check(s.t, "README.md", "clusterctl doctor", printed)
+		manual.Check(s.t, "docs/troubleshooting.md", "clusterctl doctor", printed)
 	}
 	if f.by && first.Command != "" {
 		s.do(first.Command)

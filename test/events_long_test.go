@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/manual"
 )
 
 func (s *site) history(args ...string) cluster.EventHistory {
@@ -84,6 +85,7 @@ func TestNodeEvents(t *testing.T) {
 	s.awaitWhole(2)
 	s.await("events --follow reads n3 again", func() bool { return strings.Contains(followed(), "power-or-reset  n3") })
 	endFollowing()
+	manual.Check(t, "README.md", "clusterctl events", s.ctl("events").out)
 	s.await("doctor mentions what can come back", func() bool { return strings.Contains(s.ctl("doctor").out, "can come back") })
 
 	try(s, s.Node("n2").Clock(t.Context(), time.Minute))

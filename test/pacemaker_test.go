@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/manual"
 )
 
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
@@ -23,6 +24,9 @@ func TestNodePacemaker(t *testing.T) {
 		s.mentions(r, "Fencing: enabled", "Online: n1, n2, n3", "3 started, 0 stopped")
 	})
 	run("stop and start", func(s *site) {
+		plan := s.must(cli.ExitOK, "stop", "n3", "--dry-run").out
+		manual.Check(s.t, "README.md", "clusterctl stop n3 --dry-run", plan)
+		manual.Check(s.t, "docs/pacemaker.md", "clusterctl stop n3 --dry-run", plan)
 		s.mentions(s.asPredicted("stop", "n3"), "app: n3 -> n", "db: stops, no other node can run it")
 		s.on("n3", "touch /run/slow-db")
 		s.mentions(s.must(cli.ExitOK, "start", "n3", "--wait"), "db (starting on n3)")

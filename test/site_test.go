@@ -26,6 +26,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/manual"
 	"clusterctl/quorum"
 )
 
@@ -399,6 +400,7 @@ func (s *site) createsOnce() {
 	}
 	s.must(cli.ExitOK, s.create()...)
 	s.healthy()
+	manual.Check(s.t, "README.md", "clusterctl -H n1 status", s.must(cli.ExitOK, "-H", "n1", "status").out)
 	for n, key := range s.readEach("stat -c %a:%U:%s /etc/corosync/authkey; cmp -s /etc/corosync/corosync.conf /etc/corosync/corosync.conf.bak && echo the same; true") {
 		if key != "400:root:256\n" {
 			s.t.Errorf("%s: the authkey, and whether the .bak is the new file: %s", n, key)

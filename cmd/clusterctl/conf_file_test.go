@@ -5,7 +5,10 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"clusterctl/internal/manual"
 )
 
 // TestSetWritesNothingThatIsSo looks at the file itself: its inode and times.
@@ -29,6 +32,12 @@ func TestSetWritesNothingThatIsSo(t *testing.T) {
 		t.Errorf("set has written into the file, or not at all: %v", err)
 	}
 	alone(t, path)
+}
+
+func TestTheManualShowsWhatConfCheckPrints(t *testing.T) {
+	r := runHere(t, nil, "conf", "check", "--file", "testdata/manual/corosync.conf")
+	printed := strings.ReplaceAll(r.out, "testdata/manual/", "")
+	manual.Check(t, "docs/conf.md", "clusterctl conf check --file corosync.conf", printed)
 }
 
 func must(t *testing.T, err error) {
