@@ -56,9 +56,14 @@ linters:
             - {pkg: clusterctl/cluster$, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/report, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/metrics, desc: imports point down}
-            - {pkg: clusterctl/cluster/internal/desired, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/apply, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/upgrade, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/invite, desc: imports point down}
+        below-apply:
+          files: ["**/cluster/internal/**", "!**/clustertest/*.go", "!**/apply/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster/internal/connect, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/desired, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/prepare, desc: imports point down}
         below-report:
           files: ["**/cluster/internal/**", "!**/clustertest/*.go", "!**/report/*.go", "!$test"]

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
@@ -70,6 +71,13 @@ type Task struct {
 	Forecasts []NodeForecast
 }
 
+// Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
+// corosync would be stopped and could not start again. It changes nothing. A Client calls it
+// before Approve.
+func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
+	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)
+}
+
 // Create creates a cluster. The nodes of the request get the names that the machines
 // have for themselves. An empty LinkMode, TwoNode, CryptoCipher or CryptoHash means
 // passive, auto, aes256 or sha256.
@@ -79,18 +87,18 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 	t := &Task{}
 	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, s.Names())
-	defer func() { CloseAll(m.nodes) }()
+	defer func() { CloseAll(m.Nodes) }()
 	end(err)
 	if err != nil {
 		return t, err
 	}
-	t.Facts = m.facts
+	t.Facts = m.Facts
 	targets := machine.Targets(s.Nodes) // by the names that were typed
-	if ps := OwnNames(s.Nodes, m.facts, m.nodes, nil); len(ps) > 0 {
+	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
 		return t, ps
 	}
 	if s.IfMissing {
-		if isPresent, ps := s.Present(m.facts); isPresent || len(ps) > 0 {
+		if isPresent, ps := s.Present(m.Facts); isPresent || len(ps) > 0 {
 			return t, asError(ps)
 		}
 	}
@@ -98,14 +106,14 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 	if err != nil {
 		return t, err
 	}
-	return t, c.carryOutOn(ctx, t, s.Names(), m.nodes, func(facts []*node.Facts) (*node.Plan, error) {
+	return t, c.carryOutOn(ctx, t, s.Names(), m.Nodes, func(facts []*node.Facts) (*node.Plan, error) {
 		plan, err := planner.Create(s, facts, key)
 		if err != nil {
 			return nil, err
 		}
 		for i, n := range s.Nodes {
 			targets[i].Name = n.Name
-			plan.Nodes = append(plan.Nodes, withReachedAddress(targets[i], m.nodes[n.Name]))
+			plan.Nodes = append(plan.Nodes, connect.WithReachedAddress(targets[i], m.Nodes[n.Name]))
 		}
 		return plan, nil
 	})
@@ -118,8 +126,8 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := &Task{}
-	c.Connector.jumps().expectJoining(seeds, s.Nodes)
-	var newMachines func() (machines, error)
+	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
+	var newMachines func() (connect.Machines, error)
 	if !ifMissing { // otherwise only the cluster can say which machines to connect to
 		newMachines = c.lookInBackground(ctx, s)
 	}
@@ -128,7 +136,7 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		if newMachines != nil {
 			cancel()
 			m, _ := newMachines()
-			CloseAll(m.nodes)
+			CloseAll(m.Nodes)
 		}
 		return t, err
 	}
@@ -145,23 +153,23 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 	end := c.start("connect to " + strings.Join(machine.NodeNames(s.Nodes), ", "))
 	key, keyErr := planner.SharedKey(ctx, t.View.inner(), nodes)
 	m, err := newMachines()
-	defer func() { CloseAll(m.nodes) }()
+	defer func() { CloseAll(m.Nodes) }()
 	if err = cmp.Or(err, keyErr); err != nil {
 		end(err)
 		return t, err
 	}
 	end(nil)
-	t.Facts = m.facts
-	if ps := OwnNames(s.Nodes, m.facts, m.nodes, t.View); len(ps) > 0 {
+	t.Facts = m.Facts
+	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, t.View); len(ps) > 0 {
 		return t, ps
 	}
-	for name, n := range m.nodes {
+	for name, n := range m.Nodes {
 		if listed := nodes[name]; listed != nil { // a node that returns was found in the nodelist, too
 			_ = listed.Close()
 		}
 		nodes[name] = n
 	}
-	m.nodes = nil // closed with the others
+	m.Nodes = nil // closed with the others
 	handover, err := companion.ReadHandover(ctx, t.View.inner(), t.Facts, nodes)
 	if err != nil {
 		return t, err
@@ -173,7 +181,7 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		}
 		for i, n := range plan.Nodes {
 			if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Node == n.Name }) {
-				plan.Nodes[i] = withReachedAddress(n, nodes[n.Name])
+				plan.Nodes[i] = connect.WithReachedAddress(n, nodes[n.Name])
 			}
 		}
 		return plan, nil
@@ -265,38 +273,22 @@ func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []node.PlanNo
 	return nodes, err
 }
 
-// machines are connected machines that are about to become nodes, with their facts
-// in the order of the request.
-type machines struct {
-	nodes map[string]node.Node
-	facts []*node.Facts
-}
-
-// lookAtMachines connects to machines and reads their facts. It returns those that
-// are connected even if it fails. Each machine also resolves the host names in hosts.
-func (c *Client) lookAtMachines(ctx context.Context, specs []NodeSpec, hosts []string) (machines, error) {
-	nodes, err := c.Connector.All(ctx, machine.Targets(specs))
-	for name, n := range nodes {
-		c.noteReached(name, n.Address())
-	}
-	if err != nil {
-		return machines{nodes: nodes}, err
-	}
-	facts, err := AllFacts(ctx, nodes, machine.NodeNames(specs), hosts)
-	return machines{nodes, facts}, err
+// lookAtMachines connects to machines that are about to become nodes: see connect.Connector.LookAtMachines.
+func (c *Client) lookAtMachines(ctx context.Context, specs []NodeSpec, hosts []string) (connect.Machines, error) {
+	return c.Connector.inner().LookAtMachines(ctx, specs, hosts, c.noteReached)
 }
 
 // lookInBackground starts lookAtMachines for nodes that are to be added. The function
 // that it returns waits for the result.
-func (c *Client) lookInBackground(ctx context.Context, s AddSpec) func() (machines, error) {
-	var m machines
+func (c *Client) lookInBackground(ctx context.Context, s AddSpec) func() (connect.Machines, error) {
+	var m connect.Machines
 	var err error
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		m, err = c.lookAtMachines(ctx, s.Nodes, s.Names())
 	}()
-	return func() (machines, error) {
+	return func() (connect.Machines, error) {
 		<-done
 		return m, err
 	}
@@ -350,16 +342,6 @@ func (c *Client) noteReached(name, address string) {
 	if c.Reached != nil && address != "" {
 		c.Reached(name, address)
 	}
-}
-
-// withReachedAddress returns the target with the address first at which the node was
-// reached.
-func withReachedAddress(target node.PlanNode, n node.Node) node.PlanNode {
-	if address := n.Address(); address != "" {
-		others := slices.DeleteFunc(slices.Clone(target.Addresses), func(s string) bool { return s == address })
-		target.Addresses = append([]string{address}, others...)
-	}
-	return target
 }
 
 // asError returns the problems as an error, or nil if there are none.

@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/apply"
 	"clusterctl/cluster/internal/desired"
 	"clusterctl/cluster/internal/phrase"
-	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 )
 
 // ApplySpec is what apply was asked for.
@@ -47,11 +45,7 @@ type AppliedPlan struct {
 	Leaving []string // the nodes that it removes
 	Offline bool     // they do not answer, and are not stopped
 
-	step     desired.Step
-	create   planner.CreateSpec
-	add      planner.AddSpec
-	seeds    []node.PlanNode // the members that answer before it
-	approved desired.Outline
+	forecast *apply.Plan
 }
 
 // Apply makes a cluster what a file says, by the ordinary plans. It creates a cluster that does
@@ -61,8 +55,12 @@ type AppliedPlan struct {
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
 // ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
-	f := &forecaster{Client: c, file: s.File.inner, options: desired.Options{Prune: s.Prune, Restart: s.Restart}}
-	a, err := f.prepareApplication(ctx, seeds, s.CheckOnly)
+	r, err := apply.Forecast(ctx, seeds, apply.Request{
+		File: s.File.inner, Options: desired.Options{Prune: s.Prune, Restart: s.Restart},
+		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
+		Connector: c.Connector.inner(), Reading: c.startReading, Reached: c.noteReached,
+	})
+	a := newApplication(r)
 	if err != nil || len(a.Plans) == 0 {
 		return a, err
 	}
@@ -72,14 +70,26 @@ func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) 
 		}
 	}
 	for i, p := range a.Plans {
-		if err := c.runApplied(ctx, p, f.file); err != nil {
-			return a, a.stoppedAt(i, explainFlags(err, p.step))
+		if err := c.runApplied(ctx, p, r.File); err != nil {
+			return a, a.stoppedAt(i, apply.ExplainFlags(err, p.forecast.Step))
 		}
 		if !p.Done && !p.Committed { // Approve has declined it
 			break
 		}
 	}
 	return a, nil
+}
+
+func newApplication(r *apply.Result) *Application {
+	a := &Application{Differences: r.Differences, Diff: r.Diff, Warnings: r.Warnings}
+	for _, p := range r.Plans {
+		a.Plans = append(a.Plans, &AppliedPlan{
+			Task: &Task{Plan: p.Plan, View: (*View)(p.View), Facts: p.Facts},
+			What: p.Step.What, Command: string(p.Step.Kind), Leaving: p.Step.Delete.Nodes, Offline: p.Step.Delete.Offline,
+			forecast: p,
+		})
+	}
+	return a
 }
 
 // runApplied makes a plan again for the real cluster, and carries it out if it is still what was approved.
@@ -89,7 +99,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	}
 	checked := *c
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
-		if deviation := p.approved.Deviation(desired.OutlineOf(t.Plan, t.View.inner())); deviation != "" {
+		if deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner())); deviation != "" {
 			var ps problem.Problems
 			ps.Add(problem.CodeChanged, "", "run apply again, to see the plans for the cluster as it is now",
 				"the plan to %s is no longer the one that was shown: %s", p.What, deviation)
@@ -100,7 +110,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 		}
 		return c.approve(ctx, t)
 	}
-	t, err := checked.callFor(ctx, p)
+	t, err := checked.callFor(ctx, p.forecast)
 	if t.Plan != nil {
 		p.Task = t
 	}
@@ -108,30 +118,30 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 }
 
 // callFor makes the call that the command of a plan would make.
-func (c *Client) callFor(ctx context.Context, p *AppliedPlan) (*Task, error) {
-	switch s := p.step; s.Kind {
+func (c *Client) callFor(ctx context.Context, p *apply.Plan) (*Task, error) {
+	switch s := p.Step; s.Kind {
 	case desired.Create:
-		return c.Create(ctx, p.create)
+		return c.Create(ctx, p.Create)
 	case desired.AddNodes:
-		return c.Add(ctx, p.seeds, AddSpec(p.add), false)
+		return c.Add(ctx, p.Seeds, AddSpec(p.Add), false)
 	case desired.RemoveNodes:
-		r, err := c.Delete(ctx, p.seeds, s.Delete)
+		r, err := c.Delete(ctx, p.Seeds, s.Delete)
 		for _, w := range r.Warnings {
 			c.warn(w)
 		}
 		return r.Task, err
 	case desired.AddLink:
-		return c.AddLink(ctx, p.seeds, s.Link)
+		return c.AddLink(ctx, p.Seeds, s.Link)
 	case desired.SetLink:
-		return c.SetLink(ctx, p.seeds, s.Link)
+		return c.SetLink(ctx, p.Seeds, s.Link)
 	case desired.RemoveLink:
-		return c.RemoveLink(ctx, p.seeds, s.Link)
+		return c.RemoveLink(ctx, p.Seeds, s.Link)
 	case desired.AddDevice:
-		return c.AddDevice(ctx, p.seeds, s.Device)
+		return c.AddDevice(ctx, p.Seeds, s.Device)
 	case desired.RemoveDevice:
-		return c.RemoveDevice(ctx, p.seeds, false)
+		return c.RemoveDevice(ctx, p.Seeds, false)
 	}
-	return c.ChangeConf(ctx, p.seeds, p.step.Conf)
+	return c.ChangeConf(ctx, p.Seeds, p.Step.Conf)
 }
 
 // stoppedAt returns the error with which plan i has failed. It says which plans stay.
@@ -153,35 +163,4 @@ func (a *Application) stoppedAt(i int, err error) error {
 		err = undone.Cause
 	}
 	return &operation.UndoneError{Cause: err, Stood: stood}
-}
-
-// explainFlags says of remedies with flags that apply does not have whose flags they are.
-func explainFlags(err error, s desired.Step) error {
-	ps, ok := errors.AsType[problem.Problems](err)
-	if !ok || err.Error() != ps.Error() { // it is more than a refusal
-		return err
-	}
-	return withFlagsExplained(ps, s)
-}
-
-func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
-	ps = slices.Clone(ps)
-	withoutCommands := func(problem.Command) problem.Command { return problem.Command{} }
-	isForeign := func(word string) bool {
-		return strings.HasPrefix(word, "--") && !slices.Contains([]string{"--restart", "--prepare", "--sudo"}, strings.TrimRight(word, ",.;:"))
-	}
-	for i, p := range ps {
-		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(p.Advice(), withoutCommands)), isForeign) {
-			ps[i].SetRemedy(fmt.Sprintf("%s (these are flags of the command %s; after it, apply does the rest)", p.Advice(), s.Kind))
-		}
-	}
-	return ps
-}
-
-// confDiff returns the diff between the clusters before and after all plans. before may be nil.
-func confDiff(before, after *View) string {
-	if before == nil {
-		return corosyncconf.UnifiedDiff("/dev/null", node.ConfPath, nil, after.Conf.Bytes())
-	}
-	return corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", before.Conf.Bytes(), after.Conf.Bytes())
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -17,7 +18,7 @@ func (c *Client) ChangeConf(ctx context.Context, seeds []node.PlanNode, s ConfSp
 }
 
 func planConfWithKey(s ConfSpec, v *view.View) (_ *node.Plan, err error) {
-	if s.FirstKey, err = keyOrNew(s.FirstKey); err != nil {
+	if s.FirstKey, err = local.KeyOrNew(s.FirstKey); err != nil {
 		return nil, err
 	}
 	return planner.Conf(s, v)
@@ -65,18 +66,11 @@ func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label s
 
 // RotateKey gives a running cluster another authkey. If key is empty, it makes one.
 func (c *Client) RotateKey(ctx context.Context, seeds []node.PlanNode, key []byte) (*Task, error) {
-	key, err := keyOrNew(key)
+	key, err := local.KeyOrNew(key)
 	if err != nil {
 		return &Task{}, err
 	}
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.RotateKey(key, v) })
-}
-
-func keyOrNew(key []byte) ([]byte, error) {
-	if len(key) > 0 {
-		return key, nil
-	}
-	return NewKey(node.KeySize)
 }
 
 // AddLink adds a link to a running cluster.

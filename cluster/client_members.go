@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/upgrade"
 	"clusterctl/cluster/internal/view"
@@ -30,7 +31,7 @@ func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec
 	return c.remove(ctx, seeds, s.Nodes, func(v *view.View) (_ *node.Plan, err error) {
 		if s.KeepKey {
 			s.NewKey = nil
-		} else if s.NewKey, err = keyOrNew(s.NewKey); err != nil {
+		} else if s.NewKey, err = local.KeyOrNew(s.NewKey); err != nil {
 			return nil, err
 		}
 		return planner.Delete(s, v)

@@ -27,19 +27,21 @@
 //
 // # Where things are
 //
-//	client*.go check.go doctor.go    the calls of a Client, with prepare.go and invite.go
+//	client*.go check.go doctor.go    the calls of a Client, with the other files that are named after a command
 //	types.go                         its requests and results
 //	requests.go results.go           functions to make requests and to read results
-//	connect*.go findops.go pool.go   the Connector: connect to nodes, and find their cluster
+//	connector.go                     the Connector, by which a Client reaches nodes
 //	address_book.go known.go         the clusters that an account knows
 //	local.go                         the machine that runs the program
 //	released.go                      names that are kept for compatibility; new code does not use them
 //
-// What needs no Connector is in the packages below internal, one for each subject:
+// The rest is in the packages below internal, one for each subject:
 //
 //	report      the HTML report
 //	metrics     the status for Prometheus
+//	apply       all plans for a cluster file
 //	desired     cluster files for apply and export
+//	connect     dials nodes, directly or through a member, and finds their cluster
 //	events      what happened, from the logs of all nodes
 //	upgrade     rolling upgrades, reboots and shutdowns
 //	invite      invitations for new machines

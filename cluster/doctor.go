@@ -17,7 +17,7 @@ import (
 // the quorum device does not vote, and reads the routes and ARP entries of nodes that have lost a peer.
 // v must have been read Closely, and nodes are its connected nodes.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
-	return doctor.Investigate(ctx, v.inner(), nodes, c.lookAtArbiter)
+	return doctor.Investigate(ctx, v.inner(), nodes, c.inner().LookAtArbiter)
 }
 
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.

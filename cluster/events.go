@@ -2,15 +2,11 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/events"
-	"clusterctl/cluster/internal/netcheck"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
-	"clusterctl/ssh"
 )
 
 // EventsSpec says which part of the past Events tells of.
@@ -31,12 +27,12 @@ type Gap = events.Gap
 // Events tells what has happened in the cluster of the seeds. It fails if no node's log can be read.
 func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec) (*EventHistory, error) {
 	end := c.startReading("read the logs")
-	v, nodes, err := lookEvenIfBroken(ctx, c.Connector.fresh(), seeds)
+	v, nodes, err := c.Connector.inner().Fresh().LookEvenIfBroken(ctx, seeds)
 	var h *EventHistory
 	if err == nil {
 		defer CloseAll(nodes)
-		v.inner().EachReached(c.noteReached)
-		h, err = events.Read(ctx, v.inner(), nodes, s)
+		v.EachReached(c.noteReached)
+		h, err = events.Read(ctx, v, nodes, s)
 	}
 	end(err)
 	if err != nil {
@@ -44,16 +40,6 @@ func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec
 	}
 	h.CompleteCommands(c.complete)
 	return h, nil
-}
-
-// lookEvenIfBroken finds the cluster even if corosync would accept no node's corosync.conf.
-func lookEvenIfBroken(ctx context.Context, conn *Connector, seeds []node.PlanNode) (*View, map[string]node.Node, error) {
-	v, nodes, err := conn.Look(ctx, seeds)
-	if slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeConfigInvalid }) {
-		conn.Closely = true
-		return conn.Look(ctx, seeds)
-	}
-	return v, nodes, err
 }
 
 // FollowEvents calls tell with what has happened since s.Since, and then every two seconds with what is new, which may
@@ -65,7 +51,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 	conn := c.Watch(ctx, seeds, 0).client.Connector
 	follower := events.NewFollower(s)
 	for isFirst := true; ; isFirst = false {
-		v, nodes, err := lookEvenIfBroken(ctx, conn, seeds)
+		v, nodes, err := conn.inner().LookEvenIfBroken(ctx, seeds)
 		if err == nil {
 			seeds = seedsOf(v)
 			err = c.tellNext(ctx, follower, v, nodes, tell)
@@ -84,9 +70,9 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 }
 
 func (c *Client) tellNext(
-	ctx context.Context, f *events.Follower, v *View, nodes map[string]node.Node, tell func(*EventHistory) error,
+	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, tell func(*EventHistory) error,
 ) error {
-	h, err := f.Next(ctx, v.inner(), nodes)
+	h, err := f.Next(ctx, v, nodes)
 	CloseAll(nodes)
 	if err != nil {
 		return err
@@ -96,21 +82,10 @@ func (c *Client) tellNext(
 }
 
 // seedsOf returns all nodes of a cluster as seeds, so that it is found whichever of them is down.
-func seedsOf(v *View) []node.PlanNode {
+func seedsOf(v *view.View) []node.PlanNode {
 	var seeds []node.PlanNode
 	for _, n := range v.Nodes {
 		seeds = append(seeds, n.Reach)
 	}
 	return seeds
-}
-
-// RunScript runs a script on the node. If that fails, the connection is not used again.
-func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	shell, ok := n.Node.(netcheck.ScriptRunner)
-	if !ok {
-		return nil, errors.New("it has no shell")
-	}
-	out, err := shell.RunScript(ctx, c)
-	n.broken = n.broken || err != nil
-	return out, err
 }

@@ -75,7 +75,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	}
 	with := *c
 	with.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
-	with.Connector.Connect = guest.Connect(c.Connector.Node, &with.Connector.answers)
+	with.Connector.Connect = guest.Connect(c.Connector.Node, with.Connector.inner().Answers())
 	with.PrepareFirst = inv.Prepare
 	with.Execute = func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := invite.CheckGuest(inv, p); err != nil {
@@ -94,11 +94,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 // endInvitation removes an invitation from the members, over new connections. A member that
 // does not answer removes it when it expires.
 func (c *Client) endInvitation(ctx context.Context, inv *Invitation, v *View) error {
-	var members []node.PlanNode
-	for _, n := range v.Nodes {
-		members = append(members, n.Reach)
-	}
-	nodes, _ := c.Connector.All(ctx, members)
+	nodes, _ := c.Connector.All(ctx, seedsOf(v.inner()))
 	defer CloseAll(nodes)
 	return invite.End(ctx, inv, nodes)
 }

@@ -5,20 +5,13 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/phrase"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/contacts"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 )
 
 // Known is the cluster that a name stands for in this account: see Contacts. It is
 // compared with another cluster, which is about to take the name or has it already.
-type Known struct {
-	Name   string
-	Nodes  []string      // its nodes, except those that share an address with a node of the other cluster
-	Facts  []*node.Facts // the facts of those Nodes that answer
-	Shared bool          // some of its nodes share an address with a node of the other cluster
-}
+type Known = contacts.Known
 
 // Known reads the facts of the nodes in k, and returns k with them.
 func (c *Connector) Known(ctx context.Context, k Known) Known {
@@ -31,35 +24,4 @@ func (c *Connector) Known(ctx context.Context, k Known) Known {
 	facts, _ := AllFacts(ctx, nodes, slices.Sorted(maps.Keys(nodes)), nil)
 	k.Facts = slices.DeleteFunc(facts, func(f *node.Facts) bool { return f == nil })
 	return k
-}
-
-// OtherThan returns the reason why the known cluster is not the cluster of the
-// machines in facts. It returns "" if it is the same cluster, or if the known one
-// no longer exists.
-//
-// With isNew, the machines are about to become a new cluster. It may take the name
-// only if no other machine is still in the known cluster.
-func (k Known) OtherThan(facts []*node.Facts, isNew bool) string {
-	var still []string
-	shared := k.Shared
-	for _, f := range k.Facts {
-		switch {
-		case slices.ContainsFunc(facts, func(g *node.Facts) bool { return view.IsSameMachine(g, f) }):
-			shared = true
-		case f.Conf.IsOfCluster() && f.Conf.ParsedConfig().Totem.ClusterName == k.Name:
-			still = append(still, f.Node)
-		}
-	}
-	switch {
-	case shared && !isNew:
-		return ""
-	case len(still) > 0:
-		return problem.AndList(still) + " " + phrase.SingularOrPlural(len(still), "is", "are") + " still in it"
-	case shared || len(k.Facts) == len(k.Nodes):
-		return ""
-	}
-	silent := slices.DeleteFunc(slices.Clone(k.Nodes), func(name string) bool {
-		return slices.ContainsFunc(k.Facts, func(f *node.Facts) bool { return f.Node == name })
-	})
-	return problem.AndList(silent) + " " + phrase.SingularOrPlural(len(silent), "does", "do") + " not answer"
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
@@ -25,16 +26,16 @@ func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
 	t := &Task{}
 	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names())
-	defer func() { CloseAll(m.nodes) }()
+	defer func() { CloseAll(m.Nodes) }()
 	end(err)
 	if err != nil {
 		return t, err
 	}
-	t.Facts = m.facts
-	if ps := OwnNames(s.Nodes, m.facts, m.nodes, nil); len(ps) > 0 {
+	t.Facts = m.Facts
+	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
 		return t, ps
 	}
-	bare := prepare.ForCorosync(m.facts, m.nodes)
+	bare := prepare.ForCorosync(m.Facts, m.Nodes)
 	if err := c.lookAtEquipment(ctx, bare); err != nil {
 		return t, err
 	}
@@ -79,7 +80,7 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 	if err := c.lookAtEquipment(ctx, bare); err != nil {
 		return t, err
 	}
-	members := lookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
+	members := connect.LookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
 	p, err := bare.PlanDevice(v, arbiter, members)
 	if err != nil {
 		return t, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/events"
 	"clusterctl/cluster/internal/report"
 	"clusterctl/cluster/internal/status"
@@ -100,7 +101,7 @@ func (e *examination) logins() []string {
 			jumps := strings.FieldsFunc(conn.Dialer.Effective(address).ProxyJump, func(r rune) bool { return r == ',' })
 			for _, hop := range append(jumps, address) {
 				endpoint := conn.Dialer.Effective(hop)
-				all = append(all, hop, addressOf(endpoint), endpoint.HostKeyAlias)
+				all = append(all, hop, connect.AddressOf(endpoint), endpoint.HostKeyAlias)
 			}
 		}
 	}

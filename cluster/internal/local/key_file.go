@@ -89,3 +89,11 @@ func setAside(path string) error {
 	}
 	return os.Link(path, path+".bak")
 }
+
+// KeyOrNew returns key, or a new one of the usual size if key is empty.
+func KeyOrNew(key []byte) ([]byte, error) {
+	if len(key) > 0 {
+		return key, nil
+	}
+	return NewKey(node.KeySize)
+}

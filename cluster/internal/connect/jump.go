@@ -1,4 +1,4 @@
-package cluster
+package connect
 
 import (
 	"cmp"
@@ -69,11 +69,12 @@ func (j *jumpHosts) expect(targets []node.PlanNode, areSeeds bool) {
 	}
 }
 
-// expectJoining notes that machines are dialled while the seeds are. Those without an SSH address of
+// ExpectJoining notes that machines are dialled while the seeds are. Those without an SSH address of
 // their own may be reached through a member, too.
-func (j *jumpHosts) expectJoining(seeds []node.PlanNode, specs []NodeSpec) {
+func (c *Connector) ExpectJoining(seeds []node.PlanNode, specs []machine.NodeSpec) {
+	j := c.jumps()
 	j.expect(seeds, true)
-	j.expect(machine.Targets(slices.DeleteFunc(slices.Clone(specs), func(s NodeSpec) bool { return s.SSH != "" })), false)
+	j.expect(machine.Targets(slices.DeleteFunc(slices.Clone(specs), func(s machine.NodeSpec) bool { return s.SSH != "" })), false)
 }
 
 // listedName returns the name under which a node is listed, or "". A new node may have got another
@@ -145,7 +146,7 @@ func (j *jumpHosts) find(ctx context.Context, n node.PlanNode) (host *jumpHost, 
 func (h *jumpHost) isCalled(name string) bool { return name == h.seed || name == h.reach.Name }
 
 // asJumpHost returns a seed that was asked as a jump host, or nil if it cannot be one.
-func (c *Connector) asJumpHost(v ViewNode) *jumpHost {
+func (c *Connector) asJumpHost(v view.Node) *jumpHost {
 	if c.Dialer == nil || c.Through != nil || v.Local || v.Facts == nil || v.Facts.Conf.File == nil || len(v.Reach.Addresses) == 0 {
 		return nil
 	}

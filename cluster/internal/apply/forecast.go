@@ -1,4 +1,6 @@
-package cluster
+// Package apply makes the plans that turn a cluster into what a cluster file says. Each is made from a
+// forecast of the cluster that the one before it will leave. It only reads from machines.
+package apply
 
 import (
 	"context"
@@ -6,21 +8,55 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/desired"
+	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 )
 
-// forecaster makes all plans of an Apply, each for the cluster that the one before it will leave.
-// It only reads from machines.
+// Request is what apply was asked for, and how it reaches the nodes.
+type Request struct {
+	File         *desired.File
+	Options      desired.Options
+	CheckOnly    bool // only compare: make no plans
+	PrepareFirst bool // plans begin with the packages and ports that they need
+
+	Connector *connect.Connector
+	Reading   func(what string) (end func(error)) // reports a step
+	Reached   func(name, address string)          // is told where a node has answered
+}
+
+// Result is what Forecast has found. After an error, it has what was known until then.
+type Result struct {
+	File        *desired.File // that of the request, with the quorum device that the cluster keeps
+	Differences []desired.Difference
+	Plans       []*Plan // in the order in which they run
+	Diff        string  // of corosync.conf, from before the first plan to after the last
+	Warnings    problem.Problems
+}
+
+// Plan is the forecast for one step, with what is needed to plan it again.
+type Plan struct {
+	Step    desired.Step
+	Plan    *node.Plan
+	Outline desired.Outline // what the plan for the real cluster must keep to
+	View    *view.View      // the cluster before it; nil: there is none
+	Facts   []*node.Facts   // of the machines that become nodes
+	Seeds   []node.PlanNode // the members that answer before it
+
+	Create planner.CreateSpec // the request, if the step creates the cluster
+	Add    planner.AddSpec    // the request, if the step adds nodes
+}
+
+// forecaster is the state of one Forecast.
 type forecaster struct {
-	*Client
-	file    *desired.File
-	options desired.Options
+	Request
 
 	found     *view.View           // the cluster as it is; nil: there is none
 	view      *view.View           // the cluster after the plans so far
@@ -29,11 +65,12 @@ type forecaster struct {
 	key       []byte               // the key after the plans so far; nil: they do not change it
 }
 
-// prepareApplication compares the cluster with the file, and makes the plans unless checkOnly is set.
-func (f *forecaster) prepareApplication(ctx context.Context, seeds []node.PlanNode, checkOnly bool) (*Application, error) {
-	defer func() { CloseAll(f.nodes) }()
-	a := &Application{}
-	end := f.startReading("compare the cluster with the file")
+// Forecast compares the cluster with the file, and makes the plans. Without seeds, the nodes of the file are the seeds.
+func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, error) {
+	f := &forecaster{Request: r}
+	defer func() { connect.CloseAll(f.nodes) }()
+	a := &Result{}
+	end := f.Reading("compare the cluster with the file")
 	err := f.findCluster(ctx, seeds)
 	if err == nil && f.view != nil {
 		err = f.resolveNames(ctx)
@@ -42,23 +79,24 @@ func (f *forecaster) prepareApplication(ctx context.Context, seeds []node.PlanNo
 		return a, err
 	}
 	f.found = f.view
-	c, err := desired.Compare(f.file, f.view, f.options)
+	c, err := desired.Compare(f.File, f.view, f.Options)
 	a.Differences, a.Warnings = c.Differences, c.Kept
-	if f.view != nil && (checkOnly || len(c.Steps) == 0) { // otherwise the planners report this
+	if f.view != nil && (f.CheckOnly || len(c.Steps) == 0) { // otherwise the planners report this
 		a.Warnings = append(a.Warnings, desired.Doubts(f.view)...)
 	}
 	switch {
-	case checkOnly && f.view != nil && !problem.ProblemsOf(err).Has(problem.Usage): // other refusals come with a difference
-		a.Differences = append(a.Differences, desired.AsDifferences(f.file.Drift(f.view))...)
+	case f.CheckOnly && f.view != nil && !problem.ProblemsOf(err).Has(problem.Usage): // other refusals come with a difference
+		a.Differences = append(a.Differences, desired.AsDifferences(f.File.Drift(f.view))...)
 		return a, nil
-	case checkOnly || err != nil:
+	case f.CheckOnly || err != nil:
 		return a, err
 	case len(c.Steps) == 0:
-		return a, f.file.Drift(f.view).Err()
+		return a, f.File.Drift(f.view).Err()
 	}
-	f.file = f.file.KeepingDevice(f.view)
+	f.File = f.File.KeepingDevice(f.view)
+	a.File = f.File
 	if a.Plans, err = f.planAll(ctx); err == nil && len(a.Plans) > 0 {
-		a.Diff = confDiff((*View)(f.found), (*View)(f.view))
+		a.Diff = confDiff(f.found, f.view)
 	}
 	return a, err
 }
@@ -67,11 +105,11 @@ func (f *forecaster) prepareApplication(ctx context.Context, seeds []node.PlanNo
 const maxRepeats = 3
 
 // planAll plans until the forecast is what the file says.
-func (f *forecaster) planAll(ctx context.Context) ([]*AppliedPlan, error) {
-	var plans []*AppliedPlan
+func (f *forecaster) planAll(ctx context.Context) ([]*Plan, error) {
+	var plans []*Plan
 	repeats := map[string]int{}
 	for {
-		c, err := desired.Compare(f.file, f.view, f.options)
+		c, err := desired.Compare(f.File, f.view, f.Options)
 		if err != nil || len(c.Steps) == 0 {
 			return plans, err
 		}
@@ -79,14 +117,14 @@ func (f *forecaster) planAll(ctx context.Context) ([]*AppliedPlan, error) {
 		if err != nil {
 			return nil, err
 		}
-		if repeats[p.What]++; repeats[p.What] > maxRepeats || len(p.Plan.Steps) == 0 {
+		if repeats[p.Step.What]++; repeats[p.Step.What] > maxRepeats || len(p.Plan.Steps) == 0 {
 			var ps problem.Problems
 			ps.Add(problem.CodeDifferent, "", "check whether the file contradicts itself",
-				"the plan to %s does not make the cluster what the file says: %s", p.What, c.Differences[0].Words)
+				"the plan to %s does not make the cluster what the file says: %s", p.Step.What, c.Differences[0].Words)
 			return nil, ps
 		}
 		if len(plans) == 0 { // the later ones are checked when their turn has come
-			if err := p.Preflight(ctx, f.nodes); err != nil {
+			if err := machine.Preflight(ctx, p.Plan, p.View, p.Facts, f.nodes); err != nil {
 				return nil, err
 			}
 		}
@@ -96,7 +134,7 @@ func (f *forecaster) planAll(ctx context.Context) ([]*AppliedPlan, error) {
 }
 
 // planNext plans the first step that its planner accepts. If there is none, it returns all refusals.
-func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*AppliedPlan, error) {
+func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan, error) {
 	var refusals problem.Problems
 	for _, s := range c.Steps {
 		if len(s.Newcomers) > 0 && f.newcomers == nil {
@@ -104,16 +142,13 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Appl
 				return nil, err
 			}
 		}
-		p := &AppliedPlan{
-			Task: &Task{View: (*View)(f.view)}, What: s.What, Command: string(s.Kind),
-			Leaving: s.Delete.Nodes, Offline: s.Delete.Offline, step: s, seeds: reachedMembers(f.view),
-		}
+		p := &Plan{Step: s, View: f.view, Seeds: reachedMembers(f.view)}
 		err := f.plan(ctx, p, c)
 		if err == nil {
 			err = companion.ForecastResources(ctx, f.view, p.Plan, f.nodes)
 		}
 		if err == nil {
-			p.Plan.Notes, p.approved = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
+			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
 			return p, nil
 		}
 		if ctx.Err() != nil {
@@ -129,14 +164,14 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Appl
 }
 
 // plan calls the planner of a step.
-func (f *forecaster) plan(ctx context.Context, p *AppliedPlan, c *desired.Comparison) (err error) {
-	switch s := p.step; s.Kind {
+func (f *forecaster) plan(ctx context.Context, p *Plan, c *desired.Comparison) (err error) {
+	switch s := p.Step; s.Kind {
 	case desired.Create:
 		err = f.planCreate(ctx, p)
 	case desired.AddNodes:
 		err = f.planAdd(ctx, p, c)
 	case desired.RemoveNodes:
-		if s.Delete.NewKey, err = NewKey(node.KeySize); err == nil {
+		if s.Delete.NewKey, err = local.NewKey(node.KeySize); err == nil {
 			p.Plan, err = planner.Delete(s.Delete, f.view)
 		}
 	case desired.AddLink:
@@ -146,7 +181,9 @@ func (f *forecaster) plan(ctx context.Context, p *AppliedPlan, c *desired.Compar
 	case desired.RemoveLink:
 		p.Plan, err = planner.RemoveLink(s.Link, f.view)
 	case desired.SetConf:
-		p.Plan, err = planConfWithKey(s.Conf, f.view)
+		if s.Conf.FirstKey, err = local.KeyOrNew(s.Conf.FirstKey); err == nil {
+			p.Plan, err = planner.Conf(s.Conf, f.view)
+		}
 	case desired.AddDevice:
 		p.Plan, err = f.planDevice(ctx, s.Device)
 	case desired.RemoveDevice:
@@ -156,7 +193,7 @@ func (f *forecaster) plan(ctx context.Context, p *AppliedPlan, c *desired.Compar
 }
 
 // advance makes the view the forecast for after a plan.
-func (f *forecaster) advance(p *AppliedPlan) {
+func (f *forecaster) advance(p *Plan) {
 	before := f.view
 	f.view = view.After(before, p.Plan, p.Facts)
 	for _, n := range f.view.Nodes {
@@ -178,28 +215,30 @@ func (f *forecaster) advance(p *AppliedPlan) {
 func (f *forecaster) lookAtNewcomers(ctx context.Context, newcomers []desired.Node) error {
 	specs := desired.Specs(newcomers)
 	if f.view != nil {
-		f.Connector.jumps().expectJoining(nil, specs)
+		f.Connector.ExpectJoining(nil, specs)
 	}
-	end := f.startReading("connect to " + problem.NamesOrCount(machine.NodeNames(specs)))
-	m, err := f.lookAtMachines(ctx, specs, CreateSpec{Nodes: specs}.Names())
+	end := f.Reading("connect to " + problem.NamesOrCount(machine.NodeNames(specs)))
+	m, err := f.Connector.LookAtMachines(ctx, specs, planner.CreateSpec{Nodes: specs}.Names(), f.Reached)
 	if end(err); err == nil {
-		err = asError(machine.OwnNames(specs, m.facts, m.nodes, f.view))
+		if ps := machine.OwnNames(specs, m.Facts, m.Nodes, f.view); len(ps) > 0 {
+			err = ps
+		}
 	}
 	if f.nodes == nil {
 		f.nodes = map[string]node.Node{}
 	}
-	for name, n := range m.nodes {
+	for name, n := range m.Nodes {
 		if seed := f.nodes[name]; seed != nil {
 			_ = seed.Close()
 		}
 		f.nodes[name] = n
 	}
-	f.newcomers = m.facts
+	f.newcomers = m.Facts
 	return err
 }
 
 // withOwnNames returns the nodes of a request under the names that the machines have for themselves.
-func (f *forecaster) withOwnNames(specs []NodeSpec) []NodeSpec {
+func (f *forecaster) withOwnNames(specs []machine.NodeSpec) []machine.NodeSpec {
 	specs = slices.Clone(specs)
 	for i := range specs {
 		specs[i].Name = f.newcomers[i].Node
@@ -207,35 +246,35 @@ func (f *forecaster) withOwnNames(specs []NodeSpec) []NodeSpec {
 	return specs
 }
 
-func (f *forecaster) planCreate(ctx context.Context, p *AppliedPlan) (err error) {
-	key, err := NewKey(node.KeySize)
+func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
+	key, err := local.NewKey(node.KeySize)
 	if err != nil {
 		return err
 	}
-	p.create = f.file.CreateSpec(f.newcomers)
-	s := p.create
+	p.Create = f.File.CreateSpec(f.newcomers)
+	s := p.Create
 	s.Nodes = f.withOwnNames(s.Nodes)
 	if err := f.planJoining(ctx, p, func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }); err != nil {
 		return err
 	}
-	for i, target := range machine.Targets(p.create.Nodes) {
+	for i, target := range machine.Targets(p.Create.Nodes) {
 		target.Name = s.Nodes[i].Name
-		p.Plan.Nodes = append(p.Plan.Nodes, withReachedAddress(target, f.nodes[target.Name]))
+		p.Plan.Nodes = append(p.Plan.Nodes, connect.WithReachedAddress(target, f.nodes[target.Name]))
 	}
 	return nil
 }
 
-func (f *forecaster) planAdd(ctx context.Context, p *AppliedPlan, c *desired.Comparison) (err error) {
+func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison) (err error) {
 	key := f.key
 	if key == nil {
 		if key, err = planner.SharedKey(ctx, f.view, f.nodes); err != nil {
 			return err
 		}
 	}
-	if p.add, err = c.AddSpec(p.step.Newcomers, f.newcomers); err != nil {
+	if p.Add, err = c.AddSpec(p.Step.Newcomers, f.newcomers); err != nil {
 		return err
 	}
-	s := p.add
+	s := p.Add
 	s.Nodes = f.withOwnNames(s.Nodes)
 	handover, err := companion.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
 	if err != nil {
@@ -247,7 +286,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *AppliedPlan, c *desired.Com
 	}
 	for i, n := range p.Plan.Nodes {
 		if slices.Contains(machine.NodeNames(s.Nodes), n.Name) {
-			p.Plan.Nodes[i] = withReachedAddress(n, f.nodes[n.Name])
+			p.Plan.Nodes[i] = connect.WithReachedAddress(n, f.nodes[n.Name])
 		}
 	}
 	return nil
@@ -255,7 +294,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *AppliedPlan, c *desired.Com
 
 // planJoining makes the plan by which the newcomers become nodes. With PrepareFirst, it is made as
 // if their packages were installed, and begins with the steps for that.
-func (f *forecaster) planJoining(ctx context.Context, p *AppliedPlan, makePlan func([]*node.Facts) (*node.Plan, error)) (err error) {
+func (f *forecaster) planJoining(ctx context.Context, p *Plan, makePlan func([]*node.Facts) (*node.Plan, error)) (err error) {
 	planFor := func(facts []*node.Facts) (*node.Plan, error) {
 		p.Facts = facts
 		return makePlan(facts)
@@ -279,7 +318,7 @@ func (f *forecaster) planJoining(ctx context.Context, p *AppliedPlan, makePlan f
 }
 
 // planDevice asks the arbiter and the nodes, and plans the quorum device.
-func (f *forecaster) planDevice(ctx context.Context, s DeviceSpec) (*node.Plan, error) {
+func (f *forecaster) planDevice(ctx context.Context, s planner.DeviceSpec) (*node.Plan, error) {
 	host, err := f.Connector.Node(ctx, s.Host)
 	if err != nil {
 		return nil, err
@@ -290,10 +329,11 @@ func (f *forecaster) planDevice(ctx context.Context, s DeviceSpec) (*node.Plan, 
 		return nil, node.WrapError(s.Host.Name, err)
 	}
 	// The daemons of a device that an earlier plan removes are still connected.
-	maps.DeleteFunc(arbiter.Clusters[f.file.Cluster], func(_ node.ID, client node.ArbiterClient) bool {
-		return slices.ContainsFunc(f.found.ReachedFacts(), func(n *node.Facts) bool { return slices.Contains(view.AddressTexts(n), client.Address) })
+	maps.DeleteFunc(arbiter.Clusters[f.File.Cluster], func(_ node.ID, client node.ArbiterClient) bool {
+		hasAddress := func(n *node.Facts) bool { return slices.Contains(view.AddressTexts(n), client.Address) }
+		return slices.ContainsFunc(f.found.ReachedFacts(), hasAddress)
 	})
-	members := lookAtMembers(ctx, f.view, f.nodes, s.Address, planner.QnetdPort(f.view))
+	members := connect.LookAtMembers(ctx, f.view, f.nodes, s.Address, planner.QnetdPort(f.view))
 	if !f.PrepareFirst {
 		return planner.AddDevice(s, f.view, arbiter, members)
 	}
@@ -310,4 +350,12 @@ func (f *forecaster) planDevice(ctx context.Context, s DeviceSpec) (*node.Plan, 
 		return nil, err
 	}
 	return preparation.ShowIn(plan), nil
+}
+
+// confDiff returns the diff between the clusters before and after all plans. before may be nil.
+func confDiff(before, after *view.View) string {
+	if before == nil {
+		return corosyncconf.UnifiedDiff("/dev/null", node.ConfPath, nil, after.Conf.Bytes())
+	}
+	return corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", before.Conf.Bytes(), after.Conf.Bytes())
 }

@@ -1,4 +1,4 @@
-package cluster
+package apply
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/desired"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/view"
@@ -16,7 +17,7 @@ import (
 
 // findCluster reads the cluster of the file. f.view stays nil if it does not exist yet.
 func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) error {
-	ofFile := machine.Targets(desired.Specs(f.file.Nodes))
+	ofFile := machine.Targets(desired.Specs(f.File.Nodes))
 	if len(seeds) > 0 {
 		err := f.lookFrom(ctx, seeds)
 		if err == nil {
@@ -45,7 +46,7 @@ func isNoCluster(err error) bool {
 
 func (f *forecaster) isInFile(seed node.PlanNode) bool {
 	host := node.HostOf(seed.Name)
-	return slices.ContainsFunc(f.file.Nodes, func(n desired.Node) bool {
+	return slices.ContainsFunc(f.File.Nodes, func(n desired.Node) bool {
 		return node.SameHost(n.Name, host) || node.HostOf(n.SSH) == host || slices.Contains(slices.Collect(maps.Values(n.Links)), host)
 	})
 }
@@ -53,18 +54,17 @@ func (f *forecaster) isInFile(seed node.PlanNode) bool {
 // lookFrom reads the cluster of the seeds, and refuses one of another name. Machines that are
 // not in its nodelist are left out.
 func (f *forecaster) lookFrom(ctx context.Context, seeds []node.PlanNode) error {
-	found, nodes, err := f.Connector.Look(ctx, seeds)
+	v, nodes, err := f.Connector.Look(ctx, seeds)
 	if err != nil {
 		return err
 	}
-	CloseAll(f.nodes)
+	connect.CloseAll(f.nodes)
 	f.nodes = nodes
-	v := found.inner()
-	v.EachReached(f.noteReached)
+	v.EachReached(f.Reached)
 	var ps problem.Problems
-	if name := v.Conf.Config().Totem.ClusterName; name != f.file.Cluster {
+	if name := v.Conf.Config().Totem.ClusterName; name != f.File.Cluster {
 		ps.Add(problem.CodeOtherCluster, "", "check the file's nodes and its key cluster, and -H or -c",
-			"the file is for cluster %s, but these nodes are in cluster %s: %s", cmp.Or(f.file.Cluster, `""`), cmp.Or(name, `""`),
+			"the file is for cluster %s, but these nodes are in cluster %s: %s", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
 			problem.NamesOrCount(v.Names()))
 		return ps
 	}
@@ -81,12 +81,12 @@ func (f *forecaster) lookFrom(ctx context.Context, seeds []node.PlanNode) error 
 // lookForUnreached looks again if the file knows another way to a node that did not answer.
 func (f *forecaster) lookForUnreached(ctx context.Context) error {
 	var more []node.PlanNode
-	for _, n := range f.file.Nodes {
+	for _, n := range f.File.Nodes {
 		entry := n.FindIn(f.view)
 		if entry == nil || entry.Facts != nil {
 			continue
 		}
-		target := machine.Targets([]NodeSpec{n.Spec()})[0]
+		target := machine.Targets([]machine.NodeSpec{n.Spec()})[0]
 		if slices.ContainsFunc(target.Addresses, func(a string) bool { return !slices.Contains(entry.Reach.Addresses, a) }) {
 			more = append(more, node.PlanNode{Name: entry.Name, Addresses: target.Addresses})
 		}
@@ -113,7 +113,7 @@ func reachedMembers(v *view.View) []node.PlanNode {
 
 // resolveNames has the members resolve the host names of the file that are new to them.
 func (f *forecaster) resolveNames(ctx context.Context) error {
-	names := f.file.NamesToResolve(f.view)
+	names := f.File.NamesToResolve(f.view)
 	if len(names) == 0 {
 		return nil
 	}
@@ -123,7 +123,7 @@ func (f *forecaster) resolveNames(ctx context.Context) error {
 		}
 		asked, err := f.nodes[known.Node].Facts(ctx, names)
 		if err != nil {
-			return factsError(known.Node, err)
+			return connect.FactsError(known.Node, err)
 		}
 		all := map[string][]netip.Addr{}
 		maps.Copy(all, known.Resolved)

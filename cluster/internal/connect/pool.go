@@ -1,4 +1,4 @@
-package cluster
+package connect
 
 import (
 	"context"
@@ -62,9 +62,7 @@ func retryPause(err error) (least, most time.Duration) {
 // NewPool returns a Pool that connects as c does now. It works until ctx ends or
 // Close is called.
 func NewPool(ctx context.Context, c *Connector, wait time.Duration) *Pool {
-	through := &Connector{
-		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect, Closely: c.Closely, Through: c.Through, Direct: c.Direct,
-	}
+	through := c.Fresh()
 	through.sharedJumps = c.jumps()
 	return &Pool{through: through, ctx: ctx, wait: wait, nodes: map[string]*poolNode{}}
 }
@@ -160,4 +158,15 @@ func (n *pooled) Close() error {
 	}
 	n.home.node = n.Node
 	return nil
+}
+
+// RunScript runs a script on the node. If that fails, the connection is not used again.
+func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
+	shell, ok := n.Node.(netcheck.ScriptRunner)
+	if !ok {
+		return nil, errors.New("it has no shell")
+	}
+	out, err := shell.RunScript(ctx, c)
+	n.broken = n.broken || err != nil
+	return out, err
 }

@@ -1,4 +1,4 @@
-package cluster
+package connect
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func (c *Connector) FindOperations(
 		is := l.namedMatcher()
 		for _, p := range l.namedNodes() {
 			switch {
-			case slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts != nil && is(p, v.Facts) }):
+			case slices.ContainsFunc(l.found, func(v view.Node) bool { return v.Facts != nil && is(p, v.Facts) }):
 			case !l.wasUnreachable(p):
 				more = append(more, p)
 			case p.MovesTo.IsValid() && !l.wasUnreachable(p.AfterChange()):
@@ -74,12 +74,12 @@ func (c *Connector) FindOperations(
 
 // wasUnreachable reports whether a node was asked in this way, and has not answered.
 func (l *looker) wasUnreachable(p node.PlanNode) bool {
-	return slices.ContainsFunc(l.found, func(v ViewNode) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged })
+	return slices.ContainsFunc(l.found, func(v view.Node) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged })
 }
 
 // nameIn returns the name that open operations give to a machine. isMeant is false
 // if an operation has a node with the machine's name, but means another machine.
-func nameIn(ops []*operation.Operation, v ViewNode) (name string, isMeant bool) {
+func nameIn(ops []*operation.Operation, v view.Node) (name string, isMeant bool) {
 	isMeant = true
 	for _, o := range ops {
 		for _, name := range o.Plan().NodeNames() {
