@@ -37,6 +37,7 @@ func KeptFiles(ctx context.Context, n Node, op string) ([]string, error) {
 	if !ok {
 		return nil, nil
 	}
-	out, err := shell.RunScript(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{JournalDir + "/op/" + op + "/update.kept"}})
+	list := JournalDir + "/op/" + op + "/update.kept"
+	out, err := shell.RunScript(ctx, ssh.Command{Script: Script("read_file.sh"), Args: []string{list}})
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }), err
 }

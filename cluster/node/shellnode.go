@@ -306,7 +306,7 @@ func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
 }
 
 func (n *shellNode) Key(ctx context.Context) ([]byte, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{KeyPath}})
+	out, err := n.RunScript(ctx, ssh.Command{Script: Script("read_file.sh"), Args: []string{KeyPath}})
 	if err != nil {
 		return nil, fmt.Errorf("read the key: %w", err)
 	}

@@ -147,7 +147,7 @@ func CheckGuest(i *Invitation, p *node.Plan) error {
 func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (machine.NodeSpec, error) {
 	arg := i.Node
 	if arg == "" {
-		r, err := shell.Run(ctx, ssh.Command{Script: "uname -n"})
+		r, err := shell.Run(ctx, ssh.Command{Script: node.Script("hostname.sh")})
 		if err != nil {
 			return machine.NodeSpec{}, err
 		}

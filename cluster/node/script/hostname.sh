@@ -1,0 +1,2 @@
+# Prints the name that the machine has for itself.
+uname -n

@@ -1,0 +1,2 @@
+# Prints a file. Argument: its path.
+cat "$1"
