@@ -33,7 +33,7 @@ func (pendingError) Is(target error) bool { return target == ErrPending }
 // KeptFiles returns the files that OpUpdate of an operation has left beside configuration files
 // that the admin had changed.
 func KeptFiles(ctx context.Context, n Node, op string) ([]string, error) {
-	shell, ok := n.(scriptRunner)
+	shell, ok := n.(ScriptRunner)
 	if !ok {
 		return nil, nil
 	}

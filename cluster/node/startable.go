@@ -19,11 +19,6 @@ import (
 // 3 MiB of shared memory, and the pid file is in /run.
 var neededKB = map[string]int64{"/dev/shm": 4096, "/run": 4}
 
-// scriptRunner is a Node with a shell.
-type scriptRunner interface {
-	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
-}
-
 // restart is what a node has when a plan starts corosync there again.
 type restart struct {
 	facts      *Facts
@@ -44,7 +39,7 @@ func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(s
 	}
 	r.onNode = onNode
 	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
-	if shell, ok := n.(scriptRunner); ok {
+	if shell, ok := n.(ScriptRunner); ok {
 		if err := r.askNode(ctx, shell, file); err != nil {
 			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("test whether corosync can start: %w", err)))
 		}
@@ -90,7 +85,7 @@ func (r *restart) refuse(remedy, format string, args ...any) {
 }
 
 // askNode runs script/startable.sh.
-func (r *restart) askNode(ctx context.Context, n scriptRunner, file *corosyncconf.File) error {
+func (r *restart) askNode(ctx context.Context, n ScriptRunner, file *corosyncconf.File) error {
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	out, err := n.RunScript(ctx, ssh.Command{
 		Script: Script("startable"), Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},

@@ -134,9 +134,7 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 // readBondFaults returns nothing if the node cannot be asked. The next step reports that.
 func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault {
 	n, _ := r.node(ctx, name)
-	shell, ok := n.(interface {
-		RunScript(context.Context, ssh.Command) ([]byte, error)
-	})
+	shell, ok := n.(node.ScriptRunner)
 	if !ok {
 		return nil
 	}

@@ -45,11 +45,6 @@ func (i inventory) has(q question) bool {
 	return exists
 }
 
-// scriptRunner is a node that has a shell.
-type scriptRunner interface {
-	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
-}
-
 // maxInventory is the longest answer that is accepted from a machine, in bytes.
 const maxInventory = 1 << 20
 
@@ -111,7 +106,7 @@ func takeInventories(
 ) ([]inventory, error) {
 	all := make([]inventory, len(machines))
 	err := node.Each(machines, func(f *node.Facts) error {
-		shell, hasShell := nodes[f.Node].(scriptRunner)
+		shell, hasShell := nodes[f.Node].(node.ScriptRunner)
 		if !hasShell {
 			return nil
 		}
@@ -184,7 +179,7 @@ func PacemakerPackages(
 		return nil, nil, nil
 	}
 	member = members[i]
-	shell, hasShell := nodes[member.Node].(scriptRunner)
+	shell, hasShell := nodes[member.Node].(node.ScriptRunner)
 	if !hasShell {
 		return member, nil, nil
 	}

@@ -162,7 +162,7 @@ func (n *pooled) Close() error {
 
 // RunScript runs a script on the node. If that fails, the connection is not used again.
 func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	shell, ok := n.Node.(netcheck.ScriptRunner)
+	shell, ok := n.Node.(node.ScriptRunner)
 	if !ok {
 		return nil, errors.New("it has no shell")
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -119,7 +118,7 @@ func readLostPaths(ctx context.Context, v *view.View, nodes map[string]node.Node
 	lost := lostPaths(v)
 	names := slices.Sorted(maps.Keys(lost))
 	_ = node.Each(names, func(name string) error {
-		shell, ok := nodes[name].(netcheck.ScriptRunner)
+		shell, ok := nodes[name].(node.ScriptRunner)
 		if !ok {
 			return nil
 		}

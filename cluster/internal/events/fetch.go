@@ -26,11 +26,6 @@ type nodeLog struct {
 	err   error     // why nothing could be read
 }
 
-// scriptRunner is a node with a shell.
-type scriptRunner interface {
-	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
-}
-
 // query asks nodes for the lines of a period.
 type query struct {
 	Span
@@ -44,7 +39,7 @@ var eventsScript = node.Script("events")
 // fetch reads the log of a node. If that fails, the log has an error and one gap.
 func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew time.Duration) *nodeLog {
 	f := &fetcher{query: q, nodeLog: &nodeLog{node: n.Name, skew: skew, names: nodeNames{}}, facts: n.Facts}
-	f.shell, _ = conn.(scriptRunner)
+	f.shell, _ = conn.(node.ScriptRunner)
 	switch {
 	case n.Facts == nil:
 		f.err = n.Err
@@ -66,7 +61,7 @@ type fetcher struct {
 	query
 	*nodeLog
 	facts *node.Facts
-	shell scriptRunner
+	shell node.ScriptRunner
 }
 
 // read reads the journal, and corosync's log file if the journal lacks something.

@@ -51,7 +51,7 @@ var inviteScript = node.Script("invite.sh")
 
 // runInvite calls a function of script/invite.sh on a node.
 func runInvite(ctx context.Context, n node.Node, stdin []byte, args ...string) (string, error) {
-	shell, ok := n.(netcheck.ScriptRunner)
+	shell, ok := n.(node.ScriptRunner)
 	if !ok {
 		return "", errors.New("it has no shell")
 	}
@@ -237,7 +237,7 @@ func (i *Invitation) copyProgram(ctx context.Context, host node.Node, p *netchec
 		return err
 	}
 	size := strconv.Itoa(len(packed))
-	session, err := host.(netcheck.ScriptRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, size)
+	session, err := host.(netcheck.ProgramRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, size)
 	if err != nil {
 		return err
 	}

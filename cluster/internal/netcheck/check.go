@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -294,17 +293,17 @@ type surveyor interface {
 	agent(ctx context.Context, p *Program) (*agent, error)
 }
 
-// ScriptRunner is a Node on which a check can run scripts of its own.
-type ScriptRunner interface {
-	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
+// ProgramRunner is a Node with a shell that can also start a program beside it.
+type ProgramRunner interface {
+	node.ScriptRunner
 	StartProgram(ctx context.Context, script string, args ...string) (*ssh.Program, error)
 }
 
 // surveyShell is the surveyor for a machine with a shell.
-type surveyShell struct{ ScriptRunner }
+type surveyShell struct{ ProgramRunner }
 
 func surveyorOf(n node.Node) surveyor {
-	if shell, ok := n.(ScriptRunner); ok {
+	if shell, ok := n.(ProgramRunner); ok {
 		return surveyShell{shell}
 	}
 	return n.(surveyor)

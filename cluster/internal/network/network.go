@@ -74,7 +74,7 @@ func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Ho
 		index[n.Name] = i
 	}
 	_ = node.Each(v.Names(), func(name string) error { // each node has its own error
-		if n, ok := nodes[name].(netcheck.ScriptRunner); ok {
+		if n, ok := nodes[name].(node.ScriptRunner); ok {
 			all[index[name]] = readNetwork(ctx, name, v.Nodes[index[name]].Facts, n)
 		}
 		return nil
@@ -82,7 +82,7 @@ func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Ho
 	return all
 }
 
-func readNetwork(ctx context.Context, name string, f *node.Facts, n netcheck.ScriptRunner) Host {
+func readNetwork(ctx context.Context, name string, f *node.Facts, n node.ScriptRunner) Host {
 	out, err := n.RunScript(ctx, ssh.Command{Script: readScript})
 	if err == nil {
 		var found Host

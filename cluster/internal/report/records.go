@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
@@ -50,7 +49,7 @@ func ReadRecords(ctx context.Context, nodes map[string]node.Node) (map[string]Re
 }
 
 func readVersions(ctx context.Context, n node.Node) (Records, error) {
-	shell, ok := n.(netcheck.ScriptRunner)
+	shell, ok := n.(node.ScriptRunner)
 	if !ok {
 		return Records{}, nil
 	}

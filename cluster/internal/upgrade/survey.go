@@ -32,15 +32,10 @@ func (s Survey) hasCeph() bool { return len(s.OSDs)+len(s.Mons) > 0 }
 // Surveys are by the name of the node.
 type Surveys map[string]Survey
 
-// shell is a node that runs scripts.
-type shell interface {
-	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
-}
-
 // lookLimit leaves time for a slow mirror.
 const lookLimit = 10 * time.Minute
 
-func look(ctx context.Context, n shell, args ...string) (map[string]node.Section, error) {
+func look(ctx context.Context, n node.ScriptRunner, args ...string) (map[string]node.Section, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: node.Script("upgrade-look"), Args: args, Timeout: lookLimit})
 	if err != nil {
 		return nil, err
@@ -57,7 +52,7 @@ func Read(ctx context.Context, chosen []*view.Node, nodes map[string]node.Node, 
 	all := Surveys{}
 	var mu sync.Mutex
 	err := node.Each(view.NamesOf(chosen), func(name string) error {
-		n, ok := nodes[name].(shell)
+		n, ok := nodes[name].(node.ScriptRunner)
 		if !ok {
 			return nil
 		}
@@ -113,7 +108,7 @@ func AskCephTogether(ctx context.Context, chosen []*view.Node, nodes map[string]
 		return nil
 	}
 	name := withCeph[0]
-	n, ok := nodes[name].(shell)
+	n, ok := nodes[name].(node.ScriptRunner)
 	for _, daemons := range [][]string{append([]string{"osd"}, osds...), append([]string{"mon"}, mons...)} {
 		s := surveys[name]
 		if !ok || s.CephRefusal != "" {
