@@ -3,12 +3,12 @@ package node
 import (
 	"bytes"
 	"fmt"
-	"hash/fnv"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/cmap"
 	"clusterctl/quorum"
 )
 
@@ -84,23 +84,11 @@ type runningConf struct {
 
 func (known unloadedHashes) of(f *Facts) string {
 	running := runningConf{file: f.Conf.Hash, release: OldestRelease([]*Facts{f})}
-	for key, value := range f.Runtime.CmapValues() {
-		differsOnEachNode := key == "nodelist.local_node_pos" || strings.HasSuffix(key, ".bindnetaddr")
-		if isSetting(key) && !differsOnEachNode {
-			sum := fnv.New64a()
-			sum.Write([]byte(key + "=" + value.Text))
-			running.cmap += sum.Sum64()
-		}
-	}
+	running.cmap = cmap.Fingerprint(f.Runtime.CmapValues())
 	if _, isKnown := known[running]; !isKnown {
 		known[running] = f.hashUnloaded()
 	}
 	return known[running]
-}
-
-// isSetting reports whether a key of cmap is configuration, and not a measurement.
-func isSetting(key string) bool {
-	return !strings.HasPrefix(key, "runtime.") && !strings.HasPrefix(key, "resources.")
 }
 
 // hashUnloaded returns Baseline.Unloaded. Ring addresses are left out: a name may stand for the
@@ -109,12 +97,7 @@ func (f *Facts) hashUnloaded() string {
 	if _, isWhole := f.Runtime.CmapValue("totem.version"); !isWhole {
 		return ""
 	}
-	db := map[string]string{}
-	for key, value := range f.Runtime.CmapValues() {
-		if isSetting(key) {
-			db[key] = value.Text
-		}
-	}
+	db := cmap.Settings(f.Runtime.CmapValues())
 	var paths []string
 	for _, change := range corosyncconf.Unloaded(db, f.Conf.File, OldestRelease([]*Facts{f})) {
 		if !strings.HasSuffix(change.Path, "_addr") {

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"hash/maphash"
 	"net/netip"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/cmap"
 )
 
 // pcs, crmsh and admins edit corosync.conf without raising config_version. If nobody reloads,
@@ -25,25 +25,17 @@ type Unloaded struct {
 // disk. Nodes that run the same are listed together.
 func FindUnloaded(v *View, nodes []*Node, file *corosyncconf.File) []Unloaded {
 	var all []Unloaded
-	index, seed := map[uint64]int{}, maphash.MakeSeed()
+	index := map[uint64]int{}
 	keyChange := findUnloadedKey(v, nodes)
 	for _, n := range nodes {
 		if _, isWhole := n.Facts.Runtime.CmapValue("totem.version"); !isWhole {
 			continue
 		}
 		release := node.OldestRelease([]*node.Facts{n.Facts})
-		db, sum := map[string]string{}, uint64(release)
-		for key, value := range n.Facts.Runtime.CmapValues() {
-			if strings.HasPrefix(key, "runtime.") || strings.HasPrefix(key, "resources.") {
-				continue
-			}
-			db[key] = value.Text
-			if key != "nodelist.local_node_pos" && !strings.HasSuffix(key, ".bindnetaddr") { // these differ on each node
-				sum += maphash.Comparable(seed, [2]string{key, value.Text})
-			}
-		}
+		sum := cmap.Fingerprint(n.Facts.Runtime.CmapValues()) + uint64(release)
 		if _, known := index[sum]; !known { // with hundreds of nodes, one comparison for each would take seconds
 			index[sum] = len(all)
+			db := cmap.Settings(n.Facts.Runtime.CmapValues())
 			changes := slices.DeleteFunc(corosyncconf.Unloaded(db, file, release), func(c corosyncconf.Change) bool {
 				// A name for the same address changes nothing.
 				isOld := func(a netip.Addr) bool { return a.Unmap().String() == c.Old }
