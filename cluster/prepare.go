@@ -66,15 +66,11 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 		return t, err
 	}
 	defer func() { CloseAll(nodes) }()
-	host, err := c.Connector.Node(ctx, s.Host)
+	host, arbiter, err := c.Connector.inner().OpenArbiter(ctx, s.Host)
 	if err != nil {
 		return t, err
 	}
 	defer func() { _ = host.Close() }()
-	arbiter, err := node.DeviceMachineOf(host).LookAtArbiter(ctx)
-	if err != nil {
-		return t, node.WrapError(s.Host.Name, err)
-	}
 	v := t.View.inner()
 	bare := prepare.ForDevice(v, nodes, arbiter.Facts, host)
 	if err := c.lookAtEquipment(ctx, bare); err != nil {

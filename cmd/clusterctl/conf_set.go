@@ -191,7 +191,10 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 		if slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
 			return confProblem(problem.CodeBadPath, "leave it out", "totem.config_version: on the cluster, clusterctl raises it itself")
 		}
-		return a.changeConf(c.Context(), cluster.ConfSpec{What: e.describeChanges(), Edit: e.applyChanges, Restart: e.restart, KeepResources: e.keepResources, Force: e.force})
+		return a.changeConf(c.Context(), cluster.ConfSpec{
+			What: e.describeChanges(), Edit: e.applyChanges,
+			Restart: e.restart, KeepResources: e.keepResources, Force: e.force,
+		})
 	}
 	if e.restart {
 		return usageText("--restart is for the cluster, and --file names a plain file")

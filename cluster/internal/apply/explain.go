@@ -23,7 +23,8 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 	ps = slices.Clone(ps)
 	withoutCommands := func(problem.Command) problem.Command { return problem.Command{} }
 	isForeign := func(word string) bool {
-		return strings.HasPrefix(word, "--") && !slices.Contains([]string{"--restart", "--prepare", "--sudo"}, strings.TrimRight(word, ",.;:"))
+		ownFlags := []string{"--restart", "--prepare", "--sudo"}
+		return strings.HasPrefix(word, "--") && !slices.Contains(ownFlags, strings.TrimRight(word, ",.;:"))
 	}
 	for i, p := range ps {
 		if slices.ContainsFunc(strings.Fields(problem.CompleteCommands(p.Advice(), withoutCommands)), isForeign) {

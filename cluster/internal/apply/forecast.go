@@ -155,7 +155,8 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 			return nil, err
 		}
 		for _, refusal := range withFlagsExplained(problem.ProblemsOf(err), s) {
-			if !slices.ContainsFunc(refusals, func(r problem.Problem) bool { return r.Node == refusal.Node && r.Message == refusal.Message }) {
+			isSame := func(r problem.Problem) bool { return r.Node == refusal.Node && r.Message == refusal.Message }
+			if !slices.ContainsFunc(refusals, isSame) {
 				refusals = append(refusals, refusal)
 			}
 		}
@@ -254,7 +255,8 @@ func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
 	p.Create = f.File.CreateSpec(f.newcomers)
 	s := p.Create
 	s.Nodes = f.withOwnNames(s.Nodes)
-	if err := f.planJoining(ctx, p, func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }); err != nil {
+	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }
+	if err := f.planJoining(ctx, p, planFor); err != nil {
 		return err
 	}
 	for i, target := range machine.Targets(p.Create.Nodes) {
@@ -319,15 +321,11 @@ func (f *forecaster) planJoining(ctx context.Context, p *Plan, makePlan func([]*
 
 // planDevice asks the arbiter and the nodes, and plans the quorum device.
 func (f *forecaster) planDevice(ctx context.Context, s planner.DeviceSpec) (*node.Plan, error) {
-	host, err := f.Connector.Node(ctx, s.Host)
+	host, arbiter, err := f.Connector.OpenArbiter(ctx, s.Host)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = host.Close() }()
-	arbiter, err := node.DeviceMachineOf(host).LookAtArbiter(ctx)
-	if err != nil {
-		return nil, node.WrapError(s.Host.Name, err)
-	}
 	// The daemons of a device that an earlier plan removes are still connected.
 	maps.DeleteFunc(arbiter.Clusters[f.File.Cluster], func(_ node.ID, client node.ArbiterClient) bool {
 		hasAddress := func(n *node.Facts) bool { return slices.Contains(view.AddressTexts(n), client.Address) }

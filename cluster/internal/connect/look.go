@@ -2,7 +2,7 @@ package connect
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 
 	"clusterctl/cluster/internal/view"
@@ -126,7 +126,8 @@ func (l *looker) checkCluster(conf *corosyncconf.File) error {
 func notClustered(facts []*node.Facts) error {
 	var ps problem.Problems
 	for _, op := range operation.Operations(facts) {
-		ps.Add(problem.CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H", "operation %s is open on it: %s", op.ID, op.Command)
+		ps.Add(problem.CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H",
+			"operation %s is open on it: %s", op.ID, op.Command)
 	}
 	for _, f := range facts {
 		switch {
@@ -136,7 +137,8 @@ func notClustered(facts []*node.Facts) error {
 			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
 				"not in a cluster: its %s is the default one", node.ConfPath)
 		default:
-			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster", "not in a cluster: there is no %s", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
+				"not in a cluster: there is no %s", node.ConfPath)
 		}
 	}
 	return ps
@@ -155,7 +157,8 @@ func (l *looker) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
 		}
 	}
 	return func(n corosyncconf.Node) bool {
-		return found[n.Index] || asked[n.Label()] || slices.ContainsFunc(view.MemberTarget(n).Addresses, func(a string) bool { return asked[a] })
+		wasAsked := func(address string) bool { return asked[address] }
+		return found[n.Index] || asked[n.Label()] || slices.ContainsFunc(view.MemberTarget(n).Addresses, wasAsked)
 	}
 }
 
@@ -176,7 +179,8 @@ func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.
 	answered := map[string]bool{} // by name
 	for i := range config.Nodes {
 		cn := &config.Nodes[i]
-		entry := view.Node{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn), Err: fmt.Errorf("its name and addresses led to other machines")}
+		entry := view.Node{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn)}
+		entry.Err = errors.New("its name and addresses led to other machines")
 		for j, f := range l.found {
 			same := own[j] == cn
 			if f.Facts == nil {

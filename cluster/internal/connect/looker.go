@@ -69,10 +69,7 @@ func (l *looker) findMachine(ctx context.Context, target node.PlanNode, is isNod
 			v.Err = others.AsError(err)
 			return v, nil
 		case is == nil || is(target, f):
-			if a := n.Address(); a != "" {
-				v.Reach.Addresses = append([]string{a}, slices.DeleteFunc(slices.Clone(target.Addresses), func(s string) bool { return s == a })...)
-			}
-			v.Facts = f
+			v.Reach, v.Facts = WithReachedAddress(target, n), f
 			return v, n
 		}
 		others.AddMachine(n.Address(), f)
@@ -104,7 +101,8 @@ func (l *looker) connectAndRead(ctx context.Context, target node.PlanNode) (node
 func (l *looker) untriedAddresses(target node.PlanNode, used string) []string {
 	if used == "" && l.isLocal(target) && l.Dialer != nil {
 		e := l.dialerFor(target).Effective(target.Name)
-		return append([]string{fmt.Sprintf("%s@%s:%d", e.User, target.Name, e.Port)}, target.Addresses[min(1, len(target.Addresses)):]...)
+		overSSH := fmt.Sprintf("%s@%s:%d", e.User, target.Name, e.Port)
+		return append([]string{overSSH}, target.Addresses[min(1, len(target.Addresses)):]...)
 	}
 	if l.Dialer != nil {
 		i := slices.IndexFunc(target.Addresses, func(a string) bool { return AddressOf(l.dialerFor(target).Effective(a)) == used })

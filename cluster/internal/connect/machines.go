@@ -35,8 +35,13 @@ func (c *Connector) LookAtMachines(
 // reached.
 func WithReachedAddress(target node.PlanNode, n node.Node) node.PlanNode {
 	if address := n.Address(); address != "" {
-		others := slices.DeleteFunc(slices.Clone(target.Addresses), func(s string) bool { return s == address })
-		target.Addresses = append([]string{address}, others...)
+		target.Addresses = withFirst(address, target.Addresses)
 	}
 	return target
+}
+
+// withFirst returns a copy of addresses that begins with first, and has it only there.
+func withFirst(first string, addresses []string) []string {
+	others := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == first })
+	return append([]string{first}, others...)
 }

@@ -74,7 +74,9 @@ func (c *Connector) FindOperations(
 
 // wasUnreachable reports whether a node was asked in this way, and has not answered.
 func (l *looker) wasUnreachable(p node.PlanNode) bool {
-	return slices.ContainsFunc(l.found, func(v view.Node) bool { return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged })
+	return slices.ContainsFunc(l.found, func(v view.Node) bool {
+		return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged
+	})
 }
 
 // nameIn returns the name that open operations give to a machine. isMeant is false
@@ -126,10 +128,7 @@ func (l *looker) namedNodes() []node.PlanNode {
 		for _, p := range o.Plan().Nodes {
 			// Try the name first. It may lead to the node from here, whatever it meant on the
 			// machine where the operation began.
-			add(node.PlanNode{
-				Name: p.Name, MovesTo: p.MovesTo,
-				Addresses: append([]string{p.Name}, slices.DeleteFunc(slices.Clone(p.Addresses), func(a string) bool { return a == p.Name })...),
-			})
+			add(node.PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: withFirst(p.Name, p.Addresses)})
 		}
 	}
 	if conf := node.ChooseReference(l.foundFacts()); conf != nil {
