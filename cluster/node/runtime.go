@@ -1,0 +1,99 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+
+	"clusterctl/quorum"
+)
+
+// Runtime is what corosync itself reports on a node.
+type Runtime struct {
+	Quorum quorum.Status
+	Links  quorum.Links
+	Cmap   quorum.Cmap // see CmapValue
+	Err    error       // corosync runs, but did not answer in full
+
+	common *commonCmap // the keys about all nodes; nil: they are in Cmap
+}
+
+// QuorumOnly returns only what corosync reports about quorum. The rest takes much
+// memory if there are many nodes.
+func (r *Runtime) QuorumOnly() *Runtime { return &Runtime{Quorum: r.Quorum, Err: r.Err} }
+
+// CmapValue returns the value of a key in corosync's cmap.
+func (r *Runtime) CmapValue(key string) (quorum.Value, bool) {
+	v, ok := r.Cmap[key]
+	if !ok && r.common != nil {
+		v, ok = r.common.keys[key]
+	}
+	return v, ok
+}
+
+// CmapValues returns all keys in corosync's cmap with their values.
+func (r *Runtime) CmapValues() iter.Seq2[string, quorum.Value] {
+	return func(yield func(string, quorum.Value) bool) {
+		for key, v := range r.Cmap {
+			if !yield(key, v) {
+				return
+			}
+		}
+		if r.common == nil {
+			return
+		}
+		for key, v := range r.common.keys {
+			if !yield(key, v) {
+				return
+			}
+		}
+	}
+}
+
+// memberVersions returns the config_version that each member runs.
+func (r *Runtime) memberVersions() map[ID]uint64 {
+	if r.common != nil {
+		return r.common.versions
+	}
+	return r.Cmap.MemberVersions()
+}
+
+// parseRuntime makes a Runtime from the sections quorum, links, cmap and stats. The
+// section stats exists only with corosync 3.0.
+func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
+	r := &Runtime{Err: parseTimeout(sec)}
+	if r.Err != nil {
+		return r
+	}
+	for _, tool := range []struct{ section, command string }{
+		{"quorum", "corosync-quorumtool -s"}, {"links", "corosync-cfgtool -s"}, {"cmap", "corosync-cmapctl"},
+	} {
+		if len(sec[tool.section].Out) == 0 { // the tool has failed
+			r.Err = fmt.Errorf("%s prints nothing", tool.command)
+			return r
+		}
+	}
+	var err error
+	if r.Quorum, err = quorum.ParseStatus(sec["quorum"].Out); err != nil {
+		r.Err = fmt.Errorf("corosync-quorumtool -s: %w", err)
+		return r
+	}
+	if r.Links, err = quorum.ParseLinks(sec["links"].Out); err != nil {
+		r.Err = fmt.Errorf("corosync-cfgtool -s: %w", err)
+		return r
+	}
+	if r.Cmap, r.common, err = a.splitCmap(sec["cmap"].Out); err != nil {
+		r.Err = fmt.Errorf("corosync-cmapctl: %w", err)
+		return r
+	}
+	if _, whole := r.Cmap["totem.version"]; !whole { // every cmap has this key, and the script asks for it last
+		r.Err = errors.New("corosync-cmapctl: the answer breaks off")
+		return r
+	}
+	stats, err := quorum.ParseCmap(sec["stats"].Out)
+	if err != nil {
+		r.Err = fmt.Errorf("corosync-cmapctl -m stats: %w", err)
+	}
+	r.Links = r.Links.ByStats(stats)
+	return r
+}
