@@ -36,6 +36,8 @@ type Connector struct {
 
 	// Many, if it is set, is called once the Connector has connected to hundreds of
 	// nodes.
+	//
+	// Deprecated: clusterctl does not set it any more.
 	Many func()
 
 	// Through, if it is set, dials all nodes except the one at the address Direct.
