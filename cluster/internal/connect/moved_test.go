@@ -1,4 +1,4 @@
-package cluster_test
+package connect_test
 
 import (
 	"context"
