@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -70,7 +71,7 @@ func (c *checker) loadCmap() *cmap {
 // buildCmap returns the database that the release makes from f. Values that the parser
 // refuses are left out.
 func (f *File) buildCmap(r Release) *cmap {
-	b := cmapBuilder{cmap: &cmap{values: map[string]setting{}}, release: r}
+	b := cmapBuilder{cmap: &cmap{values: make(map[string]setting, len(f.lines))}, release: r}
 	b.addSection(f.root)
 	b.keys = slices.Sorted(maps.Keys(b.values))
 	return b.cmap
@@ -136,14 +137,14 @@ func (b *cmapBuilder) addOption(s *Section, l *line) {
 		case s.path == s.rulesPath && known && k.KnownIn(b.release):
 			b.held = append(b.held, heldSetting{key, v})
 		default:
-			b.storeValue(v, "%s", path)
+			b.storeValue(v, path)
 		}
 	case "logging.logger_subsys", "logging.logging_daemon":
 		b.held = append(b.held, heldSetting{path[len(s.rulesPath)+1:], v})
 	case "nodelist.node":
-		b.storeValue(v, "nodelist.node.%d.%s", b.node, path[len(s.rulesPath)+1:])
+		b.storeValue(v, "nodelist.node."+strconv.Itoa(b.node)+path[len(s.rulesPath):])
 	default:
-		b.storeValue(v, "%s", path)
+		b.storeValue(v, path)
 	}
 }
 
@@ -173,9 +174,8 @@ func (b *cmapBuilder) parseValue(s *Section, l *line) (v setting, ok bool) {
 	return v, true
 }
 
-// storeValue stores a value under the formatted key. A key that is too long is cut.
-func (b *cmapBuilder) storeValue(v setting, format string, parts ...any) {
-	key := fmt.Sprintf(format, parts...)
+// storeValue stores a value under a key. A key that is too long is cut.
+func (b *cmapBuilder) storeValue(v setting, key string) {
 	if key = key[:min(len(key), maxName-1)]; checkName(key) == "" { // 2.4 ignores keys that it cannot store
 		b.values[key] = v
 	}
@@ -199,12 +199,12 @@ func (b *cmapBuilder) endInterface() {
 	}
 	for _, h := range b.held {
 		if h.key != "linknumber" && h.key != "ringnumber" {
-			b.storeValue(h.setting, "totem.interface.%d.%s", link, h.key)
+			b.storeValue(h.setting, fmt.Sprintf("totem.interface.%d.%s", link, h.key))
 		}
 	}
 	slices.Reverse(b.members)
 	for i, v := range b.members {
-		b.storeValue(v, "totem.interface.%d.member.%d", link, i)
+		b.storeValue(v, fmt.Sprintf("totem.interface.%d.member.%d", link, i))
 	}
 }
 
@@ -223,6 +223,6 @@ func (b *cmapBuilder) endLogging(daemon string) {
 	}
 	slices.Reverse(b.held) // the first of two lines counts
 	for _, h := range b.held {
-		b.storeValue(h.setting, "%s%s", prefix, h.key)
+		b.storeValue(h.setting, prefix+h.key)
 	}
 }

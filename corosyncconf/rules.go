@@ -88,7 +88,10 @@ const cSpace = " \t\n\v\f\r"
 
 // parseInteger reads s as strtoll does in base 10. All of s must be a number.
 func parseInteger(s string) (int64, bool) {
-	if s != "" && s[0] <= ' ' {
+	if s == "" { // most keys are not set, and the error of ParseInt is costly
+		return 0, false
+	}
+	if s[0] <= ' ' {
 		s = strings.TrimLeft(s, cSpace)
 	}
 	n, err := strconv.ParseInt(s, 10, 64)

@@ -32,11 +32,11 @@ func Running(db map[string]string, r Release) *File {
 func fileOfCmap(db map[string]string, r Release, skip func(key string) bool) *File {
 	top := &branch{}
 	for _, key := range slices.SortedFunc(maps.Keys(db), byParts) {
-		parts := strings.Split(key, ".")
-		last := len(parts) - 1
-		if last == 0 || !slices.Contains([]string{"totem", "nodelist", "quorum", "logging", "system"}, parts[0]) || skip(key) {
+		if !isFileKey(key) || skip(key) {
 			continue
 		}
+		parts := strings.Split(key, ".")
+		last := len(parts) - 1
 		b, path := top, ""
 		for i := 0; i < last; i++ {
 			name := parts[i]
@@ -77,14 +77,35 @@ func isNodeAddr(key string) bool {
 
 // byParts compares keys part by part, and numbers by their value.
 func byParts(a, b string) int {
-	return slices.CompareFunc(strings.Split(a, "."), strings.Split(b, "."), func(a, b string) int {
+	for {
+		partA, restA, hasMoreA := strings.Cut(a, ".")
+		partB, restB, hasMoreB := strings.Cut(b, ".")
+		if order := comparePart(partA, partB); order != 0 {
+			return order
+		}
+		if !hasMoreA || !hasMoreB {
+			return (len(a) - len(partA)) - (len(b) - len(partB)) // the key that ends here comes first
+		}
+		a, b = restA, restB
+	}
+}
+
+func comparePart(a, b string) int {
+	const numeral = "+-0123456789"
+	if a != b && strings.IndexAny(a, numeral) == 0 && strings.IndexAny(b, numeral) == 0 { // the errors of Atoi are costly
 		m, errA := strconv.Atoi(a)
 		n, errB := strconv.Atoi(b)
 		if errA == nil && errB == nil {
 			return m - n
 		}
-		return strings.Compare(a, b)
-	})
+	}
+	return strings.Compare(a, b)
+}
+
+// isFileKey reports whether a key of the database is in a section that fileOfCmap writes.
+func isFileKey(key string) bool {
+	section, _, isInSection := strings.Cut(key, ".")
+	return isInSection && slices.Contains([]string{"totem", "nodelist", "quorum", "logging", "system"}, section)
 }
 
 // branch is a section while Running builds the file.

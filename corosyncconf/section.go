@@ -216,8 +216,11 @@ func (s *Section) namesakes() []*Section {
 func linkOfKey(key string) (n int, ok bool) {
 	digits, found := strings.CutPrefix(key, "ring")
 	digits, addr := strings.CutSuffix(digits, "_addr")
+	if !found || !addr {
+		return 0, false
+	}
 	n, err := strconv.Atoi(digits)
-	return n, found && addr && err == nil && key == linkKey(n)
+	return n, err == nil && digits == strconv.Itoa(n)
 }
 
 func linkKey(n int) string { return fmt.Sprintf("ring%d_addr", n) }

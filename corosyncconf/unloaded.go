@@ -1,6 +1,7 @@
 package corosyncconf
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -12,15 +13,20 @@ import (
 // returned. Left out are the keys that corosync adds by itself or does not use, keys that
 // are set to their defaults, values that are changed at run time, and config_version.
 func Unloaded(db map[string]string, f *File, r Release) []Change {
-	written := map[string]string{}
-	for key, s := range f.buildCmap(r).values {
-		written[key] = s.text
+	values := f.buildCmap(r).values
+	written, loaded := make(map[string]string, len(values)), make(map[string]string, len(values))
+	for key, s := range values {
+		if isFileKey(key) {
+			written[key] = s.text
+		}
 	}
-	loaded := map[string]string{}
 	for key, value := range db {
-		if _, isWritten := written[key]; isWritten || !isGenerated(db, key, r) {
+		if _, isWritten := written[key]; isWritten || isFileKey(key) && !isGenerated(db, key, r) {
 			loaded[key] = value
 		}
+	}
+	if maps.Equal(loaded, written) { // the usual case
+		return nil
 	}
 	// Both sides take the same way from a database to a file, so they lose the same.
 	keepAll := func(string) bool { return false }
