@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -61,10 +62,9 @@ type voter struct {
 
 // config is a corosync.conf, parsed once.
 type config struct {
-	text string
-	hash string
-	file *corosyncconf.File
-	err  error
+	text   string
+	asRead cluster.ConfFile // what clusterctl makes of it
+	err    error
 	corosyncconf.Config
 	links []int
 	cmap  quorum.Cmap // what a start or reload with it puts there
@@ -645,8 +645,11 @@ func fillCmap(m quorum.Cmap, s *corosyncconf.Section, path string) {
 
 // readRuntime returns what corosync's tools report.
 func (c *corosync) readRuntime() *cluster.Runtime {
-	number := func(kind string, n any) quorum.Value { return quorum.Value{Type: kind, Text: fmt.Sprint(n)} }
+	number := func(kind string, n uint64) quorum.Value {
+		return quorum.Value{Type: kind, Text: strconv.FormatUint(n, 10)}
+	}
 	r := &cluster.Runtime{Cmap: maps.Clone(c.conf.cmap)}
+	memberKey := func(id uint32, name string) string { return "runtime.members." + strconv.Itoa(int(id)) + "." + name }
 	r.Cmap["totem.config_version"] = number("u64", c.conf.configVersion())
 	r.Cmap["config.totemconfig_reload_in_progress"] = number("u8", 0)
 	atomic := c.m.version.Compare(cluster.Version{Major: 3, Minor: 1}) >= 0 // then it says how a reload went
@@ -669,16 +672,15 @@ func (c *corosync) readRuntime() *cluster.Runtime {
 		q.Total += c.conf.deviceVotes()
 	}
 	for id := range c.voters { // corosync remembers every node that has been a member
-		r.Cmap[fmt.Sprintf("runtime.members.%d.status", id)] = quorum.Value{Type: "str", Text: "left"}
+		r.Cmap[memberKey(id, "status")] = quorum.Value{Type: "str", Text: "left"}
 	}
 	for _, o := range c.members {
 		v := c.findVoter(o.id)
 		q.Total += v.votes
 		q.Highest = max(q.Highest, v.expected)
 		q.Members = append(q.Members, quorum.Member{NodeID: o.id, Votes: v.votes, Name: o.m.name, Qdevice: c.deviceColumn(o)})
-		key := fmt.Sprintf("runtime.members.%d.", o.id)
-		r.Cmap[key+"status"] = quorum.Value{Type: "str", Text: "joined"}
-		r.Cmap[key+"config_version"] = number("u64", o.conf.configVersion())
+		r.Cmap[memberKey(o.id, "status")] = quorum.Value{Type: "str", Text: "joined"}
+		r.Cmap[memberKey(o.id, "config_version")] = number("u64", o.conf.configVersion())
 	}
 	q.Nodes = len(c.members)
 	r.Links.NodeID, r.Links.Transport = c.id, c.conf.Totem.Transport

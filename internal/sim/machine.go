@@ -35,6 +35,7 @@ type Machine struct {
 	balks    bool // ... and starts neither with links in active mode nor with a small MTU
 	side     int  // of the cluster networks: machines of one side reach each other
 	nics     [networks]nic
+	addrs    []netip.Prefix
 	disk     *disk
 	units    map[string]*unit
 	corosync *corosync
@@ -68,7 +69,10 @@ type unit struct {
 }
 
 func newMachine(w *World, name string, number int) *Machine {
+	addr := func(text string) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf(text, number)) }
 	return &Machine{w: w, name: name, number: number, version: cluster.Version{Major: 3, Minor: 1, Patch: 7}, up: true, disk: newDisk(),
+		addrs: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8"),
+			addr("10.0.0.%d/24"), addr("10.0.1.%d/24"), addr("10.0.2.%d/24"), addr("fd00::%d/64")},
 		units: map[string]*unit{"corosync": {active: "inactive", loaded: true}, "pacemaker": {active: "inactive"},
 			qdevice: {active: "inactive", loaded: true}, "sbd": {active: "inactive"}}}
 }
@@ -287,14 +291,13 @@ func (m *Machine) Plug(in bool, nets ...int) {
 
 // Facts returns what the scripts that read a node would find.
 func (m *Machine) Facts() *cluster.Facts {
-	addr := func(text string) netip.Prefix { return netip.MustParsePrefix(fmt.Sprintf(text, m.number)) }
 	f := &cluster.Facts{
 		Node: m.name, Hostname: m.name, Machine: "machine-" + m.name, OS: "Debian GNU/Linux 12 (bookworm)", Systemd: true,
 		Clock: time.Unix(1e9, 0).Add(m.w.now), Corosync: m.version,
 		Conf:     cluster.ConfFile{FileState: cluster.FileState{Hash: cluster.Absent}},
 		Key:      cluster.FileState{Hash: cluster.Absent},
 		Units:    map[string]cluster.Unit{},
-		Addrs:    []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8"), addr("10.0.0.%d/24"), addr("10.0.1.%d/24"), addr("10.0.2.%d/24"), addr("fd00::%d/64")},
+		Addrs:    slices.Clone(m.addrs),
 		Resolved: map[string][]netip.Addr{m.name: {netip.MustParseAddr("127.0.1.1")}},
 		FreeKB:   map[string]int64{"/etc": 1 << 20, "/var/lib": 1 << 20},
 	}
@@ -308,7 +311,7 @@ func (m *Machine) Facts() *cluster.Facts {
 		}
 		m.w.ha.addToFacts(m, f.PVE)
 		if text := m.Published(); text != "" {
-			f.PVE.Conf, f.PVE.Version = cluster.FileState{Exists: true, Hash: cluster.Hash([]byte(text))}, m.w.parseConfig(text).configVersion()
+			f.PVE.Conf, f.PVE.Version = cluster.FileState{Exists: true, Hash: m.w.hashOf(text)}, m.w.parseConfig(text).configVersion()
 		}
 		if text := m.Shared("datacenter.cfg"); text != "" {
 			f.PVE.Datacenter = []byte(text)
@@ -318,11 +321,11 @@ func (m *Machine) Facts() *cluster.Facts {
 		f.FreeKB["/etc"], f.FreeKB["/var/lib"] = 0, 0
 	}
 	if text, ok := m.disk.readFile(cluster.ConfPath); ok {
-		c := m.w.parseConfig(text)
-		f.Conf = cluster.ConfFile{FileState: cluster.FileState{Exists: true, Hash: c.hash}, Bytes: []byte(text), File: c.file, Err: c.err}
+		f.Conf = m.w.parseConfig(text).asRead
+		f.Conf.Bytes = []byte(text)
 	}
 	if text, ok := m.disk.readFile(cluster.KeyPath); ok {
-		f.Key = cluster.FileState{Exists: true, Hash: cluster.Hash([]byte(text))}
+		f.Key = cluster.FileState{Exists: true, Hash: m.w.hashOf(text)}
 	}
 	for name, u := range m.units {
 		f.Units[name] = cluster.Unit{Loaded: u.loaded, Active: u.active, Enabled: u.enabled}

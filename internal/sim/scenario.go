@@ -195,7 +195,7 @@ func votingScenarios() []Scenario {
 var network = netip.MustParsePrefix("10.0.2.0/24")
 
 func findScenario(name string) (Scenario, bool) {
-	all := Scenarios()
+	all := knownScenarios()
 	i := slices.IndexFunc(all, func(s Scenario) bool { return s.Name == name })
 	if i < 0 {
 		return Scenario{}, false
@@ -455,12 +455,12 @@ func Change(command string, plan func(*cluster.View) (*cluster.Plan, error)) Com
 
 // withoutVersion returns a corosync.conf without its version, to compare the rest.
 func withoutVersion(text string) string {
-	f, err := corosyncconf.Parse("", []byte(text))
-	if err != nil || text == "" {
-		return text
-	}
-	if err := f.SetConfigVersion(1); err != nil {
-		return text
-	}
-	return string(f.Bytes())
+	content, _ := contents.get(text, func() (string, error) {
+		f, err := corosyncconf.Parse("", []byte(text))
+		if err != nil || text == "" || f.SetConfigVersion(1) != nil {
+			return text, nil
+		}
+		return string(f.Bytes()), nil
+	})
+	return content
 }

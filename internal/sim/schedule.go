@@ -77,7 +77,7 @@ func ParseSchedule(line string) (Schedule, error) {
 // that changes something and in what ends it. traces has the calls of the scenarios to choose from.
 func Random(seed uint64, traces map[string][]Call) Schedule {
 	rng := rand.New(rand.NewPCG(seed, 0xfa17))
-	all := slices.DeleteFunc(Scenarios(), func(s Scenario) bool { return s.Refused || traces[s.Name] == nil })
+	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool { return s.Refused || traces[s.Name] == nil })
 	if slices.ContainsFunc(all, func(s Scenario) bool { return s.guests == nil }) { // guests are judged for single faults
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.guests != nil })
 	}
@@ -228,7 +228,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 // formCluster makes the first machines a cluster, with the scenario's quorum device.
 func (p *player) formCluster() error {
 	members := nodeNames(p.sc.Members)
-	conf, err := foundingConf(p.all[:p.sc.Members], p.sc)
+	conf, err := foundingConfs.get(p.sc.Name, func() (string, error) { return foundingConf(p.all[:p.sc.Members], p.sc) })
 	if err == nil {
 		err = p.Form(conf, string(clusterKey), members...)
 	}

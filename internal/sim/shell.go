@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"strings"
 	"time"
 
@@ -27,8 +26,7 @@ type shell struct {
 	w        *World
 	call     *call
 	began    time.Duration
-	yield    func(time.Duration) bool
-	stop     func()
+	routine  *coroutine
 	inside   bool
 	dead     bool
 	finished bool
@@ -44,8 +42,7 @@ type shell struct {
 func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, error), done func(any, error)) {
 	sh := &shell{s: s, m: s.m, w: s.m.w, call: c, began: s.m.w.now}
 	s.script = sh
-	next, stop := iter.Pull(func(yield func(time.Duration) bool) {
-		sh.yield = yield
+	sh.routine = sh.w.takeCoroutine(func() {
 		defer func() {
 			if r := recover(); r != nil && r != any(errKilled) {
 				panic(r)
@@ -54,7 +51,6 @@ func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, 
 		sh.out, sh.err = do(sh)
 		sh.finished = true
 	})
-	sh.stop = stop
 	over := func(out any, err error) {
 		s.script = nil
 		if s.ended {
@@ -68,13 +64,14 @@ func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, 
 			return
 		}
 		sh.inside = true
-		d, more := next()
+		d, more := sh.routine.resume()
 		sh.inside = false
 		switch {
 		case sh.finished:
+			sh.w.releaseCoroutine(sh.routine)
 			over(sh.out, sh.err)
 		case sh.dead || !more:
-			stop()
+			sh.routine.stop()
 		default:
 			sh.w.runAfter(d, step)
 		}
@@ -94,7 +91,7 @@ func (s *session) runScript(c *call, limit time.Duration, do func(*shell) (any, 
 func (sh *shell) killScript() {
 	sh.dead = true
 	if !sh.inside {
-		sh.stop()
+		sh.routine.stop()
 	}
 }
 
@@ -112,7 +109,7 @@ func (sh *shell) takeStep(least, most time.Duration) error {
 }
 
 func (sh *shell) waitFor(d time.Duration) {
-	if !sh.yield(d) || sh.dead {
+	if !sh.routine.yield(d) || sh.dead {
 		panic(errKilled)
 	}
 }

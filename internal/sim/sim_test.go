@@ -26,7 +26,9 @@ var (
 
 // A schedule is much garbage and next to no memory.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(1500)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(1500)
+	}
 	m.Run()
 }
 

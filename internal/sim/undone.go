@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/cluster"
@@ -25,15 +26,15 @@ func (m *Machine) readTruth() truth {
 	for _, path := range []string{cluster.ConfPath, cluster.KeyPath, cluster.InterfacesPath} {
 		text := m.File(path)
 		if path == cluster.ConfPath {
-			text = m.w.contentOf(text)
+			text = withoutVersion(text)
 		}
-		t.files = append(t.files, fmt.Sprintf("%s is %.8s", path, cluster.Hash([]byte(text))))
+		t.files = append(t.files, path+" is "+m.w.hashOf(text)[:8])
 	}
 	if text := m.Published(); text != "" && text == m.File(cluster.ConfPath) && m.corosync != nil {
 		t.files = append(t.files, "/etc/pve has its corosync.conf")
 	}
 	for name, u := range m.units {
-		t.files = append(t.files, fmt.Sprintf("%s is enabled: %v", name, u.enabled))
+		t.files = append(t.files, name+" is enabled: "+strconv.FormatBool(u.enabled))
 		if u.active == "active" {
 			t.service = append(t.service, name+" runs")
 		}
@@ -42,8 +43,7 @@ func (m *Machine) readTruth() truth {
 	if c == nil {
 		return t
 	}
-	t.files = append(t.files, fmt.Sprintf("corosync runs with the file %.8s and the key %.8s",
-		cluster.Hash([]byte(m.w.contentOf(c.conf.text))), cluster.Hash([]byte(c.key))))
+	t.files = append(t.files, "corosync runs with the file "+m.w.hashOf(withoutVersion(c.conf.text))[:8]+" and the key "+m.w.hashOf(c.key)[:8])
 	if c.shown && c.quorate {
 		t.service = append(t.service, "it has quorum")
 	}
@@ -55,19 +55,11 @@ func (m *Machine) readTruth() truth {
 		for _, link := range c.conf.links {
 			peer := o.m.corosync
 			if peer != nil && peer != c && c.sharesLink(peer, link) && !c.isCutFrom(peer, link, true) && c.isInContact(peer) {
-				t.peers[o.m.name] = append(t.peers[o.m.name], fmt.Sprintf("link %d reaches %s", link, o.m.name))
+				t.peers[o.m.name] = append(t.peers[o.m.name], "link "+strconv.Itoa(link)+" reaches "+o.m.name)
 			}
 		}
 	}
 	return t
-}
-
-// contentOf is withoutVersion, once for each text.
-func (w *World) contentOf(conf string) string {
-	if _, isKnown := w.contents[conf]; !isKnown {
-		w.contents[conf] = withoutVersion(conf)
-	}
-	return w.contents[conf]
 }
 
 // sentences returns all that holds. After a commit point, that is only what no commit point changes

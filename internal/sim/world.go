@@ -6,12 +6,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/corosyncconf"
+	"clusterctl/cluster/node"
 	"clusterctl/quorum"
 )
 
@@ -36,6 +38,7 @@ type World struct {
 	ended  chan struct{}
 	bubble time.Time // when the bubble's clock was looked at first; zero: there is none
 	closed bool
+	idle   []*coroutine
 
 	machines      map[string]*Machine
 	all           []*Machine // by name
@@ -44,7 +47,7 @@ type World struct {
 	trace         *[]Call
 	calls         map[string]int
 	configs       map[string]*config
-	contents      map[string]string
+	hashes        map[string]string
 	entries       map[string]*cluster.Entry
 	rival         func()
 	logCallResult func(*call, error)
@@ -86,7 +89,7 @@ func New(names ...string) *World {
 	w := &World{
 		rng: rand.New(rand.NewPCG(1, 2)), machines: map[string]*Machine{}, calls: map[string]int{}, Broken: map[Defect]bool{},
 		configs: map[string]*config{}, entries: map[string]*cluster.Entry{}, wake: make(chan struct{}, 1), ended: make(chan struct{}),
-		contents: map[string]string{},
+		hashes: map[string]string{},
 	}
 	for i, name := range names {
 		m := newMachine(w, name, i+1)
@@ -119,6 +122,10 @@ func (w *World) Close() {
 	for _, m := range w.all {
 		m.endSessions()
 	}
+	for _, c := range w.idle {
+		c.stop()
+	}
+	w.idle = nil
 }
 
 // Machine returns the machine of that name, or nil.
@@ -213,6 +220,8 @@ func (w *World) runNextEvent() {
 // waits. So what they request at the same instant happens in a fixed order.
 func (w *World) runEvents() {
 	defer close(w.ended)
+	timer := time.NewTimer(0)
+	timer.Stop()
 	for {
 		synctest.Wait()
 		w.mu.Lock()
@@ -233,7 +242,7 @@ func (w *World) runEvents() {
 			<-w.wake
 			continue
 		}
-		timer := time.NewTimer(wait)
+		timer.Reset(wait)
 		select {
 		case <-timer.C:
 		case <-w.wake:
@@ -270,11 +279,15 @@ func (w *World) areLinked(a, b *Machine) bool {
 // netOf returns the number of the network that an address is in, or -1 if that network
 // cannot be cut.
 func netOf(addr string) int {
-	var n, host int
-	if _, err := fmt.Sscanf(addr, "10.0.%d.%d", &n, &host); err != nil || n >= networks {
+	rest, isOurs := strings.CutPrefix(addr, "10.0.")
+	if !isOurs {
 		return -1
 	}
-	return n
+	number, _, _ := strings.Cut(rest, ".")
+	if n, err := strconv.Atoi(number); err == nil && n < networks {
+		return n
+	}
+	return -1
 }
 
 // isCut reports whether the network of an address is cut at one of the machines. If shown
@@ -297,16 +310,23 @@ func (w *World) corosyncOn(name string) *corosync {
 func (w *World) parseConfig(text string) *config {
 	c := w.configs[text]
 	if c == nil {
-		c = &config{text: text, hash: cluster.Hash([]byte(text))}
-		if c.file, c.err = corosyncconf.Parse(cluster.ConfPath, []byte(text)); c.file != nil {
-			c.Config = c.file.Config()
-			c.links = c.Links()
-			c.cmap = quorum.Cmap{}
-			fillCmap(c.cmap, c.file.Root(), "")
-		}
+		read := node.ParseConf(node.Section{Out: []byte(text)})
+		c = &config{text: text, asRead: read, err: read.Err, Config: read.File.Config(), cmap: quorum.Cmap{}}
+		c.links = c.Links()
+		fillCmap(c.cmap, read.File.Root(), "")
 		w.configs[text] = c
 	}
 	return c
+}
+
+// hashOf hashes each text once.
+func (w *World) hashOf(text string) string {
+	hash, isKnown := w.hashes[text]
+	if !isKnown {
+		hash = cluster.Hash([]byte(text))
+		w.hashes[text] = hash
+	}
+	return hash
 }
 
 func (w *World) reportTrouble(format string, args ...any) {
