@@ -19,6 +19,7 @@ var (
 	seeds = flag.Uint64("seeds", 0, "how many random schedules to run; 0: a few seconds' worth")
 	first = flag.Uint64("first", 1, "the seed of the first of them")
 	whole = flag.Bool("whole", false, "run every single fault, and not only a part of them")
+	every = flag.Int("every", 397, "without -whole, run one in so many single faults, beginning with number -first")
 	most  = flag.Int("most", 10, "how many failures to go on after")
 	only  = flag.String("only", "", "run only scenarios with this in their names")
 	play  = flag.String("play", "", "a schedule to run and to tell about")
@@ -26,9 +27,7 @@ var (
 
 // A schedule is much garbage and next to no memory.
 func TestMain(m *testing.M) {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(1500)
-	}
+	debug.SetGCPercent(1500)
 	m.Run()
 }
 
@@ -99,18 +98,18 @@ func each(t *testing.T, next func() (sim.Schedule, bool)) (count int) {
 // Every single fault at every small step of every call on every node, whoever
 // ends it and how. A plain run takes every so-manieth.
 func TestEverySingleFault(t *testing.T) {
-	every := 397
+	stride := *every
 	if *whole {
-		every = 1
+		stride = 1
 	}
 	all := traces(t)
 	for _, sc := range sim.Scenarios() {
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
 			schedules := sim.Singles(sc.Name, all[sc.Name])
-			at := -every
+			at := int(*first-1)%stride - stride
 			n := each(t, func() (sim.Schedule, bool) {
-				at += every
+				at += stride
 				if at >= len(schedules) {
 					return sim.Schedule{}, false
 				}
