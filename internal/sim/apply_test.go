@@ -2,12 +2,12 @@ package sim_test
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,102 +17,109 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/sim"
 )
 
-var pairs = flag.Uint64("pairs", 40, "how many random pairs of cluster files to apply, beginning with the seed -first")
+const usualPairs = 40
 
-var machineNames = []string{"n1", "n2", "n3", "n4", "n5"}
+var pairs = flag.Uint64("pairs", usualPairs, "how many random pairs of cluster files to apply, beginning with the seed -first")
 
-// randomFile returns a cluster file. n1 is always a node, so that any two files are of one cluster.
-func randomFile(rng *rand.Rand) string {
-	pick := func(values ...string) string { return values[rng.IntN(len(values))] }
-	nodes := slices.DeleteFunc(slices.Clone(machineNames), func(name string) bool { return name != "n1" && rng.IntN(3) == 0 })
-	hasDevice := len(nodes) > 1 && rng.IntN(3) == 0
-	text := "cluster: prod\nnodes:\n"
-	for _, name := range nodes {
-		votes := "1"
-		if !hasDevice && len(nodes) > 3 && name == "n1" { // add refuses a node with more votes than a small cluster can carry
-			votes = pick("1", "1", "1", "1", "1", "2")
-		}
-		text += fmt.Sprintf("  %s: {votes: %s}\n", name, votes)
-	}
-	text += "links:\n"
-	for link, networks := range [][]string{{"10.0.0.0/24"}, {"", "10.0.1.0/24", "10.0.2.0/24"}, {"", "", "fd00::/64"}} {
-		if network := pick(networks...); network != "" {
-			text += fmt.Sprintf("  %d: {network: '%s', knet_link_priority: %s, mcastport: %s}\n",
-				link, network, pick("null", "5"), pick("null", "null", "null", fmt.Sprint(6000+link)))
-		}
-	}
-	text += fmt.Sprintf("conf:\n  totem.token: %s\n  totem.join: %s\n  logging.debug: %s\n",
-		pick("null", "4000", "5000"), pick("null", "60"), pick("null", "on"))
-	if len(nodes) > 3 && rng.IntN(4) == 0 {
-		text += "  totem.link_mode: " + pick("active", "passive") + "\n"
-	}
-	if rng.IntN(8) == 0 {
-		text += "  totem.netmtu: " + pick("1400", "1300") + "\n"
-	}
-	switch {
-	case !hasDevice:
-		return text + "qdevice: null\n"
-	case len(nodes)%2 == 1:
-		return text + "qdevice: {host: q1, algorithm: lms}\n"
-	}
-	return text + "qdevice: {host: q1, algorithm: " + pick("ffsplit", "lms") + "}\n"
+// failedPairs are the seeds of pairs that once went wrong. They depend on the order of the random draws.
+var failedPairs = []uint64{}
+
+// tally counts what has happened in all pairs.
+type tally struct {
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+func (t *tally) count(what string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts[what]++
 }
 
 // applier applies cluster files in a world.
 type applier struct {
 	*sim.World
-	t      *testing.T
-	admins int
-	admin  *sim.Admin
-	stops  bool // the plan that runs stops all nodes
+	*tally
+	t        *testing.T
+	rng      *rand.Rand
+	anchor   string // a node of both files
+	from, to wantedCluster
+	admins   int
+	stops    bool // the plan that runs stops all nodes
 }
 
-// eachPair runs a test for each seed, on a cluster that was created from one file. second is the other file.
-func eachPair(t *testing.T, test func(a *applier, rng *rand.Rand, second string)) {
-	for seed := *first; seed < *first+*pairs; seed++ {
+// eachPair runs a test for each seed, on a cluster that was created from the first file. Each of
+// wanted must be counted in some pair.
+func eachPair(t *testing.T, wanted []string, test func(a *applier)) {
+	all := &tally{counts: map[string]int{}}
+	t.Cleanup(func() {
+		t.Log(all.counts)
+		for _, what := range wanted {
+			if all.counts[what] == 0 && all.counts["pair"] >= usualPairs {
+				t.Errorf("no pair has: %s", what)
+			}
+		}
+	})
+	seeds := slices.Clone(failedPairs)
+	for i := range *pairs {
+		seeds = append(seeds, *first+i)
+	}
+	slices.Sort(seeds)
+	for _, seed := range slices.Compact(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				rng := rand.New(rand.NewPCG(seed, 0xf11e))
-				from, to := randomFile(rng), randomFile(rng)
-				a := &applier{World: sim.New(machineNames...), t: t}
-				if rng.IntN(4) == 0 {
-					for _, m := range a.Machines() {
-						m.Virtualize()
-					}
-				}
-				a.Time(seed)
+				a := newApplier(t, seed, all)
 				defer a.Close()
-				t.Logf("from\n%sto\n%s", from, to)
-				a.mustApply(from)
-				test(a, rng, to)
+				a.mustApply(a.from)
+				a.count("pair")
+				test(a)
 			})
 		})
 	}
 }
 
-func (a *applier) newClient() *cluster.Client {
-	a.admins++
-	a.admin = a.Admin(a.admins)
-	return &cluster.Client{Connector: &cluster.Connector{Connect: a.admin.Connect}}
+func newApplier(t *testing.T, seed uint64, all *tally) *applier {
+	a := &applier{World: sim.New(machineNames...), tally: all, t: t, rng: rand.New(rand.NewPCG(seed, 0xf11e))}
+	a.anchor = machineNames[a.rng.IntN(len(machineNames))]
+	a.from, a.to = randomCluster(a.rng, a.anchor), randomCluster(a.rng, a.anchor)
+	isPVE := a.rng.IntN(4) == 0
+	if isPVE {
+		for _, m := range a.Machines() {
+			m.Virtualize()
+		}
+	}
+	a.Time(seed)
+	t.Logf("Proxmox VE: %v, from\n%sto\n%s", isPVE, a.from, a.to)
+	return a
 }
 
-// apply applies a file. Before each plan, it compares the forecast of the cluster with the real one.
-func (a *applier) apply(ctx context.Context, text string, checksForecast bool) (*cluster.Application, error) {
+// newClient returns the clusterctl of another admin, and its context.
+func (a *applier) newClient() (*cluster.Client, context.Context) {
+	a.admins++
+	admin := a.Admin(a.admins)
+	return &cluster.Client{Connector: &cluster.Connector{Connect: admin.Connect}}, admin.Interruptible(a.t.Context())
+}
+
+// beforePlan is called with all forecasts, and with the real plan that is about to run in place of number i.
+type beforePlan func(forecasts []*cluster.AppliedPlan, i int, actual *cluster.Task)
+
+func (a *applier) apply(text string, before beforePlan) (*cluster.Application, error) {
 	file, err := cluster.ParseFile("file", []byte(text))
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	var forecasts []*cluster.AppliedPlan
-	c := a.newClient()
+	next := 0
+	c, ctx := a.newClient()
 	c.Approve = func(_ context.Context, actual *cluster.Task) (bool, error) {
-		if diff := cmp.Diff(summaryOf(forecasts[0].Task), summaryOf(actual)); diff != "" && checksForecast {
-			a.t.Errorf("before the plan to %s (-forecast +real):\n%s", forecasts[0].What, diff)
-		}
-		forecasts, a.stops = forecasts[1:], actual.Plan.StopsAll()
+		a.t.Logf("%s: %s", a.Now(), forecasts[next].What)
+		before(forecasts, next, actual)
+		next, a.stops = next+1, actual.Plan.StopsAll()
 		return true, nil
 	}
 	review := func(_ context.Context, all *cluster.Application) (bool, error) {
@@ -120,6 +127,22 @@ func (a *applier) apply(ctx context.Context, text string, checksForecast bool) (
 		return true, nil
 	}
 	return c.Apply(ctx, nil, cluster.ApplySpec{File: file, Prune: true, Restart: true, Review: review})
+}
+
+// checkForecast compares the forecast of the cluster and of a plan with the real ones.
+func (a *applier) checkForecast(forecasts []*cluster.AppliedPlan, i int, actual *cluster.Task) {
+	p := forecasts[i]
+	if diff := cmp.Diff(summaryOf(p.Task), summaryOf(actual)); diff != "" {
+		a.t.Errorf("before the plan to %s (-forecast +real):\n%s", p.What, diff)
+	}
+	if i == 0 { // it was made for the real cluster
+		return
+	}
+	a.count("forecast")
+	a.count(p.Command)
+	if strings.HasPrefix(p.What, "give ") {
+		a.count("votes")
+	}
 }
 
 // summaryOf returns what planners read of the cluster, and the steps that they make of it.
@@ -144,22 +167,40 @@ func summaryOf(t *cluster.Task) []string {
 	return lines
 }
 
-// mustApply applies a file, and checks that neither the file nor an export changes anything then.
-func (a *applier) mustApply(text string) {
+// mustApply applies a file, and checks all forecasts. That after the last plan shows only in the diff.
+func (a *applier) mustApply(wanted wantedCluster) {
 	a.t.Helper()
-	if _, err := a.apply(a.t.Context(), text, true); err != nil {
+	anchor := a.Machine(a.anchor)
+	before := anchor.File(cluster.ConfPath)
+	result, err := a.apply(wanted.String(), a.checkForecast)
+	if err != nil {
 		a.t.Fatalf("apply: %v", err)
 	}
-	a.mustBeDone(text)
+	actual := corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", []byte(before), []byte(anchor.File(cluster.ConfPath)))
+	if diff := cmp.Diff(result.Diff, actual); diff != "" && before != "" {
+		a.t.Errorf("the diff (-forecast +real):\n%s", diff)
+	}
+	a.mustBeDone(wanted)
 }
 
-func (a *applier) mustBeDone(text string) {
+// mustBeDone checks that the machines are as wanted, and that neither the file nor an export changes anything.
+func (a *applier) mustBeDone(wanted wantedCluster) {
 	a.t.Helper()
-	v, err := a.newClient().Look(a.t.Context(), seedsOf("n1"))
+	for _, m := range a.Machines() {
+		_, isNode := wanted.votes[m.Name()]
+		if !isNode && m.Running() != "" {
+			a.t.Errorf("corosync runs on %s", m.Name())
+		}
+		if found := wanted.asIn(m.Running()); isNode && found.String() != wanted.String() {
+			a.t.Errorf("%s runs\n%s", m.Name(), found)
+		}
+	}
+	c, ctx := a.newClient()
+	v, err := c.Look(ctx, seedsOf(a.anchor))
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	if s := cluster.NewStatus(v); !s.Quorum.Quorate || s.Quorum.Nodes != strings.Count(text, "votes:") {
+	if s := cluster.NewStatus(v); !s.Quorum.Quorate || s.Quorum.Nodes != len(wanted.votes) {
 		a.t.Errorf("status: %+v, %v", s.Quorum, s.Problems)
 	}
 	file, _ := v.Export(nil)
@@ -167,8 +208,8 @@ func (a *applier) mustBeDone(text string) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	for _, text := range []string{text, string(exported)} {
-		if again, err := a.apply(a.t.Context(), text, true); err != nil || len(again.Differences) > 0 {
+	for _, text := range []string{wanted.String(), string(exported)} {
+		if again, err := a.apply(text, a.checkForecast); err != nil || len(again.Differences) > 0 {
 			a.t.Errorf("another apply: %v, %v, of\n%s", again.Differences, err, text)
 		}
 	}
@@ -182,79 +223,85 @@ func seedsOf(names ...string) []node.PlanNode {
 	return seeds
 }
 
-// watchQuorum fails the test if n1 loses quorum, unless a plan stops all nodes.
-func (a *applier) watchQuorum() {
-	a.Trouble = func(what string) {
-		isQuorumLoss := strings.Contains(what, "is not quorate any more")
-		if !isQuorumLoss || strings.HasPrefix(what, "n1 ") && !a.stops {
-			a.t.Error(what)
-		}
-	}
-}
+const quorumLoss = " is not quorate any more"
 
+// A node of both files must also stay quorate, unless a plan stops all nodes.
 func TestForecastsEqualTheNextView(t *testing.T) {
-	eachPair(t, func(a *applier, _ *rand.Rand, second string) {
-		a.watchQuorum()
-		a.mustApply(second)
+	plans := []string{"delnode", "link add", "link set", "link remove", "conf set", "votes", "qdevice add", "qdevice remove"}
+	eachPair(t, plans, func(a *applier) {
+		a.Trouble = func(what string) {
+			name, _, isQuorumLoss := strings.Cut(what, quorumLoss)
+			if !isQuorumLoss || a.from.votes[name] > 0 && a.to.votes[name] > 0 && !a.stops {
+				a.t.Error(what)
+			}
+		}
+		a.mustApply(a.to)
 	})
 }
 
-// strike makes one thing go wrong at a random operation.
-func (a *applier) strike(rng *rand.Rand, interrupt func()) {
-	left, kind := rng.IntN(120), rng.IntN(4)
-	for _, m := range a.Machines() {
-		m.Fail = func(cluster.Note, cluster.Op) error {
-			if left--; left != -1 {
-				return nil
-			}
-			switch kind {
-			case 0:
-				interrupt()
-				return nil
-			case 1:
-				a.admin.Die()
-			case 2:
-				m.Deaf = true
-				return cluster.ErrOutcomeUnknown
-			}
-			return errors.New("it broke")
+// applyWithFault applies the second file, with a fault of any kind in one of the plans.
+func (a *applier) applyWithFault() {
+	kinds := slices.DeleteFunc(sim.FaultKinds(), func(k sim.FaultKind) bool { return k == sim.Rival }) // it needs a scenario
+	struck := -1
+	result, err := a.apply(a.to.String(), func(forecasts []*cluster.AppliedPlan, i int, actual *cluster.Task) {
+		if i == 0 {
+			struck = a.rng.IntN(len(forecasts))
 		}
+		if names := actual.Plan.NodeNames(); i == struck {
+			f := sim.Fault{Kind: kinds[a.rng.IntN(len(kinds))], Node: names[a.rng.IntN(len(names))],
+				Call: a.rng.IntN(5 + 2*len(actual.Plan.Steps)), Point: a.rng.IntN(8), For: sim.Lasting(a.rng)}
+			a.t.Logf("fault: %s", f)
+			a.Schedule(f)
+		}
+	})
+	if a.t.Logf("%s: apply: %v", a.Now(), err); err == nil {
+		return
+	}
+	a.count("failed apply")
+	if len(result.Plans) > 1 && result.Plans[0].Done && !strings.Contains(operation.Stood(err), result.Plans[0].What) {
+		a.t.Errorf("the error does not name the plan that stays: %q", operation.Stood(err))
 	}
 }
 
-// repair ends the faults, and undoes what is open.
+// repair ends the faults. Then it does as an admin is told: it ends what is open, and starts what is stopped.
 func (a *applier) repair() {
-	time.Sleep(time.Minute) // of the simulated clock: what was cut off ends
 	a.Mend()
-	time.Sleep(time.Minute)
-	for _, m := range a.Machines() {
-		m.Fail = nil
+	time.Sleep(200 * time.Second) // of the simulated clock: faults pass, and what was cut off ends
+	isOpen := func(m *sim.Machine) bool { return len(m.Open()) > 0 }
+	for round := 0; round < 3 && slices.ContainsFunc(a.Machines(), isOpen); round++ {
+		c, ctx := a.newClient()
+		verb, end := "undo", c.Undo
+		if round == 0 && a.rng.IntN(2) == 0 {
+			verb, end = "resume", c.Resume
+		}
+		from := a.Machines()[slices.IndexFunc(a.Machines(), isOpen)].Name()
+		_, err := end(ctx, seedsOf(from), "")
+		a.t.Logf("%s: op %s from %s: %v", a.Now(), verb, from, err)
+		a.count("op " + verb)
 	}
-	_, err := a.newClient().Undo(a.t.Context(), seedsOf(machineNames...), "")
-	if strings.Contains(fmt.Sprint(err), "rolled back after the others: clusterctl start") {
-		_, err = a.newClient().Start(a.t.Context(), seedsOf("n1"), cluster.ServiceSpec{All: true})
-	}
-	if err != nil {
-		a.t.Fatalf("op undo: %v", err)
+	isStopped := func(m *sim.Machine) bool { return m.File(cluster.ConfPath) != "" && m.Running() == "" }
+	if slices.ContainsFunc(a.Machines(), isStopped) {
+		c, ctx := a.newClient()
+		_, err := c.Start(ctx, seedsOf(a.anchor), cluster.ServiceSpec{All: true})
+		a.t.Logf("%s: start --all: %v", a.Now(), err)
 	}
 }
 
+// Which losses of quorum a fault explains is judged by the schedules, for each kind of plan.
 func TestApplyConvergesUnderFaults(t *testing.T) {
-	eachPair(t, func(a *applier, rng *rand.Rand, second string) {
-		for range 2 {
-			ctx, interrupt := context.WithCancel(a.t.Context())
-			a.strike(rng, interrupt)
-			result, err := a.apply(ctx, second, false)
-			interrupt()
-			a.t.Logf("apply: %v", err)
-			if err != nil && len(result.Plans) > 1 && result.Plans[0].Done && !strings.Contains(operation.Stood(err), result.Plans[0].What) {
-				a.t.Errorf("the error does not name the plan that stays: %q", operation.Stood(err))
+	eachPair(t, []string{"failed apply", "op undo", "op resume"}, func(a *applier) {
+		a.Trouble = func(what string) {
+			if !strings.Contains(what, quorumLoss) {
+				a.t.Error(what)
 			}
+		}
+		for range 2 {
+			a.applyWithFault()
 			a.repair()
 		}
-		if _, err := a.apply(a.t.Context(), second, false); err != nil {
+		if _, err := a.apply(a.to.String(), func([]*cluster.AppliedPlan, int, *cluster.Task) {}); err != nil {
 			a.t.Fatalf("the last apply: %v", err)
 		}
-		a.mustBeDone(second)
+		a.mustBeDone(a.to)
 	})
 }

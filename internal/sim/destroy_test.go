@@ -1,16 +1,16 @@
 package sim_test
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"clusterctl/cluster"
 )
 
 func TestAnExportCreatesADestroyedClusterAgain(t *testing.T) {
-	eachPair(t, func(a *applier, _ *rand.Rand, second string) {
-		a.mustApply(second)
-		v, err := a.newClient().Look(a.t.Context(), seedsOf("n1"))
+	eachPair(t, nil, func(a *applier) {
+		a.mustApply(a.to)
+		c, ctx := a.newClient()
+		v, err := c.Look(ctx, seedsOf(a.anchor))
 		if err != nil {
 			a.t.Fatal(err)
 		}
@@ -19,12 +19,12 @@ func TestAnExportCreatesADestroyedClusterAgain(t *testing.T) {
 		if err != nil {
 			a.t.Fatal(err)
 		}
-		if _, err := a.newClient().Destroy(a.t.Context(), seedsOf("n1"), cluster.DestroySpec{Name: "prod"}); err != nil {
+		if _, err := c.Destroy(ctx, seedsOf(a.anchor), cluster.DestroySpec{Name: "prod"}); err != nil {
 			a.t.Fatalf("destroy: %v", err)
 		}
-		if _, err := a.apply(a.t.Context(), string(exported), true); err != nil {
+		if _, err := a.apply(string(exported), a.checkForecast); err != nil {
 			a.t.Fatalf("apply: %v, of\n%s", err, exported)
 		}
-		a.mustBeDone(second)
+		a.mustBeDone(a.to)
 	})
 }

@@ -54,6 +54,14 @@ func (f Fault) String() string {
 	return fmt.Sprintf("%s %s %d.%d %s", f.Kind, f.Node, f.Call, f.Point, f.For)
 }
 
+// Schedule plans a fault. Its Call counts from the next call of its machine.
+func (w *World) Schedule(f Fault) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f.Call += w.calls[f.Node]
+	w.faults = append(w.faults, &f)
+}
+
 // faultsOf lists the faults that are planned for a call.
 func (w *World) faultsOf(k *call) []*Fault {
 	var found []*Fault

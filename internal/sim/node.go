@@ -47,6 +47,12 @@ func (a *Admin) Nodes() map[string]cluster.Node {
 	return nodes
 }
 
+// Interruptible returns a context that the fault Interrupt cancels.
+func (a *Admin) Interruptible(ctx context.Context) context.Context {
+	ctx, a.cancel = context.WithCancelCause(ctx)
+	return ctx
+}
+
 // Die is kill -9. Whatever this admin's clusterctl still tries reaches no node.
 func (a *Admin) Die() {
 	a.dead = true
