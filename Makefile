@@ -66,10 +66,12 @@ fuzz:
 		done; \
 	done
 
-# Random schedules of faults in the simulator, and every single fault.
+# Random schedules of faults in the simulator, every single fault, and random pairs of cluster files.
 SEEDS ?= 100000
+PAIRS ?= 2000
 sim:
 	$(GO) test ./internal/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
+	$(GO) test ./internal/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.
