@@ -25,8 +25,9 @@ func Parse(name string, data []byte) (*File, error) {
 		r.checkUniqueNodes(f.Nodes)
 		r.checkSettings(f)
 	}
-	if ps := r.problems(); len(ps) > 0 {
-		return nil, ps
+	if len(r.mistakes) > 0 {
+		r.blameFalseSpaces()
+		return nil, r.problems()
 	}
 	return f, nil
 }
@@ -36,9 +37,7 @@ func (r *reader) readFile(f *File, root entry) {
 	for _, e := range entries {
 		switch e.name {
 		case "cluster":
-			if isNameless := e.value.Value == "" && e.value.ShortTag() == "!!str"; !isNameless {
-				f.Cluster, _ = r.text(e)
-			}
+			f.Cluster = r.readClusterName(e)
 		case "nodes":
 			for _, n := range r.mapping(e, "nodes: {n1: {}, n2: {}}") {
 				f.Nodes = append(f.Nodes, r.readNode(n))
@@ -66,6 +65,19 @@ func (r *reader) readFile(f *File, root entry) {
 	if !hasName && (len(entries) > 0 || len(r.mistakes) == 0) {
 		r.refuse(root.key, "begin with cluster: NAME", "the file does not name its cluster")
 	}
+}
+
+// readClusterName takes an empty text for the name of a cluster that has none.
+func (r *reader) readClusterName(e entry) string {
+	if isNull(e.value) {
+		r.refuse(e.key, `name the cluster, as in cluster: prod; for a running cluster without a name, write cluster: ""`, "cluster has no value")
+		return ""
+	}
+	if isNameless := e.value.Value == "" && e.value.ShortTag() == "!!str"; isNameless {
+		return ""
+	}
+	name, _ := r.text(e)
+	return name
 }
 
 // isHost reports whether a text is an IP address or a host name. Other tools allow _ in names.

@@ -62,6 +62,11 @@ link:
 var mistakes = []struct{ name, text, at, want string }{
 	{"nothing", "# to do\n", "1:1", "the file is empty"},
 	{"no name", "nodes: {n1: }", "1:1", "does not name its cluster"},
+	{"an empty name", "cluster:\nnodes: {n1: }", "1:1", "as in cluster: prod"},
+	{"a non-breaking space after a colon", "cluster:\u00a0prod", "1:9", "non-breaking or other special space (U+00A0)"},
+	{"non-breaking spaces as indentation", prod + "nodes:\n\u00a0\u00a0n1: {votes: 1}\n", "3:1", "retype the spaces"},
+	{"a narrow space after a value", prod + "conf: {totem.token: 5000\u202f}", "2:25", "(U+202F)"},
+	{"a non-breaking space in a comment is not blamed", prod + "\nschema: 2 # a\u00a0b", "3:9", "update clusterctl"},
 	{"a corosync.conf", "totem {\n  version: 2\n}\n", "1:1", "export --file"},
 	{"two documents", prod + "---\n" + prod, "3:1", "a second document"},
 	{"a tab", prod + "nodes:\n\tn1:\n", "3:1", "indent with spaces"},

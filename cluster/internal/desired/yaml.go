@@ -29,7 +29,8 @@ const (
 // no, 0700 and 1e3 keep their meaning. It collects all mistakes.
 type reader struct {
 	name     string
-	keys     int // how many were read
+	source   []byte // in UTF-8
+	keys     int    // how many were read
 	mistakes []mistake
 }
 
@@ -84,6 +85,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 		r.refuseAt(start, "convert it: "+problem.ToolCommand("export", "--file", "corosync.conf"), "this is a corosync.conf, not a cluster file")
 		return nil
 	}
+	r.source = text
 	var root *yaml.Node
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node
@@ -119,6 +121,27 @@ func (r *reader) refuseSyntax(err error, text []byte) {
 		remedy = "indent with spaces, not with tabs"
 	}
 	r.refuseAt(at, remedy, "not valid YAML: %s", message)
+}
+
+// comment begins a comment, unless it is within quotes.
+var comment = regexp.MustCompile(`(^|[ \t])#`)
+
+// blameFalseSpaces replaces the mistakes if the file has characters that only look like a space.
+// They change the structure of the file, so the other mistakes would mislead.
+func (r *reader) blameFalseSpaces() {
+	isFalseSpace := func(c rune) bool { return c != ' ' && unicode.Is(unicode.Zs, c) }
+	var found []mistake
+	for i, line := range strings.Split(string(r.source), "\n") {
+		code := []rune(comment.Split(line, 2)[0])
+		if column := slices.IndexFunc(code, isFalseSpace); column >= 0 {
+			found = append(found, mistake{place{r.name, i + 1, column + 1},
+				fmt.Sprintf("this is a non-breaking or other special space (%U), which YAML reads as text", code[column]),
+				"retype the spaces on this line; such characters come with text that is copied from a web page"})
+		}
+	}
+	if len(found) > 0 {
+		r.mistakes = found
+	}
 }
 
 func resolve(n *yaml.Node) *yaml.Node {
