@@ -14,7 +14,18 @@ import (
 )
 
 // Connector connects to nodes over SSH. If a node is this machine, it connects without SSH.
-// Most programs set only Dialer, an *ssh.Dialer. For all fields: go doc clusterctl/cluster/internal/connect Connector
+// Most programs set only Dialer. The fields are:
+//
+//	Dialer   *ssh.Dialer
+//	Hostname string      // this machine's own name
+//	Sudo     bool
+//	Connect  func(context.Context, node.PlanNode) (node.Node, error) // if it is set, it connects instead of SSH
+//	Closely  bool        // Look examines the nodes, as doctor does
+//	Brief    bool        // Look closes each connection once the node has been read, and returns no nodes
+//	Through  *ssh.Dialer // if it is set, it dials all nodes except the one at the address Direct
+//	Direct   string
+//	Cluster  string      // the name that the seeds of Look are known by
+//	Many     func()      // deprecated; called once hundreds of nodes are connected
 type Connector connect.Connector
 
 // inner returns the Connector as the internal packages know it.
@@ -71,8 +82,7 @@ func (c *Connector) FindOperations(
 	return c.inner().FindOperations(ctx, seeds)
 }
 
-// PlanDevice asks the arbiter and the nodes, and plans the quorum device: see the function
-// PlanDevice.
+// PlanDevice asks the arbiter and the nodes, and returns the plan that adds the quorum device.
 func (c *Connector) PlanDevice(ctx context.Context, s DeviceSpec, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 	arbiter, err := c.inner().LookAtArbiter(ctx, s.Host)
 	if err != nil {

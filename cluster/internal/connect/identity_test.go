@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/corosyncconf"
 )
 
 func TestTheNextAddressIsTriedWhenANameLeadsToAnotherCluster(t *testing.T) {
@@ -55,8 +54,7 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 	otherKey := func(f *cluster.Facts) { f.Key.Hash = "another" }
 	renamed := func(f *cluster.Facts) {
 		text := strings.Replace(string(f.Conf.Bytes), "cluster_name: prod", "cluster_name: west", 1)
-		f.Conf.Hash, f.Conf.Bytes = cluster.Hash([]byte(text)), []byte(text)
-		f.Conf.File, f.Conf.Err = corosyncconf.Parse(cluster.ConfPath, f.Conf.Bytes)
+		clustertest.Carrying(text)(f)
 	}
 	for _, tt := range []struct {
 		name   string

@@ -49,11 +49,13 @@ func (i Invitation) expiry() string { return strconv.FormatInt(i.Expires.Unix(),
 
 var inviteScript = node.Script("invite.sh")
 
+var errNoShell = errors.New("it has no shell")
+
 // runInvite calls a function of script/invite.sh on a node.
 func runInvite(ctx context.Context, n node.Node, stdin []byte, args ...string) (string, error) {
 	shell, ok := n.(node.ScriptRunner)
 	if !ok {
-		return "", errors.New("it has no shell")
+		return "", errNoShell
 	}
 	c := ssh.Command{Script: inviteScript, Args: args}
 	if stdin != nil {
@@ -193,10 +195,14 @@ func (i *Invitation) equip(ctx context.Context, host node.Node, others []login, 
 	if err != nil {
 		return err
 	}
+	runner, ok := host.(netcheck.ProgramRunner)
+	if !ok {
+		return errNoShell
+	}
 	if _, err := runInvite(ctx, host, nil, "begin", i.ID, i.expiry()); err != nil {
 		return err
 	}
-	if err := i.copyProgram(ctx, host, p); err != nil {
+	if err := i.copyProgram(ctx, runner, p); err != nil {
 		return err
 	}
 	for _, file := range []struct{ name, text string }{
@@ -231,13 +237,13 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 }
 
 // copyProgram copies clusterctl to the host.
-func (i *Invitation) copyProgram(ctx context.Context, host node.Node, p *netcheck.Program) error {
+func (i *Invitation) copyProgram(ctx context.Context, host netcheck.ProgramRunner, p *netcheck.Program) error {
 	packed, platform, err := netcheck.PackProgram(p)
 	if err != nil {
 		return err
 	}
 	size := strconv.Itoa(len(packed))
-	session, err := host.(netcheck.ProgramRunner).StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, size)
+	session, err := host.StartProgram(ctx, inviteScript, "keep_program", i.ID, platform, size)
 	if err != nil {
 		return err
 	}
