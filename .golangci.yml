@@ -63,6 +63,8 @@ linters:
           files: ["**/cluster/internal/**", "!**/clustertest/*.go", "!**/apply/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/connect, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/contacts, desc: imports point down}
+            - {pkg: clusterctl/cluster/internal/local, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/desired, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/prepare, desc: imports point down}
         below-report:

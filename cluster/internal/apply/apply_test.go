@@ -1,4 +1,4 @@
-package cluster_test
+package apply_test
 
 import (
 	"context"

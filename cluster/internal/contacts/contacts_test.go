@@ -1,4 +1,4 @@
-package cluster_test
+package contacts_test
 
 import (
 	"os"
