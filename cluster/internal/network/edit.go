@@ -110,6 +110,9 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 	main.Set, main.Add = append(main.Set, kindOptions(s, kind)...), commandOptions(s.Run)
 	if mac := c.inheritedMAC(s); mac != "" {
 		main.Set = append(main.Set, interfaces.Option{Name: "hwaddress", Value: mac})
+		if kind == interfaces.Bond {
+			main.Add = append(main.Add, interfaces.Option{Name: "post-up", Value: raiseBondPorts})
+		}
 	}
 	if s.MTU > 0 {
 		edits = append(edits, mtuEdits(s, file)...)
@@ -119,6 +122,10 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 	forwarding := forwardingEdits(s, c.nameInFile(file, s.Routed), address, hasFirewall)
 	return slices.Concat(edits, []interfaces.Edit{main}, second, forwarding), nil
 }
+
+// raiseBondPorts is for a bond with a hwaddress. At boot, ifupdown2 takes the ports down to set the address, and
+// may leave one down because its cache still says that the port is up (process_hwaddress in addons/address.py).
+const raiseBondPorts = `for port in $(cat /sys/class/net/$IFACE/bonding/slaves); do ip link set $port up; done`
 
 // inheritedMAC returns the MAC address that a new bridge or bond must have, so that the switch sees
 // the same one as before; "" if any will do. Without it, udev or Linux would choose one.

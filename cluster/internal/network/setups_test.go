@@ -181,13 +181,13 @@ func TestTheSwitchSeesTheSameMAC(t *testing.T) {
 	}
 	take := cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}
 	runNetworkCases(t, map[string]networkCase{
-		"a bridge":      {plainNetwork, take, macs, has("vmbr0", "01")},
+		"a bridge":      {plainNetwork, take, macs, append(has("vmbr0", "01"), "!post-up")},
 		"on Proxmox VE": {plainNetwork, take, on(interfaces.Ifupdown2, interfaces.ProxmoxVE), has("vmbr0", "01")},
 		"with ifupdown": {plainNetwork + secondCard, cluster.NetworkChange{Name: "vmbr1", Take: "eno2"},
 			on(interfaces.Ifupdown), has("vmbr1", "02")},
 		"a bond whose first port is another": {plainNetwork,
 			cluster.NetworkChange{Name: "bond0", Take: "eno1", Ports: []string{"eno2", "eno1"}}, macs,
-			has("bond0", "01")},
+			append(has("bond0", "01"), "/bonding/slaves); do ip link set $port up; done\n")},
 		"a bond under the bridge": {bridgedNetwork,
 			cluster.NetworkChange{Name: "bond0", Under: "vmbr0", Ports: []string{"eno2", "eno1"}}, macs,
 			has("bond0", "01")},
