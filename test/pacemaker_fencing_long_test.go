@@ -54,7 +54,7 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	})
 	run("beside sbd, a stop of all and a failed pacemaker", func(s *site) {
 		s.onEach(idleSBD)
-		s.mentions(s.must(cli.ExitFailed, "restart", "--all", "--keep-resources"), "sbd runs there")
+		s.must(cli.ExitOK, "restart", "--all", "--keep-resources", "--dry-run")
 		s.mentions(s.asPredicted("stop", "--all", "--yes"), "app: stops on n3")
 		s.must(cli.ExitOK, "start", "--all", "--wait")
 		s.on("n2", `systemctl stop pacemaker; mkdir /run/systemd/system/pacemaker.service.d

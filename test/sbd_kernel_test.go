@@ -69,6 +69,8 @@ func TestNodeKernelSBD(t *testing.T) {
 		}
 	}
 
+	s.keepsResourcesBesideSBD()
+
 	// A node that is cut off is reset, or all this has shown nothing. That takes as long as a late reset of another one would.
 	try(s.site, s.Node("n3").CutAll(t.Context()))
 	s.awaitNextBoot("n3", ids["n3"])
@@ -76,6 +78,19 @@ func TestNodeKernelSBD(t *testing.T) {
 	now["n3"] = ids["n3"]
 	if diff := cmp.Diff(ids, now); diff != "" {
 		t.Errorf("not only n3 was reset (boot ids -before +after):\n%s", diff)
+	}
+}
+
+// keepsResourcesBesideSBD restarts the node that runs the resource. The resource's file is new after a start or a reset.
+func (s vmSite) keepsResourcesBesideSBD() {
+	s.t.Helper()
+	const started = "stat -c %y /run/Dummy-app.state"
+	node := strings.TrimSpace(s.on("n1", "crm_resource -Q -W -r app"))
+	before := s.on(node, started)
+	s.succeeds("restart", node, "--keep-resources")
+	s.awaitProtected("n1", "n2", "n3")
+	if after := s.on(node, started); after != before {
+		s.t.Errorf("the resource on %s was started at %s, and now at %s", node, before, after)
 	}
 }
 

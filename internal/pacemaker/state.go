@@ -3,6 +3,7 @@
 package pacemaker
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,13 @@ type State struct {
 
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`
+}
+
+// IsAtLeast reports whether the DC runs this version of Pacemaker or a later one. Without a DC it does not.
+func (s *State) IsAtLeast(major, minor int) bool {
+	var has [2]int
+	_, err := fmt.Sscanf(s.Version, "%d.%d", &has[0], &has[1])
+	return err == nil && slices.Compare(has[:], []int{major, minor}) >= 0
 }
 
 // Node is a cluster node, a remote node or a guest node.

@@ -68,7 +68,8 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 		refused string
 	}{
 		{"fencing", func(*cluster.Facts) {}, ""},
-		{"sbd", runSBD, "keep"},
+		{"sbd", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.1.5" }, ""},
+		{"an sbd that may be old", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.0.5" }, "keep"},
 		{"dlm under pacemaker", runDLM, "keep"},
 		{"unmanaged", unmanage, "delnode"},
 		{"unmanaged dlm", func(f *cluster.Facts) { runDLM(f); unmanage(f) }, "stop keep delnode"},
