@@ -161,6 +161,20 @@ type Step struct {
 	// Hook names a moment at which the admin's own check runs for the step's node. The check itself
 	// is never part of a plan, because a journal is not trusted.
 	Hook string `json:"hook,omitempty"`
+
+	// Phase says in the admin's terms what this step and its neighbours with the same Phase achieve:
+	// "remove the vote of n4". If it is "", as in older journals, the step is a phase of its own.
+	Phase string `json:"phase,omitempty"`
+	// Turn says how far a plan has come that takes one node after the other: "node 2 of 5".
+	Turn string `json:"turn,omitempty"`
+}
+
+// PhaseName returns the line that plans and progress show for the step's phase.
+func (s Step) PhaseName() string { return cmp.Or(s.Phase, s.What) }
+
+// SharesPhase reports whether a step and its neighbour belong to the same phase.
+func (s Step) SharesPhase(neighbour Step) bool {
+	return s.Phase != "" && s.Phase == neighbour.Phase && s.Turn == neighbour.Turn
 }
 
 // Act is a list of operations that some nodes carry out at the same time.

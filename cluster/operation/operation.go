@@ -281,12 +281,8 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		p.Steps = o.entry.Plan.Steps[min(o.firstOpen(), len(o.entry.Plan.Steps)):]
 		return &p
 	}
-	first, _ := o.entry.Plan.FirstToUndo(o.lastBegun())
-	for i := o.lastBegun(); i >= first; i-- {
-		s := o.entry.Plan.Steps[i]
-		if s.What = undoTitle(o.entry.Plan, s); s.What != "" {
-			p.Steps = append(p.Steps, s)
-		}
+	for _, s := range stepsToUndo(o.entry.Plan, o.lastBegun()) {
+		p.Steps = append(p.Steps, wordedAsUndo(o.entry.Plan, s, ""))
 	}
 	return &p
 }

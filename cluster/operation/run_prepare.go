@@ -9,13 +9,13 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// titleOf returns the progress line of a step. A step that prepares machines names them,
+// withTitle returns a step as the progress shows it. A step that prepares machines names them,
 // because it skips those that need nothing.
-func titleOf(step node.Step) string {
+func withTitle(step node.Step) node.Step {
 	if slices.ContainsFunc([]node.OpKind{node.OpDownload, node.OpInstall, node.OpRelabel, node.OpOpen}, step.Do.HasOp) {
-		return step.What + " on " + problem.NamesOrCount(step.Do.Nodes)
+		step.What += " on " + problem.NamesOrCount(step.Do.Nodes)
 	}
-	return step.What
+	return step
 }
 
 // withPackageRemedy adds a remedy to the error of a step in which a package manager has failed.

@@ -42,17 +42,6 @@ func (r *run) pausedError(step node.Step, cause error) error {
 	return e
 }
 
-// undoTitle returns the progress line for the undo of a step, or "" if the step is left out.
-func undoTitle(plan *node.Plan, step node.Step) string {
-	switch {
-	case !plan.Pauses:
-		return "undo: " + step.What
-	case len(step.Undo) == 0:
-		return ""
-	}
-	return "make sure that " + problem.AndList(step.Undo[0].Nodes) + " is back in service"
-}
-
 // keptByPaused returns what the undo of a plan that pauses leaves in place, or "". last is the
 // index of the last step that was begun.
 func keptByPaused(plan *node.Plan, last int) string {

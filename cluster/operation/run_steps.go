@@ -19,7 +19,7 @@ import (
 func (r *run) runSteps(ctx context.Context, first int) error {
 	for i := first; i < len(r.entry.Plan.Steps); i++ {
 		step := r.entry.Plan.Steps[i]
-		ended := r.report(titleOf(step))
+		ended := r.reportStep(withTitle(step), isLastOfPhase(r.entry.Plan.Steps, i))
 		err := r.runStep(ctx, step)
 		ended(err)
 		if err == nil {

@@ -49,13 +49,10 @@ func (r *run) undoSteps(ctx context.Context, last int, late []string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoLimit(plan.Steps[first:last+1], r.moreTime()))
 	defer cancel()
 	u := r.newUndoing(last, late)
-	for i := last; i >= first; i-- {
-		title := undoTitle(plan, plan.Steps[i])
-		if title == "" {
-			continue
-		}
-		ended := r.report(title + u.describeLeftOut(plan.Steps[i]))
-		err := u.undoStep(ctx, plan.Steps[i])
+	steps := stepsToUndo(plan, last)
+	for i, step := range steps {
+		ended := r.reportStep(wordedAsUndo(plan, step, u.describeLeftOut(step)), isLastOfPhase(steps, i))
+		err := u.undoStep(ctx, step)
 		ended(err)
 		if err != nil {
 			return u.withLostNodes(err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/plantest"
 )
 
 // truth lists what holds on a machine, as sentences such as "corosync runs". It is read from the
@@ -82,6 +83,9 @@ func (t truth) sentences(hasCommitPoint bool, stays func(name string) bool) []st
 
 // notePlanned remembers how the machines of a plan were when the admin made it.
 func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
+	if err := plantest.CheckPhases(plan); err != nil {
+		p.reportTrouble("%v", err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was := maps.Clone(a.saw)

@@ -14,6 +14,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/plantest"
 	"clusterctl/internal/sim"
 	"clusterctl/quorum"
 )
@@ -139,6 +140,9 @@ func (w *World) View(t *testing.T) *cluster.View {
 // CarryOut runs a plan in the world.
 func (w *World) CarryOut(t *testing.T, p *cluster.Plan) error {
 	t.Helper()
+	if err := plantest.CheckPhases(p); err != nil {
+		t.Error(err)
+	}
 	for _, s := range p.Steps { // nothing in memory takes as long as a membership
 		for _, act := range append([]cluster.Act{s.Do}, s.Undo...) {
 			if act.Want != nil {

@@ -178,6 +178,7 @@ func nodesRunning(v *view.View, nodes []string, units ...string) []string {
 func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 	lrms, crms := nodesRunning(v, nodes, LrmUnit), nodesRunning(v, nodes, CrmUnit)
 	settle := node.Op{Kind: node.OpSettle}
+	phase := "stop HA on " + problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)) + ": guests keep running, and nobody is fenced"
 	if len(lrms) > 0 {
 		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
 			rest = append(rest, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
@@ -185,7 +186,7 @@ func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 		rest = append(rest, node.Step{
 			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) +
 				": HA freezes its guests, which keep running, and fences nobody",
-			Class: node.ClassPrepare,
+			Class: node.ClassPrepare, Phase: phase,
 			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
 			Do:   node.ActOn(lrms, settle, node.Op{Kind: node.OpQuiet, Unit: LrmUnit}, settle),
 			Undo: []node.Act{{Nodes: lrms, Ops: []node.Op{{Kind: node.OpRouse, Unit: LrmUnit}}, Soft: true}},
@@ -193,7 +194,7 @@ func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 	}
 	if len(crms) > 0 {
 		rest = append(rest, node.Step{
-			ID: "ha-crm", What: "stop pve-ha-crm on " + problem.AndList(crms), Class: node.ClassPrepare,
+			ID: "ha-crm", What: "stop pve-ha-crm on " + problem.AndList(crms), Class: node.ClassPrepare, Phase: phase,
 			Do:   node.Act{Nodes: crms, Ops: []node.Op{{Kind: node.OpQuiet, Unit: CrmUnit}}},
 			Undo: []node.Act{{Nodes: crms, Ops: []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}}, Soft: true}},
 		})

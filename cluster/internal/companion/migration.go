@@ -399,7 +399,7 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 	}
 	nodes, after := v.WritableMembers(), p.AddBlob(text)
 	p.Steps = []node.Step{{
-		ID: "migration", What: "put it into " + node.PVEDatacenterPath, Class: node.ClassSwitch,
+		ID: "migration", What: "write the migration settings to " + node.PVEDatacenterPath, Class: node.ClassSwitch,
 		Do:   node.Act{Nodes: nodes, One: true, Ops: []node.Op{node.ShareFile(node.PVEDatacenterPath, before, after)}},
 		Undo: []node.Act{{Nodes: nodes, One: true, Ops: []node.Op{node.UndoShareFile(node.PVEDatacenterPath, before, after)}}},
 	}}

@@ -31,7 +31,8 @@ func (pacemaker) aroundStop(v *view.View, s CorosyncStop) (before, after []node.
 	}
 	const moved = "wait until pacemaker is idle on the other nodes"
 	if s.ID == "" {
-		return append([]node.Step{view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)}, idleSteps(v, "moved", moved, nodes)...), nil
+		stop := view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)
+		return view.InPhase(stop.What, append([]node.Step{stop}, idleSteps(v, "moved", moved, nodes)...)...), nil
 	}
 	stop, start := view.UnitStep("unpace-"+s.ID, node.OpStop, "pacemaker", nodes), view.UnitStep("pace-"+s.ID, node.OpStart, "pacemaker", nodes)
 	stop.Undo[0].Soft = true
@@ -40,7 +41,7 @@ func (pacemaker) aroundStop(v *view.View, s CorosyncStop) (before, after []node.
 	if PacemakerContact(v) != nil {
 		after = append(after, JoinStep(v, "joined-"+s.ID, nodes))
 	}
-	return before, after
+	return view.InPhase(stop.What, before...), view.InPhase(start.What, after...)
 }
 
 // BeforeLeaving returns the steps that move the resources away from nodes, before anything else is

@@ -35,7 +35,7 @@ func (pmxcfs) afterStart(v *view.View, _, started []string, quorate bool) []node
 // nothing.
 func PublishStep(id, blob, base string, nodes []string) node.Step {
 	return node.Step{
-		ID: id, What: "put it into /etc/pve", Class: node.ClassSwitch,
+		ID: id, What: "put corosync.conf into /etc/pve", Class: node.ClassSwitch,
 		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{{Kind: node.OpPublish, Blob: blob, Base: base}}},
 	}
 }
@@ -252,7 +252,7 @@ func (pmxcfs) beforeJoin(_ *problem.Problems, j *Joining) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "database", What: "end pmxcfs of " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
+		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
 		Do:   node.ActOn(nodes, restartPmxcfs("off", "")),
 		Undo: j.ThenRestart([]node.Act{node.ActOn(nodes, restartPmxcfs("back", ""))}, nodes),
 	}}
@@ -317,9 +317,9 @@ func LeavePVEByHand(v *view.View) string {
 // its database becomes the cluster's. The databases of the others are set
 // aside, as pvecm does, and restored by an undo.
 func joinPmxcfs(id, blob string, keeps bool, nodes []string) node.Step {
-	what, how := "have pmxcfs of "+problem.AndList(nodes)+" join the cluster's", "fresh"
+	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", "fresh"
 	if keeps {
-		what, how = "start pmxcfs of "+problem.AndList(nodes)+" as the cluster's", "keep"
+		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", "keep"
 	}
 	return node.Step{
 		ID: id, What: what, Class: node.ClassStart,

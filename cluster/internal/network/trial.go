@@ -32,6 +32,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			earlier = append(earlier, c)
 		}
 		try, keep := trialSteps(v, i+1, trials, confirm)
+		phase := "change the network of " + problem.NamesOrCount(try.Do.Nodes)
 		var stop, start []node.Step
 		if c := group[0]; len(c.touched) > 0 { // then it is the only one
 			try.Do.Carry = c.linksThatStay(links)
@@ -40,10 +41,16 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 				stop, start = companion.AroundCut(v, c.Node, strconv.Itoa(i+1))
 			}
 			if c.movesTo.IsValid() {
-				keep.What = fmt.Sprintf("reach %s anew at %s, and keep the new network", c.Node, c.movesTo)
+				keep.What = fmt.Sprintf("reconnect to %s at %s, and keep the new network", c.Node, c.movesTo)
+				phase += fmt.Sprintf(", which moves to %s", c.movesTo)
 			}
 		}
-		steps = slices.Concat(steps, stop, []node.Step{try, keep}, start)
+		phase += fmt.Sprintf(" (rolls back after %s without contact)", confirm)
+		turn := slices.Concat(stop, view.InPhase(phase, try, keep), start)
+		if len(group) == 1 {
+			turn = view.InTurn(len(earlier), len(changes), turn...)
+		}
+		steps = append(steps, turn...)
 	}
 	return append(steps, after...)
 }
@@ -181,7 +188,7 @@ func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Durat
 			Do: node.Act{Nodes: nodes, Ops: try, Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
 		}, node.Step{
 			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch,
-			What: fmt.Sprintf("reach %s anew, and keep the new network", problem.NamesOrCount(nodes)),
+			What: fmt.Sprintf("reconnect to %s, and keep the new network", problem.NamesOrCount(nodes)),
 			Do:   node.Act{Nodes: nodes, Ops: keep},
 		}
 }

@@ -233,6 +233,8 @@ type adding struct {
 	// wait that ends that test, and its description.
 	deferredWant *node.Want
 	deferredText string
+
+	deferredPhase string // the phase to which that wait belongs
 }
 
 // planAll plans that the nodes join. While the cluster has at most two voters,
@@ -363,8 +365,8 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 	if err != nil {
 		return err
 	}
-	c.stageWant, c.stageWantText = a.deferredWant, a.deferredText
-	a.deferredWant = nil
+	c.stageWant, c.stageWantText, c.stagePhase = a.deferredWant, a.deferredText, a.deferredPhase
+	a.deferredWant, a.deferredPhase = nil, ""
 	a.roll.planChange(c)
 	return nil
 }
@@ -410,7 +412,7 @@ func setVotes(f *corosyncconf.File, n corosyncconf.Node, isPVE bool) error {
 // none.
 func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 	names := view.LabelsOf(nodes)
-	c, err := a.roll.beginEdit("list "+problem.AndList(names), func(f *corosyncconf.File) error {
+	c, err := a.roll.beginEdit("add "+problem.AndList(names)+" to the nodelist", func(f *corosyncconf.File) error {
 		for _, n := range nodes {
 			if !equal {
 				n.Votes = 0
@@ -432,6 +434,7 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 	}
 	// These come after the members have tested the new configuration and noted its version.
 	c.beforeSwap = append([]node.Step{a.filesStep(nodes)}, a.handoverSteps(nodes)...)
+	c.stagePhase = c.beforeSwap[0].Phase
 	stop := a.stopActs(nodes)
 	switch quorum := a.v.Conf.Config().Quorum; {
 	case quorum.Device != nil && quorum.Device.Algorithm != "lms": // with lms, a single member does without their votes
@@ -465,9 +468,10 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
 		Undo: undo,
 	}
+	start.Phase = start.What
 	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")
 	if votesFollow && len(companions) == 0 { // a companion needs the members first
-		a.deferredWant, a.deferredText = a.roll.wantAfter(a.roll.conf), see
+		a.deferredWant, a.deferredText, a.deferredPhase = a.roll.wantAfter(a.roll.conf), see, start.Phase
 	} else {
 		start.Do.Want, start.What = a.roll.wantAfter(a.roll.conf), start.What+" and "+see
 	}

@@ -119,7 +119,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	back := *want
 	back.Links, back.Version = r.linksBefore, c.old.ConfigVersion()
 	stage, swap := r.stageStep(c), r.swapStep(c)
-	p.Steps = append(p.Steps, stage)
+	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
 	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
 		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
 	}
@@ -129,7 +129,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	p.Steps = slices.Concat(p.Steps, first, before)
 	stop := view.UnitStep(r.stepID("stop"), node.OpStop, "corosync", names)
 	start := view.UnitStep(r.stepID("start"), node.OpStart, "corosync", names)
-	stop.What += " (the cluster stands still)"
+	stop.What += " (the whole cluster is down)"
 	companion.CheckBeforeStop(v, &stop)
 	if wasApart {
 		want.Soft = true // other links may be down
@@ -139,14 +139,13 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	}
 	start.Do.Want = want
 	start.Undo = []node.Act{node.ActOn(names, node.StopUnit("corosync"))}
-	swap.What = "put the new corosync.conf in place"
 	// A node that restarted meanwhile runs the new version. It is stopped, so that the
 	// others do not join it.
 	swap.Undo = []node.Act{node.ActOn(names,
 		append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"), c.back.Put(), v.RememberIDs(c.old, r.top))...)}
 	start.Undo, swap.Undo = companion.StopBefore(v, start.Undo), companion.StopBefore(v, swap.Undo)
-	p.Steps = append(p.Steps, stop, swap, start)
-	p.Steps = slices.Concat(p.Steps, r.publishSteps(c.is.Hash, c.was.Hash), after, last)
+	started := view.InPhase(start.What, append([]node.Step{start}, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
+	p.Steps = slices.Concat(p.Steps, []node.Step{stop, swap}, started, after, last)
 	r.conf = c.conf
 	return nil
 }

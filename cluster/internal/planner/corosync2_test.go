@@ -44,7 +44,7 @@ func TestAReloadThatWaitsForAllIsRefusedWhileAVoteIsAway(t *testing.T) {
 				}
 				return
 			}
-			want := fmt.Sprintf("to list n5 would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are 3 of 4", tt.version)
+			want := fmt.Sprintf("to add n5 to the nodelist would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are 3 of 4", tt.version)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("want %q, got %v", want, err)
 			}

@@ -81,7 +81,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	stage := node.Step{
 		ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}},
 	}
+	stage.Phase = "write corosync.conf"
 	if s.isEncrypted() {
+		stage.Phase += " and a new authkey"
 		stage.What = "install a new authkey, " + stage.What
 		stage.Do.Ops = []node.Op{p.KeyFile(key).Put()}
 		stage.Undo[0].Ops = []node.Op{node.RestoreFile(node.KeyPath)}
@@ -91,7 +93,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	stage.Undo[0].Ops = append(stage.Undo[0].Ops, node.RestoreFile(node.ConfPath))
 	p.Steps = append(p.Steps, stage,
 		node.Step{
-			ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch,
+			ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch, Phase: stage.Phase,
 			Do: node.ActOn(names, file.Swap(""), view.NoteUsedIDs(conf, 0)),
 			// Proxmox VE starts corosync at boot if there is a configuration
 			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"), node.RestoreFile(node.ConfPath))},
@@ -114,7 +116,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 			},
 			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"))},
 		}
+		start.Phase = "start corosync"
 		if !s.NoEnable { // the nodes look for each other while systemd enables the unit
+			start.Phase += ", now and at boot"
 			start.What = "start corosync, also at boot, and wait until the nodes form one cluster"
 			start.Do.Ops, start.Undo = append(start.Do.Ops, boot.Do.Ops...), boot.Undo
 		}

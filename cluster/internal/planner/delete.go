@@ -330,7 +330,7 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 		}
 		batch := rest[:n]
 		rest = rest[n:]
-		what := "take the " + phrase.SingularOrPlural(n, "vote", "votes") + " of " + problem.AndList(view.NamesOf(batch))
+		what := "remove the " + phrase.SingularOrPlural(n, "vote", "votes") + " of " + problem.AndList(view.NamesOf(batch))
 		err := d.roll.planEdit(what, func(f *corosyncconf.File) error {
 			for _, n := range batch {
 				if err := f.SetNodeVotes(n.Conf.ID, 0); err != nil {
@@ -392,7 +392,7 @@ func (d *deleting) planUnlistingOfDown() error {
 // votes, the expected votes are lowered too. two_node is set or removed as the
 // remaining voters need it.
 func (r *rollout) beginUnlisting(nodes []*view.Node) (confChange, error) {
-	return r.beginEdit("take "+problem.AndList(view.NamesOf(nodes))+" off the list", func(f *corosyncconf.File) error {
+	return r.beginEdit("remove "+problem.AndList(view.NamesOf(nodes))+" from the nodelist", func(f *corosyncconf.File) error {
 		var voting []*view.Node
 		for _, n := range nodes {
 			if slices.ContainsFunc(f.Config().Nodes, func(c corosyncconf.Node) bool { return c.ID == n.Conf.ID && c.Votes > 0 }) {

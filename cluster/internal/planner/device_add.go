@@ -166,6 +166,8 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	p.Steps = append(p.Steps, node.Step{
 		ID: "device", What: "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote", Class: node.ClassStart,
 		Do: node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
+
+		Phase: "start corosync-qdevice on " + problem.AndList(members),
 	})
 	r.device = true
 	if s.Algorithm != "lms" {

@@ -59,10 +59,10 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 		return nil
 	}
 	for i, m := range r.members {
-		r.addSteps(node.Step{
+		r.addSteps(view.InTurn(i+1, len(r.members), node.Step{
 			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,
 			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Want: companion.WantDevice([]node.Member{m}, !r.device)},
-		})
+		})...)
 	}
 	return nil
 }

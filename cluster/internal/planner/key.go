@@ -74,7 +74,7 @@ const missCount = "1"
 func (r *rollout) planRekey(key []byte) error {
 	old, file, before := r.keyHash(), r.plan.KeyFile(key), r.conf
 	hasPeers := len(r.members) > 1
-	c, err := r.beginEdit("change the key", func(f *corosyncconf.File) error {
+	c, err := r.beginEdit("rotate the authkey", func(f *corosyncconf.File) error {
 		if !hasPeers {
 			return nil
 		}
@@ -94,9 +94,10 @@ func (r *rollout) planRekey(key []byte) error {
 
 	// The key comes last, so a node that starts in between joins with the old one.
 	swap := r.swapStep(c)
+	swap.What = "put the new key and corosync.conf in place"
 	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
 	swap.Undo = r.undoSwap(c, node.RestoreFile(node.KeyPath))
-	reload := r.reloadSteps(c, "reload: make all members use it")
+	reload := r.reloadSteps(c, "reload: make all members use the new key")
 	if !hasPeers {
 		r.addSteps(swap)
 		r.addSteps(reload...)
@@ -107,6 +108,7 @@ func (r *rollout) planRekey(key []byte) error {
 	if err != nil {
 		return err
 	}
+	reset.phase = c.phase
 	reset.reload = r.asReread(reset.reload, file.Hash, node.RereadAgain)
 	reset.reload.Want.Deadline = rejoinTime
 	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/plantest"
 )
 
 var updatePlans = flag.Bool("update", false, "write the golden files")
@@ -129,6 +130,9 @@ func TestPlansHaveTheSameSteps(t *testing.T) {
 			p, err := plans[name](t, w)
 			if err != nil {
 				t.Fatalf("%s, %s: %v", on.name, name, err)
+			}
+			if err := plantest.CheckPhases(p); err != nil {
+				t.Errorf("%s, %s: %v", on.name, name, err)
 			}
 			text := describePlan(p)
 			switch {

@@ -82,9 +82,17 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Deadline: deadline}
 		start.Undo = nil         // the undo of stop starts corosync again
 		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
-		steps = append(steps, slices.Concat(before, []node.Step{stop, start}, after)...)
+		turn := view.InPhase(restartPhase(n), slices.Concat(before, []node.Step{stop, start}, after)...)
+		steps = append(steps, view.InTurn(i+1, len(nodes), turn...)...)
 	}
 	return steps
+}
+
+func restartPhase(n *view.Node) string {
+	if n.Facts.Units["pacemaker"].Running() {
+		return "restart corosync and pacemaker on " + n.Name
+	}
+	return "restart corosync on " + n.Name
 }
 
 // Enable plans that corosync starts at boot, or no longer does. The same

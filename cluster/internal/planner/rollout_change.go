@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,7 +15,7 @@ import (
 //
 // A command that needs more than that calls beginChange, fills in the extras, and calls planChange.
 type confChange struct {
-	what            string
+	what, phase     string
 	old, conf, undo *corosyncconf.File // undo is old under a higher version
 	was, is, back   node.PlannedFile   // the same as files of the plan
 
@@ -26,6 +27,7 @@ type confChange struct {
 	stageOps, stageUndo []node.Op   // come last in stage, and in its undo
 	stageWant           *node.Want  // is awaited at the end of stage
 	stageWantText       string      // says what that is
+	stagePhase          string      // the phase of stage, if that is not the change itself
 	beforeSwap          []node.Step // come between stage and swap
 	undoBeforeReload    []node.Act  // in the undo of swap: before the members reload the old file,
 	undoAfterReload     []node.Act  // right after that,
@@ -110,7 +112,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 		what = c.stageWantText + ", and " + what
 	}
 	return node.Step{
-		ID: r.stepID("stage"), What: what, Class: node.ClassPrepare, Stands: r.noRollback,
+		ID: r.stepID("stage"), What: what, Class: node.ClassPrepare, Stands: r.noRollback, Phase: cmp.Or(c.stagePhase, c.phase),
 		Do:   node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
 		Undo: []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
 	}
@@ -120,7 +122,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 // runs by then.
 func (r *rollout) swapStep(c confChange) node.Step {
 	return node.Step{
-		ID: r.stepID("swap"), What: "put it in place", Class: node.ClassSwitch,
+		ID: r.stepID("swap"), What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: c.phase,
 		Do: node.ActOn(r.nodes, c.is.Swap(c.was.Hash), r.view.RememberIDs(c.conf, r.top)),
 	}
 }
@@ -147,12 +149,13 @@ func (r *rollout) reloadSteps(c confChange, what string) []node.Step {
 	if len(r.members) == 0 {
 		return nil
 	}
-	return r.withPublish(node.Step{ID: r.stepID("reload"), What: what, Class: node.ClassReload, Do: c.reload}, c.is.Hash, c.was.Hash)
+	reload := node.Step{ID: r.stepID("reload"), What: what, Class: node.ClassReload, Do: c.reload}
+	return view.InPhase(c.phase, r.withPublish(reload, c.is.Hash, c.was.Hash)...)
 }
 
 // nextConf gives conf the next version and adds it to the plan.
 func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, err error) {
-	c.what, c.old = what, r.conf
+	c.what, c.phase, c.old = what, cmp.Or(what, "change corosync.conf"), r.conf
 	if c.conf, err = r.withNextVersion(conf); err != nil {
 		return c, err
 	}

@@ -170,13 +170,13 @@ func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) 
 		ID: "form", What: "wait until they form one cluster", Class: node.ClassStart, Do: node.Act{Nodes: names, Soft: true, Want: &most},
 	}
 	rest := node.Step{
-		ID: "rest", What: "check that all came up", Class: node.ClassStart,
+		ID: "rest", What: "check that all nodes have joined", Class: node.ClassStart,
 		Do: node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
 	}
 	for i := range companionSteps {
 		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, reached
 	}
-	return slices.Concat([]node.Step{start, form}, companionSteps, []node.Step{rest})
+	return slices.Concat(view.InPhase(start.What, start, form), companionSteps, []node.Step{rest})
 }
 
 // Stop plans the stop of nodes. A plan without steps means that none of

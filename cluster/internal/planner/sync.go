@@ -345,13 +345,14 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 	}
 	file, back := p.ConfFile(is), p.ConfFile(again)
 	do.Conf = file.Hash
+	phase := fmt.Sprintf("load the same corosync.conf everywhere, as version %d", is.ConfigVersion())
 	p.Steps = append(p.Steps,
 		node.Step{
-			ID: "stage-1", What: "test corosync.conf", Class: node.ClassPrepare,
+			ID: "stage-1", What: "test corosync.conf", Class: node.ClassPrepare, Phase: phase,
 			Do: node.ActOn(sy.nodes, v.RememberIDs(is, again.ConfigVersion()), back.Test(), file.Test()),
 		},
 		node.Step{
-			ID: "swap-1", What: fmt.Sprintf("put it in place as version %d", is.ConfigVersion()), Class: node.ClassSwitch,
+			ID: "swap-1", What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: phase,
 			Do:   node.ActOn(sy.nodes, file.Put()),
 			Undo: []node.Act{node.ActOn(sy.nodes, file.TakeBack(""))},
 		},
@@ -365,7 +366,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
 		}, r.publishActs(back.Hash)...),
 	}
-	p.Steps = append(p.Steps, r.withPublish(reload, file.Hash, "")...)
+	p.Steps = append(p.Steps, view.InPhase(phase, r.withPublish(reload, file.Hash, "")...)...)
 	if len(sy.edits) > 0 {
 		p.Changes = sy.edits[0].Changes
 	}

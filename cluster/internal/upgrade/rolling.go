@@ -154,7 +154,8 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		}}
 	}
 	for i, f := range forecasts {
-		plan.Steps = append(plan.Steps, turn{v, due[i], surveys[f.Node]}.allSteps(s, f, plan.NodeNames())...)
+		steps := turn{v, due[i], surveys[f.Node]}.allSteps(s, f, plan.NodeNames())
+		plan.Steps = append(plan.Steps, view.InTurn(i+1, len(forecasts), steps...)...)
 	}
 	return plan, nil
 }
@@ -168,10 +169,16 @@ func (t turn) allSteps(s Spec, f Forecast, everyNode []string) []node.Step {
 		"check that the cluster stays healthy with %s for "+s.HealthyFor.String(), t.revive()...)
 	steady.Do.Want = t.healthy()
 	steady.Do.Want.Steady = s.HealthyFor
+	units := "corosync on " + t.n.Name
+	if runsPacemaker(t.n) {
+		units = "corosync and pacemaker on " + t.n.Name
+	}
+	stop, start := view.InPhase("stop "+units, t.stop()...), view.InPhase("start "+units, t.start()...)
+	stays := view.InPhase("check that the cluster stays healthy with "+t.n.Name, append([]node.Step{steady}, t.settled()...)...)
 	return slices.Concat(
-		[]node.Step{check}, t.hook(s, BeforeEach), t.askCeph(), t.drain(), t.stop(),
+		[]node.Step{check}, t.hook(s, BeforeEach), t.askCeph(), t.drain(), stop,
 		t.restCRM(f), t.update(f), t.reboot(s, f),
-		t.start(), t.awaitCeph(), t.undrain(), []node.Step{steady}, t.settled(), t.hook(s, AfterEach),
+		start, t.awaitCeph(), t.undrain(), stays, t.hook(s, AfterEach),
 	)
 }
 

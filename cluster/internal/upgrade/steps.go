@@ -66,15 +66,15 @@ func (t turn) drain() []node.Step {
 	const moved = "wait until the %s have left %%s"
 	switch {
 	case t.usesHA():
-		return []node.Step{
+		return view.InPhase("put "+t.n.Name+" into maintenance mode, and move its HA guests away",
 			t.guarded(t.step("drain", node.ClassPrepare, "put %s into maintenance mode", drain...)),
 			t.step("moved", node.ClassPrepare, fmt.Sprintf(moved, "HA guests"), node.Op{Kind: node.OpSettle}),
-		}
+		)
 	case runsPacemaker(t.n):
-		return []node.Step{
+		return view.InPhase("put "+t.n.Name+" into standby, and move its resources away",
 			t.guarded(t.step("drain", node.ClassPrepare, "put %s into standby", drain...)),
 			t.step("moved", node.ClassPrepare, fmt.Sprintf(moved, "resources"), t.idle(), node.Op{Kind: node.OpEmpty}),
-		}
+		)
 	}
 	return nil
 }

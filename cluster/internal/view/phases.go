@@ -1,0 +1,26 @@
+package view
+
+import (
+	"fmt"
+
+	"clusterctl/cluster/node"
+)
+
+// InPhase makes one phase of the steps, and returns them. A step that is in no phase is shown by its
+// own description, so that must be in the admin's terms too.
+func InPhase(phase string, steps ...node.Step) []node.Step {
+	for i := range steps {
+		steps[i].Phase = phase
+	}
+	return steps
+}
+
+// InTurn marks the steps as those of one node among several, and returns them. number counts from 1.
+func InTurn(number, nodes int, steps ...node.Step) []node.Step {
+	if nodes > 1 {
+		for i := range steps {
+			steps[i].Turn = fmt.Sprintf("node %d of %d", number, nodes)
+		}
+	}
+	return steps
+}
