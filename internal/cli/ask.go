@@ -107,7 +107,8 @@ func (s *Streams) promptWhen(ctx context.Context, isReady func() bool, prompt st
 	for began := time.Now(); !isReady() && len(answered) == 0 && time.Since(began) < time.Second; {
 		time.Sleep(time.Millisecond)
 	}
-	if _, err := io.WriteString(s.Err, Clean(prompt)); err != nil {
+	question := strings.TrimRight(prompt, " ")
+	if _, err := io.WriteString(s.Err, s.wrapFor(s.Err, Clean(question))+prompt[len(question):]); err != nil {
 		return nil, err
 	}
 	select {

@@ -15,8 +15,8 @@ func TestParagraph(t *testing.T) {
 	}{
 		{"in a pipe on one line", 0, "one two three four five six seven eight", "error  one two three four five six seven eight\n"},
 		{"on a terminal within its width", 27, "one two three four five six seven eight", "error  one two three four\n       five six seven eight\n"},
-		{"a word longer than a line", 27, "one 0123456789012345678901234 two", "error  one\n       0123456789012345678901234\n       two\n"},
-		{"a terminal hardly wider than the head", 8, "one two three four five six", "error  one two three four\n       five six\n"},
+		{"a word longer than a line", 27, "one 0123456789012345678901234 two", "error  one\n  0123456789012345678901234\n       two\n"},
+		{"a terminal hardly wider than the head", 12, "one two three four five six", "error  one\n  two three\n  four five\n  six\n"},
 		{"what fits", 27, "one two", "error  one two\n"},
 		{"nothing", 27, "", "error  \n"},
 		{"wide characters", 27, "日本語日本語 日本語日本語", "error  日本語日本語\n       日本語日本語\n"},

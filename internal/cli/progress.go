@@ -64,9 +64,9 @@ func (p *Progress) Start(text string) *Task {
 	return t
 }
 
-// Update changes the text of a step.
+// Update changes the text of a step, and forgets what it has waited for.
 func (t *Task) Update(text string) {
-	t.p.applyAndDraw(func() { t.text = Clean(text) })
+	t.p.applyAndDraw(func() { t.text, t.note = Clean(text), "" })
 }
 
 // Explain says what the step that was started last waits for. On a terminal that stands
@@ -76,7 +76,7 @@ func (p *Progress) Explain(note string) {
 		switch {
 		case len(p.running) == 0 || p.quiet:
 		case p.isLive():
-			p.running[len(p.running)-1].note = ": " + Clean(note)
+			p.running[len(p.running)-1].note = Clean(note)
 		default:
 			p.keepLine("  " + Clean(note))
 		}
@@ -88,6 +88,14 @@ func (t *Task) Done() { t.endWith("✓", OK) }
 
 // Fail shows that the step failed.
 func (t *Task) Fail() { t.endWith("✗", Bad) }
+
+// FailAt is Fail, and names the part of the step that has failed.
+func (t *Task) FailAt(part string) {
+	t.Fail()
+	if !t.p.quiet {
+		t.p.Warn("  in this step: " + Clean(part))
+	}
+}
 
 // Clear removes the step from the screen. The caller prints the result instead.
 func (t *Task) Clear() { t.endWith("", Plain) }
@@ -148,7 +156,7 @@ func (p *Progress) applyAndDraw(f func()) {
 }
 
 // keepLine adds a line that stays on the screen.
-func (p *Progress) keepLine(text string) { p.above.WriteString(text + "\n") }
+func (p *Progress) keepLine(text string) { p.above.WriteString(p.s.wrapFor(p.s.Err, text) + "\n") }
 
 // holdBack removes the running steps from the screen, and writes nothing until release is
 // called.
@@ -185,12 +193,20 @@ func (p *Progress) drawTasks(out *bytes.Buffer) int {
 	if lines < len(p.running) {
 		lines = max(0, lines-1) // the last line counts the others
 	}
+	more := len(p.running) - lines
 	for _, t := range p.running[:lines] {
 		elapsed := t.elapsedWords()
-		text := cutToWidth(t.text+t.note, max(1, width-len("x ")-len(elapsed)))
-		fmt.Fprintf(out, "%s %s%s\n", spinner[p.frame], text, elapsed)
+		room, text, below := max(1, width-len("x ")-len(elapsed)), t.text, ""
+		if t.note != "" {
+			text += ": " + t.note
+		}
+		if t.note != "" && cutToWidth(text, room) != text && more == 0 && lines+1 < height {
+			text, below = t.text, "  "+cutToWidth(t.note, max(1, width-len("  ")))+"\n"
+			lines++
+		}
+		fmt.Fprintf(out, "%s %s%s\n%s", spinner[p.frame], cutToWidth(text, room), elapsed, below)
 	}
-	if more := len(p.running) - lines; more > 0 {
+	if more > 0 {
 		fmt.Fprintf(out, "  and %d more\n", more)
 		lines++
 	}

@@ -18,6 +18,8 @@ type Streams struct {
 	Dumb                  bool // a terminal on which the cursor cannot be moved
 	Width                 int  // columns of Out; 0: as wide as it gets (not a terminal)
 
+	Program string // the name of this program; if it is set, commands in messages can be pasted in spite of line breaks
+
 	asking   sync.Mutex // held while a question is open
 	mu       sync.Mutex // guards progress
 	progress *Progress  // the one that runs
