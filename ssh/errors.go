@@ -81,8 +81,17 @@ func (e *DialError) describeFailure() string {
 	if lookup, ok := errors.AsType[*net.DNSError](e.Err); ok && e.Stage == StageResolve {
 		return fmt.Sprintf("%s %s: %s", verb, lookup.Name, lookup.Err)
 	}
-	// The system call is named like the verb.
-	return fmt.Sprintf("%s %s: %s", verb, e.Address, strings.TrimPrefix(fmt.Sprint(e.Err), "connect: "))
+	cause := strings.TrimPrefix(fmt.Sprint(e.Err), "connect: ") // the system call is named like the verb
+	if e.Stage == StageTCP {                                    // the message begins with the target, which may be this address
+		target := e.Target[strings.LastIndex(e.Target, "@")+1:]
+		if target == e.Address {
+			return "cannot connect: " + cause
+		}
+		if host, port, err := net.SplitHostPort(e.Address); err == nil && host == target {
+			return fmt.Sprintf("connect to port %s: %s", port, cause)
+		}
+	}
+	return fmt.Sprintf("%s %s: %s", verb, e.Address, cause)
 }
 
 // Unwrap returns the causes for all addresses.

@@ -67,7 +67,7 @@ func (s *site) setsKeys() {
 	}
 	before := s.conf("n1")
 	s.on("n3", blockBackup)
-	if r := s.must(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "1700"); !strings.Contains(r.err, "n3: put it in place") {
+	if r := s.must(cli.ExitPartial, "-H", "n1", "conf", "set", "totem.token", "1700"); !strings.Contains(r.err, "n3: put the new corosync.conf in place") {
 		t.Errorf("it did not fail where it should: %v", r)
 	}
 	s.on("n3", unblockBackup)
@@ -105,7 +105,7 @@ func (s *site) openOperation(command string) {
 		s.t.Errorf("op list: %+v", op)
 	}
 	before := s.state()
-	if r := elsewhere.must(0, "-H", "n2", "op", "undo", op.ID, "--dry-run"); !strings.Contains(r.out, "undo: put it in place") {
+	if r := elsewhere.must(0, "-H", "n2", "op", "undo", op.ID, "--dry-run"); !strings.Contains(r.out, "undo: set totem.token") {
 		s.t.Error(r)
 	}
 	if now := s.state(); !maps.Equal(before, now) {

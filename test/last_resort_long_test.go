@@ -20,12 +20,13 @@ func TestNodeAChangeIsGivenUpWhenANodeIsDeadForGood(t *testing.T) {
 	s.must(cli.ExitOK, s.create()...)
 	// The start hangs on n3, so the change cannot end before n3 dies.
 	s.on("n3", `d=/run/systemd/system/corosync.service.d; mkdir -p $d && printf '[Service]\nExecStartPre=/bin/sleep infinity\n' >$d/hang.conf && systemctl daemon-reload`)
-	cmd := s.command(t.Context(), "conf", "set", "system.qb_ipc_type", "socket", "--restart")
+	cmd := s.command(t.Context(), "conf", "set", "system.qb_ipc_type", "socket", "--restart", "-v")
 	progress, err := cmd.StderrPipe()
 	try(s, err)
 	try(s, cmd.Start())
 	for lines := bufio.NewScanner(progress); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "✓ stop corosync on n3") {
+		if line := lines.Text(); strings.HasPrefix(line, "✓ ") && strings.Contains(line, "stop corosync on n3") &&
+			!strings.Contains(line, "undo") {
 			try(s, s.Node("n3").Kill(t.Context()))
 		}
 	}

@@ -42,7 +42,7 @@ func TestNodeLinksThatAreNeeded(t *testing.T) {
 		t.Errorf("not taken back:\n%s", after)
 	}
 	r = s.must(1, "-H", "n1", "link", "set", "1", "--network", net(2))
-	if !strings.Contains(r.err, "n1: check that each node reaches every other at its address on link 1: no answer from "+s.Node("n3").Addr(2).String()) || s.conf("n1") != after {
+	if !strings.Contains(r.err, ": check that each node reaches every other at its address on link 1: no answer from "+s.Node("n3").Addr(2).String()) || s.conf("n1") != after {
 		t.Errorf("%v", r)
 	}
 

@@ -35,7 +35,7 @@ func TestNodePacemaker(t *testing.T) {
 	run("restart", func(s *site) {
 		dc := s.status().Pacemaker.DC
 		r := s.asPredicted("restart", "--all")
-		if last := r.err[strings.LastIndex(r.err, "stop corosync on "):]; !strings.HasPrefix(last, "stop corosync on "+dc) {
+		if !strings.Contains(r.err, "node 3 of 3: restart corosync and pacemaker on "+dc) {
 			s.t.Errorf("the DC %s is not the last: %v", dc, r)
 		}
 	})

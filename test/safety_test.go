@@ -22,7 +22,7 @@ import (
 func (s *site) struck(random *rand.Rand, steps int, do func(*os.Process) error, args ...string) result {
 	s.t.Helper()
 	step, pause := random.IntN(steps+1), time.Duration(random.Int64N(int64(time.Second)))
-	cmd := s.command(s.t.Context(), args...)
+	cmd := s.command(s.t.Context(), append([]string{"-v"}, args...)...) // a line for each step
 	stderr, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -37,6 +37,7 @@ func (s *site) struck(random *rand.Rand, steps int, do func(*os.Process) error, 
 		reach := sync.OnceFunc(func() { close(reached) })
 		defer reach()
 		lines := bufio.NewScanner(stderr)
+		lines.Buffer(nil, 1<<24)
 		for done := 0; ; {
 			if done == step {
 				reach()
@@ -47,7 +48,9 @@ func (s *site) struck(random *rand.Rand, steps int, do func(*os.Process) error, 
 			if strings.HasPrefix(lines.Text(), "✓") {
 				done++
 			}
-			text.WriteString(lines.Text() + "\n")
+			if !strings.HasPrefix(lines.Text(), "time=") { // the log of -v
+				text.WriteString(lines.Text() + "\n")
+			}
 		}
 	}()
 	<-reached

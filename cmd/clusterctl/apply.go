@@ -106,11 +106,14 @@ func (a *app) applyOver(ctx context.Context, conn *cluster.Connector, seeds []no
 	p := a.progress()
 	var shown problem.Problems
 	warn := func(ps problem.Problems) {
+		var unseen problem.Problems
 		for _, w := range ps.WithCommands(a.complete) {
 			if !slices.ContainsFunc(shown, func(s problem.Problem) bool { return s.Node == w.Node && s.Message == w.Message }) {
-				shown = append(shown, w)
-				p.Warn("warning: " + w.String())
+				shown, unseen = append(shown, w), append(unseen, w)
 			}
+		}
+		for _, w := range withoutRepeats(unseen) {
+			p.Warn("warning: " + w.String())
 		}
 	}
 	client := a.client(conn, p, nil)
@@ -204,13 +207,14 @@ func warningsOf(all *cluster.Application) problem.Problems {
 // printApplication prints all plans, and one diff.
 func (a *app) printApplication(w io.Writer, all *cluster.Application) {
 	for i, p := range all.Plans {
-		fmt.Fprintf(w, "Plan %d of %d: %s\n", i+1, len(all.Plans), cli.Lines(p.What))
+		fmt.Fprintf(a.streams.Wrapping(w), "Plan %d of %d: %s\n", i+1, len(all.Plans), cli.Lines(p.What))
 		if a.dryRun {
-			printSteps(w, p.Plan)
+			a.printPhases(w, p.Plan)
 		}
-		q := p.Plan.Quorum
-		fmt.Fprint(w, a.streams.Paragraph("  Quorum: ",
-			fmt.Sprintf("before %s, lowest %s, after %s", pointText(q.Before), pointText(q.Lowest), pointText(q.After))))
+		for _, line := range resourceLines(p.Plan.Resources) {
+			fmt.Fprintln(a.streams.Wrapping(w), "  "+line)
+		}
+		a.printQuorum(w, "  ", p.Plan.Quorum)
 		if a.dryRun || i == len(all.Plans)-1 {
 			fmt.Fprintln(w)
 		}
@@ -235,7 +239,7 @@ func (a *app) printApplied(s cluster.ApplySpec, all *cluster.Application) (err e
 		for _, d := range all.Differences {
 			text += "  " + cli.Lines(d.Words) + "\n"
 		}
-		err = a.printText(text)
+		_, err = fmt.Fprint(a.messages(), text)
 	}
 	if err == nil && s.CheckOnly && len(all.Differences) > 0 {
 		return badNews{cli.ExitBad}

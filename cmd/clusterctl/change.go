@@ -89,14 +89,14 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *clu
 	return &cluster.Client{
 		Complete:  a.complete,
 		Connector: conn,
-		Report:    reporter{p},
+		Report:    &reporter{p: p, showsSteps: a.verbose},
 		Reached:   a.noteAddress,
 		Changing:  a.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
 			t.Plan.Command = a.commandLine()
 			if !a.dryRun {
 				// The warnings come before the question, since the answer depends on them.
-				for _, w := range t.Plan.Notes.WithCommands(a.complete) {
+				for _, w := range withoutRepeats(t.Plan.Notes.WithCommands(a.complete)) {
 					p.Warn("warning: " + w.String())
 				}
 				for _, line := range resourceLines(t.Plan.Resources) {
@@ -116,27 +116,3 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *clu
 		},
 	}
 }
-
-// reporter shows an Executor's reports as progress.
-type reporter struct{ p *cli.Progress }
-
-func (r reporter) Start(what string) func(error) { return r.step(what, (*cli.Task).Done) }
-
-// Reading shows a step that leaves no line behind unless it fails. The result is printed in its place.
-func (r reporter) Reading(what string) func(error) { return r.step(what, (*cli.Task).Clear) }
-
-func (r reporter) step(what string, succeed func(*cli.Task)) func(error) {
-	t := r.p.Start(what)
-	return func(err error) {
-		if err != nil {
-			t.Fail()
-		} else {
-			succeed(t)
-		}
-	}
-}
-
-func (r reporter) Warn(text string) { r.p.Warn(text) }
-
-// Wait explains a step that takes long.
-func (r reporter) Wait(what string) { r.p.Explain(what) }

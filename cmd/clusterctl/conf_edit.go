@@ -208,7 +208,7 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 	name, r := filepath.Base(node.ConfPath), seen.Release()
 	base := seen.Conf.Bytes()
 	spec := func(text []byte) cluster.ConfSpec {
-		return cluster.ConfSpec{What: "as it was edited", Text: text, Restart: restart || a.canInteract() && !a.yes}
+		return cluster.ConfSpec{What: "apply the edit of corosync.conf", Text: text, Restart: restart || a.canInteract() && !a.yes}
 	}
 	// What keeps any change from being made is reported before anybody edits.
 	if _, err := cluster.PlanConf(spec(base), seen); err != nil {

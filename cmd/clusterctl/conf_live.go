@@ -51,7 +51,7 @@ func (a *app) confSync(ctx context.Context, s cluster.SyncSpec) error {
 	if t.Done {
 		text = "all nodes that answer have the same corosync.conf now"
 	}
-	_, err = fmt.Fprintln(a.env.Out, text)
+	_, err = fmt.Fprintln(a.messages(), text)
 	return err
 }
 
@@ -144,9 +144,9 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 		return cli.JSON(a.env.Out, confChangeDocument{Cluster: t.Plan.Cluster, Changed: t.Done, ConfigVersion: version})
 	}
 	if !t.Done {
-		_, err = fmt.Fprintf(a.env.Out, "nothing to change: cluster %s is set up like this already (config_version %d)\n", t.Plan.Cluster, version)
+		_, err = fmt.Fprintf(a.messages(), "nothing to change: cluster %s is set up like this already (config_version %d)\n", t.Plan.Cluster, version)
 	} else {
-		_, err = fmt.Fprintf(a.env.Out, "cluster %s runs config_version %d\n", cmp.Or(t.Plan.NewName(), t.Plan.Cluster), version)
+		_, err = fmt.Fprintf(a.messages(), "cluster %s runs config_version %d\n", cmp.Or(t.Plan.NewName(), t.Plan.Cluster), version)
 	}
 	return err
 }

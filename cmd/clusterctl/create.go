@@ -231,13 +231,13 @@ func (a *app) printCreated(name string, nodes []string, changed bool, plan *node
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: nodes, Changed: changed})
 	}
 	if !changed {
-		_, err := fmt.Fprintf(a.env.Out, "cluster %s exists already, as asked for\n", name)
+		_, err := fmt.Fprintf(a.messages(), "cluster %s exists already, as asked for\n", name)
 		return err
 	}
 	state := "is running and has quorum"
 	if !plan.Starts() {
 		state = "is set up but not started; to start it: " + a.withFlags(proposal("-c", name, "start", "--all"))
 	}
-	_, err := fmt.Fprintf(a.env.Out, "cluster %s of %s %s\n", name, problem.NamesOrCount(nodes), state)
+	_, err := fmt.Fprintf(a.messages(), "cluster %s of %s %s\n", name, problem.NamesOrCount(nodes), state)
 	return err
 }

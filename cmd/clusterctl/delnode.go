@@ -80,7 +80,7 @@ func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
 	if r.KeyChanged {
 		and = ", and with a new key"
 	}
-	_, err = fmt.Fprintf(a.env.Out, "%s continues without %s%s\n", theCluster(r.Plan.Cluster), names, and)
+	_, err = fmt.Fprintf(a.messages(), "%s continues without %s%s\n", theCluster(r.Plan.Cluster), names, and)
 	return err
 }
 

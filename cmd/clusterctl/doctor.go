@@ -159,10 +159,8 @@ func (a *app) askToFix(ctx context.Context, t *cluster.Task) error {
 	if t.Operation != nil {
 		return a.askToContinue(ctx, endQuestion(t))
 	}
-	for i, s := range t.Plan.Steps {
-		fmt.Fprintf(a.env.Err, "  %d. %s\n", i+1, s.What)
-	}
-	if !a.dryRun {
+	if !a.dryRun { // otherwise the whole plan is printed next
+		a.printPhases(a.env.Err, t.Plan)
 		fmt.Fprint(a.env.Err, t.Plan.Diff)
 		a.printProblems(t.Plan.Notes) // shown first, since the answer depends on them
 		t.Plan.Notes = nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -94,12 +93,12 @@ func (a *app) reportError(ctx context.Context, err error) int {
 		return code
 	}
 	if interrupted := code == cli.ExitInterrupted; interrupted && head == "" {
-		fmt.Fprintln(a.streams.Err, "interrupted; nothing was changed")
+		fmt.Fprintln(a.streams.Wrapping(a.streams.Err), "interrupted; nothing was changed")
 		return code
 	}
 	a.printProblems(problems)
 	if head != "" {
-		fmt.Fprintln(a.streams.Err, a.name()+": "+cli.Lines(head))
+		fmt.Fprintln(a.streams.Wrapping(a.streams.Err), a.name()+": "+cli.Lines(head))
 	}
 	return code
 }
@@ -117,25 +116,4 @@ func asksJSON(args []string) bool {
 		}
 	}
 	return false
-}
-
-// printProblems prints problems on stderr. The remedy of each is on a line of its own.
-func (a *app) printProblems(ps problem.Problems) {
-	if a.streams == nil { // before any flag was read
-		a.streams = cli.NewStreams(a.env.In, a.env.Out, a.env.Err, os.LookupEnv, "never")
-	}
-	for _, p := range ps.WithCommands(a.complete) {
-		text := a.withName(p.Message)
-		if p.Node != "" {
-			text = p.Node + ": " + text
-		}
-		word := "error"
-		if p.Severity == problem.Warning {
-			word = "warning"
-		}
-		fmt.Fprintf(a.streams.Err, "%s: %s\n", word, cli.Lines(text))
-		if p.Remedy != "" {
-			fmt.Fprintf(a.streams.Err, "  -> %s\n", cli.Lines(p.Remedy))
-		}
-	}
 }

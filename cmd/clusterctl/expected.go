@@ -57,6 +57,6 @@ func (a *app) expected(ctx context.Context, votes int) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, expectedDocument{Cluster: t.Plan.Cluster, Changed: t.Done, Quorum: q})
 	}
-	_, err = fmt.Fprintf(a.env.Out, "%s expected, %d present, %d needed for quorum\n", problem.CountOf(q.Expected, "vote"), q.Votes, q.Quorum)
+	_, err = fmt.Fprintf(a.messages(), "%s expected, %d present, %d needed for quorum\n", problem.CountOf(q.Expected, "vote"), q.Votes, q.Quorum)
 	return err
 }

@@ -107,7 +107,7 @@ func (a *app) inviteMachine(ctx context.Context, i cluster.Invitation) error {
 		_, err = fmt.Fprintf(a.env.Out, "%s would let one new machine join %s until %s\n", i.Host, theCluster(i.Cluster), until)
 		return err
 	}
-	fmt.Fprintf(a.env.Err, "Paste this line on the new machine, as root. It works once, until %s:\n", until)
+	fmt.Fprintf(a.streams.Wrapping(a.env.Err), "Paste this line on the new machine, as root. It works once, until %s:\n", until)
 	_, err = fmt.Fprintln(a.env.Out, line)
 	return err
 }

@@ -74,7 +74,7 @@ func (a *app) keyGenerate(file string, size int, force bool) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, keyFileDocument{File: file, Size: size, Changed: true})
 	}
-	_, err = fmt.Fprintf(a.env.Out, "wrote a key of %d bytes to %s\n", size, file)
+	_, err = fmt.Fprintf(a.messages(), "wrote a key of %d bytes to %s\n", size, file)
 	return err
 }
 
@@ -112,6 +112,6 @@ func (a *app) keyRotate(ctx context.Context, size int) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: t.Plan.NodeNames(), Changed: true})
 	}
-	_, err = fmt.Fprintf(a.env.Out, "cluster %s has a new key\n", t.Plan.Cluster)
+	_, err = fmt.Fprintf(a.messages(), "cluster %s has a new key\n", t.Plan.Cluster)
 	return err
 }

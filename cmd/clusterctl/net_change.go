@@ -235,7 +235,7 @@ func (a *app) changeNetworks(ctx context.Context, name, done string, call client
 			text += a.withFlags("; to use it: " + proposal("net", "apply"))
 		}
 	}
-	_, err = fmt.Fprintln(a.env.Out, text)
+	_, err = fmt.Fprintln(a.messages(), text)
 	return err
 }
 

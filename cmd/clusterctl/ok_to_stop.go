@@ -51,9 +51,9 @@ func (a *app) okToStop(ctx context.Context, names []string) error {
 	case a.json():
 		err = cli.JSON(a.env.Out, okToStopDocument{OK: len(reasons) == 0, Nodes: names, Problems: reasons})
 	case len(reasons) == 0:
-		_, err = fmt.Fprintln(a.env.Out, "ok to stop: "+list)
+		_, err = fmt.Fprintln(a.messages(), "ok to stop: "+list)
 	default:
-		_, err = fmt.Fprintln(a.env.Out, "not ok to stop: "+list)
+		_, err = fmt.Fprintln(a.messages(), "not ok to stop: "+list)
 		a.printProblemSection(a.env.Out, reasons)
 	}
 	if err == nil && len(reasons) > 0 {

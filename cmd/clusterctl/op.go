@@ -77,13 +77,13 @@ func (a *app) opList(ctx context.Context) error {
 		return err
 	}
 	for _, o := range ops {
-		fmt.Fprintf(a.streams.Out, "\n%s: %s\n", o.ID, cli.Lines(o.Command))
+		fmt.Fprintf(a.messages(), "\n%s: %s\n", o.ID, cli.Lines(o.Command))
 		for _, name := range o.Nodes {
 			if trial := o.Trials[name]; trial != "" {
-				fmt.Fprintf(a.streams.Out, "  %s\n", cli.Lines(name+": "+trial))
+				fmt.Fprintf(a.messages(), "  %s\n", cli.Lines(name+": "+trial))
 			}
 		}
-		fmt.Fprintf(a.streams.Out, "  -> %s\n", cli.Lines(o.Remedy))
+		fmt.Fprintf(a.messages(), "  -> %s\n", cli.Lines(o.Remedy))
 	}
 	return nil
 }
@@ -120,27 +120,47 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 		return err
 	}
 	user, host, started := o.By()
-	fmt.Fprintf(a.streams.Out,
+	fmt.Fprintf(a.messages(),
 		"%s\n  started %s by %s: %s\n\n", cli.Lines(o.Command), started.Format("2006-01-02 15:04:05 MST"), cli.Lines(user+"@"+host), o.State)
-	t := cli.NewTable("STEP", "WHAT", "NODES")
-	for _, s := range o.Plan().Steps {
-		var states []string
-		for _, n := range s.Do.Nodes {
-			state := "-"
-			for _, note := range o.Logs()[n] {
-				if step, _, _ := strings.Cut(note.Step, "/"); step == s.ID {
-					state = string(note.Phase)
-				}
-			}
-			states = append(states, n+":"+state)
-		}
-		t.Row(cli.Text(s.ID), cli.Text(s.What), cli.Text(strings.Join(states, " ")))
-	}
-	if err := t.Render(a.streams); err != nil {
+	if err := a.printStepStates(o); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.streams.Out, "\n  -> %s\n", cli.Lines(o.Remedy))
+	fmt.Fprintf(a.messages(), "\n  -> %s\n", cli.Lines(o.Remedy))
 	return nil
+}
+
+// printStepStates prints how far each node is in each step. If a terminal is too narrow for the
+// table, the steps are listed below their phases.
+func (a *app) printStepStates(o *operation.Operation) error {
+	t := cli.NewTable("STEP", "WHAT", "NODES")
+	for _, s := range o.Plan().Steps {
+		t.Row(cli.Text(s.ID), cli.Text(s.What), cli.Text(nodeStates(o, s)))
+	}
+	if t.Fits(a.streams) {
+		return t.Render(a.streams)
+	}
+	for _, steps := range phasesOf(o.Plan().Steps) {
+		fmt.Fprint(a.streams.Out, a.streams.Paragraph("", withTurn(steps[0], steps[0].PhaseName())))
+		for _, s := range steps {
+			fmt.Fprint(a.streams.Out, a.streams.Paragraph("  - ", s.ID+": "+s.What), a.streams.Paragraph("    ", nodeStates(o, s)))
+		}
+	}
+	return nil
+}
+
+// nodeStates returns what each node of a step has noted of it last: "n1:did n2:-".
+func nodeStates(o *operation.Operation, s node.Step) string {
+	var states []string
+	for _, n := range s.Do.Nodes {
+		state := "-"
+		for _, note := range o.Logs()[n] {
+			if step, _, _ := strings.Cut(note.Step, "/"); step == s.ID {
+				state = string(note.Phase)
+			}
+		}
+		states = append(states, n+":"+state)
+	}
+	return strings.Join(states, " ")
 }
 
 // resumeOrUndo resumes or undoes the operation that the arguments name.
@@ -183,12 +203,12 @@ func (a *app) resumeOrUndo(ctx context.Context, list []string, verb string, hook
 	if stood := o.Stood(); verb == "undo" && stood != "" {
 		past += ", except for this: " + stood
 	}
-	_, err = fmt.Fprintf(a.streams.Out, "operation %s is %s\n", o.ID, past)
+	_, err = fmt.Fprintf(a.messages(), "operation %s is %s\n", o.ID, past)
 	return err
 }
 
 // askToEnd asks whether to resume or undo an operation. Scripts may resume without --yes, so
-// this question is only asked on a terminal. It comes with the steps, since the plan was read
+// this question is only asked on a terminal. It comes with the phases, since the plan was read
 // from the nodes.
 func (a *app) askToEnd(ctx context.Context, t *cluster.Task) error {
 	if t.Undoes {
@@ -200,7 +220,7 @@ func (a *app) askToEnd(ctx context.Context, t *cluster.Task) error {
 	if a.yes || a.dryRun || !a.canInteract() {
 		return nil
 	}
-	printSteps(a.streams.Err, t.Plan)
+	a.printPhases(a.streams.Err, t.Plan)
 	return a.askToContinue(ctx, endQuestion(t))
 }
 

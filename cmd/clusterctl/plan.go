@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/node"
@@ -22,11 +23,12 @@ func (a *app) printPlan(p *node.Plan) error {
 		_, err := fmt.Fprintln(w, "nothing to do")
 		return err
 	}
-	printSteps(w, p)
+	a.printPhases(w, p)
 	if len(p.Resources) > 0 {
-		fmt.Fprintln(w, "\n"+strings.Join(resourceLines(p.Resources), "\n"))
+		fmt.Fprintln(a.messages(), "\n"+strings.Join(resourceLines(p.Resources), "\n"))
 	}
-	fmt.Fprintf(w, "\nQuorum: before %s, lowest %s, after %s\n", pointText(p.Quorum.Before), pointText(p.Quorum.Lowest), pointText(p.Quorum.After))
+	fmt.Fprintln(w)
+	a.printQuorum(w, "", p.Quorum)
 	if p.Diff != "" {
 		fmt.Fprint(w, "\n"+p.Diff)
 	}
@@ -37,17 +39,73 @@ func (a *app) printPlan(p *node.Plan) error {
 	return nil
 }
 
-// printSteps lists the steps of a plan.
-func printSteps(w io.Writer, p *node.Plan) {
+// printPhases lists the phases of a plan. With -v, each is followed by its steps.
+func (a *app) printPhases(w io.Writer, p *node.Plan) {
+	w = a.streams.Wrapping(w)
 	fmt.Fprintln(w, "This would be done:")
-	stands := ""
-	for i, s := range p.Steps {
-		fmt.Fprintf(w, "  %d. %s (%s)\n", i+1, cli.Lines(s.What), cli.Lines(nodesText(s.Do.Nodes)))
-		if s.Stands != "" && s.Stands != stands && i+1 < len(p.Steps) {
-			fmt.Fprintf(w, "     From here on %s, whatever fails.\n", cli.Lines(s.Stands))
+	phases, stands := phasesOf(p.Steps), ""
+	digits := len(fmt.Sprint(len(phases)))
+	indent := strings.Repeat(" ", len("  . ")+digits)
+	for i, steps := range phases {
+		fmt.Fprintf(w, "  %*d. %s\n", digits, i+1, withNodes(withTurn(steps[0], steps[0].PhaseName()), steps...))
+		for _, s := range steps {
+			if a.verbose && (len(steps) > 1 || s.What != s.PhaseName()) {
+				fmt.Fprintf(w, "%s- %s\n", indent, withNodes(s.What, s))
+			}
+		}
+		for j, s := range steps {
+			isInside := j+1 < len(steps)
+			if s.Stands == "" || s.Stands == stands || !isInside && i+1 == len(phases) {
+				continue
+			}
+			when := "From here on"
+			if isInside {
+				when = "Once this is under way,"
+			}
+			fmt.Fprintf(w, "%s%s %s, whatever fails.\n", indent, when, cli.Lines(s.Stands))
 			stands = s.Stands
 		}
 	}
+}
+
+// phasesOf groups steps by their phases.
+func phasesOf(steps []node.Step) [][]node.Step {
+	var phases [][]node.Step
+	for i, s := range steps {
+		if i == 0 || !s.SharesPhase(steps[i-1]) {
+			phases = append(phases, nil)
+		}
+		phases[len(phases)-1] = append(phases[len(phases)-1], s)
+	}
+	return phases
+}
+
+// withNodes returns a text about steps with their nodes, unless it names one of them itself.
+func withNodes(text string, steps ...node.Step) string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,:;()", r) })
+	var nodes []string
+	for _, s := range steps {
+		for _, name := range s.Do.Nodes {
+			if !slices.Contains(nodes, name) {
+				nodes = append(nodes, name)
+			}
+		}
+	}
+	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return slices.Contains(words, name) }) {
+		text += " (" + nodesText(nodes) + ")"
+	}
+	return cli.Lines(text)
+}
+
+// printQuorum prints the votes before, during and after a plan, below each other if one line is too short.
+func (a *app) printQuorum(w io.Writer, indent string, q node.QuorumRange) {
+	head := indent + "Quorum: "
+	moments := []string{"before " + pointText(q.Before), "lowest " + pointText(q.Lowest), "after " + pointText(q.After)}
+	text := head + strings.Join(moments, ", ")
+	if !a.streams.Fits(w, text) {
+		text = head + strings.Join(moments, ",\n"+strings.Repeat(" ", len(head)))
+	}
+	fmt.Fprintln(a.streams.Wrapping(w), text)
 }
 
 // resourceLines lists what happens to Pacemaker's resources, under a heading for each moment.
@@ -77,13 +135,14 @@ type stepJSON struct {
 	Nodes []string `json:"nodes"`
 	What  string   `json:"what"`
 	Class string   `json:"class"`
+	Phase string   `json:"phase"`
 }
 
 // planJSON returns a plan as -o json prints it.
 func (a *app) planJSON(p *node.Plan) *planJSON {
 	steps := []stepJSON{}
 	for _, s := range p.Steps {
-		steps = append(steps, stepJSON{s.ID, s.Do.Nodes, s.What, s.Class})
+		steps = append(steps, stepJSON{s.ID, s.Do.Nodes, s.What, s.Class, s.PhaseName()})
 	}
 	return &planJSON{
 		Steps: steps, Diff: p.Diff, Quorum: p.Quorum, Warnings: p.Notes.WithCommands(a.complete), Changes: changesJSON(p.Changes),

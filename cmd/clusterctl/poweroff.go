@@ -28,7 +28,7 @@ func (a *app) powerOff(ctx context.Context, s cluster.ServiceSpec) error {
 	if s.All {
 		start = []string{"start", "--all"}
 	}
-	_, err = fmt.Fprintf(a.env.Out, "powering off: %s\nwhen the power is back: %s\n",
+	_, err = fmt.Fprintf(a.messages(), "powering off: %s\nwhen the power is back: %s\n",
 		cli.Clean(strings.Join(machines(t), ", ")), cli.Clean(a.withFlags(proposal(start...))))
 	return err
 }

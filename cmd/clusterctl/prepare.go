@@ -81,6 +81,6 @@ func (a *app) prepareMachines(ctx context.Context, s cluster.PrepareSpec) error 
 	if t.Done {
 		text = "all that a node needs is there now on %s\n"
 	}
-	_, err = fmt.Fprintf(a.env.Out, text, problem.AndList(names))
+	_, err = fmt.Fprintf(a.messages(), text, problem.AndList(names))
 	return err
 }

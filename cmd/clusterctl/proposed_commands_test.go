@@ -189,7 +189,7 @@ func TestProposedCommandsAreQuoted(t *testing.T) {
 
 func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 	out := tempFile(t)
-	a := &app{output: "table", ssh: ssh.Options{Jump: "gate", Sudo: true}, env: Env{Out: out}}
+	a := &app{streams: &cli.Streams{}, output: "table", ssh: ssh.Options{Jump: "gate", Sudo: true}, env: Env{Out: out}}
 	if err := a.printCreated("my prod", []string{"n1"}, true, &cluster.Plan{}); err != nil {
 		t.Fatal(err)
 	}

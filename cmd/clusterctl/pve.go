@@ -112,7 +112,7 @@ func (a *app) migrationShow(ctx context.Context) error {
 		})
 	}
 	a.printProblems(problems)
-	fmt.Fprintln(a.env.Out, "Guests are moved "+m.String())
+	fmt.Fprintln(a.messages(), "Guests are moved "+m.String())
 	if len(rows) == 0 {
 		return nil
 	}
@@ -139,6 +139,6 @@ func (a *app) migrationSet(ctx context.Context, s cluster.MigrationSpec) error {
 	if !t.Done {
 		text = "nothing to change: " + text + " already"
 	}
-	_, err = fmt.Fprintln(a.env.Out, text)
+	_, err = fmt.Fprintln(a.messages(), text)
 	return err
 }

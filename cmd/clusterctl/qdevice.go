@@ -99,7 +99,7 @@ func (a *app) qdeviceAdd(ctx context.Context, s cluster.DeviceSpec, prepare bool
 	if t.Done {
 		text = "the quorum device of %s votes on every member; its host is %s\n"
 	}
-	_, err = fmt.Fprintf(a.env.Out, text, theCluster(t.Plan.Cluster), s.Host.Name)
+	_, err = fmt.Fprintf(a.messages(), text, theCluster(t.Plan.Cluster), s.Host.Name)
 	return err
 }
 
@@ -143,7 +143,7 @@ func (a *app) qdeviceRemove(ctx context.Context, hostGone bool) error {
 	if t.Done {
 		text = "%s has no quorum device any more\n"
 	}
-	_, err = fmt.Fprintf(a.env.Out, text, theCluster(t.Plan.Cluster))
+	_, err = fmt.Fprintf(a.messages(), text, theCluster(t.Plan.Cluster))
 	return err
 }
 

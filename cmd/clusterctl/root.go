@@ -219,7 +219,7 @@ change later: see clusterctl op.`,
 	f.DurationVar(&a.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
 		"`time` that corosync's and Pacemaker's tools may take on a node")
 	f.BoolVarP(&a.quiet, "quiet", "q", false, "show no progress")
-	f.BoolVarP(&a.verbose, "verbose", "v", false, "log SSH connections and commands")
+	f.BoolVarP(&a.verbose, "verbose", "v", false, "show each step, and log SSH connections and commands")
 	f.StringVar(&a.color, "color", "auto", "`when` to use colours: auto, always or never")
 	f.StringArrayVarP(&a.ssh.Identities, "identity", "i", nil, "SSH private key `file`")
 	f.StringVarP(&a.sshConfig, "ssh-config", "F", "", "SSH configuration `file` in place of ~/.ssh/config")
@@ -262,6 +262,7 @@ func (a *app) applyGlobalFlags() error {
 // openStreams opens the streams that everything is printed to.
 func (a *app) openStreams(color string) {
 	a.streams = cli.NewStreams(a.raw.In, a.raw.Out, a.raw.Err, a.raw.LookupEnv, color)
+	a.streams.Program = a.name()
 	a.env.Out, a.env.Err = a.streams.Out, a.streams.Err
 }
 

@@ -49,7 +49,7 @@ func (a *app) separateNode(ctx context.Context, name string) error {
 			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: r.LeftToDo,
 		})
 	}
-	fmt.Fprintf(a.env.Out, "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(r.Plan.Cluster), r.Nodes[0])
+	fmt.Fprintf(a.messages(), "%s continues without %s, which is on its own now\nLeft to do by hand:\n", theCluster(r.Plan.Cluster), r.Nodes[0])
 	for _, l := range r.LeftToDo {
 		fmt.Fprint(a.env.Out, a.streams.Paragraph("  - ", l))
 	}

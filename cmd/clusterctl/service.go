@@ -160,10 +160,10 @@ func (a *app) changeServices(ctx context.Context, verb string, s cluster.Service
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: t.Plan.Cluster, Nodes: nodes, Changed: t.Done})
 	}
 	if !t.Done {
-		_, err = fmt.Fprintf(a.env.Out, "nothing to %s\n", verb)
+		_, err = fmt.Fprintf(a.messages(), "nothing to %s\n", verb)
 	} else {
 		past := map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "enable": "enabled", "disable": "disabled"}[verb]
-		_, err = fmt.Fprintf(a.env.Out, "%s: %s\n", past, strings.Join(nodes, ", "))
+		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, strings.Join(nodes, ", "))
 	}
 	return err
 }

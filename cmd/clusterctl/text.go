@@ -10,6 +10,9 @@ import (
 	"clusterctl/internal/cli"
 )
 
+// messages returns stdout for sentences, which a terminal gets in lines of its width.
+func (a *app) messages() io.Writer { return a.streams.Wrapping(a.env.Out) }
+
 func printHeading(w io.Writer, text string) {
 	fmt.Fprintf(w, "%s\n%s\n", text, strings.Repeat("-", len(text)))
 }

@@ -117,7 +117,7 @@ func (a *app) takeTurns(ctx context.Context, verb string, f *rollingFlags, call 
 			return nil
 		}
 		if !a.json() && !a.quiet {
-			printForecasts(a.streams.Err, t.Forecasts, false)
+			printForecasts(a.streams.Wrapping(a.streams.Err), t.Forecasts, false)
 		}
 		title := map[string]string{"upgrade": "Upgrade", "reboot": "Reboot"}[verb]
 		return a.askToContinue(ctx, fmt.Sprintf("%s %s of cluster %s?", title, nodesText(dueNodes(t)), t.Plan.Cluster))
@@ -129,10 +129,10 @@ func (a *app) takeTurns(ctx context.Context, verb string, f *rollingFlags, call 
 		return cli.JSON(a.env.Out, rollingDocument{Changed: t.Done, Cluster: t.Plan.Cluster, Nodes: dueNodes(t),
 			Forecast: t.Forecasts})
 	case !t.Done:
-		_, err = fmt.Fprintln(a.env.Out, "nothing to "+verb)
+		_, err = fmt.Fprintln(a.messages(), "nothing to "+verb)
 	default:
 		past := map[string]string{"upgrade": "upgraded", "reboot": "rebooted"}[verb]
-		_, err = fmt.Fprintf(a.env.Out, "%s: %s\n", past, cli.Clean(strings.Join(dueNodes(t), ", ")))
+		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, cli.Clean(strings.Join(dueNodes(t), ", ")))
 	}
 	return err
 }
@@ -156,7 +156,7 @@ func (a *app) printTask(t *cluster.Task) error {
 		return cli.JSON(a.streams.Out,
 			rollingDocument{Cluster: t.Plan.Cluster, Nodes: dueNodes(t), Forecast: t.Forecasts, Plan: a.planJSON(t.Plan)})
 	default:
-		printForecasts(a.streams.Out, t.Forecasts, true)
+		printForecasts(a.messages(), t.Forecasts, true)
 		fmt.Fprintln(a.streams.Out)
 	}
 	return a.printPlan(t.Plan)

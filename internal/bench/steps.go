@@ -47,7 +47,7 @@ func (b *bench) measureSteps(ctx context.Context, s side) error {
 
 // followSteps runs clusterctl. Each step that it reports as done gets the time since the one before.
 func (b *bench) followSteps(ctx context.Context, command string) error {
-	cmd := b.Command(ctx, b.tool, strings.Fields(command)...)
+	cmd := b.Command(ctx, b.tool, append(strings.Fields(command), "-v")...) // without -v it reports phases
 	progress, err := cmd.StderrPipe()
 	if err != nil {
 		return err

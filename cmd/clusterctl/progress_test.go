@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+// printingApp returns an app that prints everything to out, as into a pipe.
+func printingApp(isVerbose bool) (a *app, out *strings.Builder) {
+	out = &strings.Builder{}
+	return &app{verbose: isVerbose, env: Env{Out: out, Err: out}, streams: &cli.Streams{Out: out, Err: out}}, out
+}
+
+// phasedSteps end with a step as older journals have it.
+var phasedSteps = []node.Step{
+	{What: "stop n1", Phase: "restart n1", Turn: "node 1 of 2", Do: node.ActOn([]string{"n1"}), Stands: "n1 is restarted"},
+	{What: "start n1", Phase: "restart n1", Turn: "node 1 of 2", Do: node.ActOn([]string{"n1"})},
+	{What: "reload", Do: node.ActOn([]string{"n1", "n2"})},
+}
+
+func TestPlansShowPhasesAndWithVerboseSteps(t *testing.T) {
+	const first, rest = "This would be done:\n  1. node 1 of 2: restart n1\n",
+		"     Once this is under way, n1 is restarted, whatever fails.\n  2. reload (n1, n2)\n"
+	for isVerbose, want := range map[bool]string{false: first + rest, true: first + "     - stop n1\n     - start n1\n" + rest} {
+		a, out := printingApp(isVerbose)
+		if a.printPhases(a.env.Out, &node.Plan{Steps: phasedSteps}); out.String() != want {
+			t.Errorf("got:\n%swant:\n%s", out, want)
+		}
+	}
+}
+
+func TestProgressShowsPhasesAndTheStepThatFails(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		isVerbose bool
+		second    error
+		want      string
+	}{
+		{"success", false, nil, "✓ node 1 of 2: restart n1\n"},
+		{"verbose", true, nil, "✓ node 1 of 2: stop n1\n✓ node 1 of 2: start n1\n"},
+		{"failure", false, errors.New("timed out"), "✗ node 1 of 2: restart n1\n  in this step: start n1\n"},
+		{"an error that names the step", false, node.JoinErrors(node.WrapStepError("n1", "start n1", errors.New("no"))),
+			"✗ node 1 of 2: restart n1\n"},
+	} {
+		a, out := printingApp(tt.isVerbose)
+		p := a.progress()
+		r := &reporter{p: p, showsSteps: tt.isVerbose}
+		r.StartStep(phasedSteps[0], false)(nil)
+		r.StartStep(phasedSteps[1], true)(tt.second)
+		if p.Close(); out.String() != tt.want {
+			t.Errorf("%s: got:\n%swant:\n%s", tt.name, out, tt.want)
+		}
+	}
+}
+
+func TestEachCauseIsPrintedOnce(t *testing.T) {
+	var ps problem.Problems
+	ps.Add(problem.CodeStep, "n1", "free it", "disk full")
+	ps.Add(problem.CodeStep, "n3", "free it", "no inodes")
+	ps.Add(problem.CodeStep, "n2", "free it", "disk full")
+	ps.Add(problem.CodeStep, "n1", "free it", "disk full")
+	ps.Add(problem.CodeStep, "n4", "", "start failed\nthe log")
+	ps.Add(problem.CodeStep, "n4", "", "undo failed\nthe log")
+	a, out := printingApp(false)
+	a.printProblems(ps)
+	const want = `error: n1, n2: disk full
+error: n3: no inodes
+  -> free it
+error: n4: start failed
+  | the log
+error: n4: undo failed (see above)
+`
+	if out.String() != want {
+		t.Errorf("got:\n%swant:\n%s", out, want)
+	}
+}
