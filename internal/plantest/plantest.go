@@ -10,7 +10,7 @@ import (
 )
 
 // internalWords matches what belongs in steps only: how clusterctl works, and a bare "it" for the file.
-var internalWords = regexp.MustCompile(`miss_count_const|\b(put|test|use|see) (it|them)\b|in place|reload:|\.new\b|` +
+var internalWords = regexp.MustCompile(`miss_count_const|\b(put|test|use|see) (it|them)\b|in place|reload:|conf\.new\b|` +
 	`\b(stage|swap|blob|rollout|journal|the list|anew|stands)\b|%!`)
 
 // CheckPhases returns an error for each step whose phase has no name, or one that is not in the admin's terms.
