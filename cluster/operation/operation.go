@@ -281,6 +281,9 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		p.Steps = o.entry.Plan.Steps[min(o.firstOpen(), len(o.entry.Plan.Steps)):]
 		return &p
 	}
+	if o.Stood() == "" {
+		p.Quorum.After = p.Quorum.Before
+	}
 	for _, s := range stepsToUndo(o.entry.Plan, o.lastBegun()) {
 		p.Steps = append(p.Steps, wordedAsUndo(o.entry.Plan, s, ""))
 	}

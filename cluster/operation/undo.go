@@ -118,7 +118,7 @@ func (u *undoing) withLostNodes(err error) error {
 
 func (u *undoing) undoStep(ctx context.Context, step node.Step) error {
 	for i, act := range step.Undo {
-		if err := u.undoAct(ctx, "undo "+step.What, actName(step, i), act); err != nil {
+		if err := u.undoAct(ctx, "undo: "+step.What, actName(step, i), act); err != nil {
 			return err
 		}
 	}

@@ -31,29 +31,35 @@ func (a *app) printProblems(ps problem.Problems) {
 }
 
 // withoutRepeats returns the problems with each cause once, for people to read. Nodes that have the same
-// problem are named together. A log that a node has shown already is left out.
+// problem are named together. Lines of a node's log are shown only once.
 func withoutRepeats(ps problem.Problems) problem.Problems {
 	var unique problem.Problems
 	var nodes [][]string // of each in unique
 	for _, p := range ps {
-		i := slices.IndexFunc(unique, func(u problem.Problem) bool {
-			return u.Message == p.Message && u.Remedy == p.Remedy && u.Severity == p.Severity && (u.Node == "") == (p.Node == "")
-		})
+		i := slices.IndexFunc(unique, func(u problem.Problem) bool { return isSameCause(u, p) })
 		if i < 0 {
 			unique, nodes = append(unique, p), append(nodes, []string{p.Node})
 		} else if !slices.Contains(nodes[i], p.Node) {
 			nodes[i] = append(nodes[i], p.Node)
 		}
 	}
-	shownLogs := map[[2]string]bool{}
+	logs := map[string][]string{} // the lines shown so far, by node
 	for i := range unique {
 		p := &unique[i]
 		p.Node = strings.Join(nodes[i], ", ")
-		first, log, _ := strings.Cut(p.Message, "\n")
-		if log != "" && shownLogs[[2]string{p.Node, log}] {
-			p.Message = first + " (see above)"
+		lines := strings.Split(p.Message, "\n")
+		unseen := slices.DeleteFunc(slices.Clone(lines[1:]), func(line string) bool { return slices.Contains(logs[p.Node], line) })
+		if len(unseen) < len(lines[1:]) {
+			p.Message = strings.Join(append([]string{lines[0] + " (see above)"}, unseen...), "\n")
 		}
-		shownLogs[[2]string{p.Node, log}] = true
+		logs[p.Node] = append(logs[p.Node], unseen...)
 	}
 	return unique
+}
+
+// isSameCause reports whether two problems differ only in their nodes. The remedies for an open
+// operation name different nodes, but any of them ends it everywhere.
+func isSameCause(a, b problem.Problem) bool {
+	hasSameRemedy := a.Remedy == b.Remedy || a.Code == problem.CodeUnfinished && b.Code == a.Code
+	return hasSameRemedy && a.Message == b.Message && a.Severity == b.Severity && (a.Node == "") == (b.Node == "")
 }

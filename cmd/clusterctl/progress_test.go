@@ -65,7 +65,9 @@ func TestEachCauseIsPrintedOnce(t *testing.T) {
 	ps.Add(problem.CodeStep, "n2", "free it", "disk full")
 	ps.Add(problem.CodeStep, "n1", "free it", "disk full")
 	ps.Add(problem.CodeStep, "n4", "", "start failed\nthe log")
-	ps.Add(problem.CodeStep, "n4", "", "undo failed\nthe log")
+	ps.Add(problem.CodeStep, "n4", "", "undo failed\nthe log\nmore")
+	ps.Add(problem.CodeUnfinished, "n1", "undo it from n1", "an operation is open")
+	ps.Add(problem.CodeUnfinished, "n2", "undo it from n2", "an operation is open")
 	a, out := printingApp(false)
 	a.printProblems(ps)
 	const want = `error: n1, n2: disk full
@@ -74,6 +76,9 @@ error: n3: no inodes
 error: n4: start failed
   | the log
 error: n4: undo failed (see above)
+  | more
+error: n1, n2: an operation is open
+  -> undo it from n1
 `
 	if out.String() != want {
 		t.Errorf("got:\n%swant:\n%s", out, want)

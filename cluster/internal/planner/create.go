@@ -148,7 +148,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 func planDefaultStop(nodes []string) node.Step {
 	var none *view.View // that configuration has no quorum device
 	return node.Step{
-		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + ", which runs another configuration", Class: node.ClassStop,
+		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)", Class: node.ClassStop,
 		Do:   node.ActOn(nodes, append(companion.OnUnits(none, node.StopUnit), node.StopUnit("corosync"))...),
 		Undo: []node.Act{node.ActOn(nodes, append([]node.Op{node.ResetUnit("corosync")}, companion.OnUnits(none, node.ResetUnit)...)...)},
 	}
