@@ -63,6 +63,30 @@ func TestBundlesAndOldNames(t *testing.T) {
 	}
 }
 
+// This follows print_failed_action and print_stonith_action in crm_mon.c of Pacemaker 2.0.1.
+const oldIncidents = `<crm_mon version="2.0.1"><summary><current_dc name="a"/><cluster_options stonith-enabled="true"/></summary>
+<failures>
+<failure op_key="db_start_0" node="a" exitstatus="not installed" exitreason="none" exitcode="5" status="complete" task="start"/>
+<failure op_key="db_stop_0" node="b" exitstatus="unknown error" exitreason="" exitcode="1" status="Timed Out" task="stop"/>
+</failures>
+<fence_history><fence_event target="b" action="reboot" state="success" origin="a" client="pacemaker-controld.812"/></fence_history>
+</crm_mon>`
+
+func TestIncidentsInTheOldFormat(t *testing.T) {
+	s, err := pacemaker.Parse([]byte(oldIncidents))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, i := range s.Incidents() {
+		got = append(got, i.Text)
+	}
+	want := []string{"the start of db failed on a (not installed)", "the stop of db failed on b (Timed Out)", "pacemaker has fenced b"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestAnErrorOfCrmMonIsNoState(t *testing.T) {
 	_, err := pacemaker.Parse([]byte(`<pacemaker-result><status code="102" message="Not connected"/></pacemaker-result>`))
 	if err == nil || !strings.Contains(err.Error(), "Not connected") {
@@ -129,6 +153,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	f.Add([]byte(oldBundle))
+	f.Add([]byte(oldIncidents))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		_, _ = pacemaker.ParseWait(string(text))
 		_, _ = pacemaker.ParseStops(text)

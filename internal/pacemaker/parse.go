@@ -24,21 +24,38 @@ type document struct {
 		Fencing     string `xml:"fencing-enabled,attr"` // its new name
 		Maintenance bool   `xml:"maintenance-mode,attr"`
 	} `xml:"summary>cluster_options"`
-	Nodes     []Node  `xml:"nodes>node"`
-	Resources element `xml:"resources"`
-	Failures  []struct {
-		Key      string `xml:"op_key,attr"`
-		ID       string `xml:"id,attr"` // in place of op_key, if the history has none
-		Node     string `xml:"node,attr"`
-		Task     string `xml:"task,attr"`
-		ExitCode int    `xml:"exitcode,attr"`
-		Status   string `xml:"exitstatus,attr"`
-		Reason   string `xml:"exitreason,attr"`
-	} `xml:"failures>failure"`
-	FenceEvents []FenceEvent `xml:"fence_history>fence_event"`
-	Status      struct {
+	Nodes       []Node    `xml:"nodes>node"`
+	Resources   element   `xml:"resources"`
+	Failures    []failure `xml:"failures>failure"`
+	FenceEvents []struct {
+		FenceEvent
+		State string `xml:"state,attr"` // in place of status, before Pacemaker 2.0.3
+	} `xml:"fence_history>fence_event"`
+	Status struct {
 		Message string `xml:"message,attr"`
 	} `xml:"status"`
+}
+
+type failure struct {
+	Key        string `xml:"op_key,attr"`
+	ID         string `xml:"id,attr"` // in place of op_key, if the history has none
+	Node       string `xml:"node,attr"`
+	Task       string `xml:"task,attr"`
+	ExitCode   int    `xml:"exitcode,attr"`
+	ExitStatus string `xml:"exitstatus,attr"` // the exit code in words
+	ExitReason string `xml:"exitreason,attr"` // what the agent said; "" or "none" if nothing
+	Status     string `xml:"status,attr"`     // "complete" if the agent has exited, or such as "Timed Out"
+}
+
+// reason returns the most exact cause that is known.
+func (f failure) reason() string {
+	switch {
+	case f.ExitReason != "" && f.ExitReason != "none":
+		return f.ExitReason
+	case f.Status != "" && !strings.EqualFold(f.Status, "complete"):
+		return f.Status
+	}
+	return f.ExitStatus
 }
 
 // element is a resource, group, clone, bundle or replica, or a node on which a resource runs.
@@ -74,14 +91,18 @@ func Parse(text []byte) (*State, error) {
 	}
 	s := &State{
 		DC: d.DC.Name, Maintenance: d.Options.Maintenance, Fencing: cmp.Or(d.Options.Fencing, d.Options.Stonith) != "false",
-		Nodes: append([]Node{}, d.Nodes...), FenceEvents: append([]FenceEvent{}, d.FenceEvents...),
+		Nodes: append([]Node{}, d.Nodes...), FenceEvents: []FenceEvent{},
 		Resources: []Resource{}, Failures: []Failure{},
 	}
 	s.Version, _, _ = strings.Cut(d.DC.Version, "-")
 	s.addResources(d.Resources.Children, "")
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")
-		s.Failures = append(s.Failures, Failure{resource, f.Task, f.Node, f.ExitCode, cmp.Or(f.Reason, f.Status)})
+		s.Failures = append(s.Failures, Failure{resource, f.Task, f.Node, f.ExitCode, f.reason()})
+	}
+	for _, e := range d.FenceEvents {
+		e.Status = cmp.Or(e.Status, e.State)
+		s.FenceEvents = append(s.FenceEvents, e.FenceEvent)
 	}
 	return s, nil
 }
