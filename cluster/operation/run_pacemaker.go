@@ -104,8 +104,9 @@ func (r *run) explainChanges() func(awaited string) {
 func (r *run) incidentError(name string, incidents []pacemaker.Incident) error {
 	var texts []string
 	code, remedy := problem.CodeResource, "fix the cause, then run on a node: crm_resource --cleanup"
-	for _, i := range incidents {
-		if !slices.Contains(texts, i.Text) {
+	for at, i := range incidents {
+		isLaterStage := func(later pacemaker.Incident) bool { return later.Fenced != "" && later.Fenced == i.Fenced }
+		if !slices.Contains(texts, i.Text) && !slices.ContainsFunc(incidents[at+1:], isLaterStage) {
 			texts = append(texts, i.Text)
 		}
 		if i.Fenced != "" {

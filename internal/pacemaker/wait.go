@@ -72,7 +72,7 @@ type Incident struct {
 	Fenced string // the node that was fenced, or is about to be; "": none
 }
 
-// Incidents returns all that the state remembers.
+// Incidents returns all that the state remembers. A fencing that is only planned comes before those that have begun.
 func (s *State) Incidents() []Incident {
 	var all []Incident
 	add := func(key, text, fenced string) {
@@ -82,17 +82,17 @@ func (s *State) Incidents() []Incident {
 	for _, f := range s.Failures {
 		add(f.Resource+" "+f.Action+" "+f.Node, f.String(), "")
 	}
+	for _, n := range s.Nodes {
+		if n.Unclean && n.Online && s.Fencing && s.DC != "" {
+			add(n.Name, "pacemaker is about to fence "+n.Name, n.Name)
+		}
+	}
 	verbs := map[string]string{"success": "has fenced", "failed": "has failed to fence", "pending": "is fencing"}
 	count := map[string]int{} // events are counted, because each node prints their times in its own way
 	for _, e := range s.FenceEvents {
 		if verb := verbs[e.Status]; verb != "" && e.Action != "on" { // "on" lets a node that starts use the shared disks
 			count[e.Target]++
 			add(fmt.Sprint(e.Target, " ", count[e.Target]), "pacemaker "+verb+" "+e.Target, e.Target)
-		}
-	}
-	for _, n := range s.Nodes {
-		if n.Unclean && n.Online && s.Fencing && s.DC != "" {
-			add(n.Name, "pacemaker is about to fence "+n.Name, n.Name)
 		}
 	}
 	return all
