@@ -244,6 +244,7 @@ func runOrRuns(units []string) string {
 
 // howToStart returns the remedy for units that no longer run on a node. clusterctl starts the
 // corosync of a member, because it checks first that the node has the cluster's files.
+// That starts pacemaker too. sbd starts only with corosync.
 func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
 	remedy := "journalctl -u " + strings.Join(units, " -u ") + " there shows why; when that is fixed"
 	if slices.Contains(c.late, name) { // see lateAct
@@ -251,7 +252,7 @@ func (c *comparison) howToStart(name string, units []string, isInCluster bool) s
 	}
 	if isInCluster && slices.Contains(units, "corosync") {
 		remedy += ": " + problem.ToolCommand("start", name)
-		if units = withoutNames(units, []string{"corosync"}); len(units) == 0 {
+		if units = withoutNames(units, []string{"corosync", "pacemaker", "sbd"}); len(units) == 0 {
 			return remedy
 		}
 		remedy += "; after that"

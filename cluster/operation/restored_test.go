@@ -64,6 +64,21 @@ func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
 	}
 }
 
+func TestOneCommandStartsCorosyncAndPacemakerAgain(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 3)
+	p := planLongerToken(t, w)
+	w.FailWith(w.Machine("n3").Kill)
+	said := clustertest.NotRestored(t, w.CarryOut(t, p))
+	if !strings.Contains(said, "corosync and pacemaker ran before") || strings.Contains(said, "systemctl start") {
+		t.Error(said)
+	}
+	p, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	w.Machine("n1").Fail = nil
+	if w.MustRun(t, p, err); !w.Machine("n3").Active("pacemaker") {
+		t.Error("start has left pacemaker off")
+	}
+}
+
 func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
