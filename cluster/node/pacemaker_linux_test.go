@@ -1,0 +1,49 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/nodetest"
+)
+
+// cibTools keep one property in a file, as its id and its value.
+var cibTools = map[string]string{
+	"cibadmin": `read -r id value <"$ASKED"; [[ $* == *"[@id='$id']"* ]]`,
+	"crm_attribute": `read -r id value <"$ASKED"
+for option; do
+  case $option in
+  --query) echo "${value:-unset}" ;;
+  --delete) : >"$ASKED" ;;
+  --id=*) id=${option#*=} ;;
+  --update=*) echo "${id:-generated} ${option#*=}" >"$ASKED" ;;
+  esac
+done`,
+}
+
+func TestMaintenanceModeEndsAsItWasSet(t *testing.T) {
+	script := node.ChangeScript + `
+echo "$1" >"$ASKED"
+for name in $2; do op_maintain; done
+cat "$ASKED"`
+	for _, tt := range []struct{ before, switches, want string }{
+		{"", "on", "clusterctl-maintenance-mode true"},
+		{"", "on off", ""},
+		{"", "on on off off", ""}, // a resumed operation repeats steps
+		{"", "off", ""},           // the undo of a step that had not begun
+		{"own false", "on", "own true"},
+		{"own false", "on off on off", "own false"},
+	} {
+		if got := strings.TrimSpace(string(nodetest.RunScript(t, script, cibTools, tt.before, tt.switches))); got != tt.want {
+			t.Errorf("%q, then %s: got %q, want %q", tt.before, tt.switches, got, tt.want)
+		}
+	}
+}
+
+func TestCrmMonBefore203IsAskedWithItsOwnOption(t *testing.T) {
+	old := map[string]string{"crm_mon": `[ "$1" = --as-xml ] || { echo usage >&2; exit 64; }; echo "<crm_mon/>"`}
+	if got := string(nodetest.RunScript(t, node.Script("facts_pacemaker.sh")+"print_pacemaker 30", old)); got != "<crm_mon/>\n" {
+		t.Errorf("got %q", got)
+	}
+}
