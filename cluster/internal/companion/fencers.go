@@ -1,11 +1,13 @@
 package companion
 
 import (
+	"maps"
 	"slices"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	pcmk "clusterctl/internal/pacemaker"
 	"clusterctl/quorum"
 )
@@ -45,6 +47,37 @@ func refuseDLM(ps *problem.Problems, name string) {
 		"the distributed lock manager is in use there")
 }
 
+// WarnOfDLMAddresses warns if a plan gives members other links or addresses while dlm keeps running. It
+// reads a node's addresses only when that node joins (quorum_callback in dlm_controld/member.c).
+func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
+	hasMoved := func(is corosyncconf.Node) bool {
+		return slices.ContainsFunc(v.Nodes, func(was view.Node) bool {
+			return was.Conf != nil && was.Conf.ID == is.ID && !maps.Equal(was.Conf.Addrs, is.Addrs)
+		})
+	}
+	users := activeMembersWith(v, usesDLM)
+	stopsAll := func(s node.Step) bool {
+		return slices.Contains(s.Do.Ops, node.StopUnit("corosync")) && len(s.Do.Nodes) >= len(v.RunningMembers(nil))
+	}
+	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Steps, stopsAll) {
+		p.Notes.Warn(problem.CodeLeftToDo, "",
+			"keep the old networks up, and restart no single node, until all were stopped together: "+
+				problem.ToolCommand("stop", "--all")+", then "+problem.ToolCommand("start", "--all"),
+			"the distributed lock manager (dlm) on %s keeps using the old links and addresses", problem.NamesOrCount(users))
+	}
+}
+
+// WarnOfIdleSBD warns that a restart of corosync on these nodes starts an sbd that does not run yet.
+// Debian enables sbd when it installs it.
+func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
+	idle := slices.DeleteFunc(slices.Clone(nodes), func(n *view.Node) bool { return !usesSBD(n.Facts) || runsSBD(n.Facts) })
+	if len(idle) > 0 {
+		ps.Warn(problem.CodeFence, "", "if the cluster is not to use sbd, run there first: systemctl disable sbd",
+			"sbd is enabled on %s but does not run: it starts with corosync and arms the watchdog, and corosync does not start without it",
+			problem.NamesOrCount(view.NamesOf(idle)))
+	}
+}
+
 // resetByStop returns the other nodes that sbd resets if corosync stops on a node: they lose
 // quorum, or one is left alone with two_node.
 func resetByStop(v *view.View, stopped *view.Node) []string {
@@ -81,6 +114,7 @@ func checkOtherFencers(ps *problem.Problems, f *node.Facts, name string) {
 }
 
 // HasDisklessSBD reports whether sbd runs without a disk, or will when corosync starts next.
+// An enabled sbd counts because corosync requires it then, and votes that are set today outlast that start.
 // Only root is sure to read its settings.
 func HasDisklessSBD(f *node.Facts) bool {
 	sbd := f.Units["sbd"]

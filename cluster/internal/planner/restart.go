@@ -55,6 +55,7 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 	quorate, judge := v.IsQuorate(), newStopJudge(v)
 	members := v.RunningMembers(nil)
 	links, deadline := v.ConnectedLinks(members), view.FormTime(len(v.EffectiveConfig().Nodes))
+	companion.WarnOfIdleSBD(ps, nodes)
 	steps := companion.BeforeRollingRestart(v)
 	for i, n := range companion.WithDCLast(nodes) {
 		away, loss := judge.quorumWithout(n.Conf.ID)
