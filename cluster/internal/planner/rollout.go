@@ -96,6 +96,7 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
 	companion.WarnOfLongerToken(&p.Notes, v, r.conf)
+	companion.WarnOfDLMAddresses(p, v, r.conf.Config())
 	if err := r.checkVotes(); err != nil {
 		return nil, err
 	}
