@@ -30,12 +30,12 @@ func (pacemaker) beforeJoin(ps *problem.Problems, j *Joining) []node.Step {
 }
 
 // AfterJoin starts pacemaker on the new nodes if the members run it. In a new cluster it
-// starts again where it ran before.
+// starts again where it ran before, and wherever it is installed if it is to be waited for.
 func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 	var nodes []string
 	if j.members == nil {
 		for _, f := range j.Facts {
-			if f.Units["pacemaker"].Running() {
+			if runsPacemaker(f) || j.Wait && f.Units["pacemaker"].Loaded {
 				nodes = append(nodes, f.Node)
 			}
 		}
@@ -43,7 +43,7 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 			return nil
 		}
 		steps := []node.Step{{
-			ID: "pacemaker", What: "start pacemaker again on " + problem.AndList(nodes), Class: node.ClassStart,
+			ID: "pacemaker", What: "start pacemaker on " + problem.AndList(nodes), Class: node.ClassStart,
 			Do:   node.ActOn(nodes, node.StartUnit("pacemaker")),
 			Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))},
 		}}
