@@ -1,0 +1,169 @@
+package companion_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/pacemaker"
+)
+
+// runDLMClone has pacemaker run dlm on every node.
+func runDLMClone(f *cluster.Facts) {
+	f.DLM = true
+	for _, name := range clustertest.NodeNames(1, 3) {
+		f.Pacemaker.Resources = append(f.Pacemaker.Resources,
+			pacemaker.Resource{ID: "dlm", Agent: "ocf:pacemaker:controld", Nodes: []string{name}, Managed: true})
+	}
+}
+
+// dlm has a node fenced that loses corosync, and cannot stop without quorum.
+func TestDLMStopsBeforeCorosync(t *testing.T) {
+	for name, plan := range clustertest.HAPlans {
+		p, err := plan(withResources(t, runDLMClone))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		runsDLM, stops := map[string]bool{"n1": true, "n2": true, "n3": true}, 0
+		for _, s := range p.Steps {
+			for _, n := range s.Do.Nodes {
+				if stopsUnit(s.Do, "corosync") {
+					stops++
+					if runsDLM[n] {
+						t.Errorf("%s: step %s stops corosync under dlm on %s", name, s.ID, n)
+					}
+				}
+			}
+			for _, n := range s.Do.Nodes {
+				runsDLM[n] = runsDLM[n] && !stopsUnit(s.Do, "pacemaker") || slices.Contains(s.Do.Ops, node.StartUnit("pacemaker"))
+			}
+		}
+		if stops == 0 {
+			t.Errorf("%s: no step stops corosync", name)
+		}
+	}
+}
+
+func stopsUnit(a node.Act, unit string) bool {
+	return slices.Contains(a.Ops, node.StopUnit(unit)) || slices.Contains(a.Ops, node.StopAndDisable(unit))
+}
+
+// warnsOf reports whether a plan has a warning with the text.
+func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Contains(fmt.Sprint(p.Notes), text)
+}
+
+func TestDLMKeepsItsAddresses(t *testing.T) {
+	const warning = "(dlm) on n1, n2, n3 keeps using the old links"
+	with, without := withResources(t, runDLMClone), withResources(t, func(*cluster.Facts) {})
+	if p, err := cluster.PlanLinkRemove(cluster.LinkChange{Number: 1}, with); !warnsOf(t, warning, p, err) {
+		t.Errorf("a link goes: %v", p.Notes)
+	}
+	if p, err := cluster.PlanLinkRemove(cluster.LinkChange{Number: 1}, without); warnsOf(t, "dlm", p, err) {
+		t.Errorf("without dlm: %v", p.Notes)
+	}
+	if p, err := cluster.PlanLinkSet(cluster.LinkChange{Number: 1, Priority: new(5)}, with); warnsOf(t, "dlm", p, err) {
+		t.Errorf("another priority: %v", p.Notes)
+	}
+	stopsAll := clustertest.StopsAll
+	stopsAll.Edit = func(f *corosyncconf.File) error {
+		return errors.Join(clustertest.StopsAll.Edit(f), clustertest.OneLink(f))
+	}
+	if p, err := cluster.PlanConf(stopsAll, with); warnsOf(t, "dlm", p, err) {
+		t.Errorf("all nodes stop: %v", p.Notes)
+	}
+}
+
+func TestARestartNamesAnSBDThatItStarts(t *testing.T) {
+	for sbd, want := range map[cluster.Unit]bool{
+		{Loaded: true}: false, {Loaded: true, Enabled: true}: true, {Loaded: true, Enabled: true, Active: "active"}: false,
+	} {
+		v := withResources(t, func(f *cluster.Facts) { f.Units["sbd"] = sbd })
+		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n3"}}, v)
+		if warnsOf(t, "sbd is enabled on n3 but does not run", p, err) != want {
+			t.Errorf("%+v: %v", sbd, p.Notes)
+		}
+	}
+}
+
+func TestAStartWarnsOfStartupFencing(t *testing.T) {
+	all := clustertest.NodeNames(1, 3)
+	tests := []struct {
+		name             string
+		stopped, started []string
+		want             bool
+	}{
+		{"two of three start", all, all[:2], true},
+		{"the second brings quorum", all[1:], all[1:2], true},
+		{"all start", all, all, false},
+		{"one has no quorum", all, all[:1], false},
+	}
+	for _, tt := range tests {
+		w := clustertest.WithPacemaker(t, 3, 3)
+		w.Trouble = nil
+		for _, name := range tt.stopped {
+			w.Machine(name).Stop("pacemaker")
+			w.Machine(name).Stop("corosync")
+		}
+		p, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: tt.started}, w.ViewWithoutQuorum())
+		if warnsOf(t, "pacemaker fences n3 once it has quorum", p, err) != tt.want {
+			t.Errorf("%s: %v", tt.name, p.Notes)
+		}
+	}
+}
+
+func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
+	for _, wait := range []bool{false, true} {
+		facts, s := clustertest.ThreeMachines(), clustertest.Request("n1", "n2", "n3")
+		for _, f := range facts {
+			f.Units["pacemaker"] = cluster.Unit{Loaded: true}
+		}
+		s.Wait = wait
+		steps := clustertest.PlanOf(t, s, facts).Steps
+		starts := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StartUnit("pacemaker")) })
+		if waits := steps[len(steps)-1].Do.HasOp(node.OpIdle); starts != wait || waits != wait {
+			t.Errorf("with --wait %t, it starts pacemaker: %t, and waits: %t", wait, starts, waits)
+		}
+	}
+}
+
+func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
+	p, err := cluster.PlanRestart(cluster.ServiceSpec{All: true, KeepResources: true}, withResources(t, func(*cluster.Facts) {}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	last := p.Steps[0].Undo[0]
+	wait, err := pacemaker.ParseWait(last.Ops[0].Name)
+	if err != nil || !slices.Equal(wait.Nodes, []uint32{1, 2, 3}) || !wait.IgnoresIncidents || last.Soft {
+		t.Errorf("it waits for %+v: %v", wait, err)
+	}
+	if last.Ops[1] != (node.Op{Kind: node.OpMaintain, Name: "off"}) {
+		t.Errorf("it ends with %+v", last)
+	}
+}
+
+func TestAnUndoneDestroyWaitsForTheResources(t *testing.T) {
+	p, err := planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(withResources(t, func(*cluster.Facts) {})))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for _, a := range p.Steps[0].Undo {
+		got += fmt.Sprint(a.Ops[0].Kind, a.Nodes)
+	}
+	if want := "revive[n1 n2 n3]idle[n1]idle[n2]idle[n3]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
