@@ -69,7 +69,8 @@ const oldIncidents = `<crm_mon version="2.0.1"><summary><current_dc name="a"/><c
 <failure op_key="db_start_0" node="a" exitstatus="not installed" exitreason="none" exitcode="5" status="complete" task="start"/>
 <failure op_key="db_stop_0" node="b" exitstatus="unknown error" exitreason="" exitcode="1" status="Timed Out" task="stop"/>
 </failures>
-<fence_history><fence_event target="b" action="reboot" state="success" origin="a" client="pacemaker-controld.812"/></fence_history>
+<fence_history>
+<fence_event target="b" action="reboot" state="success" origin="a" client="pacemaker-controld.812"/></fence_history>
 </crm_mon>`
 
 func TestIncidentsInTheOldFormat(t *testing.T) {
@@ -81,7 +82,9 @@ func TestIncidentsInTheOldFormat(t *testing.T) {
 	for _, i := range s.Incidents() {
 		got = append(got, i.Text)
 	}
-	want := []string{"the start of db failed on a (not installed)", "the stop of db failed on b (Timed Out)", "pacemaker has fenced b"}
+	want := []string{
+		"the start of db failed on a (not installed)", "the stop of db failed on b (Timed Out)", "pacemaker has fenced b",
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

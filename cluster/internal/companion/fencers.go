@@ -73,7 +73,7 @@ func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	idle := slices.DeleteFunc(slices.Clone(nodes), func(n *view.Node) bool { return !usesSBD(n.Facts) || runsSBD(n.Facts) })
 	if len(idle) > 0 {
 		ps.Warn(problem.CodeFence, "", "if the cluster is not to use sbd, run there first: systemctl disable sbd",
-			"sbd is enabled on %s but does not run: it starts with corosync and arms the watchdog, and corosync does not start without it",
+			"sbd is enabled on %s but does not run: it will arm the watchdog, or keep corosync from starting again",
 			problem.NamesOrCount(view.NamesOf(idle)))
 	}
 }
