@@ -65,7 +65,7 @@ func (n prepareShell) RunCommands(ctx context.Context, commands [][]string, limi
 	for _, c := range commands {
 		args = append(append(args, fmt.Sprint(len(c))), c...)
 	}
-	_, err := n.RunScript(ctx, ssh.Command{Script: prepareCall, Args: args, Timeout: limit})
+	_, err := n.RunScript(ctx, ssh.Command{Script: prepareCall(), Args: args, Timeout: limit})
 	return err
 }
 

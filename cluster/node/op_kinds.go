@@ -12,7 +12,7 @@ import (
 
 // kindSpec says how operations of one kind are carried out.
 type kindSpec struct {
-	script    string                  // has the function op_KIND
+	script    func() string           // has the function op_KIND
 	limit     time.Duration           // how long it may take on a node; 0: usualLimit
 	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
 
@@ -117,10 +117,10 @@ var kinds = map[OpKind]kindSpec{
 // scriptFor returns the shortest script that has the functions for the operations. Each script
 // in kinds contains all shorter ones.
 func scriptFor(ops []Op) string {
-	script := changeCall
+	script := changeCall()
 	for _, o := range ops {
-		if needed := kinds[o.Kind].script; len(needed) > len(script) {
-			script = needed
+		if needed := kinds[o.Kind].script; needed != nil && len(needed()) > len(script) {
+			script = needed()
 		}
 	}
 	return script

@@ -3,6 +3,7 @@ package node
 import (
 	"embed"
 	"strings"
+	"sync"
 )
 
 //go:embed script/*.sh script/joined.txt
@@ -18,13 +19,21 @@ var (
 	reliedCall  = Script("relied")
 	runtimeCall = Script("runtime")
 	lockScript  = Script("lock.sh")
-
-	changeCall     = Script("change")
-	companionsCall = Script("change-companions")
-	networkCall    = Script("change-network")
-	prepareCall    = Script("change-prepare")
-	upgradeCall    = Script("change-upgrade") // has the functions of all kinds of Op
 )
+
+// These scripts are long, and a command that only reads needs none of them.
+var (
+	changeCall     = lazyScript("change")
+	companionsCall = lazyScript("change-companions")
+	networkCall    = lazyScript("change-network")
+	prepareCall    = lazyScript("change-prepare")
+	upgradeCall    = lazyScript("change-upgrade") // has the functions of all kinds of Op
+)
+
+// lazyScript returns a function that loads a script when it is first called.
+func lazyScript(name string) func() string {
+	return sync.OnceValue(func() string { return Script(name) })
+}
 
 // Script returns a file of the folder script, such as "invite.sh", or a script that
 // script/joined.txt makes of several files, such as "facts". It panics if there is none. The
@@ -33,11 +42,11 @@ var (
 func Script(name string) string {
 	for line := range strings.Lines(scriptFile("joined.txt")) {
 		if files, ok := strings.CutPrefix(line, name+" "); ok {
-			var joined strings.Builder
+			var texts []string
 			for file := range strings.FieldsSeq(files) {
-				joined.WriteString(scriptFile(file))
+				texts = append(texts, scriptFile(file))
 			}
-			return joined.String()
+			return strings.Join(texts, "")
 		}
 	}
 	return scriptFile(name)

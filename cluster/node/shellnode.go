@@ -172,7 +172,7 @@ func (n *shellNode) Lock(ctx context.Context, h Holder) error {
 
 // runChange calls a function of script/change.sh.
 func (n *shellNode) runChange(ctx context.Context, stdin [][]byte, args ...string) ([]byte, error) {
-	return n.RunScript(ctx, ssh.Command{Script: changeCall, Args: args, Stdin: stdin})
+	return n.RunScript(ctx, ssh.Command{Script: changeCall(), Args: args, Stdin: stdin})
 }
 
 func (n *shellNode) Begin(ctx context.Context, e Entry, blobs map[string][]byte, paths, units []string, ended map[string]Phase) error {
