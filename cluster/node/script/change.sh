@@ -44,10 +44,10 @@ sync_tree() { # DIRECTORY
   find "$1" -depth -exec sync ${SYNC_OPTION:+"$SYNC_OPTION"} {} +
 }
 
-# find_sync_option: sets SYNC_OPTION, unless that is known already.
+# find_sync_option: sets SYNC_OPTION, unless that is known already. lock.sh has asked for the version.
 find_sync_option() {
   [ -z "${SYNC_OPTION+known}" ] || return 0
-  if [[ $(exec sync --version 2>&1) == *'(GNU coreutils)'* ]]; then
+  if [[ ${SYNC_VERSION-$(exec sync --version 2>&1)} == *'(GNU coreutils)'* ]]; then
     SYNC_OPTION=
   else
     SYNC_OPTION=-f

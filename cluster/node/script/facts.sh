@@ -55,7 +55,7 @@ put_units() {
     ActiveState=active) active_units+="$unit " ;;
     ActiveState=failed | ActiveState=activating) [ "$unit" != pacemaker ] || put_pacemaker_log ;;
     esac
-  done <<<"$tool_output$missing_units"
+  done <<<"$tool_output"
 }
 
 put_machine() {
@@ -106,14 +106,16 @@ put_lock_holder() {
 
 # put_addresses: records the output of the tool "addrs", and the MTU of each interface in it.
 put_addresses() {
-  local tool_output device mtu mtus=''
+  local tool_output line device mtu mtus='' IFS=$'\n'
   read_tool addrs
   put addrs 0 "$tool_output"
-  while read -r _ device _; do
+  for line in $tool_output; do # read would take one byte at a time
+    device=${line#* }
+    device=${device%% *}
     if read -r mtu 2>/dev/null <"/sys/class/net/$device/mtu"; then
       mtus+="$device=$mtu"$'\n'
     fi
-  done <<<"$tool_output"
+  done
   put mtus 0 "$mtus"
 }
 

@@ -16,4 +16,7 @@ take_lock() {
   TZ=UTC0 printf '%s,"since":"%(%FT%TZ)T"}\n' "$holder" -1 >"$journal/holder"
 }
 
+# For change.sh, where this would cost a process in each step.
+[ -n "${SYNC_VERSION-}" ] || SYNC_VERSION=$(exec sync --version 2>&1)
+export SYNC_VERSION
 take_lock "$1"
