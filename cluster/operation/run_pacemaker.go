@@ -70,6 +70,9 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 		if time.Since(joinedAt) > joinLimit+r.moreTime() || time.Since(began) > limit {
 			return pacemakerError(name, waitRemedy(w), "timed out after %s, waiting for %s", time.Since(began).Round(time.Second), awaited)
 		}
+		if askedDC == "" && dc != "" { // there is nothing to wait for yet: the DC has not been asked
+			continue
+		}
 		explain(awaited)
 		if !pauseFor(ctx, pacemakerPoll+min(time.Since(began)/40, time.Second)) {
 			return ctx.Err()
