@@ -4,7 +4,6 @@ package test
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -16,26 +15,11 @@ import (
 	"clusterctl/internal/lab"
 )
 
-// offerPackage makes a version of the package demo the only one that apt knows of. Like the packages
-// of a cluster, it restarts corosync. It fails while /etc/demo.broken exists.
-const offerPackage = `set -e
-v=%d; rm -rf /tmp/demo /srv/demo /etc/apt/sources.list.d/*; mkdir -p /tmp/demo/DEBIAN /tmp/demo/etc /srv/demo; cd /tmp/demo
-printf 'Package: demo\nVersion: %%s\nArchitecture: all\nMaintainer: none <none@example.org>\nDescription: demo\n' $v >DEBIAN/control
-echo "version $v" >etc/demo.conf; echo /etc/demo.conf >DEBIAN/conffiles
-cat >DEBIAN/postinst <<'END'
-#!/bin/sh
-[ -n "$2" ] || exit 0
-if [ -e /etc/demo.broken ]; then echo "demo cannot be set up"; exit 1; fi
+// onDemoUpdate restarts corosync, like the packages of a cluster. It fails while /etc/demo.broken exists.
+const onDemoUpdate = `if [ -e /etc/demo.broken ]; then echo "demo cannot be set up"; exit 1; fi
 systemctl restart corosync
 systemctl is-active corosync >>/var/log/demo
-touch /run/reboot-required
-END
-chmod 755 DEBIAN DEBIAN/postinst; dpkg-deb -Znone -b . /srv/demo/demo.deb; cd /srv/demo
-{ cat /tmp/demo/DEBIAN/control; echo "Filename: ./demo.deb"; echo "Size: $(stat -c %%s demo.deb)"
-  echo "SHA256: $(sha256sum <demo.deb | cut -d' ' -f1)"; } >Packages
-echo 'deb [trusted=yes] file:/srv/demo ./' >/etc/apt/sources.list
-rm -f /var/lib/apt/lists/*Packages*
-dpkg -s demo >/dev/null 2>&1 || dpkg -i demo.deb`
+touch /run/reboot-required`
 
 // countBoots makes a node note each later boot.
 const countBoots = `printf '[Service]\nExecStart=/bin/sh -c "echo >>/var/log/boots"\n[Install]\nWantedBy=multi-user.target\n' \
@@ -50,7 +34,12 @@ func (s *site) offerUpdate(nodes ...string) {
 		if !slices.Contains(nodes, n.Name()) {
 			return nil
 		}
-		_, err := n.Run(s.t.Context(), fmt.Sprintf(offerPackage, 1)+"\n"+fmt.Sprintf(offerPackage, 2)+"\n"+countBoots+
+		for _, version := range []int{1, 2} {
+			if err := n.OfferPackage(s.t.Context(), version, onDemoUpdate); err != nil {
+				return err
+			}
+		}
+		_, err := n.Run(s.t.Context(), countBoots+
 			"\nsystemctl -q disable corosync $(systemctl list-unit-files --no-legend pacemaker.* corosync-qdevice.* | cut -d' ' -f1)")
 		return err
 	})
