@@ -7,7 +7,7 @@ LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
 # So the programs and all tests are made of the same compiled packages.
 export CGO_ENABLED := 0
 
-.PHONY: build demo test test-long test-all test-kernel unit race api fuzz sim faults bench bench-peers bench-steps bench-scale scale oracle lint cross packages install docs setup clean
+.PHONY: build demo test test-long test-all test-kernel unit race api fuzz sim faults bench bench-peers bench-upgrade bench-steps bench-scale scale oracle lint cross packages install docs setup clean
 
 build:
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
@@ -90,9 +90,14 @@ bench: setup build
 	$(GO) test -tags node -run '^$$' -bench . ./internal/oracle
 	$(GO) run ./internal/bench
 
-# The same beside pcs, on nodes that have it: docs/dev/performance.md. Half an hour.
+# clusterctl beside pcs, with Pacemaker and fencing: docs/dev/performance.md. A quarter
+# of an hour; ROWS=status,nodes measures only some rows.
 bench-peers: setup build
-	$(GO) run ./internal/bench --peers --json dist/bench-peers.json
+	$(GO) run ./internal/bench --peers $(if $(ROWS),--rows $(ROWS)) --json dist/bench-peers.json
+
+# A rolling upgrade beside a plain ssh loop; five minutes.
+bench-upgrade: setup build
+	$(GO) run ./internal/bench --upgrade
 
 # Where the time of the slower commands goes, step by step; five minutes.
 bench-steps: setup build

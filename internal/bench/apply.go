@@ -21,11 +21,5 @@ func (b *bench) measureIdleApply(ctx context.Context, s side) error {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return err
 	}
-	apply := func(ctx context.Context) error { return (&toolWorker{b}).runCommand(ctx, "apply", path) }
-	for range looks {
-		if err := b.measureOperation(ctx, "apply of 3, no change", s, apply); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.measureLooks(ctx, "apply of 3, no change", s, func(ctx context.Context) error { return b.runCommand(ctx, "apply", path) })
 }

@@ -140,10 +140,6 @@ func (w *floorWorker) addNode(ctx context.Context, nodes []*lab.Node, another *l
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n+1, n+1)), none}})
 }
 
-func (w *floorWorker) addAndWait(ctx context.Context, nodes []*lab.Node, another *lab.Node) error {
-	return w.addNode(ctx, nodes, another) // the floor has no pacemaker to wait for
-}
-
 // removeNode sends a new key together with the shorter list.
 func (w *floorWorker) removeNode(ctx context.Context, nodes []*lab.Node, other *lab.Node) error {
 	key := make([]byte, 256)
@@ -151,15 +147,6 @@ func (w *floorWorker) removeNode(ctx context.Context, nodes []*lab.Node, other *
 	if err := w.writeFile("key", key); err != nil {
 		return err
 	}
-	return w.removeWith(ctx, nodes, other, putBoth, key)
-}
-
-func (w *floorWorker) removeKeepingKey(ctx context.Context, nodes []*lab.Node, other *lab.Node) error {
-	return w.removeWith(ctx, nodes, other, putConf, nil)
-}
-
-// removeWith removes a node. The script put gets the key, if any, and the last configuration.
-func (w *floorWorker) removeWith(ctx context.Context, nodes []*lab.Node, other *lab.Node, put string, key []byte) error {
 	if err := w.writeFile("listed", w.writeConf(nodes, other)); err != nil {
 		return err
 	}
@@ -171,7 +158,7 @@ func (w *floorWorker) removeWith(ctx context.Context, nodes []*lab.Node, other *
 		sameCalls(append(slices.Clone(nodes), other), putConf, "listed"),
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n+1, n)), none}},
 		[]call{{other, lockOut, none}},
-		sameCalls(nodes, put, "without"),
+		sameCalls(nodes, putBoth, "without"),
 		[]call{{nodes[0], joinScripts(reload, awaitMembers(n, n)), none}})
 }
 
@@ -179,41 +166,13 @@ func (w *floorWorker) showStatus(ctx context.Context, nodes []*lab.Node) error {
 	return w.runWaves(ctx, sameCalls(nodes, lookHere, none))
 }
 
-func (w *floorWorker) removeLink(ctx context.Context, nodes []*lab.Node) error {
-	return w.changeLinks(ctx, nodes, w.Links()-1)
-}
-
-func (w *floorWorker) addLink(ctx context.Context, nodes []*lab.Node) error {
-	return w.changeLinks(ctx, nodes, w.Links())
-}
-
-// changeLinks gives the cluster so many links.
-func (w *floorWorker) changeLinks(ctx context.Context, nodes []*lab.Node, links int) error {
-	conf := w.writeConf(nodes, nil)
-	var lines []string
-	for line := range strings.Lines(string(conf)) {
-		if number := strings.TrimPrefix(strings.TrimSpace(line), "ring"); number[0] < '0'+byte(links) || !strings.Contains(line, "_addr:") {
-			lines = append(lines, line)
-		}
-	}
-	return w.rollOut(ctx, nodes, []byte(strings.Join(lines, "")))
-}
-
 func (w *floorWorker) setToken(ctx context.Context, nodes []*lab.Node) error {
-	return w.rollOut(ctx, nodes, bytes.Replace(w.writeConf(nodes, nil), []byte("\ttransport:"), []byte("\ttoken: 4000\n\ttransport:"), 1))
-}
-
-// rollOut has the cluster run a configuration.
-func (w *floorWorker) rollOut(ctx context.Context, nodes []*lab.Node, conf []byte) error {
+	conf := bytes.Replace(w.writeConf(nodes, nil), []byte("\ttransport:"), []byte("\ttoken: 4000\n\ttransport:"), 1)
 	if err := w.writeFile("conf", conf); err != nil {
 		return err
 	}
 	runs := fmt.Sprintf("until [ $(corosync-cmapctl -g totem.config_version | sed 's/.* //') = %d ]; do sleep 0.05; done", w.version)
 	return w.runWaves(ctx, sameCalls(nodes, putConf, "conf"), []call{{nodes[0], joinScripts(reload, runs), none}})
-}
-
-func (w *floorWorker) showConf(ctx context.Context, nodes []*lab.Node) error {
-	return w.runWaves(ctx, []call{{nodes[0], "cat /etc/corosync/corosync.conf", none}})
 }
 
 // writeConf is the configuration that clusterctl writes for nodes, and for one more that has no vote, unless that is nil.

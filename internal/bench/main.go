@@ -1,8 +1,8 @@
 //go:build linux
 
-// Bench compares clusterctl with its floor, the same work done by bare parallel ssh commands, and, with --peers, with the
-// tools that are used for it otherwise: pcs, and crmsh as far as it goes. It is no test and promises nothing; all sides
-// run on the same lab of real nodes, by turns, so that what disturbs one disturbs the others too.
+// Bench compares clusterctl with its floor, the same work done by bare ssh commands, or with pcs. It is no test and
+// promises nothing; all sides run on the same lab of real nodes, by turns, so that what disturbs one disturbs the
+// others too. Run it in the top folder of the repository.
 package main
 
 import (
@@ -29,7 +29,10 @@ func main() {
 	flag.IntVar(&o.repetitions, "n", 3, "`how often` each side does everything")
 	flag.StringVar(&o.tool, "clusterctl", "bin/clusterctl", "the `program` to measure")
 	flag.StringVar(&o.suite, "suite", "bookworm", "the Debian release on the nodes: bookworm or trixie")
-	flag.BoolVar(&o.peers, "peers", false, "also measure pcs and crmsh, on nodes that have pacemaker")
+	flag.BoolVar(&o.peers, "peers", false, "measure beside pcs instead, with Pacemaker and fencing")
+	flag.Func("rows", "with -peers, only these `groups` of rows, such as status,nodes", o.chooseRows)
+	flag.BoolVar(&o.upgrade, "upgrade", false, "measure a rolling upgrade beside an ssh loop instead")
+	flag.BoolVar(&o.verbose, "v", false, "show the progress that clusterctl prints")
 	flag.BoolVar(&o.scale, "scale", false, "measure clusters of 2 to 16 nodes instead")
 	flag.BoolVar(&o.steps, "steps", false, "measure each step of the commands that take seconds instead")
 	flag.StringVar(&o.json, "json", "", "also write the results to a `file`, as JSON")
@@ -43,9 +46,23 @@ func main() {
 }
 
 type options struct {
-	repetitions         int
-	tool, suite, json   string
-	peers, scale, steps bool
+	repetitions                  int
+	tool, suite, json            string
+	peers, upgrade, scale, steps bool
+	rows                         []string // none: all
+	verbose                      bool
+}
+
+func (o *options) chooseRows(list string) error {
+	var known []string
+	for _, g := range (&bench{}).rowGroups() {
+		known = append(known, g.name)
+	}
+	o.rows = strings.Split(list, ",")
+	if slices.ContainsFunc(o.rows, func(name string) bool { return !slices.Contains(known, name) }) {
+		return fmt.Errorf("the groups are %s", strings.Join(known, ", "))
+	}
+	return nil
 }
 
 func runBench(ctx context.Context, o options) (err error) {
@@ -60,13 +77,14 @@ func runBench(ctx context.Context, o options) (err error) {
 		return err
 	}
 	with := lab.Options{Name: fmt.Sprintf("bench-%d", os.Getpid()), Nodes: 8, Suite: o.suite, Log: logf}
-	if o.peers {
-		with.Packages = peerPackages
-	}
-	if o.scale {
+	switch {
+	case o.peers:
+		with.Nodes, with.Packages = 4, pcsPackages
+	case o.upgrade:
+		with.Nodes, with.Packages = 3, pcsPackages
+	case o.scale:
 		with.Nodes = slices.Max(sizes)
-	}
-	if o.steps {
+	case o.steps:
 		with.Nodes, with.Links = 5, 3
 	}
 	l, err := lab.Up(ctx, with)
@@ -85,38 +103,49 @@ func runBench(ctx context.Context, o options) (err error) {
 
 // measureAll measures what the options ask for, and prints the results.
 func (b *bench) measureAll(ctx context.Context) (err error) {
-	o := b.options
-	sides, live, write := []side{clusterctl, floor}, b.measureLife, b.printTables
-	if o.scale {
-		live, write = b.measureSizes, b.printScale
-	} else if o.steps {
-		sides, live, write = []side{clusterctl}, b.measureSteps, b.printSteps
-	} else if o.peers {
-		if err := b.preparePcs(ctx); err != nil {
-			return err
+	write := b.printTables
+	switch {
+	case b.peers:
+		err = b.measurePeers(ctx)
+	case b.upgrade:
+		err = b.measureUpgrades(ctx)
+	case b.scale:
+		write, err = b.printScale, b.byTurns(ctx, b.measureSizes, clusterctl, floor)
+	case b.steps:
+		write, err = b.printSteps, b.byTurns(ctx, b.measureSteps, clusterctl)
+	default:
+		if b.Check, err = b.measureCheck(ctx); err == nil {
+			err = b.byTurns(ctx, b.measureLife, clusterctl, floor)
 		}
-		sides = append(sides, paced, pcs)
-	} else if b.Check, err = b.measureCheck(ctx); err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	for i := range o.repetitions {
-		logf("repetition %d of %d", i+1, o.repetitions)
+	if b.Machine, err = b.describeMachine(ctx); err != nil {
+		return err
+	}
+	if b.json != "" {
+		if err := b.writeJSON(b.json); err != nil {
+			return err
+		}
+	}
+	if err := write(os.Stdout); err != nil || len(b.gave) == 0 {
+		return err
+	}
+	return errors.New("some rows are missing")
+}
+
+// byTurns measures each side once in each repetition. The side that went last goes first in the next one.
+func (b *bench) byTurns(ctx context.Context, measure func(context.Context, side) error, sides ...side) error {
+	for range b.repetitions {
 		for _, s := range sides {
-			if err := live(ctx, s); err != nil {
+			if err := measure(ctx, s); err != nil {
 				return err
 			}
 		}
 		slices.Reverse(sides)
 	}
-	if b.Machine, err = b.describeMachine(ctx); err != nil {
-		return err
-	}
-	if o.json != "" {
-		if err := b.writeJSON(o.json); err != nil {
-			return err
-		}
-	}
-	return write(os.Stdout)
+	return nil
 }
 
 func logf(format string, args ...any) { fmt.Fprintf(os.Stderr, "bench: "+format+"\n", args...) }
@@ -127,9 +156,7 @@ type side string
 const (
 	clusterctl side = "clusterctl"
 	floor      side = "floor"
-	paced      side = "clusterctl with pacemaker"
 	pcs        side = "pcs"
-	crmsh      side = "crmsh"
 )
 
 // bench has the lab and the results.
@@ -143,13 +170,8 @@ type bench struct {
 
 // workerFor returns the worker that does the operations of a side.
 func (b *bench) workerFor(s side) worker {
-	switch s {
-	case floor:
+	if s == floor {
 		return &floorWorker{bench: b}
-	case paced:
-		return &pacedWorker{toolWorker{b}}
-	case pcs:
-		return &pcsWorker{b}
 	}
 	return &toolWorker{b}
 }
@@ -160,94 +182,59 @@ func (b *bench) measureChange(ctx context.Context, what string, s side, do func(
 	if err := b.measureOperation(ctx, what, s, do); err != nil {
 		return err
 	}
-	if s == paced {
-		if err := b.settlePacemaker(ctx); err != nil {
-			return err
-		}
-	}
 	return b.awaitHealthy(ctx, what, s)
 }
 
-// looks is how often a life looks at the status of each of its clusters.
+// looks is how often an operation that only reads is measured in each repetition.
 const looks = 3
 
-// measureLife measures the life of a cluster. Three nodes become four, and three again.
+func (b *bench) measureLooks(ctx context.Context, what string, s side, do func(context.Context) error) error {
+	for range looks {
+		if err := b.measureOperation(ctx, what, s, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureLife measures the life of a cluster without Pacemaker. Three nodes become four, and three again.
 // Then eight nodes become a new cluster.
 func (b *bench) measureLife(ctx context.Context, s side) error {
 	work := b.workerFor(s)
 	three, eight, fourth := b.Nodes()[:3], b.Nodes(), b.Nodes()[3]
-	fresh := func() error { return work.resetNodes(ctx, eight) }
+	fresh := func() error { return b.resetNodes(ctx, eight) }
 	change := func(what string, do func(context.Context) error) func() error {
 		return func() error { return b.measureChange(ctx, what, s, do) }
 	}
-	lookBy := func(s side, what string, do func(context.Context) error) func() error {
-		return func() error {
-			for range looks {
-				if err := b.measureOperation(ctx, what, s, do); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
+	look := func(what string, do func(context.Context) error) func() error {
+		return func() error { return b.measureLooks(ctx, what, s, do) }
 	}
-	look := func(what string, do func(context.Context) error) func() error { return lookBy(s, what, do) }
-	steps := []func() error{
+	for _, step := range []func() error{
 		fresh,
 		change("create of 3", func(ctx context.Context) error { return work.createCluster(ctx, three) }),
 		look("status of 3", func(ctx context.Context) error { return work.showStatus(ctx, three) }),
 		func() error { return b.measureIdleApply(ctx, s) },
 		change("add of 1 to 3", func(ctx context.Context) error { return work.addNode(ctx, three, fourth) }),
 		change("delnode of 1 of 4", func(ctx context.Context) error { return work.removeNode(ctx, three, fourth) }),
-	}
-	if variants, ok := work.(variantWorker); ok {
-		steps = append(steps,
-			change("add --wait", func(ctx context.Context) error { return variants.addAndWait(ctx, three, fourth) }),
-			change("delnode --keep-key", func(ctx context.Context) error { return variants.removeKeepingKey(ctx, three, fourth) }))
-	}
-	if b.peers {
-		steps = append(steps,
-			change("link remove, of 3", func(ctx context.Context) error { return work.removeLink(ctx, three) }),
-			change("link add, of 3", func(ctx context.Context) error { return work.addLink(ctx, three) }),
-			look("configuration shown", func(ctx context.Context) error { return work.showConf(ctx, three) }))
-	}
-	if s == pcs { // with what it has made, crmsh can work as well
-		steps = append(steps, look("quorum of one node", (&pcsWorker{b}).showQuorum),
-			lookBy(crmsh, "quorum of one node", b.runCrm("status", "quorum")), lookBy(crmsh, "configuration shown", b.runCrm("show")))
-	}
-	for _, step := range append(steps, fresh) {
+		fresh,
+		change("create of 8", func(ctx context.Context) error { return work.createCluster(ctx, eight) }),
+		look("status of 8", func(ctx context.Context) error { return work.showStatus(ctx, eight) }),
+	} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	err := b.measureChange(ctx, "create of 8", s, func(ctx context.Context) error { return work.createCluster(ctx, eight) })
-	if err != nil && s == pcs && ctx.Err() == nil { // where eight nodes share few processors its own limits of time are too short
-		b.addFailure(err)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return look("status of 8", func(ctx context.Context) error { return work.showStatus(ctx, eight) })()
+	return nil
 }
 
 // worker does the operations in one side's way. nodes are the members of the cluster that
 // stay members.
 type worker interface {
-	resetNodes(ctx context.Context, nodes []*lab.Node) error // makes them what they are before a create
 	createCluster(ctx context.Context, nodes []*lab.Node) error
 	addNode(ctx context.Context, nodes []*lab.Node, another *lab.Node) error
 	removeNode(ctx context.Context, nodes []*lab.Node, other *lab.Node) error
 	showStatus(ctx context.Context, nodes []*lab.Node) error
-	removeLink(ctx context.Context, nodes []*lab.Node) error // link 1
-	addLink(ctx context.Context, nodes []*lab.Node) error
-	showConf(ctx context.Context, nodes []*lab.Node) error
 	setToken(ctx context.Context, nodes []*lab.Node) error // another token timeout
-}
-
-// variantWorker also does what clusterctl does with other flags than its defaults.
-type variantWorker interface {
-	addAndWait(ctx context.Context, nodes []*lab.Node, another *lab.Node) error
-	removeKeepingKey(ctx context.Context, nodes []*lab.Node, other *lab.Node) error
 }
 
 // measureOperation measures the wall-clock time of an operation.
@@ -258,10 +245,13 @@ func (b *bench) measureOperation(ctx context.Context, what string, s side, do fu
 	if err := do(ctx); err != nil {
 		return fmt.Errorf("%s by %s: %w", what, s, err)
 	}
-	took := time.Since(began)
-	logf("%-20s %-26s %.3f s", what, s, took.Seconds())
-	b.addTime(what, s, took)
+	b.record(what, s, time.Since(began))
 	return nil
+}
+
+func (b *bench) record(what string, s side, took time.Duration) {
+	logf("%-40s %-10s %.3f s", what, s, took.Seconds())
+	b.addTime(what, s, took)
 }
 
 // pristine is the folder on a node with corosync's configuration as Debian installs it.
@@ -274,24 +264,15 @@ func (b *bench) keepPristine(ctx context.Context) error {
 // resetNodes gives nodes the state that they had when they came up, as far as any side
 // changes it. corosync runs there with Debian's default configuration.
 func (b *bench) resetNodes(ctx context.Context, nodes []*lab.Node) error {
-	script := clear + `
-cp -a ` + pristine + ` /etc/corosync
-systemctl -q enable corosync
-systemctl start corosync`
-	if b.peers {
-		script = clear + "\nmkdir /etc/corosync"
-	}
-	err := b.runOnEach(ctx, nodes, script)
+	err := b.runOnEach(ctx, nodes, `set -e
+systemctl stop corosync
+systemctl reset-failed
+rm -rf /etc/corosync /var/lib/corosync/* /var/lib/clusterctl
+cp -a `+pristine+` /etc/corosync
+systemctl -q enable --now corosync`)
 	time.Sleep(rest)
 	return err
 }
-
-// clear ends what runs on a node, and forgets its cluster.
-const clear = `set -e
-systemctl list-unit-files -q pacemaker.service >/dev/null && systemctl -q disable --now pacemaker
-systemctl -q disable --now corosync
-systemctl reset-failed
-rm -rf /etc/corosync /etc/pacemaker/authkey /var/lib/corosync/* /var/lib/clusterctl /var/lib/pacemaker/cib/* /var/lib/pacemaker/pengine/*`
 
 // rest is what the machine gets to be done with what went before.
 const rest = time.Second
@@ -301,7 +282,7 @@ const rest = time.Second
 func (b *bench) awaitHealthy(ctx context.Context, what string, s side) error {
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(rest / 4) {
 		out, err := b.runTool(ctx, b.tool, "-H", b.Nodes()[0].Name(), "status", "-o", "json")
-		if err == nil || out != "" && !strings.Contains(out, `"severity": "error"`) { // pcs has nothing start at boot, of which is warned
+		if err == nil || out != "" && !strings.Contains(out, `"severity": "error"`) { // warnings do not count
 			time.Sleep(rest)
 			return nil
 		}
@@ -345,24 +326,32 @@ func (b *bench) runToolWithErrors(ctx context.Context, name string, args ...stri
 	return out.String(), errs.String(), nil
 }
 
+// runCommand runs clusterctl, and notes what it has asked of the nodes.
+func (b *bench) runCommand(ctx context.Context, args ...string) error {
+	out, log, err := b.runToolWithErrors(ctx, b.tool, append(args, "-v")...)
+	b.addTraffic(parseAsked(log))
+	if b.verbose {
+		fmt.Fprint(os.Stderr, log)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
+	}
+	return nil
+}
+
+func (b *bench) createArgs(nodes []*lab.Node) []string {
+	args := append([]string{"create", clusterName}, nodeNames(nodes)...)
+	for link := range b.Links() {
+		args = append(args, "--link", b.Net(link).String())
+	}
+	return args
+}
+
 // toolWorker is clusterctl, on the machine of an admin who made the cluster with it.
 type toolWorker struct{ *bench }
 
-func (w *toolWorker) runCommand(ctx context.Context, args ...string) error {
-	_, log, err := w.runToolWithErrors(ctx, w.tool, append(args, "-v")...)
-	w.addTraffic(parseAsked(log))
-	return err
-}
-
 func (w *toolWorker) createCluster(ctx context.Context, nodes []*lab.Node) error {
-	args := []string{"create", clusterName}
-	for _, n := range nodes {
-		args = append(args, n.Name())
-	}
-	for link := range w.Links() {
-		args = append(args, "--link", w.Net(link).String())
-	}
-	return w.runCommand(ctx, args...)
+	return w.runCommand(ctx, w.createArgs(nodes)...)
 }
 
 func (w *toolWorker) addNode(ctx context.Context, _ []*lab.Node, another *lab.Node) error {
@@ -373,38 +362,18 @@ func (w *toolWorker) removeNode(ctx context.Context, _ []*lab.Node, other *lab.N
 	return w.runCommand(ctx, "delnode", other.Name())
 }
 
-func (w *toolWorker) addAndWait(ctx context.Context, _ []*lab.Node, another *lab.Node) error {
-	return w.runCommand(ctx, "add", "--wait", another.Name())
-}
-
-func (w *toolWorker) removeKeepingKey(ctx context.Context, _ []*lab.Node, other *lab.Node) error {
-	return w.runCommand(ctx, "delnode", "--keep-key", other.Name())
-}
-
 func (w *toolWorker) showStatus(ctx context.Context, _ []*lab.Node) error {
 	return w.runCommand(ctx, "status")
-}
-
-func (w *toolWorker) removeLink(ctx context.Context, _ []*lab.Node) error {
-	return w.runCommand(ctx, "link", "remove", "1")
-}
-
-func (w *toolWorker) addLink(ctx context.Context, _ []*lab.Node) error {
-	return w.runCommand(ctx, "link", "add", "1", w.Net(1).String())
 }
 
 func (w *toolWorker) setToken(ctx context.Context, _ []*lab.Node) error {
 	return w.runCommand(ctx, "conf", "set", "totem.token", "4000")
 }
 
-func (w *toolWorker) showConf(ctx context.Context, _ []*lab.Node) error {
-	return w.runCommand(ctx, "conf", "show")
-}
-
 // describeMachine describes the machine on which everything was measured.
 func (b *bench) describeMachine(ctx context.Context) (string, error) {
 	versions := "corosync -v | sed -n \"1s/.*version '\\(.*\\)'.*/corosync \\1/p\""
-	if b.peers {
+	if b.peers || b.upgrade {
 		versions += "; pacemakerd --version | sed -n 1p; echo pcs $(pcs --version)"
 	}
 	installed, err := b.Nodes()[0].Run(ctx, versions)

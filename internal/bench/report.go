@@ -20,7 +20,7 @@ import (
 type report struct {
 	Machine string // on what
 	Startup string // what it costs to start clusterctl at all
-	Check   string // how long a check takes; "" beside peers
+	Check   string // how long a check takes; "" unless it is measured
 
 	order []string
 	times map[string]map[side][]time.Duration        // by operation
@@ -44,7 +44,7 @@ func (r *report) addTime(what string, s side, took time.Duration) {
 // addFailure notes that a side has failed.
 func (r *report) addFailure(err error) {
 	text, _, _ := strings.Cut(err.Error(), "\n")
-	logf("%s", text)
+	logf("%v", err)
 	r.gave = append(r.gave, text)
 }
 
@@ -93,7 +93,7 @@ type traffic struct {
 
 // sidesOf returns all sides that did an operation, clusterctl first.
 func sidesOf[T any](by map[side]T) []side {
-	all := []side{clusterctl, floor, paced, pcs, crmsh}
+	all := []side{clusterctl, floor, pcs}
 	return slices.DeleteFunc(all, func(s side) bool { _, ok := by[s]; return !ok })
 }
 
@@ -104,7 +104,7 @@ func (r *report) allResults() []result {
 		for _, s := range sidesOf(r.times[what]) {
 			t := r.times[what][s]
 			row := result{what, s, len(t), medianTime(t).Seconds(), slices.Min(t).Seconds(), slices.Max(t).Seconds(), 0}
-			if base != nil {
+			if base != nil && row.Median > 0 {
 				row.Ratio = medianTime(base).Seconds() / row.Median
 			}
 			rows = append(rows, row)

@@ -21,7 +21,7 @@ func (b *bench) measureSizes(ctx context.Context, s side) error {
 	work := b.workerFor(s)
 	for _, n := range sizes {
 		nodes := b.Nodes()[:n]
-		if err := work.resetNodes(ctx, b.Nodes()); err != nil {
+		if err := b.resetNodes(ctx, b.Nodes()); err != nil {
 			return err
 		}
 		named := func(what string) string { return fmt.Sprintf("%s of %d", what, n) }
