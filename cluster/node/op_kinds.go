@@ -107,7 +107,7 @@ var kinds = map[OpKind]kindSpec{
 	OpUpdated:  {script: upgradeCall, limit: 3 * packageLimit},
 	OpReboot:   {script: upgradeCall},
 	OpPoweroff: {script: upgradeCall, isIrreversible: true},
-	OpStopAll:  {script: upgradeCall, limit: haLimit, isIrreversible: true},
+	OpStopAll:  {script: upgradeCall, limit: moveLimit, isIrreversible: true},
 	OpDrain:    {script: upgradeCall, limit: haLimit},
 	OpUndrain:  {script: upgradeCall, limit: haLimit},
 	OpEmpty:    {script: upgradeCall},

@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/nodetest"
 )
 
@@ -142,25 +141,5 @@ func TestAnUpdateHasNotEndedJustBecauseSystemdIsSilent(t *testing.T) {
 echo 0 >"$ENTRY/update.status"; op_update; echo $?`)
 	if got != "79\n1\n0\n" {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestAPowerOffOfAllNodesShutsDownOnlyGuestsOutsideHA(t *testing.T) {
-	w := clustertest.WithHAGuests(t)
-	w.Machine("n1").SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"n2","state":"started"}}}`)
-	v := viewOf(w.View(t))
-	powerOff := func(guest string) (*node.Plan, error) {
-		surveys := upgrade.Surveys{"n2": {Guests: []string{guest}}}
-		return upgrade.PowerOff(planner.ServiceSpec{All: true}, v, []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}, surveys)
-	}
-	p, err := powerOff("vm:999")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if first := p.Steps[0].Do; !first.HasOp(node.OpStopAll) || !slices.Equal(first.Nodes, []string{"n2"}) || p.Check() != nil {
-		t.Errorf("steps %+v: %v", p.Steps, p.Check())
-	}
-	if _, err := powerOff("vm:100"); !problem.ProblemsOf(err).HasCode(problem.CodeGuests, "n2") {
-		t.Errorf("under an HA guest: %v", err)
 	}
 }

@@ -17,25 +17,19 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	ps := problemsOf(plan, err)
 	chosen = slices.DeleteFunc(slices.Clone(chosen), func(n *view.Node) bool { return n.Facts == nil })
 	var drain []node.Step
-	for _, n := range chosen {
-		if s.All {
-			checkNoHAGuests(&ps, v, n.Name, surveys[n.Name])
-			continue
-		}
-		checkDrain(&ps, v, n, surveys[n.Name])
-		reportGuests(&ps, true, n.Name, guestsOutsideHA(v, surveys[n.Name]))
-		t := turn{v, n, surveys[n.Name]}
-		if steps := t.drain(); len(steps) > 0 && v.IsQuorate() {
-			steps[0].Undo = []node.Act{node.ActOn([]string{n.Name}, node.Op{Kind: node.OpUndrain})}
-			drain = append(drain, steps...)
-		}
+	if !s.All {
+		drain = planDrain(&ps, v, chosen, surveys)
 	}
 	if ps.Err() != nil {
 		return nil, ps.Err()
 	}
 	names := view.NamesOf(chosen)
+	if v.IsPVE() { // HA starts at boot, and leaves no guest running meanwhile
+		ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeUnmanaged })
+	}
 	if s.All && v.IsPVE() {
 		drain = shutDownGuests(names, surveys)
+		plan.Steps = withHAGuestsShutDown(&ps, v, names, plan.Steps)
 	}
 	off := node.Step{
 		ID: "poweroff", What: "power off " + problem.AndList(names), Class: node.ClassStop,
@@ -52,6 +46,21 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	return plan, nil
 }
 
+// planDrain returns the steps that move the work away from the chosen nodes.
+func planDrain(ps *problem.Problems, v *view.View, chosen []*view.Node, surveys Surveys) []node.Step {
+	var drain []node.Step
+	for _, n := range chosen {
+		checkDrain(ps, v, n, surveys[n.Name])
+		reportGuests(ps, true, n.Name, guestsOutsideHA(v, surveys[n.Name]))
+		t := turn{v, n, surveys[n.Name]}
+		if steps := t.drain(); len(steps) > 0 && v.IsQuorate() {
+			steps[0].Undo = []node.Act{node.ActOn([]string{n.Name}, node.Op{Kind: node.OpUndrain})}
+			drain = append(drain, steps...)
+		}
+	}
+	return drain
+}
+
 // shutDownGuests returns the step that shuts the guests outside HA down while quorum holds. A failure
 // must not keep the machines on while a UPS runs empty: their own shutdown tries again.
 func shutDownGuests(names []string, surveys Surveys) []node.Step {
@@ -60,27 +69,37 @@ func shutDownGuests(names []string, surveys Surveys) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "guests", What: "shut down the guests on " + problem.AndList(hosts), Class: node.ClassStop,
+		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(hosts), Class: node.ClassStop,
 		Do:     node.Act{Nodes: hosts, Ops: []node.Op{{Kind: node.OpStopAll}}, Soft: true},
 		Stands: "guests that were shut down stay off",
 	}}
 }
 
-// checkNoHAGuests refuses to switch a whole Proxmox VE cluster off under HA guests. pve-ha-lrm shuts
-// them down only when its machine goes down, and by then it has been stopped so that nobody is
-// fenced. Any other shutdown makes HA keep them off after the boot.
-func checkNoHAGuests(ps *problem.Problems, v *view.View, name string, s Survey) {
-	if !v.IsPVE() || len(s.Guests) == 0 {
-		return
+// withHAGuestsShutDown adds a step that shuts the HA guests down to the steps of a full stop. It comes
+// when HA has frozen them and has stopped everywhere, and before quorum is lost. So none of them
+// moves, whatever the shutdown_policy is. HA still wants them started, and starts them after the boot.
+//
+// All nodes take part, because a guest may move until HA has stopped.
+func withHAGuestsShutDown(ps *problem.Problems, v *view.View, names []string, stop []node.Step) []node.Step {
+	ha := companion.ReadHA(v)
+	if len(ha.Guests) == 0 && ha.Err == nil {
+		return stop
 	}
-	outside := guestsOutsideHA(v, s)
-	managed := slices.DeleteFunc(slices.Clone(s.Guests), func(id string) bool { return slices.Contains(outside, id) })
-	if err := companion.ReadHA(v).Err; err != nil {
-		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "guests run there, and the state of HA is unknown: %v", err)
-	} else if len(managed) > 0 {
-		ps.Add(problem.CodeGuests, name, "shut them down first, with qm shutdown ID or pct shutdown ID; start them after the boot",
-			"HA guests run there, and cannot be shut down in order once HA has stopped: %s", problem.AndList(managed))
+	if ha.Disarm != "" {
+		ps.Warn(problem.CodeHADisarmed, "", "when all nodes are back: ha-manager crm-command arm-ha",
+			"HA is disarmed, so it starts no guests after the boot")
 	}
+	afterHA := 0
+	for i, step := range stop {
+		if step.Do.HasOp(node.OpQuiet) {
+			afterHA = i + 1
+		}
+	}
+	return slices.Insert(stop, afterHA, node.Step{
+		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
+		Do:     node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpStopAll, Name: "ha"}}, Soft: true},
+		Stands: "HA is stopped, and its guests stay off until it is started again",
+	})
 }
 
 // EndDrain adds a step to a plan of start. It ends the standby or the maintenance mode that

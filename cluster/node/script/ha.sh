@@ -68,12 +68,12 @@ op_vacant() { # the name lists the guests that may stay
 }
 
 # op_dismiss: sends the signal itself. systemd would stop one daemon after the other, each by a Perl program that
-# sends the same signal, and then sleeps for a second.
+# sends the same signal, and then sleeps for a second. These programs still run, but side by side.
 op_dismiss() {
   if systemctl -q is-active "$unit"; then
     systemctl kill --kill-who=main --signal=TERM "$unit" 2>/dev/null
   fi
-  systemctl stop --no-block "$unit"
+  systemctl stop --no-block --job-mode=ignore-dependencies "$unit"
 }
 
 op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog running, which then resets the node
@@ -107,4 +107,29 @@ op_disarmed() { # the marker disappears a moment after the last client
     fi
     sleep 0.2
   done
+}
+
+# HA_SHUTDOWN is a Perl program that shuts one guest down with the calls that pve-ha-lrm makes when its node goes down.
+# qm and pct would only queue a request for HA, which then keeps the guest off after the boot.
+# shellcheck disable=SC2016
+HA_SHUTDOWN='
+  use PVE::HA::Env::PVE2;
+  PVE::INotify::inotify_init();
+  my $rpc = PVE::RPCEnvironment->init("ha");
+  $rpc->init_request();
+  $rpc->set_user(q{root@pam});
+  my $ha = PVE::HA::Env->new("PVE::HA::Env::PVE2", PVE::INotify::nodename());
+  my ($type, $id) = split /:/, $ARGV[0];
+  my $plugin = PVE::HA::Resources->lookup($type);
+  $plugin->shutdown($ha, $id) if $plugin->check_running($ha, $id);
+  die "$ARGV[0] still runs\n" if $plugin->check_running($ha, $id);
+'
+
+shut_down_ha_guests() { # eight at a time, as pve-guests.service does at most
+  local output
+  read_ha
+  # The exit status 255 of Perl's die would make xargs skip the other guests.
+  if ! output=$(list_ha_guests '[a-z_]+' | xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
+    fail "not all HA guests have shut down: $output"
+  fi
 }

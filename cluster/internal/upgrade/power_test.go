@@ -1,0 +1,67 @@
+package upgrade_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/upgrade"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/nodetest"
+)
+
+// powerOffAll plans to switch off three nodes. vm:100 is an HA guest on n2, and vm:999 runs there outside HA.
+func powerOffAll(t *testing.T, commands string) *node.Plan {
+	t.Helper()
+	w := clustertest.WithHAGuests(t)
+	w.Machine("n1").SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"n2","state":"started"}}}`)
+	w.Machine("n1").SetShared("ha/crm_commands", commands)
+	v := viewOf(w.View(t))
+	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
+	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, upgrade.Surveys{"n2": {Guests: []string{"vm:100", "vm:999"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Check(); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
+	p := powerOffAll(t, "")
+	var order []string
+	for _, step := range p.Steps {
+		for _, op := range step.Do.Ops {
+			if slices.Contains([]node.OpKind{node.OpStopAll, node.OpQuiet, node.OpStop, node.OpDrain, node.OpPoweroff}, op.Kind) {
+				order = append(order, strings.TrimSpace(string(op.Kind)+" "+op.Unit+op.Name)+" on "+strings.Join(step.Do.Nodes, ","))
+			}
+		}
+	}
+	want := []string{
+		"stopall on n2", "quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopall ha on n1,n2,n3",
+		"stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
+	}
+	if !slices.Equal(order, want) || len(p.Notes) > 0 {
+		t.Errorf("got %q with the warnings %v", order, p.Notes)
+	}
+}
+
+func TestAPowerOffWarnsThatADisarmedHAStartsNoGuests(t *testing.T) {
+	if p := powerOffAll(t, "disarm-ha freeze\n"); !p.Notes.HasCode(problem.CodeHADisarmed, "") {
+		t.Errorf("warnings: %v", p.Notes)
+	}
+}
+
+func TestAGuestThatDoesNotShutDownLeavesNoOtherRunning(t *testing.T) {
+	const code = `name=ha; read_ha() { :; }; list_ha_guests() { echo vm:1{00..19}; }; op_stopall 2>&1; echo "status $?"`
+	stubs := map[string]string{"perl": `echo "asked $3"; [ "$3" != vm:100 ] || exit 255`}
+	got := string(nodetest.RunScript(t, node.Script("change-upgrade"), stubs, "eval", code))
+	if strings.Count(got, "asked vm:") != 20 || !strings.HasSuffix(got, "status 1\n") {
+		t.Errorf("got %q", got)
+	}
+}
