@@ -15,7 +15,7 @@ var notWritten = strings.Fields(`
 	/etc/netplan /etc/network/if-pre-up.d /etc/nftables.conf /etc/os-release /etc/products.d /etc/sysconfig/nftables.conf
 	/etc/systemd/journald.conf /etc/systemd/network /etc/systemd/system/sbd.service.d /etc/zypp
 	/etc/pve/.members /etc/pve/firewall /etc/pve/local /etc/pve/ha/manager_status /etc/pve/ha/resources.cfg /etc/pve/jobs.cfg
-	/root/.ssh/authorized_keys2 /root/.ssh/id_rsa.pub
+	/root/.ssh/id_rsa.pub
 	/run/corosync.pid /run/pve-cluster.pid /run/qemu-server /run/reboot-required /run/watchdog-mux.active
 	/var/crash /var/lib/ceph /var/lib/dpkg /var/lib/pcsd /var/log`)
 

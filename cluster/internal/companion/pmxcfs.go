@@ -155,17 +155,14 @@ func (j *Joining) checkDatabase(ps *problem.Problems, f *node.Facts) {
 		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there",
 			"it runs a cluster of Proxmox VE by itself, with quorum")
 	default:
-		ps.Warn(problem.CodeOtherCluster, f.Node, howToLogIn,
+		ps.Warn(problem.CodeOtherCluster, f.Node, "",
 			"what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
 	}
 }
 
-// howToLogIn is the way into a node on which an operation has left pmxcfs off. Its unit must not
-// be started: with corosync running, an old database could replace that of the cluster.
-const howToLogIn = "if this is interrupted while pmxcfs is off there, root's authorized_keys in /etc/pve is gone, and keys are refused: " +
-	"run pmxcfs -l at its console, and then op resume or op undo"
-
 // ExplainRefusedLogin changes the remedy for a login that a node has refused, if the plan stops pmxcfs there.
+// That happens if sshd does not read the copy of the keys that OpPmxcfs makes. The unit of pmxcfs must not
+// be started: with corosync running, an old database could replace that of the cluster.
 func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 	stopsPmxcfs := func(s node.Step) bool { return s.Do.HasOp(node.OpPmxcfs) && slices.Contains(s.Do.Nodes, p.Node) }
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {

@@ -148,6 +148,12 @@ try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIV
 # --- pmxcfs ---
 
 op_pmxcfs() {
+  lend_login_keys
+  restart_pmxcfs || return
+  [ "$name" = off ] || take_login_keys_back
+}
+
+restart_pmxcfs() {
   local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
   if [ "$name" = back ] && [ ! -e "$backup" ]; then
     return 0 # the operation has not got this far
@@ -167,6 +173,28 @@ op_pmxcfs() {
   esac
   await_pmxcfs_joined || return
   update_pve_certificates
+}
+
+# Root's authorized_keys is a link into /etc/pve. While pmxcfs is off or has an empty database, a copy of the keys is in
+# the second file that sshd reads. Otherwise nobody could log in to finish an operation that was interrupted.
+SPARE_KEYS=/root/.ssh/authorized_keys2
+LENT_MARK=clusterctl-while-pmxcfs-is-off # ends each line of the copy
+
+lend_login_keys() { # a failure does not stop the operation, which has its connection
+  local keys
+  [ "$(readlink /root/.ssh/authorized_keys)" = /etc/pve/priv/authorized_keys ] || return 0
+  ! grep -qs " $LENT_MARK\$" "$SPARE_KEYS" || return 0
+  keys=$(timeout -s KILL 5 sed -nE "/^\s*[^#[:space:]]/s/\s*\$/ $LENT_MARK/p" /etc/pve/priv/authorized_keys)
+  [ -n "$keys" ] || return 0
+  [ -z "$(tail -c 1 "$SPARE_KEYS")" ] || keys=$'\n'$keys
+  printf '%s\n' "$keys" >>"$SPARE_KEYS"
+} 2>/dev/null
+
+take_login_keys_back() {
+  grep -qs " $LENT_MARK\$" "$SPARE_KEYS" || return 0
+  sed -i --follow-symlinks "/ $LENT_MARK\$/d" "$SPARE_KEYS" || return
+  [[ -s $SPARE_KEYS || -L $SPARE_KEYS ]] || rm -f "$SPARE_KEYS"
+  sync "${SPARE_KEYS%/*}"
 }
 
 # delete_conf_from_database FILE: deletes the row of corosync.conf, as pmxcfs does (database.c). It saves the three
