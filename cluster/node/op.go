@@ -52,7 +52,8 @@ const (
 	OpPublish OpKind = "publish" // put Blob into /etc/pve, if it is the node's own corosync.conf; refused if the file there is not Base
 	OpShare   OpKind = "share"   // put Blob into /etc/pve as Path; if the file there is not Base, this is refused, or skipped with Name "back"
 	// restart pmxcfs as Name says. "keep", "fresh": with or without its database, until /etc/pve/corosync.conf
-	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it
+	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it; "leave": begin to stop it;
+	// "stay": start it if it does not run
 	OpPmxcfs   OpKind = "pmxcfs"
 	OpWritable OpKind = "writable" // wait until /etc/pve can be written
 	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to purged/ in JournalDir and remove it; refused if it has guests

@@ -363,10 +363,14 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 		return nil
 	}
 	was, begun := m.pve.saved[sh.entry.id]
-	if o.Name == "back" && !begun {
+	switch {
+	case o.Name == "back" && !begun, o.Name == "stay" && m.Active("pve-cluster"):
 		return nil
-	}
-	if o.Name == "off" {
+	case o.Name == "leave":
+		return stop()
+	case o.Name == "stay":
+		return start()
+	case o.Name == "off":
 		return runAll(stop, save)
 	}
 	err := runAll(stop, save, func() error {

@@ -298,6 +298,17 @@ func (pmxcfs) leaveCluster(v *view.View) (stop, off, undo []node.Op) {
 	return nil, []node.Op{restartPmxcfs("alone", "")}, []node.Op{restartPmxcfs("back", "")}
 }
 
+// StopPmxcfsEarly makes the step that stops corosync on leaving nodes begin to stop their pmxcfs too.
+// pmxcfs needs up to two seconds to exit, and leaveCluster has to wait for that. HA stops before it.
+func StopPmxcfsEarly(v *view.View, s *node.Step) {
+	isOff := func(name string) bool { return !v.Node(name).Facts.Units["pve-cluster"].Running() }
+	if !v.IsPVE() || slices.ContainsFunc(s.Do.Nodes, isOff) {
+		return
+	}
+	s.Do.Ops = slices.Concat(haRest(), []node.Op{{Kind: node.OpDisarmed}, restartPmxcfs("leave", "")}, s.Do.Ops)
+	s.Undo[0].Ops = append([]node.Op{restartPmxcfs("stay", "")}, s.Undo[0].Ops...)
+}
+
 // LeavePVEByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
 // restore it from its database. If HA continued to run, it would start guests of the other
 // nodes there.

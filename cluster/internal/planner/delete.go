@@ -459,6 +459,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 				companion.OnUnits(d.v, node.ReviveUnit)...), Want: &back,
 		}},
 	}
+	companion.StopPmxcfsEarly(d.v, &step)
 	companion.CheckBeforeStop(d.v, &step)
 	companion.CheckVacant(d.v, &step)
 	d.roll.addSteps(step)

@@ -149,8 +149,12 @@ try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIV
 
 op_pmxcfs() {
   lend_login_keys
-  restart_pmxcfs || return
-  [ "$name" = off ] || take_login_keys_back
+  case $name in
+  leave) systemctl stop --no-block pve-cluster ;;
+  stay) systemctl -q is-active pve-cluster || { stop_pmxcfs && start_pmxcfs; } ;;
+  *) restart_pmxcfs ;;
+  esac || return
+  [[ $name == off || $name == leave ]] || take_login_keys_back
 }
 
 restart_pmxcfs() {
