@@ -76,6 +76,8 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 	case ha.Err != nil:
 		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
 			"pve-ha-lrm runs there, and the state of HA is not known: %v", ha.Err)
+	case p.LRM == "" && p.Writable && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
+		return true // the node has just joined, and the idle pve-ha-lrm has not written its lrm_status yet
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
 			"pve-ha-lrm runs there, and its state is not known: its watchdog may reset the node")

@@ -241,6 +241,15 @@ func TestAnAddThatIsTakenBackHasHAOffAgain(t *testing.T) {
 	}
 }
 
+// pve-ha-lrm writes its first lrm_status up to five seconds after its node has joined.
+func TestANodeThatHasJustJoinedCanBeStopped(t *testing.T) {
+	v := clustertest.WithPVE(t, 3, 3).View(t)
+	v.Nodes[2].Facts.PVE.LRM = ""
+	if _, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n3"}}, v); err != nil {
+		t.Error(err)
+	}
+}
+
 // Where HA cannot be brought to rest, corosync is not stopped.
 func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 	tests := []struct {
