@@ -90,6 +90,7 @@ func TestUpdatesAreCheckedAgainBeforeTheyAreInstalled(t *testing.T) {
 		"corosync.x86_64   4.0.0-1.el9   highavailability":             false,
 		"v | Main | corosync | 3.1.7-1.1 | 3.1.9-1.1 | x86_64":         true,
 		"v | Main | corosync | 3.1.7-1.1 | 4.0.0-1.1 | x86_64":         false,
+		"vP | Main | corosync | 3.1.7-1.1 | 4.0.0-1.1 | x86_64":        false,
 	} {
 		got := runOps(t, `list_updates() { echo '`+list+`'; }; install_updates() { echo installed; }
 corosync() { echo "Corosync Cluster Engine, version '3.1.7'"; }; check_and_install_updates any; true`)

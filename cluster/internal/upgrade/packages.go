@@ -57,7 +57,7 @@ func parseApt(text string) []Package {
 
 // dnfRow matches "NAME.ARCH VERSION REPOSITORY". dnf breaks the line after a long column. The
 // packages that another one obsoletes are indented.
-var dnfRow = regexp.MustCompile(`(?m)^(\S+)\.\w+\s+(\d\S*-\S+)\s+\S+ *$`)
+var dnfRow = regexp.MustCompile(`(?m)^(\S+)\.\w+\s+(\S*\d\S*-\S+)\s+\S+ *$`)
 
 func parseDnf(text string) []Package {
 	var all []Package
@@ -70,12 +70,13 @@ func parseDnf(text string) []Package {
 	return all
 }
 
-// parseZypper reads rows of "S | Repository | Name | Current Version | Available Version | Arch".
+// parseZypper reads rows of "S | Repository | Name | Current Version | Available Version | Arch". The status is v, with
+// a second letter for a package that is locked, retracted, or a temporary fix of SUSE's support (PTF).
 func parseZypper(text string) []Package {
 	var all []Package
 	for line := range strings.Lines(text) {
 		cells := strings.Split(line, "|")
-		if len(cells) < 6 || strings.TrimSpace(cells[0]) != "v" {
+		if len(cells) < 6 || !strings.HasPrefix(line, "v") {
 			continue
 		}
 		fromEnd := func(i int) string { return strings.TrimSpace(cells[len(cells)-i]) } // a repository may have | in its name

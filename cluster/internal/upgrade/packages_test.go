@@ -1,17 +1,13 @@
 package upgrade
 
 import (
+	"os"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// The lists of dnf and zypper follow published samples of their output. They were not recorded from the programs.
-var lists = map[string]struct {
-	text string
-	want []Package
-}{
-	"apt-get": {`Reading package lists...
+const aptList = `Reading package lists...
 The following packages will be upgraded:
   corosync
 Remv old-tool [1.0-1]
@@ -19,46 +15,67 @@ Inst corosync [3.1.7-1] (3.1.7-1+deb12u1 Debian-Security:12/stable-security [amd
 Inst linux-image-6.1.0-40-amd64 (6.1.153-1 Debian:12.12/stable [amd64])
 Conf corosync (3.1.7-1+deb12u1 Debian-Security:12/stable-security [amd64])
 Conf demo (2 localhost [all])
-`, []Package{
-		{"old-tool", "1.0-1", ""}, {"corosync", "3.1.7-1", "3.1.7-1+deb12u1"},
-		{"linux-image-6.1.0-40-amd64", "", "6.1.153-1"}, {"demo", "2", "2"},
-	}},
-	"dnf": {`
-corosync.x86_64              3.1.9-2.el9          highavailability
+`
+
+// wrappedDnfList has a column that overflows, as fmtColumns in dnf/cli/output.py of dnf 4 prints it.
+const wrappedDnfList = `
 fence-agents-with-a-very-long-name.noarch
                              4.10.0-86.el9        highavailability
-python3.11.x86_64            1:3.11.7-1.el9       appstream
 Security: kernel-core-5.14.0-570.el9.x86_64 is an installed security update
-Obsoleting Packages
-grub2-tools.x86_64           1:2.06-80.el9        baseos
-    grub2-old.x86_64         1:2.06-70.el9        @System
-`, []Package{
-		{"corosync", "", "3.1.9-2.el9"}, {"fence-agents-with-a-very-long-name", "", "4.10.0-86.el9"},
-		{"python3.11", "", "1:3.11.7-1.el9"}, {"grub2-tools", "", "1:2.06-80.el9"},
-	}},
-	"zypper": {`Loading repository data...
-Reading installed packages...
-S | Repository | Name           | Current Version | Available Version | Arch
---+------------+----------------+-----------------+-------------------+-------
-v | Updates    | kernel-default | 6.4.0-1.1       | 6.4.0-2.1         | x86_64
-`, []Package{{"kernel-default", "6.4.0-1.1", "6.4.0-2.1"}}},
+`
+
+type sampleList struct {
+	name, manager, text string
+	hasKernel           bool
+	want                []Package
+}
+
+func sampleLists(t testing.TB) []sampleList {
+	read := func(name string) string {
+		text, err := os.ReadFile("testdata/" + name + ".txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	const longName = "fence-agents-with-a-name-that-is-much-longer-than-its-column-allows"
+	return []sampleList{
+		{"apt", "apt-get", aptList, true, []Package{
+			{"old-tool", "1.0-1", ""}, {"corosync", "3.1.7-1", "3.1.7-1+deb12u1"},
+			{"linux-image-6.1.0-40-amd64", "", "6.1.153-1"}, {"demo", "2", "2"},
+		}},
+		{"dnf 4", "dnf", read("dnf4"), true, []Package{
+			{"corosync", "", "1:3.1.9-1.el9"}, {longName, "", "4.10.0-1.el9"}, {"iputils", "", "s20180629-1.el9"},
+			{"kernel-core", "", "5.14.1-1.el9"}, {"pacemaker", "", "2.1.8-1.el9"}, {"python3.11", "", "3.11.7-1.el9"},
+			{"new-tools", "", "2-1.el9"},
+		}},
+		{"dnf 4 wraps a row", "dnf", wrappedDnfList, false, []Package{{"fence-agents-with-a-very-long-name", "", "4.10.0-86.el9"}}},
+		{"dnf5", "dnf", read("dnf5"), false, []Package{
+			{"glibc", "", "2.28-26.fc29"}, {"glibc-all-langpacks", "", "2.28-26.fc29"}, {"glibc-common", "", "2.28-26.fc29"},
+		}},
+		{"zypper", "zypper", read("zypper"), true, []Package{
+			{"corosync", "3.1.7-1.el9", "1:3.1.9-1.el9"}, {longName, "4.9-1.el9", "4.10.0-1.el9"},
+			{"iputils", "s20161105-1.el9", "s20180629-1.el9"}, {"kernel-core", "5.14.0-1.el9", "5.14.1-1.el9"},
+			{"pacemaker", "2.1.7-1.el9", "2.1.8-1.el9"}, {"python3.11", "3.11.5-1.el9", "3.11.7-1.el9"},
+		}},
+	}
 }
 
 func TestEachPackageManagersListIsRead(t *testing.T) {
-	for manager, list := range lists {
-		got, err := parseUpdates(manager, list.text)
+	for _, list := range sampleLists(t) {
+		got, err := parseUpdates(list.manager, list.text)
 		if diff := cmp.Diff(list.want, got); diff != "" || err != nil {
-			t.Errorf("%s: %v (-want +got):\n%s", manager, err, diff)
+			t.Errorf("%s: %v (-want +got):\n%s", list.name, err, diff)
 		}
-		if want := manager != "dnf"; hasKernel(got) != want {
-			t.Errorf("%s: has a kernel: %v", manager, !want)
+		if hasKernel(got) != list.hasKernel {
+			t.Errorf("%s: has a kernel: %v", list.name, !list.hasKernel)
 		}
 	}
 }
 
 func FuzzParseUpdates(f *testing.F) {
-	for manager, list := range lists {
-		f.Add(manager, list.text)
+	for _, list := range sampleLists(f) {
+		f.Add(list.manager, list.text)
 	}
 	f.Fuzz(func(t *testing.T, manager, text string) {
 		packages, _ := parseUpdates(manager, text)

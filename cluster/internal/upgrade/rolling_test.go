@@ -96,6 +96,10 @@ func TestExitCodesThatAreNoFailure(t *testing.T) {
 		{"dnf", "exit 1", "list_updates", "1\n"},
 		{"zypper", `[ -e "$ASKED" ] && { echo again; exit 102; }; touch "$ASKED"; exit 103`, "install_updates", "again\n0\n"},
 		{"zypper", "exit 8", "install_updates", "8\n"},
+		{"zypper", "exit 106", "list_updates", "0\n"},
+		{"zypper", "exit 107", "install_updates", "107\n"},
+		{"dnf", "echo Metadata cache created.", "refresh_lists", "Metadata cache created.\n0\n"},
+		{"dnf", "echo Ignoring repositories: gone", "refresh_lists", "Ignoring repositories: gone\n1\n"},
 	} {
 		out := nodetest.RunScript(t, node.Script("updates.sh")+c.call+` "$1"; echo $?`,
 			map[string]string{c.manager: c.program}, c.manager)

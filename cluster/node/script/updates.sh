@@ -22,6 +22,7 @@ apt_upgrade() {
 }
 
 # run_zypper ARGUMENT...: exit status 103 means that zypper has updated itself, and must run again for the rest.
+# 107, a failed script of a package that is installed all the same, counts as a failure: the admin should see it.
 run_zypper() {
   local status
   for _ in 1 2; do
@@ -35,15 +36,24 @@ run_zypper() {
   esac
 }
 
-# run_dnf ARGUMENT...: keeps to the lists that were checked. With --cacheonly, a missing package could not be fetched.
+# run_dnf ARGUMENT...: keeps to the lists that were checked. With --cacheonly, a missing package could not be fetched,
+# nor the file lists without which needs-restarting of dnf5 fails.
 run_dnf() {
   dnf -y --setopt='*.metadata_expire=-1' "$@"
+}
+
+refresh_dnf() { # with skip_if_unavailable, dnf succeeds although a repository does not answer
+  local output status
+  output=$(dnf -y --refresh makecache 2>&1)
+  status=$?
+  echo "$output"
+  [[ $status == 0 && $output != *'Ignoring repositories: '* ]]
 }
 
 refresh_lists() { # MANAGER
   case $1 in
   apt-get) apt-get -q -o APT::Update::Error-Mode=any update ;;
-  dnf) dnf -y --refresh makecache ;;
+  dnf) refresh_dnf ;;
   zypper) run_zypper refresh ;;
   esac
 }
@@ -86,7 +96,7 @@ check_updates() {
   old=$(corosync -v | sed -nE "s/.*version '([0-9]+)\..*/\1/p")
   new=$(sed -nE -e 's/^Inst corosync[ :][^(]*\(([0-9]+:)?([0-9]+)\..*/\2/p' \
     -e 's/^corosync\.[^ ]+ +([0-9]+:)?([0-9]+)\..*/\2/p' \
-    -e 's/^v .*\| corosync +\|[^|]*\| +([0-9]+:)?([0-9]+)\..*/\2/p' <<<"$list" | head -n 1)
+    -e 's/^v.*\| corosync +\|[^|]*\| +([0-9]+:)?([0-9]+)\..*/\2/p' <<<"$list" | head -n 1)
   if [[ -n $old && -n $new && $old != "$new" ]]; then
     echo "nothing was installed: the upgrade would now take corosync from version $old to $new; hold the package back"
     return 1
@@ -108,7 +118,7 @@ needs_reboot() {
   [ -z "$(find /boot -maxdepth 1 -name 'vmlinuz-*' -newerct "@$boot_time")" ] || return 0
   case $(find_package_manager) in
   apt-get) needrestart -b -r l | grep -qE '^NEEDRESTART-(KSTA: [23]|SVC: )' ;;
-  dnf) dnf -C needs-restarting -r | grep -q 'Reboot is required' ;;
+  dnf) run_dnf needs-restarting -r | grep -q 'Reboot is required' ;;
   zypper)
     zypper --non-interactive needs-rebooting >/dev/null
     [ $? = 102 ]
