@@ -78,6 +78,7 @@ const (
 	CodeUnmanaged     Code = "unmanaged"
 	CodeFenced        Code = "fenced"
 	CodeCannotFence   Code = "cannot-fence"
+	CodeDrained       Code = "drained"
 	CodePacemaker     Code = "pacemaker"
 	CodeResource      Code = "resource"
 	CodeStep          Code = "step"
@@ -242,6 +243,7 @@ func CodeTable() []CodeInfo {
 		{CodeUnmanaged, Refused, "resources that pacemaker does not stop or move: they are unmanaged, blocked or in maintenance mode"},
 		{CodeFenced, Refused, "pacemaker has fenced a node during the operation"},
 		{CodeCannotFence, Finding, "fencing is enabled, but pacemaker has no working fence device, or has failed to fence a node"},
+		{CodeDrained, Finding, "upgrade, reboot or stop --poweroff has left a node in standby"},
 		{CodePacemaker, Refused, "pacemaker has failed, does not answer or has not joined"},
 		{CodeResource, Refused, "a resource of pacemaker has failed, or it is unknown what happens to it"},
 		{CodeStep, Refused, "a step failed on a node"},
