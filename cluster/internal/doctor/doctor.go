@@ -77,6 +77,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findUnitFaults,
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findHAPauses,
+		(*diagnosis).findDrainedNodes,
 		(*diagnosis).findDeviceFaults,
 		(*diagnosis).findQuorumLoss,
 		(*diagnosis).findClockFaults,

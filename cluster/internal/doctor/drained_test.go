@@ -1,0 +1,39 @@
+package doctor_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/pacemaker"
+)
+
+func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
+	for _, row := range []struct {
+		name                            string
+		isMarked, isStandby, isReported bool
+	}{
+		{"by clusterctl", true, true, true},
+		{"by the admin", false, true, false},
+		{"and taken out by the admin", true, false, false},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			v := clustertest.WithPacemaker(t, 3, 3).ExaminedView(t)
+			state := &pacemaker.State{DC: "n1"}
+			for i, n := range v.Nodes {
+				state.Nodes = append(state.Nodes, pacemaker.Node{Name: n.Name, ID: fmt.Sprint(i + 1), Online: true})
+				n.Facts.Pacemaker = state
+			}
+			v.Nodes[1].Facts.IsDrained, state.Nodes[1].Standby = row.isMarked, row.isStandby
+			causes := cluster.Diagnose(v)
+			if row.isReported {
+				clustertest.WantCause(t, causes, problem.CodeDrained, "", "left n2 in standby", "clusterctl start n2")
+			} else if got := clustertest.Describe(causes); strings.Contains(got, "standby") {
+				t.Error(got)
+			}
+		})
+	}
+}
