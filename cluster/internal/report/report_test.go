@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -90,6 +91,24 @@ func TestTheTimelineHasEachIncidentInItsLane(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+func TestTheTimelineBeginsWithTheFirstLog(t *testing.T) {
+	f := findingsOf("", "alpha", "beta")
+	gap := func(name string, end time.Duration) events.Gap {
+		return events.Gap{Node: name, From: f.History.Since, To: now.Add(-end), Reason: "no journal"}
+	}
+	f.History.Gaps = []events.Gap{gap("alpha", time.Hour), gap("beta", 2*time.Hour)}
+	_, page := render(t, f, false)
+	widths := regexp.MustCompile(`class="(?:lane|gap)" [^>]* y="45" width="([\d.]+)"`).FindAllStringSubmatch(page, -1)
+	if len(widths) != 2 {
+		t.Fatalf("alpha has no lane with a gap:\n%s", page)
+	}
+	lane, _ := strconv.ParseFloat(widths[0][1], 64)
+	unlogged, _ := strconv.ParseFloat(widths[1][1], 64)
+	if share := unlogged / lane; share < 0.45 || share > 0.55 {
+		t.Errorf("the gap of alpha takes %.2f of its lane, want half", share)
 	}
 }
 

@@ -94,9 +94,9 @@ func (p *page) lanes() []*lane {
 	return all
 }
 
-// addTimelines adds a picture of the whole period, and close-ups where it is too coarse.
+// addTimelines adds a picture of the period, and close-ups where it is too coarse.
 func (p *page) addTimelines() {
-	lanes, whole := p.lanes(), events.Span{Start: p.Since, End: p.Created}
+	lanes, whole := p.lanes(), events.Span{Start: p.firstLogged(), End: p.Created}
 	if !whole.End.After(whole.Start) {
 		return
 	}
@@ -112,6 +112,25 @@ func (p *page) addTimelines() {
 		p.addTimeline(lanesWithMarks(lanes, span), span)
 		p.add(`</figure>`)
 	}
+}
+
+// firstLogged returns where the picture begins: it leaves out a time at the beginning for which no node has a log.
+func (p *page) firstLogged() time.Time {
+	first := p.Created
+	for _, n := range p.Status.Nodes {
+		i := slices.IndexFunc(p.Gaps, func(g events.Gap) bool { return g.Node == n.Name && !g.From.After(p.Since) })
+		if i < 0 {
+			return p.Since
+		}
+		if p.Gaps[i].To.Before(first) {
+			first = p.Gaps[i].To
+		}
+	}
+	// corosync's log file may go back further than the journal.
+	if !first.Before(p.Created) || len(p.Incidents) > 0 && p.Incidents[0].Start.Before(first) {
+		return p.Since
+	}
+	return first
 }
 
 func overlaps(a, b events.Span) bool { return !a.End.Before(b.Start) && !b.End.Before(a.Start) }
