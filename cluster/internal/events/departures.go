@@ -186,7 +186,7 @@ func (a *analysis) strength(node string, from, to time.Time) int {
 	return best
 }
 
-// byReset explains a departure by a log that had ended by then.
+// byReset explains a departure by a log that had ended by then, unless the machine has outlived its corosync.
 func (a *analysis) byReset(d departure) bool {
 	f := a.ofNode[d.Peer].latest(d.Time, func(f *finding) bool {
 		return f.isReset() && (f.restarted.IsZero() || f.restarted.After(d.joined) && d.Time.Sub(f.restarted) < a.detection())
@@ -194,11 +194,28 @@ func (a *analysis) byReset(d departure) bool {
 	if f == nil {
 		return false
 	}
+	if f.noticed.IsZero() && a.hasLog(d.Peer, d.Time) {
+		if alive := a.lastSignOfLife(f, d); alive.Sub(d.began()) > slack {
+			f.start = alive
+			return false
+		}
+	}
 	if f.noticed.IsZero() {
 		f.start = later(f.start, earlier(d.began(), f.restarted))
 	}
 	f.witness(d)
 	return true
+}
+
+// lastSignOfLife returns until when a machine ran before a reset. That is the end of its log, or later if its links were
+// still up when it was dropped: knet answers pings in threads of its own, even if corosync's main thread hangs.
+func (a *analysis) lastSignOfLife(reset *finding, d departure) time.Time {
+	boot := a.own(d.Peer, kindBoot, reset.start, never).first()
+	down := a.find(d.Node, kindLinkDown, d.Peer, later(d.began().Add(-a.detection()), d.joined), boot.at()).first()
+	if boot == nil || down == nil || down.Time.Before(d.Time) {
+		return reset.start
+	}
+	return later(reset.start, down.Time.Add(-a.token))
 }
 
 // byElimination explains a departure of which the node's own log says nothing.
@@ -252,6 +269,7 @@ func (a *analysis) guess(d departure) *finding {
 		f.cause, f.what, f.isOutage = Stopped, "corosync was stopped on {nodes}{when}", true
 	case a.hasLog(d.Peer, d.Time):
 		f.cause, f.what = Frozen, "corosync hung on {nodes}{when}: the machine kept running, but corosync logged nothing"
+		f.evidence = nil
 	case booted != nil:
 		f.cause, f.what = Unknown, "{nodes} vanished and then booted{when}; the log from before is gone"
 		f.effects = []string{"Possible causes: a power failure, a reset, a kernel panic, a watchdog, or fencing after a network failure."}

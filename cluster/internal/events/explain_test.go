@@ -100,8 +100,9 @@ var plantedFaults = []struct{ log, fault, want, says string }{
 	{"corosync", "overlap-link-frozen", "link-down [n3], frozen [n2]", ""},
 	{"corosync", "overlap-crash-network", "crashed [n1] no quorum, network [n3] no quorum", ""},
 	{"pacemaker", "create", "", ""},
-	// A node that is fenced while it is frozen leaves the same logs as one that has lost power.
-	{"pacemaker", "frozen-fenced", "power-or-reset [n3]", "or hung: the log ends without a shutdown. n1 and n2 kept quorum. n3 was fenced at"},
+	// A node that logs nothing at all until it is fenced leaves the same logs as one that has lost power.
+	{"pacemaker", "frozen-fenced", "power-or-reset [n3]", "a freeze that lasted until the fencing"},
+	{"late-fencing", "fenced-when-back", "power-or-reset [n3] no quorum ongoing, power-or-reset [n2] no quorum", "It did not come back"},
 	{"pacemaker", "fenced", "fenced [n2]", "stonith_admin"},
 	{"pacemaker", "network-fenced", "network [n3]", "n3 was fenced at"},
 }

@@ -50,11 +50,15 @@ func (a *analysis) explainFence(target string, request, done *entry) {
 	})
 	if failure != nil {
 		failure.isFenced = true
+		if failure.cause == PowerOrReset && a.own(target, kindBoot, failure.start, requested).first() == nil {
+			failure.widenToFreeze()
+		}
 		failure.addEffect(fmt.Sprintf("%s was fenced at %s.", target, done.Time.Format(time.TimeOnly)))
 		failure.evidence = failure.evidence[:min(len(failure.evidence), maxEvidence-1)]
 		failure.cite(done)
 		if result != nil && result.cause != Watchdog {
 			result.isDropped = true
+			failure.extendTo(result.end) // the node may have been back when the fencing hit it
 		}
 		return
 	}
@@ -69,6 +73,15 @@ func (a *analysis) explainFence(target string, request, done *entry) {
 		f.cite(result.evidence...)
 	}
 	a.add(f)
+}
+
+// widenToFreeze rewords the finding of a node that was silent until it was fenced. The fencing alone would end its log
+// like that, and corosync logs a pause only when it runs again.
+func (f *finding) widenToFreeze() {
+	f.what = "{nodes} fell silent{when}: the log ends without a shutdown"
+	f.addEffect("Possible causes: a power failure, a kernel panic, a freeze that lasted until the fencing, " +
+		"or a network failure whose log lines did not reach the disk.")
+	f.advice = remedyFor(f) + "; if they show nothing, " + remedyFor(&finding{cause: Frozen, nodes: f.nodes})
 }
 
 // addWatchdogEffects connects a reset by the watchdog with the trouble that the node was in.
