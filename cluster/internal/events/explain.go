@@ -3,6 +3,7 @@ package events
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -144,7 +145,7 @@ func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
 			continue
 		case e.Kind == kindQuorumGained && e.Time.Sub(run.Time) < 2*time.Second:
 			isDefault[run] = true
-		case e.count > 1 || e.Kind == kindLinkUp:
+		case e.count > 1 || e.Kind == kindLinkUp && !strings.Contains(e.Message, textResetMTU):
 			hasMet[run] = true
 		}
 		runOf[e] = run

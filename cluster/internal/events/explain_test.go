@@ -3,6 +3,7 @@ package events
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,10 +17,16 @@ type story struct {
 	end     time.Time
 	links   []int
 	isPast  bool
+	token   time.Duration
 }
 
+var tokenTimeout = regexp.MustCompile(`token timed out \((\d{1,6}ms)\)`)
+
 func newStory(text string) *story {
-	s := &story{logs: []*nodeLog{{node: "n1"}, {node: "n2"}, {node: "n3"}}}
+	s := &story{logs: []*nodeLog{{node: "n1"}, {node: "n2"}, {node: "n3"}}, token: 1650 * time.Millisecond}
+	if m := tokenTimeout.FindStringSubmatch(text); m != nil {
+		s.token, _ = time.ParseDuration(m[1])
+	}
 	for text := range strings.Lines(text) {
 		for _, l := range parseJournal(strings.TrimSpace(text)) {
 			s.end = later(s.end, l.time.Add(time.Second))
@@ -43,7 +50,7 @@ func recorded(t testing.TB, name string) *story {
 
 func (s *story) tell(spec Spec) *History {
 	c := &cluster{arbiter: "q1", names: nodeNames{"1": "n1", "2": "n2", "3": "n3"},
-		token: 1650 * time.Millisecond, gaps: map[string][]Gap{}, now: s.end, links: s.links, isPast: s.isPast}
+		token: s.token, gaps: map[string][]Gap{}, now: s.end, links: s.links, isPast: s.isPast}
 	for _, l := range s.logs {
 		c.nodes, c.gaps[l.node] = append(c.nodes, l.node), l.gaps
 	}
@@ -105,6 +112,11 @@ var plantedFaults = []struct{ log, fault, want, says string }{
 	{"late-fencing", "fenced-when-back", "power-or-reset [n3] no quorum ongoing, power-or-reset [n2] no quorum", "It did not come back"},
 	{"pacemaker", "fenced", "fenced [n2]", "stonith_admin"},
 	{"pacemaker", "network-fenced", "network [n3]", "n3 was fenced at"},
+	{"pcs", "pcs-setup", "", ""},
+	{"pcs", "failed-stop", "fenced [n3]", "app failed there. At that time, root@admin ran `clusterctl stop n3`"},
+	{"kernel", "cable", "", ""}, // a bond has taken over
+	{"kernel", "oom", "crashed [n2]", "out of memory"},
+	{"kernel", "reboot-all", "reboot [n1 n2 n3] no quorum", ""},
 }
 
 func TestPlantedFaultsGetTheirCause(t *testing.T) {
@@ -172,9 +184,6 @@ func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 			101 n3 sbd: emerg: do_exit: Rebooting system: reboot
 			102 n3 clusterctl: the log of this boot ends
 			290 n3 clusterctl: the machine boots`, "watchdog [n3]", ""},
-		{"the kernel kills corosync", `
-			102 n3 kernel: Out of memory: Killed process 812 (corosync) total-vm:561040kB
-			102 n3 systemd: corosync.service: Main process exited, code=killed, status=9/KILL`, "crashed [n3]", "out of memory"},
 		{"a NIC loses its link", `
 			102 n3 kernel: igb 0000:01:00.0 eno1: igb: eno1 NIC Link is Down
 			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3"},

@@ -67,6 +67,9 @@ func (a *analysis) explainFence(target string, request, done *entry) {
 	if request != nil && request.detail != "" {
 		f.addEffect(fmt.Sprintf("It had not left the cluster before; %s gives the reason: %s.", request.Node, request.detail))
 	}
+	if op := a.operationAt(requested); op != nil {
+		f.addEffect("At that time, " + op.what + ".")
+	}
 	if result != nil {
 		result.isDropped = true
 		f.end, f.noticed, f.witnesses, f.isOutage = result.end, result.noticed, result.witnesses, true

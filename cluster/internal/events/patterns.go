@@ -96,7 +96,7 @@ var patterns = []pattern{
 	{kindQuorumLost, corosync, "This node is within the non-primary component", nil},
 	{kindLinkDown, corosync, "link: host: ", re(`host: (?P<peer>\d+) link: (?P<link>\d) is down`)},
 	{kindLinkUp, corosync, " is up", re(`host: (?P<peer>\d+) link: (?P<link>\d) is up`)},
-	{kindLinkUp, corosync, "Resetting MTU for link ", re(`link (?P<link>\d) because host (?P<peer>\d+) joined`)},
+	{kindLinkUp, corosync, textResetMTU, re(`link (?P<link>\d) because host (?P<peer>\d+) joined`)},
 	{kindLinkDown, corosync, " FAULTY", re(`ringid (?P<link>\d) interface`)},
 	{kindLinkUp, corosync, "Automatically recovered ring ", re(`ring (?P<link>\d)`)},
 	{kindCarrierDown, corosync, "The network interface is down", nil},
@@ -163,6 +163,9 @@ var patterns = []pattern{
 	{kindOpBegin, ownLines, " began: ", re(`^operation (?P<op>\S+) began: (?P<detail>.*)`)},
 	{kindOpEnd, ownLines, " was ", re(`^operation (?P<op>\S+) was (?P<detail>.*)`)},
 }
+
+// textResetMTU is logged for each host that joins, and also for the node itself.
+const textResetMTU = "Resetting MTU for link "
 
 const (
 	textLogEnd = "the log of this boot ends"
