@@ -131,6 +131,7 @@ func (m *Machine) startCorosync() error {
 	c.members = []*corosync{c}
 	m.corosync = c
 	m.units["corosync"].active = "active"
+	m.w.pacemaker.startSBD(m)
 	c.recalculateQuorum(false)
 	c.showQuorum()
 	m.w.reformAfter(m.w.drawTime(100*time.Millisecond, 700*time.Millisecond))
@@ -164,6 +165,7 @@ func (c *corosync) markStopped(state string) {
 		c.m.units["corosync"].active = state
 		c.m.units["pacemaker"].active = "inactive" // it ends with corosync
 		c.m.units[qdevice].active = "inactive"     // and so does this
+		c.m.w.pacemaker.noteCorosyncEnd(c.m, state)
 	}
 }
 
@@ -283,6 +285,7 @@ func (w *World) leaveOutdated(group []*corosync) []*corosync {
 
 // joinGroup makes the nodes of a group members of each other, if they are not.
 func (w *World) joinGroup(group []*corosync) {
+	w.pacemaker.wake()
 	same := true
 	for _, c := range group {
 		same = same && slices.Equal(c.members, group)

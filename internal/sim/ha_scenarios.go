@@ -78,17 +78,10 @@ func (w *World) startHA(setup *haSetup) {
 	w.wakeUp()
 }
 
-// wasStruck reports whether a fault has taken a machine, its corosync or its network. nil stands for any machine.
-func (h *haManager) wasStruck(m *Machine) bool {
-	return slices.ContainsFunc(h.w.faults, func(f *Fault) bool {
-		return f.done && (m == nil || f.Node == m.name) && slices.Contains([]FaultKind{Crash, Die, Halt, Isolate, Split}, f.Kind)
-	})
-}
-
 // judgeReset accepts the reset of a machine that a fault has struck, or that has lost quorum with such
 // a machine. Whether quorum had to be lost is judged in watch.go.
 func (h *haManager) judgeReset(m *Machine) {
-	if h.wasStruck(m) || h.wasStruck(nil) && m.corosync != nil {
+	if h.w.wasStruck(m) || h.w.wasStruck(nil) && m.corosync != nil {
 		h.nodes[m].wasReset = true
 		return
 	}
@@ -96,7 +89,7 @@ func (h *haManager) judgeReset(m *Machine) {
 }
 
 func (h *haManager) judgeRecovery(g *haGuest) {
-	if !h.wasStruck(g.node) && !h.nodes[g.node].wasReset {
+	if !h.w.wasStruck(g.node) && !h.nodes[g.node].wasReset {
 		h.w.reportTrouble("HA takes %s away from %s, which has not failed", g.id, g.node.name)
 	}
 }

@@ -57,6 +57,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 	if conf == "" || len(p.o.Troubles) > 0 {
 		return
 	}
+	p.judgeResources(ctx)
 	if err := p.startStopped(ctx, of.name); err != nil {
 		p.reportTrouble("start --all: %v", err)
 	}

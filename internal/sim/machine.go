@@ -203,6 +203,7 @@ func (m *Machine) Crash() {
 	}
 	m.up, m.trial = false, nil
 	m.w.noteLoss(m)
+	m.w.pacemaker.notePowerOff(m)
 	if m.corosync != nil {
 		m.corosync.dieSilently("inactive")
 	}
@@ -332,6 +333,7 @@ func (m *Machine) Facts() *cluster.Facts {
 	}
 	_, f.CIB = m.disk.readFile(cluster.CIBPath)
 	_, f.Certified = m.disk.readFile(cluster.CertificatePath)
+	m.w.pacemaker.addToFacts(m, f)
 	f.Runtime = m.Runtime()
 	f.IDs = m.usedIDs()
 	if hash, names, ok := strings.Cut(m.File(cluster.OwedPath), "\n"); ok {

@@ -108,6 +108,9 @@ func (a *Admin) openIf(m *Machine) cluster.Node {
 	if a.dead || !a.canReach(m) {
 		return nil
 	}
+	if a.w.pacemaker != nil {
+		return pacemakerConn{a.openConn(m)}
+	}
 	return a.openConn(m)
 }
 

@@ -157,9 +157,9 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpReturn:  (*shell).opReturn,
 
 	cluster.OpForget:   (*shell).opForget,
-	cluster.OpOnline:   (*shell).opNothing,
+	cluster.OpOnline:   withPacemaker((*shell).opOnline),
 	node.OpIdle:        (*shell).opNothing,
-	node.OpMaintain:    (*shell).opNothing,
+	node.OpMaintain:    withPacemaker((*shell).opMaintain),
 	cluster.OpPublish:  (*shell).opPublish,
 	cluster.OpShare:    (*shell).opShare,
 	cluster.OpPmxcfs:   (*shell).opPmxcfs,
@@ -182,9 +182,9 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	node.OpReboot:   (*shell).opReboot,
 	node.OpPoweroff: (*shell).opNothing,
 	node.OpStopAll:  (*shell).opNothing,
-	node.OpDrain:    (*shell).opNothing,
-	node.OpUndrain:  (*shell).opNothing,
-	node.OpEmpty:    (*shell).opNothing,
+	node.OpDrain:    withPacemaker((*shell).opDrain),
+	node.OpUndrain:  withPacemaker((*shell).opUndrain),
+	node.OpEmpty:    withPacemaker((*shell).opEmpty),
 	node.OpCeph:     (*shell).opNothing,
 }
 
@@ -318,7 +318,13 @@ func (sh *shell) opAgain(o cluster.Op) error {
 	if o.Name != "" && !slices.Contains(sh.entry.readNotes(), cluster.Note{Phase: cluster.Doing, Step: o.Name}) {
 		return nil
 	}
-	return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
+	restart := func() error {
+		return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
+	}
+	if !sh.m.Active(pacemakerUnit) {
+		return restart()
+	}
+	return runAll(func() error { return sh.stopUnit(pacemakerUnit) }, restart, func() error { return sh.startUnit(pacemakerUnit) })
 }
 
 func (sh *shell) opRevive(o cluster.Op) error {
@@ -430,6 +436,9 @@ func (sh *shell) startUnit(name string) error {
 }
 
 func (sh *shell) stopUnit(name string) error {
+	if err := sh.stopPacemakerFor(name); err != nil {
+		return err
+	}
 	u := sh.m.units[name]
 	if u.active != "active" {
 		return nil
@@ -450,7 +459,7 @@ func (sh *shell) stopUnit(name string) error {
 		if sh.m.Armed() && (sh.w.ha == nil || sh.m.pve.joined) { // alone, pmxcfs needs no corosync
 			sh.w.reportTrouble("corosync is stopped on %s, whose watchdog is held", sh.m.name)
 		}
-		if sh.m.Active("pacemaker") {
+		if sh.m.Active("pacemaker") && sh.w.pacemaker == nil {
 			sh.w.reportTrouble("corosync is stopped on %s before pacemaker", sh.m.name)
 		}
 		sh.w.noteStop(sh.m, asked, sh.nodes)

@@ -12,6 +12,7 @@ import (
 // takes over whoever is on corosync's list and forgets nobody by itself, and of
 // nodes that meet the one whose configuration was changed most often has its way.
 // Here that directory is a file, and one that is brought along always wins.
+// A pacemakerCluster has resources and fencing as well.
 
 // Pace installs pacemaker, starts it, and makes it start at boot. It finds its
 // configuration on the disk, or begins with an empty one.
@@ -30,6 +31,14 @@ func (m *Machine) Peers() []uint32 { return slices.Sorted(maps.Keys(m.peers)) }
 // beginPacemaker does what pacemaker does when it starts.
 func (m *Machine) beginPacemaker() {
 	m.peers = map[uint32]bool{}
+	if p := m.w.pacemaker; p != nil {
+		if m.File(cluster.CIBPath) == "" {
+			delete(p.configs, m)
+			m.SetFile(cluster.CIBPath, "resources")
+		}
+		p.startController(m)
+		return
+	}
 	own, brought := m.disk.readFile(cluster.CIBPath)
 	cib := "the configuration of pacemaker on " + m.name
 	for _, o := range m.w.all {
@@ -62,6 +71,9 @@ func (sh *shell) opForget(o cluster.Op) error {
 	}
 	if !sh.m.Active("pacemaker") || sh.m.corosync == nil {
 		return errors.New("crm_node: Could not connect to controller")
+	}
+	if sh.w.pacemaker != nil {
+		return sh.forgetInCIB(sh.w.machines[o.Name])
 	}
 	delete(sh.m.peers, o.N)
 	sh.m.learnNodes()

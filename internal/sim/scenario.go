@@ -38,8 +38,12 @@ type Scenario struct {
 	Plan     Command
 	Rivals   []Command // what the first, the second ... rival does; without any what Plan does
 
-	guests *haSetup // HA of Proxmox VE manages guests
+	guests    *haSetup        // HA of Proxmox VE manages guests
+	resources *pacemakerSetup // Pacemaker manages resources
 }
+
+// hasWorkload reports whether guests or resources run. What happens to them is judged for single faults.
+func (s Scenario) hasWorkload() bool { return s.guests != nil || s.resources != nil }
 
 // Command makes the plan of a command, as cmd/clusterctl does: it connects to
 // the nodes, which the caller closes, also when it fails.
@@ -139,6 +143,7 @@ func Scenarios() []Scenario {
 	}
 	all = append(all, votingScenarios()...)
 	all = append(all, haScenarios()...)
+	all = append(all, pacemakerScenarios()...)
 	for _, s := range all {
 		switch s.Name {
 		case "add-2-3", "add-3-5", "delnode-3-2", "delnode-3-2-key", "delnode-5-2", "conf-set", "key-rotate", "link-set":

@@ -78,8 +78,8 @@ func ParseSchedule(line string) (Schedule, error) {
 func Random(seed uint64, traces map[string][]Call) Schedule {
 	rng := rand.New(rand.NewPCG(seed, 0xfa17))
 	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool { return s.Refused || traces[s.Name] == nil })
-	if slices.ContainsFunc(all, func(s Scenario) bool { return s.guests == nil }) { // guests are judged for single faults
-		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.guests != nil })
+	if slices.ContainsFunc(all, func(s Scenario) bool { return !s.hasWorkload() }) {
+		all = slices.DeleteFunc(all, Scenario.hasWorkload)
 	}
 	sc := all[rng.IntN(len(all))]
 	s := Schedule{Scenario: sc.Name, Seed: seed, Verb: []string{"resume", "undo"}[rng.IntN(2)]}
@@ -100,12 +100,12 @@ func Random(seed uint64, traces map[string][]Call) Schedule {
 // without faults. They end with undo and resume by turns.
 func Singles(scenario string, calls []Call) []Schedule {
 	var all []Schedule
-	polls := map[string]bool{} // of a membership: one on each machine will do
+	last := map[string]string{}
 	for _, c := range calls {
-		if c.What == "runtime" && polls[c.Node] {
+		if isPoll := c.What == "runtime" || c.What == "pacemaker"; isPoll && last[c.Node] == c.What { // one on each machine will do
 			continue
 		}
-		polls[c.Node] = c.What == "runtime"
+		last[c.Node] = c.What
 		for _, kind := range FaultKinds() {
 			for point := range c.Points {
 				for _, lasts := range []time.Duration{3 * time.Second, 50 * time.Second} {
@@ -203,6 +203,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	w.Secret(string(newKey))
 	w.watch.ends = []*config{} // nobody needs be quorate before Guard
 	p.impairMachines()
+	w.startPacemaker(sc.resources, w.all[:sc.Members])
 	w.Settle()
 	w.watch.losses = 0
 	for _, b := range s.Broken {
@@ -301,7 +302,7 @@ func (p *player) arrangeMachines(conf string) (string, error) {
 
 // logCall logs a call.
 func (p *player) logCall(k *call, err error) {
-	if k.What == "runtime" || k.What == "journal" {
+	if k.What == "runtime" || k.What == "pacemaker" || k.What == "journal" {
 		return
 	}
 	running := "-"
@@ -389,6 +390,7 @@ func (p *player) playSchedule(ctx context.Context) {
 	for round := range 8 {
 		if round >= 2 {
 			p.Mend()
+			p.startPacemakerByHand()
 			time.Sleep(200 * time.Second)
 		} else {
 			time.Sleep(time.Duration(p.rng.IntN(40)) * time.Second)
@@ -440,6 +442,7 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 	p.after = append(p.after, string(finalConf(plan)))
 	p.shared = append(p.shared, finalDatacenter(plan))
 	p.rekeys = plan.Rekeys()
+	p.pacemaker.notePlan(plan)
 	for _, m := range p.all[:p.sc.Members] {
 		if !slices.Contains(plan.NodeNames(), m.name) {
 			p.missed[m] = true
@@ -507,6 +510,7 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 			s.Undo = nil
 		}
 		for _, act := range append([]*cluster.Act{&s.Do}, actPointers(s.Undo)...) {
+			p.spoilForPacemaker(act)
 			if p.Broken[NoVerify] {
 				act.Want = nil
 			}

@@ -131,6 +131,11 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoTest:   "conf-set-picky 1 undo",
 		sim.NoReturn: "net-add-severs 1 undo",
 		sim.NoGuard:  "add-2-3 3 undo, die n1 12.2 1s", // right before n3 gets its vote
+
+		sim.NoStopOrder:   "pacemaker-stop-one 1 undo",
+		sim.NoMaintenance: "pacemaker-keep-resources 1 undo",
+		sim.NoUndrain:     "pacemaker-upgrade 1 undo",
+		sim.NoFencing:     "pacemaker-stop-one 1 undo, halt n3 0.0 1s",
 	}
 	for _, d := range sim.Defects() {
 		t.Run(string(d), func(t *testing.T) {

@@ -100,13 +100,16 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stays := func(name string) bool { return !strings.Contains(stood, name) } // a commit point names the nodes that left
+	counts := func(name string) bool {                                        // a member may have been dead before, and the others had not noticed
+		return stays(name) && (stood == "" || slices.Contains(p.plannedFrom[planner][name].service, "corosync runs"))
+	}
 	for _, m := range p.all {
 		was, tookPart := p.plannedFrom[planner][m.name]
 		if !tookPart || !stays(m.name) || m.hasOperationAfter(planner) {
 			continue
 		}
 		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
-		for _, sentence := range was.sentences(stood != "", stays) {
+		for _, sentence := range was.sentences(stood != "", counts) {
 			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, cluster.InterfacesPath) // judgeNetworks checks that file
 			if !slices.Contains(holds, sentence) && !mayBeOfRival {
 				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))

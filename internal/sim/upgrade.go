@@ -14,28 +14,42 @@ import (
 
 // Upgrade updates and reboots all machines of the cluster of n1.
 func Upgrade(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-	var mu sync.Mutex
-	nodes := map[string]cluster.Node{}
-	connect := func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-		n, err := c.Connect(ctx, target)
-		if _, isMachine := n.(*conn); !isMachine {
+	return upgradeNodes()(ctx, c)
+}
+
+// upgradeNodes is Upgrade for some machines, or for all if none is named.
+func upgradeNodes(names ...string) Command {
+	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
+		var mu sync.Mutex
+		nodes := map[string]cluster.Node{}
+		connect := func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+			n, err := c.Connect(ctx, target)
+			mu.Lock()
+			defer mu.Unlock()
+			switch machine := n.(type) {
+			case *conn:
+				nodes[target.Name] = n
+				return withUpdate{n}, nil
+			case pacemakerConn:
+				nodes[target.Name] = n
+				return struct {
+					withUpdate
+					node.PacemakerReader
+				}{withUpdate{n}, machine}, nil
+			}
 			return n, err
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		nodes[target.Name] = n
-		return withUpdate{n}, nil
+		client := cluster.Client{
+			Connector: &cluster.Connector{Connect: connect},
+			Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
+		}
+		spec := cluster.RollingSpec{Nodes: names, All: len(names) == 0, Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute}
+		t, err := client.Upgrade(ctx, nodeTargets("n1"), spec)
+		if err == nil {
+			t.Plan.Command = "clusterctl upgrade"
+		}
+		return t.Plan, nodes, err
 	}
-	client := cluster.Client{
-		Connector: &cluster.Connector{Connect: connect},
-		Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
-	}
-	spec := cluster.RollingSpec{All: true, Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute}
-	t, err := client.Upgrade(ctx, nodeTargets("n1"), spec)
-	if err == nil {
-		t.Plan.Command = "clusterctl upgrade"
-	}
-	return t.Plan, nodes, err
 }
 
 // withUpdate is a connection during the planning of an upgrade. It stays open for the plan.
@@ -72,7 +86,7 @@ func (sh *shell) opReboot(cluster.Op) error {
 		return sh.takeQuickStep()
 	}
 	asked, nodes := sh.began, sh.nodes
-	m.afterUnlock = func() {
+	goDown := func() {
 		if m.rebootedFor == id {
 			m.w.reportTrouble("%s is rebooted twice", m.name)
 		}
@@ -82,11 +96,28 @@ func (sh *shell) opReboot(cluster.Op) error {
 		m.rebootedFor = id
 		m.reboot()
 	}
+	m.afterUnlock = func() { m.afterPacemaker(goDown) }
 	return node.ErrPending
+}
+
+// afterPacemaker stops Pacemaker in order, and then runs a function unless the machine has gone down.
+func (m *Machine) afterPacemaker(do func()) {
+	c, boot := m.w.pacemaker.controllerOn(m), m.boots
+	if c == nil {
+		do()
+		return
+	}
+	m.w.pacemaker.askToStop(c)
+	m.w.runAfter(time.Second, func() {
+		if m.up && m.boots == boot {
+			m.afterPacemaker(do)
+		}
+	})
 }
 
 // reboot stops everything in order, and boots after a while.
 func (m *Machine) reboot() {
+	m.w.pacemaker.notePowerOff(m)
 	for _, name := range []string{"pacemaker", qdevice, "corosync"} {
 		m.Stop(name)
 	}

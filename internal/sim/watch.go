@@ -72,6 +72,17 @@ func (w *World) Secret(content string) {
 	w.watch.secrets[content] = true
 }
 
+// hasHadFault reports whether a fault of one of these kinds has happened at a machine. nil stands for any
+// machine, and no kinds for all.
+func (w *World) hasHadFault(m *Machine, kinds ...FaultKind) bool {
+	return slices.ContainsFunc(w.faults, func(f *Fault) bool {
+		return f.done && (m == nil || f.Node == m.name) && (len(kinds) == 0 || slices.Contains(kinds, f.Kind))
+	})
+}
+
+// wasStruck reports whether a fault has taken a machine, its corosync or its network. nil stands for any machine.
+func (w *World) wasStruck(m *Machine) bool { return w.hasHadFault(m, Crash, Die, Halt, Isolate, Split) }
+
 // noteLoss notes that a machine, or its corosync, is lost by accident.
 func (w *World) noteLoss(m *Machine) {
 	delete(w.watch.fit, m)
@@ -223,6 +234,7 @@ func (w *World) isSplit() bool {
 
 // noteQuorum notes that a node has become quorate, or is not quorate any more.
 func (w *World) noteQuorum(c *corosync) {
+	w.pacemaker.wake()
 	if c.shown {
 		delete(w.watch.resting, c.m)
 	}

@@ -52,7 +52,8 @@ type World struct {
 	rival         func()
 	logCallResult func(*call, error)
 	watch         watch
-	ha            *haManager // nil: HA has no guests
+	ha            *haManager        // nil: HA has no guests
+	pacemaker     *pacemakerCluster // nil: Pacemaker has no resources
 }
 
 // Defect is something that can be broken on purpose.
@@ -76,12 +77,18 @@ const (
 	NoRevive      Defect = "what was stopped is not started again"
 	NoCompare     Defect = "members and links are not compared after a rollback"
 	NoReturn      Defect = "a node does not return from a network that nobody has confirmed"
+
+	NoStopOrder   Defect = "corosync is stopped before pacemaker"
+	NoMaintenance Defect = "maintenance mode is left out"
+	NoUndrain     Defect = "standby is not ended"
+	NoFencing     Defect = "the fence device only says that it has reset the node"
 )
 
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
-		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn}
+		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn,
+		NoStopOrder, NoMaintenance, NoUndrain, NoFencing}
 }
 
 // New returns a world of machines without a cluster, for plain tests.

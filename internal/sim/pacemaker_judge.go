@@ -1,0 +1,180 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/pacemaker"
+)
+
+// resourceWatch is what the admins were told, and what faults have done. Everything else that
+// happens to a node or a resource is trouble.
+type resourceWatch struct {
+	before       cibConfig
+	moves        []pacemaker.Move // of all plans
+	mayBeStopped []string         // the resources that did not run before, or that a plan leaves stopped
+	mayFence     bool             // a plan has warned of fencing
+	isUnforeseen bool             // a plan has warned that it is unknown where resources move
+	wasReset     nodeSet          // by sbd, after a fault
+}
+
+// notePlan notes what a plan tells the admin.
+func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
+	if p == nil {
+		return
+	}
+	told := &p.watch
+	told.moves = append(told.moves, plan.Resources...)
+	staysStopped := map[string]bool{}
+	for _, m := range plan.Resources {
+		staysStopped[m.Resource] = len(m.To) == 0
+	}
+	for id, isStopped := range staysStopped {
+		if isStopped {
+			told.mayBeStopped = append(told.mayBeStopped, id)
+		}
+	}
+	for _, note := range plan.Notes {
+		told.mayFence = told.mayFence || note.Code == problem.CodeFence
+		told.isUnforeseen = told.isUnforeseen || note.Code == problem.CodeResource
+	}
+}
+
+// wasTold reports whether a plan has a move of the resource for which is returns true.
+func (p *pacemakerCluster) wasTold(r *resource, is func(pacemaker.Move) bool) bool {
+	return slices.ContainsFunc(p.watch.moves, func(m pacemaker.Move) bool { return m.Resource == r.id && is(m) })
+}
+
+// judgeStop checks that a resource may stop on a node, in order to run on target, which may be nil.
+// Without a fault it must be a move of the plan. After a fault, a resource that the plan moves may
+// take another way, but only a fault of a node may leave it without one.
+func (p *pacemakerCluster) judgeStop(r *resource, from, target *Machine, isQuorate bool) {
+	isExact := func(m pacemaker.Move) bool {
+		return slices.Contains(m.From, from.name) && (len(m.To) == 0 || slices.Contains(m.To, nameOf(target)))
+	}
+	isAlike := func(m pacemaker.Move) bool { return target != nil || len(m.To) == 0 || p.w.wasStruck(nil) }
+	switch {
+	case !isQuorate && p.w.wasStruck(nil): // whether quorum had to be lost is judged in watch.go
+	case !isQuorate:
+		p.w.reportTrouble("%s stops on %s, which has no quorum", r.id, from.name)
+	case p.watch.isUnforeseen, p.wasTold(r, isExact), p.w.hasHadFault(nil) && p.wasTold(r, isAlike):
+	case slices.Contains(p.watch.mayBeStopped, r.id) && p.w.hasHadFault(nil): // a start is undone
+	case target == nil:
+		p.w.reportTrouble("%s stops on %s and has no other node, which no plan has said", r.id, from.name)
+	default:
+		p.w.reportTrouble("%s moves from %s to %s, which no plan has said", r.id, from.name, target.name)
+	}
+}
+
+func (p *pacemakerCluster) judgeStart(r *resource, on *Machine) {
+	for _, other := range p.w.machinesIn(r.runsOn &^ setOf(on)) {
+		p.w.reportTrouble("%s runs twice: on %s and %s", r.id, other.name, on.name)
+	}
+}
+
+// judgeFencing accepts the fencing of a node that a fault has struck. With two_node, either side of a split may win.
+func (p *pacemakerCluster) judgeFencing(dc *controller, m *Machine) {
+	isRace := dc.m.corosync.twoNode && p.w.hasHadFault(dc.m, Isolate, Split)
+	switch {
+	case p.w.wasStruck(m), p.watch.wasReset.has(m), p.watch.mayFence, isRace:
+	case dc.status.seen.has(m):
+		p.w.reportTrouble("pacemaker fences %s, which has not failed", m.name)
+	case !p.explainsStartupFencing(dc, m):
+		p.w.reportTrouble("pacemaker fences %s, which it has not seen since it started", m.name)
+	}
+}
+
+// explainsStartupFencing reports whether a fault has kept a node from starting, or has made Pacemaker start at boot
+// while the node was stopped, or was listed and not yet added.
+func (p *pacemakerCluster) explainsStartupFencing(dc *controller, m *Machine) bool {
+	return p.w.hasHadFault(m) || p.w.wasStruck(nil) && (dc.m.boots > 0 || !p.watch.before.nodes.has(m))
+}
+
+// judgeReset accepts that sbd resets a machine that a fault has struck, or that has lost quorum with such a machine.
+func (p *pacemakerCluster) judgeReset(m *Machine) {
+	if p.w.wasStruck(m) || p.w.wasStruck(nil) && m.corosync != nil {
+		p.watch.wasReset |= setOf(m)
+		return
+	}
+	p.w.reportTrouble("sbd resets %s", m.name)
+}
+
+// startPacemakerByHand follows the remedy of an undo that cannot end maintenance mode.
+func (p *player) startPacemakerByHand() {
+	if p.pacemaker == nil || p.openOperations() == "" {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.all {
+		if p.pacemaker.configs[m].maintenance && p.wasStruck(m) {
+			_ = m.Start(pacemakerUnit) // the next undo tells
+		}
+	}
+	p.wakeUp()
+}
+
+// judgeResources checks the resources when all operations have ended, and again after clusterctl start.
+func (p *player) judgeResources(ctx context.Context) {
+	if p.pacemaker == nil {
+		return
+	}
+	time.Sleep(time.Minute)
+	spec := cluster.ServiceSpec{Wait: true}
+	p.mu.Lock()
+	p.pacemaker.judgeLeftStopped()
+	for _, m := range p.all {
+		if m.File(cluster.ConfPath) != "" && !p.mayBeBehind(m) {
+			spec.Nodes = append(spec.Nodes, m.name)
+		}
+	}
+	p.mu.Unlock()
+	if err := p.Admin(47).Run(ctx, throughClient("start --wait", (*cluster.Client).Start, spec)); err != nil {
+		p.reportTrouble("start --wait: %v", err)
+		return
+	}
+	time.Sleep(time.Minute)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, name := range spec.Nodes {
+		p.pacemaker.judgeNode(p.Machine(name))
+	}
+}
+
+// judgeLeftStopped checks that a resource runs, unless a plan has said otherwise or a fault has taken its nodes.
+func (p *pacemakerCluster) judgeLeftStopped() {
+	for _, r := range p.resources {
+		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
+			return p.controllers[m] == nil && (p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full))
+		})
+		isTaken = isTaken || p.watch.before.maintenance && p.w.wasStruck(nil) // nothing is recovered then
+		if r.runsOn == 0 && !isTaken && !p.watch.isUnforeseen && !slices.Contains(p.watch.mayBeStopped, r.id) {
+			p.w.reportTrouble("%s is left stopped, which no plan has said", r.id)
+		}
+	}
+}
+
+// judgeNode checks a member in the end: the modes are as before, and what it can run does run.
+func (p *pacemakerCluster) judgeNode(m *Machine) {
+	before, config := p.watch.before, p.configs[m]
+	for _, known := range p.w.machinesIn(config.nodes) {
+		if _, isListed := p.w.parseConfig(m.File(cluster.ConfPath)).nodeNamed(known.name); !isListed {
+			p.w.reportTrouble("pacemaker still knows %s, and fences it after its next start", known.name)
+		}
+	}
+	switch {
+	case config.maintenance != before.maintenance:
+		p.w.reportTrouble("maintenance mode is left at %v", config.maintenance)
+	case config.standby.has(m) != before.standby.has(m):
+		p.w.reportTrouble("standby of %s is left at %v", m.name, config.standby.has(m))
+	case !config.maintenance && !config.standby.has(m):
+		for _, r := range p.resources {
+			if r.allowed.has(m) && r.runsOn == 0 {
+				p.w.reportTrouble("%s does not run in the end, although %s could run it", r.id, m.name)
+			}
+		}
+	}
+}
