@@ -41,9 +41,11 @@ func KeepResources(v *view.View, p *node.Plan) error {
 		return node.Act{Nodes: members, One: true, Ops: append(first, node.Op{Kind: node.OpMaintain, Name: mode})}
 	}
 	rejoined := node.AwaitIdle(pcmk.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
+	// All members note the step, so that a rollback knows of the mode if the node that has set it is lost.
+	set := node.ActOn(members, node.Op{Kind: node.OpMaintain, Name: "on", Node: members[0]})
 	on := node.Step{
 		ID: "maintain", What: "put pacemaker into maintenance mode, so that resources keep running", Class: node.ClassPrepare,
-		Do: maintain("on"), Undo: []node.Act{maintain("off", rejoined)},
+		Do: set, Undo: []node.Act{maintain("off", rejoined)},
 	}
 	off := node.Step{ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Do: maintain("off", rejoined)}
 	// A rollback that restarts nodes needs the mode again.
