@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/cluster"
@@ -16,7 +17,7 @@ type resourceWatch struct {
 	before       cibConfig
 	moves        []pacemaker.Move // of all plans
 	mayBeStopped []string         // the resources that did not run before, or that a plan leaves stopped
-	mayFence     bool             // a plan has warned of fencing
+	mayBeFenced  nodeSet          // a plan has warned of it
 	isUnforeseen bool             // a plan has warned that it is unknown where resources move
 	wasReset     nodeSet          // by sbd, after a fault
 }
@@ -38,7 +39,11 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 		}
 	}
 	for _, note := range plan.Notes {
-		told.mayFence = told.mayFence || note.Code == problem.CodeFence
+		for _, m := range p.w.all {
+			if note.Code == problem.CodeFence && (note.Node == m.name || strings.Contains(note.Message, m.name)) {
+				told.mayBeFenced |= setOf(m)
+			}
+		}
 		told.isUnforeseen = told.isUnforeseen || note.Code == problem.CodeResource
 	}
 }
@@ -79,7 +84,7 @@ func (p *pacemakerCluster) judgeStart(r *resource, on *Machine) {
 func (p *pacemakerCluster) judgeFencing(dc *controller, m *Machine) {
 	isRace := dc.m.corosync.twoNode && p.w.hasHadFault(dc.m, Isolate, Split)
 	switch {
-	case p.w.wasStruck(m), p.watch.wasReset.has(m), p.watch.mayFence, isRace:
+	case p.w.wasStruck(m), p.watch.wasReset.has(m), p.watch.mayBeFenced.has(m), isRace:
 	case dc.status.seen.has(m):
 		p.w.reportTrouble("pacemaker fences %s, which has not failed", m.name)
 	case !p.explainsStartupFencing(dc, m):

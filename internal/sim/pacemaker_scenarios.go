@@ -26,10 +26,13 @@ func pacemakerScenarios() []Scenario {
 	n3, all := spec{Nodes: []string{"n3"}, Wait: true}, spec{All: true, Wait: true}
 	restart := throughClient("restart --all", (*cluster.Client).Restart, all)
 	keep := throughClient("restart --all --keep-resources", (*cluster.Client).Restart, spec{All: true, KeepResources: true})
-	confSet := throughClient("conf set totem.link_mode active --restart", (*cluster.Client).ChangeConf, cluster.ConfSpec{
-		What: "set totem.link_mode active", Restart: true,
-		Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set("link_mode", "active") },
-	})
+	confSet := func(key, value string, keepResources bool) Command {
+		what := "set totem." + key + " " + value
+		return throughClient("conf "+what+" --restart", (*cluster.Client).ChangeConf, cluster.ConfSpec{
+			What: what, Restart: true, KeepResources: keepResources,
+			Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(key, value) },
+		})
+	}
 	delnode := throughClient("delnode --keep-key n3", (*cluster.Client).Change,
 		func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
 			return cluster.PlanDelete(cluster.DeleteSpec{Nodes: n3.Nodes}, v)
@@ -39,18 +42,20 @@ func pacemakerScenarios() []Scenario {
 	}
 	stopAll := with("stop-all", throughClient("stop --all", (*cluster.Client).Stop, all), pacemakerSetup{})
 	startAll := with("start-all", throughClient("start --all", (*cluster.Client).Start, all), pacemakerSetup{stopped: "n1 n2 n3"})
-	stopAll.Stops, startAll.Stops = true, true
+	standstill := with("conf-set-standstill", confSet("netmtu", "1400", false), pacemakerSetup{})
+	keptStandstill := with("conf-set-keep", confSet("netmtu", "1400", true), pacemakerSetup{})
+	stopAll.Stops, startAll.Stops, standstill.Stops, keptStandstill.Stops = true, true, true, true
 	add := with("add", Add("n4"), pacemakerSetup{})
 	add.Machines = 4
 	return []Scenario{
-		stopAll, startAll, add,
+		stopAll, startAll, standstill, keptStandstill, add,
 		with("stop-one", throughClient("stop n3", (*cluster.Client).Stop, n3), pacemakerSetup{}),
 		with("start-one", throughClient("start n3", (*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
 		with("restart", restart, pacemakerSetup{}),
 		with("sbd-restart", restart, pacemakerSetup{sbd: true}),
 		with("keep-resources", keep, pacemakerSetup{}),
 		with("keep-maintenance", keep, pacemakerSetup{maintenance: true}),
-		with("conf-set", confSet, pacemakerSetup{}),
+		with("conf-set-rolling", confSet("link_mode", "active", false), pacemakerSetup{}),
 		with("delnode", delnode, pacemakerSetup{}),
 		with("upgrade", upgradeNodes("n3"), pacemakerSetup{}),
 		with("standby-upgrade", upgradeNodes("n3"), pacemakerSetup{standby: "n3"}),
