@@ -26,7 +26,9 @@ const usualPairs = 40
 var pairs = flag.Uint64("pairs", usualPairs, "how many random pairs of cluster files to apply, beginning with the seed -first")
 
 // failedPairs are the seeds of pairs that once went wrong. They depend on the order of the random draws.
-var failedPairs = []uint64{}
+var failedPairs = []uint64{
+	1885, 1939, // a new node with three votes was refused, although votes can be given in steps
+}
 
 // tally counts what has happened in all pairs.
 type tally struct {

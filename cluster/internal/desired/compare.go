@@ -160,7 +160,25 @@ func (c *Comparison) compareNewcomers() []Step {
 	if len(newcomers) == 0 {
 		return nil
 	}
-	return []Step{{Kind: AddNodes, What: "add " + problem.NamesOrCount(namesOf(newcomers)), Newcomers: newcomers}}
+	return addSteps(newcomers)
+}
+
+// addSteps returns the ways to add nodes. If the cluster cannot carry all votes of a node at
+// once, it joins with one, and later steps give it the rest.
+func addSteps(newcomers []Node) []Step {
+	what := "add " + problem.NamesOrCount(namesOf(newcomers))
+	steps := []Step{{Kind: AddNodes, What: what, Newcomers: newcomers}}
+	hasSeveralVotes := func(n Node) bool { return n.Votes != nil && *n.Votes > 1 }
+	if !slices.ContainsFunc(newcomers, hasSeveralVotes) {
+		return steps
+	}
+	modest := slices.Clone(newcomers)
+	for i, n := range modest {
+		if hasSeveralVotes(n) {
+			modest[i].Votes = new(1)
+		}
+	}
+	return append(steps, Step{Kind: AddNodes, What: what + ", with fewer votes at first", Newcomers: modest})
 }
 
 // compareLeavers returns the steps that remove the nodes which the file does not list.
