@@ -47,6 +47,9 @@ func randomCluster(rng *rand.Rand, anchor string) wantedCluster {
 	if len(c.votes) > 3 && rng.IntN(4) == 0 { // a rolling restart
 		c.settings["totem.link_mode"] = pick("active", "passive")
 	}
+	if c.hasIndispensableNode() { // apply rightly refuses a rolling restart that would cost quorum
+		delete(c.settings, "totem.link_mode")
+	}
 	if rng.IntN(8) == 0 { // a restart of all nodes
 		c.settings["totem.netmtu"] = pick("1400", "1300")
 	}
@@ -62,6 +65,15 @@ func randomCluster(rng *rand.Rand, anchor string) wantedCluster {
 }
 
 func (c wantedCluster) nodes() []string { return slices.Sorted(maps.Keys(c.votes)) }
+
+// hasIndispensableNode reports whether one node has half of the votes or more.
+func (c wantedCluster) hasIndispensableNode() bool {
+	sum, most := 0, 0
+	for _, votes := range c.votes {
+		sum, most = sum+votes, max(most, votes)
+	}
+	return 2*most >= sum
+}
 
 // String returns the cluster file.
 func (c wantedCluster) String() string {
