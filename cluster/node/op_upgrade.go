@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -33,7 +34,7 @@ func (pendingError) Is(target error) bool { return target == ErrPending }
 // KeptFiles returns the files that OpUpdate of an operation has left beside configuration files
 // that the admin had changed.
 func KeptFiles(ctx context.Context, n Node, op string) ([]string, error) {
-	shell, ok := n.(ScriptRunner)
+	shell, ok := n.(remote.Shell)
 	if !ok {
 		return nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -39,7 +40,7 @@ func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(s
 	}
 	r.onNode = onNode
 	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
-	if shell, ok := n.(ScriptRunner); ok {
+	if shell, ok := n.(remote.Shell); ok {
 		if err := r.askNode(ctx, shell, file); err != nil {
 			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("test whether corosync can start: %w", err)))
 		}
@@ -85,7 +86,7 @@ func (r *restart) refuse(remedy, format string, args ...any) {
 }
 
 // askNode runs script/startable.sh.
-func (r *restart) askNode(ctx context.Context, n ScriptRunner, file *corosyncconf.File) error {
+func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosyncconf.File) error {
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	out, err := n.RunScript(ctx, ssh.Command{
 		Script: Script("startable"), Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},

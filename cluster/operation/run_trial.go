@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -134,7 +135,7 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 // readBondFaults returns nothing if the node cannot be asked. The next step reports that.
 func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault {
 	n, _ := r.node(ctx, name)
-	shell, ok := n.(node.ScriptRunner)
+	shell, ok := n.(remote.Shell)
 	if !ok {
 		return nil
 	}

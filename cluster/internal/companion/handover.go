@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -106,7 +107,7 @@ func takeInventories(
 ) ([]inventory, error) {
 	all := make([]inventory, len(machines))
 	err := node.Each(machines, func(f *node.Facts) error {
-		shell, hasShell := nodes[f.Node].(node.ScriptRunner)
+		shell, hasShell := nodes[f.Node].(remote.Shell)
 		if !hasShell {
 			return nil
 		}
@@ -179,7 +180,7 @@ func PacemakerPackages(
 		return nil, nil, nil
 	}
 	member = members[i]
-	shell, hasShell := nodes[member.Node].(node.ScriptRunner)
+	shell, hasShell := nodes[member.Node].(remote.Shell)
 	if !hasShell {
 		return member, nil, nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -162,7 +163,7 @@ func (n *pooled) Close() error {
 
 // RunScript runs a script on the node. If that fails, the connection is not used again.
 func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	shell, ok := n.Node.(node.ScriptRunner)
+	shell, ok := n.Node.(remote.Shell)
 	if !ok {
 		return nil, errors.New("it has no shell")
 	}

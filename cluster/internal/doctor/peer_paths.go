@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/remote"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
 )
@@ -118,7 +119,7 @@ func readLostPaths(ctx context.Context, v *view.View, nodes map[string]node.Node
 	lost := lostPaths(v)
 	names := slices.Sorted(maps.Keys(lost))
 	_ = node.Each(names, func(name string) error {
-		shell, ok := nodes[name].(node.ScriptRunner)
+		shell, ok := nodes[name].(remote.Shell)
 		if !ok {
 			return nil
 		}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -39,7 +40,7 @@ var eventsScript = node.Script("events")
 // fetch reads the log of a node. If that fails, the log has an error and one gap.
 func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew time.Duration) *nodeLog {
 	f := &fetcher{query: q, nodeLog: &nodeLog{node: n.Name, skew: skew, names: nodeNames{}}, facts: n.Facts}
-	f.shell, _ = conn.(node.ScriptRunner)
+	f.shell, _ = conn.(remote.Shell)
 	switch {
 	case n.Facts == nil:
 		f.err = n.Err
@@ -61,7 +62,7 @@ type fetcher struct {
 	query
 	*nodeLog
 	facts *node.Facts
-	shell node.ScriptRunner
+	shell remote.Shell
 }
 
 // read reads the journal, and corosync's log file if the journal lacks something.

@@ -22,6 +22,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -53,7 +54,7 @@ var errNoShell = errors.New("it has no shell")
 
 // runInvite calls a function of script/invite.sh on a node.
 func runInvite(ctx context.Context, n node.Node, stdin []byte, args ...string) (string, error) {
-	shell, ok := n.(node.ScriptRunner)
+	shell, ok := n.(remote.Shell)
 	if !ok {
 		return "", errNoShell
 	}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/probe"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -24,7 +25,7 @@ type surveyor interface {
 
 // ProgramRunner is a Node with a shell that can also start a program beside it.
 type ProgramRunner interface {
-	node.ScriptRunner
+	remote.Shell
 	StartProgram(ctx context.Context, script string, args ...string) (*ssh.Program, error)
 }
 

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -74,7 +75,7 @@ func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Ho
 		index[n.Name] = i
 	}
 	_ = node.Each(v.Names(), func(name string) error { // each node has its own error
-		if n, ok := nodes[name].(node.ScriptRunner); ok {
+		if n, ok := nodes[name].(remote.Shell); ok {
 			all[index[name]] = readNetwork(ctx, name, v.Nodes[index[name]].Facts, n)
 		}
 		return nil
@@ -82,7 +83,7 @@ func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Ho
 	return all
 }
 
-func readNetwork(ctx context.Context, name string, f *node.Facts, n node.ScriptRunner) Host {
+func readNetwork(ctx context.Context, name string, f *node.Facts, n remote.Shell) Host {
 	out, err := n.RunScript(ctx, ssh.Command{Script: readScript})
 	if err == nil {
 		var found Host

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -49,7 +50,7 @@ func ReadRecords(ctx context.Context, nodes map[string]node.Node) (map[string]Re
 }
 
 func readVersions(ctx context.Context, n node.Node) (Records, error) {
-	shell, ok := n.(node.ScriptRunner)
+	shell, ok := n.(remote.Shell)
 	if !ok {
 		return Records{}, nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
 
@@ -35,7 +36,7 @@ type Surveys map[string]Survey
 // lookLimit leaves time for a slow mirror.
 const lookLimit = 10 * time.Minute
 
-func look(ctx context.Context, n node.ScriptRunner, args ...string) (map[string]node.Section, error) {
+func look(ctx context.Context, n remote.Shell, args ...string) (map[string]node.Section, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: node.Script("upgrade-look"), Args: args, Timeout: lookLimit})
 	if err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func Read(ctx context.Context, chosen []*view.Node, nodes map[string]node.Node, 
 	all := Surveys{}
 	var mu sync.Mutex
 	err := node.Each(view.NamesOf(chosen), func(name string) error {
-		n, ok := nodes[name].(node.ScriptRunner)
+		n, ok := nodes[name].(remote.Shell)
 		if !ok {
 			return nil
 		}
@@ -108,7 +109,7 @@ func AskCephTogether(ctx context.Context, chosen []*view.Node, nodes map[string]
 		return nil
 	}
 	name := withCeph[0]
-	n, ok := nodes[name].(node.ScriptRunner)
+	n, ok := nodes[name].(remote.Shell)
 	for _, daemons := range [][]string{append([]string{"osd"}, osds...), append([]string{"mon"}, mons...)} {
 		s := surveys[name]
 		if !ok || s.CephRefusal != "" {

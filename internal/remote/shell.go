@@ -1,0 +1,14 @@
+// Package remote has what clusterctl's own packages need of a node beyond the public node.Node.
+package remote
+
+import (
+	"context"
+
+	"clusterctl/ssh"
+)
+
+// Shell is a node that runs scripts. A simulated node need not be one.
+type Shell interface {
+	// RunScript returns what a script prints. It fails if the script does.
+	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
+}
