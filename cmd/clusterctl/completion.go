@@ -72,11 +72,13 @@ func (a *app) completeFlags(root *cobra.Command) {
 	})
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
-		c.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-			if value, _ := pflag.UnquoteUsage(f); value == "file" {
-				completeFlag(c, f.Name, completeFile)
-			}
-		})
+		for _, flags := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} { // NonInheritedFlags would slow down every start
+			flags.VisitAll(func(f *pflag.Flag) {
+				if value, _ := pflag.UnquoteUsage(f); value == "file" {
+					completeFlag(c, f.Name, completeFile)
+				}
+			})
+		}
 		for _, sub := range c.Commands() {
 			walk(sub)
 		}

@@ -41,6 +41,9 @@ func (a *app) withName(text string) string {
 
 // putNameInHelp puts the program's present name into the help of c and of all commands below it.
 func (a *app) putNameInHelp(c *cobra.Command) {
+	if a.name() == productName {
+		return
+	}
 	c.Short, c.Long, c.Example = a.withName(c.Short), a.withName(c.Long), a.withName(c.Example)
 	c.NonInheritedFlags().VisitAll(func(f *pflag.Flag) { f.Usage = a.withName(f.Usage) })
 	for _, sub := range c.Commands() {
