@@ -109,8 +109,8 @@ func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.P
 
 func newForecast(v *view.View, n *view.Node, survey Survey, reboot string) Forecast {
 	f := Forecast{Node: n.Name, Packages: []Package{}, Reboot: reboot, Moves: []string{}, Stops: []string{}}
-	for _, g := range companion.ReadHA(v).GuestsOn(n.Name) {
-		if g.State != "stopped" {
+	for _, g := range companion.ReadHA(v).Guests {
+		if (g.Node == n.Name || g.Target == n.Name) && g.State != "stopped" {
 			f.Moves = append(f.Moves, g.ID)
 		}
 	}
