@@ -41,7 +41,7 @@ func (f *finding) makeSeries(list []*finding) {
 		}
 	}
 	last := list[len(list)-1]
-	f.end, f.evidence, f.effects = last.end, last.evidence, nil
+	f.end, f.evidence, f.effects, f.fencing = last.end, last.evidence, nil, nil
 	if f.cause == Unknown {
 		f.effects = last.effects
 	}
@@ -75,7 +75,7 @@ func (c *cluster) incidents(all []*finding) []Incident {
 }
 
 func (c *cluster) message(f *finding) string {
-	sentences := append([]string{f.sentence()}, f.effects...)
+	sentences := slices.Concat([]string{f.sentence()}, f.effects, f.fencing[:min(len(f.fencing), maxEffects)])
 	isAway := f.isOutage || !f.noticed.IsZero()
 	it := phrase.SingularOrPlural(len(f.nodes), "It", "They")
 	switch {

@@ -18,6 +18,7 @@ type finding struct {
 	length   time.Duration
 	link     *int
 	effects  []string // further sentences
+	fencing  []string // sentences on how the node was fenced for it; they come last
 	evidence []*entry
 	advice   string // in place of the remedy for the cause
 
@@ -31,8 +32,11 @@ type finding struct {
 	repeats   []Span // of a series
 }
 
-// maxEvidence is how many lines an incident has at most.
-const maxEvidence = 6
+// An incident has at most so many lines of evidence, and sentences on its effects.
+const (
+	maxEvidence = 6
+	maxEffects  = 5
+)
 
 // cite adds events to the evidence: one of each kind, or two if they are from different nodes. It ignores nil.
 func (f *finding) cite(entries ...*entry) {
@@ -186,12 +190,13 @@ func (f *finding) absorb(o *finding) {
 	for _, effect := range o.effects {
 		f.addEffect(effect)
 	}
+	f.fencing = append(f.fencing, o.fencing...)
 	f.cite(o.evidence...)
 }
 
 // addEffect adds a sentence, unless the finding has it, or has enough.
 func (f *finding) addEffect(sentence string) {
-	if len(f.effects) < 5 && !slices.Contains(f.effects, sentence) {
+	if len(f.effects) < maxEffects && !slices.Contains(f.effects, sentence) {
 		f.effects = append(f.effects, sentence)
 	}
 }

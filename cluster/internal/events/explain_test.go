@@ -114,6 +114,7 @@ var plantedFaults = []struct{ log, fault, want, says string }{
 	{"pacemaker", "network-fenced", "network [n3]", "n3 was fenced at"},
 	{"pcs", "pcs-setup", "", ""},
 	{"pcs", "failed-stop", "fenced [n3]", "app failed there. At that time, root@admin ran `clusterctl stop n3`"},
+	{"sbd", "sbd-cut", "network [n3], watchdog [n3]", "n1 and n2 kept quorum. The watchdog reset n3 after"},
 	{"kernel", "cable", "", ""}, // a bond has taken over
 	{"kernel", "oom", "crashed [n2]", "out of memory"},
 	{"kernel", "reboot-all", "reboot [n1 n2 n3] no quorum", ""},
@@ -170,7 +171,7 @@ const n3Leaves = `
 	302 n1 corosync: [TOTEM ] A new membership (1.3) was formed. Members joined: 3
 	302 n3 corosync: [TOTEM ] A new membership (1.3) was formed. Members joined: 1 2`
 
-// Containers cannot log these lines. They are written from the source of the programs.
+// These lines were not recorded. They are written from the source of the programs.
 func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 	for _, row := range []struct{ name, lines, want, says string }{
 		{"Proxmox VE's HA resets a node that is cut off", `
@@ -199,6 +200,23 @@ func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) { expect(t, newStory(row.lines+n3Leaves).tell(Spec{}), row.want, row.says) })
 	}
+}
+
+func TestACorosyncThatWasKilledFromAnotherNode(t *testing.T) {
+	s := newStory("100 n3 corosync: [CFG   ] Killed by node 1 : Killed by corosync-cfgtool")
+	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "n1 told it to exit")
+}
+
+func TestANodeThatJoinsLaterHadNoQuorumBefore(t *testing.T) {
+	var text string
+	for name, start := range map[string]int{"n1": 101, "n2": 101, "n3": 200} {
+		if name != "n3" {
+			text += "100 " + name + " corosync: [SERV  ] Unloading all Corosync service engines.\n"
+		}
+		text += fmt.Sprintf("%d %s corosync: [TOTEM ] Initializing transport (Kronosnet).\n", start, name)
+		text += fmt.Sprintf("%d %s corosync: [QUORUM] This node is within the primary component\n", start+3, name)
+	}
+	expect(t, newStory(text).tell(Spec{}), "stopped [n1 n2] no quorum", "no quorum for 4.0 s")
 }
 
 func TestAnOutageMayEndAfterThePeriod(t *testing.T) {

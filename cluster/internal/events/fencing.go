@@ -53,7 +53,7 @@ func (a *analysis) explainFence(target string, request, done *entry) {
 		if failure.cause == PowerOrReset && a.own(target, kindBoot, failure.start, requested).first() == nil {
 			failure.widenToFreeze()
 		}
-		failure.addEffect(fmt.Sprintf("%s was fenced at %s.", target, done.Time.Format(time.TimeOnly)))
+		failure.fencing = append(failure.fencing, fmt.Sprintf("%s was fenced at %s.", target, done.Time.Format(time.TimeOnly)))
 		failure.evidence = failure.evidence[:min(len(failure.evidence), maxEvidence-1)]
 		failure.cite(done)
 		if result != nil && result.cause != Watchdog {
@@ -96,7 +96,8 @@ func (a *analysis) addWatchdogEffects() {
 			}
 			before := list.latest(reset.start, func(f *finding) bool { return f != reset && !f.noticed.IsZero() && f.lastsAt(reset.start) })
 			if before != nil {
-				before.addEffect(fmt.Sprintf("The watchdog reset %s after %s.", name, reset.start.Format(time.TimeOnly)))
+				sentence := fmt.Sprintf("The watchdog reset %s after %s.", name, reset.start.Format(time.TimeOnly))
+				before.fencing = slices.Insert(before.fencing, 0, sentence)
 			}
 			if !a.isQuorate(name, reset.start) {
 				reset.addEffect(name + " had lost quorum, and fenced itself.")

@@ -45,9 +45,7 @@ func (o *outages) follow(e *entry) {
 		}
 		o.down, o.joining = nil, nil
 	case kindStop:
-		if len(o.down) == 0 {
-			o.begin(e, Stopped, "corosync was stopped on {nodes}{when}")
-		}
+		o.stop(e)
 	case kindExit:
 		o.exit(e)
 	case kindOldConfig:
@@ -86,6 +84,17 @@ func (o *outages) start(e *entry) {
 		f.restarted = e.Time
 	}
 	o.down, o.joining, o.started = nil, append(o.joining, o.down...), e
+}
+
+func (o *outages) stop(e *entry) {
+	if len(o.down) > 0 {
+		return
+	}
+	f := o.begin(e, Stopped, "corosync was stopped on {nodes}{when}")
+	if e.Peer != "" {
+		f.addEffect(e.Peer + " told it to exit, as pvecm delnode and corosync-cfgtool -k do.")
+		f.advice = "if that was not planned, see who was logged in to " + e.Peer + " (last)"
+	}
 }
 
 // exit follows the end of corosync's process with an error or by a signal.
@@ -172,7 +181,7 @@ func (o *outages) logEnd(e *entry) {
 	switch {
 	case o.isShutdown && o.latest != nil:
 	case warning != nil:
-		o.begin(e, Watchdog, "{nodes} {was} reset by the watchdog{when}").cite(warning)
+		o.begin(e, Watchdog, "{nodes} {was} reset by the watchdog{when}").evidence = []*entry{warning, e}
 	default:
 		o.begin(e, PowerOrReset, "{nodes} lost power, {was} reset or hung{when}: the log ends without a shutdown").
 			cite(o.own(o.node, kindStall, e.Time.Add(-watchdogTime), e.Time).last())

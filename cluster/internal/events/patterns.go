@@ -127,6 +127,8 @@ var patterns = []pattern{
 	{kindFenced, sbd, "Received command ", re(`command (?:reset|off|crashdump) from`)},
 	{kindWatchdog, sbd, "Rebooting system: ", nil},
 	{kindWatchdog, sbd, "Latency: No liveness for ", nil},
+	{kindWatchdog, sbd, "Servant pcmk is outdated", nil}, // often the last line that reaches the disk
+	{kindWatchdog, sbd, "Servant cluster is outdated", nil},
 
 	{kindFenced, pveHA, "fencing: acknowledged - got agent lock", re(`for node '(?P<name>[^']+)'`)},
 	{kindWatchdog, pveHA, "watchdog expired", nil},

@@ -18,7 +18,11 @@ func (a *analysis) isQuorate(node string, t time.Time) bool {
 		return !gained.Before(lost)
 	}
 	gained = a.own(node, kindQuorumGained, t, never).first().at()
-	lost = earlier(a.own(node, kindQuorumLost, t, never).first().at(), a.own(node, kindStart, t, never).first().at())
+	started := a.own(node, kindStart, t, never).first().at()
+	lost = earlier(a.own(node, kindQuorumLost, t, never).first().at(), started)
+	if isFirst := !started.IsZero() && lost.Equal(started) && started.Before(gained); isFirst {
+		return a.ofNode[node].latest(started, func(*finding) bool { return true }) != nil // without an outage, it is new
+	}
 	return gained.IsZero() || !lost.IsZero() && lost.Before(gained)
 }
 
@@ -107,9 +111,5 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	default:
 		return
 	}
-	at := len(f.effects) // what the node did comes before the quorum, and fencing after it
-	if f.isFenced && f.cause != Fenced {
-		at--
-	}
-	f.effects = slices.Insert(f.effects, max(at, 0), sentence)
+	f.effects = append(f.effects, sentence)
 }
