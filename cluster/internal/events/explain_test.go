@@ -202,6 +202,19 @@ func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 	}
 }
 
+func TestANodeThatIsCutOffDoesNotLoseQuorumByAnothersCrash(t *testing.T) {
+	s := newStory(`
+		102 n2 systemd: corosync.service: Main process exited, code=killed, status=11/SEGV
+		104 n1 corosync: [TOTEM ] A processor failed, forming new configuration.
+		104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.
+		106 n1 corosync: [TOTEM ] A new membership (1.2) was formed. Members left: 2 3
+		106 n1 corosync: [QUORUM] Members[3]: 1 4 5
+		106 n3 corosync: [TOTEM ] A new membership (3.2) was formed. Members left: 1 2
+		106 n3 corosync: [QUORUM] This node is within the non-primary component and will NOT provide any services.
+		106 n3 corosync: [QUORUM] Members[1]: 3`)
+	expect(t, s.tell(Spec{}), "crashed [n2] ongoing, network [n3] ongoing", "(signal SEGV). n1 kept quorum.")
+}
+
 func TestACorosyncThatWasKilledFromAnotherNode(t *testing.T) {
 	s := newStory("100 n3 corosync: [CFG   ] Killed by node 1 : Killed by corosync-cfgtool")
 	expect(t, s.tell(Spec{}), "stopped [n3] ongoing", "n1 told it to exit")

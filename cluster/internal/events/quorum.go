@@ -97,19 +97,30 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 		f.noQuorum = 0
 	}
 	lacksQuorum := func(node string) bool { return !a.isQuorate(node, f.noticed.Add(slack)) }
-	stayed := slices.DeleteFunc(sortedSet(f.witnesses), func(node string) bool { return slices.Contains(f.nodes, node) })
+	stayed := slices.DeleteFunc(sortedSet(f.witnesses), func(node string) bool {
+		own := a.troubleOf(node, f.noticed, slack, 0)
+		return slices.Contains(f.nodes, node) || own != nil && own.cause == Network
+	})
 	sentence := ""
 	switch {
 	case f.noQuorum > 0:
 		sentence = "The cluster had no quorum for " + describeDuration(f.noQuorum) + "."
 	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
-		sentence = problem.AndList(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) })) + " lost quorum."
+		sentence = nameOthers(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) })) + " lost quorum."
 	case len(stayed) > 0:
-		sentence = problem.AndList(stayed) + " kept quorum."
+		sentence = nameOthers(stayed) + " kept quorum."
 	case f.cause == Network && len(f.nodes) > 1 && !slices.ContainsFunc(f.nodes, lacksQuorum):
 		sentence = "Each side kept quorum: without fencing, that is a split brain."
 	default:
 		return
 	}
 	f.effects = append(f.effects, sentence)
+}
+
+// nameOthers names a few nodes, and counts more.
+func nameOthers(nodes []string) string {
+	if len(nodes) > 4 {
+		return problem.CountOf(len(nodes), "other node")
+	}
+	return problem.AndList(nodes)
 }

@@ -188,6 +188,9 @@ func (p *page) addCauses() {
 			text = c.Node + ": " + text
 		}
 		p.add(`<article class="%s"><p class="head">%s <code>%s</code></p><p>%s</p>`, t, badge(t, string(c.Severity)), c.Code, text)
+		if c.Remedy == c.Command {
+			c.Remedy = ""
+		}
 		p.addAdvice(c.Evidence, c.Remedy)
 		if c.Command != "" {
 			p.add(`<pre class="command">%s</pre>`, c.Command)
