@@ -51,8 +51,10 @@ func KeepResources(v *view.View, p *node.Plan) error {
 	// A rollback that restarts nodes needs the mode again.
 	off.Undo = []node.Act{maintain("on")}
 	steps := p.Steps
-	if steps[0].ID != "idle" {
-		steps = append(idleSteps(v, "maintained", "wait until pacemaker is idle", nil), steps...)
+	if steps[0].ID != "idle" { // a node that is cut off has set the mode only for itself
+		joined := JoinStep(v, "maintained", members)
+		joined.What, joined.Do.One = "wait until pacemaker is idle", true
+		steps = append([]node.Step{joined}, steps...)
 	}
 	off.Stands = "the nodes are restarted"
 	p.Steps = slices.Concat([]node.Step{on}, steps, []node.Step{off}, idleSteps(v, "managed", "wait until pacemaker is idle", nil))
