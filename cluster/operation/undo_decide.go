@@ -183,7 +183,7 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 		return nil
 	}
 	var err error
-	if u.late == nil && (left.Conf != "" || changesConfOrKey(left.Ops)) {
+	if u.late == nil && (left.Conf != "" || changesConfOrKey(left.Ops) || u.strandsLostMember(left, seen)) {
 		err = u.checkLostNodes(seen)
 	}
 	if err == nil && u.late == nil && left.NeedsQuorum() {
@@ -227,6 +227,13 @@ func changesConfOrKey(ops []node.Op) bool {
 	return slices.ContainsFunc(ops, func(o node.Op) bool {
 		return o.Kind == node.OpPut && o.Path == node.ConfPath || o.Kind == node.OpReread
 	})
+}
+
+// strandsLostMember reports whether an act begins to stop the whole cluster around a member that does not
+// answer, beside Pacemaker or HA. That member would lose quorum while it runs resources, and may be reset.
+func (u *undoState) strandsLostMember(act node.Act, seen sighting) bool {
+	stopsCompanion := slices.Contains(act.Ops, node.StopUnit("pacemaker")) || act.HasOp(node.OpQuiet)
+	return stopsCompanion && u.plan.StopsAll() && seen.seesMember(u.leftOutIDs())
 }
 
 // backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
