@@ -33,6 +33,22 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 	return n.Do(ctx, r.entry.ID, note, ops, limit)
 }
 
+// noteWaitAfterCommit notes the step with this index in the journals if it waits for pacemaker right after a
+// commit point. A wait is otherwise noted only when it is over, and op undo would not know of the commit point.
+func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
+	steps := r.entry.Plan.Steps
+	if i == 0 || steps[i-1].Stands == "" || !steps[i].Do.HasOp(node.OpIdle) {
+		return
+	}
+	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step finds out what is wrong with a node
+		n, err := r.node(ctx, name)
+		if err != nil {
+			return err
+		}
+		return n.Do(ctx, r.entry.ID, node.Note{Phase: node.Doing, Step: steps[i].ID}, nil, stepTimeout)
+	})
+}
+
 // awaitIdle waits until nodes have joined and pacemaker is idle. It asks the DC only after it has
 // seen them join, because before that the DC is idle too.
 func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerReader, w pacemaker.Wait, limit time.Duration) error {

@@ -20,6 +20,7 @@ func (r *run) runSteps(ctx context.Context, first int) error {
 	for i := first; i < len(r.entry.Plan.Steps); i++ {
 		step := r.entry.Plan.Steps[i]
 		ended := r.reportStep(withTitle(step), isLastOfPhase(r.entry.Plan.Steps, i))
+		r.noteWaitAfterCommit(ctx, i)
 		err := r.runStep(ctx, step)
 		ended(err)
 		if err == nil {
