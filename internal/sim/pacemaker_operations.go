@@ -148,7 +148,8 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemake
 	for _, m := range p.w.machinesIn(config.nodes) {
 		state.Nodes = append(state.Nodes, pacemaker.Node{
 			Name: m.name, ID: strconv.Itoa(m.number), Type: "member", Online: s.joined.has(m),
-			Pending: (s.members &^ s.joined).has(m), Standby: config.standby.has(m), Unclean: unclean.has(m), Shutdown: s.leaving.has(m),
+			Pending: (s.members &^ s.joined).has(m), Standby: config.standby.has(m),
+			Unclean: unclean.has(m), Shutdown: s.leaving.has(m),
 		})
 	}
 	if config.epoch == 0 {
@@ -168,7 +169,8 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemake
 		state.Resources = append(state.Resources, pacemaker.Resource{ID: "power", Agent: "stonith:fence_ipmilan", Role: "Stopped"})
 	}
 	for _, f := range s.fencings {
-		state.FenceEvents = append(state.FenceEvents, pacemaker.FenceEvent{Target: f.target.name, Action: "reboot", Status: f.status})
+		event := pacemaker.FenceEvent{Target: f.target.name, Action: "reboot", Status: f.status}
+		state.FenceEvents = append(state.FenceEvents, event)
 	}
 	return state
 }

@@ -68,8 +68,8 @@ type clientCall[Spec any] func(*cluster.Client, context.Context, []node.PlanNode
 // throughClient is a command that a Client plans, so that the plan says what happens to the resources.
 func throughClient[Spec any](command string, call clientCall[Spec], spec Spec) Command {
 	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		onlyPlans := &cluster.Client{Connector: c, Approve: func(context.Context, *cluster.Task) (bool, error) { return false, nil }}
-		t, err := call(onlyPlans, ctx, nodeTargets("n1"), spec)
+		onlyPlans := func(context.Context, *cluster.Task) (bool, error) { return false, nil }
+		t, err := call(&cluster.Client{Connector: c, Approve: onlyPlans}, ctx, nodeTargets("n1"), spec)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -102,7 +102,8 @@ func Singles(scenario string, calls []Call) []Schedule {
 	var all []Schedule
 	last := map[string]string{}
 	for _, c := range calls {
-		if isPoll := c.What == "runtime" || c.What == "pacemaker"; isPoll && last[c.Node] == c.What { // one on each machine will do
+		isPoll := c.What == "runtime" || c.What == "pacemaker"
+		if isPoll && last[c.Node] == c.What { // one on each machine will do
 			continue
 		}
 		last[c.Node] = c.What

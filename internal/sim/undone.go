@@ -100,7 +100,9 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stays := func(name string) bool { return !strings.Contains(stood, name) } // a commit point names the nodes that left
-	counts := func(name string) bool {                                        // a member may have been dead before, and the others had not noticed
+
+	// a member may have been dead before, and the others had not noticed
+	counts := func(name string) bool {
 		return stays(name) && (stood == "" || slices.Contains(p.plannedFrom[planner][name].service, "corosync runs"))
 	}
 	for _, m := range p.all {

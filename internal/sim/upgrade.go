@@ -43,7 +43,9 @@ func upgradeNodes(names ...string) Command {
 			Connector: &cluster.Connector{Connect: connect},
 			Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
 		}
-		spec := cluster.RollingSpec{Nodes: names, All: len(names) == 0, Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute}
+		spec := cluster.RollingSpec{
+			Nodes: names, All: len(names) == 0, Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute,
+		}
 		t, err := client.Upgrade(ctx, nodeTargets("n1"), spec)
 		if err == nil {
 			t.Plan.Command = "clusterctl upgrade"
