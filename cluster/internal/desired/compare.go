@@ -99,7 +99,7 @@ func Compare(f *File, v *view.View, o Options) (*Comparison, error) {
 	if !v.HasDeviceVotes() {
 		grow = slices.Concat(removeDevice, add)
 	}
-	c.Steps = slices.Concat(removeDead, grow, remove, links, votes, settings)
+	c.Steps = slices.Concat(removeDead, grow, remove, links, votes, settings, c.takeLeaversVotes(remove))
 	if len(c.Steps) == 0 { // a device needs the final nodes and votes
 		c.Steps = addDevice
 	}
@@ -213,11 +213,32 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 	return dead, alive
 }
 
-// compareVotes returns the step that moves as many votes as one reload can. A member hears of
-// the others' new votes and expected votes at different moments, and must have quorum in between.
-func (c *Comparison) compareVotes() []Step {
+// movableVotes returns how many votes one reload can add or take. A member hears of the others'
+// new votes and expected votes at different moments, and must have quorum in between.
+func (c *Comparison) movableVotes() (mayGain, mayLose int) {
 	now, voting := c.view.VotingNow(c.config)
-	mayGain, mayLose := max(1, voting.Room()), max(1, now.Votes-now.Expected/2-1)
+	return max(1, voting.Room()), max(1, now.Votes-now.Expected/2-1)
+}
+
+// takeLeaversVotes returns the step that brings the nodes of a removal closer to one vote each.
+// It is the last resort, for nodes with more votes than the others can lose at once.
+func (c *Comparison) takeLeaversVotes(remove []Step) []Step {
+	_, mayLose := c.movableVotes()
+	losses := map[node.ID]int{}
+	for _, s := range remove {
+		for _, name := range s.Delete.Nodes {
+			n := c.view.Node(name).Conf
+			if loss := min(n.Votes-1, mayLose); loss > 0 {
+				losses[n.ID], mayLose = n.Votes-loss, mayLose-loss
+			}
+		}
+	}
+	return c.votesStep(losses)
+}
+
+// compareVotes returns the step that moves as many votes as one reload can.
+func (c *Comparison) compareVotes() []Step {
+	mayGain, mayLose := c.movableVotes()
 	gains, losses := map[node.ID]int{}, map[node.ID]int{}
 	for _, n := range c.view.Nodes {
 		wanted := c.listed[n.Name].Votes
