@@ -28,6 +28,7 @@ var pairs = flag.Uint64("pairs", usualPairs, "how many random pairs of cluster f
 // failedPairs are the seeds of pairs that once went wrong. They depend on the order of the random draws.
 var failedPairs = []uint64{
 	163,        // nodes with most of the votes were not removed, although votes can be taken in steps
+	270,        // the last node got its single vote after the others had left, and lost quorum for a moment
 	1885, 1939, // a new node with three votes was refused, although votes can be given in steps
 }
 

@@ -99,7 +99,11 @@ func Compare(f *File, v *view.View, o Options) (*Comparison, error) {
 	if !v.HasDeviceVotes() {
 		grow = slices.Concat(removeDevice, add)
 	}
-	c.Steps = slices.Concat(removeDead, grow, remove, links, votes, settings, c.takeLeaversVotes(remove))
+	reshape := slices.Concat(remove, links, votes)
+	if len(c.file.Nodes) == 1 { // a node that is alone loses quorum for a moment when it goes from two votes to one
+		reshape = slices.Concat(votes, remove, links)
+	}
+	c.Steps = slices.Concat(removeDead, grow, reshape, settings, c.takeLeaversVotes(remove))
 	if len(c.Steps) == 0 { // a device needs the final nodes and votes
 		c.Steps = addDevice
 	}
