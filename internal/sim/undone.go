@@ -44,7 +44,8 @@ func (m *Machine) readTruth() truth {
 	if c == nil {
 		return t
 	}
-	t.files = append(t.files, "corosync runs with the file "+m.w.hashOf(withoutVersion(c.conf.text))[:8]+" and the key "+m.w.hashOf(c.key)[:8])
+	file, key := m.w.hashOf(withoutVersion(c.conf.text)), m.w.hashOf(c.key)
+	t.files = append(t.files, "corosync runs with the file "+file[:8]+" and the key "+key[:8])
 	if c.shown && c.quorate {
 		t.service = append(t.service, "it has quorum")
 	}

@@ -70,7 +70,8 @@ func (r *reader) readFile(f *File, root entry) {
 // readClusterName takes an empty text for the name of a cluster that has none.
 func (r *reader) readClusterName(e entry) string {
 	if isNull(e.value) {
-		r.refuse(e.key, `name the cluster, as in cluster: prod; for a running cluster without a name, write cluster: ""`, "cluster has no value")
+		const remedy = `name the cluster, as in cluster: prod; for a running cluster without a name, write cluster: ""`
+		r.refuse(e.key, remedy, "cluster has no value")
 		return ""
 	}
 	if isNameless := e.value.Value == "" && e.value.ShortTag() == "!!str"; isNameless {
