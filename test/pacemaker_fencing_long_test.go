@@ -69,8 +69,8 @@ systemctl daemon-reload; ! systemctl start pacemaker`)
 	})
 	run("a new failure ends a rolling restart", func(s *site) {
 		s.on("n3", "touch /run/fail-start-db")
-		r := s.must(cli.ExitFailed, "restart", "n3")
-		s.mentions(r, "the start of db failed on n3")
+		r := s.must(cli.ExitPartial, "restart", "n3") // no other node can run db, so the rollback leaves it down
+		s.mentions(r, "the start of db failed on n3", "the resource db ran before, and has not recovered")
 		s.mentions(s.must(cli.ExitBad, "status"), "the resource db has not recovered")
 		s.on("n3", "rm /run/fail-start-db; crm_resource --cleanup")
 		s.must(cli.ExitOK, "start", "--all", "--wait")

@@ -45,6 +45,10 @@ type Plan struct {
 	// changed. If Seen is nil, it does not read them again.
 	Seen map[string]Seen `json:"seen,omitempty"`
 
+	// Pacemaker is the baseline of its resources and fencing, once for all nodes. It is nil if no
+	// quorate member had a DC, and in the journals of older versions.
+	Pacemaker *pacemaker.Baseline `json:"pacemaker,omitempty"`
+
 	// Arbiter is the host of the quorum device, if the plan needs certificates from it.
 	// The Executor gets them before it begins the journal, so nobody asks the host again.
 	Arbiter PlanNode `json:"-"`
@@ -117,6 +121,10 @@ func (p *Plan) RelyOn(facts ...*Facts) {
 		seen := f.SeenState()
 		seen.AddrsHash, seen.Baseline = f.addrsHash(), f.baseline(known)
 		p.Seen[f.Node] = seen
+		isMember := seen.Baseline.IsInCluster && seen.Quorate
+		if p.Pacemaker == nil && isMember && f.Pacemaker != nil && f.Pacemaker.HasJoined(seen.Baseline.ID) {
+			p.Pacemaker = f.Pacemaker.Baseline()
+		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/pacemaker"
 )
 
 // A rollback whose acts have all ended may still leave the cluster worse than it was: a unit did
@@ -44,6 +45,9 @@ type nodeState struct {
 	err          error    // why the state of the node is unknown
 	starting     []string // units that are about to run
 	isSuperseded bool     // a later operation has changed the node
+
+	pacemaker       *pacemaker.State // nil unless it has joined there
+	isPacemakerIdle bool             // see readPacemaker
 }
 
 // readStates reads all nodes that take part in the rollback.
@@ -75,6 +79,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	hasBlockedOthers := u.late == nil && u.last >= 0
 	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}
 	state.Baseline = f.Baseline()
+	state.pacemaker, state.isPacemakerIdle = u.readPacemaker(ctx, n, f, state.Baseline.ID)
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}

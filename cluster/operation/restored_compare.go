@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// difference is one thing on a node that is not as it was before the operation.
+// difference is one thing that is not as it was before the operation. Its node is "" if it concerns the cluster.
 type difference struct {
 	node, what, remedy string
 	mayHeal            bool // it may end by itself
@@ -39,6 +39,9 @@ func compareStates(u *undoState, id string, states map[string]nodeState) []diffe
 		if _, isKnown := u.plan.Seen[name]; isKnown && !c.left[name] && !states[name].isSuperseded {
 			c.compareNode(name)
 		}
+	}
+	if u.comparesPacemaker() {
+		c.comparePacemaker()
 	}
 	return c.found
 }

@@ -164,7 +164,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		_, _ = s.Activity(), s.Incidents()
+		_, _, _ = s.Activity(), s.Incidents(), s.Baseline().DamageIn(s)
 		if moves := pacemaker.Moves(s, s); len(moves) > 0 {
 			t.Errorf("moves without a change: %v", moves)
 		}

@@ -75,12 +75,9 @@ type Incident struct {
 // Incidents returns all that the state remembers. A fencing that is only planned comes before those that have begun.
 func (s *State) Incidents() []Incident {
 	var all []Incident
-	add := func(key, text, fenced string) {
-		sum := sha256.Sum256([]byte(key))
-		all = append(all, Incident{fmt.Sprintf("%x", sum[:5]), text, fenced})
-	}
+	add := func(what, text, fenced string) { all = append(all, Incident{incidentKey(what), text, fenced}) }
 	for _, f := range s.Failures {
-		add(f.Resource+" "+f.Action+" "+f.Node, f.String(), "")
+		all = append(all, Incident{Key: f.key(), Text: f.String()})
 	}
 	for _, n := range s.Nodes {
 		if n.Unclean && n.Online && s.Fencing && s.DC != "" {
@@ -97,6 +94,13 @@ func (s *State) Incidents() []Incident {
 	}
 	return all
 }
+
+func incidentKey(what string) string {
+	sum := sha256.Sum256([]byte(what))
+	return fmt.Sprintf("%x", sum[:5])
+}
+
+func (f Failure) key() string { return incidentKey(f.Resource + " " + f.Action + " " + f.Node) }
 
 // NewIncidents returns the incidents that end the wait.
 func (w Wait) NewIncidents(s *State) []Incident {

@@ -1,0 +1,110 @@
+package operation
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/pacemaker"
+)
+
+// comparesPacemaker reports whether a rollback answers for resources and fencing. The undo of a
+// paused run promises only to end standby, and a late one only returns files to single nodes.
+func (u *undoState) comparesPacemaker() bool {
+	return u.plan.Pacemaker != nil && !u.plan.Pauses && len(u.late) == 0
+}
+
+// readPacemaker returns what pacemaker on a node reports. After a new failure the DC is also
+// asked whether it is idle: until then it may still recover the resource.
+func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *pacemaker.State, isIdle bool) {
+	if s = f.Pacemaker; s == nil || !u.comparesPacemaker() || !s.HasJoined(id) {
+		return nil, false
+	}
+	reader, canAsk := n.(node.PacemakerReader)
+	if !canAsk || s.Member(id).Name != s.DC || len(u.plan.Pacemaker.NewFailures(s)) == 0 {
+		return s, false
+	}
+	look, err := reader.LookAtPacemaker(ctx, s.DC)
+	if err != nil || look.State == nil || look.State.DC != s.DC {
+		return s, false
+	}
+	return look.State, look.IsIdle
+}
+
+// comparePacemaker finds nodes that are newly fenced, and resources that a new failure has left down.
+func (c *comparison) comparePacemaker() {
+	s, isSettled := c.pacemakerState()
+	if s == nil {
+		return
+	}
+	damage := c.plan.Pacemaker.DamageIn(s)
+	for _, f := range damage.Fencings {
+		c.found = append(c.found, difference{what: f.Text, remedy: c.howToRecoverFenced(f), mayHeal: !f.IsOver})
+	}
+	add := c.addPassing
+	if isSettled {
+		add = c.add
+	}
+	const cleanup = "fix the cause, then run on a node: crm_resource --cleanup"
+	for _, o := range damage.Outages {
+		add("", cleanup, "%s", describeOutage(o))
+	}
+	// These may only wait for their turn to start, and a commit point may include that they stop.
+	isCaused := isSettled || len(damage.Fencings)+len(damage.Outages) > 0
+	if ids := damage.Stopped; len(ids) > 0 && isCaused && !c.hasCommitPoint {
+		add("", "bring fenced nodes back; after a failed action, "+cleanup,
+			"in pacemaker, %s ran before, and no longer %s", problem.AndList(ids), runOrRuns(ids))
+	}
+}
+
+// pacemakerState returns the state that a quorate member reports, or nil if none has a DC.
+// It is settled if pacemaker is idle, and has joined wherever it runs.
+func (c *comparison) pacemakerState() (s *pacemaker.State, isSettled bool) {
+	var running []node.ID
+	for _, name := range c.plan.NodeNames() {
+		is := c.states[name]
+		if is.isSuperseded {
+			return nil, false
+		}
+		if !c.wasMember(name) || c.left[name] || !is.Quorate {
+			continue
+		}
+		if slices.Contains(is.Baseline.Running, "pacemaker") {
+			running = append(running, is.Baseline.ID)
+		}
+		if is.pacemaker != nil && (s == nil || is.isPacemakerIdle) {
+			s, isSettled = is.pacemaker, is.isPacemakerIdle
+		}
+	}
+	return s, isSettled && !slices.ContainsFunc(running, func(id node.ID) bool { return !s.HasJoined(id) })
+}
+
+func (c *comparison) wasMember(name string) bool {
+	was := c.plan.Seen[name].Baseline
+	return was != nil && was.IsInCluster
+}
+
+func (c *comparison) howToRecoverFenced(f pacemaker.Fencing) string {
+	remedy := "journalctl -u pacemaker on the DC shows why"
+	if !f.IsOver {
+		remedy += ", and " + problem.ToolCommand("status") + " whether the fencing succeeds"
+	}
+	if isBack := f.IsOver && f.Node.Online; !isBack && c.wasMember(f.Node.Name) && !c.left[f.Node.Name] {
+		remedy += "; when the node is back and repaired: " + problem.ToolCommand("start", f.Node.Name)
+	}
+	return remedy
+}
+
+func describeOutage(o pacemaker.Outage) string {
+	var causes []string
+	for _, f := range o.Failures {
+		causes = append(causes, f.String())
+	}
+	text := "the resource " + o.Resource + " ran before, and has not recovered: " + strings.Join(causes, "; ")
+	if len(o.RunsOn) > 0 {
+		text += "; it still runs on " + problem.NamesOrCount(o.RunsOn)
+	}
+	return text
+}

@@ -1,0 +1,132 @@
+package pacemaker
+
+import "slices"
+
+// Baseline is what a journal keeps of the state before an operation, to tell after a rollback
+// what has become worse. It does not say where a resource runs: a move is no damage.
+type Baseline struct {
+	Running  map[string]int `json:"running,omitempty"`  // the number of working instances, by resource
+	Promoted []string       `json:"promoted,omitempty"` // resources
+	Failures []string       `json:"failures,omitempty"` // the keys of their incidents
+	Unclean  []string       `json:"unclean,omitempty"`  // nodes
+	Fenced   map[string]int `json:"fenced,omitempty"`   // how often, by node
+}
+
+// Baseline returns the baseline of a state.
+func (s *State) Baseline() *Baseline {
+	b := &Baseline{Running: map[string]int{}, Fenced: map[string]int{}}
+	for _, r := range s.Resources {
+		if r.works() {
+			b.Running[r.ID]++
+		}
+	}
+	b.Promoted = s.IDsWhere(func(r Resource) bool { return r.works() && (r.Role == Promoted || r.Role == "Promoting") })
+	for _, f := range s.Failures {
+		b.Failures = append(b.Failures, f.key())
+	}
+	for _, n := range s.Nodes {
+		if n.Unclean {
+			b.Unclean = append(b.Unclean, n.Name)
+		}
+		if count := s.countFencings(n.Name, "success"); count > 0 {
+			b.Fenced[n.Name] = count
+		}
+	}
+	return b
+}
+
+// works reports whether an instance runs or is starting, and has not failed.
+func (r Resource) works() bool {
+	return !r.Failed && r.Pending != "Stopping" && (r.IsActive() || r.Pending == "Starting")
+}
+
+func (s *State) countFencings(node, status string) int {
+	count := 0
+	for _, e := range s.FenceEvents {
+		if e.Target == node && e.Status == status && e.Action != "on" {
+			count++
+		}
+	}
+	return count
+}
+
+// Damage is what has become worse since a Baseline.
+type Damage struct {
+	Fencings []Fencing
+	Outages  []Outage
+	Stopped  []string // other resources that ran and now run nowhere, if there was a new failure or fencing
+}
+
+// Fencing is a node that Pacemaker has fenced, or wants to.
+type Fencing struct {
+	Node   Node
+	Text   string
+	IsOver bool
+}
+
+// Outage is a resource that has not recovered from its failures.
+type Outage struct {
+	Resource string
+	Failures []Failure
+	RunsOn   []string // the nodes on which other instances of a clone still work
+}
+
+// NewFailures returns the failed actions of s that b does not know.
+func (b *Baseline) NewFailures(s *State) []Failure {
+	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool { return slices.Contains(b.Failures, f.key()) })
+}
+
+// DamageIn compares a later state with the baseline. That state must have a DC.
+func (b *Baseline) DamageIn(s *State) Damage {
+	var d Damage
+	for _, n := range s.Nodes {
+		if f := b.findFencing(s, n); f.Text != "" && !slices.Contains(b.Unclean, n.Name) {
+			d.Fencings = append(d.Fencings, f)
+		}
+	}
+	failures, now := b.NewFailures(s), s.Baseline()
+	if len(failures)+len(d.Fencings) == 0 {
+		return d
+	}
+	for _, id := range s.IDsWhere(func(r Resource) bool { return b.Running[r.ID] > 0 && (r.Failed || !r.Disabled) }) {
+		o := Outage{Resource: id, RunsOn: s.workingNodes(id)}
+		isDemoted := slices.Contains(b.Promoted, id) && !slices.Contains(now.Promoted, id)
+		for _, f := range failures {
+			if f.Resource == id && (isDemoted || now.Running[id] < b.Running[id] && !slices.Contains(o.RunsOn, f.Node)) {
+				o.Failures = append(o.Failures, f)
+			}
+		}
+		if len(o.Failures) > 0 {
+			d.Outages = append(d.Outages, o)
+		} else if now.Running[id] == 0 {
+			d.Stopped = append(d.Stopped, id)
+		}
+	}
+	return d
+}
+
+// findFencing returns how far the fencing of a node has come. Its Text is "" if there is none.
+func (b *Baseline) findFencing(s *State, n Node) Fencing {
+	switch isUnclean := n.Unclean && s.Fencing; {
+	case s.countFencings(n.Name, "pending") > 0:
+		return Fencing{Node: n, Text: "pacemaker is fencing " + n.Name}
+	case isUnclean && s.countFencings(n.Name, "failed") > 0:
+		return Fencing{Node: n, Text: n.Name + " is unclean, and pacemaker has failed to fence it"}
+	case isUnclean:
+		return Fencing{Node: n, Text: n.Name + " is unclean, and pacemaker is about to fence it"}
+	case s.countFencings(n.Name, "success") > b.Fenced[n.Name]:
+		return Fencing{Node: n, Text: "pacemaker has fenced " + n.Name, IsOver: true}
+	}
+	return Fencing{}
+}
+
+func (s *State) workingNodes(id string) []string {
+	var nodes []string
+	for _, r := range s.Resources {
+		if r.ID == id && r.works() {
+			nodes = append(nodes, r.Nodes...)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
