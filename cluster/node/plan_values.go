@@ -11,6 +11,8 @@ import (
 
 // ReloadTwice repeats every reload of the plan, forward and back. Each node
 // carries out the two reloads one after the other.
+//
+// Deprecated: the planners repeat a reload where that is needed.
 func (p *Plan) ReloadTwice() {
 	twice := func(a *Act) {
 		if i := slices.IndexFunc(a.Ops, func(o Op) bool { return o.Kind == OpReload }); i >= 0 {

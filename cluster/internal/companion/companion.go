@@ -28,9 +28,9 @@ type companion interface {
 	// after it has started again there.
 	aroundStop(v *view.View, s CorosyncStop) (before, after []node.Step)
 
-	// AfterStart returns the steps after nodes were started. quorate reports whether the
-	// cluster has quorum by then. The companion may be off on nodes that ran before.
-	afterStart(v *view.View, nodes, started []string, quorate bool) []node.Step
+	// AfterStart returns the steps after nodes were started. Those in soft come at the end of the
+	// plan, and their failure is only a warning. The companion may be off on nodes that ran before.
+	afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step)
 
 	// CheckJoin refuses new nodes on which the companion cannot join the cluster, and warns
 	// of what they lose.
@@ -125,13 +125,28 @@ type CorosyncStop struct {
 	Quorate bool   // the cluster has quorum after the start
 }
 
+// CorosyncStart is a start of corosync on some nodes.
+type CorosyncStart struct {
+	Nodes   []string // corosync runs on them afterwards
+	Started []string // those of them on which it did not run before
+	Quorate bool     // the cluster has quorum after the start
+	Stands  string   // if it is set, each start is a commit point with this text, and its failure is only a warning
+}
+
+// unitStep returns the step that starts a companion's unit.
+func (s CorosyncStart) unitStep(id, unit string, nodes []string) node.Step {
+	step := view.UnitStep(id, node.OpStart, unit, nodes)
+	step.Do.Soft, step.Stands = s.Stands != "", s.Stands
+	return step
+}
+
 // noMoments does nothing at any moment.
 type noMoments struct{}
 
 func (noMoments) units(*view.View) []string                                        { return nil }
 func (noMoments) checkFencing(*problem.Problems, *view.View, *view.Node, stopKind) {}
 func (noMoments) aroundStop(*view.View, CorosyncStop) (_, _ []node.Step)           { return nil, nil }
-func (noMoments) afterStart(*view.View, []string, []string, bool) []node.Step      { return nil }
+func (noMoments) afterStart(*view.View, CorosyncStart) (_, _ []node.Step)          { return nil, nil }
 
 func (noMoments) checkJoin(*problem.Problems, *Joining)                                {}
 func (noMoments) beforeJoin(*problem.Problems, *Joining) []node.Step                   { return nil }
@@ -214,15 +229,10 @@ func StopBefore(v *view.View, acts []node.Act) []node.Act {
 
 // AfterStart returns the steps of all companions after nodes were started. A failure of
 // those in soft is only a warning.
-func AfterStart(v *view.View, nodes, started []string, quorate bool) (steps, soft []node.Step) {
+func AfterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
 	for _, c := range companions {
-		for _, s := range c.afterStart(v, nodes, started, quorate) {
-			if s.Do.Soft {
-				soft = append(soft, s)
-			} else {
-				steps = append(steps, s)
-			}
-		}
+		first, last := c.afterStart(v, s)
+		steps, soft = append(steps, first...), append(soft, last...)
 	}
 	return steps, soft
 }

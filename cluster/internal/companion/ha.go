@@ -47,17 +47,17 @@ func HAStopOps(v *view.View, nodes []string) (quiet, check []node.Op) {
 }
 
 // AfterStart starts HA where it is off.
-func (highAvailability) afterStart(v *view.View, nodes, _ []string, _ bool) []node.Step {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !IsHAOff(v, v.Node(name).Facts) })
+func (highAvailability) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return !IsHAOff(v, v.Node(name).Facts) })
 	if len(nodes) == 0 {
-		return nil
+		return nil, nil
 	}
 	start := node.Step{
 		ID: "ha", What: "start HA on " + problem.AndList(nodes), Class: node.ClassStart,
 		Do: node.ActOn(nodes, node.StartUnit(CrmUnit), node.StartUnit(LrmUnit)),
 	}
 	start.Do.Soft = true
-	return []node.Step{start}
+	return nil, []node.Step{start}
 }
 
 // startsAtBoot reports whether a unit of HA is started at boot on any node.

@@ -54,11 +54,12 @@ func BeforeLeaving(v *view.View, nodes []string) []node.Step {
 	return before
 }
 
-func (pacemaker) afterStart(v *view.View, nodes, _ []string, _ bool) []node.Step {
-	if nodes = pacemakerStarts(v, nodes); len(nodes) == 0 {
-		return nil
+func (pacemaker) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
+	nodes := pacemakerStarts(v, s.Nodes)
+	if len(nodes) == 0 {
+		return nil, nil
 	}
-	return []node.Step{view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)}
+	return []node.Step{s.unitStep("pacemaker", "pacemaker", nodes)}, nil
 }
 
 // pacemakerStarts returns those of the nodes on which pacemaker starts with corosync: where it starts

@@ -1,20 +1,25 @@
 package companion
 
 import (
-	"slices"
-
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	pcmk "clusterctl/internal/pacemaker"
 )
 
-// KeepResources makes a plan that restarts nodes run in maintenance mode, in which pacemaker stops
-// no resource. The mode ends only when all nodes have joined again, also in a rollback: pacemaker
-// would start the resources of a missing node a second time.
-func KeepResources(v *view.View, p *node.Plan) error {
-	if !slices.ContainsFunc(p.Steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StopUnit("pacemaker")) }) {
-		return nil
+// KeptResources are the steps around a restart during which resources keep running.
+type KeptResources struct {
+	Before []node.Step // begin maintenance mode
+	Idle   []node.Step // follow Before, unless the restart begins with a wait of its own
+	After  []node.Step // end the mode
+}
+
+// KeepResources returns the steps that make a restart of nodes run in maintenance mode, in which
+// pacemaker stops no resource. The mode ends only when all nodes have joined again, also in a
+// rollback: pacemaker would start the resources of a missing node a second time.
+func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (KeptResources, error) {
+	if len(withPacemaker(v, restarted)) == 0 {
+		return KeptResources{}, nil
 	}
 	var ps problem.Problems
 	members := pacemakerMembers(v, nil)
@@ -22,20 +27,20 @@ func KeepResources(v *view.View, p *node.Plan) error {
 		checkKeepable(&ps, v.Node(name))
 	}
 	if err := ps.Err(); err != nil {
-		return err
+		return KeptResources{}, err
 	}
 	contact := PacemakerContact(v)
 	if contact == nil {
 		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker runs on no member, so it cannot keep resources")
-		return ps
+		return KeptResources{}, ps
 	}
 	state := contact.Facts.Pacemaker
 	if ids := state.IDsWhere(func(r pcmk.Resource) bool { return r.Role == pcmk.Promoted }); len(ids) > 0 {
-		p.Notes.Warn(problem.CodeResource, "", "", "a restart clears the promotion scores of %s: "+
+		notes.Warn(problem.CodeResource, "", "", "a restart clears the promotion scores of %s: "+
 			"the promoted role moves afterwards unless the agent sets them again when it is probed", resourceList(ids))
 	}
 	if state.Maintenance {
-		return nil
+		return KeptResources{}, nil
 	}
 	maintain := func(mode string, first ...node.Op) node.Act {
 		return node.Act{Nodes: members, One: true, Ops: append(first, node.Op{Kind: node.OpMaintain, Name: mode})}
@@ -47,18 +52,18 @@ func KeepResources(v *view.View, p *node.Plan) error {
 		ID: "maintain", What: "put pacemaker into maintenance mode, so that resources keep running", Class: node.ClassPrepare,
 		Do: set, Undo: []node.Act{maintain("off", rejoined)},
 	}
-	off := node.Step{ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Do: maintain("off", rejoined)}
-	// A rollback that restarts nodes needs the mode again.
-	off.Undo = []node.Act{maintain("on")}
-	steps := p.Steps
-	if steps[0].ID != "idle" { // a node that is cut off has set the mode only for itself
-		joined := JoinStep(v, "maintained", members)
-		joined.What, joined.Do.One = "wait until pacemaker is idle", true
-		steps = append([]node.Step{joined}, steps...)
+	off := node.Step{
+		ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Stands: "the nodes are restarted",
+		Do:   maintain("off", rejoined),
+		Undo: []node.Act{maintain("on")}, // a rollback that restarts nodes needs the mode again
 	}
-	off.Stands = "the nodes are restarted"
-	p.Steps = slices.Concat([]node.Step{on}, steps, []node.Step{off}, idleSteps(v, "managed", "wait until pacemaker is idle", nil))
-	return nil
+	const idle = "wait until pacemaker is idle"
+	joined := JoinStep(v, "maintained", members) // a node that is cut off has set the mode only for itself
+	joined.What, joined.Do.One = idle, true
+	return KeptResources{
+		Before: []node.Step{on}, Idle: []node.Step{joined},
+		After: append([]node.Step{off}, idleSteps(v, "managed", idle, nil)...),
+	}, nil
 }
 
 // checkKeepable refuses a node whose resources cannot run on without corosync and pacemaker.

@@ -23,11 +23,11 @@ func (pmxcfs) aroundStop(v *view.View, s CorosyncStop) (before, after []node.Ste
 	return nil, catchUp(v, "pmxcfs-"+s.ID, s.Nodes)
 }
 
-func (pmxcfs) afterStart(v *view.View, _, started []string, quorate bool) []node.Step {
-	if !quorate {
-		return nil
+func (pmxcfs) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
+	if !s.Quorate {
+		return nil, nil
 	}
-	return catchUp(v, "pmxcfs", started)
+	return nil, catchUp(v, "pmxcfs", s.Started)
 }
 
 // PublishStep returns the step that puts a configuration into /etc/pve. By then

@@ -51,20 +51,20 @@ func WantDevice(nodes []node.Member, mayBeSilent bool) *node.Want {
 
 // AfterStart starts the daemon where it does not run. Without a certificate it would not
 // start: see PlanDevice.
-func (qdevice) afterStart(v *view.View, nodes, _ []string, _ bool) []node.Step {
+func (qdevice) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
 	if !v.HasDevice() {
-		return nil
+		return nil, nil
 	}
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool {
 		u := v.Node(name).Facts.Units[QdeviceUnit]
 		return u.Running() || !u.Loaded || !v.Node(name).Facts.Certified && v.Conf.Config().Quorum.Device.TLS != "off"
 	})
 	if len(nodes) == 0 {
-		return nil
+		return nil, nil
 	}
-	start := view.UnitStep("qdevice", node.OpStart, QdeviceUnit, nodes)
+	start := s.unitStep("qdevice", QdeviceUnit, nodes)
 	start.Do.Want = WantDevice(v.AsMembers(nodes), true)
-	return []node.Step{start}
+	return []node.Step{start}, nil
 }
 
 // BeforeJoin gives new nodes their certificates.

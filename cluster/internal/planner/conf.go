@@ -56,6 +56,7 @@ func (s ConfSpec) apply(conf *corosyncconf.File, r corosyncconf.Release) (*coros
 // steps means that the file has this content already.
 func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 	var changes []corosyncconf.Change
+	var r *rollout
 	rebuild := s.addsProvider(v)
 	if rebuild {
 		v = withStopped(v, v.Names())
@@ -90,7 +91,9 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		if s.FirstKey != nil && needsFirstKey(v, wanted.Config()) {
 			planFirstKey(p, s.FirstKey)
 		}
-		r := newRollout(v, p, rollouts)
+		r = newRollout(v, p, rollouts)
+		r.values = cmapValues(changes)
+		r.reloadsTwice = slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Twice })
 		// A value that is in the file already may still need its reload.
 		if same && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {
 			p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
@@ -105,28 +108,25 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		return nil, err
 	}
 	if s.KeepResources {
-		if err := companion.KeepResources(v, plan); err != nil {
+		kept, err := companion.KeepResources(v, &plan.Notes, r.restarted)
+		if err != nil {
 			return nil, err
 		}
+		plan.Steps = slices.Concat(kept.Before, kept.Idle, plan.Steps, kept.After)
 	}
 	plan.Changes = changes
-	for _, c := range changes {
-		if c.Twice {
-			plan.ReloadTwice()
-			break
-		}
-	}
-	for _, c := range changes {
-		if c.CmapKey == "" {
-			continue
-		}
-		for i := range plan.Steps {
-			if want := plan.Steps[i].Do.Want; want != nil {
-				want.Cmap = append(want.Cmap, node.CmapValue{Key: c.CmapKey, Value: c.CmapValue, Absent: c.Kind == corosyncconf.Removed})
-			}
-		}
-	}
 	return plan, nil
+}
+
+// cmapValues returns what corosync's cmap shows once changes have taken effect.
+func cmapValues(changes []corosyncconf.Change) []node.CmapValue {
+	var values []node.CmapValue
+	for _, c := range changes {
+		if c.CmapKey != "" {
+			values = append(values, node.CmapValue{Key: c.CmapKey, Value: c.CmapValue, Absent: c.Kind == corosyncconf.Removed})
+		}
+	}
+	return values
 }
 
 // planActivation plans the steps that bring another configuration into effect.

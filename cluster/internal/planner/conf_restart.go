@@ -29,11 +29,11 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 			nodes = append(nodes, n)
 		}
 	}
-	steps := planRollingRestart(r.view, &ps, &r.plan.Quorum, nodes)
+	steps := planRollingRestart(r.view, &ps, &r.plan.Quorum, nodes, r.values)
 	if err := ps.Err(); err != nil {
 		return err
 	}
-	r.plan.Notes = append(r.plan.Notes, ps...)
+	r.plan.Notes, r.restarted = append(r.plan.Notes, ps...), view.NamesOf(nodes)
 	// An undo must restart the nodes that already run with the new file once
 	// more. Whatever was stopped is started only when the old file is back. So
 	// all of this is undone together with the swap.
@@ -118,6 +118,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	want.Links, want.Quorate = view.MonitoredLinks(c.conf.Config()), true
 	back := *want
 	back.Links, back.Version = r.linksBefore, c.old.ConfigVersion()
+	want.Cmap = r.values
 	stage, swap := r.stageStep(c), r.swapStep(c)
 	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
 	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
@@ -146,6 +147,6 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	start.Undo, swap.Undo = companion.StopBefore(v, start.Undo), companion.StopBefore(v, swap.Undo)
 	started := view.InPhase(start.What, append([]node.Step{start}, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
 	p.Steps = slices.Concat(p.Steps, []node.Step{stop, swap}, started, after, last)
-	r.conf = c.conf
+	r.conf, r.restarted = c.conf, names
 	return nil
 }

@@ -155,7 +155,7 @@ func (r *rollout) planRebuild(what string, conf *corosyncconf.File) error {
 		return err
 	}
 	names := node.MemberNames(r.members)
-	companions, last := companion.AfterStart(found, names, names, true)
+	companions, last := companion.AfterStart(found, companion.CorosyncStart{Nodes: names, Started: names, Quorate: true})
 	r.plan.Steps = slices.Concat(r.plan.Steps, companions, last)
 	return nil
 }

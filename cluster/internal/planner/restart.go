@@ -33,22 +33,26 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(conf)
 	before, after := companion.AroundHA(v, view.NamesOf(chosen))
-	p.Steps = slices.Concat(before, planRollingRestart(v, &ps, &p.Quorum, chosen), after)
+	p.Steps = slices.Concat(before, planRollingRestart(v, &ps, &p.Quorum, chosen, nil), after)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	p.Notes = ps
 	if s.KeepResources {
-		if err := companion.KeepResources(v, p); err != nil {
+		kept, err := companion.KeepResources(v, &p.Notes, view.NamesOf(chosen))
+		if err != nil {
 			return nil, err
 		}
+		p.Steps = slices.Concat(kept.Before, p.Steps, kept.After) // a rolling restart waits by itself until pacemaker is idle
 	}
 	return p, nil
 }
 
 // planRollingRestart returns the steps that restart nodes one after the other.
-// It lowers q.Lowest to the lowest point on the way.
-func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange, nodes []*view.Node) []node.Step {
+// It lowers q.Lowest to the lowest point on the way. The members must run with values.
+func planRollingRestart(
+	v *view.View, ps *problem.Problems, q *node.QuorumRange, nodes []*view.Node, values []node.CmapValue,
+) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -79,8 +83,8 @@ func planRollingRestart(v *view.View, ps *problem.Problems, q *node.QuorumRange,
 		start := view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
 		companion.CheckBeforeStop(v, &stop)
 		stop.Do.Leave = []node.ID{n.Conf.ID}
-		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Deadline: deadline}
-		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Deadline: deadline}
+		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline}
+		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Cmap: values, Deadline: deadline}
 		start.Undo = nil         // the undo of stop starts corosync again
 		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
 		turn := view.InPhase(restartPhase(n), slices.Concat(before, []node.Step{stop, start}, after)...)

@@ -43,6 +43,10 @@ type rollout struct {
 	count      int    // number of rollouts planned so far
 
 	joining []*node.Facts // the machines that become nodes
+
+	values       []node.CmapValue // what members must run with after each reload and start, except in a rollback
+	reloadsTwice bool             // every reload is repeated, forward and back
+	restarted    []string         // the nodes on which the steps so far restart corosync
 }
 
 // newRollout begins to plan for the cluster that v shows. steps is the number
@@ -75,7 +79,9 @@ func (r *rollout) addSteps(steps ...node.Step) { r.plan.Steps = append(r.plan.St
 
 // addCommitPoint makes the steps so far final: a later failure rolls back to here and no further.
 // reached says what is achieved by then.
-func (r *rollout) addCommitPoint(reached string) { r.plan.Steps[len(r.plan.Steps)-1].Stands = reached }
+func (r *rollout) addCommitPoint(reached string) {
+	r.plan.Steps = view.ThenCommit(reached, r.plan.Steps...)
+}
 
 // planTwice calls plan twice, so plan must do the same each time. The first
 // call shows how many rollouts there are. With that number, the second call

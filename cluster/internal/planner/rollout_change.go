@@ -74,7 +74,9 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 		return c, err
 	}
 	r.noteVotes(now)
-	c.reload = r.reloadAct(r.members, c.is.Hash, r.wantAfter(c.conf), expectFewer(from, to)...)
+	want := r.wantAfter(c.conf)
+	want.Cmap = r.values
+	c.reload = r.reloadAct(r.members, c.is.Hash, want, expectFewer(from, to)...)
 	c.reload.Carry, c.reload.Force = carryingLinks(r.members, r.linksBefore, r.linksAfter), r.force
 
 	// During the undo, nodes that were added may be leaving already.
@@ -206,9 +208,11 @@ func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.Fi
 // hash conf. The operations in first come before the reload.
 func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
-	return node.Act{
-		Nodes: node.MemberNames(members), One: true, Ops: append(first, node.Op{Kind: node.OpReload}), Conf: conf, Waits: waits, Want: want,
+	reloads := []node.Op{{Kind: node.OpReload}}
+	if r.reloadsTwice {
+		reloads = slices.Repeat(reloads, 2)
 	}
+	return node.Act{Nodes: node.MemberNames(members), One: true, Ops: append(first, reloads...), Conf: conf, Waits: waits, Want: want}
 }
 
 // carryingLinks returns the links that connect the members while a reload

@@ -132,9 +132,14 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	seen := &node.Want{
 		Members: members, Quorate: after.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
 	}
-	companionSteps, last := companion.AfterStart(v, nodes, names, after.Quorate)
+	started := companion.CorosyncStart{Nodes: nodes, Started: names, Quorate: after.Quorate}
+	startsEach := len(names) > 0 && (s.All || s.Each)
+	if startsEach {
+		started.Stands = whatStartedRuns
+	}
+	companionSteps, last := companion.AfterStart(v, started)
 	switch {
-	case len(names) > 0 && (s.All || s.Each):
+	case startsEach:
 		p.Steps = PlanStartOfAll(names, *seen, companionSteps)
 	case len(names) > 0:
 		start := view.UnitStep("start", node.OpStart, "corosync", names)
@@ -148,22 +153,21 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		companion.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
 	}
 	if wait := companion.AwaitStarted(v, nodes); s.Wait && len(wait) > 0 {
-		if len(p.Steps) > 0 {
-			p.Steps[len(p.Steps)-1].Stands = "the nodes are started"
-		}
-		p.Steps = append(p.Steps, wait...)
+		p.Steps = append(view.ThenCommit("the nodes are started", p.Steps...), wait...)
 	}
 	return p, nil
 }
 
+// whatStartedRuns is the commit point after each start of PlanStartOfAll.
+const whatStartedRuns = "what could be started runs"
+
 // PlanStartOfAll returns the steps that start everything that can be started, as
 // after a power cut. A node that does not start must not keep the others down,
 // so nothing is undone. At the end, missing nodes or missing quorum are an
-// error. The companions start before that.
+// error. The companions start before that, in steps that were made with whatStartedRuns.
 func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) []node.Step {
-	const reached = "what could be started runs"
 	start := view.UnitStep("start", node.OpStart, "corosync", names)
-	start.Do.Soft, start.Stands = true, reached
+	start.Do.Soft, start.Stands = true, whatStartedRuns
 	most, all := seen, seen
 	most.Most, all.Quorate, all.Deadline = true, true, 10*time.Second
 	form := node.Step{
@@ -172,9 +176,6 @@ func PlanStartOfAll(names []string, seen node.Want, companionSteps []node.Step) 
 	rest := node.Step{
 		ID: "rest", What: "check that all nodes have joined", Class: node.ClassStart,
 		Do: node.Act{Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
-	}
-	for i := range companionSteps {
-		companionSteps[i].Do.Soft, companionSteps[i].Stands = true, reached
 	}
 	return slices.Concat(view.InPhase(start.What, start, form), companionSteps, []node.Step{rest})
 }

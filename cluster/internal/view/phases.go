@@ -24,3 +24,12 @@ func InTurn(number, nodes int, steps ...node.Step) []node.Step {
 	}
 	return steps
 }
+
+// ThenCommit returns the steps with a commit point at their end: a failure of a later step does
+// not undo them. reached says what is achieved by then.
+func ThenCommit(reached string, steps ...node.Step) []node.Step {
+	if len(steps) > 0 {
+		steps[len(steps)-1].Stands = reached
+	}
+	return steps
+}
