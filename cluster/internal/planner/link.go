@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
@@ -311,74 +310,6 @@ func (l *linkPlan) port() int { return node.LinkPort(l.conf, l.Number) }
 
 func (l *linkPlan) priority() int { return view.LinkPriority(l.conf, l.Number) }
 
-// writeLink writes the link into f: an address for each node, the port and the priority. A
-// node without a name gets one, because several links need names.
-func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) error {
-	for _, n := range l.conf.Nodes {
-		if n.Name == "" {
-			node := l.v.Nodes[l.v.FindNode(n.Label())]
-			if node.Facts == nil {
-				var ps problem.Problems
-				ps.Add(problem.CodeConfigInvalid, n.Label(), "bring it back, or give it one: "+problem.ToolCommand("conf", "set",
-					fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
-				return ps
-			}
-			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {
-				return err
-			}
-		}
-		if err := setPath(f, addrs[n.ID], "nodelist.node[%d].ring%d_addr", n.ID, l.Number); err != nil {
-			return err
-		}
-	}
-	if l.interfaceSection().BindNetAddr != "" { // the nodelist takes precedence over bindnetaddr
-		if err := setPath(f, l.networkOf(addrs), "totem.interface[%d].bindnetaddr", l.Number); err != nil {
-			return err
-		}
-	}
-	return l.writeSettings(f)
-}
-
-// networkOf is the network of the addresses. If no node's facts show it, networkOf returns
-// the first address.
-func (l *linkPlan) networkOf(addrs map[node.ID]string) string {
-	first := ""
-	for _, n := range l.v.Nodes {
-		if n.Conf == nil || addrs[n.Conf.ID] == "" {
-			continue
-		}
-		if first == "" {
-			first = addrs[n.Conf.ID]
-		}
-		for _, p := range factsAddrs(n.Facts) {
-			if p.Addr().String() == addrs[n.Conf.ID] {
-				return p.Masked().Addr().String()
-			}
-		}
-	}
-	return first
-}
-
-func factsAddrs(f *node.Facts) []netip.Prefix {
-	if f == nil {
-		return nil
-	}
-	return f.Addrs
-}
-
-// removeLink removes the link from f: the addresses of all nodes, and the interface
-// section. corosync counts a link as present while it has such a section (seen on 3.1.7).
-func (l *linkPlan) removeLink(f *corosyncconf.File) error { return dropLink(f, l.Number) }
-
-func dropLink(f *corosyncconf.File, link int) error {
-	for _, n := range f.Config().Nodes {
-		if err := unsetPath(f, "nodelist.node[%d].ring%d_addr", n.ID, link); err != nil {
-			return err
-		}
-	}
-	return unsetPath(f, "totem.interface[%d]", link)
-}
-
 // planAdding plans the change to f, which also has the link with that number.
 func (l *linkPlan) planAdding(what string, number int, f *corosyncconf.File) error {
 	if r := l.r; len(r.members) > 1 {
@@ -469,40 +400,4 @@ func linkWord(r corosyncconf.Release, link int) string {
 		return fmt.Sprintf("ring %d", link)
 	}
 	return fmt.Sprintf("link %d", link)
-}
-
-// writeSettings writes the requested port and priority.
-func (l *linkPlan) writeSettings(f *corosyncconf.File) error {
-	if l.Port != nil && *l.Port != l.port() {
-		if l.release == corosyncconf.V24 &&
-			!slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number }) {
-			if err := f.Root().Section("totem").AddSection("interface").Set("ringnumber", strconv.Itoa(l.Number)); err != nil {
-				return err
-			}
-		}
-		if err := setPath(f, strconv.Itoa(*l.Port), "totem.interface[%d].mcastport", l.Number); err != nil {
-			return err
-		}
-	}
-	if l.Priority != nil {
-		return setPath(f, strconv.Itoa(*l.Priority), "totem.interface[%d].knet_link_priority", l.Number)
-	}
-	return nil
-}
-
-func setPath(f *corosyncconf.File, value, path string, args ...any) error {
-	p, err := corosyncconf.ParsePath(fmt.Sprintf(path, args...))
-	if err != nil {
-		return err
-	}
-	return f.Set(p, value)
-}
-
-func unsetPath(f *corosyncconf.File, path string, args ...any) error {
-	p, err := corosyncconf.ParsePath(fmt.Sprintf(path, args...))
-	if err != nil {
-		return err
-	}
-	_, err = f.Unset(p)
-	return err
 }
