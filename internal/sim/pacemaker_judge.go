@@ -114,8 +114,9 @@ func (p *player) startPacemakerByHand() {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	inMaintenance := slices.ContainsFunc(p.all, func(m *Machine) bool { return p.pacemaker.configs[m].maintenance })
 	for _, m := range p.all {
-		if p.pacemaker.configs[m].maintenance && p.wasStruck(m) {
+		if inMaintenance && p.wasStruck(m) {
 			_ = m.Start(pacemakerUnit) // the next undo tells
 		}
 	}
