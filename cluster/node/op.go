@@ -52,9 +52,10 @@ const (
 	OpPublish OpKind = "publish" // put Blob into /etc/pve, if it is the node's own corosync.conf; refused if the file there is not Base
 	OpShare   OpKind = "share"   // put Blob into /etc/pve as Path; if the file there is not Base, this is refused, or skipped with Name "back"
 	// restart pmxcfs as Name says. "keep", "fresh": with or without its database, until /etc/pve/corosync.conf
-	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it; "leave": begin to stop it;
-	// "stay": start it if it does not run
+	// is Blob; "alone": outside the cluster; "back": as it was; "off": only stop it;
+	// "stay": start it if it does not run, to undo OpUnmount
 	OpPmxcfs   OpKind = "pmxcfs"
+	OpUnmount  OpKind = "unmount"  // begin to stop pmxcfs, and do not wait
 	OpWritable OpKind = "writable" // wait until /etc/pve can be written
 	OpPurge    OpKind = "purge"    // copy /etc/pve/nodes/Name to purged/ in JournalDir and remove it; refused if it has guests
 	OpOwe      OpKind = "owe"      // remember that the nodes in Name, which left the cluster, still have the key Blob

@@ -16,7 +16,8 @@ const (
 	OpUpdated  OpKind = "updated"  // wait until the unit of OpUpdate has ended
 	OpReboot   OpKind = "reboot"   // reboot once for each operation, within N s; with Name "auto", only if the node needs it
 	OpPoweroff OpKind = "poweroff" // switch the machine off when clusterctl has disconnected
-	OpStopAll  OpKind = "stopall"  // shut down the guests of Proxmox VE that HA does not manage; with Name "ha", those that it has frozen
+	OpStopAll  OpKind = "stopall"  // shut down the guests of Proxmox VE that HA does not manage
+	OpStopHA   OpKind = "stopha"   // shut down the guests that HA has frozen
 	OpDrain    OpKind = "drain"    // begin Pacemaker's standby or Proxmox VE's maintenance mode, unless the node is in it
 	OpUndrain  OpKind = "undrain"  // end what OpDrain of this operation has begun; with Name "any", of any operation
 	OpEmpty    OpKind = "empty"    // refuse if Pacemaker still has resources on the node

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 )
 
 // pmxcfs is Proxmox VE's cluster file system on a machine, as far as it concerns
@@ -366,7 +367,7 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 	switch {
 	case o.Name == "back" && !begun, o.Name == "stay" && m.Active("pve-cluster"):
 		return nil
-	case o.Name == "leave":
+	case o.Kind == node.OpUnmount:
 		return stop()
 	case o.Name == "stay":
 		return start()

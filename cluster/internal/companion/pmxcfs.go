@@ -164,7 +164,9 @@ func (j *Joining) checkDatabase(ps *problem.Problems, f *node.Facts) {
 // That happens if sshd does not read the copy of the keys that OpPmxcfs makes. The unit of pmxcfs must not
 // be started: with corosync running, an old database could replace that of the cluster.
 func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
-	stopsPmxcfs := func(s node.Step) bool { return s.Do.HasOp(node.OpPmxcfs) && slices.Contains(s.Do.Nodes, p.Node) }
+	stopsPmxcfs := func(s node.Step) bool {
+		return (s.Do.HasOp(node.OpPmxcfs) || s.Do.HasOp(node.OpUnmount)) && slices.Contains(s.Do.Nodes, p.Node)
+	}
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
 		p.Remedy = "the operation may have left pmxcfs off there, and root's authorized_keys is in /etc/pve: " +
 			"run pmxcfs -l at its console, and try again"
@@ -305,7 +307,7 @@ func StopPmxcfsEarly(v *view.View, s *node.Step) {
 	if !v.IsPVE() || slices.ContainsFunc(s.Do.Nodes, isOff) {
 		return
 	}
-	s.Do.Ops = slices.Concat(haRest(), []node.Op{{Kind: node.OpDisarmed}, restartPmxcfs("leave", "")}, s.Do.Ops)
+	s.Do.Ops = slices.Concat(haRest(), []node.Op{{Kind: node.OpDisarmed}, {Kind: node.OpUnmount}}, s.Do.Ops)
 	s.Undo[0].Ops = append([]node.Op{restartPmxcfs("stay", "")}, s.Undo[0].Ops...)
 }
 

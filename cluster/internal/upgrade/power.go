@@ -97,7 +97,8 @@ func withHAGuestsShutDown(ps *problem.Problems, v *view.View, names []string, st
 	}
 	return slices.Insert(stop, afterHA, node.Step{
 		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
-		Do:     node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpStopAll, Name: "ha"}}, Soft: true},
+		// HA runs again if the nodes have booted before an op resume.
+		Do:     node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpDisarmed}, {Kind: node.OpStopHA}}, Soft: true},
 		Stands: "HA is stopped, and its guests stay off until it is started again",
 	})
 }

@@ -37,13 +37,13 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 	var order []string
 	for _, step := range p.Steps {
 		for _, op := range step.Do.Ops {
-			if slices.Contains([]node.OpKind{node.OpStopAll, node.OpQuiet, node.OpStop, node.OpDrain, node.OpPoweroff}, op.Kind) {
+			if slices.Contains([]node.OpKind{node.OpStopAll, node.OpStopHA, node.OpQuiet, node.OpStop, node.OpDrain, node.OpPoweroff}, op.Kind) {
 				order = append(order, strings.TrimSpace(string(op.Kind)+" "+op.Unit+op.Name)+" on "+strings.Join(step.Do.Nodes, ","))
 			}
 		}
 	}
 	want := []string{
-		"stopall on n2", "quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopall ha on n1,n2,n3",
+		"stopall on n2", "quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopha on n1,n2,n3",
 		"stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
 	}
 	if !slices.Equal(order, want) || len(p.Notes) > 0 {
@@ -58,10 +58,18 @@ func TestAPowerOffWarnsThatADisarmedHAStartsNoGuests(t *testing.T) {
 }
 
 func TestAGuestThatDoesNotShutDownLeavesNoOtherRunning(t *testing.T) {
-	const code = `name=ha; read_ha() { :; }; list_ha_guests() { echo vm:1{00..19}; }; op_stopall 2>&1; echo "status $?"`
+	const code = `read_ha() { ha_status={}; }; list_ha_guests() { echo vm:1{00..19}; }; op_stopha 2>&1; echo "status $?"`
 	stubs := map[string]string{"perl": `echo "asked $3"; [ "$3" != vm:100 ] || exit 255`}
 	got := string(nodetest.RunScript(t, node.Script("change-upgrade"), stubs, "eval", code))
 	if strings.Count(got, "asked vm:") != 20 || !strings.HasSuffix(got, "status 1\n") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAnUnreadableHAStatusIsNotTakenForNoGuests(t *testing.T) {
+	const code = `read_ha() { ha_status=; SECONDS=$((SECONDS + 60)); }; op_stopha 2>&1; echo "status $?"`
+	got := string(nodetest.RunScript(t, node.Script("change-upgrade"), nil, "eval", code))
+	if !strings.Contains(got, "manager_status cannot be read") || strings.HasSuffix(got, "status 0\n") {
 		t.Errorf("got %q", got)
 	}
 }

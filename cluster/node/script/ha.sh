@@ -126,8 +126,14 @@ HA_SHUTDOWN='
 '
 
 shut_down_ha_guests() { # eight at a time, as pve-guests.service does at most
-  local output
-  read_ha
+  local output deadline=$((SECONDS + 15))
+  until read_ha && [ -n "$ha_status" ]; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "/etc/pve/ha/manager_status cannot be read, so no HA guest was shut down"
+      return
+    fi
+    sleep 0.5
+  done
   # The exit status 255 of Perl's die would make xargs skip the other guests.
   if ! output=$(list_ha_guests '[a-z_]+' | xargs -r -n 1 -P 8 sh -c 'perl -e "$@" || exit 1' sh "$HA_SHUTDOWN" 2>&1); then
     fail "not all HA guests have shut down: $output"

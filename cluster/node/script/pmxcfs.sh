@@ -150,11 +150,15 @@ try_to_purge() { # DIRECTORY ARCHIVE: copies the directory of a node into ARCHIV
 op_pmxcfs() {
   lend_login_keys
   case $name in
-  leave) systemctl stop --no-block pve-cluster ;;
   stay) systemctl -q is-active pve-cluster || { stop_pmxcfs && start_pmxcfs; } ;;
   *) restart_pmxcfs ;;
   esac || return
-  [[ $name == off || $name == leave ]] || take_login_keys_back
+  [ "$name" = off ] || take_login_keys_back
+}
+
+op_unmount() {
+  lend_login_keys
+  systemctl stop --no-block pve-cluster
 }
 
 restart_pmxcfs() {

@@ -127,12 +127,12 @@ op_poweroff() { # only in the boot that it has noted: a node that has been switc
 }
 
 op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses to be stopped by hand
-  if [ "$name" = ha ]; then
-    shut_down_ha_guests
-    return
-  fi
   vzdump -stop >/dev/null 2>&1 </dev/null
   run_quietly pvesh --nooutput create /nodes/localhost/stopall || return 1
+}
+
+op_stopha() {
+  shut_down_ha_guests
 }
 
 # after_disconnect VERB: runs systemctl VERB when clusterctl has released the lock. By then the journal is written.
