@@ -23,6 +23,7 @@ sed "s/ $LENT_MARK//" "$SPARE_KEYS" 2>/dev/null || echo none`
 	for _, tt := range []struct{ name, before, args, want string }{
 		{"off", "", "yes off", lent},
 		{"off twice", admins, "yes off off", admins + "\n" + lent},
+		{"a copy from earlier", "ssh-rsa AAAArevoked clusterctl-while-pmxcfs-is-off\n", "yes off", lent},
 		{"joined", "", "yes off fresh", "none\n"},
 		{"not joined", "", "no fresh", lent},
 		{"rolled back", admins + "\n", "no off fresh off back", admins + "\n"},

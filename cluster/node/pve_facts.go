@@ -41,6 +41,8 @@ type PVE struct {
 	Files map[string]string   // files that may name a node, by their path below /etc/pve
 	Homes map[string][]string // nodes that have a directory in /etc/pve/nodes, with the configuration files of their guests
 	Key   string              // the public key with which root logs in to the other nodes
+
+	HasKeyCopy bool // root's authorized_keys2 has the copy of the keys that is meant for the time without pmxcfs
 }
 
 // PVEPeer is a node of the cluster as pmxcfs knows it.
@@ -94,6 +96,8 @@ func parsePVE(sec map[string]Section) *PVE {
 			p.Peers = append(p.Peers, PVEPeer{name, n.Online == 1})
 		}
 	}
+	lent, asked := sec["pvelent"]
+	p.HasKeyCopy = asked && lent.status == 0
 	p.parseTree(sec)
 	if key := strings.Fields(string(sec["pvekey"].Out)); len(key) > 1 {
 		p.Key = key[1]

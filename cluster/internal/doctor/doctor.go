@@ -78,6 +78,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findDrainedNodes,
+		(*diagnosis).findLeftKeyCopies,
 		(*diagnosis).findDeviceFaults,
 		(*diagnosis).findQuorumLoss,
 		(*diagnosis).findClockFaults,
@@ -284,4 +285,9 @@ func withoutDuplicates(lines []string) []string {
 		}
 	}
 	return out
+}
+
+// hasCode reports whether a rule has found a cause with this code so far.
+func (d *diagnosis) hasCode(code problem.Code) bool {
+	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.Code == code })
 }

@@ -1,8 +1,6 @@
 package doctor
 
 import (
-	"slices"
-
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -12,11 +10,8 @@ import (
 // findDrainedNodes finds the nodes that upgrade, reboot or stop --poweroff has left in Pacemaker's standby. --fix leaves
 // them there: the work on them may not be over. findHAPauses reports the maintenance mode of Proxmox VE.
 func (d *diagnosis) findDrainedNodes() {
-	hasCode := func(code problem.Code) bool {
-		return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.Code == code })
-	}
 	on := companion.PacemakerContact(d.v)
-	if on == nil || hasCode(problem.CodeRunning) {
+	if on == nil || d.hasCode(problem.CodeRunning) {
 		return
 	}
 	d.eachExamined(func(n *view.Node, _ *node.Signs) {
@@ -24,7 +19,7 @@ func (d *diagnosis) findDrainedNodes() {
 			return
 		}
 		remedy := "when the work there is done: " + problem.ToolCommand("start", n.Name)
-		if hasCode(problem.CodeUnfinished) {
+		if d.hasCode(problem.CodeUnfinished) {
 			remedy = "first end the open operation: " + problem.ToolCommand("op", "resume") + " or " + problem.ToolCommand("op", "undo")
 		}
 		d.add(rankRisk, problem.CodeDrained, n, remedy,

@@ -37,3 +37,14 @@ func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
 		})
 	}
 }
+
+func TestDoctorNamesALeftCopyOfRootsKeys(t *testing.T) {
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
+	if got := clustertest.Describe(cluster.Diagnose(v)); strings.Contains(got, "authorized_keys2") {
+		t.Error(got)
+	}
+	v.Nodes[1].Facts.PVE.HasKeyCopy = true
+	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "a copy of root's keys in authorized_keys2") {
+		t.Error(got)
+	}
+}

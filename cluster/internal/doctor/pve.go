@@ -83,3 +83,19 @@ func (d *diagnosis) findHAPauses() {
 		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Advice(), "%s", p.Message).asWarning()
 	}
 }
+
+// findLeftKeyCopies finds the copy of root's keys that an interrupted operation has left behind.
+func (d *diagnosis) findLeftKeyCopies() {
+	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation removes it when it ends
+		return
+	}
+	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+		if p := n.Facts.PVE; p == nil || !p.HasKeyCopy {
+			return
+		}
+		c := d.add(rankRisk, problem.CodePmxcfs, n, "remove the copy",
+			"an interrupted operation has left a copy of root's keys in authorized_keys2, so a key that you revoke in /etc/pve still works")
+		c.command = view.CommandOnNode(n, "sed -i /clusterctl-while-pmxcfs-is-off/d /root/.ssh/authorized_keys2")
+		c.asWarning()
+	})
+}

@@ -54,6 +54,9 @@ put_pmxcfs() {
     printf '%s' "$pmxcfs_output"
   fi
   file pvekey /root/.ssh/id_rsa.pub
+  if [ -s /root/.ssh/authorized_keys2 ]; then
+    put_status pvelent grep -qs ' clusterctl-while-pmxcfs-is-off$' /root/.ssh/authorized_keys2
+  fi
 }
 
 put_proxmox() {

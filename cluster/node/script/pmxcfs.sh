@@ -191,9 +191,9 @@ LENT_MARK=clusterctl-while-pmxcfs-is-off # ends each line of the copy
 lend_login_keys() { # a failure does not stop the operation, which has its connection
   local keys
   [ "$(readlink /root/.ssh/authorized_keys)" = /etc/pve/priv/authorized_keys ] || return 0
-  ! grep -qs " $LENT_MARK\$" "$SPARE_KEYS" || return 0
   keys=$(timeout -s KILL 5 sed -nE "/^\s*[^#[:space:]]/s/\s*\$/ $LENT_MARK/p" /etc/pve/priv/authorized_keys)
-  [ -n "$keys" ] || return 0
+  [ -n "$keys" ] || return 0 # pmxcfs is off already, and an earlier copy stays
+  take_login_keys_back
   [ -z "$(tail -c 1 "$SPARE_KEYS")" ] || keys=$'\n'$keys
   printf '%s\n' "$keys" >>"$SPARE_KEYS"
 } 2>/dev/null
