@@ -48,6 +48,7 @@ type nodeState struct {
 
 	pacemaker       *pacemaker.State // nil unless it has joined there
 	isPacemakerIdle bool             // see readPacemaker
+	isPacemakerMute bool             // it runs, and reports no state
 }
 
 // readStates reads all nodes that take part in the rollback.
@@ -80,6 +81,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}
 	state.Baseline = f.Baseline()
 	state.pacemaker, state.isPacemakerIdle = u.readPacemaker(ctx, n, f, state.Baseline.ID)
+	state.isPacemakerMute = f.Pacemaker == nil && slices.Contains(state.Baseline.Running, "pacemaker")
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}

@@ -37,6 +37,7 @@ func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts,
 func (c *comparison) comparePacemaker() {
 	s, isSettled := c.pacemakerState()
 	if s == nil {
+		c.findMutePacemaker()
 		return
 	}
 	damage := c.plan.Pacemaker.DamageIn(s)
@@ -56,6 +57,16 @@ func (c *comparison) comparePacemaker() {
 	if ids := damage.Stopped; len(ids) > 0 && isCaused && !c.hasCommitPoint {
 		add("", "bring fenced nodes back; after a failed action, "+cleanup,
 			"in pacemaker, %s ran before, and no longer %s", problem.AndList(ids), runOrRuns(ids))
+	}
+}
+
+// findMutePacemaker finds a pacemaker that does not say what has become of the resources.
+func (c *comparison) findMutePacemaker() {
+	for _, name := range c.plan.NodeNames() {
+		if is := c.states[name]; is.isPacemakerMute && is.Quorate && !is.isSuperseded && c.wasMember(name) && !c.left[name] {
+			c.addPassing(name, problem.ToolCommand("doctor"), "pacemaker does not answer there, so the state of its resources is unknown")
+			return
+		}
 	}
 }
 

@@ -7,7 +7,7 @@ import "slices"
 type Baseline struct {
 	Running  map[string]int `json:"running,omitempty"`  // the number of working instances, by resource
 	Promoted []string       `json:"promoted,omitempty"` // resources
-	Failures []string       `json:"failures,omitempty"` // the keys of their incidents
+	Failures []string       `json:"failures,omitempty"` // see attemptKey
 	Unclean  []string       `json:"unclean,omitempty"`  // nodes
 	Fenced   map[string]int `json:"fenced,omitempty"`   // how often, by node
 }
@@ -22,7 +22,7 @@ func (s *State) Baseline() *Baseline {
 	}
 	b.Promoted = s.IDsWhere(func(r Resource) bool { return r.works() && (r.Role == Promoted || r.Role == "Promoting") })
 	for _, f := range s.Failures {
-		b.Failures = append(b.Failures, f.key())
+		b.Failures = append(b.Failures, f.attemptKey())
 	}
 	for _, n := range s.Nodes {
 		if n.Unclean {
@@ -34,6 +34,9 @@ func (s *State) Baseline() *Baseline {
 	}
 	return b
 }
+
+// attemptKey tells a failure from an earlier one of the same action on the same node.
+func (f Failure) attemptKey() string { return f.key() + "/" + f.Call }
 
 // works reports whether an instance runs or is starting, and has not failed.
 func (r Resource) works() bool {
@@ -73,7 +76,7 @@ type Outage struct {
 
 // NewFailures returns the failed actions of s that b does not know.
 func (b *Baseline) NewFailures(s *State) []Failure {
-	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool { return slices.Contains(b.Failures, f.key()) })
+	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool { return slices.Contains(b.Failures, f.attemptKey()) })
 }
 
 // DamageIn compares a later state with the baseline. That state must have a DC.

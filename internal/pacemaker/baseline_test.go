@@ -79,3 +79,19 @@ func TestABaselineHasEachResourceOnce(t *testing.T) {
 		t.Errorf("500 clones on 32 nodes take %d bytes: %v", len(text), err)
 	}
 }
+
+func TestAnActionThatFailsAgainIsANewFailure(t *testing.T) {
+	state := func(call string, nodes ...string) *pacemaker.State {
+		return &pacemaker.State{
+			DC: "n1", Resources: []pacemaker.Resource{{ID: "app", Nodes: nodes}},
+			Failures: []pacemaker.Failure{{Resource: "app", Action: "monitor", Node: "n2", Call: call}},
+		}
+	}
+	before := state("20", "n2").Baseline()
+	if d := before.DamageIn(state("31")); len(d.Outages) != 1 {
+		t.Errorf("after a second failure: %+v", d)
+	}
+	if d := before.DamageIn(state("20")); len(d.Outages) != 0 {
+		t.Errorf("with only the old failure: %+v", d)
+	}
+}

@@ -41,6 +41,7 @@ type failure struct {
 	ID         string `xml:"id,attr"` // in place of op_key, if the history has none
 	Node       string `xml:"node,attr"`
 	Task       string `xml:"task,attr"`
+	Call       string `xml:"call,attr"`
 	ExitCode   int    `xml:"exitcode,attr"`
 	ExitStatus string `xml:"exitstatus,attr"` // the exit code in words
 	ExitReason string `xml:"exitreason,attr"` // what the agent said; "" or "none" if nothing
@@ -98,7 +99,7 @@ func Parse(text []byte) (*State, error) {
 	s.addResources(d.Resources.Children, "")
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")
-		s.Failures = append(s.Failures, Failure{resource, f.Task, f.Node, f.ExitCode, f.reason()})
+		s.Failures = append(s.Failures, Failure{resource, f.Task, f.Node, f.ExitCode, f.reason(), f.Call})
 	}
 	for _, e := range d.FenceEvents {
 		e.Status = cmp.Or(e.Status, e.State)

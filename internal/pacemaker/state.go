@@ -68,6 +68,7 @@ type Failure struct {
 	Node     string `json:"node"`
 	ExitCode int    `json:"exit_code"`
 	Reason   string `json:"reason"`
+	Call     string `json:"-"` // another one if the action fails again
 }
 
 // FenceEvent is an attempt to fence a node.
