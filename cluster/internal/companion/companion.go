@@ -79,6 +79,7 @@ type Joining struct {
 	Added   []node.Member // the new nodes on which corosync runs by now
 	Force   bool          // what the new nodes have of an old cluster may be set aside
 	Wait    bool          // companions are waited for until they have joined, too
+	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
 }
 
 // NewJoining describes the join of machines to the cluster of members.

@@ -1,6 +1,8 @@
 package companion
 
 import (
+	"slices"
+
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/node"
@@ -47,7 +49,17 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 			Do:   node.ActOn(nodes, node.StartUnit("pacemaker")),
 			Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))},
 		}}
+		if j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
+			steps[0].Do.Ops = []node.Op{node.EnableUnit("pacemaker"), node.StartUnit("pacemaker")}
+			steps[0].Undo[0].Ops = append(steps[0].Undo[0].Ops, node.ResetBoot("pacemaker"))
+		}
 		if j.Wait {
+			for _, f := range j.Facts {
+				if !slices.Contains(nodes, f.Node) {
+					ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker"),
+						"the other nodes run pacemaker, which is not installed there")
+				}
+			}
 			steps[0].Do.Ops = append(steps[0].Do.Ops, node.Op{Kind: node.OpOnline})
 			steps = append(steps, JoinStep(j.All, "joined", nodes))
 		}

@@ -76,7 +76,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 		p.Steps = append(p.Steps, planDefaultStop(running))
 	}
 	j := companion.NewJoining(nil, facts)
-	j.Wait = s.Wait
+	j.Wait, j.Enable = s.Wait, !s.NoEnable
 	p.Steps = append(p.Steps, j.BeforeJoin(&p.Notes)...)
 	stage := node.Step{
 		ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}},

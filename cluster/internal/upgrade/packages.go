@@ -76,7 +76,7 @@ func parseZypper(text string) []Package {
 	var all []Package
 	for line := range strings.Lines(text) {
 		cells := strings.Split(line, "|")
-		if len(cells) < 6 || !strings.HasPrefix(line, "v") {
+		if len(cells) < 6 || !strings.HasPrefix(line, "v") || strings.HasPrefix(line, "vl") { // a locked package stays
 			continue
 		}
 		fromEnd := func(i int) string { return strings.TrimSpace(cells[len(cells)-i]) } // a repository may have | in its name

@@ -96,7 +96,7 @@ check_updates() {
   old=$(corosync -v | sed -nE "s/.*version '([0-9]+)\..*/\1/p")
   new=$(sed -nE -e 's/^Inst corosync[ :][^(]*\(([0-9]+:)?([0-9]+)\..*/\2/p' \
     -e 's/^corosync\.[^ ]+ +([0-9]+:)?([0-9]+)\..*/\2/p' \
-    -e 's/^v.*\| corosync +\|[^|]*\| +([0-9]+:)?([0-9]+)\..*/\2/p' <<<"$list" | head -n 1)
+    -e 's/^v[^l].*\| corosync +\|[^|]*\| +([0-9]+:)?([0-9]+)\..*/\2/p' <<<"$list" | head -n 1)
   if [[ -n $old && -n $new && $old != "$new" ]]; then
     echo "nothing was installed: the upgrade would now take corosync from version $old to $new; hold the package back"
     return 1
