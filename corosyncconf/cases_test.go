@@ -15,7 +15,7 @@ import (
 // TestEachCauseHasOneRemedy has files as people have them, and all that is said of
 // each: the code, and the remedy.
 func TestEachCauseHasOneRemedy(t *testing.T) {
-	const for24 = "other-release: check it for that release (--for 2.4), or write it anew for corosync 3"
+	const for24 = "other-release: check it for that release (--for 2.4), or rewrite it for corosync 3"
 	tests := map[string][]string{
 		"bindnetaddr-twice.conf":      {"ignored: remove the line"},
 		"bom-set.conf":                {"encoding: save the file as UTF-8 without a byte order mark"},

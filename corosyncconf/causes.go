@@ -54,7 +54,7 @@ func (c *checker) firstRefusal() refusal {
 // keepCauses removes findings that only follow from another one.
 func (c *checker) keepCauses() {
 	if slices.ContainsFunc(c.file.lines, func(l *line) bool { return strings.Contains(l.raw, "\x00") }) {
-		c.keepFirst(func(f Finding) bool { return f.Code == CodeSyntax }, "write this part of the file anew, as UTF-8: it is no text, or was saved as UTF-16")
+		c.keepFirst(func(f Finding) bool { return f.Code == CodeSyntax }, "rewrite this part of the file as UTF-8: it is no text, or was saved as UTF-16")
 		return
 	}
 	if c.hasFinding(CodeLineEnd) {

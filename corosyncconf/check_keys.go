@@ -28,7 +28,7 @@ var keyCodes = []CodeInfo{
 	{CodeRingNumber, Bad, "a ringnumber, which corosync 3 takes no notice of: the section is about link 0"},
 	{CodeKeyTransport, Warning, "a key that does nothing with the transport"},
 	{CodeValueRange, Warning, "a value that the key does not take; corosync accepts it and does something else"},
-	{CodeRepeatedKey, Warning, "a key that stands twice; only one of them counts"},
+	{CodeRepeatedKey, Warning, "a key that appears twice; only one of them counts"},
 	{CodeRepeatedList, Bad, "a second nodelist, whose nodes overwrite those of the first"},
 	{CodeTrailing, Warning, "a comment after a value: to corosync it is part of the value"},
 	{CodeQuotes, Warning, "a value in quotes: to corosync they are part of the value"},
@@ -280,7 +280,7 @@ func (c *checker) checkRepeatedKeys(s *Section, seen map[string]*line) {
 			seen[name] = l
 		}
 		if idle != nil {
-			c.reportKey(CodeRepeatedKey, idle, fmt.Sprintf("%s stands twice, and line %d counts", joinPath(s.path, l.keyText()), counts.num), "remove the line that does not count")
+			c.reportKey(CodeRepeatedKey, idle, fmt.Sprintf("%s appears twice, and line %d counts", joinPath(s.path, l.keyText()), counts.num), "remove the line that does not count")
 		}
 	}
 }

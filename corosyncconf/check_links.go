@@ -327,7 +327,7 @@ func (t *totemChecker) checkLinks() {
 	first := len(t.links[inUse[0]].members)
 	for i := range first {
 		if _, ok := t.textAt(fmt.Sprintf("nodelist.node.%d.name", i)); !ok {
-			t.reportRefusal(CodeNodeName, t.nodeLine(uint32(i)), fmt.Sprintf("node %d of the list has no name, which each needs where there are several links", i+1),
+			t.reportRefusal(CodeNodeName, t.nodeLine(uint32(i)), fmt.Sprintf("node %d of the nodelist has no name, which each needs where there are several links", i+1),
 				"give the node the name that uname -n prints on it")
 		}
 	}
@@ -391,7 +391,7 @@ func (t *totemChecker) nodeName(pos uint32) string {
 	if s, ok := t.firstAddress(pos); ok {
 		return s.text
 	}
-	return fmt.Sprintf("node %d of the list", pos+1)
+	return fmt.Sprintf("node %d of the nodelist", pos+1)
 }
 
 // checkLink checks link n by itself.

@@ -247,7 +247,7 @@ func (t *totemChecker) checkDuplicateIDs() {
 		if refused[n.id] {
 			by = ByTest
 		}
-		t.report(CodeDuplicateID, by, t.sourceLine(n.line), fmt.Sprintf("nodes %d and %d of the list have the nodeid %d", before.pos+1, n.pos+1, n.id),
+		t.report(CodeDuplicateID, by, t.sourceLine(n.line), fmt.Sprintf("nodes %d and %d of the nodelist have the nodeid %d", before.pos+1, n.pos+1, n.id),
 			"give each node a nodeid of its own")
 	}
 }

@@ -77,7 +77,7 @@ func (c *checker) checkNodeNames() {
 				"name each node as uname -n on it says")
 			continue
 		} else if first != nil {
-			c.report(CodeDuplicateName, Accepted, at, fmt.Sprintf("node name %s stands on line %d already: both machines take themselves for one node", n.Name, first.num),
+			c.report(CodeDuplicateName, Accepted, at, fmt.Sprintf("node name %s is on line %d already: both machines take themselves for one node", n.Name, first.num),
 				"name each node as uname -n on it says")
 			continue
 		}

@@ -24,12 +24,12 @@ const (
 )
 
 var pveCodes = []CodeInfo{
-	{CodePVESpacing, Warning, "on Proxmox VE: a line without the blanks that its tools need, which refuse the file"},
+	{CodePVESpacing, Warning, "on Proxmox VE: a line without the spaces that its tools need, which refuse the file"},
 	{CodePVEWords, Warning, "on Proxmox VE: a value of several words, for which its tools refuse the file"},
 	{CodePVEEmpty, Bad, "on Proxmox VE: an empty value, for which its tools take what comes next in the file"},
 	{CodePVEHash, Bad, "on Proxmox VE: a value with a #, which its tools lose from there on"},
-	{CodePVESection, Warning, "on Proxmox VE: a section that stands twice, for which its tools refuse the file"},
-	{CodePVEKey, Bad, "on Proxmox VE: a key that stands twice, of which its tools keep another than corosync does"},
+	{CodePVESection, Warning, "on Proxmox VE: a section that appears twice, for which its tools refuse the file"},
+	{CodePVEKey, Bad, "on Proxmox VE: a key that appears twice, of which its tools keep another than corosync does"},
 	{CodePVENode, Bad, "on Proxmox VE: nodes of which its tools lose all but the last"},
 	{CodePVEInterface, Bad, "on Proxmox VE: interface sections of which its tools lose all but the last"},
 	{CodePVEVersion, Bad, "on Proxmox VE: no config_version, or one of another line that pmxcfs takes for it: the file is not handed out"},

@@ -130,10 +130,10 @@ func (c *checker) checkTieBreaker() {
 			c.report(CodeTieBreakerNode, Accepted, at, "auto_tie_breaker_node does nothing without auto_tie_breaker", "add auto_tie_breaker: 1, or remove the line")
 		case kind == noTieBreaker:
 			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node is %q, so auto_tie_breaker is switched off", at.valueText()),
-				"write lowest, highest, or node ids with blanks between them")
+				"write lowest, highest, or node ids with spaces between them")
 		case kind == tieBreakerList && rest != "":
 			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node is %q, and from %q on it cannot be read", at.valueText(), rest),
-				"write node ids with blanks between them")
+				"write node ids with spaces between them")
 		case missing != "":
 			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node names %s, which is not in the nodelist", missing), "name nodes of the nodelist by their ids")
 		}

@@ -19,7 +19,7 @@ const (
 )
 
 var startCodes = []CodeInfo{
-	{CodeProvider, Bad, "a quorum provider that there is not"},
+	{CodeProvider, Bad, "an unknown quorum provider"},
 	{CodeNoVotes, Bad, "neither a nodelist nor expected_votes, from one of which the votes must come"},
 	{CodeDeviceConflict, Bad, "a quorum device together with something that excludes it"},
 	{CodePriority, Bad, "a system.priority that is neither a number, nor min or max"},

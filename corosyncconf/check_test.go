@@ -168,7 +168,7 @@ func TestTheTableOfKeysIsSound(t *testing.T) {
 	for _, k := range corosyncconf.Keys() {
 		name := k.Section + "." + k.Name
 		if seen[name] {
-			t.Errorf("%s stands twice", name)
+			t.Errorf("%s appears twice", name)
 		}
 		seen[name] = true
 		switch {

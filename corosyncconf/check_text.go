@@ -48,7 +48,7 @@ func (c *checker) checkText() {
 			if name == "" {
 				name = fmt.Sprintf("character U+%04X", r)
 			}
-			c.reportAt(CodeInvisible, Accepted, l, at+1, "a "+name+", which corosync does not take for white space", "type the line anew, or replace the character by a space")
+			c.reportAt(CodeInvisible, Accepted, l, at+1, "a "+name+", which corosync does not take for white space", "retype the line, or replace the character by a space")
 		}
 		switch {
 		case !utf8.ValidString(l.raw):

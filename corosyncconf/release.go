@@ -76,7 +76,7 @@ func (c *checker) hintRelease() {
 	}
 	c.findings = slices.Insert(c.findings, 0, Finding{Code: CodeOtherRelease, Severity: Warning,
 		Message: fmt.Sprintf("the file seems to be for corosync 2.4: see line %d, %s", l.num, quote(strings.TrimSpace(l.raw))),
-		Remedy:  "check it for that release (--for 2.4), or write it anew for corosync 3"})
+		Remedy:  "check it for that release (--for 2.4), or rewrite it for corosync 3"})
 }
 
 // GuessRelease returns the release for which the file seems to be written. That is 2.4 if

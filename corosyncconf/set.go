@@ -57,7 +57,7 @@ func (f *File) setPath(p KeyPath, value string) error {
 		return to.setKey(p.key, value)
 	}
 	if len(parts) > 1 {
-		return fmt.Errorf("it stands in %d sections, the first on line %d, the last on line %d: make one of them first",
+		return fmt.Errorf("it is in %d sections, the first on line %d, the last on line %d: make one of them first",
 			len(parts), parts[0].Line(), parts[len(parts)-1].Line())
 	}
 	after := f.Clone()

@@ -315,7 +315,7 @@ func TestSetByPathRefuses(t *testing.T) {
 		{"a number that is taken", strings.Replace(links, "1\n", "2\n", 1), set("totem.interface[1].linknumber", "2"),
 			"set totem.interface[1].linknumber: it would become one with another section"},
 		{"a new number for one of two sections", links, set("totem.interface[1].linknumber", "2"),
-			"set totem.interface[1].linknumber: it stands in 2 sections, the first on line 5, the last on line 8: make one of them first"},
+			"set totem.interface[1].linknumber: it is in 2 sections, the first on line 5, the last on line 8: make one of them first"},
 		{"a number for a section that is not there", "", set("totem.interface[1].linknumber", "2"),
 			"set totem.interface[1].linknumber: there is no totem.interface[1]"},
 		{"a second user", "uidgid {\n uid: a\n uid: b\n}\n", set("uidgid.uid", "c"),

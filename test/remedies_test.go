@@ -72,9 +72,9 @@ func situations(n1, n2, n3 string) []situation {
 	// broken breaks something on n3 while corosync does not run there.
 	broken := func(script string) func(*site) { return sh(n3, stop+script) }
 	return []situation{
-		{name: "a node was installed anew", first: true, plant: reinstalled(n3, "true"), ask: "status"},
-		{name: "a node was installed anew, and has another host key", plant: reinstalled(n3, "rm /etc/ssh/ssh_host_*; ssh-keygen -qA; systemctl restart ssh"), ask: "doctor", left: "host key", spoils: true},
-		{name: "a node was installed anew, and has another address", plant: both(reinstalled(n3, "true"), readdressed(n3, 0, 1)), ask: "status", spoils: true},
+		{name: "a node was reinstalled", first: true, plant: reinstalled(n3, "true"), ask: "status"},
+		{name: "a node was reinstalled, and has another host key", plant: reinstalled(n3, "rm /etc/ssh/ssh_host_*; ssh-keygen -qA; systemctl restart ssh"), ask: "doctor", left: "host key", spoils: true},
+		{name: "a node was reinstalled, and has another address", plant: both(reinstalled(n3, "true"), readdressed(n3, 0, 1)), ask: "status", spoils: true},
 		{name: "two versions of the file, and all nodes are stopped", first: true, plant: both(onAll(stop), sh(n2, bump)), ask: "doctor"},
 		{name: "a machine has a new machine id", plant: sh(n2, "systemd-id128 new >/etc/machine-id"), ask: "doctor"},
 		{name: "a machine was renamed back and forth", first: true, plant: sh(n2, "hostname db2"), ask: "doctor"},

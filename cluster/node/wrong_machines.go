@@ -40,7 +40,7 @@ func (s *WrongMachines) AsError(last error) error {
 	e := &problem.NodeError{Node: s.Node, Code: problem.CodeNotTheNode, Err: fmt.Errorf("no address leads to this node: %s", text),
 		Remedy: "give its address as HostName of Host " + s.Node + " in the ssh_config that is read first (with -c, the cluster's own)"}
 	if s.own != "" {
-		return e.Advise(problem.ToolCommand("add", s.Node) + " takes it back in, if that machine is the node, installed anew; else " + e.Remedy)
+		return e.Advise(problem.ToolCommand("add", s.Node) + " takes it back in, if that machine is the reinstalled node; else " + e.Remedy)
 	}
 	return e
 }

@@ -39,7 +39,7 @@ Generated from the code by ` + "`make docs`" + `; a test fails when it is out of
 
 ## Codes of problems
 
-They stand in the JSON of status, of check and of errors. A check finds those of refusals too, and exits with 3. Codes are only ever added.
+They appear in the JSON of status, of check and of errors. A check finds those of refusals too, and exits with 3. Codes are only ever added.
 `)
 	for _, group := range []struct {
 		class cluster.Class
@@ -60,7 +60,7 @@ They stand in the JSON of status, of check and of errors. A check finds those of
 	b.WriteString(`
 ## Codes of findings
 
-They stand in the JSON of ` + "`conf check`" + `. A file is refused, by the parser, by ` + "`corosync -t`" + ` or by a start, or else
+They appear in the JSON of ` + "`conf check`" + `. A file is refused, by the parser, by ` + "`corosync -t`" + ` or by a start, or else
 it works and is an error or a warning as listed here: an error is what costs a cluster its quorum or a node, a warning
 what may hurt later. ` + "`refused_by`" + ` says which; what is refused is always an error.
 
@@ -73,7 +73,7 @@ what may hurt later. ` + "`refused_by`" + ` says which; what is refused is alway
 	b.WriteString(`
 ## Codes of findings about the network
 
-They stand in the JSON of ` + "`net check`" + `. ` + "`refused_by`" + ` names the programs that refuse the line.
+They appear in the JSON of ` + "`net check`" + `. ` + "`refused_by`" + ` names the programs that refuse the line.
 
 | code | severity | meaning |
 |---|---|---|
@@ -95,7 +95,7 @@ var sections = []struct{ path, about string }{
 	{"quorum.device.net", "Where corosync-qnetd is, and how it decides."},
 	{"quorum.device.heuristics", "Commands that say how well a node is."},
 	{"logging", "What corosync says, and where."},
-	{"logging.logger_subsys", "What a part of corosync says. In paths it goes by its name: `logging.logger_subsys[QUORUM].debug`. Where no default stands, the section logging counts."},
+	{"logging.logger_subsys", "What a part of corosync says. In paths it goes by its name: `logging.logger_subsys[QUORUM].debug`. Where no default is given, the section logging counts."},
 	{"logging.logging_daemon", "The same for a daemon beside corosync, or, with the name corosync, an old way to write the two above."},
 	{"system", "How corosync runs on the machine."},
 	{"qb", "The same in 2.4."},
@@ -114,7 +114,7 @@ func keysPage() string {
 	b.WriteString(`# corosync.conf
 
 Every key of corosync.conf in corosync 2.4, 3.0 and 3.1. Generated from the code by ` + "`make docs`" + `; a test fails
-when it is out of date. What a page like this cannot say stands in corosync.conf(5).
+when it is out of date. See corosync.conf(5) for the rest.
 
 ## What it takes for a change to come into effect
 
@@ -142,7 +142,7 @@ It also depends on what else the files say:
   it is; all of its keys come and go with it. With udp, udpu and in 2.4 all nodes are stopped for it.
 - Nodes are added by a reload, and taken out by one after corosync was stopped on them.
 - Names of nodes that have none yet take a reload.
-- A logfile that is taken out is written on until a restart.
+- A logfile that is removed is still written to until a restart.
 - Taking out version, threads, ip_version, ip_dscp, netmtu, transport, cluster_name or provider takes a restart even where
   the value stays the same: after a reload corosync would not know it any more, nor take it back.
 - The links' ping timers, where they are made from the token, follow a changed token only with a second reload, which clusterctl

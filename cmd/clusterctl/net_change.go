@@ -26,12 +26,12 @@ func (a *app) netAddCmd() *cobra.Command {
 	s := netSettings{NetworkChange: cluster.NetworkChange{Action: cluster.AddInterface}}
 	c := &cobra.Command{
 		Use:   "add NAME [CIDR]",
-		Short: "Add a bridge, bond, VLAN or network card to the nodes' networks",
+		Short: "Add a bridge, bond, VLAN or NIC to the nodes' networks",
 		Long: `Add an interface to ` + cluster.InterfacesPath + ` of all nodes, and bring it up.
 Its name says what it is: vmbr0 is a bridge, bond0 a bond, eno1.5 a VLAN, and
-any other one a network card.
+any other one a NIC.
 ` + cidrHelp + howNetworksChange,
-		Example: `  # a bridge for guests, in place of the network card that the node uses
+		Example: `  # a bridge for guests, in place of the NIC that the node uses
   clusterctl net add vmbr0 --take eno1
   # a private network for guests behind each node
   clusterctl net add vmbr1 10.10.10.1/24 --nat eno1
@@ -64,7 +64,7 @@ An address that corosync uses cannot be changed here: move its link to another
 network first, with clusterctl link set. If the address changes at which you
 reach a node, clusterctl follows it there.
 ` + howNetworksChange,
-		Example: `  # larger packets, also on the ports of the bridge
+		Example: `  # jumbo frames, also on the ports of the bridge
   clusterctl net set vmbr0 --mtu 9000
   # guests with VLANs on the bridge
   clusterctl net set vmbr0 --vlan-aware
@@ -287,7 +287,7 @@ func (a *app) netIPv6Cmd() *cobra.Command {
 
 IPv6 is not turned off while corosync or a connection uses it, or while
 ` + cluster.InterfacesPath + ` has an IPv6 address. Each node returns to its old
-setting unless clusterctl reaches it anew within --confirm.`,
+setting unless clusterctl reconnects to it within --confirm.`,
 		Example: `  # no IPv6 on any node
   clusterctl net ipv6 off
   # on again, on one node

@@ -30,7 +30,7 @@ func parseNodes(list []string) ([]cluster.NodeSpec, problem.Problems) {
 		names := strings.Split(arg, ",")
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
 			return nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeBadNodeSpec,
-				Message: arg + ": separate nodes with blanks", Remedy: "write " + strings.Join(names, " ")}}
+				Message: arg + ": separate nodes with spaces", Remedy: "write " + strings.Join(names, " ")}}
 		}
 	}
 	return cluster.ParseNodes(list)

@@ -78,7 +78,7 @@ func (a *app) rebootCmd() *cobra.Command {
 	var f rollingFlags
 	return f.addTo(&cobra.Command{
 		Use:   "reboot NODE...|--all",
-		Short: "Reboot nodes, one after the other",
+		Short: "Reboot nodes one at a time (rolling reboot)",
 		Long: `Do a rolling reboot. Each node is drained (Pacemaker's standby, Proxmox VE's
 maintenance mode) and rebooted. The next one follows when the cluster is healthy
 again.

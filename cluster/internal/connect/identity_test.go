@@ -62,8 +62,8 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 		change []func(*cluster.Facts)
 	}{
 		{"as it was", true, nil},
-		{"installed anew, at the same address", true, []func(*cluster.Facts){noFiles}},
-		{"installed anew, at another address", false, []func(*cluster.Facts){noFiles, otherAddress}},
+		{"reinstalled, at the same address", true, []func(*cluster.Facts){noFiles}},
+		{"reinstalled, at another address", false, []func(*cluster.Facts){noFiles, otherAddress}},
 		{"another address, the cluster's files", true, []func(*cluster.Facts){otherAddress}},
 		{"another address, another key", false, []func(*cluster.Facts){otherAddress, otherKey}},
 		{"its key was lost and made anew", true, []func(*cluster.Facts){otherKey}},

@@ -57,7 +57,7 @@ func TestFixMendsWhatIsSafe(t *testing.T) {
 		tests = append(tests, struct {
 			name  string
 			plant func(*clustertest.World)
-		}{fmt.Sprintf("a machine that was installed anew, corosync runs: %v", runs), func(w *clustertest.World) { w.Reinstall(t, "n3", runs) }})
+		}{fmt.Sprintf("a machine that was reinstalled, corosync runs: %v", runs), func(w *clustertest.World) { w.Reinstall(t, "n3", runs) }})
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -113,7 +113,7 @@ func (d *diagnosis) findReinstalled() {
 			continue
 		}
 		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id",
-			"it was installed anew, or has lost its files: it has neither the cluster's corosync.conf nor its key").
+			"it was reinstalled, or has lost its files: it has neither the cluster's corosync.conf nor its key").
 			explaining(notThere...).explaining(problem.CodeReinstalled)
 		if n.Facts.RunsDefault() {
 			c.addEvidence("corosync runs there by itself, as the package has started it")

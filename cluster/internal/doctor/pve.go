@@ -47,7 +47,7 @@ func (d *diagnosis) findPmxcfsFaults() {
 				"local mode").command = view.CommandOnNode(n, node.RejoinPmxcfs)
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
-				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, start pmxcfs anew",
+				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, restart pmxcfs",
 					"corosync is quorate there, but /etc/pve cannot be written"),
 					"cpg_", "sync", "leader").command = view.CommandOnNode(n, "systemctl restart pve-cluster")
 			}

@@ -53,7 +53,7 @@ func TestNetworksArePlanned(t *testing.T) {
 		steps  string
 		want   string // the file of n2
 	}{
-		"a bridge in place of the network card": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, one, bridged},
+		"a bridge in place of the NIC": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Take: "eno1"}, one, bridged},
 		"routed guests": {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Routed: "eno1", Addrs: map[string]netip.Prefix{
 			"n1": netip.MustParsePrefix("203.0.113.17/28"), "n2": netip.MustParsePrefix("203.0.113.33/28"), "n3": netip.MustParsePrefix("203.0.113.49/28")}}, all,
 			plainNetwork + "\tpost-up echo 1 > /proc/sys/net/ipv4/ip_forward\n\tpost-up echo 1 > /proc/sys/net/ipv4/conf/eno1/proxy_arp\n" +
@@ -146,7 +146,7 @@ func TestNetworksThatWouldNotWorkAreRefused(t *testing.T) {
 		adapt  func(*cluster.NodeNetwork)
 		want   string
 	}{
-		"a card that is not there":                 {plainNetwork, cluster.NetworkChange{Name: "eth7"}, nil, "there is no network card eth7"},
+		"a card that is not there":                 {plainNetwork, cluster.NetworkChange{Name: "eth7"}, nil, "there is no NIC eth7"},
 		"a card that is in use":                    {plainNetwork, cluster.NetworkChange{Name: "eno1"}, nil, "eno1 is in use"},
 		"a port that is not there":                 {plainNetwork, cluster.NetworkChange{Name: "vmbr0", Ports: []string{"eth7"}}, nil, "there is no interface eth7"},
 		"a network that another one is in":         {plainNetwork, cluster.NetworkChange{Name: "eno2", Network: netip.MustParsePrefix("10.0.0.0/24")}, nil, "and so has eno1"},
@@ -325,7 +325,7 @@ func TestWholeNetworksAreApplied(t *testing.T) {
 		"nothing waits":                         {apply(cluster.NetworkFile{}), "", "", ""},
 		"a file for one node":                   {apply(cluster.NetworkFile{Nodes: []string{"n2"}, File: interfaces.Parse([]byte(routed))}), "", "try-1 n2, keep-1 n2", routed},
 		"a file, and another waits":             {apply(cluster.NetworkFile{Nodes: []string{"n2"}, File: interfaces.Parse([]byte(routed))}), routed, "", "changes wait in"},
-		"names of the next start":               {apply(cluster.NetworkFile{}), routed + "\nauto nic0\niface nic0 inet manual\n", "", "there is no network card nic0"},
+		"names of the next start":               {apply(cluster.NetworkFile{}), routed + "\nauto nic0\niface nic0 inet manual\n", "", "there is no NIC nic0"},
 		"corosync loses its link":               {apply(cluster.NetworkFile{}), "auto eno2\niface eno2 inet manual\n", "", "link 0 of corosync uses"},
 		"a change that waits":                   {stage, "", "stage n2", plain + "\tpost-up true\n"},
 		"an address moves to another interface": {apply(cluster.NetworkFile{}), "auto eno2\niface eno2 inet static\n\taddress 10.0.0.2/24\n\tgateway 10.0.0.254\n", "try-1 n2, keep-1 n2", "auto eno2\niface eno2 inet static\n\taddress 10.0.0.2/24\n\tgateway 10.0.0.254\n"},

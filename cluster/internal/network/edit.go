@@ -268,7 +268,7 @@ func (c *nodeChange) checkFree(name string, kind interfaces.Kind, old *interface
 	case kind != interfaces.NIC:
 		return nil
 	case device == nil:
-		return fmt.Errorf("there is no network card %s; a bridge is called vmbr0, a bond bond0, and a VLAN eno1.5", name)
+		return fmt.Errorf("there is no NIC %s; a bridge is called vmbr0, a bond bond0, and a VLAN eno1.5", name)
 	case len(device.Addresses) > 0 || device.Master != "":
 		return fmt.Errorf("%s is in use already", name)
 	}

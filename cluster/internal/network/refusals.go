@@ -102,7 +102,7 @@ func (c *nodeChange) checkNICs() error {
 			missing = append(missing, i.Name)
 		}
 		if len(missing) > 0 {
-			return fmt.Errorf("there is no network card %s; if it gets this name when the node starts, restart the node instead", missing[0])
+			return fmt.Errorf("there is no NIC %s; if it gets this name when the node starts, restart the node instead", missing[0])
 		}
 	}
 	return nil

@@ -176,7 +176,7 @@ func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Fa
 				Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: s.returningAddrs(ps, n, entry, facts[i], all, networks),
 			}
 			ps.Warn(problem.CodeReinstalled, n.Name, "",
-				"it was installed anew, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
+				"it was reinstalled, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
 			continue
 		}
 		id := n.ID

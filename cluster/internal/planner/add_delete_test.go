@@ -156,7 +156,7 @@ func TestPresentIsAMemberWithItsVote(t *testing.T) {
 		{"with the id that it has", "n3,id=3,votes=1", nil, ""},
 		{"with another id", "n3,id=7", nil, cluster.CodeDifferent},
 		{"with more votes", "n3,votes=2", nil, cluster.CodeDifferent},
-		{"installed anew, and alone with the default configuration", "n3", func(w *clustertest.World) {
+		{"reinstalled, and alone with the default configuration", "n3", func(w *clustertest.World) {
 			w.Machine("n3").Stop("corosync")
 			w.Machine("n3").SetFile(cluster.ConfPath, strings.ReplaceAll(w.Machine("n3").File(cluster.ConfPath), "prod", "debian"))
 		}, cluster.CodeDifferent},

@@ -386,7 +386,7 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 		{"as asked", func(*cluster.CreateSpec, []*cluster.Facts) {}, true, ""},
 		{"not there at all", func(_ *cluster.CreateSpec, f []*cluster.Facts) { copy(f, clustertest.ThreeMachines()) }, false, ""},
 		{"one node not in it", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[1] = clustertest.Machine(2) }, false, "n2: it is not in cluster prod, which exists; clusterctl -H n1 add n2"},
-		{"the first node was installed anew", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[0] = clustertest.Machine(1) }, false, "n1: it is not in cluster prod, which exists; clusterctl -H n2 add n1"},
+		{"the first node was reinstalled", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[0] = clustertest.Machine(1) }, false, "n1: it is not in cluster prod, which exists; clusterctl -H n2 add n1"},
 		{"another id", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes[0].ID = 7 }, false, "n1: its node id is 1, not 7"},
 		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false, "n1: its links are"},
 		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false, "the transport is knet, not udpu"},

@@ -104,7 +104,7 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 			if commands := companion.LeavePVEByHand(v); commands != "" {
 				remedy = "before it is connected to this network again, on it: " + commands
 			}
-			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is taken off the list without being stopped; it must not come back with its old files")
+			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is removed from the nodelist without being stopped; it must not come back with its old files")
 		}
 	}
 }

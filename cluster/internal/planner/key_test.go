@@ -219,7 +219,7 @@ func TestRotateRefuses(t *testing.T) {
 		{"a key elsewhere", everywhere("totem {", "totem {\n    keyfile: /etc/secret"), cluster.CodeKeyElsewhere,
 			"totem.keyfile says that the key is /etc/secret; only /etc/corosync/authkey is changed; change it by hand, on all nodes, and reload"},
 		{"a key in the configuration", everywhere("totem {", "totem {\n    key: 0123456789"), cluster.CodeKeyElsewhere,
-			"the key stands in corosync.conf itself, as totem.key; move it to /etc/corosync/authkey on every node first"},
+			"the key is in corosync.conf itself, as totem.key; move it to /etc/corosync/authkey on every node first"},
 		{"a corosync that cannot", func(_ *clustertest.World, v *cluster.View) {
 			v.Nodes[1].Facts.Corosync = cluster.Version{Major: 3, Minor: 0, Patch: 4}
 		}, cluster.CodeVersion,

@@ -13,7 +13,7 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// A node that was installed anew comes back in, without a change on any other node.
+// A node that was reinstalled comes back in, without a change on any other node.
 func TestReinstalledNodeComesBack(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		for _, runs := range []bool{true, false} {
@@ -97,7 +97,7 @@ func TestReinstalledNodeComesBackBesideANewOne(t *testing.T) {
 	}
 }
 
-// Where most nodes were installed anew, they bring the quorum back.
+// Where most nodes were reinstalled, they bring the quorum back.
 func TestReinstalledNodesBringQuorumBack(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Trouble = nil
@@ -183,7 +183,7 @@ func TestMessagesNameOptionsOfTheirCommand(t *testing.T) {
 	}
 }
 
-// --if-missing takes a node that was installed anew for one that is missing.
+// --if-missing takes a node that was reinstalled for one that is missing.
 func TestReinstalledNodeIsMissing(t *testing.T) {
 	t.Run("its addresses lead to no node", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
@@ -206,7 +206,7 @@ func TestReinstalledNodeIsMissing(t *testing.T) {
 	}
 }
 
-// An add that fails midway leaves a node that was installed anew as it was.
+// An add that fails midway leaves a node that was reinstalled as it was.
 func TestReinstalledNodeThatDoesNotStartIsAsBefore(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Reinstall(t, "n3", true)

@@ -12,7 +12,7 @@ import (
 )
 
 // NamesByKey are the nodes that were reached by the hash of their authkey, but for
-// machines that were installed anew.
+// machines that were reinstalled.
 func (v *View) NamesByKey() map[string][]string {
 	keys := map[string][]string{}
 	for i := range v.Nodes {
@@ -126,7 +126,7 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 		return nil
 	case v.HasKeyInConf():
 		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
-			"the key stands in corosync.conf itself, as totem.key")
+			"the key is in corosync.conf itself, as totem.key")
 		return nil
 	}
 	var old node.Version // the oldest version that cannot change its key while it runs

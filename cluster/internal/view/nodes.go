@@ -134,7 +134,7 @@ func HasNodeID(nodes []corosyncconf.Node, id node.ID) bool {
 }
 
 // IsActive reports whether corosync runs on the node for a cluster. On a machine that
-// was installed anew, it may run with the package's own file.
+// was reinstalled, it may run with the package's own file.
 func IsActive(n *Node) bool {
 	return n.Facts != nil && n.Facts.Runtime != nil && !n.Facts.RunsDefault()
 }

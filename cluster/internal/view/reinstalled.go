@@ -19,7 +19,7 @@ func (v *View) IsNewMachine(n *Node) bool {
 // NewMachine is the problem that such a machine is for what is done to the cluster.
 func (v *View) NewMachine(n *Node) problem.Problem {
 	return problem.New(problem.Error, problem.CodeReinstalled, n.Name, "add it again, under its old node id: "+problem.ToolCommand("add", n.Name),
-		"it was installed anew, or has lost its files: it has neither the cluster's corosync.conf nor its key")
+		"it was reinstalled, or has lost its files: it has neither the cluster's corosync.conf nor its key")
 }
 
 // HasOwnFile reports whether a machine has the cluster's key or a corosync.conf
