@@ -32,7 +32,10 @@ write_files:
       for wait in 5 10 20 40 60 0; do
         code=4
         if [ -x $bin ] || (scp -B "${CLUSTERCTL:-$1:$bin}" $bin.new && mv $bin.new $bin); then
-          code=0 && $bin join "$@" --if-missing -o json || code=$?
+          { code=0 && said=$($bin join "$@" --if-missing -o json 2>&1 >&3) || code=$?; } 3>&1
+          [ -z "$said" ] || printf '%s\n' "$said" >&2
+          # Waiting does not help against a refused login or host key.
+          case $said in *'"code":"auth"'* | *'"code":"host-key"'*) break ;; esac
         fi
         # 1 and 4: all is as it was, as when HOST still boots or another node joins.
         case $code in 1 | 4) sleep $wait ;; *) break ;; esac
