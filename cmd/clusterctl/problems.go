@@ -46,7 +46,7 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 	logs := map[string][]string{} // the lines shown so far, by node
 	for i := range unique {
 		p := &unique[i]
-		p.Node = strings.Join(nodes[i], ", ")
+		p.Node = problem.NamesOrCount(nodes[i])
 		lines := strings.Split(p.Message, "\n")
 		unseen := slices.DeleteFunc(slices.Clone(lines[1:]), func(line string) bool { return slices.Contains(logs[p.Node], line) })
 		if len(unseen) < len(lines[1:]) {
