@@ -65,3 +65,21 @@ ENTRY=entry name=alone op_pmxcfs`
 		}
 	}
 }
+
+func TestTheFirstNodeGetsItsConfOnlyAfterABackup(t *testing.T) {
+	const imitations = `
+is_pve_writable() { true; }
+stop_pmxcfs() { cat /etc/pve/corosync.conf 2>/dev/null; true; }
+start_pmxcfs() { cat /var/lib/pve-cluster/backup/clusterctl-*/config.db; }
+in_local_mode() { echo local; }
+await_pmxcfs_joined() { true; }
+update_pve_certificates() { true; }
+ENTRY=/etc/pve name=keep blob=conf op_pmxcfs`
+	for sqlite, want := range map[string]string{`eval "echo copy >${5#.backup}"`: "new\ncopy\n", "exit 127": "local\nrows\n"} {
+		pve, database := pmxcfs(t, map[string]string{"blobs/conf": "new\n"}), pmxcfs(t, map[string]string{"config.db": "rows\n"})
+		script := strings.NewReplacer("/etc/pve", pve, "/var/lib/pve-cluster", database).Replace(node.ChangeScript + imitations)
+		if got := string(nodetest.RunScript(t, script, map[string]string{"sqlite3": sqlite})); got != want {
+			t.Errorf("sqlite3 does %q: got %q, want %q", sqlite, got, want)
+		}
+	}
+}

@@ -162,9 +162,12 @@ op_unmount() {
 }
 
 restart_pmxcfs() {
-  local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
+  local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/} has_conf=''
   if [ "$name" = back ] && [ ! -e "$backup" ]; then
     return 0 # the operation has not got this far
+  fi
+  if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
+    has_conf=yes
   fi
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
@@ -173,7 +176,7 @@ restart_pmxcfs() {
   back) copy_pmxcfs_database "$backup" "$database" ;;
   fresh) rm -f "$database/config.db" "$database/config.db-wal" "$database/config.db-shm" ;;
   alone) delete_conf_from_database "$database/config.db" || in_local_mode rm -f /etc/pve/corosync.conf ;;
-  keep) in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
+  keep) [ -n "$has_conf" ] || in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
   esac || return
   start_pmxcfs || return
   case $name in
@@ -203,6 +206,21 @@ take_login_keys_back() {
   sed -i --follow-symlinks "/ $LENT_MARK\$/d" "$SPARE_KEYS" || return
   [[ -s $SPARE_KEYS || -L $SPARE_KEYS ]] || rm -f "$SPARE_KEYS"
   sync "${SPARE_KEYS%/*}"
+}
+
+# write_conf_while_running DIRECTORY BACKUP: gives corosync.conf to a pmxcfs that is in no cluster, as pvecm create does.
+# That saves a start in local mode. It writes nothing unless sqlite3 has made the backup.
+write_conf_while_running() {
+  local database=$1 backup=$2
+  is_pve_writable || return
+  [[ -s $database/config.db && ! -e /etc/pve/corosync.conf ]] || return
+  rm -rf "$backup.tmp" || return
+  install -d -m 0700 "${backup%/*}" "$backup.tmp" || return
+  sqlite3 -batch -init /dev/null "$database/config.db" ".backup '$backup.tmp/config.db'" 2>/dev/null </dev/null || return
+  sync "$backup.tmp/config.db" "$backup.tmp" || return
+  mv "$backup.tmp" "$backup" || return
+  sync "${backup%/*}" || return
+  cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf
 }
 
 # delete_conf_from_database FILE: deletes the row of corosync.conf, as pmxcfs does (database.c). It saves the three
