@@ -77,6 +77,9 @@ func (f *fetcher) read(ctx context.Context) error {
 	if !journalBegins.IsZero() {
 		journalBegins = journalBegins.Add(-f.skew)
 		f.add(parseJournal(text))
+		if status, hasFailed := answer["journal-failed"]; hasFailed {
+			f.addFailureGap(string(status.Out))
+		}
 	}
 	usesSyslog := !slices.Contains([]string{"no", "off"}, f.setting("logging.to_syslog"))
 	var fileBegins time.Time
@@ -198,6 +201,16 @@ func (f *fetcher) add(lines []line) {
 
 func (f *fetcher) addGap(end time.Time, reason, remedy string) {
 	f.gaps = append(f.gaps, Gap{Node: f.node, From: f.Start, To: end, Reason: clean(reason), Remedy: remedy})
+}
+
+// addFailureGap adds a gap from the last line that journalctl has printed.
+func (f *fetcher) addFailureGap(status string) {
+	from := f.Start
+	if len(f.lines) > 0 {
+		from = f.lines[len(f.lines)-1].time
+	}
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: clean("journalctl has failed with exit code " + status),
+		Remedy: "look for a damaged journal file; on the node: journalctl --verify"})
 }
 
 func (f *fetcher) addLimitGap(end time.Time) {

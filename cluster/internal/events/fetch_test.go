@@ -19,12 +19,13 @@ type journalNode struct {
 	node.Node
 	journal      string
 	isPersistent bool
+	isDamaged    bool   // journalctl fails after the last line
 	operation    string // a record of put_operations
 }
 
 func (n journalNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
 	const programs = `
-		journalctl() { [[ $* != *"-b -"* ]] && printf %s "$JOURNAL"; }
+		journalctl() { [[ $* != *"-b -"* ]] && printf %s "$JOURNAL" && [ "$DAMAGED" = false ]; }
 		compgen() { [ "$PERSISTENT" = false ] || echo system.journal; }
 		find() { :; }
 		stat() { :; }
@@ -32,6 +33,7 @@ func (n journalNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, erro
 	`
 	cmd := exec.CommandContext(ctx, "bash", append([]string{"-c", programs + c.Script, "bash"}, c.Args...)...)
 	cmd.Env = append(cmd.Environ(), "JOURNAL="+n.journal, fmt.Sprint("PERSISTENT=", n.isPersistent), "OPERATION="+n.operation)
+	cmd.Env = append(cmd.Env, fmt.Sprint("DAMAGED=", n.isDamaged))
 	return cmd.Output()
 }
 
@@ -77,6 +79,16 @@ func TestWhatWasNotReadIsAGap(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAJournalThatBreaksOffLeavesAGap(t *testing.T) {
+	l := journalNode{journal: journalFrom(500, 2), isDamaged: true}.readAs(t, 0)
+	if len(l.lines) != 2 || len(l.gaps) != 1 {
+		t.Fatalf("lines %v, gaps %+v", l.lines, l.gaps)
+	}
+	if g := l.gaps[0]; g.From.Unix() != 1502 || g.To.Unix() != 2000 || !strings.Contains(g.Reason, "exit code 1") {
+		t.Errorf("gap: %+v", g)
 	}
 }
 

@@ -68,8 +68,11 @@ read_journal() {
   shift 5
   put_boots "$since"
   put persistent 0 "$(compgen -G '/var/log/journal/*/system.journal')"
-  lines=$(journal --since "@$since" --until "@$until" "$@" | select_lines "$limit" "$texts" "$floods" 9)
-  put journal $? "$lines"
+  lines=$(
+    journal --since "@$since" --until "@$until" "$@" | select_lines "$limit" "$texts" "$floods" 9
+    exit "${PIPESTATUS[0]}"
+  ) || put journal-failed 0 $?
+  put journal 0 "$lines"
   put_operations "$since"
   put end 0 ''
 }
