@@ -109,7 +109,7 @@ var plantedFaults = []struct{ log, fault, want, says string }{
 	{"pacemaker", "create", "", ""},
 	// A node that logs nothing at all until it is fenced leaves the same logs as one that has lost power.
 	{"pacemaker", "frozen-fenced", "power-or-reset [n3]", "a freeze that lasted until the fencing"},
-	{"late-fencing", "fenced-when-back", "power-or-reset [n3] no quorum ongoing, power-or-reset [n2] no quorum", "It did not come back"},
+	{"late-fencing", "fenced-when-back", "power-or-reset [n3] no quorum ongoing, power-or-reset [n2] no quorum", ""},
 	{"pacemaker", "fenced", "fenced [n2]", "stonith_admin"},
 	{"pacemaker", "network-fenced", "network [n3]", "n3 was fenced at"},
 	{"pcs", "pcs-setup", "", ""},

@@ -177,7 +177,7 @@ func (o *outages) shutdown(e *entry) {
 // logEnd follows the last line of a boot.
 func (o *outages) logEnd(e *entry) {
 	boot := o.own(o.node, kindBoot, e.Time, never).first()
-	warning := o.own(o.node, kindWatchdog, later(e.Time.Add(-watchdogTime), o.bootBefore(e)), e.Time).last()
+	warning := o.watchdogWarning(e)
 	switch {
 	case o.isShutdown && o.latest != nil:
 	case warning != nil:
@@ -188,6 +188,30 @@ func (o *outages) logEnd(e *entry) {
 	}
 	o.latest.cite(boot)
 	o.isShutdown, o.started = false, nil
+}
+
+// watchdogWarning returns the line that shows that the watchdog has ended a boot, or nil. Often the last line that
+// reaches the disk only says that sbd finds the node unhealthy. That counts if it lasted, and no device has fenced the node.
+func (o *outages) watchdogWarning(end *entry) *entry {
+	from := later(end.Time.Add(-watchdogTime), o.bootBefore(end))
+	if poisonPill := o.find(o.node, kindFenced, "", from, end.Time).last(); poisonPill != nil {
+		return nil
+	}
+	if warning := o.own(o.node, kindWatchdog, from, end.Time).last(); warning != nil {
+		return warning
+	}
+	hint := o.own(o.node, kindSBDUnhealthy, from, end.Time).last()
+	if hint == nil {
+		return nil
+	}
+	hasRecovered := slices.ContainsFunc(o.own(o.node, kindSBDHealthy, hint.Time, end.Time),
+		func(e *entry) bool { return e.detail == hint.detail })
+	fenced := o.find(anyone, kindFenced, o.node, hint.Time, end.Time.Add(fenceTime)).first()
+	isByDevice := fenced != nil && o.find(anyone, kindSelfFence, o.node, from, fenced.Time).first() == nil
+	if hasRecovered || isByDevice {
+		return nil
+	}
+	return hint
 }
 
 func (o *outages) bootBefore(e *entry) time.Time {

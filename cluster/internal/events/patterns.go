@@ -35,6 +35,9 @@ const (
 	kindFenceRequest Kind = "fence-request" // the target
 	kindFenced       Kind = "fenced"        // the target; none if the node itself is
 	kindFenceFailed  Kind = "fence-failed"  // the target
+	kindSelfFence    Kind = "self-fence"    // the target, for whose watchdog Pacemaker waits
+	kindSBDUnhealthy Kind = "sbd-unhealthy"
+	kindSBDHealthy   Kind = "sbd-healthy"
 	kindWatchdog     Kind = "watchdog"
 	kindOutOfMemory  Kind = "out-of-memory"
 	kindStall        Kind = "stall"
@@ -127,8 +130,9 @@ var patterns = []pattern{
 	{kindFenced, sbd, "Received command ", re(`command (?:reset|off|crashdump) from`)},
 	{kindWatchdog, sbd, "Rebooting system: ", nil},
 	{kindWatchdog, sbd, "Latency: No liveness for ", nil},
-	{kindWatchdog, sbd, "Servant pcmk is outdated", nil}, // often the last line that reaches the disk
-	{kindWatchdog, sbd, "Servant cluster is outdated", nil},
+	{kindSBDUnhealthy, sbd, " is outdated (age", re(`Servant (?P<detail>pcmk|cluster) is`)},
+	{kindSBDHealthy, sbd, " is healthy (age", re(`Servant (?P<detail>pcmk|cluster) is`)},
+	{kindSelfFence, pacemaker, " to self-fence", re(`for (?P<name>\S+) to self-fence`)},
 
 	{kindFenced, pveHA, "fencing: acknowledged - got agent lock", re(`for node '(?P<name>[^']+)'`)},
 	{kindWatchdog, pveHA, "watchdog expired", nil},
