@@ -9,12 +9,28 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/termtest"
 )
 
 // A container must not run sbd. This unit starts and stops with corosync as sbd does.
 const idleSBD = `printf '%s\n' '[Unit]' PartOf=corosync.service '[Service]' 'ExecStart=/bin/sleep infinity' \
   '[Install]' RequiredBy=corosync.service >/etc/systemd/system/sbd.service
 systemctl -q enable --now sbd`
+
+// asksAboutDB answers no on a terminal, and checks that no resource was touched.
+func (s *site) asksAboutDB() {
+	before := s.resourceLog()
+	for _, verb := range []string{"stop", "restart", "delnode"} {
+		u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
+		screen, err := u.Run(s.t, s.command(s.t.Context(), verb, "n3"))
+		if err == nil || len(u.Asked) != 1 || !strings.Contains(screen, "No other node can run db") {
+			s.t.Errorf("%s: %v\n%s", verb, err, screen)
+		}
+	}
+	if after := s.resourceLog(); !slices.Equal(before, after) {
+		s.t.Errorf("the answer was no, but: %q", after[len(before):])
+	}
+}
 
 // The commands that TestNodePacemaker leaves out, and what goes wrong, with fencing enabled.
 func TestNodePacemakerWithFencing(t *testing.T) {
@@ -23,6 +39,8 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	run := func(name string, test func(*site)) {
 		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
 	}
+	run("the export of what pcs has made", func(s *site) { s.exportChangesNothing() })
+	run("a resource without a node is asked about", (*site).asksAboutDB)
 	run("an unmanaged resource is named", func(s *site) {
 		s.on("n1", "crm_resource -r app --meta -p is-managed -v false")
 		s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "neither stops nor moves app")
