@@ -146,7 +146,7 @@ func TestAPreparationIsShownWithThePlanThatFollows(t *testing.T) {
 		"download: download corosync with apt-get (n1, n2)",
 		"install: install corosync (n1, n2)",
 		"open: open UDP ports 5404-5412 for 10.0.0.0/24 in ufw (n1, n2)",
-		"quiet: stop corosync on n1 and n2, which runs another configuration (n1, n2)",
+		"quiet: stop corosync on n1 and n2 (it runs another configuration) (n1, n2)",
 		"stage: install a new authkey, write corosync.conf.new and test it with corosync (n1, n2)",
 		"swap: put corosync.conf in place (n1, n2)",
 		"start: start corosync, also at boot, and wait until the nodes form one cluster (n1, n2)",

@@ -94,8 +94,16 @@ conf: {totem.join: 60, totem.merge: 300, totem.send_join: 10, totem.window_size:
 }
 
 func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
+	changeToken := func(w *clustertest.World) {
+		_, err := clientIn(w).Change(t.Context(), seedN1, func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
+			return cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), v)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	for want, meanwhile := range map[string]func(*clustertest.World){
-		"corosync.conf was changed meanwhile (token": func(w *clustertest.World) { changeToken(t, w, &cluster.Client{}) },
+		"corosync.conf was changed meanwhile (token": changeToken,
 		"it would run on n1, n2, not":                func(w *clustertest.World) { w.Lose("n3") },
 	} {
 		w := clustertest.Running(t, 3, 3, nil)
