@@ -15,7 +15,7 @@ const (
 )
 
 // UnifiedDiff returns the changes from old to new in the format of diff -u, with three
-// lines of context; "" if they are equal. The key of the cluster is replaced by Hidden,
+// lines of context; "" if they are equal. Keys and passwords are hidden as by HideSecrets,
 // because diffs are printed and logged.
 func UnifiedDiff(oldName, newName string, old, new []byte) string {
 	edits := compareLines(splitLines(old), splitLines(new))
@@ -50,7 +50,7 @@ func UnifiedDiff(oldName, newName string, old, new []byte) string {
 				newSize++
 			}
 			body.WriteByte(e.op)
-			body.WriteString(hideSecret(e.line))
+			body.WriteString(HideSecrets(e.line))
 			if !strings.HasSuffix(e.line, "\n") {
 				body.WriteString("\n\\ No newline at end of file\n")
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
 
@@ -51,9 +52,10 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 	for _, c := range w.Cmap {
 		switch got, ok := r.CmapValue(c.Key); {
 		case c.Absent && ok:
-			return fmt.Sprintf("it still runs with %s = %s", c.Key, got.Text)
+			return fmt.Sprintf("it still runs with %s = %s", c.Key, corosyncconf.HideSecrets(got.Text))
 		case !c.Absent && got.Text != c.Value:
-			return fmt.Sprintf("it runs with %s = %q, not %q", c.Key, got.Text, c.Value)
+			return fmt.Sprintf("it runs with %s = %q, not %q",
+				c.Key, corosyncconf.HideSecrets(got.Text), corosyncconf.HideSecrets(c.Value))
 		}
 	}
 	return ""

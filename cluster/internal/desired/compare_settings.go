@@ -26,19 +26,19 @@ func (s Setting) differsFrom(conf *corosyncconf.File) bool {
 
 // differenceFrom describes how a corosync.conf differs from the setting.
 func (s Setting) differenceFrom(conf *corosyncconf.File) Difference {
-	d := Difference{Path: "conf." + s.Path.String(), New: s.Value}
+	d := Difference{Path: "conf." + s.Path.String(), New: corosyncconf.HideSecrets(s.Value)}
 	old, wanted := "not set", "not set"
 	if found, _ := conf.Get(s.Path); len(found) > 0 {
-		switch d.Old = found[0].Value; {
+		switch d.Old = corosyncconf.HideSecrets(found[0].Value); {
 		case s.Path.Name() == "":
 			d.Old = "a section"
-		case s.Path.IsSecret() || secretInValue.MatchString(d.Old):
+		case s.Path.IsSecret():
 			d.Old = corosyncconf.Hidden
 		}
 		old = d.Old
 	}
 	if s.Value != "" {
-		wanted = s.Value
+		wanted = d.New
 	}
 	d.Words = fmt.Sprintf("%s: %s -> %s", s.Path, old, wanted)
 	return d

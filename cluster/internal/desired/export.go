@@ -2,7 +2,6 @@ package desired
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -97,16 +96,6 @@ func (x *exporter) exportDevice() {
 	}
 }
 
-// secretInValue matches a value with a secret in it, such as a command with a password.
-var secretInValue = regexp.MustCompile(strings.Join([]string{
-	`(?i:(key|secret|pass(w(or)?d|phrase)?|pwd|token|authorization)["']?\s*[:=])`,
-	`(?i:--?pass|--[\w-]*(key|secret|token|password)\b)`,
-	`://[^/\s]*:[^/\s]*@`,                           // in a URL
-	`\s(-u|--user)[\s=]*\S+:\S`,                     // curl
-	`ipmi.*\s-P|(sshpass|mysql|maria|fence_).*\s-p`, // other programs mean a port
-	`snmp.*\s-[cAX]|redis.*\s-a|ldap.*\s-w`,
-}, "|"))
-
 func (x *exporter) exportSettings() {
 	settings := x.Conf.Settings()
 	lines := map[corosyncconf.KeyPath]int{}
@@ -122,7 +111,7 @@ func (x *exporter) exportSettings() {
 		setting := Setting{Path: path, Value: s.Value}
 		link, isOfLink := setting.link()
 		switch {
-		case s.Path.IsSecret() || secretInValue.MatchString(s.Value):
+		case s.Path.IsSecret() || corosyncconf.HideSecrets(s.Value) != s.Value:
 			x.leaveOut(text, "it may be a secret")
 		case fault != "" || !isPlainText(s.Value) || checkValue(path, s.Value) != nil:
 			x.leaveOut(text, "corosync does not know this key, or does not take its value")

@@ -96,6 +96,7 @@ func valuesText(found []corosyncconf.Setting) string {
 	}
 	printed := slices.Clone(found)
 	for i, s := range printed {
+		printed[i].Value = corosyncconf.HideSecrets(s.Value)
 		if s.Path.IsSecret() && s.Value != "" {
 			printed[i].Value = corosyncconf.Hidden
 		}

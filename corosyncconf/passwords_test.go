@@ -1,0 +1,48 @@
+package corosyncconf_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/corosyncconf"
+)
+
+func TestPasswordsAreHiddenInDiffsAndChanges(t *testing.T) {
+	for _, command := range []string{
+		"ipmitool -U a -P s3cret", "curl -u a:s3cret http://gw/", "curl https://a:s3cret@gw/", "curl -u a:s3cret --key=x",
+		"check --password s3cret", "curl -H 'X-Token: s3cret'", "curl http://gw/?token=s3cret", "mysqladmin -ps3cret ping",
+	} {
+		conf := func(suffix string) *corosyncconf.File {
+			text := "# password: s3cret\nquorum {\ndevice {\nheuristics {\n# " + command + "\nexec_a: /bin/" + command + suffix + "\n}\n}\n}\n"
+			f, err := corosyncconf.Parse("f", []byte(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return f
+		}
+		before, after := conf(""), conf("2")
+		changes := corosyncconf.Compare(before, after, corosyncconf.V31)
+		if len(changes) != 1 {
+			t.Fatalf("%s: a change in the hidden part is not seen: %v", command, changes)
+		}
+		printed := fmt.Sprintln(corosyncconf.UnifiedDiff("a", "b", nil, before.Bytes()), changes[0].Old, changes[0].New, changes[0].Words)
+		if diff := corosyncconf.UnifiedDiff("a", "b", before.Bytes(), after.Bytes()); !strings.Contains(diff, "+exec_a: /bin/") {
+			t.Errorf("the diff lacks the changed line:\n%s", diff)
+		}
+		if strings.Contains(printed, "s3cret") {
+			t.Error(printed)
+		}
+	}
+}
+
+func TestWhatIsNoPasswordIsNotHidden(t *testing.T) {
+	for _, line := range []string{
+		"\ttoken: 3000", "#token: 3000", "totem.token=5000", "link_mode: passive", "name: db-pass1", "keyfile: /etc/corosync/authkey",
+		"exec_a: /bin/nc -z -p 4000 gw 22", "exec_a: /bin/curl http://gw:8080/a@b",
+	} {
+		if got := corosyncconf.HideSecrets(line); got != line {
+			t.Errorf("%s became %s", line, got)
+		}
+	}
+}
