@@ -450,17 +450,6 @@ func (a *app) runChange(f func() error) error {
 	return f()
 }
 
-// commandLine returns what was typed, for the journal.
-func (a *app) commandLine() string {
-	args := slices.Clone(a.env.Args)
-	for i := range args { // the command line goes into plans, journals and logs
-		if i > 0 && args[i-1] == "totem.key" {
-			args[i] = "(secret)"
-		}
-	}
-	return "clusterctl " + ssh.Quote(args...)
-}
-
 // canAsk refuses a command that will ask for confirmation if nobody can answer. It is called
 // before any node is asked, so that a script fails in the same way each time.
 func (a *app) canAsk(what string) error {
