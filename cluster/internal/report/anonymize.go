@@ -21,6 +21,15 @@ var comment = regexp.MustCompile(`(?m)(^|[ \t{}])#.*$`)
 // quotedComment matches such a comment in doctor's evidence, which quotes it alone or with its line.
 var quotedComment = regexp.MustCompile(`^(\S*corosync\.conf says ).*|^(\S*corosync\.conf:\d+:.*?[ \t{}])#.*`)
 
+// commandArguments matches a command of the heuristics or a hook, to the end of the line. Any of its arguments may be
+// a host. The groups are what leads up to the command, its opening quote, and its program.
+var commandArguments = regexp.MustCompile(
+	`((?:\bexec_[^\s:=]*(?: of [\w.]+)?|--(?:before|after)-each)[ \t:=]+)(['"]?)([^\s'":=]+)[ \t=]+\S.*`)
+
+func withoutArguments(text string) string {
+	return commandArguments.ReplaceAllString(text, "$1$2$3 (arguments removed)$2")
+}
+
 // anonymized returns the report with pseudonyms in place of names and addresses.
 func (r *Report) anonymized(f Findings) (*Report, error) {
 	for i, c := range r.Confs {
@@ -44,7 +53,7 @@ func (r *Report) anonymized(f Findings) (*Report, error) {
 		return nil, err
 	}
 	p.assign()
-	return r.rewritten(exceptFixedFields(p.replace))
+	return r.rewritten(exceptFixedFields(func(text string) string { return p.replace(keepingSentence(text, withoutArguments)) }))
 }
 
 func exceptFixedFields(rewrite func(string) string) rewriter {
@@ -148,6 +157,7 @@ var (
 	commandLine     = regexp.MustCompile(`\bclusterctl( [^\n;\x60]*)`) // an incident has it in backticks
 	homeDirectory   = regexp.MustCompile(`[/\\](?:home|Users)[/\\]([\w.-]+)`)
 	userAtHost      = regexp.MustCompile(`\b(\w[\w.-]*@\w[\w.-]*\w)`)
+	urlHost         = regexp.MustCompile(`\w://(?:[^/\s]*@)?(\w[\w.-]*)`)
 	fingerprint     = regexp.MustCompile(`\bSHA256:([\w+/]{43})`)
 	dottedName      = regexp.MustCompile(`(?i)\b(?:[a-z0-9][a-z0-9-]*\.)+([a-z]{2,11})\b`)
 )
@@ -182,12 +192,22 @@ func (p *pseudonyms) learnText(text string) string {
 			p.learnLogin("host", login)
 		}
 	})
+	each(urlHost, text, p.learnURLHost)
 	for _, m := range dottedName.FindAllStringSubmatch(text, -1) {
 		if isDomainName(m[0], strings.ToLower(m[1])) {
 			p.learnDomainName(m[0])
 		}
 	}
 	return text
+}
+
+// learnURLHost learns the host of a URL, whatever its domain is.
+func (p *pseudonyms) learnURLHost(host string) {
+	if host = strings.TrimRight(host, "."); strings.Contains(host, ".") && strings.Trim(host, "0123456789.") != "" {
+		p.learnDomainName(host)
+	} else {
+		p.learnHost("host", host)
+	}
 }
 
 var (

@@ -91,7 +91,24 @@ const shortestKey = 16
 // keyArgument matches the key in a command line that sets it.
 var keyArgument = regexp.MustCompile(`(\bset (?:\S+ )*?'?totem\.key'?[ =])('[^']*'|\S+)`)
 
-// secretHider returns a function that hides the cluster's keys wherever a text quotes them, as a log line may.
+// ownCommand matches a line from where it quotes a command of the admin, or a URL with a login. Elsewhere in a
+// log line, words such as "key:" are no sign of a secret.
+var ownCommand = regexp.MustCompile(`(?:\bexec_|--(?:before-each|after-each|ssh)[ =]|://[^/\s]*@).*`)
+
+// keepingSentence applies a rewrite that drops the rest of a line. What an incident says after a command line in
+// backticks stays.
+func keepingSentence(text string, rewrite func(string) string) string {
+	if start, end := strings.Index(text, "`clusterctl "), strings.LastIndex(text, "`"); 0 <= start && start < end {
+		return rewrite(text[:end]) + rewrite(text[end:])
+	}
+	return rewrite(text)
+}
+
+func hidePasswords(text string) string {
+	return ownCommand.ReplaceAllStringFunc(text, corosyncconf.HideSecrets)
+}
+
+// secretHider returns a function that hides keys and passwords wherever a text quotes them, as a log line may.
 func secretHider(f Findings) func(string) string {
 	var secrets []string
 	for _, text := range allConfs(f) {
@@ -110,6 +127,7 @@ func secretHider(f Findings) func(string) string {
 	}
 	known := strings.NewReplacer(pairs...)
 	return func(text string) string {
-		return keyArgument.ReplaceAllString(known.Replace(text), "${1}"+corosyncconf.Hidden)
+		text = keyArgument.ReplaceAllString(known.Replace(text), "${1}"+corosyncconf.Hidden)
+		return keepingSentence(text, hidePasswords)
 	}
 }
