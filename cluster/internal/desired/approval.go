@@ -11,17 +11,23 @@ import (
 
 // Outline is what an admin approves of a plan: the change, the nodes, and how disruptive it is.
 // The rest may rightly differ between a forecast and the real plan, such as versions, keys, and
-// the steps for Pacemaker's resources.
+// the nodes to which Pacemaker's resources move.
 type Outline struct {
 	before, after *corosyncconf.File // nil: there is no cluster, or the plan writes no file
 	nodes         []string
 	stopped       []string // the members on which corosync is stopped
 	stopsAll      bool
+	stranded      []string // the resources that no node can run
 }
 
 // OutlineOf returns the outline of a plan for the cluster v, which is nil if the plan creates it.
 func OutlineOf(p *node.Plan, v *view.View) Outline {
 	o := Outline{after: view.PlannedConf(p), nodes: slices.Sorted(slices.Values(p.NodeNames())), stopsAll: p.StopsAll()}
+	for _, m := range p.Resources {
+		if m.Stranded {
+			o.stranded = append(o.stranded, m.Resource)
+		}
+	}
 	if v == nil {
 		return o
 	}
@@ -55,6 +61,11 @@ func (approved Outline) Deviation(actual Outline) string {
 	for _, name := range actual.stopped {
 		if !slices.Contains(approved.stopped, name) {
 			return "it would stop corosync on " + name
+		}
+	}
+	for _, id := range actual.stranded {
+		if !slices.Contains(approved.stranded, id) {
+			return "it would stop the resource " + id + ", which no other node can run"
 		}
 	}
 	return ""
