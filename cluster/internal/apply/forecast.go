@@ -75,6 +75,9 @@ func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, e
 	if err == nil && f.view != nil {
 		err = f.resolveNames(ctx)
 	}
+	if err == nil && f.view != nil {
+		err = f.keepDeviceAddress(ctx)
+	}
 	if end(err); err != nil {
 		return a, err
 	}
@@ -327,10 +330,7 @@ func (f *forecaster) planDevice(ctx context.Context, s planner.DeviceSpec) (*nod
 	}
 	defer func() { _ = host.Close() }()
 	// The daemons of a device that an earlier plan removes are still connected.
-	maps.DeleteFunc(arbiter.Clusters[f.File.Cluster], func(_ node.ID, client node.ArbiterClient) bool {
-		hasAddress := func(n *node.Facts) bool { return slices.Contains(view.AddressTexts(n), client.Address) }
-		return slices.ContainsFunc(f.found.ReachedFacts(), hasAddress)
-	})
+	maps.DeleteFunc(arbiter.Clusters[f.File.Cluster], func(_ node.ID, c node.ArbiterClient) bool { return isNodeOf(f.found, c) })
 	members := connect.LookAtMembers(ctx, f.view, f.nodes, s.Address, planner.QnetdPort(f.view))
 	if !f.PrepareFirst {
 		return planner.AddDevice(s, f.view, arbiter, members)

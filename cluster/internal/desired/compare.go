@@ -295,7 +295,7 @@ func (c *Comparison) compareDevice() (remove, add []Step) {
 		return nil, []Step{{Kind: AddDevice, What: "add the quorum device at " + want.address(), Device: want.Spec()}}
 	}
 	known := len(c.Differences)
-	if node.AddressKey(have.Host) != node.AddressKey(want.address()) {
+	if !SameAddress(c.view, have.Host, want.address()) {
 		c.differInValue("qdevice.address", "address of the quorum device", have.Host, want.address())
 	}
 	if want.Algorithm != "" && want.Algorithm != have.Algorithm {

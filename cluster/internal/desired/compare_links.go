@@ -70,13 +70,16 @@ func (c *Comparison) movingNodes(link int) []*view.Node {
 // address that it resolves to are the same.
 func (c *Comparison) hasWantedAddress(n *view.Node, link int) bool {
 	have, want, network := n.Conf.Addrs[link], c.listed[n.Name].Links[link], c.file.network(link)
-	switch {
-	case want != "" && node.AddressKey(have) == node.AddressKey(want):
-		return true
-	case want != "":
-		return slices.ContainsFunc(c.resolve(have), func(a netip.Addr) bool { return slices.Contains(c.resolve(want), a) })
+	if want != "" {
+		return SameAddress(c.view, have, want)
 	}
-	return !network.IsValid() || slices.ContainsFunc(c.resolve(have), network.Contains)
+	return !network.IsValid() || slices.ContainsFunc(Resolve(c.view, have), network.Contains)
+}
+
+// SameAddress reports whether two names or addresses lead the nodes to the same address.
+func SameAddress(v *view.View, a, b string) bool {
+	isOfB := func(found netip.Addr) bool { return slices.Contains(Resolve(v, b), found) }
+	return node.AddressKey(a) == node.AddressKey(b) || slices.ContainsFunc(Resolve(v, a), isOfB)
 }
 
 func isAddress(host string) bool {
@@ -84,13 +87,13 @@ func isAddress(host string) bool {
 	return err == nil
 }
 
-// resolve returns the addresses that the nodes have found for a host.
-func (c *Comparison) resolve(host string) []netip.Addr {
+// Resolve returns the addresses that the nodes have found for a host.
+func Resolve(v *view.View, host string) []netip.Addr {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{a.Unmap().WithZone("")}
 	}
 	var found []netip.Addr
-	for _, f := range c.view.ReachedFacts() {
+	for _, f := range v.ReachedFacts() {
 		for _, a := range f.Resolved[host] {
 			if a = a.Unmap(); !a.IsLoopback() && !slices.Contains(found, a) {
 				found = append(found, a)
@@ -101,13 +104,20 @@ func (c *Comparison) resolve(host string) []netip.Addr {
 }
 
 // NamesToResolve returns the host names that the nodes must resolve before Compare. They resolve
-// those in their corosync.conf in any case.
+// those in their nodelist in any case.
 func (f *File) NamesToResolve(v *view.View) []string {
 	names := map[string]bool{}
 	for _, n := range f.Nodes {
 		entry := n.FindIn(v)
 		for link, host := range n.Links {
 			if !isAddress(host) && (entry == nil || entry.Conf.Addrs[link] != host) {
+				names[host] = true
+			}
+		}
+	}
+	if have := v.EffectiveConfig().Quorum.Device; have != nil && f.Device != nil && have.Host != f.Device.address() {
+		for _, host := range []string{have.Host, f.Device.address()} {
+			if isHost(host) && !isAddress(host) {
 				names[host] = true
 			}
 		}
@@ -155,7 +165,7 @@ func (c *Comparison) linkChange(link int, withAddresses bool) planner.LinkChange
 
 // ownAddress returns the node's IP address for a host, or else host, which the planner refuses.
 func (c *Comparison) ownAddress(n view.Node, host string) string {
-	for _, a := range c.resolve(host) {
+	for _, a := range Resolve(c.view, host) {
 		if !isAddress(host) && (n.Facts == nil || node.HasAddress(n.Facts, a)) {
 			return a.String()
 		}
