@@ -14,7 +14,8 @@ func TestPasswordsAreHiddenInDiffsAndChanges(t *testing.T) {
 		"check --password s3cret", "curl -H 'X-Token: s3cret'", "curl http://gw/?token=s3cret", "mysqladmin -ps3cret ping",
 	} {
 		conf := func(suffix string) *corosyncconf.File {
-			text := "# password: s3cret\nquorum {\ndevice {\nheuristics {\n# " + command + "\nexec_a: /bin/" + command + suffix + "\n}\n}\n}\n"
+			text := "# password: s3cret\nquorum {\ndevice {\nheuristics {\n# " + command +
+				"\nexec_a: /bin/" + command + suffix + "\n}\n}\n}\n"
 			f, err := corosyncconf.Parse("f", []byte(text))
 			if err != nil {
 				t.Fatal(err)
@@ -26,7 +27,8 @@ func TestPasswordsAreHiddenInDiffsAndChanges(t *testing.T) {
 		if len(changes) != 1 {
 			t.Fatalf("%s: a change in the hidden part is not seen: %v", command, changes)
 		}
-		printed := fmt.Sprintln(corosyncconf.UnifiedDiff("a", "b", nil, before.Bytes()), changes[0].Old, changes[0].New, changes[0].Words)
+		printed := fmt.Sprintln(corosyncconf.UnifiedDiff("a", "b", nil, before.Bytes()),
+			changes[0].Old, changes[0].New, changes[0].Words)
 		if diff := corosyncconf.UnifiedDiff("a", "b", before.Bytes(), after.Bytes()); !strings.Contains(diff, "+exec_a: /bin/") {
 			t.Errorf("the diff lacks the changed line:\n%s", diff)
 		}

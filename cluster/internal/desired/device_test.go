@@ -34,7 +34,8 @@ func TestTheSpellingOfTheDevicesAddressIsNoDifference(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := desired.Compare(file, v, desired.Options{})
-		if names := file.NamesToResolve(v); err != nil || len(c.Differences) != tt.differences || !slices.Equal(names, []string{tt.asked}) {
+		names := file.NamesToResolve(v)
+		if err != nil || len(c.Differences) != tt.differences || !slices.Equal(names, []string{tt.asked}) {
 			t.Errorf("%+v: %v, %v, resolves %v", tt, err, c.Differences, names)
 		}
 	}

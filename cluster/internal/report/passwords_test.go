@@ -36,7 +36,8 @@ func TestAnonymizeKeepsOnlyTheProgramOfACommand(t *testing.T) {
 		"exec_a of quorum.device.heuristics: /bin/ping older4 -> /bin/ping newer4")
 	r, page := render(t, f, true)
 	wantAbsent(t, page, "gateway7", "filer3", "balancer9", "monitor5", "acme", "older4", "newer4")
-	if want := "exec_a: /bin/ping (arguments removed)\n\texec_b: /bin/true\n\ttoken: 4000\n"; !strings.Contains(r.Confs[0].Text, want) {
+	want := "exec_a: /bin/ping (arguments removed)\n\texec_b: /bin/true\n\ttoken: 4000\n"
+	if !strings.Contains(r.Confs[0].Text, want) {
 		t.Errorf("want %q in\n%s", want, r.Confs[0].Text)
 	}
 }
