@@ -58,6 +58,7 @@ func usageLine(c *cobra.Command) string {
 	if c.HasAvailableSubCommands() {
 		return c.CommandPath() + " COMMAND"
 	}
+	c.InheritedFlags() // UseLine knows of the global flags only after this call
 	return c.UseLine()
 }
 
