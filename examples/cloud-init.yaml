@@ -31,12 +31,12 @@ write_files:
         (apt-get -q update && DEBIAN_FRONTEND=noninteractive apt-get -q -y install corosync)
       for wait in 5 10 20 40 60 0; do
         code=4
-        if [ -x $bin ] || (scp -B "${CLUSTERCTL:-$1:$bin}" $bin.new && mv $bin.new $bin); then
+        if [ -x $bin ] || said=$(scp -B "${CLUSTERCTL:-$1:$bin}" $bin.new 2>&1 && mv $bin.new $bin); then
           { code=0 && said=$($bin join "$@" --if-missing -o json 2>&1 >&3) || code=$?; } 3>&1
-          [ -z "$said" ] || printf '%s\n' "$said" >&2
-          # Waiting does not help against a refused login or host key.
-          case $said in *'"code":"auth"'* | *'"code":"host-key"'*) break ;; esac
         fi
+        [ -z "$said" ] || printf '%s\n' "$said" >&2
+        # Waiting does not help against a refused login or host key.
+        case $said in *'"code":"auth"'* | *'"code":"host-key"'* | *'Permission denied ('* | *'key verification failed'*) break ;; esac
         # 1 and 4: all is as it was, as when HOST still boots or another node joins.
         case $code in 1 | 4) sleep $wait ;; *) break ;; esac
       done
