@@ -416,7 +416,7 @@ func (c *comparison) compareKey(id settingID, kind ChangeKind, old, new string) 
 		change.Old, change.New = "", ""
 		change.Words = hideSecret(id.key) + ": " + string(kind)
 	} else {
-		change.Words = hideSecretIn(c.describeChange(id, k, kind, old, new))
+		change.Words = c.describeChange(id, k, kind, change.Old, change.New)
 	}
 	change.Ignored = known && kind != Removed && !k.KnownIn(c.release)
 	change.Effect, change.Remark = c.keyEffect(keyChange{id: id, key: k, isKnown: known, kind: kind, old: old, new: new})
@@ -438,7 +438,7 @@ func (c *comparison) compareKey(id settingID, kind ChangeKind, old, new string) 
 
 func (c *comparison) describeChange(id settingID, k Key, kind ChangeKind, old, new string) string {
 	if id.element != "" {
-		return fmt.Sprintf("%s %s: %s", id.readableName(c.release), printable(id.element), kind)
+		return hideSecretIn(fmt.Sprintf("%s %s: %s", id.readableName(c.release), printable(id.element), kind))
 	}
 	value := func(s side, v string, set bool) string {
 		if set {
@@ -449,7 +449,8 @@ func (c *comparison) describeChange(id settingID, k Key, kind ChangeKind, old, n
 		}
 		return "not set"
 	}
-	return fmt.Sprintf("%s: %s -> %s", id.readableName(c.release), value(c.old, old, kind != Added), value(c.new, new, kind != Removed))
+	name := hideSecretIn(id.readableName(c.release))
+	return fmt.Sprintf("%s: %s -> %s", name, value(c.old, old, kind != Added), value(c.new, new, kind != Removed))
 }
 
 // withUnit returns a value with its unit, for a reader.

@@ -57,11 +57,17 @@ var passwordForms = []*regexp.Regexp{
 	regexp.MustCompile(`://[^/\s:]*:([^/\s]*@)`),                      // in a URL
 	regexp.MustCompile(`\s(?:-[uU]|--(?:proxy-)?user)[\s=]*(\S+:\S)`), // curl
 	// Other programs mean something else by these letters, such as a port.
-	regexp.MustCompile(`(?:ipmi.*?\s-P|(?:sshpass|mysql|maria|fence_).*?\s-p|snmp.*?\s-[cAX]|redis.*?\s-a|ldap.*?\s-w)\s*(\S)`),
+	optionOf(`ipmi`, `P`), optionOf(`sshpass|mysql|maria|fence_`, `p`), optionOf(`snmp`, `cAX`), optionOf(`redis`, `a`), optionOf(`ldap`, `w`),
+	regexp.MustCompile(`(?i)(?:[?&]\w*token=|-token:\s*)(\S)`), // in a URL or a header
 	// Totem's token is a timeout, and no secret.
 	regexp.MustCompile(`(?i)(?:^|[^.])token["']?\s*=\s*([^\d\s]|\d+[a-z]|\S{12})`),
 	regexp.MustCompile(`(?i)[\w"'-]token["']?\s*:\s*([^\d\s]|\S{12})`),
 	regexp.MustCompile(`(?i)token:\s*(\S{12})`),
+}
+
+// optionOf matches the value of an option of a program. A word that ends with a colon is a key, such as exec_snmp.
+func optionOf(programs, letters string) *regexp.Regexp {
+	return regexp.MustCompile(`(?:` + programs + `)[^\s:]*(?:\s.*?)??\s-[` + letters + `]\s*(\S)`)
 }
 
 // mayHavePassword is a quick test whether one of the passwordForms may match.

@@ -79,3 +79,16 @@ func TestHideSecretsKeepsTheRestOfAFile(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestOnlyTheCommandDecidesWhatIsAPassword(t *testing.T) {
+	for line, want := range map[string]string{
+		"exec_snmp: /bin/ping -c 1 10.0.0.1":        "exec_snmp: /bin/ping -c 1 10.0.0.1",
+		"exec_snmp: /bin/check_snmp -c public":      "exec_snmp: /bin/check_snmp -c (secret)",
+		"exec_a: /bin/curl https://h/?token=4815":   "exec_a: /bin/curl https://h/?token=(secret)",
+		"exec_a: /bin/curl -H 'X-Token: 8f3a' http": "exec_a: /bin/curl -H 'X-Token: (secret)",
+	} {
+		if got := corosyncconf.HideSecrets(line); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

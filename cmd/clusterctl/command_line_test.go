@@ -1,10 +1,16 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/corosyncconf"
+)
 
 func TestTheRecordedCommandLineHasNoPasswords(t *testing.T) {
 	for want, args := range map[string][]string{
 		"conf set totem.token 5000":                          {"conf", "set", "totem.token", "5000"},
+		"create prod --token=5000 --keep-key=false":          {"create", "prod", "--token=5000", "--keep-key=false"},
 		"key rotate --accept-new-host-keys":                  {"key", "rotate", "--accept-new-host-keys"},
 		"conf set totem.key -- '(secret)'":                   {"conf", "set", "totem.key", "--", "-pw"},
 		"conf set exec_x '/bin/x --password=(secret)' --yes": {"conf", "set", "exec_x", "/bin/x --password=pw", "--yes"},
@@ -16,5 +22,21 @@ func TestTheRecordedCommandLineHasNoPasswords(t *testing.T) {
 		if got := a.commandLine(); got != "clusterctl "+want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+func TestNoProposalOrStepHasAPassword(t *testing.T) {
+	const curl = "/usr/bin/curl -u a:hunter2 http://lb/"
+	hooks := hookFlags{before: "true", after: curl}
+	if got := strings.Join(hooks.words(), " "); got != "--before-each true" {
+		t.Errorf("the flags for op resume: %s", got)
+	}
+	path, err := corosyncconf.ParsePath("quorum.device.heuristics.exec_x")
+	if err != nil {
+		t.Fatal(err)
+	}
+	edit := confEdit{changes: []confSetting{{path: path, value: curl}}}
+	if got := edit.describeChanges(); strings.Contains(got, "hunter2") || !strings.Contains(got, "curl") {
+		t.Errorf("the name of the step: %s", got)
 	}
 }

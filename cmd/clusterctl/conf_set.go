@@ -267,7 +267,7 @@ func (e *confEdit) describeChanges() string {
 		case change.path.IsSecret():
 			words = append(words, fmt.Sprintf("set %s", change.path))
 		default:
-			words = append(words, fmt.Sprintf("set %s to %s", change.path, change.value))
+			words = append(words, fmt.Sprintf("set %s to %s", change.path, corosyncconf.HideSecrets(change.value)))
 		}
 	}
 	return strings.Join(words, ", ")

@@ -39,11 +39,13 @@ func (h *hookFlags) moments() []string {
 	return slices.DeleteFunc([]string{cluster.BeforeEach, cluster.AfterEach}, func(m string) bool { return h.command(m) == "" })
 }
 
-// words returns the flags as they were given.
+// words returns the flags as they were given. One with a password is left out: op resume then asks for it.
 func (h *hookFlags) words() []string {
 	var words []string
 	for _, moment := range h.moments() {
-		words = append(words, "--"+moment, h.command(moment))
+		if _, hasSecret := hideInCommand(h.command(moment)); !hasSecret {
+			words = append(words, "--"+moment, h.command(moment))
+		}
 	}
 	return words
 }
