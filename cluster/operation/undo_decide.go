@@ -180,6 +180,9 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 			return pacemakerError(whole.Nodes[0], "run on all nodes: systemctl start corosync pacemaker; then undo again",
 				"corosync runs on no node, so pacemaker is still in maintenance mode")
 		}
+		if u.late == nil && changesConfOrKey(whole.Ops) && u.areMembersLeftOut(whole.Nodes, seen) {
+			return u.checkLostNodes(seen) // the next act may stop a node that these still count on
+		}
 		return nil
 	}
 	var err error
@@ -198,6 +201,12 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 		err = seen.checkLinkLoss(left.Carry, left.Want.Members)
 	}
 	return err
+}
+
+// areMembersLeftOut reports whether all of these nodes are left out, while a node that answers still sees one as a member.
+func (u *undoState) areMembersLeftOut(nodes []string, seen sighting) bool {
+	takesPart := func(name string) bool { return !u.leftOut[name] }
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, takesPart) && seen.seesMember(u.leftOutIDs())
 }
 
 // checkReload returns the reason why an act must not reload now, or nil.
