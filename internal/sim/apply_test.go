@@ -29,6 +29,7 @@ var pairs = flag.Uint64("pairs", usualPairs, "how many random pairs of cluster f
 var failedPairs = []uint64{
 	163,        // nodes with most of the votes were not removed, although votes can be taken in steps
 	270,        // the last node got its single vote after the others had left, and lost quorum for a moment
+	1255,       // on Proxmox VE, a rollback without quorum leaves /etc/pve to conf sync
 	1885, 1939, // a new node with three votes was refused, although votes can be given in steps
 }
 
@@ -267,11 +268,12 @@ func (a *applier) applyWithFault() {
 	}
 }
 
-// repair ends the faults. Then it does as an admin is told: it ends what is open, and starts what is stopped.
+// repair ends the faults. Then it does as an admin is told: it ends what is open, starts what is stopped, and syncs.
 func (a *applier) repair() {
 	a.Mend()
 	time.Sleep(200 * time.Second) // of the simulated clock: faults pass, and what was cut off ends
 	isOpen := func(m *sim.Machine) bool { return len(m.Open()) > 0 }
+	isSyncAdvised := false
 	for round := 0; round < 3 && slices.ContainsFunc(a.Machines(), isOpen); round++ {
 		c, ctx := a.newClient()
 		verb, end := "undo", c.Undo
@@ -282,12 +284,18 @@ func (a *applier) repair() {
 		_, err := end(ctx, seedsOf(from), "")
 		a.t.Logf("%s: op %s from %s: %v", a.Now(), verb, from, err)
 		a.count("op " + verb)
+		isSyncAdvised = strings.Contains(fmt.Sprint(err), "conf sync")
 	}
 	isStopped := func(m *sim.Machine) bool { return m.File(cluster.ConfPath) != "" && m.Running() == "" }
 	if slices.ContainsFunc(a.Machines(), isStopped) {
 		c, ctx := a.newClient()
 		_, err := c.Start(ctx, seedsOf(a.anchor), cluster.ServiceSpec{All: true})
 		a.t.Logf("%s: start --all: %v", a.Now(), err)
+	}
+	if isSyncAdvised {
+		c, ctx := a.newClient()
+		_, err := c.SyncConf(ctx, seedsOf(a.anchor), cluster.SyncSpec{})
+		a.t.Logf("%s: conf sync: %v", a.Now(), err)
 	}
 }
 

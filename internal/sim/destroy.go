@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 
 	"clusterctl/cluster"
 )
@@ -15,7 +16,12 @@ func Destroy(offline bool) Command {
 			return nil, nil, err
 		}
 		r.Plan.Command = "clusterctl destroy prod"
-		nodes, err := c.All(ctx, r.Plan.Nodes)
+		_, nodes, err := c.Look(ctx, nodeTargets("n1")) // like destroy, it makes sure of each machine that answers
+		for _, name := range r.Plan.NodeNames() {
+			if err == nil && nodes[name] == nil {
+				err = fmt.Errorf("%s no longer answers", name)
+			}
+		}
 		return r.Plan, nodes, err
 	}
 }
