@@ -36,6 +36,9 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 	if u.isOvertaken(name, act.Nodes) {
 		act = u.catchUpAct(name, act)
 	}
+	if act.Want != nil && u.isOvertaken(name, node.MemberNames(act.Want.Members)) {
+		act.Want = nil // those members have another nodelist by now
+	}
 	if u.mayLostNodeRun(seen) {
 		act.Ops = withoutStart(act.Ops)
 	}
