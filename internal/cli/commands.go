@@ -17,7 +17,7 @@ var (
 		`subscription-manager|SUSEConnect|pvecm|pvesm|pvesr|pmxcfs|ha-manager|qm|pct|ceph)$`)
 	shellWord = regexp.MustCompile(`^(?:'[^']*'|"[^"]*"|\\.|[^ ])+`)
 
-	// sentenceWords show that the sentence goes on after a command.
+	// sentenceWords show that the sentence continues after a command.
 	sentenceWords = strings.Fields("and or there shows tells says changes failed is has was runs does cannot the that which if when")
 )
 

@@ -92,8 +92,8 @@ func (p *pacemakerCluster) judgeFencing(dc *controller, m *Machine) {
 	}
 }
 
-// explainsStartupFencing reports whether a fault has kept a node from starting, or has made Pacemaker start at boot
-// while the node was stopped, or was listed and not yet added.
+// explainsStartupFencing reports whether a fault explains why Pacemaker fences a node at its start. Either the fault
+// kept the node from starting, or it rebooted another one while this node was stopped or not yet added.
 func (p *pacemakerCluster) explainsStartupFencing(dc *controller, m *Machine) bool {
 	return p.w.hasHadFault(m) || p.w.wasStruck(nil) && (dc.m.boots > 0 || !p.watch.before.nodes.has(m))
 }

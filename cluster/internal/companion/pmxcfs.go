@@ -301,7 +301,7 @@ func (pmxcfs) leaveCluster(v *view.View) (stop, off, undo []node.Op) {
 }
 
 // StopPmxcfsEarly makes the step that stops corosync on leaving nodes begin to stop their pmxcfs too.
-// pmxcfs needs up to two seconds to exit, and leaveCluster has to wait for that. HA stops before it.
+// pmxcfs needs up to two seconds to exit, and leaveCluster waits until it has. HA stops before pmxcfs.
 func StopPmxcfsEarly(v *view.View, s *node.Step) {
 	isOff := func(name string) bool { return !v.Node(name).Facts.Units["pve-cluster"].Running() }
 	if !v.IsPVE() || slices.ContainsFunc(s.Do.Nodes, isOff) {

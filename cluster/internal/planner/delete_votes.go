@@ -47,7 +47,7 @@ func (d *deleting) maxVoteless(nodes []*view.Node) int {
 // expect fewer.
 //
 // When one of two voters loses its vote, two_node keeps the other one quorate.
-// two_node is removed when the node is off the list.
+// two_node is removed when the node has left the nodelist.
 func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 	var rest []*view.Node
 	for _, n := range nodes {
