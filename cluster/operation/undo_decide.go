@@ -85,12 +85,14 @@ func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
 }
 
 // isOvertaken reports whether an earlier rollback has already gone past an act: a node
-// has done a later act, which gives these nodes another corosync.conf.
+// has done a later act, which gives these nodes another corosync.conf. An act that prepares
+// a stop of corosync is repeated whenever that stop is.
 func (u *undoState) isOvertaken(name string, nodes []string) bool {
 	for _, step := range u.plan.Steps { // from the last act of the rollback to the first
 		for i := len(step.Undo) - 1; i >= 0; i-- {
 			later := actName(step, i)
-			if later == name {
+			isPrepared := actName(step, i-1) == name && slices.Contains(step.Undo[i].Ops, node.StopUnit("corosync"))
+			if later == name || isPrepared {
 				return false
 			}
 			changes := slices.ContainsFunc(step.Undo[i].Ops, func(o node.Op) bool {

@@ -114,6 +114,20 @@ func TestWhatUndoHasLeftToDo(t *testing.T) {
 	}
 }
 
+// A node that stops corosync while the others still stop their resources takes their quorum.
+func TestARepeatedUndoStopsPacemakerEverywhereFirst(t *testing.T) {
+	first := node.ActOn(all3, node.StopUnit("pacemaker"))
+	second := node.ActOn(all3, node.StopUnit("pacemaker"), node.StopUnit("corosync"), putBack.Ops[0])
+	p := undoPlan()
+	p.Steps[1].Undo = []node.Act{first, second}
+	for want, done := range map[int][]node.Note{3: undid("second/0", "second/1"), 0: undid("second/0", "second/1", "first/0")} {
+		from := operation.Rollback{Plan: p, Answers: together(), Logs: map[string][]node.Note{"n1": done, "n2": done, "n3": done}}
+		if a, b := from.Remaining("second/0", first), from.Remaining("second/1", second); len(a.Nodes) != want || len(b.Nodes) != want {
+			t.Errorf("after %v, pacemaker stops on %v, and then corosync on %v", done, a.Nodes, b.Nodes)
+		}
+	}
+}
+
 func TestUndoWaitsWhereItIsNotSafe(t *testing.T) {
 	pair := map[string]*node.Runtime{"n1": report(true, 1, 2), "n2": report(true, 1, 2), "n3": nil}
 	single := map[string]*node.Runtime{"n1": report(false, 1), "n2": nil, "n3": nil}
