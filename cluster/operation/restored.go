@@ -49,6 +49,7 @@ type nodeState struct {
 	pacemaker       *pacemaker.State // nil unless it has joined there
 	isPacemakerIdle bool             // see readPacemaker
 	isPacemakerMute bool             // it runs, and reports no state
+	isMaintained    bool             // pacemaker is in maintenance mode
 }
 
 // readStates reads all nodes that take part in the rollback.
@@ -82,6 +83,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	state.Baseline = f.Baseline()
 	state.pacemaker, state.isPacemakerIdle = u.readPacemaker(ctx, n, f, state.Baseline.ID)
 	state.isPacemakerMute = f.Pacemaker == nil && slices.Contains(state.Baseline.Running, "pacemaker")
+	state.isMaintained = f.Maintenance
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}

@@ -43,6 +43,7 @@ func compareStates(u *undoState, id string, states map[string]nodeState) []diffe
 	if u.comparesPacemaker() {
 		c.comparePacemaker()
 	}
+	c.findMaintenanceMode()
 	return c.found
 }
 

@@ -36,8 +36,8 @@ func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts,
 // comparePacemaker finds nodes that are newly fenced, and resources that a new failure has left down.
 func (c *comparison) comparePacemaker() {
 	s, isSettled := c.pacemakerState()
+	c.findUnjoinedPacemakers(s != nil)
 	if s == nil {
-		c.findMutePacemaker()
 		return
 	}
 	damage := c.plan.Pacemaker.DamageIn(s)
@@ -60,13 +60,28 @@ func (c *comparison) comparePacemaker() {
 	}
 }
 
-// findMutePacemaker finds a pacemaker that does not say what has become of the resources.
-func (c *comparison) findMutePacemaker() {
+// findUnjoinedPacemakers finds the quorate members whose pacemaker runs, but takes no resources. One
+// that does not answer counts only unless isKnown: then another one has said what has become of the resources.
+func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 	for _, name := range c.plan.NodeNames() {
-		if is := c.states[name]; is.isPacemakerMute && is.Quorate && !is.isSuperseded && c.wasMember(name) && !c.left[name] {
+		switch is := c.states[name]; {
+		case !is.Quorate || is.isSuperseded || !c.wasMember(name) || c.left[name]:
+		case is.isPacemakerMute && !isKnown:
 			c.addPassing(name, problem.ToolCommand("doctor"), "pacemaker does not answer there, so the state of its resources is unknown")
-			return
+		case !is.isPacemakerMute && is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker"):
+			c.addPassing(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"), "pacemaker runs, but has not joined the cluster")
 		}
+	}
+}
+
+// findMaintenanceMode finds that the mode is still on, which the plan has switched on. A node that was cut off
+// may bring it back after the others were rolled back. It is not ended then, because an admin may have set it since.
+func (c *comparison) findMaintenanceMode() {
+	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpMaintain) })
+	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
+	if isOwn && slices.ContainsFunc(c.plan.NodeNames(), isOn) {
+		c.addPassing("", "unless that is wanted, run on a node: crm_attribute -n maintenance-mode -D",
+			"pacemaker is still in maintenance mode")
 	}
 }
 

@@ -48,6 +48,7 @@ func (n pacedNode) Facts(ctx context.Context, names []string) (*cluster.Facts, e
 	f, err := n.Node.Facts(ctx, names)
 	if err == nil {
 		f.Pacemaker = n.look().State
+		f.Maintenance = f.Pacemaker.Maintenance
 	}
 	return f, err
 }
@@ -59,7 +60,7 @@ func (n pacedNode) LookAtPacemaker(context.Context, string) (node.PacemakerLook,
 // rollBackBesidePacemaker plans while db and web run, and lets the plan fail.
 func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func() node.PacemakerLook) error {
 	t.Helper()
-	w := clustertest.Running(t, 3, 3, nil)
+	w := clustertest.WithPacemaker(t, 3, 3)
 	v := w.View(t)
 	for _, n := range v.Nodes {
 		n.Facts.Pacemaker = withDatabase(func(*pacemaker.State) {})
@@ -89,6 +90,9 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		}
 		p.Pacemaker = stored.Pacemaker
 	}
+	withMaintenance := func(p *cluster.Plan) {
+		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, node.Op{Kind: node.OpMaintain, Name: "on"})})
+	}
 	for _, c := range []struct {
 		name   string
 		edit   func(*cluster.Plan)
@@ -103,7 +107,11 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		{"a node is fenced", asInJournal, func(s *state) {
 			s.Nodes[2].Online, s.FenceEvents = false, []pacemaker.FenceEvent{{Target: "n3", Action: "reboot", Status: "success"}}
 		}, "clusterctl start n3"},
-		{"there is no DC yet", asInJournal, func(s *state) { s.DC, s.Nodes[2].Unclean = "", true }, ""},
+		{"there is no DC yet", asInJournal, func(s *state) { s.DC, s.Nodes[2].Unclean = "", true }, "has not joined"},
+		{"a node has not joined", asInJournal, func(s *state) { s.Nodes[2].Online = false }, "n3: pacemaker runs, but has not joined"},
+		{"maintenance mode is left", withMaintenance, func(s *state) { s.Maintenance = true }, "still in maintenance mode"},
+		{"maintenance mode has ended", withMaintenance, func(*state) {}, ""},
+		{"maintenance mode is not the plan's", asInJournal, func(s *state) { s.Maintenance = true }, ""},
 		{"an older journal", func(p *cluster.Plan) { p.Pacemaker = nil }, failDatabase, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -135,6 +143,35 @@ func TestARollbackWaitsForARecoveryOnlyWhilePacemakerIsBusy(t *testing.T) {
 			})
 			if errors.As(err, new(*cluster.UndoneError)) == isIdle {
 				t.Errorf("idle %v: %T: %v", isIdle, err, err)
+			}
+		})
+	}
+}
+
+// Pacemaker may remember a failure for months. That does not make the next one harmless.
+func TestAFailureThatRepeatsStopsARestart(t *testing.T) {
+	for _, isDown := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := clustertest.WithPacemaker(t, 3, 3)
+			v := w.View(t)
+			for _, n := range v.Nodes {
+				n.Facts.Pacemaker = withDatabase(moveDatabase)
+			}
+			p, err := cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
+			if err != nil {
+				t.Fatal(err)
+			}
+			now := withDatabase(map[bool]func(*pacemaker.State){false: moveDatabase, true: failDatabase}[isDown])
+			now.Failures[0].Call = "99"
+			nodes := w.Nodes()
+			defer cluster.CloseAll(nodes)
+			for name, n := range nodes {
+				nodes[name] = pacedNode{Node: n, look: func() node.PacemakerLook {
+					return node.PacemakerLook{Unit: cluster.Unit{Active: "active"}, State: now, IsIdle: true}
+				}}
+			}
+			if err = w.Executor().Run(t.Context(), p, nodes); (err != nil) != isDown {
+				t.Errorf("db is down: %t; got %v", isDown, err)
 			}
 		})
 	}

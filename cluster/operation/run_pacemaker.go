@@ -75,7 +75,7 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 			}
 			if awaited = w.Missing(s); awaited == "" {
 				if look.IsIdle && s.DC == askedDC {
-					return nil
+					return r.checkOutages(name, w, s)
 				}
 				dc, joinedAt, awaited = s.DC, time.Now(), s.Activity()
 			}
@@ -94,6 +94,23 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 			return ctx.Err()
 		}
 	}
+}
+
+// checkOutages refuses an idle state in which a resource is down that ran before. A wait accepts
+// an action that had failed before and fails again, but only if the resource recovers.
+func (r *run) checkOutages(name string, w pacemaker.Wait, s *pacemaker.State) error {
+	before := r.entry.Plan.Pacemaker
+	if before == nil || w.IgnoresIncidents {
+		return nil
+	}
+	var incidents []pacemaker.Incident
+	for _, o := range before.DamageIn(s).Outages {
+		incidents = append(incidents, pacemaker.Incident{Text: describeOutage(o)})
+	}
+	if len(incidents) == 0 {
+		return nil
+	}
+	return r.incidentError(name, incidents)
 }
 
 func waitRemedy(w pacemaker.Wait) string {
