@@ -14,7 +14,7 @@ import (
 // This file decides for all commands what two voting nodes, or two equal halves, get.
 //
 //	on the nodes             two_node                     otherwise
-//	Pacemaker with fencing   is set
+//	Pacemaker with fencing   is set, with a warning
 //	no fencing, or unknown   is set, with a warning
 //	Proxmox VE               only on request; a warning   a warning: both nodes are needed
 //	sbd without a disk       is refused                   create sets auto_tie_breaker, delnode refuses, others warn
@@ -215,6 +215,10 @@ func (c newVotes) check(ps *problem.Problems) {
 		c.after.Quorum.AutoTieBreaker = false
 	}
 	risk := setup.RiskOf(c.after)
+	if q := c.after.Quorum; risk == NoVoteRisk && q.TwoNode && lacksTieBreaker(c.after) && view.CountVoters(c.after) == 2 && !before.Quorum.TwoNode {
+		ps.Warn(problem.CodeTwoNode, "", "give one of them a head start, with priority-fencing-delay or pcmk_delay_max; or "+companion.AddDevice,
+			"with two_node, the nodes may fence each other if they lose contact (fence race)")
+	}
 	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
 		return
 	}

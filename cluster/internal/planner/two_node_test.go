@@ -145,7 +145,7 @@ func fileWithTwoNode(t *testing.T, v *cluster.View) *corosyncconf.File {
 var riskWords = [][2]string{
 	{"without fencing", "split brain"}, {"same guests", "guests twice"}, {"neither is quorate", "both needed"},
 	{"resets the surviving node", "reset"}, {"would reset it at once", "reset now"}, {"resets the other one", "winner needed"},
-	{"equal halves", "halves"}, {"can reset the first one", "meanwhile"},
+	{"equal halves", "halves"}, {"can reset the first one", "meanwhile"}, {"fence each other", "race"},
 }
 
 // risksIn names the risks that problems speak of.
@@ -187,7 +187,7 @@ func outcomeOf(t *testing.T, p *cluster.Plan, err error) string {
 }
 
 func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
-	const warned, silent = "two_node, split brain", "two_node"
+	const warned, race, silent = "two_node, split brain", "two_node, race", "two_node"
 	n3 := []string{"n3"}
 	tests := []struct {
 		command                         string
@@ -199,37 +199,37 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", "auto_tie_breaker, winner needed", "none, both needed"},
 		{"create of three", creating("auto", "n1", "n2", "n3"), "none", "none", "none", "none"},
 		{"create of four", creating("auto", "n1", "n2", "n3", "n4"), "none", "none", "auto_tie_breaker", "none"},
-		{"add, join", addingTo(1), warned, silent, "none, meanwhile, reset", "none, both needed"},
+		{"add, join", addingTo(1), warned, race, "none, meanwhile, reset", "none, both needed"},
 		{"add of a third", addingTo(2), "none", "none", "none", "none"},
 		{"add of a fourth", addingTo(3), "none", "none", "none, halves", "none"},
-		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), warned, silent, "refused: reset", "none, both needed"},
+		{"delnode", deletingFrom(3, cluster.DeleteSpec{Nodes: n3}), warned, race, "refused: reset", "none, both needed"},
 		{"delnode of two", deletingFrom(4, cluster.DeleteSpec{Nodes: []string{"n3", "n4"}}),
-			warned, silent, "refused: reset", "none, both needed"},
+			warned, race, "refused: reset", "none, both needed"},
 		{"delnode --offline", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Offline: true}),
-			warned, silent, "refused: reset", "none, both needed"},
-		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), warned, silent, "none, reset", "none, both needed"},
+			warned, race, "refused: reset", "none, both needed"},
+		{"delnode --force", deletingFrom(3, cluster.DeleteSpec{Nodes: n3, Force: true}), warned, race, "none, reset", "none, both needed"},
 		{"delnode of a fifth", deletingFrom(5, cluster.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
 		{"separate", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return cluster.PlanSeparate("n3", clustertest.Key, k.on(k.world(t, 3, 3).View(t), "n3"))
-		}, warned, silent, "refused: reset", "none, both needed"},
-		{"qdevice remove", removingDevice(false), warned, silent, "none, reset", "none, both needed"},
-		{"qdevice remove, one node dead", removingDevice(false, "n2"), warned, silent, "refused: reset now", "two_node, guests twice"},
-		{"qdevice remove --host-gone", removingDevice(true, "n2"), warned, silent, "refused: reset now", "two_node, guests twice"},
+		}, warned, race, "refused: reset", "none, both needed"},
+		{"qdevice remove", removingDevice(false), warned, race, "none, reset", "none, both needed"},
+		{"qdevice remove, one node dead", removingDevice(false, "n2"), warned, race, "refused: reset now", "two_node, guests twice"},
+		{"qdevice remove --host-gone", removingDevice(true, "n2"), warned, race, "refused: reset now", "two_node, guests twice"},
 		{"conf set two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return cluster.PlanConf(twoNodeTo(true), k.on(pair(t, k, false).View(t)))
-		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", "two_node, guests twice"},
 		{"conf unset two_node", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			return cluster.PlanConf(twoNodeTo(false), k.on(pair(t, k, true).View(t)))
 		}, "none", "none", "none, reset", "none, both needed"},
 		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			v := k.on(pair(t, k, false).View(t))
 			return cluster.PlanConf(cluster.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
-		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", "two_node, guests twice"},
 		{"conf sync --from", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			w := pair(t, k, false)
 			w.Machine("n1").SetFile(cluster.ConfPath, string(fileWithTwoNode(t, w.View(t)).Bytes()))
 			return cluster.PlanSync(cluster.SyncSpec{From: "n1"}, k.on(w.View(t)), clustertest.Key)
-		}, warned, silent, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", "two_node, guests twice"},
 		{"conf set of no votes", func(t *testing.T, k hostKind) (*cluster.Plan, error) {
 			s := cluster.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
 			return cluster.PlanConf(s, k.on(k.world(t, 3, 3).View(t)))
