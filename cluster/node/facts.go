@@ -56,7 +56,8 @@ type Facts struct {
 
 	IsDrained bool // clusterctl has put the node into standby or maintenance mode, and not taken it out
 
-	SBDSettings SBDSettings // sbd's defaults if there are none
+	SBDSettings       SBDSettings // sbd's defaults if there are none
+	NoWatchdogFencing bool        // sbd runs, and pacemaker has no stonith-watchdog-timeout
 
 	KeyUnloaded bool // the authkey was written after corosync last read it
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,8 +25,10 @@ const (
 	FencingUnknown Fencing = "unknown" // pacemaker does not report it
 )
 
-// statusNoProgram is the exit status of a command that is not installed.
-const statusNoProgram = 127
+const (
+	statusNoProgram    = 127 // the exit status of a command that is not installed
+	statusNoSuchObject = 105 // that of cibadmin if a query finds nothing
+)
 
 // parsePacemaker reads what crm_mon printed. It was asked only if pacemaker runs.
 func (f *Facts) parsePacemaker(sec map[string]Section) {
@@ -46,6 +49,14 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn
 	}
+	f.NoWatchdogFencing = isUnsetOrZero(sec["sbdfencing"])
+}
+
+// isUnsetOrZero reports whether cibadmin has found no property, or only such whose time is 0.
+func isUnsetOrZero(answer Section) bool {
+	values := strings.Split(string(answer.Out), ` value="`)[1:]
+	isSet := func(value string) bool { return !strings.HasPrefix(strings.TrimLeft(value, "0ms"), `"`) }
+	return answer.status == statusNoSuchObject || len(values) > 0 && !slices.ContainsFunc(values, isSet)
 }
 
 // PacemakerLook is what a node reports during a wait for pacemaker.

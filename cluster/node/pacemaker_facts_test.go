@@ -32,3 +32,19 @@ func TestWhetherPacemakerFences(t *testing.T) {
 		}
 	}
 }
+
+func TestWhetherPacemakerReliesOnTheWatchdog(t *testing.T) {
+	with := func(value string) string {
+		return nodetest.Section("sbdfencing", 0, `<nvpair id="a" name="stonith-watchdog-timeout" value="`+value+`"/>`)
+	}
+	state := nodetest.Section("pacemaker", 0, "<pacemaker-result><summary><cluster_options/></summary></pacemaker-result>")
+	for answer, want := range map[string]bool{
+		with("10"): false, with("-1"): false, with("010s"): false, with("0"): true, with("0s"): true,
+		nodetest.Section("sbdfencing", 105, ""): true, nodetest.Section("sbdfencing", 124, ""): false, "": false,
+	} {
+		f, err := node.ParseFacts("n1", []byte(state+answer+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
+		if err != nil || f.NoWatchdogFencing != want {
+			t.Errorf("%q: want %t: %v", answer, want, err)
+		}
+	}
+}

@@ -71,10 +71,17 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 	}
 	isService := func(r pcmk.Resource) bool { return !r.IsFenceDevice() }
 	isUsable := func(r pcmk.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) }
-	if slices.ContainsFunc(s.Resources, isService) && !slices.ContainsFunc(s.Resources, isUsable) && !on.Facts.Units["sbd"].Running() {
-		ps.Add(problem.CodeCannotFence, "", "set up or repair a fence device, with pcs stonith or crm configure",
-			"fencing (STONITH) is enabled, but there is no working fence device: after a node failure no resource is recovered")
+	if !slices.ContainsFunc(s.Resources, isService) || slices.ContainsFunc(s.Resources, isUsable) {
+		return
 	}
+	remedy := "set up or repair a fence device, with pcs stonith or crm configure"
+	if on.Facts.NoWatchdogFencing {
+		remedy += "; or let pacemaker rely on sbd: set its property stonith-watchdog-timeout to twice SBD_WATCHDOG_TIMEOUT"
+	} else if runsSBD(on.Facts) {
+		return
+	}
+	ps.Add(problem.CodeCannotFence, "", remedy,
+		"fencing (STONITH) is enabled, but there is no working fence device: after a node failure no resource is recovered")
 }
 
 // isDown reports whether a resource has failed, and has not recovered on any node.
