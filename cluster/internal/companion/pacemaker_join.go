@@ -5,16 +5,20 @@ import (
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
+
+// bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
+func bringsCIB(f *node.Facts) bool { return f.CIB || runsPacemaker(f) }
 
 // BeforeJoin has pacemaker start without a configuration on new nodes. When nodes meet, the
 // configuration that was changed most often replaces all others.
 func (pacemaker) beforeJoin(ps *problem.Problems, j *Joining) []node.Step {
 	var nodes []string
 	for _, f := range j.Facts {
-		if f.CIB || f.Units["pacemaker"].Running() { // one that was just installed is about to write its first
+		if bringsCIB(f) {
 			nodes = append(nodes, f.Node)
 		}
 		if f.CIB {
@@ -31,64 +35,66 @@ func (pacemaker) beforeJoin(ps *problem.Problems, j *Joining) []node.Step {
 	}}
 }
 
+// DropReceivedCIB returns the operations with which the rollback of an add takes the cluster's configuration of
+// pacemaker from new nodes that had none. Alone, such a machine would fence the members and start their resources.
+func (j *Joining) DropReceivedCIB(nodes []string) []node.Op {
+	var ops []node.Op
+	for _, name := range nodes {
+		if f := j.All.Node(name).Facts; f.Units["pacemaker"].Loaded && !bringsCIB(f) {
+			stop, restore := node.StopUnit("pacemaker"), node.RestoreFile(node.CIBPath) // a reboot may have started it
+			stop.Node, restore.Node = name, name
+			ops = append(ops, stop, restore)
+		}
+	}
+	return ops
+}
+
 // AfterJoin starts pacemaker on the new nodes if the members run it. In a new cluster it
 // starts again where it ran before, and wherever it is installed if it is to be waited for.
 func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
+	isNew := j.members == nil
+	isForAll := isNew && j.Wait || !isNew && len(pacemakerMembers(j.members, nil)) > 0
 	var nodes []string
-	if j.members == nil {
-		for _, f := range j.Facts {
-			if runsPacemaker(f) || j.Wait && f.Units["pacemaker"].Loaded {
-				nodes = append(nodes, f.Node)
-			}
-		}
-		if len(nodes) == 0 {
-			return nil
-		}
-		steps := []node.Step{{
-			ID: "pacemaker", What: "start pacemaker on " + problem.AndList(nodes), Class: node.ClassStart,
-			Do:   node.ActOn(nodes, node.StartUnit("pacemaker")),
-			Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))},
-		}}
-		if j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
-			steps[0].Do.Ops = []node.Op{node.EnableUnit("pacemaker"), node.StartUnit("pacemaker")}
-			steps[0].Undo[0].Ops = append(steps[0].Undo[0].Ops, node.ResetBoot("pacemaker"))
-		}
-		if j.Wait {
-			for _, f := range j.Facts {
-				if !slices.Contains(nodes, f.Node) {
-					ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker"),
-						"the other nodes run pacemaker, which is not installed there")
-				}
-			}
-			steps[0].Do.Ops = append(steps[0].Do.Ops, node.Op{Kind: node.OpOnline})
-			steps = append(steps, JoinStep(j.All, "joined", nodes))
-		}
-		return steps
-	}
-	if len(pacemakerMembers(j.members, nil)) == 0 {
-		return nil
-	}
 	for _, f := range j.Facts {
-		if !f.Units["pacemaker"].Loaded {
-			ps.Warn(problem.CodeNotInstalled, f.Node, "install it: "+machine.InstallHint(f.OS, "pacemaker")+"; or add --prepare",
-				"the members run pacemaker, which is not installed there")
-			continue
+		if isNew && runsPacemaker(f) || isForAll && f.Units["pacemaker"].Loaded {
+			nodes = append(nodes, f.Node)
 		}
-		nodes = append(nodes, f.Node)
+	}
+	if isForAll && (!isNew || len(nodes) > 0) {
+		j.warnOfMissingPacemaker(ps)
 	}
 	if len(nodes) == 0 {
 		return nil
 	}
-	start := node.Step{
-		ID: "pacemaker", What: "start pacemaker on " + problem.AndList(nodes), Class: node.ClassStart,
-		Do:   node.ActOn(nodes, node.EnableUnit("pacemaker"), node.StartUnit("pacemaker")),
-		Undo: []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"), node.ResetBoot("pacemaker"))},
+	start := view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)
+	start.Undo = []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))}
+	if !isNew || j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
+		start.Do.Ops = slices.Insert(start.Do.Ops, 0, node.EnableUnit("pacemaker"))
+		start.Undo[0].Ops = append(start.Undo[0].Ops, node.ResetBoot("pacemaker"))
 	}
-	if j.Wait {
-		start.What += " and see " + phrase.SingularOrPlural(len(nodes), "it", "them") + " join"
-		start.Do.Ops = append(start.Do.Ops, node.Op{Kind: node.OpOnline})
+	if !j.Wait {
+		return []node.Step{start}
 	}
+	start.Do.Ops = append(start.Do.Ops, node.Op{Kind: node.OpOnline})
+	if isNew {
+		return []node.Step{start, JoinStep(j.All, "joined", nodes)}
+	}
+	start.Phase = start.What
+	start.What += " and see " + phrase.SingularOrPlural(len(nodes), "it", "them") + " join"
 	return []node.Step{start}
+}
+
+func (j *Joining) warnOfMissingPacemaker(ps *problem.Problems) {
+	for _, f := range j.Facts {
+		if f.Units["pacemaker"].Loaded {
+			continue
+		}
+		others, remedy := "the other nodes", "install it: "+machine.InstallHint(f.OS, "pacemaker")
+		if j.members != nil {
+			others, remedy = "the members", remedy+"; or add --prepare"
+		}
+		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "%s run pacemaker, which is not installed there", others)
+	}
 }
 
 // StillJoining returns the nodes on which pacemaker joins the others on its own when an add

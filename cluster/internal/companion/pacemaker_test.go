@@ -193,6 +193,31 @@ func TestPacemakerThatDoesNotStartInTheClusterIsLeftAsItWas(t *testing.T) {
 	}
 }
 
+// With the cluster's resources and fence devices, a machine that runs alone would start the ones and use the others.
+func TestAMachineThatHasNotBeenAddedKeepsNoConfigurationOfPacemaker(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 4)
+	n4 := w.Machine("n4")
+	n4.Stop("pacemaker")
+	n4.SetFile(cluster.CIBPath, "")
+	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
+		if op.Kind == cluster.OpOnline {
+			return errors.New("it broke")
+		}
+		return nil
+	}
+	r := clustertest.Request("n4")
+	p, err := cluster.PlanAdd(cluster.AddSpec{Nodes: r.Nodes, Links: r.Links, Wait: true}, w.View(t), w.Facts()[3:], clustertest.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.CarryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
+		t.Fatalf("%T: %v", err, err)
+	}
+	if cib := n4.File(cluster.CIBPath); cib != "" {
+		t.Errorf("n4 has %q", cib)
+	}
+}
+
 // What would fence a node stands against all that stops corosync on it.
 func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 	const onlyWithoutQuorum = ""

@@ -24,6 +24,7 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 			node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
 	}
 	step.Phase = "copy the cluster's files to " + problem.AndList(step.Do.Nodes)
+	step.Undo[0].Ops = append(a.join.DropReceivedCIB(step.Do.Nodes), step.Undo[0].Ops...)
 	step.Undo = a.join.StopFirst(step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
 	step.Undo = a.join.ThenRestart(step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), a.join.HasOldDatabase))
 	if a.key != nil {
