@@ -32,11 +32,12 @@ func (pacemaker) aroundStop(v *view.View, s CorosyncStop) (before, after []node.
 	const moved = "wait until pacemaker is idle on the other nodes"
 	if s.ID == "" {
 		stop := view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)
+		stop.Undo = aroundRevival(v, stop.Undo[0])
 		return view.InPhase(stop.What, append([]node.Step{stop}, idleSteps(v, "moved", moved, nodes)...)...), nil
 	}
 	stop, start := view.UnitStep("unpace-"+s.ID, node.OpStop, "pacemaker", nodes), view.UnitStep("pace-"+s.ID, node.OpStart, "pacemaker", nodes)
 	stop.Undo[0].Soft = true
-	start.Undo = nil
+	stop.Undo, start.Undo = aroundRevival(v, stop.Undo[0]), nil
 	before, after = append([]node.Step{stop}, idleSteps(v, "moved-"+s.ID, moved, nodes)...), []node.Step{start}
 	if PacemakerContact(v) != nil {
 		after = append(after, JoinStep(v, "joined-"+s.ID, nodes))

@@ -95,6 +95,18 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	}
 }
 
+// WarnOfUncleanRemoval warns that the removal of a node which does not answer takes the place of its fencing.
+func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
+	on := PacemakerContact(v)
+	if on == nil || !on.Facts.Pacemaker.Member(n.Conf.ID).Unclean {
+		return
+	}
+	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(pcmk.Resource) bool { return true }); len(ids) > 0 {
+		ps.Warn(problem.CodeFenced, n.Name, "make sure that it is switched off, or they run twice",
+			"it has not been fenced: when it is removed, pacemaker starts %s on other nodes without fencing it", resourceList(ids))
+	}
+}
+
 // WarnOfStartupFencing warns that a pacemaker which starts anew with quorum fences the nodes that it has not seen.
 func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []string) {
 	runs := slices.ContainsFunc(v.ReachedFacts(), runsPacemaker)
@@ -166,9 +178,9 @@ func AroundCut(v *view.View, name, id string) (before, after []node.Step) {
 	}
 	before, after = pacemaker{}.aroundStop(v, CorosyncStop{Nodes: []string{name}, ID: id})
 	if len(after) > 0 {
-		members := v.RunningMembers(nil) // a pacemaker that starts alone may fence the others
-		rejoined := node.Act{Nodes: []string{name}, Want: &node.Want{Members: members, Deadline: view.FormTime(len(members))}}
-		before[0].Undo = slices.Concat([]node.Act{rejoined}, before[0].Undo, RejoinActs(v, []string{name}))
+		if before[0].Undo[0].Want == nil { // corosync has kept running, so wait_for_all does not hold the node back
+			before[0].Undo = slices.Insert(before[0].Undo, 0, awaitMembers(v, []string{name}))
+		}
 		after[0].Undo = []node.Act{node.ActOn([]string{name}, node.StopUnit("pacemaker"))}
 	}
 	return before, after

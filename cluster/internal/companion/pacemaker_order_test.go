@@ -3,6 +3,7 @@ package companion_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -95,6 +96,10 @@ func TestARestartNamesAnSBDThatItStarts(t *testing.T) {
 		if warnsOf(t, "sbd is enabled on n3 but does not run", p, err) != want {
 			t.Errorf("%+v: %v", sbd, p.Notes)
 		}
+		p, err = cluster.PlanConf(clustertest.StopsAll, v)
+		if warnsOf(t, "sbd is enabled on n1, n2, n3 but does not run", p, err) != want {
+			t.Errorf("all nodes stop, %+v: %v", sbd, p.Notes)
+		}
 	}
 }
 
@@ -133,8 +138,9 @@ func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
 		s.Wait = wait
 		steps := clustertest.PlanOf(t, s, facts).Steps
 		starts := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StartUnit("pacemaker")) })
-		if waits := steps[len(steps)-1].Do.HasOp(node.OpIdle); starts != wait || waits != wait {
-			t.Errorf("with --wait %t, it starts pacemaker: %t, and waits: %t", wait, starts, waits)
+		enables := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.EnableUnit("pacemaker")) })
+		if waits := steps[len(steps)-1].Do.HasOp(node.OpIdle); starts != wait || waits != wait || enables != wait {
+			t.Errorf("with --wait %t, it starts pacemaker: %t, enables it: %t, and waits: %t", wait, starts, enables, waits)
 		}
 	}
 }
@@ -154,16 +160,62 @@ func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
 	}
 }
 
-func TestAnUndoneDestroyWaitsForTheResources(t *testing.T) {
-	p, err := planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(withResources(t, func(*cluster.Facts) {})))
-	if err != nil {
-		t.Fatal(err)
+func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
+	plans := maps.Clone(clustertest.HAPlans)
+	plans["destroy"] = func(v *cluster.View) (*cluster.Plan, error) {
+		return planner.Destroy(planner.DestroySpec{Name: "prod"}, (*view.View)(v))
 	}
-	got := ""
-	for _, a := range p.Steps[0].Undo {
-		got += fmt.Sprint(a.Ops[0].Kind, a.Nodes)
+	for name, plan := range plans {
+		p, err := plan(withResources(t, func(*cluster.Facts) {}))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		isJoining := map[string]bool{}
+		for _, s := range slices.Backward(p.Steps) {
+			for _, a := range s.Undo {
+				for _, n := range a.Nodes {
+					ops := a.OpsFor(n)
+					isAwaited := len(ops) == 1 && ops[0].Kind == node.OpIdle
+					isJoining[n] = isJoining[n] && !isAwaited || slices.Contains(ops, node.ReviveUnit("pacemaker"))
+				}
+			}
+		}
+		if len(isJoining) == 0 || slices.Contains(slices.Collect(maps.Values(isJoining)), true) {
+			t.Errorf("%s: when the rollback ends, pacemaker may still be joining: %v", name, isJoining)
+		}
 	}
-	if want := "revive[n1 n2 n3]idle[n1]idle[n2]idle[n3]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+}
+
+// A pacemaker that starts with quorum fences the nodes that it does not see.
+func TestARollbackStartsNoPacemakerOnANodeThatHasQuorumAlone(t *testing.T) {
+	for flags, want := range map[string]bool{"2Node": true, "2Node WaitForAll": false} {
+		v := clustertest.WithPacemaker(t, 2, 2).View(t)
+		for _, n := range v.Nodes {
+			n.Facts.Runtime.Quorum.Flags = strings.Fields(flags)
+		}
+		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		undo := p.Steps[0].Undo
+		if waits := undo[0].Want != nil && len(undo[0].Want.Members) == 2 && len(undo[0].Ops) == 0; waits != want {
+			t.Errorf("%s: the rollback is %+v", flags, undo)
+		}
+	}
+}
+
+func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
+	for _, isUnclean := range []bool{false, true} {
+		w := clustertest.WithPacemaker(t, 3, 3)
+		w.Lose("n3")
+		v := w.View(t)
+		for _, n := range v.Nodes[:2] {
+			n.Facts.Pacemaker = threeWithApp()
+			n.Facts.Pacemaker.Nodes[2].Online, n.Facts.Pacemaker.Nodes[2].Unclean = false, isUnclean
+		}
+		p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, v)
+		if warnsOf(t, "starts app on other nodes", p, err) != isUnclean {
+			t.Errorf("unclean: %t; %v", isUnclean, p.Notes)
+		}
 	}
 }

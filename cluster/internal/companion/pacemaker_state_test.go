@@ -20,17 +20,21 @@ import (
 func withResources(t *testing.T, edit func(*cluster.Facts)) *cluster.View {
 	v := clustertest.WithPacemaker(t, 3, 3).View(t)
 	for _, n := range v.Nodes {
-		s := &pacemaker.State{DC: "n1", Fencing: true, Resources: []pacemaker.Resource{
-			{ID: "app", Agent: "ocf:pacemaker:Dummy", Nodes: []string{"n3"}, Managed: true},
-			{ID: "fence", Agent: "stonith:fence_note", Nodes: []string{"n1"}, Managed: true},
-		}}
-		for id := 1; id <= 3; id++ {
-			s.Nodes = append(s.Nodes, pacemaker.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
-		}
-		n.Facts.Pacemaker, n.Facts.Fencing = s, node.FencingOn
+		n.Facts.Pacemaker, n.Facts.Fencing = threeWithApp(), node.FencingOn
 		edit(n.Facts)
 	}
 	return v
+}
+
+func threeWithApp() *pacemaker.State {
+	s := &pacemaker.State{DC: "n1", Fencing: true, Resources: []pacemaker.Resource{
+		{ID: "app", Agent: "ocf:pacemaker:Dummy", Nodes: []string{"n3"}, Managed: true},
+		{ID: "fence", Agent: "stonith:fence_note", Nodes: []string{"n1"}, Managed: true},
+	}}
+	for id := 1; id <= 3; id++ {
+		s.Nodes = append(s.Nodes, pacemaker.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
+	}
+	return s
 }
 
 func runSBD(f *cluster.Facts) {
@@ -70,6 +74,9 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 		{"fencing", func(*cluster.Facts) {}, ""},
 		{"sbd", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.1.5" }, ""},
 		{"an sbd that may be old", func(f *cluster.Facts) { runSBD(f); f.Pacemaker.Version = "2.0.5" }, "keep"},
+		{"such an sbd that the restart starts", func(f *cluster.Facts) {
+			f.Units["sbd"], f.Pacemaker.Version = cluster.Unit{Loaded: true, Enabled: true}, "2.0.5"
+		}, "keep"},
 		{"dlm under pacemaker", runDLM, "keep"},
 		{"unmanaged", unmanage, "delnode"},
 		{"unmanaged dlm", func(f *cluster.Facts) { runDLM(f); unmanage(f) }, "stop keep delnode"},
@@ -160,6 +167,11 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 		{"healthy", func(*cluster.Facts) {}, ""},
 		{"fencing is off", func(f *cluster.Facts) { noDevice(f); f.Pacemaker.Fencing = false }, ""},
 		{"sbd without a device", func(f *cluster.Facts) { noDevice(f); runSBD(f) }, ""},
+		{"an sbd on which pacemaker does not rely", func(f *cluster.Facts) {
+			noDevice(f)
+			runSBD(f)
+			f.NoWatchdogFencing = true
+		}, problem.CodeCannotFence},
 		{"nothing is configured yet", func(f *cluster.Facts) { f.Pacemaker.Resources = nil }, ""},
 		{"recovered", failure, ""},
 		{"not recovered", func(f *cluster.Facts) { failure(f); f.Pacemaker.Resources[0].Nodes = nil }, problem.CodeResource},

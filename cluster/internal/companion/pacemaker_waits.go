@@ -104,14 +104,42 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 	return []node.Step{step}
 }
 
-// RejoinActs returns the act with which a rollback waits for nodes on which it has started pacemaker.
-func RejoinActs(v *view.View, nodes []string) []node.Act {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return v.Node(name).Facts.Pacemaker == nil })
-	if len(nodes) == 0 {
-		return nil
+// aroundRevival returns the act with which a rollback starts pacemaker again, between two waits. If its nodes
+// could have quorum on their own, they must see the others first: pacemaker would fence those.
+// Afterwards each node waits until it has joined, and not for the others, which may stay down.
+func aroundRevival(v *view.View, revive node.Act) []node.Act {
+	acts := []node.Act{revive}
+	if haveQuorumAlone(v, revive.Nodes) {
+		acts = []node.Act{awaitMembers(v, revive.Nodes), revive}
 	}
-	wait := pcmk.Wait{Nodes: newWait(v, nodes).Nodes, IgnoresIncidents: true, IfRunning: true}
-	return []node.Act{{Nodes: nodes, Soft: true, Ops: []node.Op{node.AwaitIdle(wait)}}}
+	joined := node.Act{Soft: true}
+	for _, name := range revive.Nodes {
+		if v.Node(name).Facts.Pacemaker != nil {
+			op := node.AwaitIdle(pcmk.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true})
+			op.Node = name
+			joined.Nodes, joined.Ops = append(joined.Nodes, name), append(joined.Ops, op)
+		}
+	}
+	if len(joined.Nodes) == 0 {
+		return acts
+	}
+	return append(acts, joined)
+}
+
+// haveQuorumAlone reports whether nodes that start again have quorum before they see the other members.
+func haveQuorumAlone(v *view.View, nodes []string) bool {
+	var others []node.ID
+	for _, m := range v.RunningMembers(nodes) {
+		others = append(others, m.ID)
+	}
+	rt := v.Node(nodes[0]).Facts.Runtime
+	return len(others) > 0 && rt != nil && !slices.Contains(rt.Quorum.Flags, "WaitForAll") && rt.QuorumWithout(others...).Quorate
+}
+
+// awaitMembers returns the act with which a rollback waits until the members from before see each other.
+func awaitMembers(v *view.View, nodes []string) node.Act {
+	members := v.RunningMembers(nil)
+	return node.Act{Nodes: nodes, Want: &node.Want{Members: members, Deadline: view.FormTime(len(members))}}
 }
 
 // AwaitStarted returns the step of start --wait, if pacemaker runs on any of the nodes after the start.

@@ -54,7 +54,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		quiet, _ := companion.HAStopOps(r.view, again.Nodes) // the node may have restarted meanwhile
 		again.Ops = append(quiet, again.Ops...)
 		if hasResources {
-			restarts = slices.Concat([]node.Act{again}, revive, companion.RejoinActs(r.view, again.Nodes), restarts)
+			restarts = slices.Concat([]node.Act{again}, revive, restarts)
 			revive = nil
 		} else {
 			restarts = append(restarts, again)
@@ -86,6 +86,7 @@ func appendActs(acts, more []node.Act) []node.Act {
 func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart bool) error {
 	v := r.view
 	var ps problem.Problems
+	var nodes []*view.Node
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		switch {
@@ -101,7 +102,9 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 				"corosync does not run there, and every node must take part")
 		}
 		companion.CheckFencingAtFullStop(v, &ps, n)
+		nodes = append(nodes, n)
 	}
+	companion.WarnOfIdleSBD(&ps, nodes)
 	if err := ps.Err(); err != nil {
 		return err
 	}

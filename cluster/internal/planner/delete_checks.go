@@ -105,6 +105,7 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 				remedy = "before it is connected to this network again, on it: " + commands
 			}
 			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is removed from the nodelist without being stopped; it must not come back with its old files")
+			companion.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}
 }

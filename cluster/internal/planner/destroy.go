@@ -135,12 +135,6 @@ func planLastStop(v *view.View, names []string) []node.Step {
 	stop.Undo = append([]node.Act{resetBoot}, actsWithout(stop.Undo, outdated)...)
 
 	steps := slices.Concat(haSteps, companionSteps)
-	if len(companionSteps) > 0 { // the rollback ends when the resources run again
-		first := &steps[len(haSteps)]
-		for _, name := range running {
-			first.Undo = append(first.Undo, companion.RejoinActs(v, []string{name})...)
-		}
-	}
 	for i := range steps {
 		steps[i].Undo = actsWithout(steps[i].Undo, outdated)
 	}
