@@ -285,9 +285,11 @@ func (sh *shell) opRestore(o cluster.Op) error {
 }
 
 func (sh *shell) opStop(o cluster.Op) error {
-	if o.Name == "off" {
-		if err := sh.enableUnit(o.Unit, false); err != nil {
-			return err
+	if others, isOff := strings.CutPrefix(o.Name, "off"); isOff {
+		for unit := range strings.FieldsSeq(o.Unit + others) {
+			if err := sh.enableUnit(unit, false); err != nil {
+				return err
+			}
 		}
 	}
 	return sh.stopUnit(o.Unit)

@@ -54,7 +54,7 @@ func TestDLMStopsBeforeCorosync(t *testing.T) {
 }
 
 func stopsUnit(a node.Act, unit string) bool {
-	return slices.Contains(a.Ops, node.StopUnit(unit)) || slices.Contains(a.Ops, node.StopAndDisable(unit))
+	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == node.OpStop && o.Unit == unit })
 }
 
 // warnsOf reports whether a plan has a warning with the text.

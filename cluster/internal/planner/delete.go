@@ -346,13 +346,13 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
 		d.roll.addSteps(before...)
 	}
+	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisable("corosync", companion.Units(d.v)...))
+	revive := slices.Concat(companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
+		companion.OnUnits(d.v, node.ReviveUnit))
 	step := node.Step{
 		ID: d.roll.stepID("stop"), What: "stop corosync on " + problem.AndList(names), Class: node.ClassStop,
-		Do: node.Act{Nodes: names, Ops: append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisable("corosync")), Want: gone, Leave: voting},
-		Undo: []node.Act{{
-			Nodes: names, Ops: append([]node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
-				companion.OnUnits(d.v, node.ReviveUnit)...), Want: &back,
-		}},
+		Do:   node.Act{Nodes: names, Ops: stop, Want: gone, Leave: voting},
+		Undo: []node.Act{{Nodes: names, Ops: revive, Want: &back}},
 	}
 	companion.StopPmxcfsEarly(d.v, &step)
 	companion.CheckBeforeStop(d.v, &step)

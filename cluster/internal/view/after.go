@@ -114,7 +114,7 @@ func forecastUnit(f *node.Facts, op node.Op) {
 	case node.OpStart, node.OpRouse, node.OpRevive:
 		unit.Active = "active"
 	case node.OpStop, node.OpQuiet, node.OpUnregister:
-		unit.Active, unit.Enabled = "inactive", unit.Enabled && op.Name != "off"
+		unit.Active, unit.Enabled = "inactive", unit.Enabled && op.Name == ""
 	case node.OpEnable, node.OpDisable:
 		unit.Enabled = op.Kind == node.OpEnable
 	}

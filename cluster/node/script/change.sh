@@ -659,12 +659,13 @@ op_start() {
 }
 
 op_stop() {
-  local disabling_pid
-  if [ "$name" != off ]; then
+  local words disabling_pid
+  read -r -a words <<<"$name"
+  if [ "${words[0]-}" != off ]; then
     stop_unit "$unit"
     return
   fi
-  op_disable & # at the same time, because that takes a while too
+  disable_units "$unit" "${words[@]:1}" & # at the same time, because that takes a while too
   disabling_pid=$!
   stop_unit "$unit" || return
   wait "$disabling_pid"
@@ -675,9 +676,18 @@ op_enable() { # asks first, because enabling takes 0.3 s
 }
 
 op_disable() {
-  if [[ $(systemctl is-enabled "$unit" 2>/dev/null) == enabled* ]]; then
-    systemctl -q disable "$unit"
-  fi
+  disable_units "$unit"
+}
+
+disable_units() { # UNIT...: in one call, because systemd reads all units again after each
+  local unit enabled=()
+  for unit; do
+    check_managed_unit "$unit" || return
+    if [[ $(systemctl is-enabled "$unit" 2>/dev/null) == enabled* ]]; then
+      enabled+=("$unit")
+    fi
+  done
+  [ ${#enabled[@]} = 0 ] || systemctl -q disable "${enabled[@]}"
 }
 
 op_reset() {
