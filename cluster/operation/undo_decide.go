@@ -85,20 +85,22 @@ func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
 }
 
 // isOvertaken reports whether an earlier rollback has already gone past an act: a node
-// has done a later act, which gives these nodes another corosync.conf. An act that prepares
-// a stop of corosync is repeated whenever that stop is.
+// has done a later act, which gives these nodes another corosync.conf.
+//
+// The act that stops the whole cluster for its old file is past when all nodes have done it. Until then it
+// is repeated, together with the act before it, which stops Pacemaker and HA everywhere.
 func (u *undoState) isOvertaken(name string, nodes []string) bool {
 	for _, step := range u.plan.Steps { // from the last act of the rollback to the first
-		for i := len(step.Undo) - 1; i >= 0; i-- {
+		for i, act := range slices.Backward(step.Undo) {
 			later := actName(step, i)
-			isPrepared := actName(step, i-1) == name && slices.Contains(step.Undo[i].Ops, node.StopUnit("corosync"))
-			if later == name || isPrepared {
-				return false
-			}
-			changes := slices.ContainsFunc(step.Undo[i].Ops, func(o node.Op) bool {
+			changes := slices.ContainsFunc(act.Ops, func(o node.Op) bool {
 				return o.Path == node.ConfPath && (o.Kind == node.OpPut || o.Kind == node.OpRestore || o.Kind == node.OpUnswap)
 			})
-			concerns := slices.ContainsFunc(step.Undo[i].Nodes, func(n string) bool { return slices.Contains(nodes, n) })
+			stopsAll := changes && u.plan.StopsAll() && slices.Contains(act.Ops, node.StopUnit("corosync"))
+			if later == name || stopsAll && actName(step, i-1) == name {
+				return stopsAll && !slices.ContainsFunc(act.Nodes, func(n string) bool { return !hasUndone(u.logs[n], later) })
+			}
+			concerns := slices.ContainsFunc(act.Nodes, func(n string) bool { return slices.Contains(nodes, n) })
 			if changes && concerns && u.wasUndone(later) {
 				return true
 			}

@@ -120,10 +120,12 @@ func TestARepeatedUndoStopsPacemakerEverywhereFirst(t *testing.T) {
 	second := node.ActOn(all3, node.StopUnit("pacemaker"), node.StopUnit("corosync"), putBack.Ops[0])
 	p := undoPlan()
 	p.Steps[1].Undo = []node.Act{first, second}
-	for want, done := range map[int][]node.Note{3: undid("second/0", "second/1"), 0: undid("second/0", "second/1", "first/0")} {
-		from := operation.Rollback{Plan: p, Answers: together(), Logs: map[string][]node.Note{"n1": done, "n2": done, "n3": done}}
+	p.Quorum.Before.Votes = 3
+	both := undid("second/0", "second/1")
+	for want, done := range map[int][]node.Note{3: both[:1], 0: both} { // once all have their file, nothing stops again
+		from := operation.Rollback{Plan: p, Answers: together(), Logs: map[string][]node.Note{"n1": both, "n2": both, "n3": done}}
 		if a, b := from.Remaining("second/0", first), from.Remaining("second/1", second); len(a.Nodes) != want || len(b.Nodes) != want {
-			t.Errorf("after %v, pacemaker stops on %v, and then corosync on %v", done, a.Nodes, b.Nodes)
+			t.Errorf("after %v on n3, pacemaker stops on %v, and then corosync on %v", done, a.Nodes, b.Nodes)
 		}
 	}
 }
