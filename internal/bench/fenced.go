@@ -165,8 +165,8 @@ func (b *bench) timeUntil(ctx context.Context, want endState, do func() error) (
 	if err := do(); err != nil {
 		return 0, err
 	}
-	if b.verbose {
-		logf("it has returned after %.3f s", time.Since(began).Seconds())
+	if b.returnedAfter = time.Since(began); b.verbose {
+		logf("it has returned after %.3f s", b.returnedAfter.Seconds())
 	}
 	reached, err := b.awaitState(ctx, want)
 	return reached.Sub(began), err

@@ -166,6 +166,8 @@ type bench struct {
 	*report
 	what string // is being measured
 	by   side
+
+	returnedAfter time.Duration // how long the command of the last timeUntil took, without the wait for its state
 }
 
 // workerFor returns the worker that does the operations of a side.

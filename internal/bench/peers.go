@@ -110,6 +110,7 @@ func (b *bench) addAndRemove(ctx context.Context, s side, what, delnode string) 
 	if err := b.measureRow(ctx, "add", s, withFourth, add); err != nil {
 		return err
 	}
+	b.record("add, until the command returns", s, b.returnedAfter)
 	return b.measureRow(ctx, what, s, b.usualState(), commands{clusterctl: delnode, pcs: "cluster node remove n4"})
 }
 
