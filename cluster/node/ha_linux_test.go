@@ -37,15 +37,41 @@ true`
 		{"op_settle", "n1", haMigrating, "", "done"},
 		{"op_vacant", "n3", haDrained, "", "done"},
 		{"op_vacant", "n2", haDrained, "", "HA has its guest vm:102 there now"},
+		{"op_vacant", "cut-off", haStarted, "migrate vm:102 n3\n", "done"},
+		{"op_vacant", "cut-off", strings.ReplaceAll(haStarted, "n2", "cut-off"), "", "HA has its guest vm:102 there now"},
 		{"op_quiet", "n2", haDisarmed, "", "done"},
 		{"op_quiet", "n2", haStarted, "", "has not ended after five minutes"},
 		{"op_rouse", "n2", haStarted, "", "has not started after a minute"},
 	} {
-		dir := pmxcfs(t, map[string]string{"ha/manager_status": tt.status, "ha/crm_commands": tt.commands})
+		dir := pmxcfs(t, map[string]string{"ha/manager_status": tt.status, "ha/crm_commands": tt.commands, "corosync.conf": ""})
 		script := strings.NewReplacer("/etc/pve", dir, "/run/watchdog-mux.active", dir).Replace(node.ChangeScript) + imitations
 		got := string(nodetest.RunScript(t, script, nil, tt.host, tt.op))
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "done") != (tt.want == "done") {
 			t.Errorf("%s on %s with %s: got %q, want %q", tt.op, tt.host, tt.status, got, tt.want)
+		}
+	}
+}
+
+func TestANodeIsVacantOnlyIfThatIsKnown(t *testing.T) {
+	const imitations = `
+uname() { echo n2; }
+is_pve_writable() { timeout 5 true; }
+sleep() { SECONDS=$((SECONDS + 1000)); }
+name= op_vacant 2>&1 && echo vacant
+true`
+	for _, tt := range []struct {
+		name            string
+		files, commands map[string]string
+		want            string
+	}{
+		{"HA was never used", map[string]string{"corosync.conf": ""}, nil, "vacant"},
+		{"in no cluster", map[string]string{"ha/manager_status": haStarted}, nil, "vacant"},
+		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "cannot be read"},
+		{"a read times out", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "is not known"},
+	} {
+		script := strings.ReplaceAll(node.ChangeScript, "/etc/pve", pmxcfs(t, tt.files)) + imitations
+		if got := string(nodetest.RunScript(t, script, tt.commands)); !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

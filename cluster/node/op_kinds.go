@@ -86,7 +86,7 @@ var kinds = map[OpKind]kindSpec{
 	OpDisarmed: {script: companionsCall},
 	OpSettle:   {script: companionsCall, limit: moveLimit},
 	OpDismiss:  {script: companionsCall},
-	OpVacant:   {script: companionsCall},
+	OpVacant:   {script: companionsCall, limit: moveLimit},
 
 	// The node's network.
 	OpTry:     {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},

@@ -111,7 +111,36 @@ func (highAvailability) beforeJoin(_ *problem.Problems, j *Joining) []node.Step 
 
 func (highAvailability) afterJoin(_ *problem.Problems, j *Joining) []node.Step {
 	_, back := AroundHA(j.All, j.nodesToQuiet())
-	return append(back, enableHALikeMembers(j)...)
+	steps := append(back, enableHALikeMembers(j)...)
+	for _, s := range steps {
+		j.requireVacant(s.Undo) // once HA is stopped there, a guest cannot move away
+	}
+	return steps
+}
+
+// LeaveIfVacant is StopFirst for the acts that take new nodes out of the cluster's /etc/pve. They fail while HA
+// has a guest there, which would be frozen, and run outside the cluster. One may also arrive while HA stops.
+func (j *Joining) LeaveIfVacant(acts []node.Act, nodes []string) []node.Act {
+	j.requireVacant(acts)
+	if quiet, _ := HAStopOps(j.All, nodes); len(quiet) > 0 {
+		j.requireVacant(j.StopFirst(acts, nodes))
+	}
+	return acts
+}
+
+// requireVacant makes acts on new nodes begin with OpVacant. It allows the guests that a reinstalled node had.
+func (j *Joining) requireVacant(acts []node.Act) {
+	if j.members == nil || !j.members.IsPVE() {
+		return
+	}
+	for i, act := range acts {
+		own := guestsWhere(ReadHA(j.members).Guests, func(g Guest) bool { return slices.Contains(act.Nodes, g.Node) })
+		acts[i].Ops = append([]node.Op{vacantExcept(own)}, act.Ops...)
+	}
+}
+
+func vacantExcept(guests []Guest) node.Op {
+	return node.Op{Kind: node.OpVacant, Name: strings.Join(GuestIDs(guests), " ")}
 }
 
 // enableHALikeMembers has HA run on new nodes as it does on the members. It may be off since the node
@@ -263,5 +292,10 @@ func CheckVacant(v *view.View, s *node.Step) {
 	}
 	ha := ReadHA(v)
 	staying := guestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(s.Do.Nodes, g.Node) && !ha.isLeaving(g) })
-	s.Do.Ops = append([]node.Op{{Kind: node.OpVacant, Name: strings.Join(GuestIDs(staying), " ")}}, s.Do.Ops...)
+	for _, name := range s.Do.Nodes {
+		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
+			staying = append(staying, guestsWhere(haOf(p).Guests, func(g Guest) bool { return g.involves(name) })...)
+		}
+	}
+	s.Do.Ops = append([]node.Op{vacantExcept(staying)}, s.Do.Ops...)
 }

@@ -4,11 +4,24 @@
 HA_MOVING='migrate|relocate|request_start_balance'
 HA_ACTIVE="$HA_MOVING|started|request_stop|fence|recovery"
 
-read_ha() { # sets ha_node, ha_commands and ha_status. A command moves from the queue into the status
+# read_ha: sets ha_node, ha_commands and ha_status. It fails if a file exists and cannot be read. A command moves from the
+# queue into the status, so the queue is read first.
+read_ha() {
+  local status=0
   ha_node=$(uname -n)
   ha_node=${ha_node%%.*}
-  ha_commands=$(timeout -s KILL 5 cat /etc/pve/ha/crm_commands 2>/dev/null)
-  ha_status=$(timeout -s KILL 5 cat /etc/pve/ha/manager_status 2>/dev/null)
+  ha_commands=$(print_ha_file crm_commands) || status=1
+  ha_status=$(print_ha_file manager_status) || status=1
+  return "$status"
+}
+
+print_ha_file() { # NAME: a missing file is empty
+  local output
+  if output=$(LC_ALL=C timeout -s KILL 5 cat "/etc/pve/ha/$1" 2>&1); then
+    printf '%s' "$output"
+  else
+    [[ $output == *'No such file or directory' ]]
+  fi
 }
 
 list_ha_guests() { # STATES: prints the guests in these states that are on this node, or on their way to it
@@ -38,9 +51,11 @@ op_settle() { # a migration has half an hour. All else has the time in which HA 
   # Without quorum nothing moves, and an idle HA exits at once. One that holds the watchdog waits for quorum, and
   # would then hang on a migration that it has not begun.
   while is_pve_writable || [ -e /run/watchdog-mux.active ]; do
-    read_ha
+    change='/etc/pve/ha cannot be read'
+    if read_ha; then
+      change=$(describe_ha_change)
+    fi
     moving=$(list_ha_guests "$HA_MOVING")
-    change=$(describe_ha_change)
     if [ -n "$moving" ]; then
       change="HA is still moving $moving"
       ! is_pve_writable || idle_deadline=$((SECONDS + 150))
@@ -56,12 +71,19 @@ op_settle() { # a migration has half an hour. All else has the time in which HA 
 }
 
 op_vacant() { # the name lists the guests that may stay
-  local guest
-  is_pve_writable || return 0
-  op_settle || return
+  local guest start=''
+  if is_pve_writable; then
+    [ -e /etc/pve/corosync.conf ] || return 0 # pmxcfs is in no cluster
+    op_settle || return
+  fi
+  if ! read_ha; then
+    fail "whether HA has guests there is not known: /etc/pve/ha cannot be read (systemctl status pve-cluster)"
+    return
+  fi
   for guest in $(list_ha_guests '[a-z_]+'); do
     if [[ " $name " != *" $guest "* ]]; then
-      fail "HA has its guest $guest there now; move it away first: ha-manager migrate $guest NODE"
+      is_unit_up pve-ha-lrm || start='systemctl start pve-ha-lrm; '
+      fail "HA has its guest $guest there now; move it away first: ${start}ha-manager migrate $guest NODE"
       return
     fi
   done
