@@ -38,6 +38,8 @@ type haManager struct {
 	master      *Machine
 	commands    []string // crm_commands
 	lateCommand string   // it is queued when clusterctl first waits for HA, after the plan was made
+	newcomer    *Machine // the first guest is sent there as soon as it has joined; nil: none is
+	sentGuest   bool     // ... and that has happened
 	disarm      string   // freeze or ignore; "": HA is armed
 	rounds      int
 }
@@ -175,6 +177,13 @@ func (h *haManager) runWorker(g *haGuest, isStopping bool) {
 			}
 		}
 		g.state, g.target, g.migratedFor = guestStarted, nil, 0
+	}
+}
+
+// sendGuestToNewcomer queues the migration of the first guest when a machine has joined. h may be nil.
+func (h *haManager) sendGuestToNewcomer(m *Machine) {
+	if h != nil && m == h.newcomer && !h.sentGuest {
+		h.commands, h.sentGuest = append(h.commands, "migrate "+h.guests[0].id+" "+m.name), true
 	}
 }
 

@@ -46,14 +46,19 @@ func (sh *shell) opSettle(cluster.Op) error {
 
 func (sh *shell) opVacant(o cluster.Op) error {
 	h := sh.w.ha
-	if h == nil || !h.isOnline(sh.m) {
+	if h == nil || !sh.m.Active("pve-cluster") || !sh.m.pve.joined {
 		return nil
 	}
-	if err := sh.opSettle(o); err != nil {
-		return err
+	if h.isOnline(sh.m) {
+		if err := sh.opSettle(o); err != nil {
+			return err
+		}
 	}
 	for _, id := range h.guestsIn(sh.m, guestStarted, guestMigrating, guestFrozen) {
 		if !slices.Contains(strings.Fields(o.Name), id) {
+			if sh.m == h.newcomer { // the admin does what the message says
+				h.commands = append(h.commands, "migrate "+id+" "+h.w.all[0].name)
+			}
 			return fmt.Errorf("HA has its guest %s there now", id)
 		}
 	}

@@ -15,6 +15,7 @@ type haSetup struct {
 	earlier  string // HA has carried this out
 	queued   string // this is queued
 	late     string // this is queued after the plan was made
+	newcomer string // vm:101 is migrated to this machine as soon as it has joined
 }
 
 // haScenarios are those in which HA has guests.
@@ -31,14 +32,15 @@ func haScenarios() []Scenario {
 	create := with("create", Create("n1", "n2", "n3"), haSetup{guestsOn: "n1"})
 	create.Members = 0
 	add := with("add", Add("n4"), haSetup{guestsOn: "n1 n3"})
-	add.Machines = 4
+	addTarget := with("add-target", Add("n4"), haSetup{guestsOn: "n1 n3", newcomer: "n4"})
+	add.Machines, addTarget.Machines = 4, 4
 	stopAll := with("conf-set-stop-all", ConfSet("totem", "netmtu", "1400"), haSetup{guestsOn: "n1 n3"})
 	stopAll.Stops = true
 	target := with("delnode-target", Remove("n3"), haSetup{guestsOn: "n1", queued: towards})
 	lateTarget := with("delnode-late-target", Remove("n3"), haSetup{guestsOn: "n1", late: towards})
 	target.Refused, lateTarget.Refused = true, true
 	return []Scenario{
-		create, add, stopAll, target, lateTarget,
+		create, add, addTarget, stopAll, target, lateTarget,
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),
 		with("stop-migrating", stop, haSetup{guestsOn: "n1 n3", queued: away}),
 		with("stop-late-migration", stop, haSetup{guestsOn: "n1 n3", late: away}),
@@ -60,7 +62,7 @@ func (w *World) startHA(setup *haSetup) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	h := &haManager{w: w, nodes: map[*Machine]*haNode{}, lateCommand: setup.late}
+	h := &haManager{w: w, nodes: map[*Machine]*haNode{}, lateCommand: setup.late, newcomer: w.machines[setup.newcomer]}
 	for _, m := range w.all {
 		h.nodes[m] = &haNode{}
 	}

@@ -398,6 +398,7 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 	}
 	for range 60 {
 		if m.canWritePVE() && cluster.Hash([]byte(m.Published())) == o.Blob {
+			m.w.ha.sendGuestToNewcomer(m)
 			return nil
 		}
 		if err := sh.takeStep(900*time.Millisecond, time.Second); err != nil {

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -155,5 +156,35 @@ func TestARefusedLoginNamesPmxcfsWhereThePlanStopsIt(t *testing.T) {
 	}
 	if !slices.Equal(explained, []string{"n3"}) {
 		t.Errorf("explained on %v", explained)
+	}
+}
+
+func TestTheRollbackOfAddAllowsTheGuestsOfAReinstalledNode(t *testing.T) {
+	w := worldWithHA(t, recordedStarted, "")
+	w.Trouble = nil
+	w.Reinstall(t, "n2", false)
+	w.Machine("n2").Virtualize()
+	p, err := w.PlanAdd(t, "n2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	join := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpPmxcfs) })]
+	if got := join.Undo[0].Ops[0]; got != (node.Op{Kind: node.OpVacant, Name: "vm:102"}) {
+		t.Errorf("the rollback begins with %+v", got)
+	}
+}
+
+func TestDelnodeAllowsGuestsThatOnlyAnOldCopyOfPVEHas(t *testing.T) {
+	v := viewWithHA(t, recordedStarted, "")
+	f := v.Nodes[2].Facts
+	f.PVE.Writable, f.PVE.Watchdog, f.PVE.Files = false, false, map[string]string{"ha/manager_status": recordedMigrating}
+	delete(f.Units, companion.LrmUnit)
+	p, err := clustertest.HAPlans["delnode"](v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	allows := func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.Op{Kind: node.OpVacant, Name: "vm:102"}) }
+	if !slices.ContainsFunc(p.Steps, allows) {
+		t.Error("no step allows vm:102")
 	}
 }

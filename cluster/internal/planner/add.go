@@ -477,7 +477,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	}
 	a.roll.addSteps(a.bootLikeMembers(start))
 	for _, s := range companions {
-		s.Undo = a.join.StopFirst(s.Undo, names)
+		s.Undo = a.join.LeaveIfVacant(s.Undo, names)
 		a.roll.addSteps(a.bootLikeMembers(s))
 	}
 }
