@@ -92,7 +92,7 @@ take_pve_lock() { # LOCK
   local lock=$1
   [ -d "${lock%/*}" ] || mkdir -p "${lock%/*}" || return
   mkdir "$lock" 2>/dev/null && return
-  touch -d @0 "$lock" 2>/dev/null # this asks pmxcfs to remove the lock if it has expired
+  touch -c -d @0 "$lock" 2>/dev/null # this asks pmxcfs to remove the lock if it has expired
   fail "another change of Proxmox VE's holds $lock"
 }
 
