@@ -23,3 +23,19 @@ ls /etc/pve`
 		t.Errorf("/etc/pve has %q", got)
 	}
 }
+
+func TestALongWaitForALockSurvivesItsRelease(t *testing.T) {
+	const commands = `
+mkdir /etc/pve/lock
+sleep() { SECONDS=$((SECONDS + 10)); }
+try() {
+  [ -d /etc/pve/lock ] || return 0
+  [ "$SECONDS" -lt 50 ] || rmdir /etc/pve/lock
+  false
+}
+retry_in_pve /etc/pve/lock try && echo taken
+true`
+	if got := runInPVE(t, commands); got != "taken\n" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -37,6 +37,7 @@ retry_in_pve() {
     [ "$status" != 77 ] || break # changed meanwhile: repeating does not help
     if [ -d "$lock" ]; then
       [ "$SECONDS" -lt "$deadline_if_locked" ] || break
+      deadline=$((SECONDS + 30))
     else
       [ "$SECONDS" -lt "$deadline" ] || break
     fi
