@@ -39,3 +39,19 @@ true`
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestOnlyUpdatecertsRunsUnderItsLock(t *testing.T) {
+	const commands = `
+note() { echo "$1 [$(ls /etc/pve/priv/lock)]" >>/etc/pve/log; }
+timeout() { "${@:2}"; }
+pvecm() { note "$*"; }
+systemctl() { note "$2"; }
+name=fresh update_pve_certificates
+name=keep update_pve_certificates
+cat /etc/pve/log`
+	const want = "updatecerts --force [clusterctl-updatecerts]\ntry-reload-or-restart []\n" +
+		"updatecerts [clusterctl-updatecerts]\ntry-reload-or-restart []\n" // the first node keeps its certificate
+	if got := runInPVE(t, commands); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

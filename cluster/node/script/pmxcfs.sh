@@ -252,9 +252,8 @@ copy_pmxcfs_database() { # FROM TO: with the latest writes, which are in config.
 }
 
 start_pmxcfs() { # its unit wants that of corosync, which must not start here
-  if ! timeout 30 systemctl start --job-mode=ignore-dependencies pve-cluster 2>/dev/null; then
-    stop_unit pve-cluster # pmxcfs may hang when it starts, so it gets a second try
-  fi
+  timeout 30 systemctl start --job-mode=ignore-dependencies pve-cluster 2>/dev/null && return
+  stop_unit pve-cluster # pmxcfs may hang when it starts, so it gets a second try
   start_unit pve-cluster --job-mode=ignore-dependencies
 }
 
@@ -266,7 +265,7 @@ await_pmxcfs_joined() { # pmxcfs looks for corosync every six seconds
       fail "pmxcfs has not joined after a minute; its journal ends:"$'\n'"$log"
       return
     fi
-    sleep 0.2
+    sleep 0.05
   done
   return 0
 }
@@ -280,9 +279,13 @@ update_pve_certificates() {
   retry_in_pve "$lock" take_pve_lock "$lock" || return
   output=$(cd / && timeout 100 pvecm updatecerts "${options[@]}" 2>&1)
   status=$?
-  [ "$status" != 0 ] || systemctl -q try-reload-or-restart pvedaemon pveproxy 2>/dev/null
   rmdir "$lock"
-  [ "$status" = 0 ] || fail "pvecm updatecerts: ${output##*$'\n'}"
+  if [ "$status" != 0 ]; then
+    fail "pvecm updatecerts: ${output##*$'\n'}"
+    return
+  fi
+  systemctl -q try-reload-or-restart pvedaemon pveproxy 2>/dev/null
+  return 0
 }
 
 # stop_pmxcfs: also ends a pmxcfs that was started without its unit. pmxcfs may hang while it exits. Then it is killed
