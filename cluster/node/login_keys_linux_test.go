@@ -16,8 +16,11 @@ start_pmxcfs() { mv /etc/pve.off /etc/pve; }
 back_up_pmxcfs_database() { mkdir -p "$2"; }
 await_pmxcfs_joined() { [ "$JOINS" = yes ]; }
 update_pve_certificates() { true; }
+systemctl() { if [ "$1" = stop ]; then stop_pmxcfs; else [ -e /etc/pve ]; fi; }
 ENTRY=entry JOINS=$1
-for name in "${@:2}"; do op_pmxcfs; done
+for name in "${@:2}"; do
+  if [ "$name" = unmount ]; then op_unmount; else op_pmxcfs; fi
+done
 sed "s/ $LENT_MARK//" "$SPARE_KEYS" 2>/dev/null || echo none`
 	const admins, lent = "ssh-ed25519 AAAAown own", "ssh-rsa AAAAone root@n1\nfrom=\"10.0.0.1\" ssh-ed25519 AAAAtwo\n"
 	for _, tt := range []struct{ name, before, args, want string }{
@@ -28,6 +31,8 @@ sed "s/ $LENT_MARK//" "$SPARE_KEYS" 2>/dev/null || echo none`
 		{"not joined", "", "no fresh", lent},
 		{"rolled back", admins + "\n", "no off fresh off back", admins + "\n"},
 		{"nothing to roll back", "", "no back", "none\n"},
+		{"stopped early, and not started yet", "", "no unmount back", lent},
+		{"stopped early, and started again", "", "no unmount back stay", "none\n"},
 	} {
 		pve := pmxcfs(t, map[string]string{"priv/authorized_keys": "# keys\n\n" + lent})
 		home := t.TempDir()

@@ -253,7 +253,7 @@ func (pmxcfs) beforeJoin(_ *problem.Problems, j *Joining) []node.Step {
 	return []node.Step{{
 		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
 		Do:   node.ActOn(nodes, restartPmxcfs("off", "")),
-		Undo: j.ThenRestart([]node.Act{node.ActOn(nodes, restartPmxcfs("back", ""))}, nodes),
+		Undo: j.ThenRestart([]node.Act{restorePmxcfs(nodes)}, nodes),
 	}}
 }
 
@@ -334,8 +334,14 @@ func joinPmxcfs(id, blob string, keeps bool, nodes []string) node.Step {
 	return node.Step{
 		ID: id, What: what, Class: node.ClassStart,
 		Do:   node.ActOn(nodes, restartPmxcfs(how, blob)),
-		Undo: []node.Act{node.ActOn(nodes, restartPmxcfs("back", ""))},
+		Undo: []node.Act{restorePmxcfs(nodes)},
 	}
+}
+
+// restorePmxcfs returns the act that makes pmxcfs of new nodes run with its database from before. The operation
+// may have stopped pmxcfs without having copied the database.
+func restorePmxcfs(nodes []string) node.Act {
+	return node.ActOn(nodes, restartPmxcfs("back", ""), restartPmxcfs("stay", ""))
 }
 
 // catchUp returns the step that waits until /etc/pve can be written on nodes

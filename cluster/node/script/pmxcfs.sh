@@ -154,7 +154,9 @@ op_pmxcfs() {
   stay) systemctl -q is-active pve-cluster || { stop_pmxcfs && start_pmxcfs; } ;;
   *) restart_pmxcfs ;;
   esac || return
-  [ "$name" = off ] || take_login_keys_back
+  if systemctl -q is-active pve-cluster; then
+    take_login_keys_back
+  fi
 }
 
 op_unmount() {
@@ -197,6 +199,7 @@ lend_login_keys() { # a failure does not stop the operation, which has its conne
   [ "$(readlink /root/.ssh/authorized_keys)" = /etc/pve/priv/authorized_keys ] || return 0
   keys=$(timeout -s KILL 5 sed -nE "/^\s*[^#[:space:]]/s/\s*\$/ $LENT_MARK/p" /etc/pve/priv/authorized_keys)
   [ -n "$keys" ] || return 0 # pmxcfs is off already, and an earlier copy stays
+  [ "$(grep " $LENT_MARK\$" "$SPARE_KEYS")" != "$keys" ] || return 0 # pmxcfs may be exiting, so the copy is in use
   take_login_keys_back
   [ -z "$(tail -c 1 "$SPARE_KEYS")" ] || keys=$'\n'$keys
   printf '%s\n' "$keys" >>"$SPARE_KEYS"
