@@ -32,3 +32,26 @@ func TestPmxcfsExitsWhileCorosyncStopsAndARollbackStartsIt(t *testing.T) {
 	}
 	w.Published(t, "n1", "n2", "n3")
 }
+
+func TestPmxcfsOfANewNodeExitsWhileCorosyncJoinsAndARollbackStartsIt(t *testing.T) {
+	w := clustertest.WithPVE(t, 2, 3)
+	p, err := w.PlanAdd(t, "n3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n3 := w.Machine("n3")
+	n3.Fail = func(note cluster.Note, op cluster.Op) error {
+		switch runs := n3.Active("pve-cluster"); {
+		case note.Phase != cluster.Doing || op.Unit != "corosync":
+		case op.Kind == cluster.OpStart && !runs:
+			t.Error("the start of corosync has to wait for pmxcfs")
+		case op.Kind == cluster.OpEnable && !runs:
+			return errors.New("corosync cannot be enabled")
+		}
+		return nil
+	}
+	err = w.CarryOut(t, p)
+	if _, isUndone := errors.AsType[*cluster.UndoneError](err); !isUndone || !n3.Active("pve-cluster") {
+		t.Errorf("pmxcfs runs: %v, after %v", n3.Active("pve-cluster"), err)
+	}
+}
