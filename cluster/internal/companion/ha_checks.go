@@ -193,6 +193,16 @@ func requestedOn(p *node.PVE, name string) []string {
 	return ids
 }
 
+// requestedState returns the state that resources.cfg asks for a guest: started, stopped, disabled or ignored.
+func requestedState(p *node.PVE, id string) string {
+	for _, e := range parseEntries(p.Files[haResourcesFile]) {
+		if _, state := e.value("state"); e.kind+":"+e.id == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
+			return state
+		}
+	}
+	return "started"
+}
+
 // WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
@@ -200,13 +210,19 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 		ps.Warn(problem.CodeUnmanaged, "", start+" starts HA again, too",
 			"HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
 	}
-	ha := ReadHA(v)
+	on := haContact(v)
+	if on == nil || ReadHA(v).Disarm != "ignore" {
+		return
+	}
+	p := on.Facts.PVE
+	isOff := func(id string) bool { return requestedState(p, id) != "started" }
 	for _, name := range nodes {
-		if ha.ignoresGuestsOf(name) {
+		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
+		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
 			ps.Warn(problem.CodeHADisarmed, name, "run "+start+" before you arm HA",
 				"HA is disarmed, and has not frozen %s: if it is armed while corosync is stopped there, "+
 					"it starts a second copy on another node",
-				problem.AndList(GuestIDs(ha.activeOn(name))))
+				problem.AndList(ids))
 		}
 	}
 }

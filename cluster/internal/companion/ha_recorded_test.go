@@ -188,3 +188,17 @@ func TestDelnodeAllowsGuestsThatOnlyAnOldCopyOfPVEHas(t *testing.T) {
 		t.Error("no step allows vm:102")
 	}
 }
+
+// While HA ignores its guests, manager_status does not follow a migration by qm.
+func TestTheWarningOfASecondCopyFollowsTheConfigurationOfAGuest(t *testing.T) {
+	w := worldWithHA(t, recordedDisarmed, "")
+	w.Machine("n1").SetShared("nodes/n2/qemu-server/102.conf", "")
+	w.Machine("n1").SetShared("nodes/n3/qemu-server/102.conf", "memory: 16")
+	w.Machine("n1").SetShared("ha/resources.cfg", "vm: 101\n\tstate stopped\n\nvm: 102\n")
+	for name, want := range map[string]bool{"n1": false, "n2": false, "n3": true} {
+		got := describePlan(cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{name}}, w.View(t)))
+		if strings.Contains(got, "second copy") != want {
+			t.Errorf("stop %s: %s", name, got)
+		}
+	}
+}
