@@ -58,7 +58,7 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	for _, g := range ha.Guests {
 		switch {
 		case g.State == "error":
-			ps.Warn(problem.CodeHAGuest, g.Node, "fix the cause; then: "+view.CommandOnNode(on, howToReset(g.ID, "disabled")),
+			ps.Warn(problem.CodeHAGuest, g.Node, "fix the cause; then: "+view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled")),
 				"HA has given up on its guest %s, which is in the state error", g.ID)
 		case g.IsFrozen() && v.FindNode(g.Node) < 0:
 			ps.Warn(problem.CodeHAGuest, "", howToAdopt(g, on),
@@ -108,19 +108,20 @@ func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha HAS
 		remedy = "a disarmed HA freezes nothing: " + view.CommandOnNode(n, "ha-manager crm-command arm-ha")
 	case len(moving) > 0:
 		remedy = fmt.Sprintf("if the migration of %s does not begin, cancel it; the guest keeps running: %s",
-			moving[0].ID, view.CommandOnNode(n, howToReset(moving[0].ID, "ignored")))
+			moving[0].ID, view.CommandOnNode(n, howToReset(n.Facts.PVE, moving[0].ID, "ignored")))
 	}
 	return problem.New(severity, code, n.Name, remedy, "%s", message)
 }
 
 // howToReset returns the commands that make the master forget the state of a guest. It has a round every ten seconds.
-func howToReset(id, through string) string {
-	return fmt.Sprintf("ha-manager set %s --state %s && sleep 25 && ha-manager set %[1]s --state started", id, through)
+// The guest ends in the state that the admin has asked for.
+func howToReset(p *node.PVE, id, through string) string {
+	return fmt.Sprintf("ha-manager set %s --state %s && sleep 25 && ha-manager set %[1]s --state %[3]s", id, through, requestedState(p, id))
 }
 
 // howToAdopt returns the remedy for a guest that is frozen on a former node.
 func howToAdopt(g Guest, on *view.Node) string {
-	commands := howToReset(g.ID, "ignored")
+	commands := howToReset(on.Facts.PVE, g.ID, "ignored")
 	for _, file := range on.Facts.PVE.Homes[g.Node] {
 		if guestIDOf(file) == g.ID {
 			commands = moveGuestCommand(file, g.Node, on.Name) + " && " + commands

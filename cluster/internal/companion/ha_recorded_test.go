@@ -202,3 +202,23 @@ func TestTheWarningOfASecondCopyFollowsTheConfigurationOfAGuest(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRemedyForAFrozenGuestOfAFormerNodeKeepsItsState(t *testing.T) {
+	for line, state := range map[string]string{"": "started", "\tstate stopped\n": "stopped"} {
+		w := worldWithHA(t, recordedStarted, "")
+		w.Trouble = nil
+		w.Machine("n1").SetShared("ha/resources.cfg", "vm: 101\n"+line)
+		w.Machine("n1").Crash()
+		w.Machine("n1").Deaf = true
+		p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n1"}, Offline: true}, w.View(t))
+		want := "sleep 25 && ha-manager set vm:101 --state " + state
+		if got := describePlan(p, err); !strings.Contains(got, want) {
+			t.Errorf("delnode: want %q in %s", want, got)
+		}
+		w.MustRun(t, p, err)
+		got := clustertest.Describe(cluster.Diagnose(w.ExaminedView(t)))
+		if !strings.Contains(got, "vm:101 is frozen on n1, which has left the cluster") || !strings.Contains(got, want) {
+			t.Errorf("doctor: want %q in %s", want, got)
+		}
+	}
+}

@@ -155,7 +155,7 @@ func (l *Leftovers) noteGuest(name, file string) {
 	switch i := ha.findGuest(id); {
 	case i < 0:
 	case ha.Guests[i].IsFrozen():
-		remedy += " && " + howToReset(id, "ignored")
+		remedy += " && " + howToReset(l.pve, id, "ignored")
 		inHA += ", but never recovers it, because it is frozen"
 	case ha.Guests[i].Target != "":
 		remedy = "wait until HA has moved it to " + ha.Guests[i].Target + ": ha-manager status"
