@@ -194,16 +194,20 @@ func haRouse() []node.Op {
 func nodesRunning(v *view.View, nodes []string, units ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
 		f := v.Node(name).Facts
-		if f == nil || f.PVE == nil || !slices.ContainsFunc(units, func(unit string) bool { return f.Units[unit].Running() }) {
-			return true
-		}
-		ha := haOf(f.PVE)
-		return ha.ignoresGuestsOf(name) && !ha.IsChanging
+		return f == nil || f.PVE == nil || !slices.ContainsFunc(units, func(unit string) bool {
+			return f.Units[unit].Running() && (unit != LrmUnit || !mustKeepLRM(f.PVE, name))
+		})
 	})
 }
 
+// mustKeepLRM reports whether pve-ha-lrm of a node would never exit, because HA ignores its guests.
+func mustKeepLRM(p *node.PVE, name string) bool {
+	ha := haOf(p)
+	return ha.ignoresGuestsOf(name) && !ha.IsChanging
+}
+
 // AroundHA stops HA on nodes, which releases their watchdogs, and starts it again. It first waits for
-// guests that move from or to the nodes. It leaves HA alone where that is disarmed and cannot stop.
+// guests that move from or to the nodes. It leaves pve-ha-lrm alone where HA is disarmed and it cannot stop.
 func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 	lrms, crms := nodesRunning(v, nodes, LrmUnit), nodesRunning(v, nodes, CrmUnit)
 	settle := node.Op{Kind: node.OpSettle}

@@ -222,3 +222,12 @@ func TestTheRemedyForAFrozenGuestOfAFormerNodeKeepsItsState(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheLRMKeepsRunningWhileHAIgnoresItsGuests(t *testing.T) {
+	p, err := cluster.PlanConf(clustertest.StopsAll, viewWithHA(t, recordedDisarmed, ""))
+	for _, want := range []string{"stop pve-ha-lrm on n3:", "stop pve-ha-crm on n1, n2 and n3", "start HA again on n1, n2 and n3"} {
+		if got := describePlan(p, err); !strings.Contains(got, want) {
+			t.Errorf("want %q in %s", want, got)
+		}
+	}
+}
