@@ -41,9 +41,13 @@ true`
 		{"op_vacant", "cut-off", strings.ReplaceAll(haStarted, "n2", "cut-off"), "", "HA has its guest vm:102 there now"},
 		{"op_quiet", "n2", haDisarmed, "", "done"},
 		{"op_quiet", "n2", haStarted, "", "has not ended after five minutes"},
+		{"op_quiet", "n2", haMigrating, "", "--state ignored && sleep 25 && ha-manager set vm:102 --state stopped"},
 		{"op_rouse", "n2", haStarted, "", "has not started after a minute"},
 	} {
-		dir := pmxcfs(t, map[string]string{"ha/manager_status": tt.status, "ha/crm_commands": tt.commands, "corosync.conf": ""})
+		dir := pmxcfs(t, map[string]string{
+			"ha/manager_status": tt.status, "ha/crm_commands": tt.commands, "corosync.conf": "",
+			"ha/resources.cfg": "vm: 101\n\tstate disabled\n\nvm: 102\n\tstate stopped\n\nvm: 103\n\tstate started\n",
+		})
 		script := strings.NewReplacer("/etc/pve", dir, "/run/watchdog-mux.active", dir).Replace(node.ChangeScript) + imitations
 		got := string(nodetest.RunScript(t, script, nil, tt.host, tt.op))
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "done") != (tt.want == "done") {

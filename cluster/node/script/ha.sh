@@ -105,8 +105,22 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
     return 0 # HA is disarmed: pve-ha-lrm would take the watchdog, and never exit
   fi
   if ! timeout 300 systemctl stop "$unit"; then
-    fail "$unit has not ended after five minutes; what it waits for: ha-manager status"
+    fail "$unit has not ended after five minutes; $(describe_stuck_ha)"
   fi
+}
+
+describe_stuck_ha() { # prints the remedy. A pve-ha-lrm that is stopping begins no migration, and the master freezes no moving guest
+  local guest state
+  read_ha
+  guest=$(list_ha_guests "$HA_MOVING")
+  guest=${guest%% *}
+  if [ -z "$guest" ]; then
+    echo 'what it waits for: ha-manager status'
+    return
+  fi
+  state=$(print_ha_file resources.cfg | awk -v id="$guest" '/^[a-z]+:/ { here = ($1 $2 == id) } here && $1 == "state" { print $2 }')
+  echo "if the migration of $guest does not begin, cancel it; the guest keeps running:" \
+    "ha-manager set $guest --state ignored && sleep 25 && ha-manager set $guest --state ${state:-started}"
 }
 
 op_rouse() { # if the unit is still stopping, it starts after that
