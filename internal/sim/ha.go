@@ -142,7 +142,7 @@ func (h *haManager) runLRM(m *Machine) {
 		}
 		return
 	}
-	n.isRestarting = isStopping
+	n.isRestarting = isStopping && (n.isRestarting || !n.inMaintenance) // in maintenance mode it waits until its guests have moved
 	switch hasWork := h.hasActiveGuests(m); {
 	case isStopping && !hasWork:
 		n.hasLock, u.active = false, "inactive"
