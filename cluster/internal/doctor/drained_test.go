@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/pacemaker"
 )
@@ -46,5 +47,17 @@ func TestDoctorNamesALeftCopyOfRootsKeys(t *testing.T) {
 	v.Nodes[1].Facts.PVE.HasKeyCopy = true
 	if got := clustertest.Describe(cluster.Diagnose(v)); !strings.Contains(got, "a copy of root's keys in authorized_keys2") {
 		t.Error(got)
+	}
+}
+
+// The scripts that write and find the copy share no file, and the remedy is in Go.
+func TestTheCopyOfRootsKeysHasOneMark(t *testing.T) {
+	_, rest, _ := strings.Cut(node.Script("pmxcfs.sh"), "\nLENT_MARK=")
+	mark, _, _ := strings.Cut(rest, " ")
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
+	v.Nodes[1].Facts.PVE.HasKeyCopy = true
+	got := clustertest.Describe(cluster.Diagnose(v))
+	if !strings.Contains(got, "/"+mark+"/d") || !strings.Contains(node.Script("facts_pve.sh"), "' "+mark+"$'") {
+		t.Errorf("facts_pve.sh or the remedy has another mark than %q: %s", mark, got)
 	}
 }
