@@ -161,7 +161,7 @@ HA_SHUTDOWN='
   die "$ARGV[0] still runs\n" if $plugin->check_running($ha, $id);
 '
 
-shut_down_ha_guests() { # eight at a time, as pve-guests.service does at most
+op_stopha() { # shuts down eight guests at a time, as pve-guests.service does at most
   local output deadline=$((SECONDS + 15))
   until read_ha && [ -n "$ha_status" ]; do
     if [ "$SECONDS" -ge "$deadline" ]; then

@@ -131,10 +131,6 @@ op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses t
   run_quietly pvesh --nooutput create /nodes/localhost/stopall || return 1
 }
 
-op_stopha() {
-  shut_down_ha_guests
-}
-
 # after_disconnect VERB: runs systemctl VERB when clusterctl has released the lock. By then the journal is written.
 after_disconnect() {
   is_unit_up "clusterctl-$1" && return
