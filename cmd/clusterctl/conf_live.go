@@ -146,9 +146,14 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 	if !t.Done {
 		_, err = fmt.Fprintf(a.messages(), "nothing to change: cluster %s is set up like this already (config_version %d)\n", t.Plan.Cluster, version)
 	} else {
-		_, err = fmt.Fprintf(a.messages(), "cluster %s runs config_version %d\n", cmp.Or(t.Plan.NewName(), t.Plan.Cluster), version)
+		_, err = fmt.Fprintln(a.messages(), describeNewConf(t.Plan))
 	}
 	return err
+}
+
+// describeNewConf says what the cluster runs after a plan, which may have renamed it.
+func describeNewConf(p *cluster.Plan) string {
+	return fmt.Sprintf("cluster %s runs config_version %d", cmp.Or(p.NewName(), p.Cluster), p.Version())
 }
 
 func (a *app) confRestoreCmd() *cobra.Command {
