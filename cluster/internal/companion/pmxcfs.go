@@ -311,17 +311,19 @@ func StopPmxcfsEarly(v *view.View, s *node.Step) {
 	s.Undo[0].Ops = append([]node.Op{restartPmxcfs("stay", "")}, s.Undo[0].Ops...)
 }
 
-// StopPmxcfsEarly makes pmxcfs of new nodes exit while corosync joins the cluster, unless HA is in use there. The step
-// begins with the start of corosync. The stop comes after that, because systemd would make the start wait for it.
-func (j *Joining) StopPmxcfsEarly(start *node.Step) {
-	nodes := slices.DeleteFunc(slices.Clone(start.Do.Nodes), j.HasOldDatabase)
+// StopPmxcfsEarly makes the step that gives new nodes their files begin to stop their pmxcfs, unless HA is in use there.
+// pmxcfs then exits while the members reload and corosync joins.
+func (j *Joining) StopPmxcfsEarly(s *node.Step) {
+	nodes := slices.DeleteFunc(slices.Clone(s.Do.Nodes), j.HasOldDatabase)
 	if !j.All.IsPVE() || len(nodes) == 0 || len(j.nodesWithHA()) > 0 {
 		return
 	}
+	var stop []node.Op
 	for _, name := range nodes {
-		start.Do.Ops = slices.Insert(start.Do.Ops, 1, node.Op{Kind: node.OpUnmount, Node: name})
+		stop = append(stop, node.Op{Kind: node.OpUnmount, Node: name})
 	}
-	start.Undo = append([]node.Act{node.ActOn(nodes, restartPmxcfs("stay", ""))}, start.Undo...)
+	s.Do.Ops = append(stop, s.Do.Ops...)
+	s.Undo = append([]node.Act{node.ActOn(nodes, restartPmxcfs("stay", ""))}, s.Undo...)
 }
 
 // LeavePVEByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would

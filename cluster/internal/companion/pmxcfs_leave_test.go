@@ -41,12 +41,8 @@ func TestPmxcfsOfANewNodeExitsWhileCorosyncJoinsAndARollbackStartsIt(t *testing.
 	}
 	n3 := w.Machine("n3")
 	n3.Fail = func(note cluster.Note, op cluster.Op) error {
-		switch runs := n3.Active("pve-cluster"); {
-		case note.Phase != cluster.Doing || op.Unit != "corosync":
-		case op.Kind == cluster.OpStart && !runs:
-			t.Error("the start of corosync has to wait for pmxcfs")
-		case op.Kind == cluster.OpEnable && !runs:
-			return errors.New("corosync cannot be enabled")
+		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && !n3.Active("pve-cluster") {
+			return errors.New("corosync does not start")
 		}
 		return nil
 	}

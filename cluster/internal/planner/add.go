@@ -469,7 +469,6 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		Undo: undo,
 	}
 	start.Phase = start.What
-	a.join.StopPmxcfsEarly(&start)
 	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")
 	if votesFollow && len(companions) == 0 { // a companion needs the members first
 		a.deferredWant, a.deferredText, a.deferredPhase = a.roll.wantAfter(a.roll.conf), see, start.Phase

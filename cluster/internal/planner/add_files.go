@@ -33,5 +33,6 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 		step.Do.Ops = append(step.Do.Ops, node.MoveAside(node.KeyPath))
 	}
 	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
+	a.join.StopPmxcfsEarly(&step)
 	return step
 }

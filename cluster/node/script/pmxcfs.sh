@@ -159,9 +159,9 @@ op_pmxcfs() {
   fi
 }
 
-op_unmount() {
+op_unmount() { # without the job mode, a start of corosync would wait until pmxcfs has exited
   lend_login_keys
-  systemctl stop --no-block pve-cluster
+  systemctl stop --no-block --job-mode=ignore-dependencies pve-cluster
 }
 
 restart_pmxcfs() {
