@@ -62,6 +62,7 @@ uname() { echo n2; }
 is_pve_writable() { timeout 5 true; }
 sleep() { SECONDS=$((SECONDS + 1000)); }
 name= op_vacant 2>&1 && echo vacant
+is_pve_writable || { name= phase=undo op_vacant 2>/dev/null && echo a rollback goes on; }
 true`
 	for _, tt := range []struct {
 		name            string
@@ -72,6 +73,7 @@ true`
 		{"in no cluster", map[string]string{"ha/manager_status": haStarted}, nil, "vacant"},
 		{"a read fails", map[string]string{"corosync.conf": "", "ha/manager_status/directory": ""}, nil, "cannot be read"},
 		{"a read times out", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "is not known"},
+		{"... in a rollback", map[string]string{"corosync.conf": ""}, map[string]string{"timeout": "exit 137"}, "a rollback goes on"},
 	} {
 		script := strings.ReplaceAll(node.ChangeScript, "/etc/pve", pmxcfs(t, tt.files)) + imitations
 		if got := string(nodetest.RunScript(t, script, tt.commands)); !strings.Contains(got, tt.want) {

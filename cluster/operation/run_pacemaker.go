@@ -105,7 +105,9 @@ func (r *run) checkOutages(name string, w pacemaker.Wait, s *pacemaker.State) er
 	}
 	var incidents []pacemaker.Incident
 	for _, o := range before.DamageIn(s).Outages {
-		incidents = append(incidents, pacemaker.Incident{Text: describeOutage(o)})
+		if len(o.RunsOn) == 0 { // a clone lacks the instance of a node that is stopped now
+			incidents = append(incidents, pacemaker.Incident{Text: describeOutage(o)})
+		}
 	}
 	if len(incidents) == 0 {
 		return nil

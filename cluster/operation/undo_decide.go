@@ -77,7 +77,9 @@ func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
 	act.Nodes = slices.DeleteFunc(act.Nodes, func(node string) bool {
 		return !slices.Contains(u.late, node) || needsCorosync && !seen.isRunning(node)
 	})
-	act.Want, act.Ops = nil, withoutStart(act.Ops)
+	act.Want = nil
+	// /etc/pve of a node that the others have unlisted keeps showing the guests that it once had.
+	act.Ops = slices.DeleteFunc(withoutStart(act.Ops), func(o node.Op) bool { return o.Kind == node.OpVacant })
 	if act.One {
 		act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return o.Kind != node.OpReload && o.Kind != node.OpPublish })
 	}
@@ -87,8 +89,8 @@ func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
 // isOvertaken reports whether an earlier rollback has already gone past an act: a node
 // has done a later act, which gives these nodes another corosync.conf.
 //
-// The act that stops the whole cluster for its old file is past when all nodes have done it. Until then it
-// is repeated, together with the act before it, which stops Pacemaker and HA everywhere.
+// The act that stops the whole cluster for its old file is past when all nodes that answer have done it.
+// Until then it is repeated, together with the act before it, which stops Pacemaker and HA everywhere.
 func (u *undoState) isOvertaken(name string, nodes []string) bool {
 	for _, step := range u.plan.Steps { // from the last act of the rollback to the first
 		for i, act := range slices.Backward(step.Undo) {
@@ -98,7 +100,8 @@ func (u *undoState) isOvertaken(name string, nodes []string) bool {
 			})
 			stopsAll := changes && u.plan.StopsAll() && slices.Contains(act.Ops, node.StopUnit("corosync"))
 			if later == name || stopsAll && actName(step, i-1) == name {
-				return stopsAll && !slices.ContainsFunc(act.Nodes, func(n string) bool { return !hasUndone(u.logs[n], later) })
+				isDue := func(n string) bool { return !u.leftOut[n] && !hasUndone(u.logs[n], later) }
+				return stopsAll && !slices.ContainsFunc(act.Nodes, isDue)
 			}
 			concerns := slices.ContainsFunc(act.Nodes, func(n string) bool { return slices.Contains(nodes, n) })
 			if changes && concerns && u.wasUndone(later) {

@@ -95,6 +95,8 @@ func TestWhatUndoHasLeftToDo(t *testing.T) {
 		{"the last act is repeated", operation.Rollback{Answers: stopped, Logs: map[string][]node.Note{
 			"n1": undid("second/0", "second/1"), "n3": undid("second/0", "second/1")}}, "second/1", start, "n3", 1},
 		{"a late node gets its file", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/0", putBack, "n3", 1},
+		{"... whatever guests it remembers", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/0",
+			node.ActOn(all3, node.Op{Kind: node.OpVacant}, putBack.Ops[0]), "n3", 1},
 		{"a late node is not started", operation.Rollback{Answers: stopped, Late: []string{"n3"}}, "second/1", start, "", 0},
 		{"a late node reloads if corosync runs", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/2", reload, "n3", 1},
 		{"... and only then", operation.Rollback{Answers: map[string]*node.Runtime{"n3": nil}, Late: []string{"n3"}}, "second/2", reload, "", 1},
@@ -126,6 +128,10 @@ func TestARepeatedUndoStopsPacemakerEverywhereFirst(t *testing.T) {
 		from := operation.Rollback{Plan: p, Answers: together(), Logs: map[string][]node.Note{"n1": both, "n2": both, "n3": done}}
 		if a, b := from.Remaining("second/0", first), from.Remaining("second/1", second); len(a.Nodes) != want || len(b.Nodes) != want {
 			t.Errorf("after %v on n3, pacemaker stops on %v, and then corosync on %v", done, a.Nodes, b.Nodes)
+		}
+		from.LeftOut = []string{"n3"}
+		if a := from.Remaining("second/0", first); len(a.Nodes) > 0 {
+			t.Errorf("n3 is dead, and pacemaker stops again on %v", a.Nodes)
 		}
 	}
 }

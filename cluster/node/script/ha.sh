@@ -77,6 +77,7 @@ op_vacant() { # the name lists the guests that may stay
     op_settle || return
   fi
   if ! read_ha; then
+    [ "${phase-}" != undo ] || return 0 # the rollback replaces a pmxcfs that hangs
     fail "whether HA has guests there is not known: /etc/pve/ha cannot be read (systemctl status pve-cluster)"
     return
   fi
