@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -23,6 +24,7 @@ type document struct {
 		Stonith     string `xml:"stonith-enabled,attr"`
 		Fencing     string `xml:"fencing-enabled,attr"` // its new name
 		Maintenance bool   `xml:"maintenance-mode,attr"`
+		NoQuorum    string `xml:"no-quorum-policy,attr"`
 	} `xml:"summary>cluster_options"`
 	Nodes       []Node    `xml:"nodes>node"`
 	Resources   element   `xml:"resources"`
@@ -96,6 +98,7 @@ func Parse(text []byte) (*State, error) {
 		Resources: []Resource{}, Failures: []Failure{},
 	}
 	s.Version, _, _ = strings.Cut(d.DC.Version, "-")
+	s.ActsWithoutQuorum = !slices.Contains([]string{"", "stop", "freeze", "demote"}, d.Options.NoQuorum)
 	s.addResources(d.Resources.Children, "")
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")

@@ -20,6 +20,9 @@ type State struct {
 	Failures    []Failure    `json:"failures"`
 	FenceEvents []FenceEvent `json:"fence_events"`
 
+	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
+	ActsWithoutQuorum bool `json:"-"`
+
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`
 }

@@ -63,6 +63,29 @@ func TestARollingRestartWaitsAndTakesTheDCLast(t *testing.T) {
 	}
 }
 
+func TestPacemakerStartsWithCorosyncOnlyIfItDoesNothingAlone(t *testing.T) {
+	for name, tt := range map[string]struct {
+		edit func(*cluster.Facts)
+		want bool
+	}{
+		"as usual":       {func(*cluster.Facts) {}, true},
+		"beside sbd":     {runSBD, false},
+		"without quorum": {func(f *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, false},
+		"unknown state":  {func(f *cluster.Facts) { f.Pacemaker = nil }, false},
+	} {
+		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n3"}}, withResources(t, tt.edit))
+		if err != nil {
+			t.Fatal(err)
+		}
+		startsBoth := func(s node.Step) bool {
+			return slices.Equal(s.Do.Ops, []node.Op{node.StartUnit("corosync"), node.StartUnit("pacemaker")})
+		}
+		if got := slices.ContainsFunc(p.Steps, startsBoth); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 	unmanage := func(f *cluster.Facts) { f.Pacemaker.Resources[0].Managed = false }
 	block := func(f *cluster.Facts) { f.Pacemaker.Resources[0].Blocked, f.Pacemaker.Resources[0].Failed = true, true }

@@ -105,11 +105,11 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 }
 
 // aroundRevival returns the act with which a rollback starts pacemaker again, between two waits. If its nodes
-// could have quorum on their own, they must see the others first: pacemaker would fence those.
+// could act on their own, they must see the others first: pacemaker would fence those.
 // Afterwards each node waits until it has joined, and not for the others, which may stay down.
 func aroundRevival(v *view.View, revive node.Act) []node.Act {
 	acts := []node.Act{revive}
-	if haveQuorumAlone(v, revive.Nodes) {
+	if actsAlone(v, revive.Nodes) {
 		acts = []node.Act{awaitMembers(v, revive.Nodes), revive}
 	}
 	joined := node.Act{Soft: true}
@@ -126,14 +126,27 @@ func aroundRevival(v *view.View, revive node.Act) []node.Act {
 	return append(acts, joined)
 }
 
-// haveQuorumAlone reports whether nodes that start again have quorum before they see the other members.
-func haveQuorumAlone(v *view.View, nodes []string) bool {
+// actsAlone reports whether pacemaker, on nodes that start again, may act before they see the other members.
+func actsAlone(v *view.View, nodes []string) bool {
 	var others []node.ID
 	for _, m := range v.RunningMembers(nodes) {
 		others = append(others, m.ID)
 	}
-	rt := v.Node(nodes[0]).Facts.Runtime
-	return len(others) > 0 && rt != nil && !slices.Contains(rt.Quorum.Flags, "WaitForAll") && rt.QuorumWithout(others...).Quorate
+	f := v.Node(nodes[0]).Facts
+	if len(others) == 0 || f.Runtime == nil {
+		return false
+	}
+	hasQuorum := !slices.Contains(f.Runtime.Quorum.Flags, "WaitForAll") && f.Runtime.QuorumWithout(others...).Quorate
+	return hasQuorum || f.Pacemaker != nil && f.Pacemaker.ActsWithoutQuorum
+}
+
+// StartPacemakerEarly makes the step that starts corosync again on one member start pacemaker too, as pcs and a boot do.
+// Its daemons then start while the links come up. That needs a pacemaker which does nothing until the node has joined.
+func StartPacemakerEarly(v *view.View, s *node.Step) {
+	n := v.Node(s.Do.Nodes[0])
+	if hasJoined(n) && !usesSBD(n.Facts) && len(pacemakerMembers(v, nil)) > 1 && !actsAlone(v, s.Do.Nodes) {
+		s.Do.Ops = append(s.Do.Ops, node.StartUnit("pacemaker"))
+	}
 }
 
 // awaitMembers returns the act with which a rollback waits until the members from before see each other.

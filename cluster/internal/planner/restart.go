@@ -85,6 +85,7 @@ func planRollingRestart(
 		stop.Do.Leave = []node.ID{n.Conf.ID}
 		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline}
 		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Cmap: values, Deadline: deadline}
+		companion.StartPacemakerEarly(v, &start)
 		start.Undo = nil         // the undo of stop starts corosync again
 		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
 		turn := view.InPhase(restartPhase(n), slices.Concat(before, []node.Step{stop, start}, after)...)
