@@ -82,6 +82,24 @@ true`
 	}
 }
 
+// A new pmxcfs does not let HA renew its locks, so the watchdog would reset the node.
+func TestARepeatedJoinLeavesPmxcfsRunning(t *testing.T) {
+	const imitations = `
+is_pve_writable() { true; }
+has_digest() { [ "$blob" = joined ]; }
+stop_pmxcfs() { echo stop; return 1; }
+update_pve_certificates() { echo certificates; }
+ENTRY=entry name=fresh blob=$1 restart_pmxcfs
+true`
+	for blob, want := range map[string]string{"joined": "certificates\n", "other": "stop\n"} {
+		dir := pmxcfs(t, map[string]string{"backup/clusterctl-entry/config.db": "rows"})
+		script := strings.ReplaceAll(node.ChangeScript, "/var/lib/pve-cluster", dir) + imitations
+		if got := string(nodetest.RunScript(t, script, nil, blob)); got != want {
+			t.Errorf("%s: got %q, want %q", blob, got, want)
+		}
+	}
+}
+
 func TestLocalModeIsUsedUnlessSqliteDeletesOneRow(t *testing.T) {
 	const imitations = `
 stop_pmxcfs() { true; }

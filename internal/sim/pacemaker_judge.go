@@ -154,7 +154,10 @@ func (p *player) judgeResources(ctx context.Context) {
 func (p *pacemakerCluster) judgeLeftStopped() {
 	for _, r := range p.resources {
 		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
-			return p.controllers[m] == nil && (p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full))
+			if c := p.controllers[m]; c != nil {
+				return p.w.wasStruck(m) && !c.status.isQuorate // it has booted after the others were stopped
+			}
+			return p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full)
 		})
 		isTaken = isTaken || p.watch.before.maintenance && p.w.wasStruck(nil) // nothing is recovered then
 		if r.runsOn == 0 && !isTaken && !p.watch.isUnforeseen && !slices.Contains(p.watch.mayBeStopped, r.id) {

@@ -364,8 +364,9 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 		return nil
 	}
 	was, begun := m.pve.saved[sh.entry.id]
+	hasJoined := func() bool { return m.canWritePVE() && cluster.Hash([]byte(m.Published())) == o.Blob }
 	switch {
-	case o.Name == "back" && !begun, o.Name == "stay" && m.Active("pve-cluster"):
+	case o.Name == "back" && !begun, o.Name == "stay" && m.Active("pve-cluster"), o.Name == "fresh" && begun && hasJoined():
 		return nil
 	case o.Kind == node.OpUnmount:
 		return stop()
@@ -397,7 +398,7 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 		return err
 	}
 	for range 60 {
-		if m.canWritePVE() && cluster.Hash([]byte(m.Published())) == o.Blob {
+		if hasJoined() {
 			m.w.ha.sendGuestToNewcomer(m)
 			return nil
 		}

@@ -169,6 +169,11 @@ restart_pmxcfs() {
   if [ "$name" = back ] && [ ! -e "$backup" ]; then
     return 0 # the operation has not got this far
   fi
+  # A step that is repeated may find that the node has joined, and HA may hold its watchdog by now.
+  if [ "$name" = fresh ] && [ -e "$backup" ] && has_pmxcfs_joined; then
+    update_pve_certificates
+    return
+  fi
   if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
     has_conf=yes
   fi
@@ -260,9 +265,13 @@ start_pmxcfs() { # its unit wants that of corosync, which must not start here
   start_unit pve-cluster --job-mode=ignore-dependencies
 }
 
+has_pmxcfs_joined() {
+  is_pve_writable && has_digest /etc/pve/corosync.conf "$blob"
+}
+
 await_pmxcfs_joined() { # pmxcfs looks for corosync every six seconds
   local log deadline=$((SECONDS + 60))
-  until is_pve_writable && has_digest /etc/pve/corosync.conf "$blob"; do
+  until has_pmxcfs_joined; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       log=$(journalctl -q -o cat --no-pager -n 12 -u pve-cluster)
       fail "pmxcfs has not joined after a minute; its journal ends:"$'\n'"$log"
