@@ -207,8 +207,8 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan)
 		return err
 	}
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
-		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there after its next election, "+
-			"in some 20 s (crm_mon shows it; --wait waits for it)\n",
+		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there in a few seconds "+
+			"(crm_mon shows it; --wait waits for it)\n",
 			strings.Join(joining, ", ")))
 	}
 	return nil
