@@ -77,7 +77,7 @@ node id and votes back.`,
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if the nodes are in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too, after an election of some 20 s")
+	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
 	return c
 }
 
@@ -117,7 +117,7 @@ back.`,
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if this machine is in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too, after an election of some 20 s")
+	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
 	return c
 }
 
