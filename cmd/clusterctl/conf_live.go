@@ -152,7 +152,7 @@ func (a *app) runConfChange(ctx context.Context, call clientCall[*cluster.Task],
 }
 
 // describeNewConf says what the cluster runs after a plan, which may have renamed it.
-func describeNewConf(p *cluster.Plan) string {
+func describeNewConf(p *node.Plan) string {
 	return fmt.Sprintf("cluster %s runs config_version %d", cmp.Or(p.NewName(), p.Cluster), p.Version())
 }
 

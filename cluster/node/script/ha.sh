@@ -10,14 +10,14 @@ read_ha() {
   local status=0
   ha_node=$(uname -n)
   ha_node=${ha_node%%.*}
-  ha_commands=$(print_ha_file crm_commands) || status=1
-  ha_status=$(print_ha_file manager_status) || status=1
+  ha_commands=$(print_ha_file /etc/pve/ha/crm_commands) || status=1
+  ha_status=$(print_ha_file /etc/pve/ha/manager_status) || status=1
   return "$status"
 }
 
-print_ha_file() { # NAME: a missing file is empty
+print_ha_file() { # FILE: a missing file is empty
   local output
-  if output=$(LC_ALL=C timeout -s KILL 5 cat "/etc/pve/ha/$1" 2>&1); then
+  if output=$(LC_ALL=C timeout -s KILL 5 cat "$1" 2>&1); then
     printf '%s' "$output"
   else
     [[ $output == *'No such file or directory' ]]
@@ -119,7 +119,8 @@ describe_stuck_ha() { # prints the remedy. A pve-ha-lrm that is stopping begins 
     echo 'what it waits for: ha-manager status'
     return
   fi
-  state=$(print_ha_file resources.cfg | awk -v id="$guest" '/^[a-z]+:/ { here = ($1 $2 == id) } here && $1 == "state" { print $2 }')
+  state=$(print_ha_file /etc/pve/ha/resources.cfg |
+    awk -v id="$guest" '/^[a-z]+:/ { here = ($1 $2 == id) } here && $1 == "state" { print $2 }')
   echo "if the migration of $guest does not begin, cancel it; the guest keeps running:" \
     "ha-manager set $guest --state ignored && sleep 25 && ha-manager set $guest --state ${state:-started}"
 }
