@@ -204,7 +204,9 @@ lend_login_keys() { # a failure does not stop the operation, which has its conne
   [ "$(readlink /root/.ssh/authorized_keys)" = /etc/pve/priv/authorized_keys ] || return 0
   keys=$(timeout -s KILL 5 sed -nE "/^\s*[^#[:space:]]/s/\s*\$/ $LENT_MARK/p" /etc/pve/priv/authorized_keys)
   [ -n "$keys" ] || return 0 # pmxcfs is off already, and an earlier copy stays
-  [ "$(grep " $LENT_MARK\$" "$SPARE_KEYS")" != "$keys" ] || return 0 # pmxcfs may be exiting, so the copy is in use
+
+  # pmxcfs may be exiting, so an equal copy is not written again.
+  [ "$(grep " $LENT_MARK\$" "$SPARE_KEYS")" != "$keys" ] || return 0
   take_login_keys_back
   [ -z "$(tail -c 1 "$SPARE_KEYS")" ] || keys=$'\n'$keys
   printf '%s\n' "$keys" >>"$SPARE_KEYS"
