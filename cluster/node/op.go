@@ -25,7 +25,7 @@ const (
 	// restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
 	OpRestore OpKind = "restore"
 	OpStart   OpKind = "start"   // start Unit
-	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with Name "off", see StopAndDisable
+	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with Name "off", see StopAndDisableWith
 	OpEnable  OpKind = "enable"  // enable the start of Unit at boot
 	OpReset   OpKind = "reset"   // start or stop, enable or disable Unit, as it was when the operation began
 	OpBoot    OpKind = "boot"    // enable or disable Unit, as it was when the operation began
@@ -138,8 +138,11 @@ func StartUnit(unit string) Op { return Op{Kind: OpStart, Unit: unit} }
 // StopUnit stops the unit.
 func StopUnit(unit string) Op { return Op{Kind: OpStop, Unit: unit} }
 
-// StopAndDisable stops the unit. Meanwhile it disables its start at boot, and that of the others.
-func StopAndDisable(unit string, others ...string) Op {
+// StopAndDisable stops the unit, and disables its start at boot.
+func StopAndDisable(unit string) Op { return StopAndDisableWith(unit, nil) }
+
+// StopAndDisableWith is StopAndDisable that also disables other units at boot, while the unit stops.
+func StopAndDisableWith(unit string, others []string) Op {
 	return Op{Kind: OpStop, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
 }
 

@@ -346,7 +346,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
 		d.roll.addSteps(before...)
 	}
-	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisable("corosync", companion.Units(d.v)...))
+	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisableWith("corosync", companion.Units(d.v)))
 	revive := slices.Concat(companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
 		companion.OnUnits(d.v, node.ReviveUnit))
 	step := node.Step{
