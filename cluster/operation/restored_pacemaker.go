@@ -61,7 +61,7 @@ func (c *comparison) comparePacemaker() {
 }
 
 // findUnjoinedPacemakers finds the quorate members whose pacemaker runs, but takes no resources. One
-// that does not answer counts only unless isKnown: then another one has said what has become of the resources.
+// that does not answer is left out if isKnown is set: then another one has said what has become of the resources.
 func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 	for _, name := range c.plan.NodeNames() {
 		switch is := c.states[name]; {
