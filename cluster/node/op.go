@@ -25,7 +25,7 @@ const (
 	// restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
 	OpRestore OpKind = "restore"
 	OpStart   OpKind = "start"   // start Unit
-	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with Name "off", see StopAndDisableWith
+	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with a Name, see StopAndDisableWith and LeaveCluster
 	OpEnable  OpKind = "enable"  // enable the start of Unit at boot
 	OpReset   OpKind = "reset"   // start or stop, enable or disable Unit, as it was when the operation began
 	OpBoot    OpKind = "boot"    // enable or disable Unit, as it was when the operation began
@@ -144,6 +144,12 @@ func StopAndDisable(unit string) Op { return StopAndDisableWith(unit, nil) }
 // StopAndDisableWith is StopAndDisable that also disables other units at boot, while the unit stops.
 func StopAndDisableWith(unit string, others []string) Op {
 	return Op{Kind: OpStop, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
+}
+
+// LeaveCluster is StopAndDisableWith for corosync, but may end as soon as corosync has left its membership.
+// A later StopUnit waits for the end of its process.
+func LeaveCluster(others []string) Op {
+	return Op{Kind: OpStop, Unit: "corosync", Name: strings.Join(append([]string{"leave"}, others...), " ")}
 }
 
 // EnableUnit enables the start of the unit at boot.

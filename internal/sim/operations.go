@@ -285,8 +285,8 @@ func (sh *shell) opRestore(o cluster.Op) error {
 }
 
 func (sh *shell) opStop(o cluster.Op) error {
-	if others, isOff := strings.CutPrefix(o.Name, "off"); isOff {
-		for unit := range strings.FieldsSeq(o.Unit + others) {
+	if how, others, _ := strings.Cut(o.Name, " "); how == "off" || how == "leave" {
+		for unit := range strings.FieldsSeq(o.Unit + " " + others) {
 			if err := sh.enableUnit(unit, false); err != nil {
 				return err
 			}

@@ -252,7 +252,17 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 		c.undoLast = []node.Act{node.ActOn(view.NamesOf(nodes), c.back.Put())}
 	}
 	d.roll.planChange(c)
+	d.planExit(view.NamesOf(nodes), c.phase)
 	return nil
+}
+
+// planExit plans the wait for the end of corosync's process, which comes most of a second after it has left
+// its membership. The nodes are locked out and unlisted meanwhile, so a failure is only a warning.
+func (d *deleting) planExit(names []string, phase string) {
+	d.roll.addSteps(node.Step{
+		ID: d.roll.stepID("exit"), What: "see that corosync has exited on " + problem.AndList(names), Class: node.ClassPrepare, Phase: phase,
+		Do: node.Act{Nodes: names, Ops: []node.Op{node.StopUnit("corosync")}, Soft: true},
+	})
 }
 
 // withKeyNote makes the last change of a removal record that the nodes still know the key, before
@@ -346,7 +356,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
 		d.roll.addSteps(before...)
 	}
-	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisableWith("corosync", companion.Units(d.v)))
+	stop := append(companion.OnUnits(d.v, node.StopUnit), node.LeaveCluster(companion.Units(d.v)))
 	revive := slices.Concat(companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
 		companion.OnUnits(d.v, node.ReviveUnit))
 	step := node.Step{
@@ -367,7 +377,10 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		return
 	}
 	names := view.NamesOf(nodes)
-	what := "configuration and key"
+	what, stop := "configuration and key", node.StopUnit("corosync")
+	if view.IsActive(nodes[0]) && !d.v.IsPVE() { // it may still be exiting, unless pmxcfs has to restart: see planExit
+		stop = node.LeaveCluster(nil)
+	}
 	var stateAside, stateBack []node.Op
 	if d.separates {
 		what = "configuration, key and state"
@@ -377,7 +390,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	}
 	step := node.Step{
 		ID: d.roll.stepID("aside"), What: "set " + what + " of " + problem.AndList(names) + " aside", Class: node.ClassSwitch,
-		Do: node.ActOn(names, append(lockOutOps(d.v), stateAside...)...),
+		Do: node.ActOn(names, append(lockOutOps(d.v, stop), stateAside...)...),
 	}
 	if d.v.IsPVE() {
 		step.What += ", and disable HA there"

@@ -122,7 +122,7 @@ func planLastStop(v *view.View, names []string) []node.Step {
 	haSteps, _ := companion.AroundHA(v, running)
 	companionSteps, _ := companion.AroundStop(v, companion.CorosyncStop{Nodes: running})
 	stop := view.UnitStep("stop", node.OpStop, "corosync", running)
-	stop.Do.Ops = append([]node.Op{node.StopAndDisable("corosync")}, companion.OnUnits(v, node.DisableUnit)...)
+	stop.Do.Ops = []node.Op{node.StopAndDisableWith("corosync", companion.Units(v))}
 	companion.CheckBeforeStop(v, &stop)
 
 	// In a rollback the companions start when the members see each other. Pacemaker would fence one that is late.
@@ -146,7 +146,7 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 	// With the file in the journal, a rollback can tell whether nodes that it has lost may have quorum.
 	confBack := node.RestoreFile(node.ConfPath)
 	confBack.Blob = p.ConfFile(v.Conf).Hash
-	do, undo := lockOutOps(v), undoLockOutOps(v, confBack)
+	do, undo := lockOutOps(v, node.StopUnit("corosync")), undoLockOutOps(v, confBack)
 	for _, name := range names {
 		for _, path := range statePaths(v, v.Node(name)) {
 			aside, back := node.MoveAside(path), node.RestoreFile(path)

@@ -659,27 +659,65 @@ op_start() {
 }
 
 op_stop() {
-  local words disabling_pid
+  local words
   read -r -a words <<<"$name"
-  if [ "${words[0]-}" != off ]; then
-    stop_unit "$unit"
-    return
-  fi
-  disable_units "$unit" "${words[@]:1}" & # at the same time, because that takes a while too
+  case ${words[0]-} in
+  off) stop_and_disable "$unit" "${words[@]:1}" ;;
+  leave) leave_cluster "${words[@]:1}" ;;
+  *) stop_unit "$unit" ;;
+  esac
+}
+
+stop_and_disable() { # UNIT OTHER-UNIT...: stops the first one, and disables all
+  local disabling_pid
+  disable_units "$@" & # at the same time, because that takes a while too
   disabling_pid=$!
-  stop_unit "$unit" || return
+  stop_unit "$1" || return
   wait "$disabling_pid"
 }
 
-op_enable() { # asks first, because enabling takes 0.3 s
-  systemctl -q is-enabled "$unit" 2>/dev/null || systemctl -q enable "$unit"
+# leave_cluster OTHER-UNIT...: is stop_and_disable for corosync, but may return while its process still exits.
+leave_cluster() {
+  if is_unit_up sbd; then # its end must be awaited too
+    stop_and_disable corosync "$@"
+    return
+  fi
+  if systemctl -q is-active corosync; then
+    systemctl stop --no-block corosync || return
+  fi
+  disable_units corosync "$@" || return
+  is_corosync_exiting || stop_unit corosync
+}
+
+# is_corosync_exiting: reports whether corosync has ended its services, or does so within a moment. It then leaves the
+# membership at once, and knet takes most of a second more to end its threads.
+is_corosync_exiting() {
+  local status
+  for _ in {1..10}; do
+    timeout 1 corosync-cmapctl -g totem.version >/dev/null 2>&1
+    status=$?
+    [ "$status" = 0 ] || break
+    sleep 0.02
+  done
+  [ "$status" = 1 ] && [ "$(systemctl is-active corosync)" = deactivating ]
+}
+
+# change_boot VERB UNIT...: enables or disables units, and has systemd read all units again, but only once. On Debian,
+# update-rc.d would ask for that twice more for each unit.
+change_boot() {
+  SYSTEMD_OFFLINE=1 SYSTEMD_LOG_LEVEL=warning systemctl -q --no-reload "$@" || return
+  systemctl daemon-reload
+}
+
+op_enable() { # asks first, because enabling takes a while
+  systemctl -q is-enabled "$unit" 2>/dev/null || change_boot enable "$unit"
 }
 
 op_disable() {
   disable_units "$unit"
 }
 
-disable_units() { # UNIT...: in one call, because systemd reads all units again after each
+disable_units() { # UNIT...
   local unit enabled=()
   for unit; do
     check_managed_unit "$unit" || return
@@ -687,7 +725,7 @@ disable_units() { # UNIT...: in one call, because systemd reads all units again 
       enabled+=("$unit")
     fi
   done
-  [ ${#enabled[@]} = 0 ] || systemctl -q disable "${enabled[@]}"
+  [ ${#enabled[@]} = 0 ] || change_boot disable "${enabled[@]}"
 }
 
 op_reset() {
@@ -708,7 +746,7 @@ op_boot() {
   disabled) verb=disable ;;
   *) return 0 ;;
   esac
-  [ "$(systemctl is-enabled "$unit")" = "$old_state" ] || systemctl -q "$verb" "$unit"
+  [ "$(systemctl is-enabled "$unit")" = "$old_state" ] || change_boot "$verb" "$unit"
 }
 
 op_again() { # the name is a step; pacemaker stops before corosync, and starts again after it

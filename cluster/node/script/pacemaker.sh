@@ -1,13 +1,14 @@
 # The Ops for Pacemaker. They use the functions of change.sh.
 
 op_forget() {
-  local output deadline=$((SECONDS + 30))
+  local output pause=0 deadline=$((SECONDS + 30))
   until try_to_forget output; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       fail "pacemaker has not forgotten $name (crm_node --force -R $name): ${output##*$'\n'}"
       return
     fi
-    sleep 0.5
+    sleep "$pause"
+    pause=0.5 # a second try usually succeeds at once
   done
 }
 
