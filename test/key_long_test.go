@@ -88,5 +88,6 @@ func TestNodeRemovalsKeepTheOthersTogether(t *testing.T) {
 		}
 		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "n4")
 		s.onEach("corosync-cmapctl -g runtime.config.totem.interface.0.knet_ping_interval | grep ' 1075$'") // corosync's own again
+		s.onEach("corosync-cmapctl -g runtime.config.totem.hold | grep ' 808$'")
 	}
 }

@@ -11,7 +11,11 @@ import (
 // knet takes a link up at the third answer to its pings, which it sends about once a second. So
 // the configuration with which a new node starts has more pings. The next one, which gives the
 // node its vote, is without them. The time after which a link counts as down stays the same.
+//
+// Then the two memberships have to notice each other. An idle one announces itself once for each time that it has held
+// the token, which is about every 0.7 s. So that configuration also holds the token for a shorter time.
 const (
+	shortHold         = 50  // ms; corosync takes 24 and more
 	quickPingInterval = 200 // ms; knet's timer has no shorter steps
 	mostQuickNodes    = 16  // each node pings every other one
 )
@@ -39,5 +43,8 @@ func (a *adding) pingQuickly(f *corosyncconf.File) error {
 			return err
 		}
 	}
-	return nil
+	if _, isSet := f.Root().Section("totem").Get("hold"); isSet {
+		return nil
+	}
+	return f.Root().Section("totem").Set("hold", strconv.Itoa(shortHold))
 }

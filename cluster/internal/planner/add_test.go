@@ -122,3 +122,24 @@ func TestOnlyTheFirstConfigurationOfAnAddHasMorePings(t *testing.T) {
 		}
 	}
 }
+
+// The token is held for a shorter time only while a new node joins, and only if the admin has not chosen that time.
+func TestOnlyTheFirstConfigurationOfAnAddHasAShortHold(t *testing.T) {
+	for own, want := range map[string][]string{"": {"50", ""}, "300": {"300", "300"}} {
+		p, err := clustertest.Running(t, 3, 4, clustertest.SetPath(t, "totem.hold", own).Edit).PlanAdd(t, "n4")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var holds []string
+		for _, s := range p.Steps {
+			if s.Class == cluster.ClassReload {
+				_, rest, _ := strings.Cut(string(p.Blobs[s.Do.Conf]), " hold: ")
+				hold, _, _ := strings.Cut(rest, "\n")
+				holds = append(holds, hold)
+			}
+		}
+		if !slices.Equal(holds, want) {
+			t.Errorf("own hold %q: each reload has %q, want %q", own, holds, want)
+		}
+	}
+}
