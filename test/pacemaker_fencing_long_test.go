@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
+	"clusterctl/internal/pacemaker"
 	"clusterctl/internal/termtest"
 )
 
@@ -32,6 +33,30 @@ func (s *site) asksAboutDB() {
 	}
 }
 
+// addsALateNode has corosync on a new node find the members only when pacemaker there has become the DC of
+// its own, empty CIB. That one must not replace the cluster's.
+func (s *site) addsALateNode() {
+	s.asPredicted("delnode", "n2")
+	before := s.resourceLog()
+	try(s, s.Node("n2").Cut(s.t.Context(), 0))
+	add := s.command(s.t.Context(), "add", "n2", "--wait", "--skip-check")
+	try(s, add.Start())
+	var cib string
+	s.await("pacemaker on n2 is the DC", func() bool {
+		cib = s.on("n2", "cibadmin --query; true")
+		return strings.Contains(cib, `name="cluster-name"`)
+	})
+	if epoch := pacemaker.ParseEpoch([]byte(cib)); epoch == 0 || epoch > 5 {
+		s.t.Errorf("alone, the CIB has reached epoch %d: see safeEpoch", epoch)
+	}
+	try(s, s.Node("n2").Heal(s.t.Context(), 0), add.Wait())
+	s.must(cli.ExitOK, "start", "--all", "--wait")
+	if got := s.resources("n2"); !strings.Contains(got, `id="db"`) || !slices.Equal(before, s.resourceLog()) {
+		s.t.Errorf("the resources are %s, and have logged %q", got, s.resourceLog()[len(before):])
+	}
+	s.checkUnharmed()
+}
+
 // The commands that TestNodePacemaker leaves out, and what goes wrong, with fencing enabled.
 func TestNodePacemakerWithFencing(t *testing.T) {
 	t.Parallel()
@@ -48,6 +73,7 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 		s.on("n1", "crm_resource -r app --meta -d is-managed")
 	})
 	run("link", func(s *site) { s.asPredicted("link", "remove", "1", "--yes") })
+	run("a new node stays alone for long", (*site).addsALateNode)
 	run("a full restart keeps resources", func(s *site) {
 		s.asPredicted("conf", "set", "totem.netmtu", "1400", "--restart", "--keep-resources", "--yes")
 	})

@@ -45,6 +45,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
+	state.Epoch = pacemaker.ParseEpoch(sec["cibtag"].Out)
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn

@@ -160,6 +160,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		_, _ = pacemaker.ParseWait(string(text))
 		_, _ = pacemaker.ParseStops(text)
+		_ = pacemaker.ParseEpoch(text)
 		s, err := pacemaker.Parse(text)
 		if err != nil {
 			return

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -138,4 +139,12 @@ func (s *State) addResources(elements []element, parent string) {
 		}
 		s.Resources = append(s.Resources, r)
 	}
+}
+
+// ParseEpoch returns the epoch in the tag with which a CIB begins, or 0 if there is none.
+func ParseEpoch(tag []byte) int {
+	_, rest, _ := strings.Cut(string(tag), ` epoch="`)
+	digits, _, _ := strings.Cut(rest, `"`)
+	epoch, _ := strconv.Atoi(digits)
+	return epoch
 }

@@ -143,7 +143,7 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
 
 // describeCIB is crm_mon. The id of a node is the number of its machine.
 func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemaker.State {
-	state := &pacemaker.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance}
+	state := &pacemaker.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance, Epoch: config.epoch}
 	unclean := s.uncleanNodes(config)
 	for _, m := range p.w.machinesIn(config.nodes) {
 		state.Nodes = append(state.Nodes, pacemaker.Node{

@@ -80,6 +80,8 @@ type Joining struct {
 	Force   bool          // what the new nodes have of an old cluster may be set aside
 	Wait    bool          // companions are waited for until they have joined, too
 	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
+
+	startsEarly bool // pacemaker starts together with corosync on some of the new nodes
 }
 
 // NewJoining describes the join of machines to the cluster of members.

@@ -49,6 +49,25 @@ func (j *Joining) DropReceivedCIB(nodes []string) []node.Op {
 	return ops
 }
 
+// safeEpoch is the epoch from which the members' CIB is surely newer than an empty one. A pacemaker that stays
+// alone for dc-deadtime becomes DC, and takes its empty CIB to epoch 5.
+const safeEpoch = 10
+
+// StartPacemakerEarly makes the step that starts corosync on new nodes start pacemaker too, as pcs does. Its daemons
+// then start while the nodes become members. The nodes must have no votes yet, so that they cannot act alone.
+// sbd would reset a node on which pacemaker has no quorum.
+func (j *Joining) StartPacemakerEarly(s *node.Step) {
+	contact := PacemakerContact(j.members)
+	lacksPacemaker := func(name string) bool { return !j.All.Node(name).Facts.Units["pacemaker"].Loaded }
+	if contact == nil || !hasJoined(contact) || contact.Facts.Pacemaker.Epoch < safeEpoch ||
+		slices.ContainsFunc(j.All.ReachedFacts(), usesSBD) || slices.ContainsFunc(s.Do.Nodes, lacksPacemaker) {
+		return
+	}
+	s.Do.Ops = slices.Insert(s.Do.Ops, 1+slices.Index(s.Do.Ops, node.StartUnit("corosync")), node.StartUnit("pacemaker"))
+	s.What = "start corosync and pacemaker on " + problem.AndList(s.Do.Nodes)
+	j.startsEarly = true
+}
+
 // AfterJoin starts pacemaker on the new nodes if the members run it. In a new cluster it
 // starts again where it ran before, and wherever it is installed if it is to be waited for.
 func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
@@ -71,6 +90,9 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 	if !isNew || j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
 		start.Do.Ops = slices.Insert(start.Do.Ops, 0, node.EnableUnit("pacemaker"))
 		start.Undo[0].Ops = append(start.Undo[0].Ops, node.ResetBoot("pacemaker"))
+	}
+	if j.startsEarly {
+		start.What = "make sure that pacemaker runs on " + problem.AndList(nodes)
 	}
 	if !j.Wait {
 		return []node.Step{start}

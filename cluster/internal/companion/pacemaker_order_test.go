@@ -219,3 +219,45 @@ func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
 		}
 	}
 }
+
+// Alone, pacemaker on a new node must neither act nor make a CIB that could replace the members'.
+func TestPacemakerStartsBeforeANewNodeIsAMemberOnlyIfThatIsSafe(t *testing.T) {
+	lastManStanding := clustertest.SetPath(t, "quorum.last_man_standing", "1").Edit
+	tests := []struct {
+		name          string
+		epoch         int
+		conf          func(*corosyncconf.File) error
+		members, node func(*cluster.Facts)
+		want          bool
+	}{
+		{name: "a cluster in use", epoch: 10, want: true},
+		{name: "a CIB that was hardly changed", epoch: 9},
+		{name: "an epoch that is not known"},
+		{name: "the node has its vote at once", epoch: 10, conf: lastManStanding},
+		{name: "sbd", epoch: 10, members: runSBD, node: func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true, Enabled: true} }},
+		{name: "pacemaker is not installed", epoch: 10, node: func(f *cluster.Facts) { delete(f.Units, "pacemaker") }},
+	}
+	for _, tt := range tests {
+		w := clustertest.Running(t, 3, 4, tt.conf)
+		v, newNode := w.View(t), w.Facts()[3]
+		newNode.Units["pacemaker"] = cluster.Unit{Loaded: true}
+		for _, n := range v.Nodes {
+			n.Facts.Units["pacemaker"], n.Facts.Pacemaker = cluster.Unit{Loaded: true, Active: "active"}, threeWithApp()
+			n.Facts.Pacemaker.Epoch = tt.epoch
+			if tt.members != nil {
+				tt.members(n.Facts)
+			}
+		}
+		if tt.node != nil {
+			tt.node(newNode)
+		}
+		p, err := cluster.PlanAdd(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, []*cluster.Facts{newNode}, []byte("key"))
+		if err != nil {
+			t.Fatalf("%s: %v", tt.name, err)
+		}
+		start := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == "start-1" })]
+		if got := slices.Contains(start.Do.Ops, node.StartUnit("pacemaker")); got != tt.want {
+			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}

@@ -468,6 +468,9 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
 		Undo: undo,
 	}
+	if votesFollow && len(companions) == 0 && !a.v.HasDevice() { // with a device, a rollback may unlist the nodes while they run
+		a.join.StartPacemakerEarly(&start)
+	}
 	start.Phase = start.What
 	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")
 	if votesFollow && len(companions) == 0 { // a companion needs the members first
