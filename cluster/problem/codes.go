@@ -244,7 +244,7 @@ func CodeTable() []CodeInfo {
 		{CodeFenced, Refused, "pacemaker has fenced a node during the operation"},
 		{CodeCannotFence, Finding, "fencing is enabled, but pacemaker has no working fence device, or has failed to fence a node"},
 		{CodeDrained, Finding, "upgrade, reboot or stop --poweroff has left a node in standby"},
-		{CodePacemaker, Refused, "pacemaker has failed, does not answer or has not joined"},
+		{CodePacemaker, Refused, "pacemaker has failed, does not answer, has not joined or still knows a removed node"},
 		{CodeResource, Refused, "a resource of pacemaker has failed, or it is unknown what happens to it"},
 		{CodeStep, Refused, "a step failed on a node"},
 		{CodeNotFormed, Refused, "the nodes did not form one cluster in time"},

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -123,6 +124,30 @@ func (p *player) startPacemakerByHand() {
 	p.wakeUp()
 }
 
+// forgetByHand follows the remedy of status for a node that pacemaker has not forgotten because of a fault.
+func (p *player) forgetByHand(ctx context.Context) {
+	client := cluster.Client{Connector: &cluster.Connector{Connect: p.Admin(48).Connect}}
+	status, err := client.Status(ctx, nodeTargets("n1"))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil || !p.wasStruck(nil) {
+		return
+	}
+	for _, gone := range p.all {
+		command := fmt.Sprint("crm_node --force -R ", gone.number)
+		if !slices.ContainsFunc(status.Problems, func(found problem.Problem) bool { return strings.Contains(found.Remedy, command) }) {
+			continue
+		}
+		for _, c := range p.pacemaker.controllers {
+			config := p.pacemaker.configs[c.m]
+			config.nodes &^= setOf(gone)
+			p.pacemaker.configs[c.m] = config
+			c.status.forgetNode(gone)
+		}
+		p.pacemaker.wake()
+	}
+}
+
 // judgeResources checks the resources when all operations have ended, and again after clusterctl start.
 func (p *player) judgeResources(ctx context.Context) {
 	if p.pacemaker == nil {
@@ -142,6 +167,7 @@ func (p *player) judgeResources(ctx context.Context) {
 		p.reportTrouble("start --wait: %v", err)
 		return
 	}
+	p.forgetByHand(ctx)
 	time.Sleep(time.Minute)
 	p.mu.Lock()
 	defer p.mu.Unlock()

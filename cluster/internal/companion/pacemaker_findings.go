@@ -2,6 +2,7 @@ package companion
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/cluster/internal/view"
@@ -20,6 +21,7 @@ func DiagnosePacemaker(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if on := PacemakerContact(v); on != nil && hasJoined(on) {
+		diagnoseFormerNodes(ps, v, on)
 		diagnoseFencing(ps, on)
 		diagnoseResources(ps, on)
 	}
@@ -52,6 +54,21 @@ func logEnd(f *node.Facts) string {
 		return ""
 	}
 	return "; its log ends:\n" + strings.TrimSpace(f.PacemakerLog)
+}
+
+// diagnoseFormerNodes finds nodes that were removed from corosync.conf but not from the CIB. A new DC fences them,
+// and starts no resource before that has succeeded.
+func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
+	if !on.Facts.Pacemaker.Fencing || on.Facts.Holder != nil { // an operation may be removing them
+		return
+	}
+	for _, n := range on.Facts.Pacemaker.Nodes {
+		id, err := strconv.ParseUint(n.ID, 10, 32)
+		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
+			ps.Warn(problem.CodePacemaker, "", "if it has left for good and runs no resources: "+view.CommandOnNode(on, "crm_node --force -R "+n.ID),
+				"pacemaker still knows %s (node id %d), which corosync.conf does not list, and may fence it", n.Name, id)
+		}
+	}
 }
 
 func diagnoseFencing(ps *problem.Problems, on *view.Node) {

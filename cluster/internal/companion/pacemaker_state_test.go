@@ -182,6 +182,11 @@ func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
 func TestWhatIsWrongWithPacemaker(t *testing.T) {
 	noDevice := func(f *cluster.Facts) { f.Pacemaker.Resources = f.Pacemaker.Resources[:1] }
 	failure := func(f *cluster.Facts) { f.Pacemaker.Failures = []pacemaker.Failure{{Resource: "app"}} }
+	knows := func(id, kind string) func(*cluster.Facts) {
+		return func(f *cluster.Facts) {
+			f.Pacemaker.Nodes = append(f.Pacemaker.Nodes, pacemaker.Node{Name: "n4", ID: id, Type: kind})
+		}
+	}
 	tests := []struct {
 		name string
 		edit func(*cluster.Facts)
@@ -200,6 +205,9 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 		{"not recovered", func(f *cluster.Facts) { failure(f); f.Pacemaker.Resources[0].Nodes = nil }, problem.CodeResource},
 		{"no device", noDevice, problem.CodeCannotFence},
 		{"not joined", func(f *cluster.Facts) { f.Pacemaker.Nodes[1].Online = false }, problem.CodePacemaker},
+		{"a former node", knows("4", "member"), problem.CodePacemaker},
+		{"a former node without fencing", func(f *cluster.Facts) { knows("4", "member")(f); f.Pacemaker.Fencing = false }, ""},
+		{"a remote node that is offline", knows("4", "remote"), ""},
 	}
 	for _, tt := range tests {
 		var ps problem.Problems
