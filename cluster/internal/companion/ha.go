@@ -228,7 +228,7 @@ func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
 	if len(crms) > 0 {
 		rest = append(rest, node.Step{
 			ID: "ha-crm", What: "stop pve-ha-crm on " + problem.AndList(crms), Class: node.ClassPrepare, Phase: phase,
-			Do:   node.Act{Nodes: crms, Ops: []node.Op{{Kind: node.OpQuiet, Unit: CrmUnit}}},
+			Do:   node.Act{Nodes: crms, Ops: haRest()}, // after a reboot pve-ha-lrm runs again, and cannot stop without a master
 			Undo: []node.Act{{Nodes: crms, Ops: []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}}, Soft: true}},
 		})
 	}
