@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
 )
 
 // journalled is a node with an open operation, as its journal has it.
@@ -113,4 +114,21 @@ func TestADamagedEntryOfOneNodeBlocksNoUndo(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.SettledOn(t, "n1", "n2", "n3")
+}
+
+// Going back to it would repeat later steps, whose files have been replaced since.
+func TestResumeDoesNotGoBackToAStepWhoseFailureWasAWarning(t *testing.T) {
+	act, soft := node.ActOn([]string{"n1"}, node.StopUnit("corosync")), node.ActOn([]string{"n1"}, node.StopUnit("pacemaker"))
+	soft.Soft = true
+	plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{ID: "soft", Do: soft}, {ID: "next", Do: act}}}
+	for want, log := range map[string][]node.Note{
+		"soft": {{Phase: node.Doing, Step: "soft"}},
+		"next": {{Phase: node.Doing, Step: "soft"}, {Phase: node.Doing, Step: "next"}},
+	} {
+		entry := node.Entry{Schema: 1, ID: clustertest.OpID, Plan: plan, Log: log}
+		o := cluster.Operations([]*cluster.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]
+		if left := o.Left(false).Steps; len(left) == 0 || left[0].ID != want {
+			t.Errorf("after %v, %+v are left, want %s first: %v", log, left, want, o.Check())
+		}
+	}
 }

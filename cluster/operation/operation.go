@@ -228,7 +228,7 @@ func (o *Operation) lastMaybeBegun() int {
 	for ; last+1 < len(o.entry.Plan.Steps); last++ {
 		step := o.entry.Plan.Steps[last]
 		for name, log := range o.logs {
-			does := !step.Do.One && slices.Contains(step.Do.Nodes, name)
+			does := !step.Do.One && !step.Do.Soft && slices.Contains(step.Do.Nodes, name)
 			if slices.ContainsFunc(log, node.Note.IsUndoing) || does && !slices.Contains(log, node.Note{Phase: node.Did, Step: step.ID}) {
 				return last
 			}
@@ -254,6 +254,9 @@ func (o *Operation) firstOpen() int {
 		}
 		if i == o.lastBegun() {
 			return i // the last step that was begun: perhaps nobody waited for its effect
+		}
+		if s.Do.Soft && i < o.lastBegun() {
+			continue // if it has failed, the operation went on without it
 		}
 		did := func(name string) bool { return slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: s.ID}) }
 		if s.Do.One && !slices.ContainsFunc(s.Do.Nodes, did) || !s.Do.One && slices.ContainsFunc(s.Do.Nodes, func(n string) bool { return !did(n) }) {
