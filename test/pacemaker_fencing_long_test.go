@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lab"
-	"clusterctl/internal/pacemaker"
 	"clusterctl/internal/termtest"
 )
 
@@ -33,24 +32,26 @@ func (s *site) asksAboutDB() {
 	}
 }
 
-// addsALateNode has corosync on a new node find the members only when pacemaker there has become the DC of
-// its own, empty CIB. That one must not replace the cluster's.
+// addsALateNode kills an add while the new node cannot reach the members. Pacemaker must not stay running there.
 func (s *site) addsALateNode() {
 	s.asPredicted("delnode", "n2")
 	before := s.resourceLog()
 	try(s, s.Node("n2").Cut(s.t.Context(), 0))
 	add := s.command(s.t.Context(), "add", "n2", "--wait", "--skip-check")
 	try(s, add.Start())
-	var cib string
-	s.await("pacemaker on n2 is the DC", func() bool {
-		cib = s.on("n2", "cibadmin --query; true")
-		return strings.Contains(cib, `name="cluster-name"`)
-	})
-	if epoch := pacemaker.ParseEpoch([]byte(cib)); epoch == 0 || epoch > 5 {
-		s.t.Errorf("alone, the CIB has reached epoch %d: see safeEpoch", epoch)
+	awaitPacemaker := func(state string) {
+		s.await("pacemaker is "+state, func() bool { return s.on("n2", "systemctl is-active pacemaker; true") == state+"\n" })
 	}
-	try(s, s.Node("n2").Heal(s.t.Context(), 0), add.Wait())
-	s.must(cli.ExitOK, "start", "--all", "--wait")
+	awaitPacemaker("active")
+	try(s, add.Process.Kill())
+	_ = add.Wait() // it was killed
+	awaitPacemaker("inactive")
+	if cib := s.on("n2", "cat /var/lib/pacemaker/cib/cib.xml"); strings.Contains(cib, "dc-version") {
+		s.t.Errorf("pacemaker on n2 has become the DC:\n%s", cib)
+	}
+	try(s, s.Node("n2").Heal(s.t.Context(), 0))
+	s.must(cli.ExitOK, "-H", "n1", "op", "resume", strings.TrimSpace(s.on("n1", "ls /var/lib/clusterctl/op")), "--yes")
+	s.must(cli.ExitOK, "-H", "n1", "start", "--all", "--wait")
 	if got := s.resources("n2"); !strings.Contains(got, `id="db"`) || !slices.Equal(before, s.resourceLog()) {
 		s.t.Errorf("the resources are %s, and have logged %q", got, s.resourceLog()[len(before):])
 	}

@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,5 +128,17 @@ func TestNodePacemakerComesAndGoes(t *testing.T) {
 		if got := s.resources("n1"); got != `id="ours" ` {
 			t.Errorf("resources: %s", got)
 		}
+	})
+	t.Run("a node that pacemaker has not forgotten", func(t *testing.T) {
+		s := &site{s.Lab, t, s.home}
+		s.onEach(`printf '#!/bin/sh\nexit 0\n' >/usr/local/sbin/crm_node; cp /usr/local/sbin/crm_node /usr/local/sbin/cibadmin
+chmod +x /usr/local/sbin/*`)
+		s.must(cli.ExitOK, "delnode", "--keep-key", "n4")
+		s.onEach("rm /usr/local/sbin/crm_node /usr/local/sbin/cibadmin")
+		s.on("n1", "crm_attribute -t crm_config -n stonith-enabled -D")
+		r := s.must(cli.ExitBad, "status")
+		s.mentions(r, "pacemaker still knows node id", "(n4)")
+		s.on("n1", regexp.MustCompile(`crm_node --force -R \d+`).FindString(r.out))
+		s.joined(three...)
 	})
 }

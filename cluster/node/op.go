@@ -24,7 +24,7 @@ const (
 	OpSwap  OpKind = "swap"  // rename Path.new to Path; the old file becomes Path.bak; refused if the old file is not Base
 	// restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
 	OpRestore OpKind = "restore"
-	OpStart   OpKind = "start"   // start Unit
+	OpStart   OpKind = "start"   // start Unit; with a Name, see StartPacemakerUnlessAlone
 	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with a Name, see StopAndDisableWith and LeaveCluster
 	OpEnable  OpKind = "enable"  // enable the start of Unit at boot
 	OpReset   OpKind = "reset"   // start or stop, enable or disable Unit, as it was when the operation began

@@ -45,7 +45,6 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
-	state.Epoch = pacemaker.ParseEpoch(sec["cibtag"].Out)
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn
@@ -132,3 +131,7 @@ func checkWait(words string) error {
 	_, err := pacemaker.ParseWait(words)
 	return err
 }
+
+// StartPacemakerUnlessAlone starts pacemaker on a new node, and stops it again if the node has no quorum within 10 s.
+// After 20 s alone it would become the DC of an empty CIB, and could then win against the members' DC or CIB.
+func StartPacemakerUnlessAlone() Op { return Op{Kind: OpStart, Unit: "pacemaker", Name: "quorate"} }

@@ -48,19 +48,3 @@ func TestWhetherPacemakerReliesOnTheWatchdog(t *testing.T) {
 		}
 	}
 }
-
-func TestTheEpochOfTheCIB(t *testing.T) {
-	state := nodetest.Section("pacemaker", 0, "<pacemaker-result><summary><cluster_options/></summary></pacemaker-result>")
-	for tag, want := range map[string]int{
-		`<cib crm_feature_set="3.16.1" epoch="12" num_updates="0" admin_epoch="0">`: 12,
-		`<cib admin_epoch="70" epoch="3" num_updates="0">`:                          3,
-		`<cib admin_epoch="70" epoch="3`:                                            3,
-		`<?xml version="1.0"?>`:                                                     0,
-	} {
-		answer := state + nodetest.Section("cibtag", 0, tag) + nodetest.Section("end", 0, "")
-		f, err := node.ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
-		if err != nil || f.Pacemaker.Epoch != want {
-			t.Errorf("%s: want %d: %v", tag, want, err)
-		}
-	}
-}

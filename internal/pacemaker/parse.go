@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -100,6 +99,7 @@ func Parse(text []byte) (*State, error) {
 	}
 	s.Version, _, _ = strings.Cut(d.DC.Version, "-")
 	s.ActsWithoutQuorum = !slices.Contains([]string{"", "stop", "freeze", "demote"}, d.Options.NoQuorum)
+	s.Freezes = d.Options.NoQuorum == "freeze"
 	s.addResources(d.Resources.Children, "")
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")
@@ -139,12 +139,4 @@ func (s *State) addResources(elements []element, parent string) {
 		}
 		s.Resources = append(s.Resources, r)
 	}
-}
-
-// ParseEpoch returns the epoch in the tag with which a CIB begins, or 0 if there is none.
-func ParseEpoch(tag []byte) int {
-	_, rest, _ := strings.Cut(string(tag), ` epoch="`)
-	digits, _, _ := strings.Cut(rest, `"`)
-	epoch, _ := strconv.Atoi(digits)
-	return epoch
 }

@@ -22,9 +22,8 @@ type State struct {
 
 	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
 	ActsWithoutQuorum bool `json:"-"`
-
-	// Epoch counts the changes of the CIB, as far as the node has written them to its disk. 0: it is not known.
-	Epoch int `json:"-"`
+	// Freezes is set if no-quorum-policy lets such a partition keep the resources that it has.
+	Freezes bool `json:"-"`
 
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`

@@ -126,7 +126,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpUnswap:  (*shell).opUnswap,
 	cluster.OpRestore: (*shell).opRestore,
 
-	cluster.OpStart:   func(sh *shell, o cluster.Op) error { return sh.startUnit(o.Unit) },
+	cluster.OpStart:   (*shell).opStart,
 	cluster.OpStop:    (*shell).opStop,
 	cluster.OpEnable:  func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, true) },
 	cluster.OpDisable: func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, false) },
@@ -282,6 +282,16 @@ func (sh *shell) opRestore(o cluster.Op) error {
 		return nil
 	}
 	return sh.restoreFile(o.Path)
+}
+
+func (sh *shell) opStart(o cluster.Op) error {
+	if err := sh.startUnit(o.Unit); err != nil || o.Name != "quorate" {
+		return err
+	}
+	if sh.waitUntil(10*time.Second, func() bool { return sh.m.corosync != nil && sh.m.corosync.shown }) {
+		return nil
+	}
+	return sh.stopUnit(o.Unit)
 }
 
 func (sh *shell) opStop(o cluster.Op) error {

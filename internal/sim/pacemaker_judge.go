@@ -83,7 +83,7 @@ func (p *pacemakerCluster) judgeStart(r *resource, on *Machine) {
 
 // judgeFencing accepts the fencing of a node that a fault has struck. With two_node, either side of a split may win.
 func (p *pacemakerCluster) judgeFencing(dc *controller, m *Machine) {
-	isRace := dc.m.corosync.twoNode && p.w.hasHadFault(dc.m, Isolate, Split)
+	isRace := dc.m.corosync.twoNode && p.w.wasCutOff(dc.m)
 	switch {
 	case p.w.wasStruck(m), p.watch.wasReset.has(m), p.watch.mayBeFenced.has(m), isRace:
 	case dc.status.seen.has(m):
@@ -134,7 +134,7 @@ func (p *player) forgetByHand(ctx context.Context) {
 		return
 	}
 	for _, gone := range p.all {
-		command := fmt.Sprint("crm_node --force -R ", gone.number)
+		command := fmt.Sprint("crm_node --force -R ", p.nodeID(gone))
 		if !slices.ContainsFunc(status.Problems, func(found problem.Problem) bool { return strings.Contains(found.Remedy, command) }) {
 			continue
 		}

@@ -141,13 +141,23 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
 	}
 }
 
-// describeCIB is crm_mon. The id of a node is the number of its machine.
+// nodeID returns the node id in a machine's corosync.conf. Without one, it is the number of the machine.
+func (w *World) nodeID(m *Machine) int {
+	if text := m.File(cluster.ConfPath); text != "" {
+		if n, isListed := w.parseConfig(text).nodeNamed(m.name); isListed {
+			return int(n.ID)
+		}
+	}
+	return m.number
+}
+
+// describeCIB is crm_mon.
 func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemaker.State {
-	state := &pacemaker.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance, Epoch: config.epoch}
+	state := &pacemaker.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance}
 	unclean := s.uncleanNodes(config)
 	for _, m := range p.w.machinesIn(config.nodes) {
 		state.Nodes = append(state.Nodes, pacemaker.Node{
-			Name: m.name, ID: strconv.Itoa(m.number), Type: "member", Online: s.joined.has(m),
+			Name: m.name, ID: strconv.Itoa(p.w.nodeID(m)), Type: "member", Online: s.joined.has(m),
 			Pending: (s.members &^ s.joined).has(m), Standby: config.standby.has(m),
 			Unclean: unclean.has(m), Shutdown: s.leaving.has(m),
 		})

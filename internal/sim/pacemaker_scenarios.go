@@ -18,7 +18,6 @@ type pacemakerSetup struct {
 	standby     string // those in standby
 	maintenance bool
 	sbd         bool // sbd without a disk fences, and no power switch
-	changes     int  // how often its CIB was changed before
 }
 
 // pacemakerScenarios are those in which Pacemaker has resources.
@@ -47,10 +46,9 @@ func pacemakerScenarios() []Scenario {
 	keptStandstill := with("conf-set-keep", confSet("netmtu", "1400", true), pacemakerSetup{})
 	stopAll.Stops, startAll.Stops, standstill.Stops, keptStandstill.Stops = true, true, true, true
 	add := with("add", Add("n4"), pacemakerSetup{})
-	earlyAdd := with("add-early", Add("n4"), pacemakerSetup{changes: 20}) // Pacemaker starts together with corosync
-	add.Machines, earlyAdd.Machines = 4, 4
+	add.Machines = 4
 	return []Scenario{
-		stopAll, startAll, standstill, keptStandstill, add, earlyAdd,
+		stopAll, startAll, standstill, keptStandstill, add,
 		with("stop-one", throughClient("stop n3", (*cluster.Client).Stop, n3), pacemakerSetup{}),
 		with("start-one", throughClient("start n3", (*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
 		with("restart", restart, pacemakerSetup{}),
@@ -94,7 +92,7 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 	}
 	p := &pacemakerCluster{w: w, setup: *setup, controllers: map[*Machine]*controller{}, configs: map[*Machine]cibConfig{}}
 	p.resources = [resourceCount]resource{{id: "app", allowed: ^nodeSet(0)}, {id: "db", allowed: named("n3")}}
-	config := cibConfig{epoch: 1 + setup.changes, maintenance: setup.maintenance, standby: named(setup.standby)}
+	config := cibConfig{epoch: 1, maintenance: setup.maintenance, standby: named(setup.standby)}
 	for _, m := range members {
 		config.nodes |= setOf(m)
 	}

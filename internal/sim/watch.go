@@ -81,7 +81,16 @@ func (w *World) hasHadFault(m *Machine, kinds ...FaultKind) bool {
 }
 
 // wasStruck reports whether a fault has taken a machine, its corosync or its network. nil stands for any machine.
-func (w *World) wasStruck(m *Machine) bool { return w.hasHadFault(m, Crash, Die, Halt, Isolate, Split) }
+func (w *World) wasStruck(m *Machine) bool {
+	return w.wasCutOff(m) || w.hasHadFault(m, Crash, Die, Halt)
+}
+
+// wasCutOff reports whether faults have separated a machine from another. Cuts in both networks do so also if each of
+// the two machines has only one of them.
+func (w *World) wasCutOff(m *Machine) bool {
+	isUnplugged := w.hasHadFault(m, Unplug, UnplugOut) && w.hasHadFault(nil, Unplug) && w.hasHadFault(nil, UnplugOut)
+	return isUnplugged || w.hasHadFault(m, Isolate, Split)
+}
 
 // noteLoss notes that a machine, or its corosync, is lost by accident.
 func (w *World) noteLoss(m *Machine) {

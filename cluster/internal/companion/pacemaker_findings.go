@@ -11,8 +11,8 @@ import (
 	pcmk "clusterctl/internal/pacemaker"
 )
 
-// DiagnosePacemaker finds a pacemaker that has failed, has not joined or cannot fence, and resources
-// that have failed. Standby, maintenance mode and disabled fencing are the admin's choice.
+// DiagnosePacemaker finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
+// and resources that have failed. Standby, maintenance mode and disabled fencing are the admin's choice.
 func DiagnosePacemaker(ps *problem.Problems, v *view.View) {
 	isUsed := len(pacemakerMembers(v, nil)) > 0
 	for i := range v.Nodes {
@@ -66,7 +66,7 @@ func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
 		id, err := strconv.ParseUint(n.ID, 10, 32)
 		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
 			ps.Warn(problem.CodePacemaker, "", "if it has left for good and runs no resources: "+view.CommandOnNode(on, "crm_node --force -R "+n.ID),
-				"pacemaker still knows %s (node id %d), which corosync.conf does not list, and may fence it", n.Name, id)
+				"pacemaker still knows node id %d (%s), which corosync.conf does not list, and may fence it", id, n.Name)
 		}
 	}
 }

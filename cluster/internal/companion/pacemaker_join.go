@@ -49,21 +49,20 @@ func (j *Joining) DropReceivedCIB(nodes []string) []node.Op {
 	return ops
 }
 
-// safeEpoch is the epoch from which the members' CIB is surely newer than an empty one. A pacemaker that stays
-// alone for dc-deadtime becomes DC, and takes its empty CIB to epoch 5.
-const safeEpoch = 10
-
-// StartPacemakerEarly makes the step that starts corosync on new nodes start pacemaker too, as pcs does. Its daemons
-// then start while the nodes become members. The nodes must have no votes yet, so that they cannot act alone.
-// sbd would reset a node on which pacemaker has no quorum.
-func (j *Joining) StartPacemakerEarly(s *node.Step) {
+// StartPacemakerWithCorosync makes the step that starts corosync on the new nodes start pacemaker too, as pcs does.
+// Its daemons then start while the nodes become members. The nodes must have no votes yet: alone they have no quorum.
+//
+// It changes nothing if a node without quorum would keep its resources, or be reset by sbd.
+func (j *Joining) StartPacemakerWithCorosync(s *node.Step) {
 	contact := PacemakerContact(j.members)
-	lacksPacemaker := func(name string) bool { return !j.All.Node(name).Facts.Units["pacemaker"].Loaded }
-	if contact == nil || !hasJoined(contact) || contact.Facts.Pacemaker.Epoch < safeEpoch ||
-		slices.ContainsFunc(j.All.ReachedFacts(), usesSBD) || slices.ContainsFunc(s.Do.Nodes, lacksPacemaker) {
+	lacksPacemaker := func(f *node.Facts) bool { return !f.Units["pacemaker"].Loaded }
+	if contact == nil || !hasJoined(contact) || slices.ContainsFunc(j.Facts, lacksPacemaker) {
 		return
 	}
-	s.Do.Ops = slices.Insert(s.Do.Ops, 1+slices.Index(s.Do.Ops, node.StartUnit("corosync")), node.StartUnit("pacemaker"))
+	if state := contact.Facts.Pacemaker; state.ActsWithoutQuorum || state.Freezes || slices.ContainsFunc(j.All.ReachedFacts(), usesSBD) {
+		return
+	}
+	s.Do.Ops = append(s.Do.Ops, node.StartPacemakerUnlessAlone())
 	s.What = "start corosync and pacemaker on " + problem.AndList(s.Do.Nodes)
 	j.startsEarly = true
 }

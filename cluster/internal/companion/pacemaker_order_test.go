@@ -57,6 +57,9 @@ func stopsUnit(a node.Act, unit string) bool {
 	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == node.OpStop && o.Unit == unit })
 }
 
+// startsCrashed reports whether an act of a rollback is that of companion.StartCrashed.
+func startsCrashed(a node.Act) bool { return len(a.Ops) > 0 && a.Ops[0] == node.StartUnit("corosync") }
+
 // warnsOf reports whether a plan has a warning with the text.
 func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
 	t.Helper()
@@ -172,7 +175,7 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 		}
 		isJoining := map[string]bool{}
 		for _, s := range slices.Backward(p.Steps) {
-			for _, a := range s.Undo {
+			for _, a := range slices.DeleteFunc(s.Undo, startsCrashed) { // the last check of a rollback waits for these
 				for _, n := range a.Nodes {
 					ops := a.OpsFor(n)
 					isAwaited := len(ops) == 1 && ops[0].Kind == node.OpIdle
@@ -220,43 +223,38 @@ func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
 	}
 }
 
-// Alone, pacemaker on a new node must neither act nor make a CIB that could replace the members'.
-func TestPacemakerStartsBeforeANewNodeIsAMemberOnlyIfThatIsSafe(t *testing.T) {
-	lastManStanding := clustertest.SetPath(t, "quorum.last_man_standing", "1").Edit
+// A new node that is cut off from the members must neither run resources nor be reset.
+func TestPacemakerStartsWithCorosyncOnANewNodeOnlyIfThatIsSafe(t *testing.T) {
+	asIs := func(*cluster.Facts) {}
 	tests := []struct {
 		name          string
-		epoch         int
 		conf          func(*corosyncconf.File) error
 		members, node func(*cluster.Facts)
 		want          bool
 	}{
-		{name: "a cluster in use", epoch: 10, want: true},
-		{name: "a CIB that was hardly changed", epoch: 9},
-		{name: "an epoch that is not known"},
-		{name: "the node has its vote at once", epoch: 10, conf: lastManStanding},
-		{name: "sbd", epoch: 10, members: runSBD, node: func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true, Enabled: true} }},
-		{name: "pacemaker is not installed", epoch: 10, node: func(f *cluster.Facts) { delete(f.Units, "pacemaker") }},
+		{"as usual", nil, asIs, asIs, true},
+		{"the node has its vote at once", clustertest.SetPath(t, "quorum.last_man_standing", "1").Edit, asIs, asIs, false},
+		{"no-quorum-policy=ignore", nil, func(f *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, asIs, false},
+		{"no-quorum-policy=freeze", nil, func(f *cluster.Facts) { f.Pacemaker.Freezes = true }, asIs, false},
+		{"there is no DC", nil, func(f *cluster.Facts) { f.Pacemaker.DC = "" }, asIs, false},
+		{"sbd", nil, runSBD, func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true, Enabled: true} }, false},
+		{"pacemaker is not installed", nil, asIs, func(f *cluster.Facts) { delete(f.Units, "pacemaker") }, false},
 	}
 	for _, tt := range tests {
 		w := clustertest.Running(t, 3, 4, tt.conf)
 		v, newNode := w.View(t), w.Facts()[3]
-		newNode.Units["pacemaker"] = cluster.Unit{Loaded: true}
 		for _, n := range v.Nodes {
 			n.Facts.Units["pacemaker"], n.Facts.Pacemaker = cluster.Unit{Loaded: true, Active: "active"}, threeWithApp()
-			n.Facts.Pacemaker.Epoch = tt.epoch
-			if tt.members != nil {
-				tt.members(n.Facts)
-			}
+			tt.members(n.Facts)
 		}
-		if tt.node != nil {
-			tt.node(newNode)
-		}
+		newNode.Units["pacemaker"] = cluster.Unit{Loaded: true}
+		tt.node(newNode)
 		p, err := cluster.PlanAdd(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, []*cluster.Facts{newNode}, []byte("key"))
 		if err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}
-		start := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == "start-1" })]
-		if got := slices.Contains(start.Do.Ops, node.StartUnit("pacemaker")); got != tt.want {
+		startsEarly := func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StartPacemakerUnlessAlone()) }
+		if got := slices.ContainsFunc(p.Steps, startsEarly); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
 	}

@@ -468,8 +468,9 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
 		Undo: undo,
 	}
-	if votesFollow && len(companions) == 0 && !a.v.HasDevice() { // with a device, a rollback may unlist the nodes while they run
-		a.join.StartPacemakerEarly(&start)
+	// No resource may move to the nodes while others still have to join. With a device, a rollback may unlist running nodes.
+	if votesFollow && len(nodes) == len(a.facts) && len(companions) == 0 && !a.v.HasDevice() {
+		a.join.StartPacemakerWithCorosync(&start)
 	}
 	start.Phase = start.What
 	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")

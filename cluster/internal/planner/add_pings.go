@@ -15,7 +15,7 @@ import (
 // Then the two memberships have to notice each other. An idle one announces itself once for each time that it has held
 // the token, which is about every 0.7 s. So that configuration also holds the token for a shorter time.
 const (
-	shortHold         = 50  // ms; corosync takes 24 and more
+	shortHold         = 50  // ms; corosync takes 14 and more
 	quickPingInterval = 200 // ms; knet's timer has no shorter steps
 	mostQuickNodes    = 16  // each node pings every other one
 )
@@ -32,7 +32,7 @@ func (a *adding) canPingQuickly(f *corosyncconf.File) bool {
 	return isRecent && isSlow && conf.Totem.Transport == "knet" && !hasOwnTimer && len(conf.Nodes) <= mostQuickNodes
 }
 
-// pingQuickly gives a configuration more pings, if that is safe. planVotes must follow.
+// pingQuickly gives a configuration more pings and a shorter hold, if that is safe. planVotes must follow.
 func (a *adding) pingQuickly(f *corosyncconf.File) error {
 	if !a.canPingQuickly(f) {
 		return nil

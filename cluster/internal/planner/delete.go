@@ -206,7 +206,25 @@ func (d *deleting) planAll(force bool) error {
 		gone = append(gone, *n.Conf)
 	}
 	d.roll.addSteps(companion.ForgetInPacemaker(d.v, gone)...)
+	if len(d.alive) > 0 && d.overlapsExit() {
+		d.planExit()
+	}
 	return nil
+}
+
+// overlapsExit reports whether the plan goes on while corosync exits on the leaving nodes. Its process ends most of
+// a second after it has left its membership. On Proxmox VE, pmxcfs restarts next, and that has to wait.
+func (d *deleting) overlapsExit() bool { return !d.v.IsPVE() }
+
+// planExit plans the wait for the end of corosync's process, as a part of the last phase. The nodes are out by then,
+// so a failure is only a warning.
+func (d *deleting) planExit() {
+	names, last := view.NamesOf(d.alive), &d.plan.Steps[len(d.plan.Steps)-1]
+	last.Phase = last.PhaseName()
+	d.roll.addSteps(node.Step{
+		ID: "exit", What: "see that corosync has exited on " + problem.AndList(names), Class: node.ClassPrepare, Phase: last.Phase,
+		Do: node.Act{Nodes: names, Ops: []node.Op{node.StopUnit("corosync")}, Soft: true},
+	})
 }
 
 // whatIsReached describes what is achieved once the nodes have left.
@@ -252,17 +270,7 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 		c.undoLast = []node.Act{node.ActOn(view.NamesOf(nodes), c.back.Put())}
 	}
 	d.roll.planChange(c)
-	d.planExit(view.NamesOf(nodes), c.phase)
 	return nil
-}
-
-// planExit plans the wait for the end of corosync's process, which comes most of a second after it has left
-// its membership. The nodes are locked out and unlisted meanwhile, so a failure is only a warning.
-func (d *deleting) planExit(names []string, phase string) {
-	d.roll.addSteps(node.Step{
-		ID: d.roll.stepID("exit"), What: "see that corosync has exited on " + problem.AndList(names), Class: node.ClassPrepare, Phase: phase,
-		Do: node.Act{Nodes: names, Ops: []node.Op{node.StopUnit("corosync")}, Soft: true},
-	})
 }
 
 // withKeyNote makes the last change of a removal record that the nodes still know the key, before
@@ -378,7 +386,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	}
 	names := view.NamesOf(nodes)
 	what, stop := "configuration and key", node.StopUnit("corosync")
-	if view.IsActive(nodes[0]) && !d.v.IsPVE() { // it may still be exiting, unless pmxcfs has to restart: see planExit
+	if view.IsActive(nodes[0]) && d.overlapsExit() {
 		stop = node.LeaveCluster(nil)
 	}
 	var stateAside, stateBack []node.Op

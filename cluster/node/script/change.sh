@@ -655,7 +655,18 @@ stop_unit() { # UNIT
 }
 
 op_start() {
-  start_unit "$unit"
+  start_unit "$unit" || return
+  if [ "$name" = quorate ] && ! await_quorum 10; then
+    stop_unit "$unit"
+  fi
+}
+
+await_quorum() { # SECONDS
+  local deadline=$((SECONDS + $1))
+  until [[ $(timeout 1 corosync-quorumtool -si 2>/dev/null) =~ Quorate:\ +Yes ]]; do
+    [ "$SECONDS" -lt "$deadline" ] || return
+    sleep 0.05
+  done
 }
 
 op_stop() {
@@ -685,7 +696,10 @@ leave_cluster() {
   if systemctl -q is-active corosync; then
     systemctl stop --no-block corosync || return
   fi
-  disable_units corosync "$@" || return
+  if ! disable_units corosync "$@"; then
+    stop_unit corosync # a rollback would not start a corosync that is still about to stop
+    return 1
+  fi
   is_corosync_exiting || stop_unit corosync
 }
 
@@ -703,9 +717,12 @@ is_corosync_exiting() {
 }
 
 # change_boot VERB UNIT...: enables or disables units, and has systemd read all units again, but only once. On Debian,
-# update-rc.d would ask for that twice more for each unit.
+# update-rc.d asks for that twice more for each unit. With SYSTEMD_OFFLINE, systemctl ignores it and logs that it does.
 change_boot() {
-  SYSTEMD_OFFLINE=1 SYSTEMD_LOG_LEVEL=warning systemctl -q --no-reload "$@" || return
+  (
+    umask 022 # systemctl makes the directories itself
+    SYSTEMD_OFFLINE=1 SYSTEMD_LOG_LEVEL=warning exec systemctl -q --no-reload "$@"
+  ) || return
   systemctl daemon-reload
 }
 

@@ -15,16 +15,13 @@ ask_pacemaker() {
 }
 
 put_pacemaker() {
-  local state cib_tag
+  local state
   IFS= read -r -N 1000000000 -u "$pacemaker_fd" state
   exec {pacemaker_fd}<&-
   if has_program crm_mon; then
     put pacemaker 0 "$state"
   else
     put pacemaker 127 ''
-  fi
-  if IFS= read -r -n 1000 cib_tag 2>/dev/null </var/lib/pacemaker/cib/cib.xml; then
-    put cibtag 0 "$cib_tag"
   fi
   if [ -z "$state" ] && ((SECONDS - pacemaker_asked_at >= ${tool_limit:-5})); then
     put late:pacemaker 0 "$tool_limit"

@@ -1,5 +1,4 @@
-<cib validate-with="pacemaker-3.5" admin_epoch="0" epoch="6" num_updates="0">
-  <!-- The epoch counts the six entries below, as if pcs had added them one by one. -->
+<cib validate-with="pacemaker-3.5" admin_epoch="0" epoch="1" num_updates="0">
   <configuration>
     <crm_config>
       <cluster_property_set id="cib-bootstrap-options">
