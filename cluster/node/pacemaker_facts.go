@@ -132,6 +132,6 @@ func checkWait(words string) error {
 	return err
 }
 
-// StartPacemakerUnlessAlone starts pacemaker on a new node, and stops it again if the node has no quorum within 10 s.
-// After 20 s alone it would become the DC of an empty CIB, and could then win against the members' DC or CIB.
-func StartPacemakerUnlessAlone() Op { return Op{Kind: OpStart, Unit: "pacemaker", Name: "quorate"} }
+// StartPacemakerUnlessAlone starts pacemaker on a new node, and kills it if corosync there is still alone after 10 s.
+// After 20 s it would become the DC of an empty CIB, and could then win against the members' DC or CIB.
+func StartPacemakerUnlessAlone() Op { return Op{Kind: OpStart, Unit: "pacemaker", Name: "member"} }

@@ -228,7 +228,7 @@ func (o *Operation) lastMaybeBegun() int {
 	for ; last+1 < len(o.entry.Plan.Steps); last++ {
 		step := o.entry.Plan.Steps[last]
 		for name, log := range o.logs {
-			does := !step.Do.One && !step.Do.Soft && slices.Contains(step.Do.Nodes, name)
+			does := !step.Do.One && slices.Contains(step.Do.Nodes, name)
 			if slices.ContainsFunc(log, node.Note.IsUndoing) || does && !slices.Contains(log, node.Note{Phase: node.Did, Step: step.ID}) {
 				return last
 			}

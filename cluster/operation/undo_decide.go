@@ -42,7 +42,7 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 	if u.mayLostNodeRun(seen) {
 		act.Ops = withoutStart(act.Ops)
 	}
-	if startsCrashed(act) {
+	if slices.Equal(act.Ops, []node.Op{{Kind: node.OpStart, Unit: "corosync"}}) {
 		// If corosync dies from now on, it stays down. This node may have been the one that
 		// could tell what became of a lost node.
 		act.Nodes = slices.DeleteFunc(act.Nodes, seen.isRunning)
@@ -63,12 +63,6 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 		act.Nodes = nil // the journal gets no note, because the act is still to be done
 	}
 	return act
-}
-
-// startsCrashed reports whether an act of a rollback only starts corosync, perhaps with Pacemaker, where it has ended.
-func startsCrashed(act node.Act) bool {
-	ops := []node.Op{node.StartUnit("corosync"), node.ReviveUnit("pacemaker")}
-	return slices.Equal(act.Ops, ops[:1]) || slices.Equal(act.Ops, ops)
 }
 
 // stopsNewVoters reports whether an act of a rollback stops voters for good, and does not restart them.

@@ -131,7 +131,7 @@ func (m *Machine) startCorosync() error {
 	c.members = []*corosync{c}
 	m.corosync = c
 	m.units["corosync"].active = "active"
-	m.w.pacemaker.startSBD(m)
+	m.w.pacemaker.noteCorosyncStart(m)
 	c.recalculateQuorum(false)
 	c.showQuorum()
 	m.w.reformAfter(m.w.drawTime(100*time.Millisecond, 700*time.Millisecond))

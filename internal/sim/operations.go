@@ -285,10 +285,10 @@ func (sh *shell) opRestore(o cluster.Op) error {
 }
 
 func (sh *shell) opStart(o cluster.Op) error {
-	if err := sh.startUnit(o.Unit); err != nil || o.Name != "quorate" {
+	if err := sh.startUnit(o.Unit); err != nil || o.Name != "member" {
 		return err
 	}
-	if sh.waitUntil(10*time.Second, func() bool { return sh.m.corosync != nil && sh.m.corosync.shown }) {
+	if sh.waitUntil(10*time.Second, func() bool { return sh.m.corosync != nil && len(sh.m.corosync.members) > 1 }) {
 		return nil
 	}
 	return sh.stopUnit(o.Unit)

@@ -23,6 +23,7 @@ type pacemakerCluster struct {
 	setup       pacemakerSetup
 	controllers map[*Machine]*controller
 	configs     map[*Machine]cibConfig // as each machine has it on its disk
+	orphaned    nodeSet                // corosync has died there, and pacemakerd waits for it to return
 	resources   [resourceCount]resource
 	isAwake     bool // a round is due
 	watch       resourceWatch
@@ -100,7 +101,8 @@ func (p *pacemakerCluster) startController(m *Machine) {
 	p.w.runAfter(dcDeadtime, p.wake)
 }
 
-// askToStop begins an orderly shutdown. A controller that has not joined has nobody to ask, and exits.
+// askToStop begins an orderly shutdown. A controller that has not joined exits at once here. The real one waits until
+// there is a DC to ask, and becomes the DC itself after dcDeadtime.
 func (p *pacemakerCluster) askToStop(c *controller) {
 	c.isStopping, c.m.units[pacemakerUnit].active = true, "deactivating"
 	if !c.hasJoined() {
@@ -118,9 +120,22 @@ func (p *pacemakerCluster) endController(m *Machine) {
 
 // noteCorosyncEnd ends what needs corosync on a machine.
 func (p *pacemakerCluster) noteCorosyncEnd(m *Machine, state string) {
-	if p != nil {
-		p.stopSBD(m, state == "inactive" && p.controllers[m] == nil)
-		p.endController(m)
+	if p == nil {
+		return
+	}
+	if c := p.controllers[m]; state == "failed" && c != nil && !c.isStopping {
+		p.orphaned |= setOf(m)
+	}
+	p.stopSBD(m, state == "inactive" && p.controllers[m] == nil)
+	p.endController(m)
+}
+
+// noteCorosyncStart starts sbd. A pacemakerd that has lost corosync starts its daemons again, as it does since 2.1.0.
+func (p *pacemakerCluster) noteCorosyncStart(m *Machine) {
+	p.startSBD(m)
+	if p != nil && p.orphaned.has(m) {
+		p.orphaned &^= setOf(m)
+		_ = m.Start(pacemakerUnit) // only the start of corosync can fail
 	}
 }
 
@@ -129,6 +144,7 @@ func (p *pacemakerCluster) notePowerOff(m *Machine) {
 	if p == nil {
 		return
 	}
+	p.orphaned &^= setOf(m)
 	for i := range p.resources {
 		p.resources[i].runsOn &^= setOf(m)
 	}

@@ -33,6 +33,9 @@ func withPacemaker(op func(*shell, cluster.Op) error) func(*shell, cluster.Op) e
 // the votes after Pacemaker has stopped.
 func (sh *shell) stopPacemakerFor(unit string) error {
 	p, m := sh.w.pacemaker, sh.m
+	if p != nil && unit == pacemakerUnit {
+		p.orphaned &^= setOf(m)
+	}
 	if p.controllerOn(m) == nil || sh.w.Broken[NoStopOrder] || unit != pacemakerUnit && unit != "corosync" {
 		return nil
 	}

@@ -81,7 +81,7 @@ type Joining struct {
 	Wait    bool          // companions are waited for until they have joined, too
 	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
 
-	startsEarly bool // pacemaker starts together with corosync on the new nodes
+	startsEarly bool // pacemaker starts together with corosync on the new node
 }
 
 // NewJoining describes the join of machines to the cluster of members.

@@ -49,14 +49,14 @@ func (j *Joining) DropReceivedCIB(nodes []string) []node.Op {
 	return ops
 }
 
-// StartPacemakerWithCorosync makes the step that starts corosync on the new nodes start pacemaker too, as pcs does.
-// Its daemons then start while the nodes become members. The nodes must have no votes yet: alone they have no quorum.
+// StartPacemakerWithCorosync makes the step that starts corosync on the only new node start pacemaker too, as pcs does.
+// Its daemons then start while the node becomes a member. The node must have no vote yet, so that it has no quorum alone.
 //
-// It changes nothing if a node without quorum would keep its resources, or be reset by sbd.
+// It changes nothing if a node without quorum would keep its resources, or be reset by sbd. Nor does it with several
+// new nodes: if one of them fails, resources that have moved to another would have to move back.
 func (j *Joining) StartPacemakerWithCorosync(s *node.Step) {
 	contact := PacemakerContact(j.members)
-	lacksPacemaker := func(f *node.Facts) bool { return !f.Units["pacemaker"].Loaded }
-	if contact == nil || !hasJoined(contact) || slices.ContainsFunc(j.Facts, lacksPacemaker) {
+	if contact == nil || !hasJoined(contact) || len(j.Facts) > 1 || !j.Facts[0].Units["pacemaker"].Loaded {
 		return
 	}
 	if state := contact.Facts.Pacemaker; state.ActsWithoutQuorum || state.Freezes || slices.ContainsFunc(j.All.ReachedFacts(), usesSBD) {
@@ -93,6 +93,9 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 	if j.startsEarly {
 		start.What = "make sure that pacemaker runs on " + problem.AndList(nodes)
 	}
+	if !isNew {
+		start.Phase = start.What + ": resources may move there"
+	}
 	if !j.Wait {
 		return []node.Step{start}
 	}
@@ -100,7 +103,6 @@ func (pacemaker) afterJoin(ps *problem.Problems, j *Joining) []node.Step {
 	if isNew {
 		return []node.Step{start, JoinStep(j.All, "joined", nodes)}
 	}
-	start.Phase = start.What
 	start.What += " and see " + phrase.SingularOrPlural(len(nodes), "it", "them") + " join"
 	return []node.Step{start}
 }

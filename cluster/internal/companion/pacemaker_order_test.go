@@ -57,9 +57,6 @@ func stopsUnit(a node.Act, unit string) bool {
 	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == node.OpStop && o.Unit == unit })
 }
 
-// startsCrashed reports whether an act of a rollback is that of companion.StartCrashed.
-func startsCrashed(a node.Act) bool { return len(a.Ops) > 0 && a.Ops[0] == node.StartUnit("corosync") }
-
 // warnsOf reports whether a plan has a warning with the text.
 func warnsOf(t *testing.T, text string, p *cluster.Plan, err error) bool {
 	t.Helper()
@@ -175,7 +172,7 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 		}
 		isJoining := map[string]bool{}
 		for _, s := range slices.Backward(p.Steps) {
-			for _, a := range slices.DeleteFunc(s.Undo, startsCrashed) { // the last check of a rollback waits for these
+			for _, a := range s.Undo {
 				for _, n := range a.Nodes {
 					ops := a.OpsFor(n)
 					isAwaited := len(ops) == 1 && ops[0].Kind == node.OpIdle
@@ -229,7 +226,7 @@ func TestPacemakerStartsWithCorosyncOnANewNodeOnlyIfThatIsSafe(t *testing.T) {
 	tests := []struct {
 		name          string
 		conf          func(*corosyncconf.File) error
-		members, node func(*cluster.Facts)
+		members, node func(*cluster.Facts) // node is nil for two new nodes
 		want          bool
 	}{
 		{"as usual", nil, asIs, asIs, true},
@@ -239,17 +236,24 @@ func TestPacemakerStartsWithCorosyncOnANewNodeOnlyIfThatIsSafe(t *testing.T) {
 		{"there is no DC", nil, func(f *cluster.Facts) { f.Pacemaker.DC = "" }, asIs, false},
 		{"sbd", nil, runSBD, func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true, Enabled: true} }, false},
 		{"pacemaker is not installed", nil, asIs, func(f *cluster.Facts) { delete(f.Units, "pacemaker") }, false},
+		{"two new nodes", nil, asIs, nil, false},
 	}
 	for _, tt := range tests {
-		w := clustertest.Running(t, 3, 4, tt.conf)
-		v, newNode := w.View(t), w.Facts()[3]
+		w := clustertest.Running(t, 3, 5, tt.conf)
+		v, joining := w.View(t), w.Facts()[3:]
 		for _, n := range v.Nodes {
 			n.Facts.Units["pacemaker"], n.Facts.Pacemaker = cluster.Unit{Loaded: true, Active: "active"}, threeWithApp()
 			tt.members(n.Facts)
 		}
-		newNode.Units["pacemaker"] = cluster.Unit{Loaded: true}
-		tt.node(newNode)
-		p, err := cluster.PlanAdd(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, []*cluster.Facts{newNode}, []byte("key"))
+		for _, f := range joining {
+			f.Units["pacemaker"] = cluster.Unit{Loaded: true}
+		}
+		if tt.node != nil {
+			joining = joining[:1]
+			tt.node(joining[0])
+		}
+		spec := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}, {Name: "n5"}}[:len(joining)]}
+		p, err := cluster.PlanAdd(spec, v, joining, []byte("key"))
 		if err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}

@@ -141,7 +141,7 @@ func TestARollbackRestoresTheLastNodeFirst(t *testing.T) {
 	}
 	got := ""
 	for _, s := range p.Steps {
-		for _, a := range slices.DeleteFunc(s.Undo, startsCrashed) {
+		for _, a := range s.Undo {
 			if a.HasOp(node.OpAgain) || a.HasOp(node.OpRevive) || a.HasOp(node.OpIdle) {
 				got += fmt.Sprint(a.Ops[0].Kind, a.Nodes)
 			}

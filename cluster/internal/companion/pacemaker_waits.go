@@ -143,26 +143,10 @@ func actsAlone(v *view.View, nodes []string) bool {
 // StartPacemakerEarly makes the step that starts corosync again on one member start pacemaker too, as pcs and a boot do.
 // Its daemons then start while the links come up. That needs a pacemaker which does nothing until the node has joined.
 func StartPacemakerEarly(v *view.View, s *node.Step) {
-	if waitsForMembers(v, v.Node(s.Do.Nodes[0])) && len(pacemakerMembers(v, nil)) > 1 {
+	n := v.Node(s.Do.Nodes[0])
+	if hasJoined(n) && !usesSBD(n.Facts) && len(pacemakerMembers(v, nil)) > 1 && !actsAlone(v, s.Do.Nodes) {
 		s.Do.Ops = append(s.Do.Ops, node.StartUnit("pacemaker"))
 	}
-}
-
-// waitsForMembers reports whether pacemaker runs on a member, and would do nothing after a start until it sees the others.
-func waitsForMembers(v *view.View, n *view.Node) bool {
-	return hasJoined(n) && !usesSBD(n.Facts) && !actsAlone(v, []string{n.Name})
-}
-
-// StartCrashed returns the act with which a rollback starts corosync on those members on which it has ended.
-// Pacemaker has ended with it, but its resources still run. So it starts too: a new DC neither fences nor
-// probes a member without pacemaker, and would start these resources a second time.
-func StartCrashed(v *view.View, members []string) node.Act {
-	act := node.ActOn(members, node.StartUnit("corosync"))
-	running := pacemakerMembers(v, nil)
-	if len(running) > 0 && !slices.ContainsFunc(running, func(name string) bool { return !waitsForMembers(v, v.Node(name)) }) {
-		act.Ops = append(act.Ops, node.ReviveUnit("pacemaker"))
-	}
-	return act
 }
 
 // awaitMembers returns the act with which a rollback waits until the members from before see each other.

@@ -468,8 +468,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
 		Undo: undo,
 	}
-	// No resource may move to the nodes while others still have to join. With a device, a rollback may unlist running nodes.
-	if votesFollow && len(nodes) == len(a.facts) && len(companions) == 0 && !a.v.HasDevice() {
+	if votesFollow && len(companions) == 0 && !a.v.HasDevice() { // with a device, a rollback may unlist the node while it runs
 		a.join.StartPacemakerWithCorosync(&start)
 	}
 	start.Phase = start.What

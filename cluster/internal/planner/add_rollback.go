@@ -23,7 +23,7 @@ func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 // members that have stopped, and waits while quorum needs the votes of the new nodes. Lowering the
 // expected votes instead could give quorum to both sides of a split.
 func (a *adding) guardedStop(nodes []corosyncconf.Node, stop []node.Act) []node.Act {
-	acts := []node.Act{companion.StartCrashed(a.v, node.MemberNames(a.roll.before))}
+	acts := []node.Act{node.ActOn(node.MemberNames(a.roll.before), node.StartUnit("corosync"))}
 	for _, act := range stop {
 		act.Leave = idsOf(nodes)
 		acts = append(acts, act)

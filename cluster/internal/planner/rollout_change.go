@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -138,7 +137,7 @@ func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
 	// After the swap a node that restarts runs the new version, before any reload. So the rollback
 	// needs a higher version.
 	return slices.Concat(
-		[]node.Act{node.ActOn(r.nodes, append(restore, c.back.Put())...), companion.StartCrashed(r.view, c.stayed)},
+		[]node.Act{node.ActOn(r.nodes, append(restore, c.back.Put())...), node.ActOn(c.stayed, node.StartUnit("corosync"))},
 		c.undoBeforeReload,
 		[]node.Act{c.reloadBack},
 		c.undoAfterReload,

@@ -362,7 +362,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 		Do: do,
 		Undo: append([]node.Act{
 			node.ActOn(sy.nodes, back.Put()),
-			companion.StartCrashed(r.view, node.MemberNames(r.members)),
+			node.ActOn(node.MemberNames(r.members), node.StartUnit("corosync")),
 			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
 		}, r.publishActs(back.Hash)...),
 	}

@@ -656,17 +656,26 @@ stop_unit() { # UNIT
 
 op_start() {
   start_unit "$unit" || return
-  if [ "$name" = quorate ] && ! await_quorum 10; then
-    stop_unit "$unit"
+  if [ "$name" = member ] && ! await_other_members 10; then
+    kill_unit "$unit" # to stop in order, pacemaker would wait until it is the DC
   fi
 }
 
-await_quorum() { # SECONDS
+await_other_members() { # SECONDS
+  local running_version own_id reload_error member_count extra_seconds
   local deadline=$((SECONDS + $1))
-  until [[ $(timeout 1 corosync-quorumtool -si 2>/dev/null) =~ Quorate:\ +Yes ]]; do
+  until read_corosync_state && [ "$member_count" -gt 1 ]; do
     [ "$SECONDS" -lt "$deadline" ] || return
     sleep 0.05
   done
+}
+
+kill_unit() { # UNIT
+  systemctl stop --no-block "$1" || return # so that systemd does not restart it
+  systemctl kill --signal=KILL "$1" 2>/dev/null
+  systemctl stop "$1" || return
+  systemctl reset-failed "$1" 2>/dev/null
+  return 0
 }
 
 op_stop() {
