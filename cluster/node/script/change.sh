@@ -670,8 +670,9 @@ await_other_members() { # SECONDS
   done
 }
 
-kill_unit() { # UNIT
-  systemctl stop --no-block "$1" || return # so that systemd does not restart it
+# kill_unit UNIT: begins to stop it first, so that systemd does not restart it.
+kill_unit() {
+  systemctl stop --no-block "$1" || return
   systemctl kill --signal=KILL "$1" 2>/dev/null
   systemctl stop "$1" || return
   systemctl reset-failed "$1" 2>/dev/null
