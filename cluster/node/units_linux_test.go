@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"strings"
 	"testing"
 
 	"clusterctl/cluster/node"
@@ -35,6 +36,27 @@ grep -q 'disable corosync$' "$ASKED" && grep -q daemon-reload "$ASKED" && grep s
 	} {
 		if got := string(nodetest.RunScript(t, script, unitTools, tt.cmapStatus, tt.sbd)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyAPacemakerThatWasJustStartedIsKilledForBeingAlone(t *testing.T) {
+	script := node.ChangeScript + `
+export STATE=$1
+: >"$ASKED"
+members=$2
+read_corosync_state() { member_count=$members SECONDS=$((SECONDS + 11)); }
+unit=pacemaker name=member op_start || exit
+grep -oE '^(start|kill)' "$ASKED" | tr '\n' ' '`
+	tools := map[string]string{"systemctl": `echo "$STATE"; echo "$*" >>"$ASKED"`}
+	for _, tt := range []struct{ state, members, want string }{
+		{"inactive", "4", "start "},
+		{"inactive", "1", "start kill "},
+		{"active", "1", ""},
+	} {
+		out := string(nodetest.RunScript(t, script, tools, tt.state, tt.members))
+		if got := strings.ReplaceAll(out, tt.state+"\n", ""); got != tt.want {
+			t.Errorf("%s with %s members: got %q, want %q", tt.state, tt.members, got, tt.want)
 		}
 	}
 }

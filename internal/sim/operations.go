@@ -285,7 +285,8 @@ func (sh *shell) opRestore(o cluster.Op) error {
 }
 
 func (sh *shell) opStart(o cluster.Op) error {
-	if err := sh.startUnit(o.Unit); err != nil || o.Name != "member" {
+	mayKill := o.Name == "member" && !sh.m.Active(o.Unit)
+	if err := sh.startUnit(o.Unit); err != nil || !mayKill {
 		return err
 	}
 	if sh.waitUntil(10*time.Second, func() bool { return sh.m.corosync != nil && len(sh.m.corosync.members) > 1 }) {

@@ -655,9 +655,11 @@ stop_unit() { # UNIT
 }
 
 op_start() {
-  start_unit "$unit" || return
-  if [ "$name" = member ] && ! await_other_members 10; then
-    kill_unit "$unit" # to stop in order, pacemaker would wait until it is the DC
+  if [ "$name" != member ]; then
+    start_unit "$unit"
+  elif ! is_unit_up "$unit"; then # if the step is repeated, pacemaker may have resources by now
+    start_unit "$unit" || return
+    await_other_members 10 || kill_unit "$unit" # to stop in order, pacemaker would wait until it is the DC
   fi
 }
 
