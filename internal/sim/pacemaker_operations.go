@@ -108,7 +108,8 @@ func (sh *shell) opDrain(o cluster.Op) error {
 
 func (sh *shell) opUndrain(o cluster.Op) error {
 	by := sh.m.File(drainedPath)
-	if isOwn := by == sh.entry.id || by != "" && o.Name == "any"; !isOwn || sh.w.pacemaker.controllers[sh.m] == nil {
+	isUp := sh.w.pacemaker.controllers[sh.m] != nil || sh.w.pacemaker.orphaned.has(sh.m) // systemd shows both as active
+	if isOwn := by == sh.entry.id || by != "" && o.Name == "any"; !isOwn || !isUp {
 		return nil
 	}
 	return runAll(
