@@ -354,8 +354,12 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 						if !failed && err == nil {
 							return // one of several nodes was enough, and it was another
 						}
-						if step.Do.Soft && err == nil {
-							return // its failure is only a warning
+						if step.ID == "exit" { // its failure is only a warning
+							if err != nil {
+								t.Fatal(err)
+							}
+							w.SettledOn(t, "n1", "n2")
+							return
 						}
 						if _, ok := errors.AsType[*cluster.UndoneError](err); !ok {
 							t.Fatalf("error is %T: %v", err, err)
