@@ -256,7 +256,7 @@ func (o *Operation) firstOpen() int {
 			return i // the last step that was begun: perhaps nobody waited for its effect
 		}
 		if s.Do.Soft && i < o.lastBegun() {
-			continue // if it has failed, the operation went on without it
+			continue // if it has failed, the operation has continued without it
 		}
 		did := func(name string) bool { return slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: s.ID}) }
 		if s.Do.One && !slices.ContainsFunc(s.Do.Nodes, did) || !s.Do.One && slices.ContainsFunc(s.Do.Nodes, func(n string) bool { return !did(n) }) {

@@ -212,7 +212,7 @@ func (d *deleting) planAll(force bool) error {
 	return nil
 }
 
-// overlapsExit reports whether the plan goes on while corosync exits on the leaving nodes. Its process ends most of
+// overlapsExit reports whether the plan continues while corosync exits on the leaving nodes. Its process ends most of
 // a second after it has left its membership. On Proxmox VE, pmxcfs restarts next, and that has to wait.
 func (d *deleting) overlapsExit() bool { return !d.v.IsPVE() }
 

@@ -701,7 +701,7 @@ stop_and_disable() { # UNIT OTHER-UNIT...: stops the first one, and disables all
 
 # leave_cluster OTHER-UNIT...: is stop_and_disable for corosync, but may return while its process still exits.
 leave_cluster() {
-  if is_unit_up sbd; then # its end must be awaited too
+  if is_unit_up sbd; then # stop_unit also waits until sbd has stopped
     stop_and_disable corosync "$@"
     return
   fi
@@ -729,7 +729,8 @@ is_corosync_exiting() {
 }
 
 # change_boot VERB UNIT...: enables or disables units, and has systemd read all units again, but only once. On Debian,
-# update-rc.d asks for that twice more for each unit. With SYSTEMD_OFFLINE, systemctl ignores it and logs that it does.
+# update-rc.d asks for that twice more for each unit. SYSTEMD_OFFLINE makes systemctl skip those requests, and the log
+# level hides its note about each.
 change_boot() {
   (
     umask 022 # systemctl makes the directories itself
