@@ -115,6 +115,10 @@ linters:
           files: ["**/cluster/problem/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster, desc: imports point down}
+        dev:
+          files: ["!$test", "!**/internal/dev/**", "!**/clustertest/*.go", "!**/cmd/clusterlab/*.go"]
+          deny:
+            - {pkg: clusterctl/internal/dev, desc: the product does not contain what tests it}
         clustertest:
           files: ["!$test"]
           deny:

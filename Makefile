@@ -70,8 +70,8 @@ fuzz:
 SEEDS ?= 100000
 PAIRS ?= 2000
 sim:
-	$(GO) test ./internal/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
-	$(GO) test ./internal/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
+	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
+	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.
@@ -87,36 +87,36 @@ lint:
 # How long things take: corosync.conf read, beside a scan of its lines and corosync
 # -t, and clusterctl, beside the same work done by bare ssh; minutes. No test.
 bench: setup build
-	$(GO) test -tags node -run '^$$' -bench . ./internal/oracle
-	$(GO) run ./internal/bench
+	$(GO) test -tags node -run '^$$' -bench . ./internal/dev/oracle
+	$(GO) run ./internal/dev/bench
 
 # clusterctl beside pcs, with Pacemaker and fencing: docs/dev/performance.md. A quarter
 # of an hour; ROWS=status,nodes measures only some rows.
 bench-peers: setup build
-	$(GO) run ./internal/bench --peers $(if $(ROWS),--rows $(ROWS)) --json dist/bench-peers.json
+	$(GO) run ./internal/dev/bench --peers $(if $(ROWS),--rows $(ROWS)) --json dist/bench-peers.json
 
 # A rolling upgrade beside a plain ssh loop; five minutes.
 bench-upgrade: setup build
-	$(GO) run ./internal/bench --upgrade
+	$(GO) run ./internal/dev/bench --upgrade
 
 # Where the time of the slower commands goes, step by step; five minutes.
 bench-steps: setup build
-	$(GO) run ./internal/bench --steps
+	$(GO) run ./internal/dev/bench --steps
 
 # What clusters of 2 to 16 real nodes cost; ten minutes.
 bench-scale: setup build
-	$(GO) run ./internal/bench --scale --json dist/bench-scale.json
+	$(GO) run ./internal/dev/bench --scale --json dist/bench-scale.json
 
 # What clusterctl itself costs with 2 to 384 nodes, which here are SSH servers that
 # answer at once; a quarter of an hour. No root, no lab.
 scale: build
-	$(GO) run ./internal/scale -json dist/scale.json
+	$(GO) run ./internal/dev/scale -json dist/scale.json
 
 # corosyncconf held to corosync -t of each Debian: N new configurations, or those
 # of a SEED once more.
 N ?= 20000
 oracle: setup
-	$(GO) run ./internal/oracle --n $(N) $(if $(SEED),--seed $(SEED))
+	$(GO) run ./internal/dev/oracle --n $(N) $(if $(SEED),--seed $(SEED))
 
 # Every platform that clusterctl runs on.
 cross:

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // TestNodeCorosyncRefusesToStart holds the table to the corosync of each Debian:

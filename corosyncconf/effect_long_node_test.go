@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/quorum"
 )
 

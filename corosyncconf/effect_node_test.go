@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/quorum"
 )
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Debian packages that the lab (internal/lab) needs on its host, if any is missing: nothing else, and never
+# Installs the Debian packages that the lab (internal/dev/lab) needs on its host, if any is missing: nothing else, and never
 # corosync, which Debian would start. With the argument race: what Go's race detector needs, which is a C compiler.
 # With the argument lint: the programs that check shell scripts. With the argument kernel: what virtual machines need.
 # With the argument long: Chromium and promtool, which the long set of tests needs.

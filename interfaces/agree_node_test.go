@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"clusterctl/interfaces"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // askPrograms reads files that are separated by a NUL byte. For each one it prints what

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/ssh"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 const firstClusterFile = `cluster: prod

@@ -16,8 +16,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/manual"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
 )
 
 // More of what is done to a cluster while it runs, on the next Debian release.

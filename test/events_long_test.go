@@ -14,8 +14,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/manual"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
 )
 
 func (s *site) history(args ...string) cluster.EventHistory {

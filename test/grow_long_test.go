@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // A cluster grows to five nodes and shrinks to one, after an add that fails twice. No member is without quorum.

@@ -14,7 +14,7 @@ import (
 
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // watcher has a node's corosync report each change of quorum and votes, and looks at

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // knowOnlyAddresses makes the admin one who knows the nodes by their management addresses and by no name. What

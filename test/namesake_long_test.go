@@ -5,7 +5,7 @@ package test
 import (
 	"testing"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func TestNodeNamesakesAreNotTouchedByMoreCommands(t *testing.T) {

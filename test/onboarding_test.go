@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 const examples = "../examples/"

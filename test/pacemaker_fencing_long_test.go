@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/termtest"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/termtest"
 )
 
 // A container must not run sbd. This unit starts and stops with corosync as sbd does.

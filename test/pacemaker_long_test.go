@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // joined checks that pacemaker on exactly these nodes is one cluster, in the

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/pacemaker"
 )
 

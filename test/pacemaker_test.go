@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/manual"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
 )
 
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // keepQuorum does something, and checks that the nodes are quorate all the time. In the end,

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // voting checks that the quorum device votes on the nodes, by what each of them and

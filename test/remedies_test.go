@@ -17,7 +17,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // situation is a cluster that is not well, and what an admin comes to who runs

@@ -12,8 +12,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/quorum"
 )
 

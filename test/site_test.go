@@ -25,8 +25,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/manual"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
 	"clusterctl/quorum"
 )
 

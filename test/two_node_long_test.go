@@ -10,8 +10,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
-	"clusterctl/internal/termtest"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/termtest"
 )
 
 // A container has no watchdog. So a unit that does nothing stands for an sbd that is enabled.

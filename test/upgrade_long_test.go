@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // onDemoUpdate restarts corosync, like the packages of a cluster. It fails while /etc/demo.broken exists.

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
 )
 

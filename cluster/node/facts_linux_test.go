@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // Before pvecm updatecerts has run there is no /etc/pve/nodes, and so no guest: that

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // nft does not list the rules of the legacy iptables. They count too, each for its IP version, and

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // Parts of manager_status as pve-ha-manager 5.2.0 wrote it.

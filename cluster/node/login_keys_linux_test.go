@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 func TestRootCanLogInWhilePmxcfsIsOff(t *testing.T) {

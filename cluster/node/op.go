@@ -17,7 +17,7 @@ type OpKind string
 // A new kind also needs:
 //   - an entry in kinds (op_kinds.go)
 //   - the function op_KIND in the script that this entry names
-//   - an entry in operations (internal/sim/operations.go)
+//   - an entry in operations (internal/dev/sim/operations.go)
 const (
 	OpPut   OpKind = "put"   // install Path with the content Blob and the mode Mode; the old file becomes Path.bak
 	OpStage OpKind = "stage" // write Blob to Path.new and let corosync test it

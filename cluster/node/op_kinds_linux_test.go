@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // A step may have operations of several kinds, and the node gets one script for all of them.

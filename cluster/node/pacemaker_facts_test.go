@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 func TestWhetherPacemakerFences(t *testing.T) {

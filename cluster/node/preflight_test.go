@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
 )
 

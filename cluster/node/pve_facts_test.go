@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 func TestFactsOfProxmoxVE(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 func TestWhetherSBDHasADisk(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/manual"
+	"clusterctl/internal/dev/manual"
 )
 
 // TestSetWritesNothingThatIsSo looks at the file itself: its inode and times.

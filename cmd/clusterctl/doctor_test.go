@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 )
 
 // fixing runs doctor --fix on a simulated cluster of four, of which n3 is

@@ -20,7 +20,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
-	"clusterctl/internal/termtest"
+	"clusterctl/internal/dev/termtest"
 	"clusterctl/ssh/sshtest"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
 )
 

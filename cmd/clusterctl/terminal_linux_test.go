@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/termtest"
+	"clusterctl/internal/dev/termtest"
 	"clusterctl/ssh/sshtest"
 )
 

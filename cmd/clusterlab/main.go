@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func main() {

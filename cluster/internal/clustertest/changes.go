@@ -14,8 +14,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/plantest"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/plantest"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/quorum"
 )
 

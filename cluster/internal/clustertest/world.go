@@ -12,7 +12,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 	"clusterctl/quorum"
 )
 

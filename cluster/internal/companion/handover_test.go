@@ -17,7 +17,7 @@ import (
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
 )
 

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 func TestDoctorNamesTheFileSystem(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/invite"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/ssh"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // Debian and Proxmox VE have interfaces in files that /etc/network/interfaces names.

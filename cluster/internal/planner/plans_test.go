@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/plantest"
+	"clusterctl/internal/dev/plantest"
 )
 
 var updatePlans = flag.Bool("update", false, "write the golden files")

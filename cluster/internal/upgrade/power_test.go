@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // powerOffAll plans to switch off three nodes. vm:100 is an HA guest on n2, and vm:999 runs there outside HA.

@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/nodetest"
+	"clusterctl/internal/dev/nodetest"
 )
 
 var oneUpdate = upgrade.Survey{Updates: []upgrade.Package{{Name: "vim", From: "1", To: "2"}}}

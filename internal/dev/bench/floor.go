@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/ssh"
 )
 

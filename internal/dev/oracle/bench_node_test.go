@@ -97,7 +97,7 @@ func BenchmarkLargest(b *testing.B) {
 			const times = 20 // in one sandbox, which takes longer to make than they do
 			took, asked := 0.0, 0.0
 			for range b.N {
-				r, err := compareAll(b.Context(), job{Suite: suite, Samples: "../../testdata/conf", Time: text, N: times})
+				r, err := compareAll(b.Context(), job{Suite: suite, Samples: "../../../testdata/conf", Time: text, N: times})
 				if err != nil {
 					b.Fatal(err)
 				}

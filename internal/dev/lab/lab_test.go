@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func TestALabThatWasNeverUpIsNotThere(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // sizes are those of the clusters of --scale.

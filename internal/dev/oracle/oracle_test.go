@@ -43,7 +43,7 @@ func readAnswered(t *testing.T) []answeredQuestion {
 
 func readSamples(t *testing.T) [][]byte {
 	t.Helper()
-	files, err := filepath.Glob("../../testdata/conf/*.conf")
+	files, err := filepath.Glob("../../../testdata/conf/*.conf")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no samples: %v", err)
 	}

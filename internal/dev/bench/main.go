@@ -21,7 +21,7 @@ import (
 	"syscall"
 	"time"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func main() {

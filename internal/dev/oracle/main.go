@@ -30,7 +30,7 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func main() {
@@ -44,7 +44,7 @@ func main() {
 	tree := flag.String("tree", "", "directory with a whole Debian, whose corosync to ask instead: any from 2.4 on")
 	samples := flag.String("samples", "testdata/conf", "directory with configurations to change")
 	again := flag.String("again", "", "file with answers of this corosync, as --save writes it, to hold corosync to in place of all else")
-	save := flag.String("save", "", "file to add those to on which the two differ, as internal/oracle/testdata has them")
+	save := flag.String("save", "", "file to add those to on which the two differ, as internal/dev/oracle/testdata has them")
 	flag.Parse()
 	var known []answeredQuestion
 	if *again != "" {

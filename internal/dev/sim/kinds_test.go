@@ -14,7 +14,7 @@ import (
 
 // The tests of package node compare the scripts with its table of kinds.
 func TestTheSimulatorHasTheOperationsOfTheScripts(t *testing.T) {
-	files, err := filepath.Glob("../../cluster/node/script/*.sh")
+	files, err := filepath.Glob("../../../cluster/node/script/*.sh")
 	if err != nil {
 		t.Fatal(err)
 	}

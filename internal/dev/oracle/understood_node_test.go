@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/quorum"
 
 	"github.com/google/go-cmp/cmp"
@@ -24,7 +24,7 @@ func TestNodeCorosyncStillSaysSo(t *testing.T) {
 	known := readAnswered(t)
 	for _, suite := range suites {
 		t.Run(suite, func(t *testing.T) {
-			r, err := compareAll(t.Context(), job{Suite: suite, Samples: "../../testdata/conf", Again: known})
+			r, err := compareAll(t.Context(), job{Suite: suite, Samples: "../../../testdata/conf", Again: known})
 			if err != nil {
 				t.Fatal(err)
 			}

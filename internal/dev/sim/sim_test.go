@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 )
 
 var (

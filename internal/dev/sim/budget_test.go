@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 )
 
 // budgets reads what docs/dev/performance.md allows: how many round trips an operation
 // costs on a node at most, and looks besides where nothing is slow.
 func budgets(t *testing.T) map[string][2]int {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/dev/performance.md")
+	text, err := os.ReadFile("../../../docs/dev/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}

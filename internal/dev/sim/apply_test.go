@@ -18,7 +18,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/sim"
+	"clusterctl/internal/dev/sim"
 )
 
 const usualPairs = 40

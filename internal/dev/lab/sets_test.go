@@ -12,7 +12,7 @@ import (
 // package. One with another name would never run, and another with such a name twice.
 func TestOnlyTestsOnNodesAreCalledSo(t *testing.T) {
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
-	for _, pattern := range []string{"../../cmd/*", "../../corosyncconf", "../../internal/*", "../../ssh"} {
+	for _, pattern := range []string{"../../../cmd/*", "../../../corosyncconf", "../../../internal/*", "../../../internal/dev/*", "../../../ssh"} {
 		dirs, err := filepath.Glob(pattern)
 		if err != nil || len(dirs) == 0 {
 			t.Fatalf("%s: %v", pattern, err)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 // A child process of a test is this test binary with upVariable set to the name of the lab that it makes.

@@ -7,12 +7,12 @@ import "testing"
 var suites = []string{"bookworm", "trixie"}
 
 // TestNodeCorosyncAgrees asks about the same configurations each time. make oracle asks
-// about new ones. What it finds goes to testdata: internal/oracle --seed S --from N --n 1 --save.
+// about new ones. What it finds goes to testdata: internal/dev/oracle --seed S --from N --n 1 --save.
 func TestNodeCorosyncAgrees(t *testing.T) { corosyncAgrees(t, "bookworm", 100) }
 
 func corosyncAgrees(t *testing.T, suite string, n int) {
 	const seed = 749887910
-	r, err := compareAll(t.Context(), job{Suite: suite, Seed: seed, N: n, Samples: "../../testdata/conf"})
+	r, err := compareAll(t.Context(), job{Suite: suite, Seed: seed, N: n, Samples: "../../../testdata/conf"})
 	if err != nil {
 		t.Fatal(err)
 	}

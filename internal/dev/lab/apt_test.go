@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 )
 
 func TestMirrorIsTheMachinesOwnDebianArchive(t *testing.T) {

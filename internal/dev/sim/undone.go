@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/plantest"
+	"clusterctl/internal/dev/plantest"
 )
 
 // truth lists what holds on a machine, as sentences such as "corosync runs". It is read from the

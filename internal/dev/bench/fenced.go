@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/lab"
+	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/pacemaker"
 	"clusterctl/ssh"
 )
