@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"clusterctl/internal/cli"
+	"clusterctl/internal/crm"
 	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/pacemaker"
 )
 
 // pcsPackages are what a node of fencedSite has.
@@ -110,7 +110,7 @@ func (s *site) checkUnharmed() {
 func (s *site) asPredicted(args ...string) result {
 	s.t.Helper()
 	var document struct {
-		Plan struct{ Resources []pacemaker.Move }
+		Plan struct{ Resources []crm.Move }
 	}
 	if err := json.Unmarshal([]byte(s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...).out), &document); err != nil {
 		s.t.Fatal(err)

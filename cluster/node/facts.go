@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // Facts is what clusterctl has read from one node, in one round trip.
@@ -50,9 +50,9 @@ type Facts struct {
 	Certified   bool // it has a key and a certificate for a quorum device
 	SBDDisk     bool // the settings of sbd name a shared disk
 
-	Pacemaker    *pacemaker.State // the cluster as pacemaker sees it there; nil: it does not run, or cannot be asked
-	PacemakerErr error            // why it does not answer, although it runs and could be asked
-	PacemakerLog string           // the end of its log, if it has failed
+	Pacemaker    *crm.State // the cluster as pacemaker sees it there; nil: it does not run, or cannot be asked
+	PacemakerErr error      // why it does not answer, although it runs and could be asked
+	PacemakerLog string     // the end of its log, if it has failed
 
 	IsDrained bool // clusterctl has put the node into standby or maintenance mode, and not taken it out
 

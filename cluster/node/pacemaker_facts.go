@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 	"clusterctl/ssh"
 )
 
@@ -37,7 +37,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	if !runs {
 		return
 	}
-	state, err := pacemaker.Parse(answer.Out)
+	state, err := crm.Parse(answer.Out)
 	if err != nil {
 		f.Fencing = FencingUnknown
 		if answer.status != statusNoProgram && f.UID == 0 {
@@ -61,10 +61,10 @@ func isUnsetOrZero(answer Section) bool {
 
 // PacemakerLook is what a node reports during a wait for pacemaker.
 type PacemakerLook struct {
-	Unit   Unit             // only Active is set; it is "" if pacemaker's tools are not installed
-	Log    string           // the end of its log, if it is not active
-	IsIdle bool             // the DC had nothing to do, right before State was read
-	State  *pacemaker.State // nil: pacemaker does not answer
+	Unit   Unit       // only Active is set; it is "" if pacemaker's tools are not installed
+	Log    string     // the end of its log, if it is not active
+	IsIdle bool       // the DC had nothing to do, right before State was read
+	State  *crm.State // nil: pacemaker does not answer
 }
 
 // PacemakerReader is a Node that can ask pacemaker for more than Facts has.
@@ -73,7 +73,7 @@ type PacemakerReader interface {
 	LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error)
 	// SimulatePacemaker returns the present state, and then what pacemaker's scheduler makes of it
 	// after each phase. It changes nothing.
-	SimulatePacemaker(ctx context.Context, phases []pacemaker.Phase) ([]*pacemaker.State, error)
+	SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error)
 }
 
 var _ PacemakerReader = (*shellNode)(nil)
@@ -91,14 +91,14 @@ func (n *shellNode) LookAtPacemaker(ctx context.Context, dc string) (PacemakerLo
 	if err != nil {
 		return PacemakerLook{}, fmt.Errorf("ask pacemaker: %w", err)
 	}
-	state, _ := pacemaker.Parse(sec["pacemaker"].Out) // it does not answer while it starts
+	state, _ := crm.Parse(sec["pacemaker"].Out) // it does not answer while it starts
 	return PacemakerLook{
 		Unit: Unit{Active: string(sec["unit"].Out)}, Log: string(sec["pacemakerlog"].Out),
 		IsIdle: strings.Contains(string(sec["controller"].Out), "S_IDLE"), State: state,
 	}, nil
 }
 
-func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []pacemaker.Phase) ([]*pacemaker.State, error) {
+func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error) {
 	args := []string{"simulate_pacemaker"}
 	for _, p := range phases {
 		words := "stop"
@@ -111,11 +111,11 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []pacemaker.Ph
 		args = append(args, words)
 	}
 	sec, err := n.askPacemaker(ctx, time.Duration(1+len(phases))*time.Minute, args...)
-	states := make([]*pacemaker.State, 1+len(phases))
+	states := make([]*crm.State, 1+len(phases))
 	for i := 0; err == nil && i < len(states); i++ {
-		states[i], err = pacemaker.Parse(sec["state:"+strconv.Itoa(i)].Out)
+		states[i], err = crm.Parse(sec["state:"+strconv.Itoa(i)].Out)
 		if err == nil && i > 0 {
-			states[i].Stops, err = pacemaker.ParseStops(sec["graph:"+strconv.Itoa(i)].Out)
+			states[i].Stops, err = crm.ParseStops(sec["graph:"+strconv.Itoa(i)].Out)
 		}
 	}
 	if err != nil {
@@ -125,10 +125,10 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []pacemaker.Ph
 }
 
 // AwaitIdle waits until pacemaker has joined and is idle. It must be the first operation of its act.
-func AwaitIdle(w pacemaker.Wait) Op { return Op{Kind: OpIdle, Name: w.String()} }
+func AwaitIdle(w crm.Wait) Op { return Op{Kind: OpIdle, Name: w.String()} }
 
 func checkWait(words string) error {
-	_, err := pacemaker.ParseWait(words)
+	_, err := crm.ParseWait(words)
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.
@@ -38,7 +38,7 @@ type Plan struct {
 	Changes []corosyncconf.Change `json:"-"`
 
 	// Resources say what happens to pacemaker's resources, for the admin to read. A Client sets them.
-	Resources []pacemaker.Move `json:"-"`
+	Resources []crm.Move `json:"-"`
 
 	// Seen holds the state of each node that the plan was made from. Once the
 	// Executor has the locks, it reads the nodes again and refuses if anything has
@@ -47,7 +47,7 @@ type Plan struct {
 
 	// Pacemaker is the baseline of its resources and fencing, once for all nodes. It is nil if no
 	// quorate member had a DC, and in the journals of older versions.
-	Pacemaker *pacemaker.Baseline `json:"pacemaker,omitempty"`
+	Pacemaker *crm.Baseline `json:"pacemaker,omitempty"`
 
 	// Arbiter is the host of the quorum device, if the plan needs certificates from it.
 	// The Executor gets them before it begins the journal, so nobody asks the host again.

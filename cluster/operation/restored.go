@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // A rollback whose acts have all ended may still leave the cluster worse than it was: a unit did
@@ -46,10 +46,10 @@ type nodeState struct {
 	starting     []string // units that are about to run
 	isSuperseded bool     // a later operation has changed the node
 
-	pacemaker       *pacemaker.State // nil unless it has joined there
-	isPacemakerIdle bool             // see readPacemaker
-	isPacemakerMute bool             // it runs, and reports no state
-	isMaintained    bool             // pacemaker is in maintenance mode
+	pacemaker       *crm.State // nil unless it has joined there
+	isPacemakerIdle bool       // see readPacemaker
+	isPacemakerMute bool       // it runs, and reports no state
+	isMaintained    bool       // pacemaker is in maintenance mode
 }
 
 // readStates reads all nodes that take part in the rollback.

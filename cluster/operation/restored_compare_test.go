@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // healthy returns the state of a member of a cluster of two, with a quorum device and Proxmox VE.
@@ -58,9 +58,9 @@ func TestStatesAreCompared(t *testing.T) {
 
 func TestTheUndoOfAPausedRunLeavesPacemakerOut(t *testing.T) {
 	for _, pauses := range []bool{false, true} {
-		plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{}}, Pauses: pauses, Pacemaker: &pacemaker.Baseline{}}
+		plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{}}, Pauses: pauses, Pacemaker: &crm.Baseline{}}
 		plan.Seen = map[string]node.Seen{"n1": healthy(1)}
-		s := &pacemaker.State{DC: "n1", Fencing: true, Nodes: []pacemaker.Node{{Name: "n2", Unclean: true}}}
+		s := &crm.State{DC: "n1", Fencing: true, Nodes: []crm.Node{{Name: "n2", Unclean: true}}}
 		found := compareStates(&undoState{plan: plan}, "ID", map[string]nodeState{"n1": {Seen: healthy(1), pacemaker: s}})
 		if (len(found) == 0) != pauses {
 			t.Errorf("pauses %v: %v", pauses, found)

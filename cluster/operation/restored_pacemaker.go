@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // comparesPacemaker reports whether a rollback answers for resources and fencing. The undo of a
@@ -18,7 +18,7 @@ func (u *undoState) comparesPacemaker() bool {
 
 // readPacemaker returns what pacemaker on a node reports. After a new failure the DC is also
 // asked whether it is idle: until then it may still recover the resource.
-func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *pacemaker.State, isIdle bool) {
+func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *crm.State, isIdle bool) {
 	if s = f.Pacemaker; s == nil || !u.comparesPacemaker() || !s.HasJoined(id) {
 		return nil, false
 	}
@@ -87,7 +87,7 @@ func (c *comparison) findMaintenanceMode() {
 
 // pacemakerState returns the state that a quorate member reports, or nil if none has a DC.
 // It is settled if pacemaker is idle, and has joined wherever it runs.
-func (c *comparison) pacemakerState() (s *pacemaker.State, isSettled bool) {
+func (c *comparison) pacemakerState() (s *crm.State, isSettled bool) {
 	var running []node.ID
 	for _, name := range c.plan.NodeNames() {
 		is := c.states[name]
@@ -112,7 +112,7 @@ func (c *comparison) wasMember(name string) bool {
 	return was != nil && was.IsInCluster
 }
 
-func (c *comparison) howToRecoverFenced(f pacemaker.Fencing) string {
+func (c *comparison) howToRecoverFenced(f crm.Fencing) string {
 	remedy := "journalctl -u pacemaker on the DC shows why"
 	if !f.IsOver {
 		remedy += ", and " + problem.ToolCommand("status") + " whether the fencing succeeds"
@@ -123,7 +123,7 @@ func (c *comparison) howToRecoverFenced(f pacemaker.Fencing) string {
 	return remedy
 }
 
-func describeOutage(o pacemaker.Outage) string {
+func describeOutage(o crm.Outage) string {
 	var causes []string
 	for _, f := range o.Failures {
 		causes = append(causes, f.String())

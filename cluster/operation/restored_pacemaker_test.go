@@ -13,26 +13,26 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // withDatabase returns a state in which db and web run on n3, after a change.
-func withDatabase(change func(*pacemaker.State)) *pacemaker.State {
-	s := &pacemaker.State{DC: "n2", Fencing: true, Resources: []pacemaker.Resource{
+func withDatabase(change func(*crm.State)) *crm.State {
+	s := &crm.State{DC: "n2", Fencing: true, Resources: []crm.Resource{
 		{ID: "db", Nodes: []string{"n3"}}, {ID: "web", Nodes: []string{"n3"}},
 	}}
 	for id := 1; id <= 3; id++ {
-		s.Nodes = append(s.Nodes, pacemaker.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
+		s.Nodes = append(s.Nodes, crm.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
 	}
 	change(s)
 	return s
 }
 
-func failDatabase(s *pacemaker.State) {
-	s.Failures, s.Resources[0].Nodes = []pacemaker.Failure{{Resource: "db", Action: "start", Node: "n3"}}, nil
+func failDatabase(s *crm.State) {
+	s.Failures, s.Resources[0].Nodes = []crm.Failure{{Resource: "db", Action: "start", Node: "n3"}}, nil
 }
 
-func moveDatabase(s *pacemaker.State) {
+func moveDatabase(s *crm.State) {
 	failDatabase(s)
 	s.Resources[0].Nodes = []string{"n1"}
 }
@@ -63,7 +63,7 @@ func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func()
 	w := clustertest.WithPacemaker(t, 3, 3)
 	v := w.View(t)
 	for _, n := range v.Nodes {
-		n.Facts.Pacemaker = withDatabase(func(*pacemaker.State) {})
+		n.Facts.Pacemaker = withDatabase(func(*crm.State) {})
 	}
 	p, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), v)
 	if err != nil {
@@ -82,7 +82,7 @@ func rollBackBesidePacemaker(t *testing.T, edit func(*cluster.Plan), look func()
 }
 
 func TestARollbackLooksAtPacemaker(t *testing.T) {
-	type state = pacemaker.State
+	type state = crm.State
 	asInJournal := func(p *cluster.Plan) {
 		var stored cluster.Plan
 		if text, _ := json.Marshal(p); json.Unmarshal(text, &stored) != nil {
@@ -105,7 +105,7 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		{"it runs elsewhere", asInJournal, moveDatabase, ""},
 		{"a node is unclean", asInJournal, func(s *state) { s.Nodes[2].Unclean = true }, "n3 is unclean, and pacemaker is about to fence it"},
 		{"a node is fenced", asInJournal, func(s *state) {
-			s.Nodes[2].Online, s.FenceEvents = false, []pacemaker.FenceEvent{{Target: "n3", Action: "reboot", Status: "success"}}
+			s.Nodes[2].Online, s.FenceEvents = false, []crm.FenceEvent{{Target: "n3", Action: "reboot", Status: "success"}}
 		}, "clusterctl start n3"},
 		{"there is no DC yet", asInJournal, func(s *state) { s.DC, s.Nodes[2].Unclean = "", true }, "has not joined"},
 		{"a node has not joined", asInJournal, func(s *state) { s.Nodes[2].Online = false }, "n3: pacemaker runs, but has not joined"},
@@ -161,7 +161,7 @@ func TestAFailureThatRepeatsStopsARestart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			now := withDatabase(map[bool]func(*pacemaker.State){false: moveDatabase, true: failDatabase}[isDown])
+			now := withDatabase(map[bool]func(*crm.State){false: moveDatabase, true: failDatabase}[isDown])
 			now.Failures[0].Call = "99"
 			nodes := w.Nodes()
 			defer cluster.CloseAll(nodes)

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // doOps has a node carry out operations. If the first one is OpIdle, it waits for pacemaker before.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
 	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && ops[0].Kind == node.OpIdle {
-		wait, err := pacemaker.ParseWait(ops[0].Name)
+		wait, err := crm.ParseWait(ops[0].Name)
 		if err == nil {
 			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
 		}
@@ -51,7 +51,7 @@ func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 
 // awaitIdle waits until nodes have joined and pacemaker is idle. It asks the DC only after it has
 // seen them join, because before that the DC is idle too.
-func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerReader, w pacemaker.Wait, limit time.Duration) error {
+func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerReader, w crm.Wait, limit time.Duration) error {
 	began, joinedAt, dc := time.Now(), time.Now(), ""
 	explain := r.explainChanges()
 	for {
@@ -98,15 +98,15 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 
 // checkOutages refuses an idle state in which a resource is down that ran before. A wait accepts
 // an action that had failed before and fails again, but only if the resource recovers.
-func (r *run) checkOutages(name string, w pacemaker.Wait, s *pacemaker.State) error {
+func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 	before := r.entry.Plan.Pacemaker
 	if before == nil || w.IgnoresIncidents {
 		return nil
 	}
-	var incidents []pacemaker.Incident
+	var incidents []crm.Incident
 	for _, o := range before.DamageIn(s).Outages {
 		if len(o.RunsOn) == 0 { // a clone lacks the instance of a node that is stopped now
-			incidents = append(incidents, pacemaker.Incident{Text: describeOutage(o)})
+			incidents = append(incidents, crm.Incident{Text: describeOutage(o)})
 		}
 	}
 	if len(incidents) == 0 {
@@ -115,7 +115,7 @@ func (r *run) checkOutages(name string, w pacemaker.Wait, s *pacemaker.State) er
 	return r.incidentError(name, incidents)
 }
 
-func waitRemedy(w pacemaker.Wait) string {
+func waitRemedy(w crm.Wait) string {
 	if w.IfMaintenance {
 		return "start pacemaker on all nodes; for a node that is switched off for good, end maintenance mode by hand " +
 			"(crm_attribute -n maintenance-mode -D); then undo again"
@@ -139,11 +139,11 @@ func (r *run) explainChanges() func(awaited string) {
 }
 
 // incidentError describes new incidents that a node has reported, and remembers the nodes that were fenced.
-func (r *run) incidentError(name string, incidents []pacemaker.Incident) error {
+func (r *run) incidentError(name string, incidents []crm.Incident) error {
 	var texts []string
 	code, remedy := problem.CodeResource, "fix the cause, then run on a node: crm_resource --cleanup"
 	for at, i := range incidents {
-		isLaterStage := func(later pacemaker.Incident) bool { return later.Fenced != "" && later.Fenced == i.Fenced }
+		isLaterStage := func(later crm.Incident) bool { return later.Fenced != "" && later.Fenced == i.Fenced }
 		if !slices.Contains(texts, i.Text) && !slices.ContainsFunc(incidents[at+1:], isLaterStage) {
 			texts = append(texts, i.Text)
 		}
@@ -181,7 +181,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 	if witness == nil {
 		return suspectFencing
 	}
-	var incidents []pacemaker.Incident // a failed stop is forgotten when its node has been fenced, so they are collected
+	var incidents []crm.Incident // a failed stop is forgotten when its node has been fenced, so they are collected
 	explain := r.explainChanges()
 	look := func() {
 		seen, err := witness.LookAtPacemaker(ctx, "")
@@ -207,7 +207,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 		}
 	}()
 	hasFenced := func() bool {
-		return slices.ContainsFunc(incidents, func(i pacemaker.Incident) bool { return i.Fenced != "" })
+		return slices.ContainsFunc(incidents, func(i crm.Incident) bool { return i.Fenced != "" })
 	}
 	return func(err error) error {
 		stepEnded()
@@ -226,13 +226,13 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 
 // findWitness returns a node on which pacemaker keeps running during a step, and the wait that
 // follows the step there. The node is nil if the plan has no such wait.
-func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerReader, pacemaker.Wait) {
+func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerReader, crm.Wait) {
 	steps := r.entry.Plan.Steps
 	next := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }) + 1
 	if next == len(steps) || !steps[next].Do.HasOp(node.OpIdle) {
-		return nil, pacemaker.Wait{}
+		return nil, crm.Wait{}
 	}
-	wait, _ := pacemaker.ParseWait(steps[next].Do.Ops[0].Name) // the next step reports an error
+	wait, _ := crm.ParseWait(steps[next].Do.Ops[0].Name) // the next step reports an error
 	for _, name := range withoutNames(steps[next].Do.Nodes, step.Do.Nodes) {
 		if n, err := r.node(ctx, name); err == nil {
 			reader, _ := n.(node.PacemakerReader)

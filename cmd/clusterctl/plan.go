@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // printPlan prints what would be done, for --dry-run.
@@ -109,7 +109,7 @@ func (a *app) printQuorum(w io.Writer, indent string, q node.QuorumRange) {
 }
 
 // resourceLines lists what happens to Pacemaker's resources, under a heading for each moment.
-func resourceLines(moves []pacemaker.Move) []string {
+func resourceLines(moves []crm.Move) []string {
 	var lines []string
 	for i, m := range moves {
 		if i == 0 || m.When != moves[i-1].When {
@@ -127,7 +127,7 @@ type planJSON struct {
 	Steps    []stepJSON       `json:"steps"`
 	Warnings problem.Problems `json:"warnings"`
 
-	Resources []pacemaker.Move `json:"resources,omitempty"`
+	Resources []crm.Move `json:"resources,omitempty"`
 }
 
 type stepJSON struct {

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // printPacemaker prints Pacemaker's state in a few lines, however many resources it has.
@@ -43,12 +43,12 @@ func (a *app) printPacemaker(status *cluster.Status) {
 	for _, state := range []string{"Online", "Standby", "Maintenance", "Joining", "Offline", "Unclean"} {
 		field(state, byState[state]...)
 	}
-	started := s.IDsWhere(pacemaker.Resource.IsActive)
-	stopped := s.IDsWhere(func(r pacemaker.Resource) bool { return !r.IsActive() && !slices.Contains(started, r.ID) })
+	started := s.IDsWhere(crm.Resource.IsActive)
+	stopped := s.IDsWhere(func(r crm.Resource) bool { return !r.IsActive() && !slices.Contains(started, r.ID) })
 	field("Resources", fmt.Sprintf("%d started, %d stopped", len(started), len(stopped)))
 	field("Stopped", stopped...)
 	if !s.Maintenance {
-		field("Unmanaged", s.IDsWhere(func(r pacemaker.Resource) bool { return !r.Managed })...)
+		field("Unmanaged", s.IDsWhere(func(r crm.Resource) bool { return !r.Managed })...)
 	}
 	var failures []string
 	for _, f := range s.Failures {
@@ -60,7 +60,7 @@ func (a *app) printPacemaker(status *cluster.Status) {
 	}
 }
 
-func pacemakerNodeState(n pacemaker.Node) string {
+func pacemakerNodeState(n crm.Node) string {
 	switch {
 	case n.Unclean:
 		return "Unclean"

@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 	"clusterctl/quorum"
 )
 
@@ -32,8 +32,8 @@ func (otherFencers) checkFencing(ps *problem.Problems, v *view.View, n *view.Nod
 		ps.Warn(problem.CodeFence, n.Name, view.CommandOnNode(n, "systemctl enable sbd"),
 			"sbd runs there but is not enabled, so it does not start with corosync again")
 	}
-	controllers := resourcesOn(n, pcmk.Resource.IsDLM)
-	isManaged := len(resourcesOn(n, func(r pcmk.Resource) bool { return r.IsDLM() && r.Managed })) > 0
+	controllers := resourcesOn(n, crm.Resource.IsDLM)
+	isManaged := len(resourcesOn(n, func(r crm.Resource) bool { return r.IsDLM() && r.Managed })) > 0
 	if !isManaged && (usesDLM(n.Facts) || len(controllers) > 0) {
 		refuseDLM(ps, n.Name)
 	}

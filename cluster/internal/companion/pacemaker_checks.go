@@ -7,20 +7,20 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // resourcesOn returns the ids of the resources on a node for which is returns true. Fence devices
 // are left out: they are no service, and any node can use them.
-func resourcesOn(n *view.Node, is func(pcmk.Resource) bool) []string {
+func resourcesOn(n *view.Node, is func(crm.Resource) bool) []string {
 	if n.Conf == nil || n.Facts.Pacemaker == nil {
 		return nil
 	}
 	name := pacemakerName(n)
-	return n.Facts.Pacemaker.IDsWhere(func(r pcmk.Resource) bool { return r.RunsOn(name) && !r.IsFenceDevice() && is(r) })
+	return n.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !r.IsFenceDevice() && is(r) })
 }
 
-func isUnmanaged(r pcmk.Resource) bool { return !r.Managed }
+func isUnmanaged(r crm.Resource) bool { return !r.Managed }
 
 // resourceList names the first resources, and counts the others.
 func resourceList(ids []string) string {
@@ -56,7 +56,7 @@ func (pacemaker) checkFencing(ps *problem.Problems, _ *view.View, n *view.Node, 
 	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
 		ps.Warn(problem.CodePacemaker, n.Name, howToAsk, "the state of pacemaker is unknown, and so is what happens to its resources")
 	}
-	if blocked := resourcesOn(n, func(r pcmk.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
+	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
 		ps.Add(problem.CodeUnmanaged, n.Name, "fix the cause, then: "+view.CommandOnNode(n, "crm_resource --cleanup"),
 			"pacemaker cannot stop there, because these resources have failed and are blocked: %s", resourceList(blocked))
 		return
@@ -101,7 +101,7 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 	if on == nil || !on.Facts.Pacemaker.Member(n.Conf.ID).Unclean {
 		return
 	}
-	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(pcmk.Resource) bool { return true }); len(ids) > 0 {
+	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return true }); len(ids) > 0 {
 		ps.Warn(problem.CodeFenced, n.Name, "make sure that it is switched off, or they run twice",
 			"it has not been fenced: when it is removed, pacemaker starts %s on other nodes without fencing it", resourceList(ids))
 	}

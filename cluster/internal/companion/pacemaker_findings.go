@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // DiagnosePacemaker finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
@@ -77,7 +77,7 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 		return
 	}
 	for _, n := range s.Nodes {
-		hasFailed := func(e pcmk.FenceEvent) bool { return e.Target == n.Name && e.Status == "failed" }
+		hasFailed := func(e crm.FenceEvent) bool { return e.Target == n.Name && e.Status == "failed" }
 		if n.Unclean && slices.ContainsFunc(s.FenceEvents, hasFailed) {
 			ps.Add(problem.CodeCannotFence, "",
 				"repair the fence device; or switch the node off, and only then run on a member: stonith_admin --confirm NODE",
@@ -86,8 +86,8 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 			ps.Warn(problem.CodeFenced, "", "", "%s is unclean: pacemaker waits for its fencing before it recovers its resources", n.Name)
 		}
 	}
-	isService := func(r pcmk.Resource) bool { return !r.IsFenceDevice() }
-	isUsable := func(r pcmk.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) }
+	isService := func(r crm.Resource) bool { return !r.IsFenceDevice() }
+	isUsable := func(r crm.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) }
 	if !slices.ContainsFunc(s.Resources, isService) || slices.ContainsFunc(s.Resources, isUsable) {
 		return
 	}
@@ -102,16 +102,16 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 }
 
 // isDown reports whether a resource has failed, and has not recovered on any node.
-func isDown(s *pcmk.State, r pcmk.Resource) bool {
-	hasFailed := slices.ContainsFunc(s.Failures, func(f pcmk.Failure) bool { return f.Resource == r.ID })
-	runs := func(other pcmk.Resource) bool { return other.ID == r.ID && other.IsActive() }
+func isDown(s *crm.State, r crm.Resource) bool {
+	hasFailed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == r.ID })
+	runs := func(other crm.Resource) bool { return other.ID == r.ID && other.IsActive() }
 	return r.Failed || hasFailed && !r.Disabled && !slices.ContainsFunc(s.Resources, runs)
 }
 
 func diagnoseResources(ps *problem.Problems, on *view.Node) {
 	s := on.Facts.Pacemaker
-	for _, id := range s.IDsWhere(func(r pcmk.Resource) bool { return isDown(s, r) }) {
-		i := slices.IndexFunc(s.Failures, func(f pcmk.Failure) bool { return f.Resource == id })
+	for _, id := range s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }) {
+		i := slices.IndexFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == id })
 		if i >= 0 { // otherwise its node is unclean
 			ps.Add(problem.CodeResource, "", "fix the cause, then: "+view.CommandOnNode(on, "crm_resource --cleanup"),
 				"the resource %s has not recovered: %s", id, s.Failures[i])

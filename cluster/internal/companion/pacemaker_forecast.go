@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // ForecastResources asks pacemaker's scheduler what the plan does to each resource, and adds that to
@@ -18,7 +18,7 @@ func ForecastResources(ctx context.Context, v *view.View, p *node.Plan, nodes ma
 		return nil
 	}
 	on := PacemakerContact(v)
-	if on == nil || on.Facts.Maintenance || !slices.ContainsFunc(on.Facts.Pacemaker.Resources, pcmk.Resource.IsActive) {
+	if on == nil || on.Facts.Maintenance || !slices.ContainsFunc(on.Facts.Pacemaker.Resources, crm.Resource.IsActive) {
 		return nil
 	}
 	phases, stopsAll := phasesOf(v, p, on.Facts.Pacemaker)
@@ -33,7 +33,7 @@ func ForecastResources(ctx context.Context, v *view.View, p *node.Plan, nodes ma
 	}
 	var ps problem.Problems
 	for i, phase := range phases {
-		for _, m := range pcmk.Moves(states[i], states[i+1]) {
+		for _, m := range crm.Moves(states[i], states[i+1]) {
 			m.When = describePhase(phase)
 			m.Stranded = m.Stranded && (!stopsAll || i < len(phases)-1)
 			p.Resources = append(p.Resources, m)
@@ -47,7 +47,7 @@ func ForecastResources(ctx context.Context, v *view.View, p *node.Plan, nodes ma
 
 // phasesOf returns where the plan stops and starts pacemaker, in order. They end where it runs on
 // no node any more, which stopsAll reports.
-func phasesOf(v *view.View, p *node.Plan, s *pcmk.State) (phases []pcmk.Phase, stopsAll bool) {
+func phasesOf(v *view.View, p *node.Plan, s *crm.State) (phases []crm.Phase, stopsAll bool) {
 	isStopped, running := map[string]bool{}, 0
 	for _, n := range s.Nodes {
 		if n.Online && n.Type != "remote" {
@@ -55,7 +55,7 @@ func phasesOf(v *view.View, p *node.Plan, s *pcmk.State) (phases []pcmk.Phase, s
 		}
 	}
 	for _, step := range p.Steps {
-		phase := pcmk.Phase{Starts: slices.Contains(step.Do.Ops, node.StartUnit("pacemaker"))}
+		phase := crm.Phase{Starts: slices.Contains(step.Do.Ops, node.StartUnit("pacemaker"))}
 		if !phase.Starts && !slices.Contains(step.Do.Ops, node.StopUnit("pacemaker")) {
 			continue
 		}
@@ -80,7 +80,7 @@ func phasesOf(v *view.View, p *node.Plan, s *pcmk.State) (phases []pcmk.Phase, s
 	return phases, false
 }
 
-func describePhase(p pcmk.Phase) string {
+func describePhase(p crm.Phase) string {
 	verb := phrase.SingularOrPlural(len(p.Nodes), "stops", "stop")
 	if p.Starts {
 		verb = phrase.SingularOrPlural(len(p.Nodes), "is back", "are back")
@@ -90,10 +90,10 @@ func describePhase(p pcmk.Phase) string {
 
 // checkStopped refuses a stop after which the scheduler still has managed resources on the nodes.
 // Pacemaker would wait for them until shutdown-escalation, which is 20 minutes by default.
-func checkStopped(ps *problem.Problems, nodes []string, now, after *pcmk.State) {
+func checkStopped(ps *problem.Problems, nodes []string, now, after *crm.State) {
 	for _, name := range nodes {
-		unmanaged := now.IDsWhere(func(r pcmk.Resource) bool { return !r.Managed && (r.RunsOn(name) || r.Blocked) })
-		stuck := after.IDsWhere(func(r pcmk.Resource) bool { return r.RunsOn(name) && !slices.Contains(unmanaged, r.ID) })
+		unmanaged := now.IDsWhere(func(r crm.Resource) bool { return !r.Managed && (r.RunsOn(name) || r.Blocked) })
+		stuck := after.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !slices.Contains(unmanaged, r.ID) })
 		if len(stuck) > 0 {
 			ps.Add(problem.CodeUnmanaged, name, "let pacemaker manage those first, or clean up their failures; crm_mon -1 shows them",
 				"pacemaker would hang there: it cannot stop %s, on which unmanaged or blocked resources depend", resourceList(stuck))

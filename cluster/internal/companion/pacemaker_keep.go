@@ -4,7 +4,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // KeptResources are the steps around a restart during which resources keep running.
@@ -35,7 +35,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 		return KeptResources{}, ps
 	}
 	state := contact.Facts.Pacemaker
-	if ids := state.IDsWhere(func(r pcmk.Resource) bool { return r.Role == pcmk.Promoted }); len(ids) > 0 {
+	if ids := state.IDsWhere(func(r crm.Resource) bool { return r.Role == crm.Promoted }); len(ids) > 0 {
 		notes.Warn(problem.CodeResource, "", "", "a restart clears the promotion scores of %s: "+
 			"the promoted role moves afterwards unless the agent sets them again when it is probed", resourceList(ids))
 	}
@@ -45,7 +45,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	maintain := func(mode string, first ...node.Op) node.Act {
 		return node.Act{Nodes: members, One: true, Ops: append(first, node.Op{Kind: node.OpMaintain, Name: mode})}
 	}
-	rejoined := node.AwaitIdle(pcmk.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
+	rejoined := node.AwaitIdle(crm.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
 	// All members note the step, so that a rollback knows of the mode if the node that has set it is lost.
 	set := node.ActOn(members, node.Op{Kind: node.OpMaintain, Name: "on", Node: members[0]})
 	on := node.Step{
@@ -72,7 +72,7 @@ func checkKeepable(ps *problem.Problems, n *view.Node) {
 	switch {
 	case n.Facts.Pacemaker == nil:
 		ps.Add(problem.CodePacemaker, n.Name, "check that crm_mon is installed and works there", "the state of pacemaker is unknown")
-	case n.Facts.DLM || len(resourcesOn(n, pcmk.Resource.IsDLM)) > 0:
+	case n.Facts.DLM || len(resourcesOn(n, crm.Resource.IsDLM)) > 0:
 		ps.Add(problem.CodeFence, n.Name, remedy, "the distributed lock manager (dlm) runs there, and the node is fenced if it loses corosync")
 	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
 		// sbd does not tell its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.

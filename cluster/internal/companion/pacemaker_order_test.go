@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // runDLMClone has pacemaker run dlm on every node.
@@ -22,7 +22,7 @@ func runDLMClone(f *cluster.Facts) {
 	f.DLM = true
 	for _, name := range clustertest.NodeNames(1, 3) {
 		f.Pacemaker.Resources = append(f.Pacemaker.Resources,
-			pacemaker.Resource{ID: "dlm", Agent: "ocf:pacemaker:controld", Nodes: []string{name}, Managed: true})
+			crm.Resource{ID: "dlm", Agent: "ocf:pacemaker:controld", Nodes: []string{name}, Managed: true})
 	}
 }
 
@@ -151,7 +151,7 @@ func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := p.Steps[0].Undo[0]
-	wait, err := pacemaker.ParseWait(last.Ops[0].Name)
+	wait, err := crm.ParseWait(last.Ops[0].Name)
 	if err != nil || !slices.Equal(wait.Nodes, []uint32{1, 2, 3}) || !wait.IgnoresIncidents || last.Soft {
 		t.Errorf("it waits for %+v: %v", wait, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // withResources is a cluster of three with fencing, whose DC is n1, and with app on n3. edit changes
@@ -26,13 +26,13 @@ func withResources(t *testing.T, edit func(*cluster.Facts)) *cluster.View {
 	return v
 }
 
-func threeWithApp() *pacemaker.State {
-	s := &pacemaker.State{DC: "n1", Fencing: true, Resources: []pacemaker.Resource{
+func threeWithApp() *crm.State {
+	s := &crm.State{DC: "n1", Fencing: true, Resources: []crm.Resource{
 		{ID: "app", Agent: "ocf:pacemaker:Dummy", Nodes: []string{"n3"}, Managed: true},
 		{ID: "fence", Agent: "stonith:fence_note", Nodes: []string{"n1"}, Managed: true},
 	}}
 	for id := 1; id <= 3; id++ {
-		s.Nodes = append(s.Nodes, pacemaker.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
+		s.Nodes = append(s.Nodes, crm.Node{Name: fmt.Sprint("n", id), ID: fmt.Sprint(id), Online: true})
 	}
 	return s
 }
@@ -181,10 +181,10 @@ func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
 
 func TestWhatIsWrongWithPacemaker(t *testing.T) {
 	noDevice := func(f *cluster.Facts) { f.Pacemaker.Resources = f.Pacemaker.Resources[:1] }
-	failure := func(f *cluster.Facts) { f.Pacemaker.Failures = []pacemaker.Failure{{Resource: "app"}} }
+	failure := func(f *cluster.Facts) { f.Pacemaker.Failures = []crm.Failure{{Resource: "app"}} }
 	knows := func(id, kind string) func(*cluster.Facts) {
 		return func(f *cluster.Facts) {
-			f.Pacemaker.Nodes = append(f.Pacemaker.Nodes, pacemaker.Node{Name: "n4", ID: id, Type: kind})
+			f.Pacemaker.Nodes = append(f.Pacemaker.Nodes, crm.Node{Name: "n4", ID: id, Type: kind})
 		}
 	}
 	tests := []struct {

@@ -6,7 +6,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	pcmk "clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // PacemakerContact returns the node whose Facts.Pacemaker counts for the cluster: one in the main
@@ -48,8 +48,8 @@ func WithDCLast(nodes []*view.Node) []*view.Node {
 }
 
 // newWait returns a wait for these nodes to join. Any incident that no node knows yet ends it.
-func newWait(v *view.View, joining []string) pcmk.Wait {
-	var w pcmk.Wait
+func newWait(v *view.View, joining []string) crm.Wait {
+	var w crm.Wait
 	for _, name := range joining {
 		if conf := v.Node(name).Conf; conf != nil {
 			w.Nodes = append(w.Nodes, conf.ID)
@@ -115,7 +115,7 @@ func aroundRevival(v *view.View, revive node.Act) []node.Act {
 	joined := node.Act{Soft: true}
 	for _, name := range revive.Nodes {
 		if v.Node(name).Facts.Pacemaker != nil {
-			op := node.AwaitIdle(pcmk.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true})
+			op := node.AwaitIdle(crm.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true})
 			op.Node = name
 			joined.Nodes, joined.Ops = append(joined.Nodes, name), append(joined.Ops, op)
 		}

@@ -6,15 +6,15 @@ import (
 
 	"clusterctl/cluster/internal/desired"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 func TestAResourceThatIsNewlyStrandedIsADeviation(t *testing.T) {
-	outline := func(moves ...pacemaker.Move) desired.Outline {
+	outline := func(moves ...crm.Move) desired.Outline {
 		return desired.OutlineOf(&node.Plan{Resources: moves}, nil)
 	}
-	moves, stops := pacemaker.Move{Resource: "db", To: []string{"n2"}}, pacemaker.Move{Resource: "db", Stranded: true}
-	for _, shown := range []desired.Outline{outline(), outline(moves), outline(pacemaker.Move{Resource: "app", Stranded: true})} {
+	moves, stops := crm.Move{Resource: "db", To: []string{"n2"}}, crm.Move{Resource: "db", Stranded: true}
+	for _, shown := range []desired.Outline{outline(), outline(moves), outline(crm.Move{Resource: "app", Stranded: true})} {
 		if got := shown.Deviation(outline(stops)); !strings.Contains(got, "resource db") {
 			t.Errorf("after %+v: %q", shown, got)
 		}

@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
@@ -23,9 +23,9 @@ func TestDoctorNamesANodeThatWasLeftInStandby(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			v := clustertest.WithPacemaker(t, 3, 3).ExaminedView(t)
-			state := &pacemaker.State{DC: "n1"}
+			state := &crm.State{DC: "n1"}
 			for i, n := range v.Nodes {
-				state.Nodes = append(state.Nodes, pacemaker.Node{Name: n.Name, ID: fmt.Sprint(i + 1), Online: true})
+				state.Nodes = append(state.Nodes, crm.Node{Name: n.Name, ID: fmt.Sprint(i + 1), Online: true})
 				n.Facts.Pacemaker = state
 			}
 			v.Nodes[1].Facts.IsDrained, state.Nodes[1].Standby = row.isMarked, row.isStandby

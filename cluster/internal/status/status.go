@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 	"clusterctl/quorum"
 )
 
@@ -26,7 +26,7 @@ type Status struct {
 
 	HA *HA `json:"ha,omitempty"` // nil: not Proxmox VE, or its HA was never used
 
-	Pacemaker *pacemaker.State `json:"pacemaker,omitempty"` // nil: it answers on no node
+	Pacemaker *crm.State `json:"pacemaker,omitempty"` // nil: it answers on no node
 }
 
 // Cluster has the settings of the whole cluster.

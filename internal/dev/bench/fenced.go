@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/crm"
 	"clusterctl/internal/dev/lab"
-	"clusterctl/internal/pacemaker"
 	"clusterctl/ssh"
 )
 
@@ -130,11 +130,11 @@ func (b *bench) checkState(ctx context.Context, want endState) error {
 	if err != nil {
 		return err
 	}
-	s, err := pacemaker.Parse([]byte(xml))
+	s, err := crm.Parse([]byte(xml))
 	if err != nil {
 		return err
 	}
-	joined, running := 0, len(s.IDsWhere(pacemaker.Resource.IsActive))
+	joined, running := 0, len(s.IDsWhere(crm.Resource.IsActive))
 	for _, n := range s.Nodes {
 		if n.Online && !n.Pending && !n.Standby && !n.Shutdown {
 			joined++

@@ -9,18 +9,18 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // resourceWatch is what the admins were told, and what faults have done. Everything else that
 // happens to a node or a resource is trouble.
 type resourceWatch struct {
 	before       cibConfig
-	moves        []pacemaker.Move // of all plans
-	mayBeStopped []string         // the resources that did not run before, or that a plan leaves stopped
-	mayBeFenced  nodeSet          // a plan has warned of it
-	isUnforeseen bool             // a plan has warned that it is unknown where resources move
-	wasReset     nodeSet          // by sbd, after a fault
+	moves        []crm.Move // of all plans
+	mayBeStopped []string   // the resources that did not run before, or that a plan leaves stopped
+	mayBeFenced  nodeSet    // a plan has warned of it
+	isUnforeseen bool       // a plan has warned that it is unknown where resources move
+	wasReset     nodeSet    // by sbd, after a fault
 }
 
 // notePlan notes what a plan tells the admin.
@@ -50,18 +50,18 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 }
 
 // wasTold reports whether a plan has a move of the resource for which is returns true.
-func (p *pacemakerCluster) wasTold(r *resource, is func(pacemaker.Move) bool) bool {
-	return slices.ContainsFunc(p.watch.moves, func(m pacemaker.Move) bool { return m.Resource == r.id && is(m) })
+func (p *pacemakerCluster) wasTold(r *resource, is func(crm.Move) bool) bool {
+	return slices.ContainsFunc(p.watch.moves, func(m crm.Move) bool { return m.Resource == r.id && is(m) })
 }
 
 // judgeStop checks that a resource may stop on a node, in order to run on target, which may be nil.
 // Without a fault it must be a move of the plan. After a fault, a resource that the plan moves may
 // take another way, but only a fault of a node may leave it without one.
 func (p *pacemakerCluster) judgeStop(r *resource, from, target *Machine, isQuorate bool) {
-	isExact := func(m pacemaker.Move) bool {
+	isExact := func(m crm.Move) bool {
 		return slices.Contains(m.From, from.name) && (len(m.To) == 0 || slices.Contains(m.To, nameOf(target)))
 	}
-	isAlike := func(m pacemaker.Move) bool { return target != nil || len(m.To) == 0 || p.w.wasStruck(nil) }
+	isAlike := func(m crm.Move) bool { return target != nil || len(m.To) == 0 || p.w.wasStruck(nil) }
 	switch {
 	case !isQuorate && p.w.wasStruck(nil): // whether quorum had to be lost is judged in watch.go
 	case !isQuorate:

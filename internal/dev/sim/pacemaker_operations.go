@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // What script/pacemaker.sh, facts_pacemaker.sh and upgrade.sh do with a pacemakerCluster.
@@ -156,11 +156,11 @@ func (w *World) nodeID(m *Machine) int {
 }
 
 // describeCIB is crm_mon.
-func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemaker.State {
-	state := &pacemaker.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance}
+func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *crm.State {
+	state := &crm.State{DC: nameOf(s.dc), Version: "2.1.5", Fencing: true, Maintenance: config.maintenance}
 	unclean := s.uncleanNodes(config)
 	for _, m := range p.w.machinesIn(config.nodes) {
-		state.Nodes = append(state.Nodes, pacemaker.Node{
+		state.Nodes = append(state.Nodes, crm.Node{
 			Name: m.name, ID: strconv.Itoa(p.w.nodeID(m)), Type: "member", Online: s.joined.has(m),
 			Pending: (s.members &^ s.joined).has(m), Standby: config.standby.has(m),
 			Unclean: unclean.has(m), Shutdown: s.leaving.has(m),
@@ -170,7 +170,7 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemake
 		return state
 	}
 	for i, r := range p.resources {
-		shown := pacemaker.Resource{ID: r.id, Agent: "ocf:pacemaker:Dummy", Role: "Stopped", Managed: !config.maintenance}
+		shown := crm.Resource{ID: r.id, Agent: "ocf:pacemaker:Dummy", Role: "Stopped", Managed: !config.maintenance}
 		for _, m := range p.w.machinesIn(s.active[i]) {
 			shown.Role, shown.Nodes = "Started", append(shown.Nodes, m.name)
 			if c := p.controllers[m]; c != nil && c.actions[i] != "" {
@@ -180,10 +180,10 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *pacemake
 		state.Resources = append(state.Resources, shown)
 	}
 	if !p.setup.sbd { // where the device runs does not matter, since any node can use it
-		state.Resources = append(state.Resources, pacemaker.Resource{ID: "power", Agent: "stonith:fence_ipmilan", Role: "Stopped"})
+		state.Resources = append(state.Resources, crm.Resource{ID: "power", Agent: "stonith:fence_ipmilan", Role: "Stopped"})
 	}
 	for _, f := range s.fencings {
-		event := pacemaker.FenceEvent{Target: f.target.name, Action: "reboot", Status: f.status}
+		event := crm.FenceEvent{Target: f.target.name, Action: "reboot", Status: f.status}
 		state.FenceEvents = append(state.FenceEvents, event)
 	}
 	return state
@@ -199,8 +199,8 @@ func (p *pacemakerCluster) isIdle(c *controller, dcName string) bool {
 }
 
 // simulatePhases is crm_simulate, on a copy of the CIB.
-func (p *pacemakerCluster) simulatePhases(config cibConfig, s cibStatus, phases []pacemaker.Phase) []*pacemaker.State {
-	states := []*pacemaker.State{p.describeCIB(config, &s)}
+func (p *pacemakerCluster) simulatePhases(config cibConfig, s cibStatus, phases []crm.Phase) []*crm.State {
+	states := []*crm.State{p.describeCIB(config, &s)}
 	for _, phase := range phases {
 		for _, name := range phase.Nodes {
 			if changed := setOf(p.w.machines[name]); phase.Starts {
@@ -238,7 +238,7 @@ func (c pacemakerConn) LookAtPacemaker(ctx context.Context, dc string) (node.Pac
 	return look, err
 }
 
-func (c pacemakerConn) SimulatePacemaker(ctx context.Context, phases []pacemaker.Phase) ([]*pacemaker.State, error) {
+func (c pacemakerConn) SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error) {
 	out, err := c.callMachine(ctx, "simulate", 0, func(sh *shell) (any, error) {
 		if err := sh.takeStep(100*time.Millisecond, 300*time.Millisecond); err != nil {
 			return nil, err
@@ -249,6 +249,6 @@ func (c pacemakerConn) SimulatePacemaker(ctx context.Context, phases []pacemaker
 		}
 		return p.simulatePhases(p.configs[c.m], p.controllers[c.m].status, phases), nil
 	})
-	states, _ := out.([]*pacemaker.State)
+	states, _ := out.([]*crm.State)
 	return states, err
 }

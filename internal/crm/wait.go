@@ -1,4 +1,4 @@
-package pacemaker
+package crm
 
 import (
 	"crypto/sha256"

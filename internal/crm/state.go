@@ -1,6 +1,6 @@
-// Package pacemaker reads the state of Pacemaker 2.0 to 3.0 from the XML of crm_mon, compares two
+// Package crm reads the state of Pacemaker 2.0 to 3.0 from the XML of crm_mon, compares two
 // states, and decides whether a wait for Pacemaker is over. It does no I/O.
-package pacemaker
+package crm
 
 import (
 	"fmt"

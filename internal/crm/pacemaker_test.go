@@ -1,4 +1,4 @@
-package pacemaker_test
+package crm_test
 
 import (
 	"fmt"
@@ -9,17 +9,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
 // recorded reads what crm_mon printed in a lab. 2.1.5-trouble is in the format of --as-xml.
-func recorded(t *testing.T, name string) *pacemaker.State {
+func recorded(t *testing.T, name string) *crm.State {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + name + ".xml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := pacemaker.Parse(text)
+	s, err := crm.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func TestBothFormatsSayTheSame(t *testing.T) {
 	for _, version := range []string{"2.1.5", "3.0.0"} {
 		s := recorded(t, version+"-trouble")
 		got := fmt.Sprintln(s.Version, s.Fencing, s.Member(1).Maintenance, s.Member(2).Standby, s.HasJoined(3), s.HasJoined(4), s.Failures,
-			s.IDsWhere(func(r pacemaker.Resource) bool { return !r.Managed && r.RunsOn("n3") }),
-			s.IDsWhere(func(r pacemaker.Resource) bool { return r.Disabled || r.Parent == "web" }))
+			s.IDsWhere(func(r crm.Resource) bool { return !r.Managed && r.RunsOn("n3") }),
+			s.IDsWhere(func(r crm.Resource) bool { return r.Disabled || r.Parent == "web" }))
 		want := version + " true true true true false [the asyncmon of app failed on n3 (Simulated failure)] [db ip] [ip httpd off]\n"
 		if got != want {
 			t.Errorf("got  %swant %s", got, want)
@@ -48,11 +48,11 @@ const oldBundle = `<crm_mon version="2.0.1"><summary><current_dc name="a"/><clus
 <failures><failure op_key="my_db_migrate_to_0" task="migrate_to" node="a"/></failures></crm_mon>`
 
 func TestBundlesAndOldNames(t *testing.T) {
-	s, err := pacemaker.Parse([]byte(oldBundle))
+	s, err := crm.Parse([]byte(oldBundle))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []pacemaker.Resource{
+	want := []crm.Resource{
 		{ID: "my_db", Agent: "ocf:heartbeat:galera", Parent: "b", Role: "Promoted", Nodes: []string{"b-0"}, Pending: "Monitoring"},
 	}
 	if diff := cmp.Diff(want, s.Resources); diff != "" {
@@ -74,7 +74,7 @@ const oldIncidents = `<crm_mon version="2.0.1"><summary><current_dc name="a"/><c
 </crm_mon>`
 
 func TestIncidentsInTheOldFormat(t *testing.T) {
-	s, err := pacemaker.Parse([]byte(oldIncidents))
+	s, err := crm.Parse([]byte(oldIncidents))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestIncidentsInTheOldFormat(t *testing.T) {
 }
 
 func TestAnErrorOfCrmMonIsNoState(t *testing.T) {
-	_, err := pacemaker.Parse([]byte(`<pacemaker-result><status code="102" message="Not connected"/></pacemaker-result>`))
+	_, err := crm.Parse([]byte(`<pacemaker-result><status code="102" message="Not connected"/></pacemaker-result>`))
 	if err == nil || !strings.Contains(err.Error(), "Not connected") {
 		t.Errorf("got %v", err)
 	}
@@ -99,7 +99,7 @@ func TestAnErrorOfCrmMonIsNoState(t *testing.T) {
 
 func TestMovesWhenANodeStops(t *testing.T) {
 	for _, version := range []string{"2.1.5", "3.0.0"} {
-		got := fmt.Sprintf("%q", pacemaker.Moves(recorded(t, version+"-healthy"), recorded(t, version+"-after-down")))
+		got := fmt.Sprintf("%q", crm.Moves(recorded(t, version+"-healthy"), recorded(t, version+"-after-down")))
 		for _, want := range []string{
 			"app: n3 -> n", "db: stops, no other node can run it", "ping: stops on n3, keeps running on n1, n2", "pg (promoted): n3 -> n",
 		} {
@@ -116,10 +116,10 @@ func TestAResourceThatIsStoppedAndStaysRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := recorded(t, "3.0.0-healthy")
-	if after.Stops, err = pacemaker.ParseStops(graph); err != nil {
+	if after.Stops, err = crm.ParseStops(graph); err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprintf("%q", pacemaker.Moves(recorded(t, "3.0.0-healthy"), after))
+	got := fmt.Sprintf("%q", crm.Moves(recorded(t, "3.0.0-healthy"), after))
 	if !strings.Contains(got, `"app: restarts on n3"`) || !strings.Contains(got, `"ping: restarts on n3"`) {
 		t.Error(got)
 	}
@@ -127,7 +127,7 @@ func TestAResourceThatIsStoppedAndStaysRestarts(t *testing.T) {
 
 func TestOnlyNewIncidentsEndAWait(t *testing.T) {
 	trouble := recorded(t, "3.0.0-trouble")
-	w, err := pacemaker.ParseWait(pacemaker.Wait{Nodes: []uint32{3}, Known: []string{trouble.Incidents()[0].Key}}.String())
+	w, err := crm.ParseWait(crm.Wait{Nodes: []uint32{3}, Known: []string{trouble.Incidents()[0].Key}}.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestOnlyNewIncidentsEndAWait(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
-	if len(pacemaker.Wait{}.NewIncidents(trouble)) != 1 {
+	if len(crm.Wait{}.NewIncidents(trouble)) != 1 {
 		t.Error("a new failure is missed")
 	}
 }
@@ -158,14 +158,14 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(oldBundle))
 	f.Add([]byte(oldIncidents))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		_, _ = pacemaker.ParseWait(string(text))
-		_, _ = pacemaker.ParseStops(text)
-		s, err := pacemaker.Parse(text)
+		_, _ = crm.ParseWait(string(text))
+		_, _ = crm.ParseStops(text)
+		s, err := crm.Parse(text)
 		if err != nil {
 			return
 		}
 		_, _, _ = s.Activity(), s.Incidents(), s.Baseline().DamageIn(s)
-		if moves := pacemaker.Moves(s, s); len(moves) > 0 {
+		if moves := crm.Moves(s, s); len(moves) > 0 {
 			t.Errorf("moves without a change: %v", moves)
 		}
 	})
@@ -173,7 +173,7 @@ func FuzzParse(f *testing.F) {
 
 func TestWhatAPartitionWithoutQuorumDoes(t *testing.T) {
 	for policy, want := range map[string]bool{"stop": false, "freeze": false, "demote": false, "ignore": true, "suicide": true, "fence": true} {
-		s, err := pacemaker.Parse([]byte(`<crm_mon><summary><cluster_options no-quorum-policy="` + policy + `"/></summary></crm_mon>`))
+		s, err := crm.Parse([]byte(`<crm_mon><summary><cluster_options no-quorum-policy="` + policy + `"/></summary></crm_mon>`))
 		if err != nil || s.ActsWithoutQuorum != want || s.Freezes != (policy == "freeze") {
 			t.Errorf("%s: %+v, %v", policy, s, err)
 		}

@@ -1,4 +1,4 @@
-package pacemaker_test
+package crm_test
 
 import (
 	"encoding/json"
@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/internal/pacemaker"
+	"clusterctl/internal/crm"
 )
 
-func describeDamage(d pacemaker.Damage) string {
+func describeDamage(d crm.Damage) string {
 	var texts []string
 	for _, f := range d.Fencings {
 		texts = append(texts, f.Text)
@@ -39,7 +39,7 @@ func TestRecordedFencingIsDamageOnlyIfItIsNew(t *testing.T) {
 }
 
 func TestAFailureIsDamageUntilItIsRecovered(t *testing.T) {
-	type resource = pacemaker.Resource
+	type resource = crm.Resource
 	for _, c := range []struct {
 		name, id string
 		change   func(*resource) // of the instance on n3
@@ -57,7 +57,7 @@ func TestAFailureIsDamageUntilItIsRecovered(t *testing.T) {
 	} {
 		s := recorded(t, "3.0.0-healthy")
 		before := s.Baseline()
-		s.Failures = []pacemaker.Failure{{Resource: c.id, Action: "start", Node: "n3"}}
+		s.Failures = []crm.Failure{{Resource: c.id, Action: "start", Node: "n3"}}
 		if i := slices.IndexFunc(s.Resources, func(r resource) bool { return r.ID == c.id && r.RunsOn("n3") }); i >= 0 {
 			c.change(&s.Resources[i])
 		}
@@ -71,9 +71,9 @@ func TestAFailureIsDamageUntilItIsRecovered(t *testing.T) {
 }
 
 func TestABaselineHasEachResourceOnce(t *testing.T) {
-	s := &pacemaker.State{}
+	s := &crm.State{}
 	for i := range 500 * 32 {
-		s.Resources = append(s.Resources, pacemaker.Resource{ID: fmt.Sprint("clone-", i/32), Nodes: []string{fmt.Sprint("n", i%32)}})
+		s.Resources = append(s.Resources, crm.Resource{ID: fmt.Sprint("clone-", i/32), Nodes: []string{fmt.Sprint("n", i%32)}})
 	}
 	if text, err := json.Marshal(s.Baseline()); err != nil || len(text) > 500*20 {
 		t.Errorf("500 clones on 32 nodes take %d bytes: %v", len(text), err)
@@ -81,10 +81,10 @@ func TestABaselineHasEachResourceOnce(t *testing.T) {
 }
 
 func TestAnActionThatFailsAgainIsANewFailure(t *testing.T) {
-	state := func(call string, nodes ...string) *pacemaker.State {
-		return &pacemaker.State{
-			DC: "n1", Resources: []pacemaker.Resource{{ID: "app", Nodes: nodes}},
-			Failures: []pacemaker.Failure{{Resource: "app", Action: "monitor", Node: "n2", Call: call}},
+	state := func(call string, nodes ...string) *crm.State {
+		return &crm.State{
+			DC: "n1", Resources: []crm.Resource{{ID: "app", Nodes: nodes}},
+			Failures: []crm.Failure{{Resource: "app", Action: "monitor", Node: "n2", Call: call}},
 		}
 	}
 	before := state("20", "n2").Baseline()
