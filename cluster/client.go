@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -170,7 +170,7 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		nodes[name] = n
 	}
 	m.Nodes = nil // closed with the others
-	handover, err := companion.ReadHandover(ctx, t.View.inner(), t.Facts, nodes)
+	handover, err := pacemaker.ReadHandover(ctx, t.View.inner(), t.Facts, nodes)
 	if err != nil {
 		return t, err
 	}
@@ -211,7 +211,7 @@ func (c *Client) carryOut(ctx context.Context, t *Task, nodes map[string]node.No
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	if err := companion.ForecastResources(ctx, t.View.inner(), t.Plan, nodes); err != nil {
+	if err := pacemaker.ForecastResources(ctx, t.View.inner(), t.Plan, nodes); err != nil {
 		return err
 	}
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -104,7 +104,7 @@ func (c *Client) changeLink(
 func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s MigrationSpec) (*Task, Migration, error) {
 	var after Migration
 	t, err := c.changeBy(ctx, seeds, func(v *view.View) (p *node.Plan, err error) {
-		p, after, err = companion.PlanMigration(s, v)
+		p, after, err = pve.PlanMigration(s, v)
 		return p, err
 	})
 	return t, after, err

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/upgrade"
 	"clusterctl/cluster/internal/view"
@@ -96,7 +96,7 @@ func (c *Client) OKToStop(ctx context.Context, seeds []node.PlanNode, names []st
 	}
 	plan, err := planner.Stop(s, v)
 	if err == nil {
-		err = companion.ForecastResources(ctx, v, plan, nodes)
+		err = pacemaker.ForecastResources(ctx, v, plan, nodes)
 	}
 	return upgrade.ReasonsToStay(v, chosen, surveys, plan, err), ctx.Err()
 }

@@ -3,12 +3,12 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/internal/network"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -343,7 +343,7 @@ func Targets(specs []NodeSpec) []PlanNode { return machine.Targets(specs) }
 // PlanMigration plans to change how guests are moved, and returns the new Migration. The
 // plan has no steps if nothing needs to change. The error, if any, is Problems.
 func PlanMigration(s MigrationSpec, v *View) (*Plan, Migration, error) {
-	return companion.PlanMigration(s, v.inner())
+	return pve.PlanMigration(s, v.inner())
 }
 
 // Changes describes what has changed in a cluster from one status to the next,

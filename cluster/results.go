@@ -3,8 +3,9 @@ package cluster
 import (
 	"net/netip"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -43,7 +44,7 @@ func (v *View) CheckConfs(release *corosyncconf.Release) *ConfCheck {
 // Migration returns how guests are moved in the cluster. The error, if any, is Problems.
 // The Problems returned beside it are warnings.
 func (v *View) Migration() (Migration, problem.Problems, error) {
-	return companion.CurrentMigration(v.inner())
+	return pve.CurrentMigration(v.inner())
 }
 
 // MigrationAddrs returns the addresses that each node has in a network, by node name. Nodes
@@ -52,7 +53,7 @@ func (v *View) Migration() (Migration, problem.Problems, error) {
 // The problems name the nodes to which Proxmox VE could not move guests. It needs exactly
 // one address of the node in the network (pve-cluster, pvecm mtunnel).
 func (v *View) MigrationAddrs(network string) (map[string][]netip.Addr, problem.Problems) {
-	return companion.MigrationAddrs(v.inner(), network)
+	return pve.MigrationAddrs(v.inner(), network)
 }
 
 // PlanConf plans that a running cluster gets a changed corosync.conf, on every
@@ -70,7 +71,7 @@ func NodeProblem(node string, err error) problem.Problem { return view.NodeProbl
 
 // StillJoining returns the nodes on which pacemaker joins the others on its own when an add
 // is done: see AddSpec.Wait.
-func StillJoining(p *node.Plan) []string { return companion.StillJoining(p) }
+func StillJoining(p *node.Plan) []string { return pacemaker.StillJoining(p) }
 
 // WholeQuorum returns the quorum of a cluster in which every node is present.
 func WholeQuorum(c corosyncconf.Config) node.QuorumPoint { return view.WholeQuorum(c) }

@@ -1,13 +1,13 @@
 package cluster
 
 import (
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/contacts"
 	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/netcheck"
 	"clusterctl/cluster/internal/network"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
 )
@@ -36,11 +36,11 @@ type LinkSpec = machine.LinkSpec
 type Contacts = contacts.Folder
 
 // Migration describes how Proxmox VE moves guests from node to node.
-type Migration = companion.Migration
+type Migration = pve.Migration
 
 // MigrationSpec is a requested change of Migration. An empty field leaves the value as it
 // is.
-type MigrationSpec = companion.MigrationSpec
+type MigrationSpec = pve.MigrationSpec
 
 // DeviceStatus is the state of a quorum device. Its JSON is that of `qdevice status -o json`.
 type DeviceStatus = status.Device
@@ -202,7 +202,7 @@ const (
 
 // Files on the nodes.
 const (
-	PurgedDir      = companion.PurgedDir
+	PurgedDir      = pve.PurgedDir
 	InterfacesPath = network.InterfacesPath
 	PendingPath    = network.PendingPath
 	IPv6Path       = network.IPv6Path

@@ -27,6 +27,7 @@ type document struct {
 		NoQuorum    string `xml:"no-quorum-policy,attr"`
 	} `xml:"summary>cluster_options"`
 	Nodes       []Node    `xml:"nodes>node"`
+	Bans        []Ban     `xml:"bans>ban"`
 	Resources   element   `xml:"resources"`
 	Failures    []failure `xml:"failures>failure"`
 	FenceEvents []struct {
@@ -99,7 +100,7 @@ func Parse(text []byte) (*State, error) {
 	}
 	s.Version, _, _ = strings.Cut(d.DC.Version, "-")
 	s.ActsWithoutQuorum = !slices.Contains([]string{"", "stop", "freeze", "demote"}, d.Options.NoQuorum)
-	s.Freezes = d.Options.NoQuorum == "freeze"
+	s.Bans = d.Bans
 	s.addResources(d.Resources.Children, "")
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")

@@ -20,10 +20,10 @@ type State struct {
 	Failures    []Failure    `json:"failures"`
 	FenceEvents []FenceEvent `json:"fence_events"`
 
+	Bans []Ban `json:"-"`
+
 	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
 	ActsWithoutQuorum bool `json:"-"`
-	// Freezes is set if no-quorum-policy lets such a partition keep the resources that it has.
-	Freezes bool `json:"-"`
 
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`
@@ -47,6 +47,17 @@ type Node struct {
 	Maintenance bool   `json:"maintenance" xml:"maintenance,attr"`
 	Unclean     bool   `json:"unclean" xml:"unclean,attr"` // it has to be fenced
 	Shutdown    bool   `json:"shutdown" xml:"shutdown,attr"`
+
+	FeatureSet string `json:"-" xml:"feature_set,attr"` // such as 3.16.1; "" if it is offline, or before Pacemaker 2.1.5
+}
+
+// Ban is a location constraint with a negative score, as it applies to one node.
+type Ban struct {
+	ID             string `xml:"id,attr"`
+	Resource       string `xml:"resource,attr"`
+	Node           string `xml:"node,attr"`
+	Score          int    `xml:"weight,attr"`
+	IsPromotedOnly bool   `xml:"master_only,attr"`
 }
 
 // Resource is a primitive, or one instance of it in a clone or a bundle.

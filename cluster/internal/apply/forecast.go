@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/desired"
 	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/internal/view"
@@ -148,7 +148,7 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		p := &Plan{Step: s, View: f.view, Seeds: reachedMembers(f.view)}
 		err := f.plan(ctx, p, c)
 		if err == nil {
-			err = companion.ForecastResources(ctx, f.view, p.Plan, f.nodes)
+			err = pacemaker.ForecastResources(ctx, f.view, p.Plan, f.nodes)
 		}
 		if err == nil {
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
@@ -281,7 +281,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 	}
 	s := p.Add
 	s.Nodes = f.withOwnNames(s.Nodes)
-	handover, err := companion.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
+	handover, err := pacemaker.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,3 @@
-// Package companion knows the services beside corosync: Pacemaker, sbd, dlm, corosync-qdevice, and
-// Proxmox VE's pmxcfs and HA. It says what each needs when corosync stops or starts, or a node
-// joins or leaves, and whether that would get a node fenced. Begin with companion.go.
+// Package companion has the moments that the services beside corosync share: a node joins the cluster, or
+// leaves it. Each moment is a list of what packages pacemaker and pve, and corosync-qdevice, need then.
 package companion

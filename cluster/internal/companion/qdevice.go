@@ -12,25 +12,14 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// qdevice is the daemon of a quorum device, corosync-qdevice. It asks the device for its
-// vote, and each node counts only what its own daemon says. systemd stops the daemon with
-// corosync, but does not start it with corosync.
-type qdevice struct{ noMoments }
-
-// QdeviceUnit is the systemd unit of the quorum device's daemon on a node.
+// QdeviceUnit is the systemd unit of the quorum device's daemon on a node. The daemon asks the device for its
+// vote, and each node counts only what its own daemon says. systemd stops it with corosync, but does not start it.
 const QdeviceUnit = "corosync-qdevice"
 
-func (qdevice) units(v *view.View) []string {
-	if !v.HasDevice() {
-		return nil
-	}
-	return []string{QdeviceUnit}
-}
-
-// AroundStop starts the daemon again where it ran, and waits for its vote before another node
+// restartDevice starts the daemon again where it ran, and waits for its vote before another node
 // may be stopped. The daemon is not stopped before corosync: without the vote, the
 // node may lose quorum in between. An undo that starts corosync again starts the daemon, too.
-func (qdevice) aroundStop(v *view.View, s CorosyncStop) (before, after []node.Step) {
+func restartDevice(v *view.View, s CorosyncStop) (before, after []node.Step) {
 	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool {
 		return !v.HasDevice() || !v.Node(name).Facts.Units[QdeviceUnit].Running()
 	})
@@ -49,9 +38,9 @@ func WantDevice(nodes []node.Member, mayBeSilent bool) *node.Want {
 	return &node.Want{Members: nodes, Device: true, Soft: mayBeSilent, Deadline: DeviceTime}
 }
 
-// AfterStart starts the daemon where it does not run. Without a certificate it would not
+// startDevice starts the daemon where it does not run. Without a certificate it would not
 // start: see PlanDevice.
-func (qdevice) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
+func startDevice(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
 	if !v.HasDevice() {
 		return nil, nil
 	}
@@ -67,48 +56,48 @@ func (qdevice) afterStart(v *view.View, s CorosyncStart) (steps, soft []node.Ste
 	return []node.Step{start}, nil
 }
 
-// BeforeJoin gives new nodes their certificates.
-func (qdevice) beforeJoin(_ *problem.Problems, j *Joining) []node.Step {
-	if !j.members.HasDevice() {
+// certifyNewNodes gives new nodes their certificates.
+func certifyNewNodes(j *view.Joining) []node.Step {
+	if !j.Members.HasDevice() {
 		return nil
 	}
 	nodes := make([]string, len(j.Facts))
 	for i, f := range j.Facts {
 		nodes[i] = f.Node
 	}
-	return []node.Step{CertifyStep(nodes, j.members.Conf.Config().Totem.ClusterName)}
+	return []node.Step{CertifyStep(nodes, j.Members.Conf.Config().Totem.ClusterName)}
 }
 
-// JoinCluster starts the daemon on new nodes, which count the device only then.
-func (qdevice) joinCluster(j *Joining, nodes []string, id string, _ node.PlannedFile) []node.Step {
-	if !j.members.HasDevice() {
+// startDeviceOnNewNodes starts the daemon on new nodes, which count the device only then.
+func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.Step {
+	if !j.Members.HasDevice() {
 		return nil
 	}
 	start := view.UnitStep("qdevice-"+id, node.OpStart, QdeviceUnit, nodes)
 	start.Do.Ops = append(start.Do.Ops, node.EnableUnit(QdeviceUnit))
 	added := slices.DeleteFunc(slices.Clone(j.Added), func(m node.Member) bool { return !slices.Contains(nodes, m.Name) })
-	start.Do.Want = WantDevice(added, !j.members.HasDeviceVotes())
+	start.Do.Want = WantDevice(added, !j.Members.HasDeviceVotes())
 	return []node.Step{start}
 }
 
-// leaveCluster sets key and certificate of a node that leaves aside. Its daemon has stopped
+// deviceLockOutOps sets key and certificate of a node that leaves aside. Its daemon has stopped
 // with corosync by then, at times with an error that would leave the unit failed.
-func (qdevice) leaveCluster(v *view.View) (stop, off, undo []node.Op) {
+func deviceLockOutOps(v *view.View) (off, undo []node.Op) {
 	if !v.HasDevice() {
-		return nil, nil, nil
+		return nil, nil
 	}
-	return nil, []node.Op{UnregisterDevice(), node.MoveAside(node.CertificatePath)}, []node.Op{node.RestoreFile(node.CertificatePath)}
+	return []node.Op{UnregisterDevice(), node.MoveAside(node.CertificatePath)}, []node.Op{node.RestoreFile(node.CertificatePath)}
 }
 
-// CheckJoin checks that new nodes can use the quorum device of the cluster.
-func (qdevice) checkJoin(ps *problem.Problems, j *Joining) {
-	if !j.members.HasDevice() {
+// checkDeviceJoin checks that new nodes can use the quorum device of the cluster.
+func checkDeviceJoin(ps *problem.Problems, j *view.Joining) {
+	if !j.Members.HasDevice() {
 		return
 	}
 	for _, f := range j.Facts {
 		CheckDevicePackage(ps, f)
 	}
-	conf := j.members.Conf.Config()
+	conf := j.Members.Conf.Config()
 	warnOfOddNodes(ps, conf.Quorum.Device, len(conf.Nodes)+len(j.Facts))
 }
 

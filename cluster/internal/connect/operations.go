@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -64,7 +64,7 @@ func (c *Connector) FindOperations(
 			p := view.NodeProblem(v.Name, v.Err)
 			p.Severity, p.Message = problem.Warning, "not asked: "+p.Message
 			for _, o := range ops {
-				companion.ExplainRefusedLogin(&p, o.Plan())
+				pve.ExplainRefusedLogin(&p, o.Plan())
 			}
 			warnings = append(warnings, p)
 		}

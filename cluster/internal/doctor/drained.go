@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -10,7 +10,7 @@ import (
 // findDrainedNodes finds the nodes that upgrade, reboot or stop --poweroff has left in Pacemaker's standby. --fix leaves
 // them there: the work on them may not be over. findHAPauses reports the maintenance mode of Proxmox VE.
 func (d *diagnosis) findDrainedNodes() {
-	on := companion.PacemakerContact(d.v)
+	on := pacemaker.Contact(d.v)
 	if on == nil || d.hasCode(problem.CodeRunning) {
 		return
 	}

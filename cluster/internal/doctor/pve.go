@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -79,7 +79,7 @@ func (d *diagnosis) fixByPublishing(c *Cause) {
 
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
 func (d *diagnosis) findHAPauses() {
-	for _, p := range companion.FindHAPauses(d.v) {
+	for _, p := range pve.FindHAPauses(d.v) {
 		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Advice(), "%s", p.Message).asWarning()
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
 	"clusterctl/ssh"
@@ -102,7 +102,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 			s.Storage[a.Addr().Unmap().WithZone("")] = true
 		}
 	}
-	s.Migration, _ = netip.ParsePrefix(companion.ParseDatacenter(sec["datacenter"].Out).ReadMigration().Network)
+	s.Migration, _ = netip.ParsePrefix(pve.ParseDatacenter(sec["datacenter"].Out).ReadMigration().Network)
 	s.filter = node.ParseFilter(text("filter"))
 	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(text("links"))
 	s.parseInterfaces(sec["interfaces"].Out)

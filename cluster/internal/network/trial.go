@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -23,7 +25,7 @@ import (
 func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, confirm time.Duration) []node.Step {
 	links := v.ConnectedLinks(v.RunningMembers(nil))
 	atRisk := checkDisconnections(v, ps, p, changes, links)
-	steps, after := companion.AroundHA(v, atRisk)
+	steps, after := pve.AroundHA(v, atRisk)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []nodeTrial
@@ -38,7 +40,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			try.Do.Carry = c.linksThatStay(links)
 			if slices.Contains(atRisk, c.Node) {
 				companion.CheckBeforeStop(v, &try)
-				stop, start = companion.AroundCut(v, c.Node, strconv.Itoa(i+1))
+				stop, start = pacemaker.AroundCut(v, c.Node, strconv.Itoa(i+1))
 			}
 			if c.movesTo.IsValid() {
 				keep.What = fmt.Sprintf("reconnect to %s at %s, and keep the new network", c.Node, c.movesTo)
@@ -149,7 +151,7 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		atRisk = node.MemberNames(members)
 	}
 	for _, name := range atRisk {
-		companion.CheckFencingAtCut(v, ps, v.Node(name), isAllAtRisk)
+		pacemaker.CheckFencingAtCut(v, ps, v.Node(name), isAllAtRisk)
 	}
 	return atRisk
 }

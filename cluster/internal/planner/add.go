@@ -8,7 +8,9 @@ import (
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -40,11 +42,11 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 // A listed node that was reinstalled keeps its node id and its votes. If its
 // addresses are the same, no other node changes.
 func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, error) {
-	return AddWith(s, v, facts, key, companion.Handover{})
+	return AddWith(s, v, facts, key, pacemaker.Handover{})
 }
 
 // AddWith is Add that also gives the nodes what the members have for Pacemaker and sbd.
-func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover companion.Handover) (*node.Plan, error) {
+func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pacemaker.Handover) (*node.Plan, error) {
 	returning := make([]*corosyncconf.Node, len(facts)) // nil for a new node
 	for i, f := range facts {
 		if n := v.ListedEntry(f); n != nil && v.CanReturn(*n, f) {
@@ -61,10 +63,10 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 		return nil, err
 	}
 	v = withoutListed(v.WithoutMachines(facts...), returning)
-	join := companion.NewJoining(v, facts)
+	join := view.NewJoining(v, facts)
 	join.Force, join.Wait = s.Force, s.Wait
 	s.checkMachines(&found, v, join)
-	gifts := handover.Decide(&found, join)
+	handoverFiles := handover.Decide(&found, join)
 	nodes := s.placeNodes(&found, v, facts, returning)
 	listed := listedAsBefore(nodes, returning)
 	if len(listed) == len(nodes) {
@@ -84,7 +86,7 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 		p.Nodes = append(p.Nodes, waysToNewNodes(s.Nodes, nodes)...)
 		join.Added = nil
 		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), facts: facts, key: key, join: join, returning: returning}
-		a.gifts, a.roll.joining = gifts, gifts.WithoutOwnSBD(facts)
+		a.handoverFiles, a.roll.joining = handoverFiles, handoverFiles.WithoutOwnSBD(facts)
 		for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
 			if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
 				p.Notes.Warn(problem.CodeLinkDown, "", problem.ToolCommand("status")+" shows where it is down",
@@ -100,14 +102,14 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 }
 
 // checkMachines checks that the machines can become nodes of the cluster.
-func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *companion.Joining) {
+func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Joining) {
 	facts := join.Facts
 	for i, f := range facts {
 		checkNewNode(ps, f, s.Nodes[i].Name)
 		// a key on the machine belongs to another cluster, even if this cluster has none
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
-	join.CheckJoin(ps)
+	companion.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
 	companion.CheckDeviceVotes(ps, v, s.Nodes)
 	totem := v.EffectiveConfig().Totem
@@ -217,13 +219,13 @@ func (s AddSpec) pickAddresses(
 
 // adding is the state of Add while it plans.
 type adding struct {
-	v     *view.View
-	plan  *node.Plan
-	roll  *rollout
-	facts []*node.Facts
-	key   []byte
-	join  *companion.Joining // what the companions have to know
-	gifts companion.Gifts
+	v             *view.View
+	plan          *node.Plan
+	roll          *rollout
+	facts         []*node.Facts
+	key           []byte
+	join          *view.Joining // what the companions have to know
+	handoverFiles pacemaker.HandoverFiles
 
 	returning []*corosyncconf.Node // for each node its entry in the nodelist if the node returns; nil for a new node
 
@@ -247,11 +249,11 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 			running = append(running, n.Name)
 		}
 	}
-	a.roll.addSteps(a.gifts.FirstSteps()...)
+	a.roll.addSteps(a.handoverFiles.FirstSteps()...)
 	if len(running) > 0 {
 		a.roll.addSteps(planDefaultStop(running))
 	}
-	a.roll.addSteps(a.join.BeforeJoin(&a.plan.Notes)...)
+	a.roll.addSteps(companion.BeforeJoin(&a.plan.Notes, a.join)...)
 	listed := listedAsBefore(nodes, a.returning)
 	a.planReturning(listed)
 	isListed := func(n corosyncconf.Node) bool { return view.HasNodeID(listed, n.ID) }
@@ -443,7 +445,7 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equal bool) error {
 		stop = a.guardedStop(nodes, stop)
 	}
 	if strangers := slices.DeleteFunc(slices.Clone(nodes), a.isReturning); len(strangers) > 0 {
-		for _, forget := range companion.ForgetInPacemaker(a.v, strangers) {
+		for _, forget := range pacemaker.Forget(a.v, strangers) {
 			c.undoLast = append(c.undoLast, forget.Do) // after the members have reloaded without them
 		}
 	}
@@ -461,15 +463,12 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 		a.roll.members = append(slices.Clone(a.roll.members), node.Member{Name: n.Name, ID: n.ID})
 		a.join.Added = append(a.join.Added, node.Member{Name: n.Name, ID: n.ID})
 	}
-	companions := a.join.JoinCluster(names, fmt.Sprint(a.roll.count), a.plan.ConfFile(a.roll.conf))
+	companions := companion.JoinCluster(a.join, names, fmt.Sprint(a.roll.count), a.plan.ConfFile(a.roll.conf))
 	start := node.Step{
 		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names), Class: node.ClassStart,
 		// corosync looks for the others while systemd enables the unit
 		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
 		Undo: undo,
-	}
-	if votesFollow && len(companions) == 0 && !a.v.HasDevice() { // with a device, a rollback may unlist the node while it runs
-		a.join.StartPacemakerWithCorosync(&start)
 	}
 	start.Phase = start.What
 	see := "see " + phrase.SingularOrPlural(len(names), "it as a member", "them as members")
@@ -480,7 +479,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	}
 	a.roll.addSteps(a.bootLikeMembers(start))
 	for _, s := range companions {
-		s.Undo = a.join.LeaveIfVacant(s.Undo, names)
+		s.Undo = pve.LeaveIfVacant(a.join, s.Undo, names)
 		a.roll.addSteps(a.bootLikeMembers(s))
 	}
 }

@@ -72,7 +72,7 @@ func (a *adding) bootLikeMembers(s node.Step) node.Step {
 // planCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
 func (a *adding) planCompanions() {
 	startsPacemaker := false
-	for _, s := range a.join.AfterJoin(&a.plan.Notes) {
+	for _, s := range companion.AfterJoin(&a.plan.Notes, a.join) {
 		startsPacemaker = startsPacemaker || s.ID == "pacemaker"
 		a.roll.addSteps(a.bootLikeMembers(s))
 	}

@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -11,7 +13,7 @@ import (
 
 // handoverSteps returns the steps that give nodes what Pacemaker and sbd need. They follow filesStep.
 func (a *adding) handoverSteps(nodes []corosyncconf.Node) []node.Step {
-	return a.gifts.Steps(a.plan, a.roll.stepID("handover"), view.LabelsOf(nodes))
+	return a.handoverFiles.Steps(a.plan, a.roll.stepID("handover"), view.LabelsOf(nodes))
 }
 
 // filesStep returns the step that gives nodes the key and the configuration.
@@ -24,15 +26,14 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 			node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
 	}
 	step.Phase = "copy the cluster's files to " + problem.AndList(step.Do.Nodes)
-	step.Undo[0].Ops = append(a.join.DropReceivedCIB(step.Do.Nodes), step.Undo[0].Ops...)
-	step.Undo = a.join.StopFirst(step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
-	step.Undo = a.join.ThenRestart(step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), a.join.HasOldDatabase))
+	step.Undo[0].Ops = append(pacemaker.DropReceivedCIB(a.join, step.Do.Nodes), step.Undo[0].Ops...)
+	step.Undo = pve.StopFirst(a.join, step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
+	step.Undo = pve.ThenRestart(a.join, step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), func(name string) bool { return pve.HasOldDatabase(a.join, name) }))
 	if a.key != nil {
 		step.Do.Ops = append(step.Do.Ops, a.plan.KeyFile(a.key).Put())
 	} else { // a key on the node belongs to another cluster
 		step.Do.Ops = append(step.Do.Ops, node.MoveAside(node.KeyPath))
 	}
 	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
-	a.join.StopPmxcfsEarly(&step)
 	return step
 }

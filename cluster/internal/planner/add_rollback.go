@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -16,7 +17,7 @@ func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 	gone := a.roll.wantAfter(a.roll.conf)
 	gone.Version, gone.Gone = 0, idsOf(nodes)
 	stop := node.Act{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}
-	return a.join.StopFirst([]node.Act{stop}, names)
+	return pve.StopFirst(a.join, []node.Act{stop}, names)
 }
 
 // guardedStop returns stop for nodes that have votes, as with last_man_standing. The rollback starts

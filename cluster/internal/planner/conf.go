@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -108,7 +108,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		return nil, err
 	}
 	if s.KeepResources {
-		kept, err := companion.KeepResources(v, &plan.Notes, r.restarted)
+		kept, err := pacemaker.KeepResources(v, &plan.Notes, r.restarted)
 		if err != nil {
 			return nil, err
 		}

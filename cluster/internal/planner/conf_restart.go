@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -15,7 +17,7 @@ import (
 // have the file, and its version runs, before the first node is restarted.
 func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	// HA stops before the first node, and stays stopped during an undo, too.
-	before, after := companion.AroundHA(r.view, node.MemberNames(r.members))
+	before, after := pve.AroundHA(r.view, node.MemberNames(r.members))
 	c, err := r.beginChange(what, conf)
 	if err != nil {
 		return err
@@ -39,7 +41,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	// all of this is undone together with the swap.
 	// Beside pacemaker the node that was stopped last goes first, and runs resources again before the next one stops.
 	var revive, restarts []node.Act
-	hasResources := companion.PacemakerContact(r.view) != nil
+	hasResources := pacemaker.Contact(r.view) != nil
 	for i := range steps {
 		s := &steps[i]
 		undo := s.Undo
@@ -51,7 +53,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		want := r.wantAfter(conf)
 		want.Version = 0
 		again := node.Act{Nodes: s.Do.Nodes, Ops: []node.Op{node.RestartAfter(s.ID, "corosync")}, Want: want, Leave: s.Do.Leave}
-		quiet, _ := companion.HAStopOps(r.view, again.Nodes) // the node may have restarted meanwhile
+		quiet, _ := pve.HAStopOps(r.view, again.Nodes) // the node may have restarted meanwhile
 		again.Ops = append(quiet, again.Ops...)
 		if hasResources {
 			restarts = slices.Concat([]node.Act{again}, revive, restarts)
@@ -104,7 +106,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 		companion.CheckFencingAtFullStop(v, &ps, n)
 		nodes = append(nodes, n)
 	}
-	companion.WarnOfIdleSBD(&ps, nodes)
+	pacemaker.WarnOfIdleSBD(&ps, nodes)
 	if err := ps.Err(); err != nil {
 		return err
 	}
@@ -127,7 +129,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
 		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
 	}
-	first, last := companion.AroundHA(v, names)
+	first, last := pve.AroundHA(v, names)
 	// publishSteps waits for the quorum that a companion needs
 	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(r.count)})
 	p.Steps = slices.Concat(p.Steps, first, before)

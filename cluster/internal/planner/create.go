@@ -75,9 +75,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	if len(running) > 0 {
 		p.Steps = append(p.Steps, planDefaultStop(running))
 	}
-	j := companion.NewJoining(nil, facts)
+	j := view.NewJoining(nil, facts)
 	j.Wait, j.Enable = s.Wait, !s.NoEnable
-	p.Steps = append(p.Steps, j.BeforeJoin(&p.Notes)...)
+	p.Steps = append(p.Steps, companion.BeforeJoin(&p.Notes, j)...)
 	stage := node.Step{
 		ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}},
 	}
@@ -123,7 +123,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 			start.Do.Ops, start.Undo = append(start.Do.Ops, boot.Do.Ops...), boot.Undo
 		}
 		p.Steps = append(p.Steps, start)
-		p.Steps = slices.Concat(p.Steps, j.JoinCluster(names, "", file), j.AfterJoin(&p.Notes))
+		p.Steps = slices.Concat(p.Steps, companion.JoinCluster(j, names, "", file), companion.AfterJoin(&p.Notes, j))
 	}
 	return p, nil
 }
@@ -137,7 +137,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 		checkNewNode(ps, f, s.Nodes[i].Name)
 		s.checkFree(ps, f)
 	}
-	companion.NewJoining(nil, facts).CheckJoin(ps)
+	companion.CheckJoin(ps, view.NewJoining(nil, facts))
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())
 	return s, s.placeNodes(ps, facts)

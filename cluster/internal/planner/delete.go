@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -45,7 +47,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	if s.Purge && !v.IsPVE() {
 		ps.Add(problem.CodeBadOption, "", "leave it out", "--purge has nothing to remove: no service of this cluster remembers nodes that have left")
 	}
-	if left := companion.FormerPVENodes(v, s.Nodes); s.Purge && len(left) > 0 {
+	if left := pve.FormerNodes(v, s.Nodes); s.Purge && len(left) > 0 {
 		return planPurge(left, s, v)
 	}
 	leaving := findLeaving(v, &ps, s)
@@ -55,10 +57,10 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	}
 
 	if separates {
-		ps = append(companion.SeparationOf(v, leaving[0]).Warnings, ps...)
+		pve.WarnOfSharedStorage(&ps, leaving[0])
 	}
 	warnNotStopped(v, &ps, leaving)
-	remains := companion.FindPVELeftovers(v, view.NamesOf(leaving))
+	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
 	if remains != nil {
 		remains.WarnOfRemains(&ps, s.Purge)
 	}
@@ -110,7 +112,7 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 		ps.Add(problem.CodeBadOption, "", "name them in two commands",
 			"%s %s left already, and not all of the others", problem.AndList(left), phrase.SingularOrPlural(len(left), "has", "have"))
 	}
-	remains := companion.FindPVELeftovers(v, left)
+	remains := pve.FindLeftovers(v, left)
 	remains.WarnOfRemains(&ps, true)
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -159,8 +161,9 @@ func newDeleting(v *view.View, p *node.Plan, leaving []*view.Node, rollouts int)
 // two members. With two voters and three other nodes that are leaving, a voter
 // that dies would take quorum with it.
 func (d *deleting) planAll(force bool) error {
-	d.roll.addSteps(companion.BeforeHALeaves(d.v, view.NamesOf(d.leaving()))...) // nothing starts again: see lockOut
-	d.roll.addSteps(companion.BeforeLeaving(d.v, view.NamesOf(d.alive))...)
+	stopHA, _ := pve.AroundHA(d.v, view.NamesOf(d.leaving()))
+	d.roll.addSteps(stopHA...) // nothing starts again: see lockOut
+	d.roll.addSteps(pacemaker.BeforeLeaving(d.v, view.NamesOf(d.alive))...)
 	if len(d.down) > 0 {
 		d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *view.Node) bool { return n.Facts == nil }))
 		if err := d.planUnlistingOfDown(); err != nil {
@@ -205,26 +208,8 @@ func (d *deleting) planAll(force bool) error {
 	for _, n := range d.leaving() {
 		gone = append(gone, *n.Conf)
 	}
-	d.roll.addSteps(companion.ForgetInPacemaker(d.v, gone)...)
-	if len(d.alive) > 0 && d.overlapsExit() {
-		d.planExit()
-	}
+	d.roll.addSteps(pacemaker.Forget(d.v, gone)...)
 	return nil
-}
-
-// overlapsExit reports whether the plan continues while corosync exits on the leaving nodes. Its process ends most of
-// a second after it has left its membership. On Proxmox VE, pmxcfs restarts next, and that has to wait.
-func (d *deleting) overlapsExit() bool { return !d.v.IsPVE() }
-
-// planExit plans the wait for the end of corosync's process, as a part of the last phase. The nodes are out by then,
-// so a failure is only a warning.
-func (d *deleting) planExit() {
-	names, last := view.NamesOf(d.alive), &d.plan.Steps[len(d.plan.Steps)-1]
-	last.Phase = last.PhaseName()
-	d.roll.addSteps(node.Step{
-		ID: "exit", What: "see that corosync has exited on " + problem.AndList(names), Class: node.ClassPrepare, Phase: last.Phase,
-		Do: node.Act{Nodes: names, Ops: []node.Op{node.StopUnit("corosync")}, Soft: true},
-	})
 }
 
 // whatIsReached describes what is achieved once the nodes have left.
@@ -360,11 +345,11 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		}
 	}
 	d.roll.noteVotes(d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
-	if len(voting) > 0 && companion.PacemakerContact(d.v) == nil { // resources can take minutes to move, so the votes are counted after that
+	if len(voting) > 0 && pacemaker.Contact(d.v) == nil { // resources can take minutes to move, so the votes are counted after that
 		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
 		d.roll.addSteps(before...)
 	}
-	stop := append(companion.OnUnits(d.v, node.StopUnit), node.LeaveCluster(companion.Units(d.v)))
+	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisableWith("corosync", companion.Units(d.v)))
 	revive := slices.Concat(companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
 		companion.OnUnits(d.v, node.ReviveUnit))
 	step := node.Step{
@@ -372,9 +357,8 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 		Do:   node.Act{Nodes: names, Ops: stop, Want: gone, Leave: voting},
 		Undo: []node.Act{{Nodes: names, Ops: revive, Want: &back}},
 	}
-	companion.StopPmxcfsEarly(d.v, &step)
 	companion.CheckBeforeStop(d.v, &step)
-	companion.CheckVacant(d.v, &step)
+	pve.CheckVacant(d.v, &step)
 	d.roll.addSteps(step)
 }
 
@@ -385,20 +369,17 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		return
 	}
 	names := view.NamesOf(nodes)
-	what, stop := "configuration and key", node.StopUnit("corosync")
-	if view.IsActive(nodes[0]) && d.overlapsExit() {
-		stop = node.LeaveCluster(nil)
-	}
+	what := "configuration and key"
 	var stateAside, stateBack []node.Op
 	if d.separates {
 		what = "configuration, key and state"
-		for _, path := range statePaths(d.v, nodes[0]) {
+		for _, path := range statePaths(nodes[0]) {
 			stateAside, stateBack = append(stateAside, node.MoveAside(path)), append(stateBack, node.RestoreFile(path))
 		}
 	}
 	step := node.Step{
 		ID: d.roll.stepID("aside"), What: "set " + what + " of " + problem.AndList(names) + " aside", Class: node.ClassSwitch,
-		Do: node.ActOn(names, append(lockOutOps(d.v, stop), stateAside...)...),
+		Do: node.ActOn(names, append(lockOutOps(d.v), stateAside...)...),
 	}
 	if d.v.IsPVE() {
 		step.What += ", and disable HA there"

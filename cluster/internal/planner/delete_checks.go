@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -18,7 +20,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		i := v.FindNode(name)
 		if i < 0 {
 			remedy := "the cluster has " + problem.AndList(v.Names())
-			if len(companion.FormerPVENodes(v, []string{name})) > 0 {
+			if len(pve.FormerNodes(v, []string{name})) > 0 {
 				remedy = "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
 			}
 			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
@@ -47,8 +49,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
 		case n.Facts != nil:
 			companion.CheckFencingAtStop(v, ps, n)
-			companion.CheckResourcesLeave(ps, v, n, s.Force)
-			companion.CheckNoHAGuests(ps, v, n)
+			pacemaker.CheckResourcesLeave(ps, v, n, s.Force)
+			pve.CheckNoHAGuests(ps, v, n)
 		}
 	}
 	switch {
@@ -101,11 +103,11 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	for _, n := range leaving {
 		if n.Facts == nil {
 			remedy := fmt.Sprintf("remove %s and %s on it before it is connected to this network again", node.ConfPath, node.KeyPath)
-			if commands := companion.LeavePVEByHand(v); commands != "" {
+			if commands := pve.HowToLeaveByHand(v); commands != "" {
 				remedy = "before it is connected to this network again, on it: " + commands
 			}
 			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is removed from the nodelist without being stopped; it must not come back with its old files")
-			companion.WarnOfUncleanRemoval(ps, v, n)
+			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}
 }

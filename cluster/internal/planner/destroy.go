@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -42,7 +43,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 			names = append(names, n.Name)
 		}
 	}
-	companion.CheckDestroy(v, &ps)
+	pve.CheckDestroy(v, &ps)
 	if len(names) == 0 {
 		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H", "no node that answers has the cluster's files")
 	}
@@ -119,7 +120,7 @@ func planLastStop(v *view.View, names []string) []node.Step {
 	if len(running) == 0 {
 		return nil
 	}
-	haSteps, _ := companion.AroundHA(v, running)
+	haSteps, _ := pve.AroundHA(v, running)
 	companionSteps, _ := companion.AroundStop(v, companion.CorosyncStop{Nodes: running})
 	stop := view.UnitStep("stop", node.OpStop, "corosync", running)
 	stop.Do.Ops = []node.Op{node.StopAndDisableWith("corosync", companion.Units(v))}
@@ -146,9 +147,9 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 	// With the file in the journal, a rollback can tell whether nodes that it has lost may have quorum.
 	confBack := node.RestoreFile(node.ConfPath)
 	confBack.Blob = p.ConfFile(v.Conf).Hash
-	do, undo := lockOutOps(v, node.StopUnit("corosync")), undoLockOutOps(v, confBack)
+	do, undo := lockOutOps(v), undoLockOutOps(v, confBack)
 	for _, name := range names {
-		for _, path := range statePaths(v, v.Node(name)) {
+		for _, path := range statePaths(v.Node(name)) {
 			aside, back := node.MoveAside(path), node.RestoreFile(path)
 			aside.Node, back.Node = name, name
 			do, undo = append(do, aside), append(undo, back)

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -142,7 +142,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 				return l.r, nil
 			}
 			return l.r, l.r.planEdit(fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority), func(f *corosyncconf.File) error {
-				return cmp.Or(l.writeSettings(f), companion.AdaptLinksToPVE(l.v, f))
+				return cmp.Or(l.writeSettings(f), pve.AdaptLinks(l.v, f))
 			})
 		}
 		wanted, without := l.base.Clone(), l.base.Clone()
@@ -316,13 +316,13 @@ func (l *linkPlan) planAdding(what string, number int, f *corosyncconf.File) err
 		r.linksAfter = append(slices.Clone(r.linksAfter), number)
 		slices.Sort(r.linksAfter)
 	}
-	return cmp.Or(companion.AdaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
+	return cmp.Or(pve.AdaptLinks(l.v, f), l.r.planReplacement(what, f))
 }
 
 // planRemoving plans the change to f, which no longer has the link with that number.
 func (l *linkPlan) planRemoving(what string, number int, f *corosyncconf.File) error {
 	l.r.linksAfter = slices.DeleteFunc(slices.Clone(l.r.linksAfter), func(n int) bool { return n == number })
-	return cmp.Or(companion.AdaptLinksToPVE(l.v, f), l.r.planReplacement(what, f))
+	return cmp.Or(pve.AdaptLinks(l.v, f), l.r.planReplacement(what, f))
 }
 
 // planSwap plans four rollouts that change the link to what wanted says. A temporary link

@@ -9,12 +9,12 @@ import (
 )
 
 // lockOutOps returns the operations after which a node cannot return to the cluster on its own.
-// They include stopCorosync, because the node may have rebooted since it was stopped.
-func lockOutOps(v *view.View, stopCorosync node.Op) []node.Op {
+// They stop corosync again, because the node may have rebooted since it was stopped.
+func lockOutOps(v *view.View) []node.Op {
 	stop, off, _ := companion.LeaveOps(v)
 	return slices.Concat(
 		companion.OnUnits(v, node.DisableUnit), []node.Op{node.DisableUnit("corosync")},
-		stop, companion.OnUnits(v, node.StopUnit), []node.Op{stopCorosync},
+		stop, companion.OnUnits(v, node.StopUnit), []node.Op{node.StopUnit("corosync")},
 		[]node.Op{node.MoveAside(node.ConfPath), node.MoveAside(node.KeyPath)}, off)
 }
 

@@ -3,6 +3,7 @@ package planner
 import (
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -33,7 +34,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	if !v.CheckNodelist(ps) {
 		return
 	}
-	companion.CheckPVEWritable(ps, v)
+	pve.CheckWritable(ps, v)
 	v.CheckNodeIDs(ps)
 	files := v.NewFileJudge()
 	for i := range v.Nodes {

@@ -6,8 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -57,7 +58,7 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 			view.CheckUsable(n, ps)
 		}
 	}
-	companion.CheckPVEWritable(ps, v)
+	pve.CheckWritable(ps, v)
 	v.CheckSameKey(ps, v.EffectiveConfig())
 	v.CheckNothingPending(ps)
 }
@@ -157,7 +158,7 @@ func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[str
 	if err != nil {
 		return nil, err
 	}
-	handover, err := companion.ReadHandover(ctx, v, facts, nodes)
+	handover, err := pacemaker.ReadHandover(ctx, v, facts, nodes)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -32,14 +34,14 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	view.CheckStartBeside(&ps, v, view.NamesOf(chosen))
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(conf)
-	before, after := companion.AroundHA(v, view.NamesOf(chosen))
+	before, after := pve.AroundHA(v, view.NamesOf(chosen))
 	p.Steps = slices.Concat(before, planRollingRestart(v, &ps, &p.Quorum, chosen, nil), after)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	p.Notes = ps
 	if s.KeepResources {
-		kept, err := companion.KeepResources(v, &p.Notes, view.NamesOf(chosen))
+		kept, err := pacemaker.KeepResources(v, &p.Notes, view.NamesOf(chosen))
 		if err != nil {
 			return nil, err
 		}
@@ -59,9 +61,9 @@ func planRollingRestart(
 	quorate, judge := v.IsQuorate(), newStopJudge(v)
 	members := v.RunningMembers(nil)
 	links, deadline := v.ConnectedLinks(members), view.FormTime(len(v.EffectiveConfig().Nodes))
-	companion.WarnOfIdleSBD(ps, nodes)
-	steps := companion.BeforeRollingRestart(v)
-	for i, n := range companion.WithDCLast(nodes) {
+	pacemaker.WarnOfIdleSBD(ps, nodes)
+	steps := pacemaker.BeforeRollingRestart(v)
+	for i, n := range pacemaker.WithDCLast(nodes) {
 		away, loss := judge.quorumWithout(n.Conf.ID)
 		alone := len(members) == 1 && away.Votes == 0
 		if loss != "" && !alone {
@@ -72,9 +74,9 @@ func planRollingRestart(
 		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
 			q.Lowest = view.QuorumPoint(away)
 		}
-		companion.WarnOfLoneRestart(ps, v, n)
+		pacemaker.WarnOfLoneRestart(ps, v, n)
 		if len(nodes) > 1 {
-			companion.CheckPacemakerKnown(ps, n, "restart one node at a time")
+			pacemaker.CheckKnown(ps, n, "restart one node at a time")
 		}
 		rest := v.RunningMembers([]string{n.Name})
 		one := []string{n.Name}
@@ -85,7 +87,7 @@ func planRollingRestart(
 		stop.Do.Leave = []node.ID{n.Conf.ID}
 		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline}
 		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Cmap: values, Deadline: deadline}
-		companion.StartPacemakerEarly(v, &start)
+		pacemaker.StartPacemakerEarly(v, &start)
 		start.Undo = nil         // the undo of stop starts corosync again
 		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
 		turn := view.InPhase(restartPhase(n), slices.Concat(before, []node.Step{stop, start}, after)...)
@@ -116,7 +118,7 @@ func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
 			continue
 		}
 		if !enable {
-			companion.WarnOfDisable(&ps, n)
+			pve.WarnOfDisable(&ps, n)
 		}
 		for _, unit := range units {
 			if u := n.Facts.Units[unit]; u.Loaded && u.Enabled != enable {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -101,8 +101,8 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 	p.Quorum.After = view.QuorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
-	companion.WarnOfLongerToken(&p.Notes, v, r.conf)
-	companion.WarnOfDLMAddresses(p, v, r.conf.Config())
+	pacemaker.WarnOfLongerToken(&p.Notes, v, r.conf)
+	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
 	if err := r.checkVotes(); err != nil {
 		return nil, err
 	}

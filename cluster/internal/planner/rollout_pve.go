@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/node"
 )
 
@@ -12,7 +12,7 @@ func (r *rollout) publishSteps(conf, old string) []node.Step {
 	if !r.view.IsPVE() {
 		return nil
 	}
-	return []node.Step{companion.PublishStep(r.stepID("publish"), conf, old, r.writableMembers())}
+	return []node.Step{pve.PublishStep(r.stepID("publish"), conf, old, r.writableMembers())}
 }
 
 // publishActs returns the acts of an undo that put an earlier corosync.conf into /etc/pve.

@@ -2,8 +2,10 @@ package planner
 
 import (
 	"fmt"
+	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -19,12 +21,12 @@ func Separate(name string, newKey []byte, v *view.View) (*node.Plan, error) {
 }
 
 // statePaths returns the files in which corosync and its companions keep a node's state of the cluster.
-func statePaths(v *view.View, n *view.Node) []string {
+func statePaths(n *view.Node) []string {
 	ringID := fmt.Sprintf(node.RingIDPath, n.Conf.ID)
 	if a, known := view.AddressOnLink(n, 0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
 		ringID = fmt.Sprintf(node.RingIDPath, a)
 	}
-	return append([]string{ringID, node.EventTrackingPath}, companion.SeparationOf(v, n).Paths...)
+	return append([]string{ringID, node.EventTrackingPath}, pacemaker.StatePaths(n)...)
 }
 
 // LeftToDo lists what only the admin can do after a node was separated. It is
@@ -39,9 +41,8 @@ func LeftToDoBy(name string, v *view.View, complete problem.CompleteCommand) []s
 	left := []string{
 		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
 	}
-	alone := companion.SeparationOf(v, n)
-	left[0] += alone.DisableStorage
-	left = append(left, alone.LeftToDo...)
+	left[0] += pve.HowToDisableShared(n)
+	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v))
 	left = append(left,
 		"addresses and names that moved with the cluster's services, and what clients know of them",
 		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",

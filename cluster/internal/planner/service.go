@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -150,9 +152,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 	p.Steps = append(p.Steps, last...)
 	if after.Quorate {
-		companion.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
+		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
 	}
-	if wait := companion.AwaitStarted(v, nodes); s.Wait && len(wait) > 0 {
+	if wait := pacemaker.AwaitStarted(v, nodes); s.Wait && len(wait) > 0 {
 		p.Steps = append(view.ThenCommit("the nodes are started", p.Steps...), wait...)
 	}
 	return p, nil
@@ -194,7 +196,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ids []node.ID
 	for _, n := range ChooseNodes(s, &ps, v, "stop") {
 		if s.All {
-			companion.CheckSkippedMember(&ps, v, n)
+			pacemaker.CheckSkippedMember(&ps, v, n)
 		}
 		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
 			continue
@@ -224,8 +226,8 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	if len(names) == 0 {
 		return p, nil
 	}
-	haSteps, _ := companion.AroundHA(v, names)
-	companion.WarnOfHAStop(&p.Notes, v, names)
+	haSteps, _ := pve.AroundHA(v, names)
+	pve.WarnOfHAStop(&p.Notes, v, names)
 	companionSteps, _ := companion.AroundStop(v, companion.CorosyncStop{Nodes: names})
 	stop := view.UnitStep("stop", node.OpStop, "corosync", names)
 	stop.Do.Want = &node.Want{Members: v.RunningMembers(names), Gone: ids, Quorate: after.Quorate, Deadline: view.FormTime(len(conf.Nodes))}

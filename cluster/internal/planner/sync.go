@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -268,7 +268,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 // companion would replace it by the file that it has itself, it is truth under a higher
 // version.
 func (sy *syncing) abovePVEConf(truth *corosyncconf.File) (*corosyncconf.File, error) {
-	if !companion.HasNewerPVEConf(sy.view, truth) {
+	if !pve.HasNewerConf(sy.view, truth) {
 		return truth, nil
 	}
 	above := truth.Clone()
@@ -311,7 +311,7 @@ func (sy *syncing) planFiles(p *node.Plan, truth *corosyncconf.File) {
 			Undo:  []node.Act{node.ActOn(sy.confs, node.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
-	companion.SyncPVEConf(sy.view, p, truth)
+	pve.SyncConf(sy.view, p, truth)
 }
 
 // planReload plans that every node gets the file under a new version, and that

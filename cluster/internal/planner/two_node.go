@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -33,7 +33,7 @@ func setupOf(facts []*node.Facts) NodeSetup {
 	var s NodeSetup
 	for _, f := range facts {
 		s.pve = s.pve || f.PVE != nil
-		s.disklessSBD = s.disklessSBD || companion.HasDisklessSBD(f)
+		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
 		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn
 		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && f.Units["pacemaker"].Active == "active" && !f.Maintenance
 	}
@@ -127,19 +127,19 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 
 // Warning describes the risk. Its remedy is for a cluster that has the risk already.
 func (r VoteRisk) Warning() problem.Problem {
-	code, remedy, message := problem.CodeTwoNode, companion.AddDevice+"; or "+companion.SetTieBreaker, ""
+	code, remedy, message := problem.CodeTwoNode, pacemaker.AddDevice+"; or "+pacemaker.SetTieBreaker, ""
 	switch r {
 	case NoVoteRisk:
 	case RiskSplitBrain:
 		message = "with two_node and without fencing, both nodes continue if they lose each other (split brain)"
-		remedy = "make sure that fencing (STONITH) is set up, or " + companion.AddDevice
+		remedy = "make sure that fencing (STONITH) is set up, or " + pacemaker.AddDevice
 	case RiskGuestsTwice:
 		message = "with two_node, both nodes keep quorum if they lose each other (split brain), " +
 			"and Proxmox VE's HA starts the same guests on both"
-		remedy = companion.AddDevice + "; or let quorum need both nodes: " + companion.UnsetTwoNode
+		remedy = pacemaker.AddDevice + "; or let quorum need both nodes: " + pacemaker.UnsetTwoNode
 	case RiskBothNeeded:
 		code, message = problem.CodeQuorum, "with two nodes neither is quorate while the other is offline"
-		remedy = "add a third node, or " + companion.AddDevice
+		remedy = "add a third node, or " + pacemaker.AddDevice
 	case RiskTwoNodeReset:
 		message = "with two_node and sbd without a disk, the watchdog resets the surviving node when the other one fails"
 	case RiskLastReset:
@@ -216,7 +216,7 @@ func (c newVotes) check(ps *problem.Problems) {
 	}
 	risk := setup.RiskOf(c.after)
 	if q := c.after.Quorum; risk == NoVoteRisk && q.TwoNode && lacksTieBreaker(c.after) && view.CountVoters(c.after) == 2 && !before.Quorum.TwoNode {
-		ps.Warn(problem.CodeTwoNode, "", "give one of them a head start, with priority-fencing-delay or pcmk_delay_max; or "+companion.AddDevice,
+		ps.Warn(problem.CodeTwoNode, "", "give one of them a head start, with priority-fencing-delay or pcmk_delay_max; or "+pacemaker.AddDevice,
 			"with two_node, the nodes may fence each other if they lose contact (fence race)")
 	}
 	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
@@ -226,17 +226,17 @@ func (c newVotes) check(ps *problem.Problems) {
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	isRemoval := len(c.after.Nodes) < len(before.Nodes)
 	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
-		"; or " + companion.SetTieBreaker + "; delnode --force continues without any of these"
+		"; or " + pacemaker.SetTieBreaker + "; delnode --force continues without any of these"
 	switch {
 	case risk == RiskLastReset && isRemoval && !c.force:
 		p.Severity = problem.Error
 		p.SetRemedy("first " + beforeRemoval)
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
-		p.SetRemedy(companion.UnsetTwoNode + "; then " + beforeRemoval)
+		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + beforeRemoval)
 	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
 		p.Severity = problem.Error
-		p.SetRemedy(companion.UnsetTwoNode + "; then " + p.Advice())
+		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + p.Advice())
 	case risk == RiskTwoNodeReset && survivor == nil:
 		p.Severity = problem.Error
 		p.SetRemedy("leave two_node off, and " + p.Advice())
@@ -255,7 +255,7 @@ func (c newVotes) check(ps *problem.Problems) {
 // WhileAlone is the remedy for a two_node that one node needs for quorum.
 func WhileAlone(survivor *view.Node, missing corosyncconf.Node) string {
 	return fmt.Sprintf("%s needs two_node while it is alone; if %s is dead: %s; if it comes back: %s",
-		survivor.Name, missing.Label(), problem.ToolCommand("delnode", "--offline", missing.Label()), companion.UnsetTwoNode)
+		survivor.Name, missing.Label(), problem.ToolCommand("delnode", "--offline", missing.Label()), pacemaker.UnsetTwoNode)
 }
 
 // LoneSurvivor returns the only node that runs corosync, and the other of two voters. It

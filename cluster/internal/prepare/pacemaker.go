@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -22,12 +22,12 @@ func (ms Machines) FollowMembers(ctx context.Context, v *view.View, nodes map[st
 	for _, m := range ms.all {
 		joining = append(joining, m.facts)
 	}
-	member, installed, err := companion.PacemakerPackages(ctx, v, joining, nodes)
+	member, installed, err := pacemaker.Packages(ctx, v, joining, nodes)
 	for _, m := range ms.all {
 		if member != nil {
 			m.needPacemaker(member, installed)
 		}
-		if companion.MembersRunSBD(v.WithoutMachines(joining...)) && !m.facts.Units["sbd"].Loaded {
+		if pacemaker.MembersRunSBD(v.WithoutMachines(joining...)) && !m.facts.Units["sbd"].Loaded {
 			m.packages = append(m.packages, "sbd")
 		}
 	}

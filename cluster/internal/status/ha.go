@@ -1,16 +1,16 @@
 package status
 
 import (
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 )
 
 // HA is the state of Proxmox VE's HA manager.
 type HA struct {
-	Master   string            `json:"master"`
-	Disarmed string            `json:"disarmed"` // freeze or ignore; "": it is armed
-	Nodes    []HANode          `json:"nodes"`
-	Guests   []companion.Guest `json:"guests"`
+	Master   string      `json:"master"`
+	Disarmed string      `json:"disarmed"` // freeze or ignore; "": it is armed
+	Nodes    []HANode    `json:"nodes"`
+	Guests   []pve.Guest `json:"guests"`
 }
 
 // HANode is a node as HA sees it.
@@ -25,12 +25,12 @@ type HANode struct {
 
 // addHA adds the state of HA and its problems, if this is Proxmox VE.
 func (s *Status) addHA(v *view.View) {
-	ha := companion.ReadHA(v)
-	companion.DiagnoseHA(&s.Problems, v, ha)
+	ha := pve.ReadHA(v)
+	pve.DiagnoseHA(&s.Problems, v, ha)
 	if ha.Master == "" {
 		return
 	}
-	s.HA = &HA{Master: ha.Master, Disarmed: ha.Disarm, Nodes: []HANode{}, Guests: append([]companion.Guest{}, ha.Guests...)}
+	s.HA = &HA{Master: ha.Master, Disarmed: ha.Disarm, Nodes: []HANode{}, Guests: append([]pve.Guest{}, ha.Guests...)}
 	for _, name := range v.Names() {
 		n := HANode{Name: name, State: ha.Nodes[name].State, Maintenance: ha.IsInMaintenance(name), Drained: ha.IsDrained(name)}
 		if n.State == "" {

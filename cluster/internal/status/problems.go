@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -279,7 +279,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
 			files.CheckLoaded(ps, n)
 		}
-		companion.HAResets(ps, n.Facts, n.Name)
+		pve.HAResets(ps, n.Facts, n.Name)
 		if n.Facts.PVE != nil && view.IsActive(n) {
 			diagnosePmxcfs(ps, v, n)
 		}
@@ -312,10 +312,10 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 	p := n.Facts.PVE
 	switch {
-	case !companion.CheckPVEConf(v, ps, n):
-	case companion.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
+	case !pve.CheckConf(v, ps, n):
+	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
 		remedy := problem.ToolCommand("start", n.Name)
-		if !n.Facts.Units[companion.LrmUnit].Enabled || !n.Facts.Units[companion.CrmUnit].Enabled {
+		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
 			remedy = view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm")
 		}
 		ps.Warn(problem.CodeHAOff, n.Name, remedy, "HA does not run there, and does not watch over its guests")

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -146,8 +146,8 @@ func New(v *view.View) *Status {
 	}
 	s.Problems = append(s.Problems, findProblems(v, s, conf, names, parts)...)
 	s.addHA(v)
-	companion.DiagnosePacemaker(&s.Problems, v)
-	if on := companion.PacemakerContact(v); on != nil {
+	pacemaker.Diagnose(&s.Problems, v)
+	if on := pacemaker.Contact(v); on != nil {
 		s.Pacemaker = on.Facts.Pacemaker
 	}
 	return s

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -56,14 +56,14 @@ func checkDrain(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 			"Ceph cannot do without this node: %s", s.CephRefusal)
 	}
 	if v.IsPVE() {
-		checkHA(ps, companion.ReadHA(v), n.Name)
+		checkHA(ps, pve.ReadHA(v), n.Name)
 	} else if runsPacemaker(n) {
 		checkPacemaker(ps, n)
 	}
 }
 
-func checkHA(ps *problem.Problems, ha companion.HAState, name string) {
-	switch pinned := companion.GuestIDs(ha.Pinned(name)); {
+func checkHA(ps *problem.Problems, ha pve.HAState, name string) {
+	switch pinned := pve.GuestIDs(ha.Pinned(name)); {
 	case ha.Err != nil:
 		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "the state of HA is unknown: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
@@ -99,7 +99,7 @@ func checkPacemaker(ps *problem.Problems, n *view.Node) {
 
 // guestsOutsideHA returns the guests that run on a node and that maintenance mode does not move.
 func guestsOutsideHA(v *view.View, s Survey) []string {
-	managed := companion.GuestIDs(companion.ReadHA(v).Guests)
+	managed := pve.GuestIDs(pve.ReadHA(v).Guests)
 	return slices.DeleteFunc(slices.Clone(s.Guests), func(id string) bool { return slices.Contains(managed, id) })
 }
 

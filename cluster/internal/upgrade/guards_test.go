@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/upgrade"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -57,8 +57,8 @@ func TestTheHAMasterRestsDuringTheUpdate(t *testing.T) {
 		return func(s node.Step) bool { return slices.Contains(s.Do.Ops, op) }
 	}
 	update := slices.IndexFunc(p.Steps, has(node.Op{Kind: node.OpUpdate}))
-	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: node.OpQuiet, Unit: companion.CrmUnit})) ||
-		!slices.ContainsFunc(p.Steps[update:], has(node.ReviveUnit(companion.CrmUnit))) {
+	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: node.OpQuiet, Unit: pve.CrmUnit})) ||
+		!slices.ContainsFunc(p.Steps[update:], has(node.ReviveUnit(pve.CrmUnit))) {
 		t.Errorf("steps: %+v", p.Steps)
 	}
 }

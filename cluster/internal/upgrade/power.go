@@ -3,8 +3,8 @@ package upgrade
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -81,7 +81,7 @@ func shutDownGuests(names []string, surveys Surveys) []node.Step {
 //
 // All nodes take part, because a guest may move until HA has stopped.
 func withHAGuestsShutDown(ps *problem.Problems, v *view.View, names []string, stop []node.Step) []node.Step {
-	ha := companion.ReadHA(v)
+	ha := pve.ReadHA(v)
 	if len(ha.Guests) == 0 && ha.Err == nil {
 		return stop
 	}
@@ -152,9 +152,9 @@ func ReasonsToStay(v *view.View, chosen []*view.Node, surveys Surveys, plan *nod
 		checkDrain(&ps, v, n, surveys[n.Name])
 		reportGuests(&ps, false, n.Name, guestsOutsideHA(v, surveys[n.Name]))
 	}
-	if moving := companion.ReadHA(v).Moving(); len(moving) > 0 {
+	if moving := pve.ReadHA(v).Moving(); len(moving) > 0 {
 		ps.Add(problem.CodeHAGuest, "", "wait until they have arrived", "HA is moving %s",
-			problem.AndList(companion.GuestIDs(moving)))
+			problem.AndList(pve.GuestIDs(moving)))
 	}
 	for _, f := range v.ReachedFacts() {
 		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -63,7 +64,7 @@ func Choose(s Spec, v *view.View, verb string) ([]*view.Node, error) {
 			view.CheckUsable(n, &ps)
 		}
 	}
-	chosen = companion.WithDCLast(chosen)
+	chosen = pacemaker.WithDCLast(chosen)
 	if i := slices.IndexFunc(chosen, func(n *view.Node) bool { return n.Local }); i >= 0 {
 		chosen = slices.Concat(chosen[:i], chosen[i+1:], chosen[i:i+1])
 	}
@@ -109,7 +110,7 @@ func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.P
 
 func newForecast(v *view.View, n *view.Node, survey Survey, reboot string) Forecast {
 	f := Forecast{Node: n.Name, Packages: []Package{}, Reboot: reboot, Moves: []string{}, Stops: []string{}}
-	for _, g := range companion.ReadHA(v).Guests {
+	for _, g := range pve.ReadHA(v).Guests {
 		if (g.Node == n.Name || g.Target == n.Name) && g.State != "stopped" {
 			f.Moves = append(f.Moves, g.ID)
 		}
@@ -194,11 +195,11 @@ func (t turn) hook(s Spec, moment string) []node.Step {
 // restCRM stops pve-ha-crm before an update. The HA master holds the watchdog even in maintenance
 // mode, and packages restart corosync and pmxcfs. revive starts it again.
 func (t turn) restCRM(f Forecast) []node.Step {
-	if len(f.Packages) == 0 || !t.v.IsPVE() || !t.n.Facts.Units[companion.CrmUnit].Running() {
+	if len(f.Packages) == 0 || !t.v.IsPVE() || !t.n.Facts.Units[pve.CrmUnit].Running() {
 		return nil
 	}
 	return []node.Step{t.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s",
-		node.Op{Kind: node.OpQuiet, Unit: companion.CrmUnit})}
+		node.Op{Kind: node.OpQuiet, Unit: pve.CrmUnit})}
 }
 
 // update stops the units once more, because a resumed run may find that the node has booted and started them.

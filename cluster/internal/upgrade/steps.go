@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 )
@@ -42,14 +44,14 @@ func (t turn) guarded(s node.Step) node.Step {
 }
 
 func (t turn) usesHA() bool {
-	return t.v.IsPVE() && len(companion.ReadHA(t.v).Guests) > 0 && t.n.Facts.Units[companion.LrmUnit].Running()
+	return t.v.IsPVE() && len(pve.ReadHA(t.v).Guests) > 0 && t.n.Facts.Units[pve.LrmUnit].Running()
 }
 
 // revive starts what ran on the node before. On many clusters nothing starts at boot, and a node
 // may have been reset while the run was paused.
 func (t turn) revive() []node.Op {
 	var ops []node.Op
-	for _, unit := range []string{"corosync", companion.QdeviceUnit, "pacemaker", companion.CrmUnit, companion.LrmUnit} {
+	for _, unit := range []string{"corosync", companion.QdeviceUnit, "pacemaker", pve.CrmUnit, pve.LrmUnit} {
 		if t.n.Facts.Units[unit].Running() {
 			ops = append(ops, node.ReviveUnit(unit))
 		}
@@ -58,7 +60,7 @@ func (t turn) revive() []node.Op {
 }
 
 // idle returns the operation that waits until Pacemaker is idle. It fails if an action fails or a node is fenced.
-func (t turn) idle() node.Op { return companion.JoinStep(t.v, "", []string{t.n.Name}).Do.Ops[0] }
+func (t turn) idle() node.Op { return pacemaker.JoinStep(t.v, "", []string{t.n.Name}).Do.Ops[0] }
 
 // drain returns the steps that move the node's work to the other nodes.
 func (t turn) drain() []node.Step {
@@ -98,7 +100,7 @@ func (t turn) wasDrained() bool {
 	if state := t.n.Facts.Pacemaker; state != nil {
 		return state.Member(t.n.Conf.ID).Standby
 	}
-	return companion.ReadHA(t.v).IsInMaintenance(t.n.Name)
+	return pve.ReadHA(t.v).IsInMaintenance(t.n.Name)
 }
 
 // settled returns the step that waits until nothing moves any more, if the cluster has work that can.

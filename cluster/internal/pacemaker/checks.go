@@ -1,0 +1,190 @@
+package pacemaker
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+)
+
+// resourcesOn returns the ids of the resources on a node for which is returns true. Fence devices
+// are left out: they are no service, and any node can use them.
+func resourcesOn(n *view.Node, is func(crm.Resource) bool) []string {
+	if n.Conf == nil || n.Facts.Pacemaker == nil {
+		return nil
+	}
+	name := pacemakerName(n)
+	return n.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !r.IsFenceDevice() && is(r) })
+}
+
+func isUnmanaged(r crm.Resource) bool { return !r.Managed }
+
+// resourceList names the first resources, and counts the others.
+func resourceList(ids []string) string {
+	const most = 10
+	if len(ids) > most {
+		return strings.Join(ids[:most], ", ") + " and " + problem.CountOf(len(ids)-most, "other resource")
+	}
+	return problem.AndList(ids)
+}
+
+// howToManage returns why resources on a node are unmanaged, and how to end that.
+func howToManage(n *view.Node) (why, remedy string) {
+	switch self := n.Facts.Pacemaker.Member(n.Conf.ID); {
+	case n.Facts.Maintenance:
+		return "pacemaker is in maintenance mode", "end it first: " + view.CommandOnNode(n, "crm_attribute -n maintenance-mode -v false")
+	case self.Maintenance:
+		return "the node is in maintenance mode", "end it first: " + view.CommandOnNode(n, "crm_attribute -N $(crm_node -n) -n maintenance -D")
+	}
+	return "it has resources that are unmanaged or in maintenance mode",
+		"let pacemaker manage them first: remove their meta attribute is-managed or maintenance (pcs resource manage, crm resource manage)"
+}
+
+// CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm may have it fenced for that.
+func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
+	CheckSBDAndDLM(ps, n.Facts, n.Name)
+	if n.Facts.Fencing != node.FencingOff {
+		ps.Add(problem.CodeFence, n.Name, "stop pacemaker there first: "+view.CommandOnNode(n, "systemctl stop pacemaker"),
+			"it would lose quorum while pacemaker runs there, and fencing may be enabled")
+	}
+}
+
+// CheckStop accepts an orderly stop of Pacemaker, unless resources cannot stop.
+func CheckStop(ps *problem.Problems, n *view.Node) {
+	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
+		ps.Warn(problem.CodePacemaker, n.Name, howToAsk, "the state of pacemaker is unknown, and so is what happens to its resources")
+	}
+	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
+		ps.Add(problem.CodeUnmanaged, n.Name, "fix the cause, then: "+view.CommandOnNode(n, "crm_resource --cleanup"),
+			"pacemaker cannot stop there, because these resources have failed and are blocked: %s", resourceList(blocked))
+		return
+	}
+	unmanaged := resourcesOn(n, isUnmanaged)
+	if len(unmanaged) == 0 {
+		return
+	}
+	why, remedy := howToManage(n)
+	if n.Facts.Units["sbd"].Running() {
+		ps.Add(problem.CodeFence, n.Name, remedy,
+			"%s: sbd may reset the node if pacemaker stops and leaves %s running", why, resourceList(unmanaged))
+		return
+	}
+	ps.Warn(problem.CodeUnmanaged, n.Name, "the node must run again before pacemaker manages them, or it is fenced or they run twice",
+		"%s: pacemaker neither stops nor moves %s, which may keep running there", why, resourceList(unmanaged))
+}
+
+// CheckResourcesLeave refuses to remove a node on which resources would keep running. Pacemaker
+// forgets them with the node, and would start them a second time.
+func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force bool) {
+	if force {
+		return
+	}
+	CheckKnown(ps, n, "stop it there first: systemctl stop pacemaker")
+	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
+		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
+			ps.Add(problem.CodeUnmanaged, n.Name, problem.ToolCommand("start", n.Name)+", and let pacemaker manage them first",
+				"pacemaker has left %s running there, which could then run twice", resourceList(unmanaged))
+		}
+	}
+	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
+		why, remedy := howToManage(n)
+		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
+			"%s: %s would keep running there, and could then run twice", why, resourceList(unmanaged))
+	}
+}
+
+// WarnOfUncleanRemoval warns that the removal of a node which does not answer takes the place of its fencing.
+func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
+	on := Contact(v)
+	if on == nil || !on.Facts.Pacemaker.Member(n.Conf.ID).Unclean {
+		return
+	}
+	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return true }); len(ids) > 0 {
+		ps.Warn(problem.CodeFenced, n.Name, "make sure that it is switched off, or they run twice",
+			"it has not been fenced: when it is removed, pacemaker starts %s on other nodes without fencing it", resourceList(ids))
+	}
+}
+
+// WarnOfStartupFencing warns that a pacemaker which starts anew with quorum fences the nodes that it has not seen.
+func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []string) {
+	runs := slices.ContainsFunc(v.ReachedFacts(), runsPacemaker)
+	if runs && !v.IsQuorate() || !runs && len(NodesToStart(v, nodes)) > 0 {
+		warnOfUnseen(ps, missing)
+	}
+}
+
+// WarnOfLoneRestart is WarnOfStartupFencing for the restart of the only node that runs pacemaker.
+func WarnOfLoneRestart(ps *problem.Problems, v *view.View, n *view.Node) {
+	if n.Facts.Fencing != node.FencingOff && len(runningMembers(v, nil)) == 1 {
+		warnOfUnseen(ps, v.NodesWithout(v.RunningMembers(nil)))
+	}
+}
+
+func warnOfUnseen(ps *problem.Problems, missing []string) {
+	if len(missing) > 0 {
+		ps.Warn(problem.CodeFence, "", "to avoid that, start all nodes together: "+problem.ToolCommand("start", "--all"),
+			"if fencing is enabled, pacemaker fences %s once it has quorum, because it cannot know what runs there (startup-fencing)",
+			problem.AndList(missing))
+	}
+}
+
+// CheckSkippedMember refuses a stop of all nodes that would leave out a member which cannot be reached.
+// That member would get all resources, and then lose quorum.
+func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
+	isCounted := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
+	mayFence := func(f *node.Facts) bool { return f.Fencing != node.FencingOff || f.Units["sbd"].Running() }
+	if n.Facts == nil && isCounted && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
+		ps.Add(problem.CodeFence, n.Name, "repair SSH to it; or run on its console first: systemctl stop pacemaker corosync",
+			"it cannot be reached, but is a member: it would lose quorum while it runs resources, and may be fenced or reset")
+	}
+}
+
+// howToAsk is the remedy for a pacemaker whose state is unknown.
+const howToAsk = "make sure that crm_mon works there; it is in the package pacemaker-cli-utils or pacemaker-cli"
+
+// CheckKnown refuses what is safe only if the state of pacemaker on the node is known.
+func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
+	if n.Facts.Fencing == node.FencingUnknown {
+		ps.Add(problem.CodeFence, n.Name, howToAsk+"; or "+otherwise,
+			"pacemaker runs there, but does not say what it runs and whether fencing is enabled")
+	}
+}
+
+// CheckFencingAtCut refuses to disconnect a node for a moment if it could be fenced although
+// AroundCut stops pacemaker there. isAllAtRisk is set if all nodes may lose quorum.
+func CheckFencingAtCut(v *view.View, ps *problem.Problems, n *view.Node, isAllAtRisk bool) {
+	stop := problem.ToolCommand("stop", n.Name)
+	if isAllAtRisk {
+		stop = problem.ToolCommand("stop", "--all")
+	}
+	remedy := "add a second link first; or run " + stop + " before the change, and start again after it"
+	switch {
+	case n.Facts.Units["sbd"].Running():
+		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link there, and sbd may then reset the node")
+	case isAllAtRisk && n.Facts.Fencing != node.FencingOff:
+		ps.Add(problem.CodeFence, n.Name, remedy, "it may lose quorum while pacemaker runs there, and fencing may be enabled")
+	default:
+		CheckDisklessSBD(ps, v, n)
+		CheckCorosyncStop(ps, n)
+		CheckStop(ps, n)
+	}
+}
+
+// AroundCut returns the steps around a change that may disconnect a node for a moment. Pacemaker
+// does not fence a node on which it was stopped in order. A rollback disconnects the node again.
+func AroundCut(v *view.View, name, id string) (before, after []node.Step) {
+	if f := v.Node(name).Facts; f.Maintenance && !f.DLM {
+		return nil, nil
+	}
+	before, after = AroundStop(v, []string{name}, id)
+	if len(after) > 0 {
+		if before[0].Undo[0].Want == nil { // corosync has kept running, so wait_for_all does not hold the node back
+			before[0].Undo = slices.Insert(before[0].Undo, 0, awaitMembers(v, []string{name}))
+		}
+		after[0].Undo = []node.Act{node.ActOn([]string{name}, node.StopUnit("pacemaker"))}
+	}
+	return before, after
+}

@@ -1,0 +1,111 @@
+package pacemaker
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
+func bringsCIB(f *node.Facts) bool { return f.CIB || runsPacemaker(f) }
+
+// SetCIBAside has pacemaker start without a configuration on new nodes. When nodes meet, the
+// configuration that was changed most often replaces all others.
+func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
+	var nodes []string
+	for _, f := range j.Facts {
+		if bringsCIB(f) {
+			nodes = append(nodes, f.Node)
+		}
+		if f.CIB {
+			ps.Warn(problem.CodeOtherCluster, f.Node, "", "the configuration of pacemaker there is set aside as %s.bak", node.CIBPath)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "cib", What: "set pacemaker's configuration on " + problem.AndList(nodes) + " aside", Class: node.ClassSwitch,
+		Do:   node.ActOn(nodes, node.MoveAside(node.CIBPath)),
+		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.CIBPath))},
+	}}
+}
+
+// DropReceivedCIB returns the operations with which the rollback of an add takes the cluster's configuration of
+// pacemaker from new nodes that had none. Alone, such a machine would fence the members and start their resources.
+func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
+	var ops []node.Op
+	for _, name := range nodes {
+		if f := j.All.Node(name).Facts; f.Units["pacemaker"].Loaded && !bringsCIB(f) {
+			stop, restore := node.StopUnit("pacemaker"), node.RestoreFile(node.CIBPath) // a reboot may have started it
+			stop.Node, restore.Node = name, name
+			ops = append(ops, stop, restore)
+		}
+	}
+	return ops
+}
+
+// StartOnNewNodes starts pacemaker on the new nodes if the members run it. In a new cluster it
+// starts again where it ran before, and wherever it is installed if it is to be waited for.
+func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
+	isNew := j.Members == nil
+	isForAll := isNew && j.Wait || !isNew && len(runningMembers(j.Members, nil)) > 0
+	var nodes []string
+	for _, f := range j.Facts {
+		if isNew && runsPacemaker(f) || isForAll && f.Units["pacemaker"].Loaded {
+			nodes = append(nodes, f.Node)
+		}
+	}
+	if isForAll && (!isNew || len(nodes) > 0) {
+		warnOfMissingPacemaker(j, ps)
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	start := view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)
+	start.Undo = []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))}
+	if !isNew || j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
+		start.Do.Ops = slices.Insert(start.Do.Ops, 0, node.EnableUnit("pacemaker"))
+		start.Undo[0].Ops = append(start.Undo[0].Ops, node.ResetBoot("pacemaker"))
+	}
+	if !isNew {
+		start.Phase = start.What + ": resources may move there"
+	}
+	if !j.Wait {
+		return []node.Step{start}
+	}
+	start.Do.Ops = append(start.Do.Ops, node.Op{Kind: node.OpOnline})
+	if isNew {
+		return []node.Step{start, JoinStep(j.All, "joined", nodes)}
+	}
+	start.What += " and see " + phrase.SingularOrPlural(len(nodes), "it", "them") + " join"
+	return []node.Step{start}
+}
+
+func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
+	for _, f := range j.Facts {
+		if f.Units["pacemaker"].Loaded {
+			continue
+		}
+		others, remedy := "the other nodes", "install it: "+machine.InstallHint(f.OS, "pacemaker")
+		if j.Members != nil {
+			others, remedy = "the members", remedy+"; or add --prepare"
+		}
+		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "%s run pacemaker, which is not installed there", others)
+	}
+}
+
+// StillJoining returns the nodes on which pacemaker joins the others on its own when an add
+// is done: see AddSpec.Wait.
+func StillJoining(p *node.Plan) []string {
+	for _, s := range p.Steps {
+		if s.ID == "pacemaker" && !s.Do.HasOp(node.OpOnline) {
+			return s.Do.Nodes
+		}
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package pacemaker
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+func runsPacemaker(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
+
+// RunningOn returns those of the nodes on which pacemaker runs.
+func RunningOn(v *view.View, nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !runsPacemaker(v.Node(name).Facts) })
+}
+
+// AroundStop stops pacemaker where it runs, and starts it again. If its state can be read, it is
+// idle after each of both. If an undo cannot start it again, the undo continues. The start has no
+// undo: where an undo stops corosync again, pacemaker stops before it.
+func AroundStop(v *view.View, nodes []string, id string) (before, after []node.Step) {
+	nodes = RunningOn(v, nodes)
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	const moved = "wait until pacemaker is idle on the other nodes"
+	if id == "" {
+		stop := view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)
+		stop.Undo = aroundRevival(v, stop.Undo[0])
+		return view.InPhase(stop.What, append([]node.Step{stop}, idleSteps(v, "moved", moved, nodes)...)...), nil
+	}
+	stop, start := view.UnitStep("unpace-"+id, node.OpStop, "pacemaker", nodes), view.UnitStep("pace-"+id, node.OpStart, "pacemaker", nodes)
+	stop.Undo[0].Soft = true
+	stop.Undo, start.Undo = aroundRevival(v, stop.Undo[0]), nil
+	before, after = append([]node.Step{stop}, idleSteps(v, "moved-"+id, moved, nodes)...), []node.Step{start}
+	if Contact(v) != nil {
+		after = append(after, JoinStep(v, "joined-"+id, nodes))
+	}
+	return view.InPhase(stop.What, before...), view.InPhase(start.What, after...)
+}
+
+// BeforeLeaving returns the steps that move the resources away from nodes, before anything else is
+// changed for their removal. If one of them is fenced at that, there is nothing to roll back.
+func BeforeLeaving(v *view.View, nodes []string) []node.Step {
+	if Contact(v) == nil {
+		return nil
+	}
+	before, _ := AroundStop(v, nodes, "leaving")
+	return before
+}
+
+// NodesToStart returns those of the nodes on which pacemaker starts with corosync: where it starts
+// at boot, and on all if the cluster has it. pcs enables nothing at boot, so a CIB counts too,
+// unless other members run without pacemaker.
+func NodesToStart(v *view.View, nodes []string) []string {
+	facts := v.ReachedFacts()
+	runsBeside := func(n view.Node) bool { return view.IsActive(&n) && !slices.Contains(nodes, n.Name) }
+	hasCIB := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.CIB })
+	isUsed := slices.ContainsFunc(facts, runsPacemaker) || hasCIB && !slices.ContainsFunc(v.Nodes, runsBeside)
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
+		u := v.Node(name).Facts.Units["pacemaker"]
+		isWanted := u.Enabled || u.Active == "failed" || isUsed && u.Loaded
+		return u.Running() || !isWanted
+	})
+}
+
+// runningMembers lists the members that run pacemaker, except the nodes that are gone.
+func runningMembers(v *view.View, gone []corosyncconf.Node) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && view.IsActive(&n) && n.Facts.Units["pacemaker"].Running() && !view.HasNodeID(gone, n.Conf.ID) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Forget makes pacemaker forget nodes. It has to do so on every node where it runs,
+// because some of its daemons remember nodes for themselves.
+func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
+	with := runningMembers(v, gone)
+	if len(with) == 0 {
+		return nil
+	}
+	forget := node.Act{Nodes: with, Soft: true}
+	for _, n := range gone {
+		forget.Ops = append(forget.Ops, node.ForgetNode(n.Label(), n.ID))
+	}
+	return []node.Step{{
+		ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)",
+		Class: node.ClassPrepare, Do: forget,
+	}}
+}
+
+// StatePaths returns where Pacemaker keeps the cluster's state on a node.
+func StatePaths(n *view.Node) []string {
+	if n.Facts == nil || !n.Facts.CIB {
+		return nil
+	}
+	return []string{node.CIBPath}
+}
+
+// LeftAfterSeparation lists what only the admin can do once the node is on its own.
+func LeftAfterSeparation(n *view.Node) []string {
+	if n.Facts == nil || !n.Facts.Units["pacemaker"].Loaded {
+		return nil
+	}
+	return []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; " +
+		"pacemaker's configuration is " + node.CIBPath + ".bak"}
+}

@@ -1,0 +1,111 @@
+package pacemaker
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// failoverTime returns how long corosync takes to form a membership without a lost node: the
+// token timeout with its coefficient, plus consensus.
+func failoverTime(f *corosyncconf.File, r corosyncconf.Release) time.Duration {
+	token := f.ConfigIn(r).TokenTimeout()
+	consensus := defaultConsensus(token)
+	if totem := f.Root().Section("totem"); totem != nil {
+		text, _ := totem.Get("consensus")
+		if ms, err := strconv.Atoi(text); err == nil && ms > 0 {
+			consensus = ms
+		}
+	}
+	return time.Duration(token+consensus) * time.Millisecond
+}
+
+// defaultFailoverTime is failoverTime for the same nodes, with corosync's default timeouts.
+func defaultFailoverTime(f *corosyncconf.File, r corosyncconf.Release) time.Duration {
+	defaultOf := func(name string) int {
+		key, _ := corosyncconf.LookupKey("totem", name)
+		ms, _ := strconv.Atoi(key.DefaultIn(r))
+		return ms
+	}
+	c := f.ConfigIn(r)
+	c.Totem.Token, c.Totem.TokenCoefficient = defaultOf("token"), defaultOf("token_coefficient")
+	token := c.TokenTimeout()
+	return time.Duration(token+defaultConsensus(token)) * time.Millisecond
+}
+
+func defaultConsensus(token int) int { return token * 12 / 10 }
+
+// CheckSBDTimeouts warns if corosync with conf takes longer to notice a lost node than the timeouts
+// of sbd allow for. The figures are those of crmsh (class SBDTimeout in crmsh/sbd.py):
+//
+//   - Without a disk, a node is taken for fenced after twice SBD_WATCHDOG_TIMEOUT. Token plus
+//     consensus should not be longer. That is a margin of safety, and so only a warning: sbd itself
+//     has no such test, and its maintainers think that none is needed (crmsh, pull request 890).
+//     The defaults of corosync and sbd exceed it from five nodes on, so only a longer time counts.
+//   - SBD_DELAY_START, if it is a time, covers token, consensus and the time to fence. sbd.sysconfig
+//     in sbd's source says so too.
+//
+// With a disk the watchdog timeout is in the disk's header, and fencing waits for msgwait instead.
+func CheckSBDTimeouts(ps *problem.Problems, v *view.View, conf *corosyncconf.File) {
+	var shortest, undelayed *node.Facts // with the shortest watchdog timeout; with too short a delay
+	var longest, needed time.Duration   // the longest watchdog timeout; the delay that would do
+	for _, n := range v.Nodes {
+		f := n.Facts
+		if n.Conf == nil || f == nil || !usesSBD(f) || f.SBDSettings.WatchdogTimeout == 0 {
+			continue
+		}
+		delay := failoverTime(conf, v.Release())
+		if HasDisklessSBD(f) {
+			delay += 2 * f.SBDSettings.WatchdogTimeout
+			longest = max(longest, f.SBDSettings.WatchdogTimeout)
+			if shortest == nil || f.SBDSettings.WatchdogTimeout < shortest.SBDSettings.WatchdogTimeout {
+				shortest = f
+			}
+		}
+		const rounding = 2 * time.Second // crmsh rounds token and consensus down
+		if is := f.SBDSettings.StartDelay; is > 0 && is+rounding < delay && delay > needed {
+			undelayed, needed = f, delay
+		}
+	}
+	if shortest != nil {
+		checkWatchdogTimeout(ps, shortest, longest, conf, v.Release())
+	}
+	if undelayed != nil {
+		ps.Warn(problem.CodeSBDTimeout, "", fmt.Sprintf("raise SBD_DELAY_START to at least %d on all nodes", wholeSeconds(needed)),
+			"SBD_DELAY_START is %g s on %s, too short for corosync's token timeout: a node that was reset may be back before it counts as fenced",
+			undelayed.SBDSettings.StartDelay.Seconds(), undelayed.Node)
+	}
+}
+
+// checkWatchdogTimeout checks the watchdog timeout of f. Its remedy is for all nodes: with a
+// stonith-watchdog-timeout below the longest one, a node would count as fenced while it still runs.
+func checkWatchdogTimeout(
+	ps *problem.Problems, f *node.Facts, longest time.Duration, conf *corosyncconf.File, r corosyncconf.Release,
+) {
+	failover, watchdog := failoverTime(conf, r), f.SBDSettings.WatchdogTimeout
+	if failover <= 2*watchdog || failover <= defaultFailoverTime(conf, r) {
+		return
+	}
+	enough := wholeSeconds(max(failover/2, longest))
+	ps.Warn(problem.CodeSBDTimeout, "",
+		fmt.Sprintf("lower totem.token or totem.token_coefficient; or raise pacemaker's stonith-watchdog-timeout to at least %d, "+
+			"then SBD_WATCHDOG_TIMEOUT to %d on all nodes, and restart them", 2*enough, enough),
+		"corosync's token timeout and consensus add up to %.1f s, more than twice sbd's watchdog timeout (%g s on %s): "+
+			"a node that is cut off may take longer to notice than watchdog fencing allows for",
+		failover.Seconds(), watchdog.Seconds(), f.Node)
+}
+
+// wholeSeconds rounds up.
+func wholeSeconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
+
+// WarnOfLongerToken is CheckSBDTimeouts for a change to conf. What does not get worse is left to doctor.
+func WarnOfLongerToken(ps *problem.Problems, v *view.View, conf *corosyncconf.File) {
+	if failoverTime(conf, v.Release()) > failoverTime(v.Conf, v.Release()) {
+		CheckSBDTimeouts(ps, v, conf)
+	}
+}

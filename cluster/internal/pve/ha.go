@@ -1,0 +1,292 @@
+package pve
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// The daemons of Proxmox VE's HA. While pve-ha-lrm manages guests, it holds the
+// node's watchdog, which resets a node that has been without quorum for a
+// minute. The pve-ha-crm that is master holds it too.
+//
+// If pve-ha-lrm is stopped in order, with quorum, the master freezes its
+// guests. pve-ha-lrm leaves them running and releases the watchdog (LRM.pm,
+// shutdown_request and work). Other nodes do not take over frozen guests, even
+// if the node is offline. They wait until its pve-ha-lrm is back (Manager.pm).
+const (
+	LrmUnit = "pve-ha-lrm"
+	CrmUnit = "pve-ha-crm"
+)
+
+// HAStopOps stops HA where it ran. It may run again because the node has restarted
+// meanwhile.
+func HAStopOps(v *view.View, nodes []string) (quiet, check []node.Op) {
+	if rest, _ := AroundHA(v, nodes); len(rest) > 0 {
+		quiet = stopHAOps()
+	}
+	if v.IsPVE() {
+		check = []node.Op{{Kind: node.OpDisarmed}}
+	}
+	return quiet, check
+}
+
+// StartHAWhereOff starts HA where it is off.
+func StartHAWhereOff(v *view.View, nodes []string) []node.Step {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !IsHAOff(v, v.Node(name).Facts) })
+	if len(nodes) == 0 {
+		return nil
+	}
+	start := node.Step{
+		ID: "ha", What: "start HA on " + problem.AndList(nodes), Class: node.ClassStart,
+		Do: node.ActOn(nodes, node.StartUnit(CrmUnit), node.StartUnit(LrmUnit)),
+	}
+	start.Do.Soft = true
+	return []node.Step{start}
+}
+
+// startsAtBoot reports whether a unit of HA is started at boot on any node.
+func startsAtBoot(v *view.View, unit string) bool {
+	return slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.Units[unit].Enabled })
+}
+
+// nodesWithHA returns the new nodes on which HA is in use. It has to stop while pmxcfs restarts:
+// the new pmxcfs does not let it renew its locks, and so the watchdog would reset the node.
+func nodesWithHA(j *view.Joining) []string {
+	var names []string
+	for _, f := range j.Facts {
+		if p := f.PVE; p != nil && p.Writable && (p.Watchdog || len(requestedOn(p, f.Node)) > 0) {
+			names = append(names, f.Node)
+		}
+	}
+	return names
+}
+
+// nodesToStopHAOn returns the new nodes on which HA has to stop. If it is in use on one, that is all of them:
+// an idle pve-ha-crm may become master as soon as its node has joined, and take the watchdog.
+func nodesToStopHAOn(j *view.Joining) []string {
+	if len(nodesWithHA(j)) == 0 {
+		return nil
+	}
+	var names []string
+	for _, f := range j.Facts {
+		names = append(names, f.Node)
+	}
+	return names
+}
+
+// withHAStopped makes an act stop HA first if it is in use. A node may have rebooted since StopHABeforeJoin.
+func withHAStopped(j *view.Joining, act node.Act) node.Act {
+	var ops []node.Op
+	for _, name := range nodesToStopHAOn(j) {
+		for _, op := range stopHAOps() {
+			if op.Node = name; slices.Contains(act.Nodes, name) {
+				ops = append(ops, op)
+			}
+		}
+	}
+	act.Ops = append(ops, act.Ops...)
+	return act
+}
+
+// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them.
+func StopHABeforeJoin(j *view.Joining) []node.Step {
+	rest, _ := AroundHA(j.All, nodesToStopHAOn(j))
+	return rest
+}
+
+// StartHAAfterJoin starts HA on the new nodes, as it runs on the members.
+func StartHAAfterJoin(j *view.Joining) []node.Step {
+	_, back := AroundHA(j.All, nodesToStopHAOn(j))
+	steps := append(back, enableHALikeMembers(j)...)
+	for _, s := range steps {
+		requireVacant(j, s.Undo) // once HA is stopped there, a guest cannot move away
+	}
+	return steps
+}
+
+// LeaveIfVacant is StopFirst for the acts that take new nodes out of the cluster's /etc/pve. They fail while HA
+// has a guest there, which would be frozen, and run outside the cluster. One may also arrive while HA stops.
+func LeaveIfVacant(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
+	requireVacant(j, acts)
+	if quiet, _ := HAStopOps(j.All, nodes); len(quiet) > 0 {
+		requireVacant(j, StopFirst(j, acts, nodes))
+	}
+	return acts
+}
+
+// requireVacant makes acts on new nodes begin with OpVacant. It allows the guests that a reinstalled node had.
+func requireVacant(j *view.Joining, acts []node.Act) {
+	if j.Members == nil || !j.Members.IsPVE() {
+		return
+	}
+	for i, act := range acts {
+		own := guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(act.Nodes, g.Node) })
+		acts[i].Ops = append([]node.Op{vacantExcept(own)}, act.Ops...)
+	}
+}
+
+func vacantExcept(guests []Guest) node.Op {
+	return node.Op{Kind: node.OpVacant, Name: strings.Join(GuestIDs(guests), " ")}
+}
+
+// enableHALikeMembers has HA run on new nodes as it does on the members. It may be off since the node
+// left a cluster. If the start fails, the node has joined all the same.
+func enableHALikeMembers(j *view.Joining) []node.Step {
+	var nodes []string
+	for _, f := range j.Facts {
+		off := func(unit string) bool {
+			u := f.Units[unit]
+			return u.Loaded && !u.Enabled && startsAtBoot(j.Members, unit)
+		}
+		if j.Members != nil && j.Members.IsPVE() && (off(LrmUnit) || off(CrmUnit)) {
+			nodes = append(nodes, f.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	start := node.ActOn(nodes, node.EnableUnit(CrmUnit), node.EnableUnit(LrmUnit),
+		node.StartUnit(CrmUnit), node.StartUnit(LrmUnit))
+	start.Soft = true
+	return []node.Step{{
+		ID: "ha", What: "start HA on " + problem.AndList(nodes) + ", and at boot", Class: node.ClassStart, Do: start,
+		Undo: []node.Act{node.ActOn(nodes, append(stopHAOps(), node.ResetUnit(CrmUnit), node.ResetUnit(LrmUnit))...)},
+	}}
+}
+
+// stopHAOps returns the operations that stop HA on a node, in the order that
+// releases its watchdog.
+func stopHAOps() []node.Op {
+	return []node.Op{{Kind: node.OpQuiet, Unit: LrmUnit}, {Kind: node.OpQuiet, Unit: CrmUnit}}
+}
+
+// startHAOps returns the operations that start HA on a node again if it ran when
+// the operation began.
+func startHAOps() []node.Op {
+	return []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}, {Kind: node.OpRouse, Unit: LrmUnit}}
+}
+
+// nodesRunning returns those of the nodes on which a unit of HA runs, and has to stop before corosync.
+func nodesRunning(v *view.View, nodes []string, units ...string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
+		f := v.Node(name).Facts
+		return f == nil || f.PVE == nil || !slices.ContainsFunc(units, func(unit string) bool {
+			return f.Units[unit].Running() && (unit != LrmUnit || !mustKeepLRM(f.PVE, name))
+		})
+	})
+}
+
+// mustKeepLRM reports whether pve-ha-lrm of a node would never exit, because HA ignores its guests.
+func mustKeepLRM(p *node.PVE, name string) bool {
+	ha := haOf(p)
+	return ha.ignoresGuestsOf(name) && !ha.IsChanging
+}
+
+// AroundHA stops HA on nodes, which releases their watchdogs, and starts it again. It first waits for
+// guests that move from or to the nodes. It leaves pve-ha-lrm alone where HA is disarmed and it cannot stop.
+func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
+	lrms, crms := nodesRunning(v, nodes, LrmUnit), nodesRunning(v, nodes, CrmUnit)
+	settle := node.Op{Kind: node.OpSettle}
+	phase := "stop HA on " + problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)) + ": guests keep running, and nobody is fenced"
+	if len(lrms) > 0 {
+		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
+			rest = append(rest, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
+		}
+		rest = append(rest, node.Step{
+			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) +
+				": HA freezes its guests, which keep running, and fences nobody",
+			Class: node.ClassPrepare, Phase: phase,
+			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
+			Do:   node.ActOn(lrms, settle, node.Op{Kind: node.OpQuiet, Unit: LrmUnit}, settle),
+			Undo: []node.Act{{Nodes: lrms, Ops: []node.Op{{Kind: node.OpRouse, Unit: LrmUnit}}, Soft: true}},
+		})
+	}
+	if len(crms) > 0 {
+		rest = append(rest, node.Step{
+			ID: "ha-crm", What: "stop pve-ha-crm on " + problem.AndList(crms), Class: node.ClassPrepare, Phase: phase,
+			Do:   node.Act{Nodes: crms, Ops: stopHAOps()}, // after a reboot pve-ha-lrm runs again, and cannot stop without a master
+			Undo: []node.Act{{Nodes: crms, Ops: []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}}, Soft: true}},
+		})
+	}
+	if either := nodesRunning(v, nodes, LrmUnit, CrmUnit); len(either) > 0 {
+		back = []node.Step{{
+			ID: "ha-back", What: "start HA again on " + problem.AndList(either), Class: node.ClassPrepare,
+			Do:   node.Act{Nodes: either, Ops: startHAOps(), Soft: true},
+			Undo: []node.Act{{Nodes: either, Ops: stopHAOps()}},
+		}}
+	}
+	return rest, back
+}
+
+// describeHAWait says what OpSettle will wait for on nodes, or "" if HA is at rest there.
+func describeHAWait(ha HAState, nodes []string) string {
+	var moves []string
+	for _, g := range ha.Guests {
+		switch {
+		case g.Target != "" && slices.ContainsFunc(nodes, g.involves):
+			moves = append(moves, g.ID+" from "+g.Node+" to "+g.Target)
+		case slices.Contains(nodes, g.Node) && ha.isLeaving(g):
+			moves = append(moves, g.ID+" away from "+g.Node)
+		}
+	}
+	const mostNamed = 5
+	if len(moves) > mostNamed {
+		moves = append(moves[:mostNamed], problem.CountOf(len(moves)-mostNamed, "more guest"))
+	}
+	switch {
+	case len(moves) > 0:
+		return "wait until HA has moved " + problem.AndList(moves)
+	case ha.IsChanging:
+		return "wait until HA has carried out its queued commands"
+	}
+	return ""
+}
+
+// CheckVacant makes the step that stops leaving nodes fail if HA has given one of them a guest
+// since the plan was made, or has not moved one away.
+func CheckVacant(v *view.View, s *node.Step) {
+	if !v.IsPVE() {
+		return
+	}
+	ha := ReadHA(v)
+	staying := guestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(s.Do.Nodes, g.Node) && !ha.isLeaving(g) })
+	for _, name := range s.Do.Nodes {
+		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
+			staying = append(staying, guestsWhere(haOf(p).Guests, func(g Guest) bool { return g.involves(name) })...)
+		}
+	}
+	s.Do.Ops = append([]node.Op{vacantExcept(staying)}, s.Do.Ops...)
+}
+
+// StopFirst makes the acts of an undo stop the companions on new nodes first. Every act does
+// so: it may be repeated after a node has restarted, and the companion with it.
+func StopFirst(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
+	if quiet, check := HAStopOps(j.All, nodes); len(quiet) > 0 {
+		for i := range acts {
+			acts[i].Ops = slices.Concat(quiet, check, acts[i].Ops)
+		}
+	}
+	return acts
+}
+
+// ThenRestart appends acts that start the companions again on new nodes that were running
+// them. By then the other acts have restored those nodes.
+func ThenRestart(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
+	_, after := AroundHA(j.All, nodes)
+	for _, s := range after {
+		acts = append(acts, s.Do)
+	}
+	return acts
+}
+
+// ReleaseWatchdogOps returns the operations that stop HA, and fail if the watchdog is still held afterwards.
+func ReleaseWatchdogOps(v *view.View) []node.Op {
+	if !v.IsPVE() {
+		return nil
+	}
+	return append(stopHAOps(), node.Op{Kind: node.OpDisarmed})
+}

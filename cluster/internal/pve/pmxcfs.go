@@ -1,0 +1,329 @@
+package pve
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// PublishStep returns the step that puts a configuration into /etc/pve. By then
+// every node has it as a file. So pmxcfs finds nothing to copy, and reloads
+// nothing.
+func PublishStep(id, blob, base string, nodes []string) node.Step {
+	return node.Step{
+		ID: id, What: "put corosync.conf into /etc/pve", Class: node.ClassSwitch,
+		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{{Kind: node.OpPublish, Blob: blob, Base: base}}},
+	}
+}
+
+// CheckWritable checks that /etc/pve has the configuration that the cluster runs, and
+// that it can be written. Then it is one more copy of the file, and is kept equal.
+func CheckWritable(ps *problem.Problems, v *view.View) {
+	if !v.IsPVE() || !v.IsQuorate() {
+		return
+	}
+	writable := false
+	for _, n := range v.Nodes {
+		if n.Facts == nil || n.Facts.PVE == nil || !view.IsActive(&n) {
+			continue
+		}
+		if CheckConf(v, ps, &n) && n.Facts.PVE.Writable {
+			writable = true
+		}
+	}
+	if !writable && ps.Err() == nil {
+		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster", "%s cannot be written on any node", node.PVEConfPath)
+	}
+}
+
+// CheckConf checks that /etc/pve on a node is that of the cluster, and has the cluster's
+// corosync.conf.
+func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
+	p := n.Facts.PVE
+	if !p.CheckPmxcfs(ps, n.Name) || !n.Facts.CheckJoined(ps, n.Name) {
+		return false
+	}
+	if n.Facts.UID == 0 && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
+		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"),
+			"%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
+		return false
+	}
+	return true
+}
+
+// SyncConf puts the file into /etc/pve if another one is there.
+func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
+	differs := func(f *node.Facts) bool {
+		return f.PVE != nil && f.PVE.Mounted && f.UID == 0 && !f.HasLonePmxcfs() && f.PVE.Conf.Hash != node.Hash(conf.Bytes())
+	}
+	for _, n := range v.Nodes {
+		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, node.RejoinPmxcfs,
+				"pmxcfs is by itself there, and does not get what the others have in /etc/pve")
+		}
+	}
+	switch {
+	case !slices.ContainsFunc(v.ReachedFacts(), differs):
+	case !v.IsQuorate():
+		p.Notes.Warn(problem.CodePmxcfs, "", "when there is quorum again: "+problem.ToolCommand("conf", "sync"),
+			"/etc/pve has another corosync.conf, and cannot be written without quorum")
+	default:
+		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
+	}
+}
+
+// HasNewerConf reports whether /etc/pve has another file whose version is not lower. pmxcfs
+// puts it in place of conf when it starts. With quorum /etc/pve gets conf before that.
+func HasNewerConf(v *view.View, conf *corosyncconf.File) bool {
+	return !v.IsQuorate() && slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
+		return f.PVE != nil && f.PVE.Conf.Exists && f.PVE.Conf.Hash != node.Hash(conf.Bytes()) && f.PVE.Version >= conf.ConfigVersion()
+	})
+}
+
+// AdaptLinks makes every link have an interface section, or none of them, as Proxmox VE's
+// tools expect it.
+func AdaptLinks(v *view.View, conf *corosyncconf.File) error {
+	if !v.IsPVE() {
+		return nil
+	}
+	return conf.EvenInterfaces()
+}
+
+// CheckPmxcfsJoin checks that the nodes can take over an /etc/pve in place of their own. It is
+// that of the members, or that of the first node of a new cluster.
+func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
+	if len(j.Facts) == 0 {
+		return
+	}
+	source, all := j.Facts[0], j.Facts
+	if j.Members != nil {
+		source, all = j.Members.PVEMember(), append(j.Members.ReachedFacts(), j.Facts...)
+	}
+	checkSameLayout(ps, all)
+	for _, f := range j.Facts {
+		if f.PVE == nil {
+			continue
+		}
+		checkDatabase(j, ps, f)
+		if f != source {
+			checkNoGuests(ps, f)
+			warnOfLostKeys(ps, f, source)
+		}
+	}
+}
+
+// checkDatabase checks that pmxcfs of a new node runs and is in no cluster. With force, the
+// node may have files of an old cluster in /etc/pve, which are set aside. It must not be a
+// live member of that cluster.
+func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
+	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists {
+		return
+	}
+	remedy := "remove it from that cluster first"
+	if j.Members != nil {
+		remedy += "; if it has left: --force sets what it has in /etc/pve aside"
+	}
+	switch {
+	case !j.Force:
+		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "it has a %s, so it is in a cluster of Proxmox VE already", node.PVEConfPath)
+	case machine.LiveWith(f) > 0: // that is reported already
+	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
+		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there",
+			"it runs a cluster of Proxmox VE by itself, with quorum")
+	default:
+		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+			"what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
+	}
+}
+
+// ExplainRefusedLogin changes the remedy for a login that a node has refused, if the plan stops pmxcfs there.
+// That happens if sshd does not read the copy of the keys that OpPmxcfs makes. The unit of pmxcfs must not
+// be started: with corosync running, an old database could replace that of the cluster.
+func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
+	stopsPmxcfs := func(s node.Step) bool {
+		return (s.Do.HasOp(node.OpPmxcfs) || s.Do.HasOp(node.OpUnmount)) && slices.Contains(s.Do.Nodes, p.Node)
+	}
+	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
+		p.Remedy = "the operation may have left pmxcfs off there, and root's authorized_keys is in /etc/pve: " +
+			"run pmxcfs -l at its console, and try again"
+	}
+}
+
+// WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
+func WarnOfDisable(ps *problem.Problems, n *view.Node) {
+	if n.Facts.PVE != nil {
+		ps.Warn(problem.CodeDisabled, n.Name, "to take it out of the cluster until it boots: "+problem.ToolCommand("stop", n.Name),
+			"corosync starts at boot all the same: pve-cluster.service of Proxmox VE starts it")
+	}
+}
+
+// checkSameLayout refuses to mix nodes with and without Proxmox VE.
+func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
+	var with, without []string
+	for _, f := range facts {
+		if f.PVE != nil {
+			with = append(with, f.Node)
+		} else {
+			without = append(without, f.Node)
+		}
+	}
+	if len(with) > 0 && len(without) > 0 {
+		ps.Add(problem.CodeLayout, "", "make a cluster of one kind", "%s %s Proxmox VE, %s %s not", problem.AndList(with),
+			phrase.SingularOrPlural(len(with), "is", "are"), problem.AndList(without), phrase.SingularOrPlural(len(without), "is", "are"))
+	}
+}
+
+// checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
+// that of a node that joins.
+func checkNoGuests(ps *problem.Problems, f *node.Facts) {
+	if n := len(f.PVE.Guests); n > 0 {
+		ps.Add(problem.CodeGuests, f.Node, "move them to the cluster by backup and restore, or make this node the first one",
+			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
+			problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
+	}
+}
+
+// warnOfLostKeys warns of login keys that stop working on a node when it joins.
+// authorized_keys is in /etc/pve, which the cluster's replaces. member is a
+// node that shows which keys the cluster has.
+func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
+	if member == nil || member.PVE == nil || !member.PVE.Mounted {
+		return
+	}
+	keys, names := f.PVE.SSHKeys()
+	known, _ := member.PVE.SSHKeys()
+	var lost []string
+	for i, key := range keys {
+		if key != f.PVE.Key && names[i] != "root@"+f.Node && !slices.Contains(known, key) { // the node's own key is added to the cluster's
+			lost = append(lost, names[i])
+		}
+	}
+	if n := len(lost); n > 0 {
+		ps.Warn(problem.CodeLogin, f.Node,
+			fmt.Sprintf("put %s into /etc/pve/%s on %s before, or, for this node alone, into /root/.ssh/authorized_keys2 there",
+				phrase.SingularOrPlural(n, "its line", "their lines"), node.PVEAuthorizedKeys, member.Node),
+			"the %s of %s %s in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with %s then",
+			phrase.SingularOrPlural(n, "key", "keys"), problem.AndList(lost),
+			phrase.SingularOrPlural(n, "is", "are"), phrase.SingularOrPlural(n, "it", "them"))
+	}
+}
+
+// HasOldDatabase reports whether pmxcfs of a new node has the database of an old cluster.
+func HasOldDatabase(j *view.Joining, node string) bool {
+	p := j.All.Node(node).Facts.PVE
+	return p != nil && p.Conf.Exists
+}
+
+// StopOldDatabases ends pmxcfs on nodes that have the database of an old cluster. With it pmxcfs
+// would join the cluster's, and all nodes take the database that was written most often.
+func StopOldDatabases(j *view.Joining) []node.Step {
+	var nodes []string
+	for _, f := range j.Facts {
+		if HasOldDatabase(j, f.Node) {
+			nodes = append(nodes, f.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
+		Do:   node.ActOn(nodes, restartPmxcfs("off", "")),
+		Undo: ThenRestart(j, []node.Act{restorePmxcfs(nodes)}, nodes),
+	}}
+}
+
+// JoinPmxcfs makes pmxcfs of new nodes that of the cluster. In a new cluster, the database
+// of the first node becomes the cluster's.
+func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
+	steps := planPmxcfsJoin(j, nodes, id, conf)
+	for i := range steps {
+		steps[i].Do = withHAStopped(j, steps[i].Do)
+		for k, act := range steps[i].Undo {
+			steps[i].Undo[k] = withHAStopped(j, act)
+		}
+	}
+	return steps
+}
+
+func planPmxcfsJoin(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
+	switch {
+	case !j.All.IsPVE():
+		return nil
+	case j.Members == nil && len(nodes) == 1:
+		return []node.Step{joinPmxcfs("pmxcfs", conf.Hash, true, nodes)}
+	case j.Members == nil:
+		return []node.Step{joinPmxcfs("pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs("pmxcfs-others", conf.Hash, false, nodes[1:])}
+	}
+	join := joinPmxcfs("pmxcfs-"+id, conf.Hash, false, nodes)
+	old := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !HasOldDatabase(j, name) })
+	join.Undo[0].Nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return HasOldDatabase(j, name) })
+	if len(old) == len(nodes) {
+		join.Undo = nil
+	}
+	if len(old) > 0 { // its own database comes back later, when corosync no longer runs
+		join.Undo = append(join.Undo, node.ActOn(old, restartPmxcfs("off", "")))
+	}
+	return []node.Step{join}
+}
+
+// HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
+// restore it from its database. If HA continued to run, it would start guests of the other
+// nodes there.
+func HowToLeaveByHand(v *view.View) string {
+	if !v.IsPVE() {
+		return ""
+	}
+	return "systemctl disable --now pve-ha-lrm pve-ha-crm; systemctl stop pve-cluster corosync; pmxcfs -l; " +
+		"rm -r /etc/pve/corosync.conf /etc/corosync/*; kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster"
+}
+
+// joinPmxcfs returns the step that makes pmxcfs of nodes that of the cluster,
+// once corosync runs on them. If keeps is set, the node is the first one, and
+// its database becomes the cluster's. The databases of the others are set
+// aside, as pvecm does, and restored by an undo.
+func joinPmxcfs(id, blob string, keeps bool, nodes []string) node.Step {
+	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", "fresh"
+	if keeps {
+		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", "keep"
+	}
+	return node.Step{
+		ID: id, What: what, Class: node.ClassStart,
+		Do:   node.ActOn(nodes, restartPmxcfs(how, blob)),
+		Undo: []node.Act{restorePmxcfs(nodes)},
+	}
+}
+
+// restorePmxcfs returns the act that makes pmxcfs of new nodes run with its database from before. The operation
+// may have stopped pmxcfs without having copied the database.
+func restorePmxcfs(nodes []string) node.Act {
+	return node.ActOn(nodes, restartPmxcfs("back", ""), restartPmxcfs("stay", ""))
+}
+
+// AwaitWritable returns the step that waits until /etc/pve can be written on nodes
+// where corosync was started. Until then Proxmox VE does not count them as
+// back. There is no such step on other nodes.
+func AwaitWritable(v *view.View, id string, names []string) []node.Step {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		f := v.Nodes[v.FindNode(name)].Facts
+		return f.PVE == nil || !f.PVE.Mounted
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: id, What: "check that /etc/pve can be written on " + problem.AndList(names), Class: node.ClassStart,
+		Do: node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpWritable}}, Soft: true},
+	}}
+}
+
+// restartPmxcfs restarts pmxcfs as OpPmxcfs describes. conf is the hash of corosync.conf.
+func restartPmxcfs(how, conf string) node.Op {
+	return node.Op{Kind: node.OpPmxcfs, Name: how, Blob: conf}
+}

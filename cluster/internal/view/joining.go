@@ -1,0 +1,26 @@
+package view
+
+import "clusterctl/cluster/node"
+
+// Joining describes nodes that join a cluster.
+type Joining struct {
+	Members *View         // the cluster before; nil: it is a new one
+	All     *View         // the cluster with the new nodes
+	Facts   []*node.Facts // those of the new nodes
+	Added   []node.Member // the new nodes on which corosync runs by now
+	Force   bool          // what the new nodes have of an old cluster may be set aside
+	Wait    bool          // companions are waited for until they have joined, too
+	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
+}
+
+// NewJoining describes the join of machines to the cluster of members.
+func NewJoining(members *View, facts []*node.Facts) *Joining {
+	j := &Joining{Members: members, All: &View{}, Facts: facts}
+	for _, f := range facts {
+		j.All.Nodes = append(j.All.Nodes, Node{Name: f.Node, Facts: f})
+	}
+	if members != nil {
+		j.All.Nodes = append(j.All.Nodes, members.Nodes...)
+	}
+	return j
+}
