@@ -17,6 +17,7 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 	for _, name := range []string{
 		"00212f6/add", "00212f6/delnode",
 		"313e1d1/add", "313e1d1/create", "313e1d1/delnode", "313e1d1/net-add", "313e1d1/restart",
+		"6f25d21/add", "6f25d21/delnode", "6f25d21/reboot", "6f25d21/restart",
 	} {
 		t.Run(name, func(t *testing.T) {
 			written, err := os.ReadFile(filepath.Join("testdata", "journal", name+".json"))
