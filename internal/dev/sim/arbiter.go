@@ -250,24 +250,6 @@ func deviceSpec(algorithm string) cluster.DeviceSpec {
 	return cluster.DeviceSpec{Host: cluster.PlanNode{Name: ArbiterName, Addresses: []string{ArbiterName}}, Address: ArbiterName, Algorithm: algorithm, TLS: "required"}
 }
 
-// AddDevice gives the cluster of n1 a quorum device.
-func AddDevice(algorithm string) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		v, nodes, err := c.Look(ctx, nodeTargets("n1"))
-		if err != nil {
-			return nil, nodes, err
-		}
-		p, err := c.PlanDevice(ctx, deviceSpec(algorithm), v, nodes)
-		if err == nil {
-			p.Command = "clusterctl qdevice add"
-		}
-		return p, nodes, err
-	}
-}
-
-// RemoveDevice removes the quorum device from the cluster of n1.
-var RemoveDevice = Change("clusterctl qdevice remove", func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanNoDevice(false, v) })
-
 // Device gives a running cluster of machines a quorum device, by hand.
 func (w *World) Device(algorithm string, machines ...string) error {
 	f, err := corosyncconf.Parse("", []byte(w.machines[machines[0]].File(cluster.ConfPath)))

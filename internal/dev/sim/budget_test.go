@@ -136,15 +136,9 @@ func TestADeadNodeCostsOneTimeout(t *testing.T) {
 		"conf set": sim.ConfSet("totem", "token", "5000"),
 		"delnode":  sim.RemoveAndRotate("n7"),
 		"add":      sim.Add("n9"),
-		"separate": sim.Change("clusterctl separate n7", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanSeparate("n7", nil, v)
-		}),
-		"stop": sim.Change("clusterctl stop n7", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n7"}}, v)
-		}),
-		"restart": sim.Change("clusterctl restart n7", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n7"}}, v)
-		}),
+		"separate": sim.Change(func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanSeparate("n7", nil, v) }),
+		"stop":     sim.Stop("n7"),
+		"restart":  sim.Restart("n7"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			took := func(dead bool) (d time.Duration) {

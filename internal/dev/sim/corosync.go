@@ -32,6 +32,8 @@ type corosync struct {
 	failed string        // why the last reload failed
 	stuck  bool          // ... and left config.totemconfig_reload_in_progress set
 
+	accompanied time.Duration // when it last had another member; 0: never
+
 	members []*corosync // of its membership, by id, itself included
 	voters  map[uint32]*voter
 	us      *voter
@@ -300,6 +302,9 @@ func (w *World) joinGroup(group []*corosync) {
 			v.member = v.member && slices.ContainsFunc(group, func(o *corosync) bool { return o.id == v.id })
 		}
 		c.startWindow(group)
+		if len(c.members) > 1 {
+			c.accompanied = w.now
+		}
 		c.previous, c.members = c.members, slices.Clone(group)
 		c.ring = w.rings
 	}

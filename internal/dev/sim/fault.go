@@ -47,7 +47,8 @@ type Fault struct {
 	Point int
 	For   time.Duration // where it is over by itself
 
-	done bool
+	done      bool // it has struck, or never will
+	hasStruck bool
 }
 
 func (f Fault) String() string {
@@ -80,7 +81,7 @@ func (w *World) strikeFaults(k *call, sh *shell) error {
 	for _, f := range k.fault {
 		last := sh == nil && k.Points > 0
 		if !f.done && (f.Point == k.Points || last && f.Point > k.Points) {
-			f.done = true
+			f.done, f.hasStruck = true, true
 			if e := w.applyFault(f, k, sh); e != nil {
 				err = e
 			}
@@ -196,7 +197,7 @@ func (w *World) Mend() {
 		f.done = true // also for a call that is under way
 	}
 	for _, m := range w.all {
-		m.Deaf, m.disk.full, m.astrayUntil = false, false, 0
+		m.Deaf, m.disk.full, m.hasBadUpdate, m.astrayUntil = false, false, false, 0
 		m.Side(0)
 		for n, nic := range m.nics {
 			if nic.cut {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"clusterctl/cluster"
 )
 
 // haSetup says what HA does when the command of a scenario begins. The commands are lines of crm_commands.
@@ -20,11 +18,7 @@ type haSetup struct {
 
 // haScenarios are those in which HA has guests.
 func haScenarios() []Scenario {
-	n3 := cluster.ServiceSpec{Nodes: []string{"n3"}}
-	stop := Change("clusterctl stop n3", func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanStop(n3, v) })
-	restart := Change("clusterctl restart --all", func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
-	})
+	stop, restart := Stop("n3"), Restart()
 	const drain, away, towards = "enable-node-maintenance n3", "migrate vm:102 n2", "migrate vm:101 n3"
 	with := func(name string, command Command, setup haSetup) Scenario {
 		return Scenario{Name: "pve-guests-" + name, Machines: 3, Members: 3, PVE: true, Plan: command, guests: &setup}
@@ -39,7 +33,15 @@ func haScenarios() []Scenario {
 	target := with("delnode-target", Remove("n3"), haSetup{guestsOn: "n1", queued: towards})
 	lateTarget := with("delnode-late-target", Remove("n3"), haSetup{guestsOn: "n1", late: towards})
 	target.Refused, lateTarget.Refused = true, true
+	ofTwo := func(name string, command Command) Scenario {
+		s := with("two-"+name, command, haSetup{guestsOn: "n1 n2"})
+		s.Machines, s.Members, s.Device = 2, 2, "ffsplit"
+		return s
+	}
+	noDevice := ofTwo("restart-no-device", restart)
+	noDevice.Device, noDevice.Refused = "", true
 	return []Scenario{
+		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")), noDevice,
 		create, add, addTarget, stopAll, target, lateTarget,
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),
 		with("stop-migrating", stop, haSetup{guestsOn: "n1 n3", queued: away}),

@@ -209,7 +209,7 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 	shortenDeadlines(plan)
 	if len(plan.Steps) > 0 {
 		plan.Command = "clusterctl start --all"
-		if err := newExecutor(p.Admin(51), conn).Run(ctx, plan, nodes); err != nil {
+		if err := p.Admin(51).newExecutor(conn).Run(ctx, plan, nodes); err != nil {
 			return err
 		}
 		cluster.CloseAll(nodes)
@@ -219,15 +219,9 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 	}
 	if p.sc.PVE { // what could not be put into /etc/pve while the cluster was not quorate
 		cluster.CloseAll(nodes)
-		var sync *cluster.Plan
-		if sync, nodes, err = Sync("")(ctx, conn); err != nil {
+		if err := p.Admin(52).Run(ctx, Sync("")); err != nil {
 			return err
 		}
-		shortenDeadlines(sync)
-		if err := newExecutor(p.Admin(52), conn).Run(ctx, sync, nodes); err != nil {
-			return err
-		}
-		cluster.CloseAll(nodes)
 		if view, nodes, err = conn.Look(ctx, nodeTargets(from)); err != nil {
 			return err
 		}

@@ -45,9 +45,7 @@ func (p *player) commandsForLeftOut() []Command {
 	}
 	var commands []Command
 	if len(running) > 0 {
-		commands = append(commands, Change("clusterctl stop", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanStop(cluster.ServiceSpec{Nodes: running}, v)
-		}))
+		commands = append(commands, Stop(running...))
 	}
 	switch {
 	case isBehind && !slices.ContainsFunc(p.all, isQuorate): // then the admin has to say whose file is right

@@ -45,9 +45,10 @@ type Machine struct {
 	holder   *session        // who holds the lock
 	sessions []*session
 
-	boots       int
-	rebootedFor string // the operation that has rebooted it last
-	afterUnlock func() // what waits for the lock; nil: nothing
+	hasBadUpdate bool // its next update cuts it off the cluster networks
+	boots        int
+	rebootedFor  string // the operation that has rebooted it last
+	afterUnlock  func() // what waits for the lock; nil: nothing
 }
 
 // networks is how many a machine has an interface in: 10.0.0.0/24 and on.
@@ -260,6 +261,7 @@ func (m *Machine) Side(side int) {
 		return
 	}
 	m.side = side
+	m.w.noteSeparated()
 	m.w.cutOff()
 	m.w.reformAfter(m.w.tokenLost())
 }
@@ -285,6 +287,7 @@ func (m *Machine) Plug(in bool, nets ...int) {
 		})
 	}
 	if !in {
+		m.w.noteSeparated()
 		m.w.noteUnplugged(m)
 	}
 	m.w.reformAfter(notice)

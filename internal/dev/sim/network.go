@@ -172,7 +172,7 @@ func pendingNetwork(number int) string {
 // ChangeNetworks changes the networks of all nodes. The new network of the machine severed,
 // if any, keeps all admins out.
 func ChangeNetworks(change networkPlanner, severed string) Command {
-	return Change("clusterctl net", func(v *cluster.View) (*cluster.Plan, error) {
+	return Change(func(v *cluster.View) (*cluster.Plan, error) {
 		var networks []cluster.NodeNetwork
 		for i := range v.Nodes {
 			networks = append(networks, networkOf(i+1))

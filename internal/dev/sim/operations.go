@@ -438,6 +438,7 @@ func (sh *shell) startUnit(name string) error {
 				return err
 			}
 		}
+		defer sh.w.pacemaker.noteStartBy(sh, name)
 		return sh.m.Start(name)
 	}
 	sh.w.noteStart(sh.m)

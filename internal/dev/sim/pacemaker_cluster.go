@@ -68,6 +68,7 @@ type controller struct {
 	actions     [resourceCount]string // Starting or Stopping
 	waitsUntil  time.Duration         // see quorumDelay
 	hadQuorum   bool
+	isLone      bool          // clusterctl has started it on a node that it could know to be alone, and no other has been seen since
 	starvedFrom time.Duration // since when sbd has not fed the watchdog; 0: it does
 }
 
@@ -194,6 +195,9 @@ func (c *corosync) isStalled() bool {
 
 // runRound lets the DC of a partition take in what has happened, and act on it.
 func (p *pacemakerCluster) runRound(peers []*controller) {
+	for _, c := range peers {
+		c.isLone = c.isLone && len(c.m.corosync.members) == 1
+	}
 	dc := p.electDC(peers)
 	if dc == nil || dc.m.corosync.isStalled() {
 		return

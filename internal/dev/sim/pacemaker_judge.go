@@ -81,10 +81,25 @@ func (p *pacemakerCluster) judgeStart(r *resource, on *Machine) {
 	}
 }
 
-// judgeFencing accepts the fencing of a node that a fault has struck. With two_node, either side of a split may win.
+// noteStartBy notes whether a script has started Pacemaker on a node that is alone. A node that lost the others a moment
+// ago does not count, and neither does one that lost them while a fault may have held up the request.
+func (p *pacemakerCluster) noteStartBy(sh *shell, unit string) {
+	c := p.controllerOn(sh.m)
+	if c == nil || unit != pacemakerUnit || c.started != p.w.now {
+		return
+	}
+	corosync := sh.m.corosync
+	mayBeUnknown := sh.began-corosync.accompanied < tokenYet || p.w.hasHadFault(nil, Freeze, Drop, Hang)
+	c.isLone = len(corosync.members) == 1 && (corosync.accompanied == 0 || !mayBeUnknown)
+}
+
+// judgeFencing accepts the fencing of a node that a fault has struck. With two_node, either side of a split may win,
+// unless clusterctl has started one of them during the split.
 func (p *pacemakerCluster) judgeFencing(dc *controller, m *Machine) {
 	isRace := dc.m.corosync.twoNode && p.w.wasCutOff(dc.m)
 	switch {
+	case dc.isLone && p.controllers[m] != nil:
+		p.w.reportTrouble("pacemaker was started on %s, which is alone, and fences %s", dc.m.name, m.name)
 	case p.w.wasStruck(m), p.watch.wasReset.has(m), p.watch.mayBeFenced.has(m), isRace:
 	case dc.status.seen.has(m):
 		p.w.reportTrouble("pacemaker fences %s, which has not failed", m.name)
@@ -163,7 +178,7 @@ func (p *player) judgeResources(ctx context.Context) {
 		}
 	}
 	p.mu.Unlock()
-	if err := p.Admin(47).Run(ctx, throughClient("start --wait", (*cluster.Client).Start, spec)); err != nil {
+	if err := p.Admin(47).Run(ctx, throughClient((*cluster.Client).Start, spec)); err != nil {
 		p.reportTrouble("start --wait: %v", err)
 		return
 	}

@@ -1,18 +1,16 @@
 package sim
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
-	"clusterctl/corosyncconf"
 )
 
 // pacemakerSetup says how Pacemaker runs when the command of a scenario begins. Fencing is on, and
-// n1 is the DC. The resource app can run anywhere and db only on n3, where both are if they can.
+// n1 is the DC. The resource app can run anywhere and db only on the last member, where both are if they can.
 type pacemakerSetup struct {
 	stopped     string // the members on which Pacemaker and corosync were stopped in order
 	standby     string // those in standby
@@ -24,58 +22,53 @@ type pacemakerSetup struct {
 func pacemakerScenarios() []Scenario {
 	type spec = cluster.ServiceSpec
 	n3, all := spec{Nodes: []string{"n3"}, Wait: true}, spec{All: true, Wait: true}
-	restart := throughClient("restart --all", (*cluster.Client).Restart, all)
-	keep := throughClient("restart --all --keep-resources", (*cluster.Client).Restart, spec{All: true, KeepResources: true})
-	confSet := func(key, value string, keepResources bool) Command {
-		what := "set totem." + key + " " + value
-		return throughClient("conf "+what+" --restart", (*cluster.Client).ChangeConf, cluster.ConfSpec{
-			What: what, Restart: true, KeepResources: keepResources,
-			Edit: func(f *corosyncconf.File) error { return f.Root().Section("totem").Set(key, value) },
-		})
-	}
-	delnode := throughClient("delnode --keep-key n3", (*cluster.Client).Change,
-		func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
-			return cluster.PlanDelete(cluster.DeleteSpec{Nodes: n3.Nodes}, v)
-		})
+	restart := throughClient((*cluster.Client).Restart, all)
+	keep := throughClient((*cluster.Client).Restart, spec{All: true, KeepResources: true})
+	mtu := settingSpec("totem", "netmtu", "1400")
+	mtu.KeepResources = true
 	with := func(name string, command Command, setup pacemakerSetup) Scenario {
 		return Scenario{Name: "pacemaker-" + name, Machines: 3, Members: 3, Plan: command, resources: &setup}
 	}
-	stopAll := with("stop-all", throughClient("stop --all", (*cluster.Client).Stop, all), pacemakerSetup{})
-	startAll := with("start-all", throughClient("start --all", (*cluster.Client).Start, all), pacemakerSetup{stopped: "n1 n2 n3"})
-	standstill := with("conf-set-standstill", confSet("netmtu", "1400", false), pacemakerSetup{})
-	keptStandstill := with("conf-set-keep", confSet("netmtu", "1400", true), pacemakerSetup{})
+	stopAll := with("stop-all", throughClient((*cluster.Client).Stop, all), pacemakerSetup{})
+	startAll := with("start-all", throughClient((*cluster.Client).Start, all), pacemakerSetup{stopped: "n1 n2 n3"})
+	standstill := with("conf-set-standstill", ConfSet("totem", "netmtu", "1400"), pacemakerSetup{})
+	keptStandstill := with("conf-set-keep", throughClient((*cluster.Client).ChangeConf, mtu), pacemakerSetup{})
 	stopAll.Stops, startAll.Stops, standstill.Stops, keptStandstill.Stops = true, true, true, true
 	add := with("add", Add("n4"), pacemakerSetup{})
 	add.Machines = 4
-	return []Scenario{
+	three := []Scenario{
 		stopAll, startAll, standstill, keptStandstill, add,
-		with("stop-one", throughClient("stop n3", (*cluster.Client).Stop, n3), pacemakerSetup{}),
-		with("start-one", throughClient("start n3", (*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
+		with("stop-one", throughClient((*cluster.Client).Stop, n3), pacemakerSetup{}),
+		with("start-one", throughClient((*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
 		with("restart", restart, pacemakerSetup{}),
 		with("sbd-restart", restart, pacemakerSetup{sbd: true}),
 		with("keep-resources", keep, pacemakerSetup{}),
 		with("keep-maintenance", keep, pacemakerSetup{maintenance: true}),
-		with("conf-set-rolling", confSet("link_mode", "active", false), pacemakerSetup{}),
-		with("delnode", delnode, pacemakerSetup{}),
-		with("upgrade", upgradeNodes("n3"), pacemakerSetup{}),
-		with("standby-upgrade", upgradeNodes("n3"), pacemakerSetup{standby: "n3"}),
+		with("conf-set-rolling", ConfSet("totem", "link_mode", "active"), pacemakerSetup{}),
+		with("delnode", Remove("n3"), pacemakerSetup{}),
+		with("upgrade", upgradeNodes("always", "n3"), pacemakerSetup{}),
+		with("standby-upgrade", upgradeNodes("always", "n3"), pacemakerSetup{standby: "n3"}),
 	}
+	return slices.Concat(three, twoNodeScenarios("two", "two_node: 1"))
 }
 
-// clientCall is a method of Client that changes a cluster.
-type clientCall[Spec any] func(*cluster.Client, context.Context, []node.PlanNode, Spec) (*cluster.Task, error)
-
-// throughClient is a command that a Client plans, so that the plan says what happens to the resources.
-func throughClient[Spec any](command string, call clientCall[Spec], spec Spec) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		onlyPlans := func(context.Context, *cluster.Task) (bool, error) { return false, nil }
-		t, err := call(&cluster.Client{Connector: c, Approve: onlyPlans}, ctx, nodeTargets("n1"), spec)
-		if err != nil {
-			return nil, nil, err
+// twoNodeScenarios are those in which Pacemaker has two nodes, with these lines in the quorum section.
+func twoNodeScenarios(group string, quorum ...string) []Scenario {
+	with := func(name string, command Command) Scenario {
+		return Scenario{
+			Name: "pacemaker-" + group + "-" + name, Machines: 2, Members: 2, Quorum: quorum, Plan: command, resources: &pacemakerSetup{},
 		}
-		t.Plan.Command = "clusterctl " + command
-		nodes, err := c.All(ctx, t.Plan.Nodes)
-		return t.Plan, nodes, err
+	}
+	standstill := with("conf-set-standstill", ConfSet("totem", "netmtu", "1400"))
+	standstill.Stops = true
+	severs := with("upgrade-severs", upgradeNodes("never", "n2"))
+	severs.Severed, severs.Refused = "n2", true
+	return []Scenario{
+		standstill, severs,
+		with("stop", throughClient((*cluster.Client).Stop, cluster.ServiceSpec{Nodes: []string{"n2"}, Wait: true})),
+		with("restart", throughClient((*cluster.Client).Restart, cluster.ServiceSpec{All: true, Wait: true})),
+		with("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
+		with("upgrade", upgradeNodes("always", "n2")),
 	}
 }
 
@@ -90,8 +83,9 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 		}
 		return s
 	}
+	last := setOf(members[len(members)-1])
 	p := &pacemakerCluster{w: w, setup: *setup, controllers: map[*Machine]*controller{}, configs: map[*Machine]cibConfig{}}
-	p.resources = [resourceCount]resource{{id: "app", allowed: ^nodeSet(0)}, {id: "db", allowed: named("n3")}}
+	p.resources = [resourceCount]resource{{id: "app", allowed: ^nodeSet(0)}, {id: "db", allowed: last}}
 	config := cibConfig{epoch: 1, maintenance: setup.maintenance, standby: named(setup.standby)}
 	for _, m := range members {
 		config.nodes |= setOf(m)
@@ -99,7 +93,7 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 	running := config.nodes &^ named(setup.stopped)
 	status := cibStatus{dc: members[0], isQuorate: true, seen: config.nodes, members: running, joined: running}
 	for i := range p.resources {
-		status.active[i] = named("n3")
+		status.active[i] = last
 		target := p.placeResource(i, config, &status)
 		if status.active[i] = 0; target != nil {
 			status.active[i], p.resources[i].runsOn = setOf(target), setOf(target)

@@ -2,9 +2,7 @@ package sim
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -32,6 +30,7 @@ type Scenario struct {
 	Refused  bool     // the command is, and nothing is changed
 	Picky    string   // one whose corosync knows no other token than 1000, 7000 or 9000
 	Balks    string   // one whose corosync does not start with what is planned, which corosync -t does not tell
+	Severed  string   // one that its update cuts off the cluster networks until all is mended
 	Network  bool     // each machine has a file that configures its interfaces
 	Waiting  bool     // ... and another one that waits to be applied
 	Stages   bool     // ... and the command only writes such a one
@@ -42,12 +41,8 @@ type Scenario struct {
 	resources *pacemakerSetup // Pacemaker manages resources
 }
 
-// hasWorkload reports whether guests or resources run. What happens to them is judged for single faults.
-func (s Scenario) hasWorkload() bool { return s.guests != nil || s.resources != nil }
-
-// Command makes the plan of a command, as cmd/clusterctl does: it connects to
-// the nodes, which the caller closes, also when it fails.
-type Command func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error)
+// HasWorkload reports whether HA guests or Pacemaker's resources run.
+func (s Scenario) HasWorkload() bool { return s.guests != nil || s.resources != nil }
 
 // Scenarios lists what schedules are made of.
 func Scenarios() []Scenario {
@@ -81,20 +76,16 @@ func Scenarios() []Scenario {
 		{Name: "key-rotate", Machines: 3, Members: 3, Plan: Rotate},
 		{Name: "link-add", Machines: 3, Members: 3, Plan: LinkAdd},
 		{Name: "link-remove", Machines: 3, Members: 3, Plan: LinkRemove},
-		{Name: "link-set", Machines: 3, Members: 3, Plan: Change("clusterctl link set 1 --network 10.0.2.0/24", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanLinkSet(cluster.LinkChange{Number: 1, Network: network}, v)
-		})},
-		{Name: "link-set-only", Machines: 3, Members: 3, OneLink: true, Plan: Change("clusterctl link set 0 --network 10.0.2.0/24", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanLinkSet(cluster.LinkChange{Number: 0, Network: network}, v)
-		})},
+		{Name: "link-set", Machines: 3, Members: 3, Plan: moveLink(1)},
+		{Name: "link-set-only", Machines: 3, Members: 3, OneLink: true, Plan: moveLink(0)},
 		{Name: "net-add", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(addBridge, "")},
 		{Name: "net-add-severs", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(addBridge, "n2"), Refused: true},
 		{Name: "net-set", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(setMTU, "")},
 		{Name: "net-set-stage", Machines: 3, Members: 3, Network: true, Stages: true, Plan: ChangeNetworks(stageMTU, "")},
 		{Name: "net-apply", Machines: 3, Members: 3, Network: true, Waiting: true, Plan: ChangeNetworks(applyPending, "")},
 		{Name: "net-set-severs", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(setMTU, "n3"), Refused: true},
-		{Name: "conf-moves-link", Machines: 3, Members: 3, Plan: Edit("edit", func(f *corosyncconf.File) error { return ring1(f, "10.0.2.") })},
-		{Name: "conf-drops-link", Machines: 3, Members: 3, Plan: Edit("edit", func(f *corosyncconf.File) error { return ring1(f, "") })},
+		{Name: "conf-moves-link", Machines: 3, Members: 3, Plan: editRing1("10.0.2.")},
+		{Name: "conf-drops-link", Machines: 3, Members: 3, Plan: editRing1("")},
 		{Name: "pve-create", Machines: 3, PVE: true, Plan: Create("n1", "n2", "n3")},
 		{Name: "pve-add-1-2", Machines: 2, Members: 1, PVE: true, Plan: Add("n2")},
 		{Name: "pve-add-2-3", Machines: 3, Members: 2, PVE: true, Plan: Add("n3")},
@@ -129,17 +120,11 @@ func Scenarios() []Scenario {
 		{Name: "pve-device-remove", Machines: 2, Members: 2, PVE: true, Device: "ffsplit", Plan: RemoveDevice},
 		{Name: "pve-device-add-2-3", Machines: 3, Members: 2, PVE: true, Device: "ffsplit", Plan: Add("n3")},
 		{Name: "device-key-rotate", Machines: 2, Members: 2, Device: "ffsplit", Plan: Rotate},
-		{Name: "device-restart", Machines: 2, Members: 2, Device: "ffsplit", Plan: Change("clusterctl restart --all", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
-		})},
-		{Name: "restart", Machines: 3, Members: 3, Plan: Change("clusterctl restart --all", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
-		})},
-		{Name: "upgrade", Machines: 3, Members: 3, Plan: Upgrade},
-		{Name: "upgrade-device", Machines: 2, Members: 2, Device: "ffsplit", Plan: Upgrade},
-		{Name: "stop-all", Machines: 3, Members: 3, Stops: true, Plan: Change("clusterctl stop --all", func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanStop(cluster.ServiceSpec{All: true}, v)
-		})},
+		{Name: "device-restart", Machines: 2, Members: 2, Device: "ffsplit", Plan: Restart()},
+		{Name: "restart", Machines: 3, Members: 3, Plan: Restart()},
+		{Name: "upgrade", Machines: 3, Members: 3, Plan: upgradeNodes("always")},
+		{Name: "upgrade-device", Machines: 2, Members: 2, Device: "ffsplit", Plan: upgradeNodes("always")},
+		{Name: "stop-all", Machines: 3, Members: 3, Stops: true, Plan: Stop()},
 	}
 	all = append(all, votingScenarios()...)
 	all = append(all, haScenarios()...)
@@ -167,37 +152,26 @@ func votingScenarios() []Scenario {
 	listed := []string{"auto_tie_breaker: 1", "auto_tie_breaker_node: 2 1"}
 	standing := []string{"last_man_standing: 1", "wait_for_all: 1"}
 	both := append([]string{"auto_tie_breaker: 1"}, standing...)
-	stop := func(name string) Command {
-		return Change("clusterctl stop "+name, func(v *cluster.View) (*cluster.Plan, error) {
-			return cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{name}}, v)
-		})
-	}
-	restart := Change("clusterctl restart --all", func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanRestart(cluster.ServiceSpec{All: true}, v)
-	})
 	n4 := []string{"n4"}
 	return []Scenario{
-		{Name: "votes-tie-stop", Machines: 4, Members: 4, Quorum: lowest, Plan: stop("n2")},
-		{Name: "votes-tie-stop-dead", Machines: 4, Members: 4, Quorum: lowest, Dead: n4, Plan: stop("n3")},
-		{Name: "votes-tie-stop-2", Machines: 2, Members: 2, Quorum: lowest, Plan: stop("n2")},
-		{Name: "votes-tie-stop-2-highest", Machines: 2, Members: 2, Quorum: highest, Plan: stop("n2"), Refused: true},
-		{Name: "votes-tie-restart", Machines: 4, Members: 4, Quorum: lowest, Plan: restart},
-		{Name: "votes-tie-restart-listed", Machines: 4, Members: 4, Quorum: listed, Plan: restart},
+		{Name: "votes-tie-stop", Machines: 4, Members: 4, Quorum: lowest, Plan: Stop("n2")},
+		{Name: "votes-tie-stop-dead", Machines: 4, Members: 4, Quorum: lowest, Dead: n4, Plan: Stop("n3")},
+		{Name: "votes-tie-stop-2", Machines: 2, Members: 2, Quorum: lowest, Plan: Stop("n2")},
+		{Name: "votes-tie-stop-2-highest", Machines: 2, Members: 2, Quorum: highest, Plan: Stop("n2"), Refused: true},
+		{Name: "votes-tie-restart", Machines: 4, Members: 4, Quorum: lowest, Plan: Restart()},
+		{Name: "votes-tie-restart-listed", Machines: 4, Members: 4, Quorum: listed, Plan: Restart()},
 		{Name: "votes-tie-conf-set-rolling", Machines: 4, Members: 4, Quorum: highest, Plan: ConfSet("totem", "link_mode", "active")},
 		{Name: "votes-tie-add-2-3", Machines: 3, Members: 2, Quorum: lowest, Plan: Add("n3")},
 		{Name: "votes-tie-delnode-4-3", Machines: 4, Members: 4, Quorum: lowest, Plan: Remove("n4")},
 		{Name: "votes-tie-delnode-3-2", Machines: 3, Members: 3, Quorum: lowest, Plan: Remove("n3")},
 		{Name: "votes-tie-delnode-2-1", Machines: 2, Members: 2, Quorum: lowest, Plan: Remove("n2"), Refused: true},
 		{Name: "votes-tie-delnode-2-1-down", Machines: 2, Members: 2, Quorum: lowest, Down: "n2", Plan: Remove("n2")},
-		{Name: "votes-standing-restart", Machines: 3, Members: 3, Quorum: standing, Plan: restart},
+		{Name: "votes-standing-restart", Machines: 3, Members: 3, Quorum: standing, Plan: Restart()},
 		{Name: "votes-standing-add-3-4", Machines: 4, Members: 3, Quorum: standing, Plan: Add("n4")},
 		{Name: "votes-standing-delnode-4-3", Machines: 4, Members: 4, Quorum: standing, Plan: Remove("n4")},
-		{Name: "votes-standing-tie-stop", Machines: 4, Members: 4, Quorum: both, Plan: stop("n2")},
+		{Name: "votes-standing-tie-stop", Machines: 4, Members: 4, Quorum: both, Plan: Stop("n2")},
 	}
 }
-
-// network is one that no link is in.
-var network = netip.MustParsePrefix("10.0.2.0/24")
 
 func findScenario(name string) (Scenario, bool) {
 	all := knownScenarios()
@@ -285,177 +259,6 @@ func finalDatacenter(p *cluster.Plan) string {
 		}
 	}
 	return ""
-}
-
-// Create creates a cluster of machines.
-func Create(names ...string) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		spec := requestFor(names...)
-		nodes, err := c.All(ctx, nodeTargets(names...))
-		var facts []*cluster.Facts
-		if err == nil {
-			facts, err = cluster.AllFacts(ctx, nodes, names, spec.Names())
-		}
-		if err != nil {
-			return nil, nodes, err
-		}
-		p, err := cluster.PlanCreate(spec, facts, clusterKey)
-		if err == nil {
-			p.Command, p.Nodes = "clusterctl create", nodeTargets(names...)
-		}
-		return p, nodes, err
-	}
-}
-
-// Add adds machines to the cluster of n1.
-func Add(names ...string) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		view, nodes, err := c.Look(ctx, nodeTargets("n1"))
-		if err != nil {
-			return nil, nodes, err
-		}
-		spec := cluster.AddSpec{}
-		spec.Nodes, _ = cluster.ParseNodes(names)
-		spec.Links, _ = cluster.ParseLinks([]string{"10.0.0.0/24", "10.0.1.0/24"})
-		fresh, err := c.All(ctx, nodeTargets(names...))
-		for name, n := range fresh {
-			if nodes[name] != nil {
-				_ = n.Close()
-				continue
-			}
-			nodes[name] = n
-		}
-		var facts []*cluster.Facts
-		if err == nil {
-			facts, err = cluster.AllFacts(ctx, nodes, names, spec.Names())
-		}
-		var key []byte
-		if err == nil {
-			key, err = cluster.SharedKey(ctx, view, nodes)
-		}
-		if err != nil {
-			return nil, nodes, err
-		}
-		p, err := cluster.PlanAdd(spec, view, facts, key)
-		if err == nil {
-			p.Command = "clusterctl add " + strings.Join(names, " ")
-		}
-		return p, nodes, err
-	}
-}
-
-// Remove removes machines from the cluster of n1, which keeps its key.
-func Remove(names ...string) Command { return removeNodes(nil, names) }
-
-// RemoveAndRotate removes machines from the cluster of n1, which changes its key.
-func RemoveAndRotate(names ...string) Command { return removeNodes(newKey, names) }
-
-func removeNodes(key []byte, names []string) Command {
-	return Change("clusterctl delnode "+strings.Join(names, " "), func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanDelete(cluster.DeleteSpec{Nodes: names, NewKey: key}, v)
-	})
-}
-
-// RemoveDead removes machines that do not answer from the cluster of n1.
-func RemoveDead(names ...string) Command {
-	return Change("clusterctl delnode --offline "+strings.Join(names, " "), func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanDelete(cluster.DeleteSpec{Nodes: names, Offline: true}, v)
-	})
-}
-
-// Start starts corosync on machines of the cluster of n1.
-func Start(names ...string) Command {
-	return Change("clusterctl start "+strings.Join(names, " "), func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanStart(cluster.ServiceSpec{Nodes: names}, v)
-	})
-}
-
-// LinkAdd adds link 2 to the cluster of n1.
-func LinkAdd(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-	return Change("clusterctl link add 2 10.0.2.0/24", func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanLinkAdd(cluster.LinkChange{Number: 2, Network: network}, v)
-	})(ctx, c)
-}
-
-// LinkRemove removes link 1 from the cluster of n1.
-func LinkRemove(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-	return Change("clusterctl link remove 1", func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanLinkRemove(cluster.LinkChange{Number: 1}, v)
-	})(ctx, c)
-}
-
-// ring1 gives nodes other addresses on link 1, in the network that begins with
-// network, or none.
-func ring1(f *corosyncconf.File, network string) error {
-	for i, n := range f.Root().Section("nodelist").Sections("node") {
-		if network == "" {
-			n.Unset("ring1_addr")
-		} else if err := n.Set("ring1_addr", fmt.Sprintf("%s%d", network, i+1)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// ConfSet sets a key of corosync.conf, with restarts if they are needed.
-func ConfSet(section, key, value string) Command {
-	name := section + "." + key
-	return Edit("set "+name+" "+value, func(f *corosyncconf.File) error { return f.Root().Section(section).Set(key, value) })
-}
-
-// Edit changes corosync.conf, with restarts if they are needed.
-func Edit(command string, edit func(*corosyncconf.File) error) Command {
-	return Change("clusterctl conf "+command, func(v *cluster.View) (*cluster.Plan, error) {
-		return cluster.PlanConf(cluster.ConfSpec{What: command, Restart: true, Edit: edit}, v)
-	})
-}
-
-// Rotate changes the key of the cluster of n1.
-func Rotate(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-	return Change("clusterctl key rotate", func(v *cluster.View) (*cluster.Plan, error) { return cluster.PlanRotate(newKey, v) })(ctx, c)
-}
-
-// Migrate makes guests migrate over a network.
-func Migrate(network string) Command {
-	return Change("clusterctl pve migration set --network "+network, func(v *cluster.View) (*cluster.Plan, error) {
-		p, _, err := cluster.PlanMigration(cluster.MigrationSpec{Network: network}, v)
-		return p, err
-	})
-}
-
-// Sync gives all machines of the cluster of n1 the same file.
-func Sync(from string) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		view, nodes, err := c.Look(ctx, nodeTargets("n1"))
-		if err != nil {
-			return nil, nodes, err
-		}
-		spec := cluster.SyncSpec{From: from}
-		key, err := cluster.SyncKey(ctx, spec, view, nodes)
-		if err != nil {
-			return nil, nodes, err
-		}
-		p, err := cluster.PlanSync(spec, view, key)
-		if err == nil {
-			p.Command = "clusterctl conf sync"
-		}
-		return p, nodes, err
-	}
-}
-
-// Change is a command that is planned from a View alone.
-func Change(command string, plan func(*cluster.View) (*cluster.Plan, error)) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		view, nodes, err := c.Look(ctx, nodeTargets("n1"))
-		if err != nil {
-			return nil, nodes, err
-		}
-		p, err := plan(view)
-		if err == nil {
-			p.Command = command
-		}
-		return p, nodes, err
-	}
 }
 
 // withoutVersion returns a corosync.conf without its version, to compare the rest.

@@ -73,13 +73,14 @@ func ParseSchedule(line string) (Schedule, error) {
 	return s, nil
 }
 
-// Random returns the schedule of a seed. It has up to four faults, anywhere in a scenario
-// that changes something and in what ends it. traces has the calls of the scenarios to choose from.
+// Random returns the schedule of a seed. It has up to four faults, anywhere in a scenario that changes something
+// and in what ends it. Two seeds in five get a scenario with a workload. traces has the calls of the scenarios to choose from.
 func Random(seed uint64, traces map[string][]Call) Schedule {
 	rng := rand.New(rand.NewPCG(seed, 0xfa17))
-	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool { return s.Refused || traces[s.Name] == nil })
-	if slices.ContainsFunc(all, func(s Scenario) bool { return !s.hasWorkload() }) {
-		all = slices.DeleteFunc(all, Scenario.hasWorkload)
+	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool { return s.Refused && s.Severed == "" || traces[s.Name] == nil })
+	isOtherKind := func(s Scenario) bool { return s.HasWorkload() != (seed%5 < 2) }
+	if ofKind := slices.DeleteFunc(slices.Clone(all), isOtherKind); len(ofKind) > 0 {
+		all = ofKind
 	}
 	sc := all[rng.IntN(len(all))]
 	s := Schedule{Scenario: sc.Name, Seed: seed, Verb: []string{"resume", "undo"}[rng.IntN(2)]}
@@ -257,6 +258,9 @@ func (p *player) impairMachines() {
 	if p.sc.Balks != "" {
 		p.Machine(p.sc.Balks).balks = true
 	}
+	if p.sc.Severed != "" {
+		p.Machine(p.sc.Severed).hasBadUpdate = true
+	}
 	for _, name := range p.sc.Deaf {
 		p.Machine(name).Deaf = true
 	}
@@ -430,12 +434,27 @@ func (p *player) syncConf(ctx context.Context) {
 func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main bool) error {
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.cancel(nil)
-	conn := &cluster.Connector{Connect: a.Connect}
-	plan, nodes, err := command(ctx, conn)
-	defer cluster.CloseAll(nodes)
-	if err != nil {
+	var runErr error // a Client makes a warning of some errors
+	c := a.newClient()
+	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+		p.preparePlan(a, t.Plan, main)
+		return true, nil
+	}
+	run := c.Execute
+	c.Execute = func(ctx context.Context, plan *cluster.Plan, nodes map[string]cluster.Node) error {
+		if runErr = run(ctx, plan, nodes); isError[*cluster.UndoneError](runErr) {
+			p.judgeUndone(a, a.name, cluster.Stood(runErr))
+		}
+		return runErr
+	}
+	if err := command(ctx, c); err != nil && runErr == nil {
 		return fmt.Errorf("refused: %w", err)
 	}
+	return runErr
+}
+
+// preparePlan tells the judges of a plan that is about to run.
+func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 	p.notePlanned(a, plan)
 	shortenDeadlines(plan)
 	p.spoilPlan(plan)
@@ -459,26 +478,6 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 		}
 		p.Guard(p.before, cmp.Or(string(finalConf(plan)), p.before), steps...)
 	}
-	err = newExecutor(a, conn).Run(ctx, plan, nodes)
-	if isError[*cluster.UndoneError](err) {
-		p.judgeUndone(a, a.name, cluster.Stood(err))
-	}
-	return err
-}
-
-// Run makes the admin run a command.
-func (a *Admin) Run(ctx context.Context, plan Command) error {
-	conn := &cluster.Connector{Connect: a.Connect}
-	p, nodes, err := plan(ctx, conn)
-	defer cluster.CloseAll(nodes)
-	if err != nil || len(p.Steps) == 0 {
-		return err
-	}
-	return newExecutor(a, conn).Run(ctx, p, nodes)
-}
-
-func newExecutor(a *Admin, c *cluster.Connector) *cluster.Executor {
-	return &cluster.Executor{User: "root", Host: a.name, Connect: c.Node}
 }
 
 // shortenDeadlines shortens the generous deadlines of a plan, because nothing here takes
@@ -565,9 +564,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	}
 	if verb == "undo" {
 		p.done = false
-		err = newExecutor(a, conn).Undo(ctx, op, nodes)
+		err = a.newExecutor(conn).Undo(ctx, op, nodes)
 	} else {
-		err = newExecutor(a, conn).Resume(ctx, op, nodes)
+		err = a.newExecutor(conn).Resume(ctx, op, nodes)
 		if op.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
 			p.done = false // no node had noted the end, and the last step has failed now
 		}

@@ -125,7 +125,7 @@ func TestEverySingleFault(t *testing.T) {
 func TestDefectsAreNoticed(t *testing.T) {
 	all := traces(t)
 	made := map[sim.Defect]string{
-		sim.NoLock: "add-2-3 5 undo, rival n1 0.2 1s", // both are planning
+		sim.NoLock: "conf-set 5 undo, rival n1 0.0 1s", // both are planning
 		// Two rivals are done when one that had planned before comes to lock.
 		sim.NoLook:   "conf-sync-down 1 undo, freeze n1 2.0 15s, rival n1 2.0 1s, rival n1 2.0 1s",
 		sim.NoTest:   "conf-set-picky 1 undo",
@@ -172,12 +172,25 @@ func TestRandomSchedules(t *testing.T) {
 		n = 300
 	}
 	all := traces(t)
-	seed := *first
-	each(t, func() (sim.Schedule, bool) {
+	hasWorkload := map[string]bool{}
+	for _, sc := range sim.Scenarios() {
+		hasWorkload[sc.Name] = sc.HasWorkload()
+	}
+	seed, withWorkload := *first, 0
+	ran := each(t, func() (sim.Schedule, bool) {
+		if seed == *first+n {
+			return sim.Schedule{}, false
+		}
 		s := sim.Random(seed, all)
-		seed++
-		return s, seed <= *first+n
+		if seed++; hasWorkload[s.Scenario] {
+			withWorkload++
+		}
+		return s, true
 	})
+	t.Logf("seeds %d to %d: %d of %d schedules have a workload (%d%%)", *first, seed-1, withWorkload, ran, 100*withWorkload/ran)
+	if isSample := *only == "" && ran >= 100; isSample && 3*withWorkload < ran {
+		t.Error("less than a third of the schedules have a workload")
+	}
 }
 
 // A schedule happens in the same way each time.

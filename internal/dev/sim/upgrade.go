@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"clusterctl/cluster"
@@ -12,55 +11,42 @@ import (
 	"clusterctl/ssh"
 )
 
-// Upgrade updates and reboots all machines of the cluster of n1.
-func Upgrade(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-	return upgradeNodes()(ctx, c)
-}
-
-// upgradeNodes is Upgrade for some machines, or for all if none is named.
-func upgradeNodes(names ...string) Command {
-	return func(ctx context.Context, c *cluster.Connector) (*cluster.Plan, map[string]cluster.Node, error) {
-		var mu sync.Mutex
-		nodes := map[string]cluster.Node{}
-		connect := func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-			n, err := c.Connect(ctx, target)
-			mu.Lock()
-			defer mu.Unlock()
-			switch machine := n.(type) {
-			case *conn:
-				nodes[target.Name] = n
-				return withUpdate{n}, nil
-			case pacemakerConn:
-				nodes[target.Name] = n
-				return struct {
-					withUpdate
-					node.PacemakerReader
-				}{withUpdate{n}, machine}, nil
-			}
-			return n, err
+// upgradeNodes updates some machines, or all if none is named. reboot is always or never.
+func upgradeNodes(reboot string, names ...string) Command {
+	spec := cluster.RollingSpec{Nodes: names, All: len(names) == 0, Reboot: reboot, HealthyFor: time.Second, BootTimeout: time.Minute}
+	return func(ctx context.Context, c *cluster.Client) error {
+		connect := c.Connector.Connect
+		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+			n, err := connect(ctx, target)
+			return withUpdate(n), err
 		}
-		client := cluster.Client{
-			Connector: &cluster.Connector{Connect: connect},
-			Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
-		}
-		spec := cluster.RollingSpec{
-			Nodes: names, All: len(names) == 0, Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute,
-		}
-		t, err := client.Upgrade(ctx, nodeTargets("n1"), spec)
-		if err == nil {
-			t.Plan.Command = "clusterctl upgrade"
-		}
-		return t.Plan, nodes, err
+		_, err := c.Upgrade(ctx, nodeTargets("n1"), spec)
+		return err
 	}
 }
 
-// withUpdate is a connection during the planning of an upgrade. It stays open for the plan.
-type withUpdate struct{ cluster.Node }
+// withUpdate gives a connection to a machine a packageManager.
+func withUpdate(n cluster.Node) cluster.Node {
+	switch c := n.(type) {
+	case *conn:
+		return struct {
+			*conn
+			packageManager
+		}{conn: c}
+	case pacemakerConn:
+		return struct {
+			pacemakerConn
+			packageManager
+		}{pacemakerConn: c}
+	}
+	return n
+}
 
-func (withUpdate) Close() error { return nil }
+// packageManager runs the scripts with which an upgrade is planned.
+type packageManager struct{}
 
 // RunScript answers the scripts that only read: there is one update, and corosync could start again.
-func (withUpdate) RunScript(context.Context, ssh.Command) ([]byte, error) {
+func (packageManager) RunScript(context.Context, ssh.Command) ([]byte, error) {
 	var answer strings.Builder
 	for name, text := range map[string]string{"manager": "apt-get", "updates": "Inst demo [1] (2 demo)", "unit": "LoadState=loaded", "end": ""} {
 		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
@@ -72,6 +58,10 @@ func (withUpdate) RunScript(context.Context, ssh.Command) ([]byte, error) {
 func (sh *shell) opUpdate(o cluster.Op) error {
 	if o.Name == "alone" && sh.m.corosync != nil {
 		sh.w.reportTrouble("packages are installed on %s while corosync runs", sh.m.name)
+	}
+	if sh.m.hasBadUpdate {
+		sh.m.hasBadUpdate = false
+		sh.m.Side(sh.m.number)
 	}
 	return sh.takeStep(time.Second, 3*time.Second)
 }

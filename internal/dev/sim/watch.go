@@ -25,6 +25,8 @@ type watch struct {
 	reload   time.Duration     // when a reload was asked for last, or carried out
 	asked    time.Duration     // ... when that was asked for
 	blind    time.Duration     // until then nobody could have known of a loss in time
+
+	separated nodeSet // machines whose own networks have kept them from another machine
 }
 
 // How long it may take until a loss is known: clusterctl asks every member right
@@ -76,7 +78,7 @@ func (w *World) Secret(content string) {
 // machine, and no kinds for all.
 func (w *World) hasHadFault(m *Machine, kinds ...FaultKind) bool {
 	return slices.ContainsFunc(w.faults, func(f *Fault) bool {
-		return f.done && (m == nil || f.Node == m.name) && (len(kinds) == 0 || slices.Contains(kinds, f.Kind))
+		return f.hasStruck && (m == nil || f.Node == m.name) && (len(kinds) == 0 || slices.Contains(kinds, f.Kind))
 	})
 }
 
@@ -85,11 +87,21 @@ func (w *World) wasStruck(m *Machine) bool {
 	return w.wasCutOff(m) || w.hasHadFault(m, Crash, Die, Halt)
 }
 
-// wasCutOff reports whether faults have separated a machine from another. Cuts in both networks do so also if each of
-// the two machines has only one of them.
+// wasCutOff reports whether a fault of a machine's networks has separated it from another. nil stands for any machine.
 func (w *World) wasCutOff(m *Machine) bool {
-	isUnplugged := w.hasHadFault(m, Unplug, UnplugOut) && w.hasHadFault(nil, Unplug) && w.hasHadFault(nil, UnplugOut)
-	return isUnplugged || w.hasHadFault(m, Isolate, Split)
+	return w.watch.separated != 0 && (m == nil || w.watch.separated.has(m))
+}
+
+// noteSeparated notes which machines are cut off now. Cuts in the networks of both links separate two machines
+// also if each has only one of them.
+func (w *World) noteSeparated() {
+	for _, m := range w.all {
+		hasNoLinkTo := func(o *Machine) bool { return (m.nics[0].cut || o.nics[0].cut) && (m.nics[1].cut || o.nics[1].cut) }
+		isUnplugged := m.nics[0].cut || m.nics[1].cut
+		if m.side != 0 || isUnplugged && slices.ContainsFunc(w.all, hasNoLinkTo) {
+			w.watch.separated |= setOf(m)
+		}
+	}
 }
 
 // noteLoss notes that a machine, or its corosync, is lost by accident.

@@ -1,0 +1,185 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
+)
+
+// Command calls a Client, as a command of cmd/clusterctl does. Its seed is n1.
+type Command func(ctx context.Context, c *cluster.Client) error
+
+// Run makes the admin run a command.
+func (a *Admin) Run(ctx context.Context, command Command) error { return command(ctx, a.newClient()) }
+
+func (a *Admin) newClient() *cluster.Client {
+	c := &cluster.Client{Connector: &cluster.Connector{Connect: a.Connect}, SkipReachTest: true}
+	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return true, nil }
+	c.Execute = func(ctx context.Context, p *cluster.Plan, nodes map[string]cluster.Node) error {
+		p.Command = "clusterctl " + p.Steps[0].ID // the same for the same command
+		return a.newExecutor(c.Connector).Run(ctx, p, nodes)
+	}
+	return c
+}
+
+func (a *Admin) newExecutor(c *cluster.Connector) *cluster.Executor {
+	x := cluster.NewExecutor(c, nil)
+	x.User, x.Host = "root", a.name
+	return x
+}
+
+// clientCall is a method of Client that changes a cluster.
+type clientCall[Spec, Result any] func(*cluster.Client, context.Context, []node.PlanNode, Spec) (Result, error)
+
+// throughClient is the command that calls a method of Client with a request.
+func throughClient[Spec, Result any](call clientCall[Spec, Result], spec Spec) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		_, err := call(c, ctx, nodeTargets("n1"), spec)
+		return err
+	}
+}
+
+// Change is a command that is planned from a View alone.
+func Change(plan func(*cluster.View) (*cluster.Plan, error)) Command {
+	return throughClient((*cluster.Client).Change,
+		func(_ context.Context, v *cluster.View, _ map[string]cluster.Node) (*cluster.Plan, error) {
+			return plan(v)
+		})
+}
+
+// Create creates a cluster of machines. It makes the plan itself, because Client.Create would choose a random key.
+func Create(names ...string) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		spec := requestFor(names...)
+		nodes, err := c.Connector.All(ctx, nodeTargets(names...))
+		defer cluster.CloseAll(nodes)
+		if err != nil {
+			return err
+		}
+		t := &cluster.Task{}
+		if t.Facts, err = cluster.AllFacts(ctx, nodes, names, spec.Names()); err != nil {
+			return err
+		}
+		if t.Plan, err = cluster.PlanCreate(spec, t.Facts, clusterKey); err != nil {
+			return err
+		}
+		t.Plan.Nodes = nodeTargets(names...)
+		if isApproved, err := c.Approve(ctx, t); !isApproved {
+			return err
+		}
+		return c.Execute(ctx, t.Plan, nodes)
+	}
+}
+
+// Add adds machines to the cluster.
+func Add(names ...string) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		request := requestFor(names...)
+		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links}, false)
+		return err
+	}
+}
+
+// Remove removes machines from the cluster, which keeps its key.
+func Remove(names ...string) Command {
+	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, KeepKey: true})
+}
+
+// RemoveAndRotate removes machines from the cluster, which changes its key.
+func RemoveAndRotate(names ...string) Command {
+	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, NewKey: newKey})
+}
+
+// RemoveDead removes machines that do not answer from the cluster, which keeps its key.
+func RemoveDead(names ...string) Command {
+	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, Offline: true, KeepKey: true})
+}
+
+// Destroy takes the cluster apart. With offline it skips machines that do not answer.
+func Destroy(offline bool) Command {
+	return throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline})
+}
+
+// Start starts corosync on machines, or on all if none is named.
+func Start(names ...string) Command { return throughClient((*cluster.Client).Start, serviceOn(names)) }
+
+// Stop stops corosync on machines, or on all if none is named.
+func Stop(names ...string) Command { return throughClient((*cluster.Client).Stop, serviceOn(names)) }
+
+// Restart restarts corosync on machines, or on all if none is named.
+func Restart(names ...string) Command {
+	return throughClient((*cluster.Client).Restart, serviceOn(names))
+}
+
+func serviceOn(names []string) cluster.ServiceSpec {
+	return cluster.ServiceSpec{Nodes: names, All: len(names) == 0}
+}
+
+// network is one that no link is in.
+var network = netip.MustParsePrefix("10.0.2.0/24")
+
+// The commands that add link 2, remove link 1, change the key, and remove the quorum device.
+var (
+	LinkAdd      = throughClient((*cluster.Client).AddLink, cluster.LinkChange{Number: 2, Network: network})
+	LinkRemove   = throughClient((*cluster.Client).RemoveLink, cluster.LinkChange{Number: 1})
+	Rotate       = throughClient((*cluster.Client).RotateKey, newKey)
+	RemoveDevice = throughClient((*cluster.Client).RemoveDevice, false)
+)
+
+// moveLink moves a link into another network.
+func moveLink(number int) Command {
+	return throughClient((*cluster.Client).SetLink, cluster.LinkChange{Number: number, Network: network})
+}
+
+// AddDevice gives the cluster a quorum device.
+func AddDevice(algorithm string) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		plan := func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
+			return c.Connector.PlanDevice(ctx, deviceSpec(algorithm), v, nodes)
+		}
+		_, err := c.Change(ctx, nodeTargets("n1"), plan)
+		return err
+	}
+}
+
+// ConfSet sets a key of corosync.conf, with restarts if they are needed.
+func ConfSet(section, key, value string) Command {
+	return throughClient((*cluster.Client).ChangeConf, settingSpec(section, key, value))
+}
+
+func settingSpec(section, key, value string) cluster.ConfSpec {
+	set := func(f *corosyncconf.File) error { return f.Root().Section(section).Set(key, value) }
+	return cluster.ConfSpec{What: "set " + section + "." + key + " " + value, Restart: true, Edit: set}
+}
+
+// editRing1 edits corosync.conf. The nodes get other addresses on link 1, in the network that begins with prefix, or none.
+func editRing1(prefix string) Command {
+	edit := func(f *corosyncconf.File) error {
+		for i, n := range f.Root().Section("nodelist").Sections("node") {
+			if prefix == "" {
+				n.Unset("ring1_addr")
+			} else if err := n.Set("ring1_addr", fmt.Sprintf("%s%d", prefix, i+1)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return throughClient((*cluster.Client).ChangeConf, cluster.ConfSpec{What: "edit", Restart: true, Edit: edit})
+}
+
+// Sync gives all machines of the cluster the same file.
+func Sync(from string) Command {
+	return throughClient((*cluster.Client).SyncConf, cluster.SyncSpec{From: from})
+}
+
+// Migrate makes guests migrate over a network.
+func Migrate(network string) Command {
+	return func(ctx context.Context, c *cluster.Client) error {
+		_, _, err := c.SetMigration(ctx, nodeTargets("n1"), cluster.MigrationSpec{Network: network})
+		return err
+	}
+}
