@@ -44,9 +44,11 @@ NODE_TESTS = $(GO) test -count=1 -p 1 -parallel 2 -timeout 80m
 files      = $(shell grep -rl --include='*_test.go' '^//go:build linux && $(1)' ./cluster ./corosyncconf ./interfaces ./internal ./ssh ./test)
 packages   = $(sort $(dir $(call files,$(1))))
 
-# The tests that need no root and no lab.
+# The tests that need no root and no lab. The simulator runs a sample of its schedules, which each commit chooses anew.
+SIM_FIRST ?= $(shell printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1))
 unit:
-	$(GO) test ./...
+	@echo "simulator: the first seed, and the offset of the single faults, is $(SIM_FIRST); make unit SIM_FIRST=$(SIM_FIRST) repeats them"
+	SIM_FIRST=$(SIM_FIRST) $(GO) test ./...
 
 # Data races in what works on many nodes at once; a minute or two.
 race:
@@ -70,7 +72,7 @@ fuzz:
 SEEDS ?= 100000
 PAIRS ?= 2000
 sim:
-	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
+	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants

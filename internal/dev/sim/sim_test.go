@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,9 +18,9 @@ import (
 
 var (
 	seeds = flag.Uint64("seeds", 0, "how many random schedules to run; 0: a few seconds' worth")
-	first = flag.Uint64("first", 1, "the seed of the first of them")
+	first = flag.Uint64("first", 0, "the seed of the first of them; 0: $SIM_FIRST, or else 1")
 	whole = flag.Bool("whole", false, "run every single fault, and not only a part of them")
-	every = flag.Int("every", 397, "without -whole, run one in so many single faults, beginning with number -first")
+	every = flag.Int("every", 397, "without -whole, run one in so many single faults, from the offset -first modulo that")
 	most  = flag.Int("most", 10, "how many failures to go on after")
 	only  = flag.String("only", "", "run only scenarios with this in their names")
 	play  = flag.String("play", "", "a schedule to run and to tell about")
@@ -29,6 +30,23 @@ var (
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1500)
 	m.Run()
+}
+
+// firstSeed returns the number with which a sample of schedules begins.
+func firstSeed(t *testing.T) uint64 {
+	t.Helper()
+	if *first != 0 {
+		return *first
+	}
+	text := os.Getenv("SIM_FIRST")
+	if text == "" {
+		return 1
+	}
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("SIM_FIRST: %v", err)
+	}
+	return seed
 }
 
 // fails says what is wrong with a schedule and how it went.
@@ -102,12 +120,13 @@ func TestEverySingleFault(t *testing.T) {
 	if *whole {
 		stride = 1
 	}
-	all := traces(t)
+	all, offset := traces(t), int(firstSeed(t)%uint64(stride))
+	t.Logf("one in %d, from offset %d", stride, offset)
 	for _, sc := range sim.Scenarios() {
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
 			schedules := sim.Singles(sc.Name, all[sc.Name])
-			at := int(*first-1)%stride - stride
+			at := offset - stride
 			n := each(t, func() (sim.Schedule, bool) {
 				at += stride
 				if at >= len(schedules) {
@@ -125,7 +144,7 @@ func TestEverySingleFault(t *testing.T) {
 func TestDefectsAreNoticed(t *testing.T) {
 	all := traces(t)
 	made := map[sim.Defect]string{
-		sim.NoLock: "conf-set 5 undo, rival n1 0.0 1s", // both are planning
+		sim.NoLock: "restart 1 undo, rival n1 0.0 1s, freeze n1 2.0 1s", // both have a plan, and one is late for the locks
 		// Two rivals are done when one that had planned before comes to lock.
 		sim.NoLook:   "conf-sync-down 1 undo, freeze n1 2.0 15s, rival n1 2.0 1s, rival n1 2.0 1s",
 		sim.NoTest:   "conf-set-picky 1 undo",
@@ -176,9 +195,10 @@ func TestRandomSchedules(t *testing.T) {
 	for _, sc := range sim.Scenarios() {
 		hasWorkload[sc.Name] = sc.HasWorkload()
 	}
-	seed, withWorkload := *first, 0
+	from := firstSeed(t)
+	seed, withWorkload := from, 0
 	ran := each(t, func() (sim.Schedule, bool) {
-		if seed == *first+n {
+		if seed == from+n {
 			return sim.Schedule{}, false
 		}
 		s := sim.Random(seed, all)
@@ -187,7 +207,7 @@ func TestRandomSchedules(t *testing.T) {
 		}
 		return s, true
 	})
-	t.Logf("seeds %d to %d: %d of %d schedules have a workload (%d%%)", *first, seed-1, withWorkload, ran, 100*withWorkload/ran)
+	t.Logf("seeds %d to %d: %d of %d schedules have a workload (%d%%)", from, seed-1, withWorkload, ran, 100*withWorkload/ran)
 	if isSample := *only == "" && ran >= 100; isSample && 3*withWorkload < ran {
 		t.Error("less than a third of the schedules have a workload")
 	}
