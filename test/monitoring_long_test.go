@@ -57,14 +57,15 @@ func TestNodeMetricsAndReport(t *testing.T) {
 			return i.Cause == "link-down" && *i.Link == 1 && slices.Contains(i.Nodes, "n3")
 		})
 	})
+	const latency = `clusterctl_link_latency_seconds{cluster="prod",link="1",node="n1",peer="n3"} `
 	var metrics string
-	s.await("the failures of each link are those that knet has logged", func() bool {
+	s.await("link 1 has a latency again, and the failures of each link are those that knet has logged", func() bool {
 		metrics = s.metrics()
-		lacking := slices.DeleteFunc(s.loggedFailures(), func(series string) bool { return strings.Contains(metrics, series) })
+		lacking := slices.DeleteFunc(append(s.loggedFailures(), latency), func(series string) bool { return strings.Contains(metrics, series) })
 		t.Logf("the metrics lack %q", lacking)
 		return len(lacking) == 0
 	})
-	s.checkMetrics("live.prom", metrics, `clusterctl_link_latency_seconds{cluster="prod"`)
+	s.checkMetrics("live.prom", metrics, latency)
 
 	s.on("n2", "kill -KILL $(pidof corosync)")
 	s.seesMembers("n1", 2)
