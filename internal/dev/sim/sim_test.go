@@ -144,7 +144,7 @@ func TestEverySingleFault(t *testing.T) {
 func TestDefectsAreNoticed(t *testing.T) {
 	all := traces(t)
 	made := map[sim.Defect]string{
-		sim.NoLock: "restart 1 undo, rival n1 0.0 1s, freeze n1 2.0 1s", // both have a plan, and one is late for the locks
+		sim.NoLock: "pve-guests-restart 1 undo, rival n1 0.0 1s, freeze n1 2.0 1s", // both have a plan, and one is late for the locks
 		// Two rivals are done when one that had planned before comes to lock.
 		sim.NoLook:   "conf-sync-down 1 undo, freeze n1 2.0 15s, rival n1 2.0 1s, rival n1 2.0 1s",
 		sim.NoTest:   "conf-set-picky 1 undo",
