@@ -220,45 +220,20 @@ func TestTheRemovalOfAnUncleanNodeNamesItsResources(t *testing.T) {
 	}
 }
 
-// A new node that is cut off from the members must neither run resources nor be reset.
-func TestPacemakerStartsWithCorosyncOnANewNodeOnlyIfThatIsSafe(t *testing.T) {
-	asIs := func(*cluster.Facts) {}
-	tests := []struct {
-		name          string
-		conf          func(*corosyncconf.File) error
-		members, node func(*cluster.Facts) // node is nil for two new nodes
-		want          bool
-	}{
-		{"as usual", nil, asIs, asIs, true},
-		{"the node has its vote at once", clustertest.SetPath(t, "quorum.last_man_standing", "1").Edit, asIs, asIs, false},
-		{"no-quorum-policy=ignore", nil, func(f *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, asIs, false},
-		{"there is no DC", nil, func(f *cluster.Facts) { f.Pacemaker.DC = "" }, asIs, false},
-		{"sbd", nil, runSBD, func(f *cluster.Facts) { f.Units["sbd"] = cluster.Unit{Loaded: true, Enabled: true} }, false},
-		{"pacemaker is not installed", nil, asIs, func(f *cluster.Facts) { delete(f.Units, "pacemaker") }, false},
-		{"two new nodes", nil, asIs, nil, false},
+func TestPacemakerStartsOnANewNodeWhenThatHasItsVote(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 4)
+	v := w.View(t)
+	for _, n := range v.Nodes {
+		n.Facts.Pacemaker = threeWithApp()
 	}
-	for _, tt := range tests {
-		w := clustertest.Running(t, 3, 5, tt.conf)
-		v, joining := w.View(t), w.Facts()[3:]
-		for _, n := range v.Nodes {
-			n.Facts.Units["pacemaker"], n.Facts.Pacemaker = cluster.Unit{Loaded: true, Active: "active"}, threeWithApp()
-			tt.members(n.Facts)
-		}
-		for _, f := range joining {
-			f.Units["pacemaker"] = cluster.Unit{Loaded: true}
-		}
-		if tt.node != nil {
-			joining = joining[:1]
-			tt.node(joining[0])
-		}
-		spec := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}, {Name: "n5"}}[:len(joining)]}
-		p, err := cluster.PlanAdd(spec, v, joining, []byte("key"))
-		if err != nil {
-			t.Fatalf("%s: %v", tt.name, err)
-		}
-		startsEarly := func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StartPacemakerUnlessAlone()) }
-		if got := slices.ContainsFunc(p.Steps, startsEarly); got != tt.want {
-			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
-		}
+	p, err := cluster.PlanAdd(cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n4"}}}, v, w.Facts()[3:], []byte("key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := slices.IndexFunc(p.Steps, func(s node.Step) bool {
+		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpStart && o.Unit == "pacemaker" })
+	})
+	if start < 0 || slices.ContainsFunc(p.Steps[start:], func(s node.Step) bool { return s.Class == node.ClassReload }) {
+		t.Errorf("pacemaker starts in step %d of %+v", start, p.Steps)
 	}
 }

@@ -76,12 +76,6 @@ func TestPacemakerForgetsWhoLeaves(t *testing.T) {
 	}
 }
 
-// warnings are what an operation warned of.
-type warnings []string
-
-func (*warnings) Start(string) func(error) { return func(error) {} }
-func (w *warnings) Warn(text string)       { *w = append(*w, text) }
-
 // A node that has left is out, whatever pacemaker elsewhere makes of it.
 func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 4, 4)
@@ -95,7 +89,7 @@ func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var told warnings
+	var told clustertest.Warnings
 	x := w.Executor()
 	x.Report = &told
 	if err := x.Run(t.Context(), p, w.Nodes()); err != nil {

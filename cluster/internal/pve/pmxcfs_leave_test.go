@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 )
 
-func TestPmxcfsExitsWhileCorosyncStopsAndARollbackStartsIt(t *testing.T) {
+func TestHAHasStoppedAndPmxcfsStillRunsWhenCorosyncStopsOnALeavingNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}}, w.View(t))
 	if err != nil {
@@ -19,9 +19,9 @@ func TestPmxcfsExitsWhileCorosyncStopsAndARollbackStartsIt(t *testing.T) {
 		if note.Phase != cluster.Doing || op.Kind != cluster.OpStop || op.Unit != "corosync" {
 			return nil
 		}
-		for _, unit := range []string{"pve-ha-lrm", "pve-ha-crm", "pve-cluster"} {
-			if n3.Active(unit) {
-				t.Errorf("%s still runs when corosync stops", unit)
+		for unit, runs := range map[string]bool{"pve-ha-lrm": false, "pve-ha-crm": false, "pve-cluster": true} {
+			if n3.Active(unit) != runs {
+				t.Errorf("%s runs when corosync stops: %t", unit, !runs)
 			}
 		}
 		return errors.New("corosync does not stop")
@@ -33,7 +33,7 @@ func TestPmxcfsExitsWhileCorosyncStopsAndARollbackStartsIt(t *testing.T) {
 	w.Published(t, "n1", "n2", "n3")
 }
 
-func TestPmxcfsOfANewNodeExitsWhileCorosyncJoinsAndARollbackStartsIt(t *testing.T) {
+func TestPmxcfsOfANewNodeRunsUntilCorosyncHasStarted(t *testing.T) {
 	w := clustertest.WithPVE(t, 2, 3)
 	p, err := w.PlanAdd(t, "n3")
 	if err != nil {
@@ -41,7 +41,7 @@ func TestPmxcfsOfANewNodeExitsWhileCorosyncJoinsAndARollbackStartsIt(t *testing.
 	}
 	n3 := w.Machine("n3")
 	n3.Fail = func(note cluster.Note, op cluster.Op) error {
-		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && !n3.Active("pve-cluster") {
+		if note.Phase == cluster.Doing && op.Kind == cluster.OpStart && n3.Active("pve-cluster") {
 			return errors.New("corosync does not start")
 		}
 		return nil

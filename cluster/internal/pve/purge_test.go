@@ -275,7 +275,7 @@ func TestPurgeRefusesWhatHasChanged(t *testing.T) {
 				t.Fatal(err)
 			}
 			change(w)
-			var told warnings
+			var told clustertest.Warnings
 			x := w.Executor()
 			x.Report = &told
 			if err := x.Run(t.Context(), p, w.Nodes()); err != nil {
