@@ -85,15 +85,32 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Expected(votes, v) })
 }
 
-// Start starts corosync on nodes, and waits until they are members.
+// Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
+// the cluster has no quorum; what has started keeps running.
 func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
+	isApproved, starter := false, *c
+	starter.Approve = func(ctx context.Context, t *Task) (_ bool, err error) {
+		isApproved, err = c.approve(ctx, t)
+		return isApproved, err
+	}
+	t, err := starter.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
 		plan, err := planner.Start(s, v)
-		if err == nil {
-			upgrade.EndDrain(s, v, plan)
+		if err != nil {
+			return nil, err
 		}
-		return plan, err
+		upgrade.EndDrain(s, v, plan)
+		if s.All {
+			planner.AwaitQuorum(v, plan)
+		}
+		return plan, nil
 	})
+	if err != nil || !isApproved || !s.All {
+		return t, err
+	}
+	if err = planner.NotStarted(t.View.inner()).Err(); err != nil {
+		t.Done, t.Committed = false, t.Done
+	}
+	return t, err
 }
 
 // Stop stops corosync on nodes. Unless s.All is set, the others must keep quorum.
