@@ -3,10 +3,13 @@ package node
 import (
 	"fmt"
 	"net/netip"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/nic"
 )
 
 // IsRingAddress reports whether a ring address stands for the node's address a.
@@ -63,6 +66,30 @@ func parseMTUs(addrs, mtus string) map[netip.Addr]int {
 				found = map[netip.Addr]int{}
 			}
 			found[prefixes[0].Addr()] = mtu
+		}
+	}
+	return found
+}
+
+// parseNICs returns the NICs for each address in `ip -o addr show up`. links has the paths /sys/class/net/UPPER/lower_LOWER.
+func parseNICs(addrs, links string) map[netip.Addr][]string {
+	stack := nic.Stack{}
+	for link := range strings.FieldsSeq(links) {
+		if upper, lower, ok := strings.Cut(link, "/lower_"); ok {
+			stack[path.Base(upper)] = append(stack[path.Base(upper)], lower)
+		}
+	}
+	var found map[netip.Addr][]string
+	for line := range strings.Lines(addrs) {
+		prefixes := ParseAddrs(line)
+		if len(prefixes) == 0 || found[prefixes[0].Addr()] != nil { // a NIC comes before a bridge for guests that has its address too
+			continue
+		}
+		if nics := stack.NICs(strings.Fields(line)[1]); len(nics) > 0 {
+			if found == nil {
+				found = map[netip.Addr][]string{}
+			}
+			found[prefixes[0].Addr()] = nics
 		}
 	}
 	return found

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -57,5 +58,24 @@ func TestTheLogOfCorosyncIsFoundInTheRootControlGroup(t *testing.T) {
 	}
 	if len(f.Signs.Log) != 1 || f.Signs.Log[0].Text != "[MAIN ] it says why" {
 		t.Errorf("the log has %v", f.Signs.Log)
+	}
+}
+
+func TestTheNICsBelowEachAddressAreRead(t *testing.T) {
+	devices := t.TempDir()
+	for _, link := range []string{"vmbr0/lower_bond0", "vmbr0/lower_tap100i0", "bond0/lower_eno1", "bond0/lower_eno2", "eno3.7/lower_eno3"} {
+		if err := os.MkdirAll(filepath.Join(devices, link), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := strings.ReplaceAll(node.SectionsScript+node.FactsScript, "/sys/class/net", devices)
+	commands := map[string]string{"systemctl": "", "corosync": "", "getent": "",
+		"ip": `printf '1: %s inet %s/24 scope global\n' lo 10.0.0.1 vmbr0 10.0.1.1 eno3.7 10.0.2.1 eno4 10.0.3.1`}
+	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, ""), time.Now(), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(f.NICs), "map[10.0.1.1:[eno1 eno2] 10.0.2.1:[eno3] 10.0.3.1:[eno4]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

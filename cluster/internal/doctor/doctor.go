@@ -87,6 +87,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findVoteRisks,
 		(*diagnosis).findSBDTimeouts,
 		(*diagnosis).findBondFaults,
+		(*diagnosis).findSharedNICs,
 		(*diagnosis).findUpdateRisks,
 	} {
 		rule(d)

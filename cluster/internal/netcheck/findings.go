@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/nic"
 )
 
 // Limits for a good network. Proxmox VE's manual asks for less than 5 ms between all nodes
@@ -158,14 +159,14 @@ func (c *Check) findDevices(ps *problem.Problems) {
 		for _, f := range s.bondFaults {
 			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
 		}
-		first := map[string]int{} // the first link that uses an interface
+		nics := map[int][]string{} // by link
 		for _, l := range c.links {
 			dev := s.on[l.addrs[name]]
 			if dev == "" {
 				continue
 			}
 			findLoss(ps, name, s, l, dev)
-			for _, part := range s.interfaceParts(dev) {
+			for _, part := range s.stack.Parts(dev) {
 				mode := s.devices[part].mode
 				if mode == "" || mode == "active-backup" {
 					if mode = s.bondModes[part]; mode == "" || mode == "active-backup" {
@@ -175,14 +176,9 @@ func (c *Check) findDevices(ps *problem.Problems) {
 				ps.Warn(problem.CodeBond, name, BondRemedy, "link %d goes over the bond %s in mode %s", l.number, part, mode)
 			}
 			c.findSharing(ps, name, s, l.number, dev)
-			for other, number := range first {
-				if s.sharesHardware(dev, other) {
-					ps.Warn(problem.CodeShared, name, "use another interface for one of them",
-						"links %d and %d both go over %s, and fail together", number, l.number, problem.AndList(s.hardwareOf(dev)))
-				}
-			}
-			first[dev] = l.number
+			nics[l.number] = s.stack.NICs(dev)
 		}
+		machine.CompareLinkNICs(ps, name, nics)
 	}
 }
 
@@ -204,9 +200,9 @@ func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev str
 func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link int, dev string) {
 	const remedy = "give corosync an interface of its own; traffic that fills this one costs the cluster its token"
 	var guests []string
-	for _, part := range s.interfaceParts(dev) {
-		for _, lower := range s.devices[part].lower {
-			if IsGuestInterface(lower) {
+	for _, part := range s.stack.Parts(dev) {
+		for _, lower := range s.stack[part] {
+			if nic.IsOfGuest(lower) {
 				guests = append(guests, lower)
 			}
 		}

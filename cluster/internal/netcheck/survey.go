@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
+	"clusterctl/internal/nic"
 	"clusterctl/ssh"
 )
 
@@ -35,6 +36,7 @@ func (n surveyShell) survey(ctx context.Context, names []string) (*Survey, error
 // Survey is the information that a check needs of a node besides its Facts.
 type Survey struct {
 	devices     map[string]device
+	stack       nic.Stack
 	on          map[netip.Addr]string // the interface that has an address
 	resolved    map[string][]netip.Addr
 	libraries   map[string]string     // version by name: libqb, libknet
@@ -53,16 +55,15 @@ type Survey struct {
 
 // device is a network interface.
 type device struct {
-	mtu   int
-	mode  string   // the mode of a bond; "": not a bond
-	lower []string // the interfaces below it: ports of a bridge, slaves of a bond, the parent of a VLAN
+	mtu  int
+	mode string // the mode of a bond; "": not a bond
 }
 
 // ParseSurvey reads the sections of SurveyScript and node.BondsScript.
 func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
 		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},
-		Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}}
+		Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}, stack: nic.Stack{}}
 	text := func(name string) string { return string(sec[name].Out) }
 	for name := range sec {
 		if host, ok := strings.CutPrefix(name, "resolve:"); ok {
@@ -70,12 +71,12 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 		}
 	}
 	for f := range RowsOf(text("devices"), 3) {
-		d := device{lower: f[3:]}
+		var d device
 		d.mtu, _ = strconv.Atoi(f[1])
 		if f[2] != "-" {
 			d.mode = f[2]
 		}
-		s.devices[f[0]] = d
+		s.devices[f[0]], s.stack[f[0]] = d, f[3:]
 	}
 	for f := range RowsOf(text("addrs"), 2) {
 		for _, p := range node.ParseAddrs(strings.Join(f, " ")) {
@@ -166,34 +167,9 @@ func (s *Survey) parseInterfaces(text []byte) {
 	})
 }
 
-// interfaceParts returns an interface and all interfaces below it.
-func (s *Survey) interfaceParts(name string) []string {
-	all := []string{name}
-	for i := 0; i < len(all); i++ {
-		for _, l := range s.devices[all[i]].lower {
-			if !slices.Contains(all, l) {
-				all = append(all, l)
-			}
-		}
-	}
-	return all
-}
-
-// IsGuestInterface tells whether an interface belongs to a virtual machine or container.
-func IsGuestInterface(name string) bool {
-	return slices.ContainsFunc([]string{"tap", "veth", "vnet", "fwpr", "fwln", "vif"}, func(p string) bool { return strings.HasPrefix(name, p) })
-}
-
-// hardwareOf returns the lowest interfaces below an interface, except those of guests. They
-// carry its packets to other machines.
-func (s *Survey) hardwareOf(name string) []string {
-	return slices.DeleteFunc(s.interfaceParts(name), func(p string) bool { return len(s.devices[p].lower) > 0 || IsGuestInterface(p) })
-}
-
 // sharesHardware tells whether the packets of two interfaces use the same cable.
 func (s *Survey) sharesHardware(a, b string) bool {
-	other := s.hardwareOf(b)
-	return slices.ContainsFunc(s.hardwareOf(a), func(p string) bool { return slices.Contains(other, p) })
+	return len(nic.Common(s.stack.NICs(a), s.stack.NICs(b))) > 0
 }
 
 // findBlocking finds the rule of a node's packet filter that seems to block packets to a

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
+	"clusterctl/internal/nic"
 	"clusterctl/internal/remote"
 	"clusterctl/ssh"
 )
@@ -64,7 +65,7 @@ type Device struct {
 }
 
 // IsOfGuest reports whether the interface belongs to a virtual machine or a container.
-func (d *Device) IsOfGuest() bool { return d.Master != "" && netcheck.IsGuestInterface(d.Name) }
+func (d *Device) IsOfGuest() bool { return d.Master != "" && nic.IsOfGuest(d.Name) }
 
 // ReadAll reads the networks of all nodes, in the order of the view.
 func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Host {

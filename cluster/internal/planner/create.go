@@ -55,6 +55,9 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i, n := range nodes {
+		machine.WarnOfSharedNICs(&ps, n, facts[i])
+	}
 	checkFoundingVotes(&ps, facts, conf.Config())
 	if err := ps.Err(); err != nil {
 		return nil, err

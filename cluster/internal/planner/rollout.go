@@ -103,6 +103,7 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 	WarnOfManagedConf(p, v.Conf)
 	pacemaker.WarnOfLongerToken(&p.Notes, v, r.conf)
 	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
+	r.warnOfSharedNICs()
 	if err := r.checkVotes(); err != nil {
 		return nil, err
 	}

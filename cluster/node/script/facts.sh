@@ -119,6 +119,14 @@ put_addresses() {
   put mtus 0 "$mtus"
 }
 
+# put_lower_interfaces: records the links in sysfs that lead from a bridge, a bond or a VLAN to the interfaces below it.
+put_lower_interfaces() {
+  local links=(/sys/class/net/*/lower_*)
+  if [ -e "${links[0]}" ]; then
+    put lower 0 "${links[*]}"
+  fi
+}
+
 put clock 0 "${EPOCHREALTIME:-$(date +%s.%6N)}"
 start_tool corosync corosync -v
 start_tool addrs ip -o addr show up
@@ -143,6 +151,7 @@ read_tool corosync
 corosync_version=$tool_output
 put corosync 0 "$corosync_version"
 put_addresses
+put_lower_interfaces
 put_tool disk
 if active pacemaker; then
   put_pacemaker
