@@ -230,9 +230,15 @@ func (h *haManager) runMaster() {
 			if to := h.findHome(g); to != nil {
 				g.state, g.target = guestMigrating, to
 			}
+		case g.state == guestStarted && g.maintenanceNode == g.node:
+			g.maintenanceNode = nil
+		case g.state == guestStarted && g.maintenanceNode != nil && h.canTakeGuests(g.maintenanceNode):
+			g.state, g.target = guestMigrating, g.maintenanceNode
 		}
 	}
 }
+
+func (h *haManager) canTakeGuests(m *Machine) bool { return h.isOnline(m) && !h.nodes[m].inMaintenance }
 
 func (h *haManager) applyCommand(words []string) {
 	switch words[0] {
@@ -243,8 +249,8 @@ func (h *haManager) applyCommand(words []string) {
 				g.state, g.target = guestMigrating, to
 			}
 		}
-	case "enable-node-maintenance":
-		h.nodes[h.w.machines[words[1]]].inMaintenance = true
+	case "enable-node-maintenance", "disable-node-maintenance":
+		h.nodes[h.w.machines[words[1]]].inMaintenance = words[0] == "enable-node-maintenance"
 	case "disarm-ha":
 		h.disarm = words[1]
 	}
@@ -253,15 +259,15 @@ func (h *haManager) applyCommand(words []string) {
 // findHome returns another machine for a guest, or nil.
 func (h *haManager) findHome(g *haGuest) *Machine {
 	for _, m := range h.w.all {
-		if m != g.node && h.isOnline(m) && !h.nodes[m].inMaintenance {
+		if m != g.node && h.canTakeGuests(m) {
 			return m
 		}
 	}
 	return nil
 }
 
-// noteCrash ends what ran on a machine. h may be nil.
-func (h *haManager) noteCrash(m *Machine) {
+// notePowerOff ends what ran on a machine. h may be nil.
+func (h *haManager) notePowerOff(m *Machine) {
 	if h == nil {
 		return
 	}

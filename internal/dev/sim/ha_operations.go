@@ -79,8 +79,8 @@ func (sh *shell) opDismiss(o cluster.Op) error {
 	if o.Unit == lrmUnit {
 		m.units[lrmUnit].active = "deactivating"
 		h.runLRM(m)
-	} else if m.units[crmUnit].active = "inactive"; h.master == m && h.isOnline(m) {
-		h.master = nil
+	} else {
+		h.stopCRM(m)
 	}
 	h.updateWatchdogs()
 	return nil
@@ -107,3 +107,75 @@ func (sh *shell) opStopHA(o cluster.Op) error {
 }
 
 func (sh *shell) hasLRMStoppedIfAsked() bool { return sh.m.units[lrmUnit].active != "deactivating" }
+
+// withWorkload returns an operation that has one form beside HA guests, and another beside Pacemaker.
+func withWorkload(besideHA, besidePacemaker func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
+	return func(sh *shell, o cluster.Op) error {
+		if sh.w.ha != nil {
+			return besideHA(sh, o)
+		}
+		return withPacemaker(besidePacemaker)(sh, o)
+	}
+}
+
+func (sh *shell) beginMaintenance(cluster.Op) error {
+	h := sh.w.ha
+	if h.nodes[sh.m].inMaintenance || slices.Contains(h.commands, "enable-node-maintenance "+sh.m.name) {
+		return sh.awaitMaintenance(true)
+	}
+	if err := sh.replaceFile(drainedPath, sh.entry.id); err != nil {
+		return err
+	}
+	return sh.setMaintenance("enable")
+}
+
+func (sh *shell) endMaintenance(o cluster.Op) error {
+	if !sh.mayUndrain(o) {
+		return sh.takeQuickStep()
+	}
+	return runAll(func() error { return sh.setMaintenance("disable") }, sh.removeDrainMark)
+}
+
+func (sh *shell) setMaintenance(verb string) error {
+	if err := sh.takeStep(300*time.Millisecond, time.Second); err != nil {
+		return err
+	}
+	h := sh.w.ha
+	if !h.isOnline(sh.m) {
+		return errors.New("ha-manager: no quorum")
+	}
+	h.commands = append(h.commands, verb+"-node-maintenance "+sh.m.name)
+	return sh.awaitMaintenance(verb == "enable")
+}
+
+// awaitMaintenance is `await_ha_state`.
+func (sh *shell) awaitMaintenance(isOn bool) error {
+	h := sh.w.ha
+	if !sh.waitUntil(3*time.Minute, func() bool { return len(h.commands) == 0 && h.nodes[sh.m].inMaintenance == isOn }) {
+		return errors.New("HA does not show the node in its new state after three minutes")
+	}
+	return nil
+}
+
+// stopForReboot stops HA as systemd does, and reports whether it has ended. h may be nil.
+func (h *haManager) stopForReboot(m *Machine) bool {
+	if h == nil {
+		return true
+	}
+	if m.Active(lrmUnit) {
+		m.units[lrmUnit].active = "deactivating"
+	}
+	if m.units[lrmUnit].active == "deactivating" {
+		return false
+	}
+	h.stopCRM(m)
+	h.updateWatchdogs()
+	h.notePowerOff(m)
+	return true
+}
+
+func (h *haManager) stopCRM(m *Machine) {
+	if m.units[crmUnit].active = "inactive"; h.master == m && h.isOnline(m) {
+		h.master = nil
+	}
+}

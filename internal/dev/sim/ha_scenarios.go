@@ -42,6 +42,7 @@ func haScenarios() []Scenario {
 	noDevice.Device, noDevice.Refused = "", true
 	return []Scenario{
 		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")), noDevice,
+		ofTwo("upgrade", upgradeNodes("always", "n2")), with("upgrade", upgradeNodes("always", "n1"), haSetup{guestsOn: "n1 n3"}),
 		create, add, addTarget, stopAll, target, lateTarget,
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),
 		with("stop-migrating", stop, haSetup{guestsOn: "n1 n3", queued: away}),
@@ -111,15 +112,36 @@ func (h *haManager) judgePmxcfsStart(m *Machine) {
 	}
 }
 
+// startHAByHand follows the remedy of a rollback which has said that a unit of HA no longer runs, after a fault.
+func (p *player) startHAByHand() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, said := range p.reported {
+		m := p.Machine(said.Node)
+		_, command, isStart := strings.Cut(said.Remedy, "systemctl start ")
+		for _, name := range []string{crmUnit, lrmUnit} {
+			if isStart && strings.Contains(command, name) && m != nil && p.hasHadFault(nil) && m.units[name].active == "inactive" {
+				m.units[name].active = "active"
+			}
+		}
+	}
+}
+
 // judgeGuests checks that in the end every guest is on a node of the cluster, and that HA watches
 // over it and runs it, unless HA is disarmed.
 func (p *player) judgeGuests() {
 	if p.sc.guests == nil || len(p.o.Troubles) > 0 {
 		return
 	}
+	p.startHAByHand()
 	time.Sleep(lockTime + time.Minute)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for _, m := range p.all {
+		if p.ha.nodes[m].inMaintenance && !strings.Contains(p.sc.guests.earlier+p.sc.guests.queued, "enable-node-maintenance "+m.name) {
+			p.Trouble(m.name + " is left in maintenance mode")
+		}
+	}
 	for _, g := range p.ha.guests {
 		switch {
 		case !p.ha.isInCluster(g.node):

@@ -189,12 +189,11 @@ func (p *player) checkBackup(m *Machine) {
 // startStopped starts corosync with clusterctl where it does not run, and checks what
 // status reports.
 func (p *player) startStopped(ctx context.Context, from string) error {
-	conn := &cluster.Connector{Connect: p.Admin(50).Connect}
-	view, nodes, err := conn.Look(ctx, nodeTargets(from))
+	c := p.Admin(50).newClient()
+	view, err := c.Look(ctx, nodeTargets(from))
 	if err != nil {
 		return err
 	}
-	defer func() { cluster.CloseAll(nodes) }()
 	var spec cluster.ServiceSpec
 	behind := slices.DeleteFunc(slices.Clone(p.all), func(m *Machine) bool { return !p.mayBeBehind(m) })
 	for _, n := range view.Nodes {
@@ -202,29 +201,19 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 			spec.Nodes = append(spec.Nodes, n.Name)
 		}
 	}
-	plan, err := cluster.PlanStart(spec, view)
+	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+		shortenDeadlines(t.Plan)
+		return true, nil
+	}
+	t, err := c.Start(ctx, nodeTargets(from), spec)
+	if err == nil && p.sc.PVE { // what could not be put into /etc/pve while the cluster was not quorate
+		_, err = c.SyncConf(ctx, nodeTargets("n1"), cluster.SyncSpec{})
+	}
+	if err == nil && (t.Done || p.sc.PVE) {
+		view, err = c.Look(ctx, nodeTargets(from))
+	}
 	if err != nil {
 		return err
-	}
-	shortenDeadlines(plan)
-	if len(plan.Steps) > 0 {
-		plan.Command = "clusterctl start --all"
-		if err := p.Admin(51).newExecutor(conn).Run(ctx, plan, nodes); err != nil {
-			return err
-		}
-		cluster.CloseAll(nodes)
-		if view, nodes, err = conn.Look(ctx, nodeTargets(from)); err != nil {
-			return err
-		}
-	}
-	if p.sc.PVE { // what could not be put into /etc/pve while the cluster was not quorate
-		cluster.CloseAll(nodes)
-		if err := p.Admin(52).Run(ctx, Sync("")); err != nil {
-			return err
-		}
-		if view, nodes, err = conn.Look(ctx, nodeTargets(from)); err != nil {
-			return err
-		}
 	}
 	return p.unexpectedProblems(view, behind)
 }

@@ -48,6 +48,7 @@ type Machine struct {
 	hasBadUpdate bool // its next update cuts it off the cluster networks
 	boots        int
 	rebootedFor  string // the operation that has rebooted it last
+	isGoingDown  bool   // systemd has been asked to reboot
 	afterUnlock  func() // what waits for the lock; nil: nothing
 }
 
@@ -210,7 +211,7 @@ func (m *Machine) Crash() {
 	}
 	if m.pve != nil {
 		m.pve.held = false
-		m.w.ha.noteCrash(m)
+		m.w.ha.notePowerOff(m)
 	}
 	m.endSessions()
 	m.disk.losePower(m.w.rng)
@@ -236,7 +237,7 @@ func (m *Machine) Boot() {
 	if m.up || m.buried {
 		return
 	}
-	m.up, m.boots, m.afterUnlock = true, m.boots+1, nil
+	m.up, m.boots, m.isGoingDown, m.afterUnlock = true, m.boots+1, false, nil
 	for _, name := range sortedKeys(m.units) {
 		u := m.units[name]
 		switch u.active = "inactive"; {
@@ -336,6 +337,7 @@ func (m *Machine) Facts() *cluster.Facts {
 	}
 	_, f.CIB = m.disk.readFile(cluster.CIBPath)
 	_, f.Certified = m.disk.readFile(cluster.CertificatePath)
+	_, f.IsDrained = m.disk.readFile(drainedPath)
 	m.w.pacemaker.addToFacts(m, f)
 	f.Runtime = m.Runtime()
 	f.IDs = m.usedIDs()

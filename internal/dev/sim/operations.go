@@ -184,8 +184,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	node.OpPoweroff: (*shell).opNothing,
 	node.OpStopAll:  (*shell).opNothing,
 	node.OpStopHA:   (*shell).opNothing,
-	node.OpDrain:    withPacemaker((*shell).opDrain),
-	node.OpUndrain:  withPacemaker((*shell).opUndrain),
+	node.OpDrain:    withWorkload((*shell).beginMaintenance, (*shell).opDrain),
+	node.OpUndrain:  withWorkload((*shell).endMaintenance, (*shell).opUndrain),
 	node.OpEmpty:    withPacemaker((*shell).opEmpty),
 	node.OpCeph:     (*shell).opNothing,
 }

@@ -196,7 +196,7 @@ func (p *pacemakerCluster) judgeLeftStopped() {
 	for _, r := range p.resources {
 		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
 			if c := p.controllers[m]; c != nil {
-				return p.w.wasStruck(m) && !c.status.isQuorate // it has booted after the others were stopped
+				return p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
 			}
 			return p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full)
 		})

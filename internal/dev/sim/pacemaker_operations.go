@@ -107,17 +107,25 @@ func (sh *shell) opDrain(o cluster.Op) error {
 }
 
 func (sh *shell) opUndrain(o cluster.Op) error {
-	by := sh.m.File(drainedPath)
 	isUp := sh.w.pacemaker.controllers[sh.m] != nil || sh.w.pacemaker.orphaned.has(sh.m) // systemd shows both as active
-	if isOwn := by == sh.entry.id || by != "" && o.Name == "any"; !isOwn || !isUp {
+	if !sh.mayUndrain(o) || !isUp {
 		return nil
 	}
 	return runAll(
 		func() error { return sh.opOnline(o) },
 		func() error { return sh.changeCIB(func(config *cibConfig) { config.standby &^= setOf(sh.m) }) },
-		func() error { return sh.removeFile(drainedPath) },
-		func() error { return sh.syncDir(cluster.JournalDir) },
+		sh.removeDrainMark,
 	)
+}
+
+// mayUndrain reports whether this operation has drained the machine, or any other if that is enough.
+func (sh *shell) mayUndrain(o cluster.Op) bool {
+	by := sh.m.File(drainedPath)
+	return by == sh.entry.id || by != "" && o.Name == "any"
+}
+
+func (sh *shell) removeDrainMark() error {
+	return runAll(func() error { return sh.removeFile(drainedPath) }, func() error { return sh.syncDir(cluster.JournalDir) })
 }
 
 func (sh *shell) opEmpty(cluster.Op) error {
@@ -136,7 +144,7 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *cluster.Facts) {
 	if p == nil {
 		return
 	}
-	f.IsDrained, f.SBDSettings = m.File(drainedPath) != "", node.ParseSBDSettings("")
+	f.SBDSettings = node.ParseSBDSettings("")
 	if c := p.controllers[m]; c != nil && !c.isStopping {
 		f.Pacemaker = p.describeCIB(p.configs[m], &c.status)
 		if f.Maintenance = f.Pacemaker.Maintenance; !f.Maintenance {

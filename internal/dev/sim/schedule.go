@@ -161,7 +161,8 @@ type player struct {
 
 	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
 
-	caughtUp bool // the machines that missed a command have got its files since
+	reported cluster.Problems // what the commands and the rollbacks have said
+	caughtUp bool             // the machines that missed a command have got its files since
 }
 
 func runSchedule(t *testing.T, s Schedule) Outcome {
@@ -353,6 +354,12 @@ func (p *player) logEvent(format string, args ...any) {
 	p.o.Log = append(p.o.Log, fmt.Sprintf("%8.3fs ", p.Now().Seconds())+fmt.Sprintf(format, args...))
 }
 
+func (p *player) noteReported(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reported = append(p.reported, cluster.ProblemsOf(err)...)
+}
+
 func (p *player) reportTrouble(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -376,10 +383,12 @@ func (p *player) playSchedule(ctx context.Context) {
 			number++
 			err := p.runCommand(ctx, p.Admin(number), command, false)
 			p.logEvent("a rival: %v", err)
+			p.noteReported(err)
 		}
 	}()
 	err := p.runCommand(ctx, p.Admin(1), p.sc.Plan, true)
 	p.logEvent("%s: %v", p.sc.Name, err)
+	p.noteReported(err)
 	p.done = err == nil
 	p.undone = isError[*cluster.UndoneError](err) && cluster.Stood(err) == ""
 	close(rivals)
@@ -575,6 +584,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		_, planner, _ := op.By()
 		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), op.Stood()))
 	}
+	p.noteReported(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, op.State, op.Step, from, err)
 	return false
 }

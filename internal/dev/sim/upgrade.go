@@ -88,21 +88,27 @@ func (sh *shell) opReboot(cluster.Op) error {
 		m.rebootedFor = id
 		m.reboot()
 	}
-	m.afterUnlock = func() { m.afterPacemaker(goDown) }
+	if !m.isGoingDown {
+		m.afterUnlock = func() {
+			m.isGoingDown = true
+			m.afterWorkload(goDown)
+		}
+	}
 	return node.ErrPending
 }
 
-// afterPacemaker stops Pacemaker in order, and then runs a function unless the machine has gone down.
-func (m *Machine) afterPacemaker(do func()) {
+// afterWorkload stops Pacemaker or HA in order, and then runs a function unless the machine has gone down.
+func (m *Machine) afterWorkload(do func()) {
 	c, boot := m.w.pacemaker.controllerOn(m), m.boots
-	if c == nil {
+	if c != nil {
+		m.w.pacemaker.askToStop(c)
+	} else if m.w.ha.stopForReboot(m) {
 		do()
 		return
 	}
-	m.w.pacemaker.askToStop(c)
 	m.w.runAfter(time.Second, func() {
 		if m.up && m.boots == boot {
-			m.afterPacemaker(do)
+			m.afterWorkload(do)
 		}
 	})
 }
