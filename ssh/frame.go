@@ -21,8 +21,8 @@ import (
 // A long script is sent only once. With +LENGTH in place of its length, the shell keeps it. A later request has @ID
 // there, with the ID of the earlier one, and leaves the script out.
 //
-// Any other line is a heartbeat. Heartbeats are only sent while no request is unanswered: head(1), which takes the
-// input off the shell's standard input, may then read ahead without harm. An answer is
+// Any other line is a heartbeat. Only heartbeats are sent while a request is unanswered: head(1), which takes the
+// input off the shell's standard input, may read ahead without harm, and so may the script. An answer is
 //
 //	a ID STATUS SIZE SIZE
 //	<the bytes of standard output> <the bytes of standard error>

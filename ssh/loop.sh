@@ -1,5 +1,8 @@
 # The remote end of a Shell. It answers the requests that frame.go writes, until it reads end of file or has heard
 # nothing for $_silence seconds. Names that begin with _ are its own; scripts run in it (mode s) must not use them.
+#
+# A script of mode c may watch the client: descriptor 8 has a line at least every $CLIENT_SILENCE seconds while that lives.
+# The script must have stopped reading when it ends. If it has created the file $CLIENT_GONE, the shell ends with it.
 # shellcheck disable=SC2154 # shell.go sets _marker and _silence
 export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin${PATH:+:$PATH}"
 unset BASH_ENV CDPATH TMOUT
@@ -80,7 +83,7 @@ _reply() {
 # _answer ID MODE LIMIT SIZE INPUT-SIZE LENGTH...: SIZE bytes of script and arguments follow, cut by the LENGTHs, and
 # then the script's standard input. A first LENGTH of +N keeps the script, and @ID stands for a kept one.
 _answer() {
-  local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input_bytes=$5 _text _args=() _offset=0 _length
+  local _id=$1 _mode=$2 _limit=$3 _bytes=$4 _input_bytes=$5 _text _args=() _offset=0 _length _status
   local _in=/dev/null _out=$_dir/$1.out _err=$_dir/$1.err
   shift 5
   if ((_input_bytes)); then
@@ -103,9 +106,12 @@ _answer() {
   if [[ $_mode == s ]]; then
     _eval "${_args[@]}" <"$_in" >"$_out" 2>"$_err"
   else
-    timeout -k 5 "$_limit" bash -c "${_args[0]}" bash "${_args[@]:1}" <"$_in" >"$_out" 2>"$_err"
+    CLIENT_SILENCE=$_silence CLIENT_GONE=$_dir/gone \
+      timeout -k 5 "$_limit" bash -c "${_args[0]}" bash "${_args[@]:1}" 8<&0 <"$_in" >"$_out" 2>"$_err"
   fi
-  _reply "$_id" $? "$_out" "$_err"
+  _status=$?
+  [[ ! -e $_dir/gone ]] || exit
+  _reply "$_id" "$_status" "$_out" "$_err"
   # Emptying the files costs no process, so they are removed only now and then.
   if ((_input_bytes || _id % 32 == 0)); then
     rm -f "$_dir"/*

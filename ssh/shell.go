@@ -47,7 +47,7 @@ const (
 // Shell is a bash on a host. It runs the scripts that it is given, one at a time. They inherit its file descriptors.
 //
 // The bash ends when it has heard nothing from this side for 30 s. So a dead connection can change nothing, and holds no lock
-// for long. A script that is running then still runs to its end.
+// for long. A script that is running then still runs to its end, unless it watches this side as loop.sh describes.
 type Shell struct {
 	host    string
 	p       *process
@@ -353,9 +353,7 @@ func (s *Shell) sendHeartbeat() bool {
 		return false
 	default:
 	}
-	if !s.busy.Load() {
-		_, _ = io.WriteString(s.p.stdin, heartbeat) // an error shows in read
-	}
+	_, _ = io.WriteString(s.p.stdin, heartbeat) // an error shows in read
 	return true
 }
 

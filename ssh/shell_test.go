@@ -354,6 +354,20 @@ func TestARunningCommandKeepsTheLockOfAShellThatIsGone(t *testing.T) {
 	}
 }
 
+func TestARunningScriptCanWatchItsClient(t *testing.T) {
+	t.Parallel()
+	d, server := connected(t, sshtest.Config{}, ssh.Options{})
+	ssh.SetHeartbeat(d, 10*time.Millisecond, 20*time.Second)
+	s := openShell(t, dial(t, d, server))
+	const threeHeartbeats = `for _ in 1 2 3; do read -r -t "$CLIENT_SILENCE" -u 8 || exit; done`
+	if got := run(t, s, ssh.Command{Script: threeHeartbeats}); got.Status != 0 {
+		t.Errorf("it hears nothing: %s", short(got))
+	}
+	if _, err := s.Run(t.Context(), ssh.Command{Script: `: >"$CLIENT_GONE"`}); !errors.Is(err, ssh.ErrLost) {
+		t.Errorf("the shell has not ended: %v", err)
+	}
+}
+
 func TestAShellEndsWhenItHearsNothing(t *testing.T) {
 	t.Parallel()
 	d, server := connected(t, sshtest.Config{}, ssh.Options{})

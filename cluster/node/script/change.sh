@@ -5,7 +5,7 @@
 # Each process costs time, so bash does what it can itself, and some functions set variables instead of printing.
 #
 # Exit status: 76 an operation is unfinished, 77 something was changed meanwhile, 78 another clusterctl has ended the
-# operation.
+# operation, 79 an Op is still at work, and the executor must send the step again.
 export LC_ALL=C
 umask 077
 JOURNAL=/var/lib/clusterctl
@@ -25,6 +25,35 @@ fail_as_changed() { # MESSAGE
 fail_as_ended() { # ID
   fail "operation $1 was ended by another clusterctl"
   return 78
+}
+
+# while_connected COMMAND...: runs a command that only waits, and ends the script if clusterctl goes away meanwhile. That
+# releases the node's lock. ssh/loop.sh says how the client is watched; a script in a systemd unit has none.
+while_connected() {
+  local waiting watching status
+  if [ -z "${CLIENT_GONE-}" ]; then
+    "$@"
+    return
+  fi
+  (
+    exec 8<&- 9<&- # what it has started may outlive it
+    "$@"
+  ) &
+  waiting=$!
+  (
+    while read -r -t "$CLIENT_SILENCE" -u 8; do :; done
+    : >"$CLIENT_GONE"
+    kill "$waiting"
+  ) 2>/dev/null &
+  watching=$!
+  wait "$waiting"
+  status=$?
+  {
+    kill -KILL "$watching"
+    wait "$watching"
+  } 2>/dev/null
+  [ ! -e "$CLIENT_GONE" ] || exit 1
+  return "$status"
 }
 
 # --- Files ---
@@ -644,6 +673,10 @@ await_sbd() {
 
 stop_unit() { # UNIT
   if is_unit_up "$1"; then
+    if [ "$1" = pacemaker ]; then # its resources may take half an hour, and systemd goes on without this script
+      while_connected systemctl stop "$1"
+      return
+    fi
     systemctl stop "$1" || return
     [ "$1" != corosync ] || await_sbd
   elif [ "$1" = corosync ] && command -v corosync-qdevice >/dev/null; then

@@ -32,8 +32,12 @@ remove_from_pacemaker() { # by name and by node id, because pacemaker may know t
 }
 
 op_online() { # waits until pacemaker has joined the others, if its tools are installed to show that
-  local id log deadline=$((SECONDS + 60))
   command -v cibadmin >/dev/null || return 0
+  while_connected await_pacemaker_joined
+}
+
+await_pacemaker_joined() {
+  local id log deadline=$((SECONDS + 60))
   id=$(corosync-cmapctl -g runtime.votequorum.this_node_id)
   id=${id##* }
   until timeout 5 cibadmin -Q --xpath "//node_state[@id='$id'][@join='member']" >/dev/null 2>&1; do
