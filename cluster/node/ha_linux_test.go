@@ -100,19 +100,16 @@ true`
 	}
 }
 
-func TestLocalModeIsUsedUnlessSqliteDeletesOneRow(t *testing.T) {
+func TestOnlyPmxcfsRemovesTheConfFromItsDatabase(t *testing.T) {
 	const imitations = `
 stop_pmxcfs() { true; }
 start_pmxcfs() { true; }
 back_up_pmxcfs_database() { true; }
-in_local_mode() { echo local; }
+in_local_mode() { echo "$*"; }
 ENTRY=entry name=alone op_pmxcfs`
-	for sqlite, want := range map[string]string{"echo 1": "", "echo 0": "local\n", "exit 127": "local\n"} {
-		dir := pmxcfs(t, map[string]string{"config.db": "rows"})
-		script := strings.ReplaceAll(node.ChangeScript, "/var/lib/pve-cluster", dir) + imitations
-		if got := string(nodetest.RunScript(t, script, map[string]string{"sqlite3": sqlite})); got != want {
-			t.Errorf("sqlite3 does %q: got %q, want %q", sqlite, got, want)
-		}
+	script := strings.ReplaceAll(node.ChangeScript, "/var/lib/pve-cluster", pmxcfs(t, map[string]string{"config.db": "rows"})) + imitations
+	if got := string(nodetest.RunScript(t, script, map[string]string{"sqlite3": "echo 1"})); got != "rm -f /etc/pve/corosync.conf\n" {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -67,6 +67,8 @@ func (r *run) followPending(ctx context.Context, name string, step node.Step, er
 		}
 	case step.Do.HasOp(node.OpCeph):
 		err = r.repeatWhilePending(ctx, name, step, cephLimit, err)
+	case errors.Is(err, node.ErrPending):
+		err = r.repeatWhilePending(ctx, name, step, node.TimeLimit(step.Do.Ops...), err)
 	}
 	return withRollingRemedy(name, step, err)
 }

@@ -3,7 +3,9 @@ package upgrade_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -63,6 +65,26 @@ func TestTheHAMasterRestsDuringTheUpdate(t *testing.T) {
 	}
 }
 
+func TestTheWaitForHAIsSentAgainWhileItIsPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.WithHAGuests(t)
+		p, err := plan(t, viewOf(w.View(t)), upgrade.Surveys{"n2": oneUpdate})
+		if err != nil {
+			t.Fatal(err)
+		}
+		answers := []error{node.ErrPending, node.ErrPending, errors.New("HA has failed twice to move vm:100 away")}
+		w.Machine("n2").Fail = func(_ node.Note, op node.Op) (answer error) {
+			if op.Kind == node.OpSettle && len(answers) > 0 {
+				answer, answers = answers[0], answers[1:]
+			}
+			return answer
+		}
+		if err := w.Executor().Run(t.Context(), p, w.Nodes()); !isPaused(err) || !strings.Contains(err.Error(), "failed twice") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // runOps runs shell code with the functions of the Ops, in an empty entry. Nothing reaches systemd.
 func runOps(t *testing.T, code string) string {
 	t.Helper()
@@ -76,6 +98,34 @@ func TestCephIsAskedAgainAtTheReboot(t *testing.T) {
 	got := runOps(t, `can_ceph_spare_node() { false; }; op_reboot; echo $?; can_ceph_spare_node() { true; }; op_reboot; echo $?`)
 	if got != "1\nreboot\n79\n" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestCephIsAskedAgainIfTheRebootHasNotHappened(t *testing.T) {
+	got := runOps(t, `op_reboot; can_ceph_spare_node() { false; }; op_reboot; echo $?`)
+	if got != "reboot\n1\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestANodeThatCarriesWorkAgainIsNeitherUpdatedNorRebooted(t *testing.T) {
+	const (
+		imitations = `start_update() { echo update; echo 0 >"$ENTRY/update.status"; }; timeout() { "${@:2}"; }
+systemctl() { echo inactive; }; crm_node() { echo n2; }
+`
+		pacemaker = `is_unit_up() { [ "$1" = pacemaker ]; }; crm_mon() { echo '<node name="n2" resources_running="%s"/>'; }`
+		ha        = `is_pve() { true; }; read_ha() { ha_node=n2 ha_status='{"vm:102":{"state":"started","node":"%s"}}'; }`
+	)
+	for _, c := range []struct{ state, value, remedy string }{
+		{pacemaker, "0", ""}, {pacemaker, "1", "crm_standby --node n2 --update on"},
+		{ha, "n1", ""}, {ha, "n2", "node-maintenance enable n2"},
+	} {
+		for _, verb := range []string{"update", "reboot"} {
+			got := runOps(t, imitations+fmt.Sprintf(c.state, c.value)+"; op_"+verb+" 2>&1; true")
+			if isDone := strings.HasPrefix(got, verb+"\n"); isDone != (c.remedy == "") || !strings.Contains(got, c.remedy) {
+				t.Errorf("%s with %+v: got %q", verb, c, got)
+			}
+		}
 	}
 }
 
@@ -102,11 +152,18 @@ corosync() { echo "Corosync Cluster Engine, version '3.1.7'"; }; check_and_insta
 
 // The unit gets only the functions that start_update names.
 func TestTheScriptOfTheUpdateUnitIsComplete(t *testing.T) {
-	got := runOps(t, `find_package_manager() { echo dnf; }; start_update
-dnf() { echo "${*: -1}"; }; corosync() { :; }; find() { :; }; export -f dnf corosync find sync
-bash "$ENTRY/update.sh" "$ENTRY" ''; cat "$ENTRY/update.log" "$ENTRY/update.status"`)
-	if got != "upgrade\n0\n" {
-		t.Errorf("got %q", got)
+	const run = `; start_update
+print_last() { echo "${FUNCNAME[1]} ${*: -1}"; }; apt-get() { print_last "$@"; }; dnf() { print_last "$@"; }; zypper() { print_last "$@"; }
+systemctl() { print_last "$@"; }; corosync() { :; }; dpkg() { :; }; find() { :; }
+export -f print_last apt-get dnf zypper systemctl corosync dpkg find sync
+sed -i "s|/run/systemd|$ENTRY|g" "$ENTRY/update.sh"
+bash "$ENTRY/update.sh" "$ENTRY" alone 2>&1; cat "$ENTRY/update.log" "$ENTRY/update.status"`
+	const reload = "systemctl daemon-reload\n"
+	for manager, verb := range map[string]string{"apt-get": "upgrade", "dnf": "upgrade", "zypper": "update"} {
+		got := runOps(t, "find_package_manager() { echo "+manager+"; }"+run)
+		if want := reload + manager + " " + verb + "\n" + reload + "0\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 

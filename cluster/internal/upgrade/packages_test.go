@@ -2,6 +2,8 @@ package upgrade
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -73,6 +75,14 @@ func TestEachPackageManagersListIsRead(t *testing.T) {
 	}
 }
 
+func TestTheMajorVersionComesAfterTheEpoch(t *testing.T) {
+	for version, want := range map[string]int{"3.1.7-1": 3, "1:4.0.0-1": 4, "12:10": 10, "s20180629-1.el9": 0, "": 0} {
+		if got := majorOf(version); got != want {
+			t.Errorf("%q: got %d, want %d", version, got, want)
+		}
+	}
+}
+
 func FuzzParseUpdates(f *testing.F) {
 	for _, list := range sampleLists(f) {
 		f.Add(list.manager, list.text)
@@ -80,8 +90,13 @@ func FuzzParseUpdates(f *testing.F) {
 	f.Fuzz(func(t *testing.T, manager, text string) {
 		packages, _ := parseUpdates(manager, text)
 		for _, p := range packages {
-			if majorOf(p.To) < 0 {
-				t.Errorf("%+v has a negative version", p)
+			for _, field := range []string{p.Name, p.From, p.To} {
+				if !strings.Contains(text, field) || strings.Contains(field, "\n") {
+					t.Errorf("%+v: %q is not from one line of the list", p, field)
+				}
+			}
+			if again, _ := parseUpdates(manager, "\n"+text); !slices.Contains(again, p) {
+				t.Errorf("%+v is not found after an empty line", p)
 			}
 		}
 	})

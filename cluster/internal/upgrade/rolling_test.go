@@ -129,8 +129,9 @@ func TestOnlyANodeThatWasNotInMaintenanceModeIsMarked(t *testing.T) {
 	manager := map[string]string{"ha-manager": `echo "$*" >>"$ASKED.log"
 if [ "$3" = enable ]; then echo '` + maintenance + `'; else echo '` + online + `'; fi >"$ASKED"`}
 	const turn = `read_ha() { ha_node=n2 ha_commands='' ha_status=$(<"$ASKED"); }
+is_pve() { true; }; sync() { :; }
 ENTRY=/op/1 DRAINED=$ASKED.drained; echo "$name" >"$ASKED"; : >"$ASKED.log"
-begin_maintenance && begin_maintenance && { [ ! -e "$DRAINED" ] || set_maintenance disable online; } && cat "$ASKED.log"`
+op_drain && op_drain && op_undrain && [ ! -e "$DRAINED" ] && cat "$ASKED.log"`
 	for before, want := range map[string]string{
 		online:      "crm-command node-maintenance enable n2\ncrm-command node-maintenance disable n2\n",
 		maintenance: "",

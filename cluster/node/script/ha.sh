@@ -1,5 +1,7 @@
 # The Ops for Proxmox VE's HA. They use the functions of change.sh.
 
+PENDING=79 # see change.sh
+
 # States of guests. pve-ha-lrm does not exit while it has an active one.
 HA_MOVING='migrate|relocate|request_start_balance'
 HA_ACTIVE="$HA_MOVING|started|request_stop|fence|recovery"
@@ -46,8 +48,31 @@ describe_ha_change() { # prints what HA is about to do that may move a guest fro
   fi
 }
 
-op_settle() { # a migration has half an hour. All else has the time in which HA replaces a dead master
-  local moving change deadline=$((SECONDS + 1800)) idle_deadline=$((SECONDS + 150))
+# op_settle: answers PENDING now and then, so that clusterctl can say what it waits for. The file "settle" has what
+# await_ha_at_rest must remember meanwhile. After a minute it is from a run that was interrupted.
+op_settle() {
+  local idle_seconds=0 seen_results='' failed_guests='' status
+  if [ "${phase-}" != 'do' ]; then # a rollback sends nothing again
+    while_connected await_ha_at_rest 1800 || return 1
+    return 0
+  fi
+  if [ -n "$(find "$ENTRY/settle" -mmin -1 2>/dev/null)" ]; then
+    IFS=, read -r idle_seconds seen_results failed_guests <"$ENTRY/settle"
+  fi
+  await_ha_at_rest 5
+  status=$?
+  if [ "$status" = "$PENDING" ]; then
+    echo "$idle_seconds,$seen_results,$failed_guests" >"$ENTRY/settle" || return 1
+  else
+    rm -f "$ENTRY/settle"
+  fi
+  return "$status"
+}
+
+# await_ha_at_rest SECONDS: answers PENDING after that time. It fails if nothing has moved for as long as HA needs to
+# replace a dead master. It continues with the variables of op_settle.
+await_ha_at_rest() {
+  local moving change deadline=$((SECONDS + $1)) idle_since=$((SECONDS - ${idle_seconds:-0}))
   # Without quorum nothing moves, and an idle HA exits at once. One that holds the watchdog waits for quorum, and
   # would then hang on a migration that it has not begun.
   while is_pve_writable || [ -e /run/watchdog-mux.active ]; do
@@ -58,23 +83,67 @@ op_settle() { # a migration has half an hour. All else has the time in which HA 
     moving=$(list_ha_guests "$HA_MOVING")
     if [ -n "$moving" ]; then
       change="HA is still moving $moving"
-      ! is_pve_writable || idle_deadline=$((SECONDS + 150))
+      ! is_pve_writable || idle_since=$SECONDS
     fi
     [ -n "$change" ] || return 0
-    if [ "$SECONDS" -ge "$deadline" ] || [ "$SECONDS" -ge "$idle_deadline" ]; then
+    check_migrations || return
+    idle_seconds=$((SECONDS - idle_since))
+    if [ "$idle_seconds" -ge 150 ]; then
       fail "$change (ha-manager status)"
       return
+    elif [ "$SECONDS" -ge "$deadline" ]; then
+      echo "$change" >&2
+      return "$PENDING"
     fi
     sleep 1
   done
   return 0
 }
 
+# check_migrations: fails when a guest has failed for the second time to leave this node. HA would try for ever. It
+# updates seen_results and failed_guests. Results that are there at the first call may be old, and do not count.
+check_migrations() {
+  local result guest is_first=''
+  [ -n "${seen_results-}" ] || is_first=yes seen_results=none
+  while read -r result guest; do
+    [[ " $seen_results " != *" $result "* ]] || continue
+    seen_results+=" $result"
+    [ -z "$is_first" ] || continue
+    if [[ " ${failed_guests-} " == *" $guest "* ]]; then
+      fail "HA has failed twice to move $guest away; fix the cause, or shut it down" \
+        "(ha-manager set $guest --state stopped):"$'\n'"$(print_migration_error "$guest")"
+      return
+    fi
+    failed_guests+=" $guest"
+  done < <(list_failed_migrations)
+}
+
+list_failed_migrations() { # prints the id and the guest of each such result of this node's pve-ha-lrm
+  print_ha_file "/etc/pve/nodes/$ha_node/lrm_status" |
+    grep -oE '"[^"]+":\{[^{}]*\}' |
+    grep -E '"state":"(migrate|relocate)"' |
+    grep -E '"exit_code":"?[1-9]' |
+    sed -E 's/^"([^"]+)".*"sid":"([^"]+)".*/\1 \2/'
+}
+
+# print_migration_error GUEST: the last line of a task says only "migration aborted". Some errors, such as a lock, come
+# before there is a task. The fifth part of a task's name is its start time.
+print_migration_error() {
+  local log
+  log=$(find /var/log/pve/tasks -name "UPID:*migrate:${1#*:}:*" -mmin -2 -exec grep -l '^TASK ERROR' {} + 2>/dev/null |
+    sort -t : -k 5,5 | tail -n 1)
+  if [ -n "$log" ]; then
+    grep . "$log" | tail -n 8
+  else
+    journalctl -q -o cat --no-pager -n 8 -u pve-ha-lrm
+  fi
+}
+
 op_vacant() { # the name lists the guests that may stay
   local guest start=''
   if is_pve_writable; then
     [ -e /etc/pve/corosync.conf ] || return 0 # pmxcfs is in no cluster
-    op_settle || return
+    while_connected await_ha_at_rest 1800 || return 1
   fi
   if ! read_ha; then
     [ "${phase-}" != undo ] || return 0 # the rollback replaces a pmxcfs that hangs
@@ -105,7 +174,7 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
   if [[ $unit == pve-ha-lrm && $ha_status == *'"mode":"ignore"'* && -n $(list_ha_guests "$HA_ACTIVE") ]]; then
     return 0 # HA is disarmed: pve-ha-lrm would take the watchdog, and never exit
   fi
-  if ! timeout 300 systemctl stop "$unit"; then
+  if ! while_connected timeout 300 systemctl stop "$unit"; then
     fail "$unit has not ended after five minutes; $(describe_stuck_ha)"
   fi
 }
@@ -128,7 +197,7 @@ describe_stuck_ha() { # prints the remedy. A pve-ha-lrm that is stopping begins 
 op_rouse() { # if the unit is still stopping, it starts after that
   local consequence='HA does not watch over the guests there'
   was_active "$unit" || return 0
-  timeout 60 systemctl start "$unit"
+  while_connected timeout 60 systemctl start "$unit"
   case $? in
   0) ;;
   124) fail "$unit has not started after a minute: $consequence (systemctl status $unit)" ;;

@@ -13,6 +13,10 @@ is_pve_writable() {
   [ $((0$permissions & 0200)) != 0 ] && is_pve_mounted
 }
 
+is_pve() {
+  [ -x /usr/bin/pmxcfs ]
+}
+
 op_writable() { # pmxcfs looks for corosync every six seconds, and then catches up
   local deadline=$((SECONDS + 30))
   until is_pve_writable; do
@@ -183,7 +187,7 @@ restart_pmxcfs() {
   off) return 0 ;;
   back) copy_pmxcfs_database "$backup" "$database" ;;
   fresh) rm -f "$database/config.db" "$database/config.db-wal" "$database/config.db-shm" ;;
-  alone) delete_conf_from_database "$database/config.db" || in_local_mode rm -f /etc/pve/corosync.conf ;;
+  alone) in_local_mode rm -f /etc/pve/corosync.conf ;;
   keep) [ -n "$has_conf" ] || in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
   esac || return
   start_pmxcfs || return
@@ -232,14 +236,6 @@ write_conf_while_running() {
   mv "$backup.tmp" "$backup" || return
   sync "${backup%/*}" || return
   cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf
-}
-
-# delete_conf_from_database FILE: deletes the row of corosync.conf, as pmxcfs does (database.c). It saves the three
-# seconds that pmxcfs needs to start and exit in local mode. It fails unless the database had that one row.
-delete_conf_from_database() {
-  local sql="DELETE FROM tree WHERE parent = 0 AND name = 'corosync.conf'; SELECT changes();"
-  [ -s "$1" ] || return
-  [ "$(sqlite3 -batch -init /dev/null "$1" "$sql" 2>/dev/null </dev/null)" = 1 ]
 }
 
 back_up_pmxcfs_database() { # DIRECTORY BACKUP

@@ -2,7 +2,6 @@
 # An Op that takes long ends with the exit status PENDING after a while, and the executor sends it again. So a
 # clusterctl that was killed does not keep the node's lock for long.
 
-PENDING=79
 UPDATE_UNIT=clusterctl-upgrade
 DRAINED=/var/lib/clusterctl/drained # has the id of the operation that has drained the node
 
@@ -16,7 +15,10 @@ op_update() { # with the name "alone", the cluster's units cannot start meanwhil
   local status deadline=$((SECONDS + 15))
   if [ ! -s "$ENTRY/update.status" ]; then
     case $(systemctl is-active "$UPDATE_UNIT") in
-    inactive | failed) start_update || return 1 ;;
+    inactive | failed)
+      check_drained || return 1
+      start_update || return 1
+      ;;
     '')
       echo "systemd does not answer" >&2
       return "$PENDING"
@@ -37,6 +39,10 @@ op_update() { # with the name "alone", the cluster's units cannot start meanwhil
 }
 
 op_updated() {
+  while_connected await_update
+}
+
+await_update() {
   until has_update_ended; do
     sleep 0.5
   done
@@ -103,16 +109,19 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
   { read -r noted_id <"$ENTRY/boot"; } 2>/dev/null
   if [ -z "$noted_id" ]; then
     [ "$name" != auto ] || needs_reboot || return 0
-    if ! reason=$(can_ceph_spare_node); then # its answer from before the drain may be days old
+  elif [ "$noted_id" != "$boot_id" ]; then
+    while_connected timeout 90 systemctl is-system-running --wait >/dev/null 2>&1
+    return 0 # the next steps wait for what the cluster needs
+  fi
+  if ! is_unit_up clusterctl-reboot; then # what was checked before may be days old
+    check_drained || return 1
+    if ! reason=$(can_ceph_spare_node); then
       fail "Ceph cannot do without this node now (ceph health detail): $reason"
       return
     fi
     write_lines "$ENTRY/boot" "$boot_id" || return 1
-  elif [ "$noted_id" != "$boot_id" ]; then
-    timeout 90 systemctl is-system-running --wait >/dev/null 2>&1
-    return 0 # the next steps wait for what the cluster needs
+    after_disconnect reboot || return 1
   fi
-  after_disconnect reboot || return 1
   echo "it has not gone down (journalctl -u clusterctl-reboot)" >&2
   return "$PENDING"
 }
@@ -140,7 +149,7 @@ after_disconnect() {
 # --- Moving the work away and back ---
 
 op_drain() { # a node that is drained already is not marked, and so stays drained
-  if [ -x /usr/bin/pmxcfs ]; then
+  if is_pve; then
     begin_maintenance
   else
     begin_standby
@@ -151,7 +160,7 @@ op_undrain() { # with the name "any", also if another operation has drained the 
   local drained_by=''
   { read -r drained_by <"$DRAINED"; } 2>/dev/null
   [[ $drained_by == "${ENTRY##*/}" || -n $drained_by && $name == any ]] || return 0
-  if [ -x /usr/bin/pmxcfs ]; then
+  if is_pve; then
     set_maintenance disable online || return 1
   elif is_unit_up pacemaker; then
     op_online || return 1
@@ -185,7 +194,7 @@ begin_maintenance() {
   read_ha
   if [[ $ha_status == *"\"$ha_node\":{\"maintenance\":1}"* ]] ||
     grep -qxF "enable-node-maintenance $ha_node" <<<"$ha_commands"; then
-    await_ha_state maintenance
+    while_connected await_ha_state maintenance
     return
   fi
   write_lines "$DRAINED" "${ENTRY##*/}" || return 1
@@ -195,7 +204,7 @@ begin_maintenance() {
 set_maintenance() { # enable|disable STATE
   read_ha
   timeout 60 ha-manager crm-command node-maintenance "$1" "$ha_node" >&2 || return 1
-  await_ha_state "$2"
+  while_connected await_ha_state "$2"
 }
 
 await_ha_state() { # STATE: HA needs two minutes to replace a master that has died
@@ -207,6 +216,25 @@ await_ha_state() { # STATE: HA needs two minutes to replace a master that has di
     fi
     sleep 1
   done
+}
+
+# check_drained: refuses if the node has work again. Somebody may have ended the drain while the run was paused.
+check_drained() {
+  local guests node
+  if is_pve; then
+    if ! read_ha; then
+      fail "whether HA has guests there is not known: /etc/pve/ha cannot be read (systemctl status pve-cluster)"
+      return
+    fi
+    guests=$(list_ha_guests "$HA_ACTIVE")
+    [ -n "$guests" ] || return 0
+    fail "it is no longer drained: HA has $guests there; before you resume, run this and wait until they have left:" \
+      "ha-manager crm-command node-maintenance enable $ha_node"
+  elif is_unit_up pacemaker && ! op_empty 2>/dev/null; then
+    node=$(timeout 20 crm_node --name) || node=$(uname -n)
+    fail "it is no longer drained: pacemaker may have resources there; before you resume, run:" \
+      "crm_standby --node $node --update on && crm_resource --wait"
+  fi
 }
 
 op_empty() {
