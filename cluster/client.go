@@ -208,16 +208,21 @@ func (c *Client) Change(
 
 // carryOut carries out the plan of a task if it is approved.
 func (c *Client) carryOut(ctx context.Context, t *Task, nodes map[string]node.Node) error {
-	if err := t.Preflight(ctx, nodes); err != nil {
-		return err
-	}
-	if err := pacemaker.ForecastResources(ctx, t.View.inner(), t.Plan, nodes); err != nil {
+	if err := t.checkPlan(ctx, nodes); err != nil {
 		return err
 	}
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err
 	}
 	return c.execute(ctx, t, nodes)
+}
+
+// checkPlan asks the nodes whether they can carry out the plan, and what it does to their workloads.
+func (t *Task) checkPlan(ctx context.Context, nodes map[string]node.Node) error {
+	if err := t.Preflight(ctx, nodes); err != nil {
+		return err
+	}
+	return pacemaker.ForecastResources(ctx, t.View.inner(), t.Plan, nodes)
 }
 
 func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {

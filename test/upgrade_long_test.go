@@ -132,6 +132,48 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 			t.Errorf("%s has lost quorum, or has seen more than one node down: %q", name, log)
 		}
 	}
+	s.checkUPSHook()
+}
+
+// checkUPSHook switches a cluster of fencedSite off while something stands in the way.
+func (s *site) checkUPSHook() {
+	hook := []string{"stop", "--all", "--poweroff", "--yes", "--within"}
+	powerReturns := func() {
+		s.t.Helper()
+		for _, n := range s.Nodes() {
+			s.await(n.Name()+" is off", func() bool { return n.State() == lab.Off })
+		}
+		s.each(func(n *lab.Node) error { return n.Boot(s.t.Context()) })
+		s.must(cli.ExitOK, "start", "--all", "--wait")
+		if fenced := s.fenced(s.names()...); len(fenced) > 0 {
+			s.t.Errorf("fenced: %v", fenced)
+		}
+		s.on("n3", "test -e /run/note-db")
+	}
+	s.on("n1", "crm_attribute --type op_defaults --name timeout --update 10min")
+
+	s.t.Log("the power fails while a reboot is paused")
+	s.says(s.must(cli.ExitPartial, "reboot", "n1", "--yes", "--before-each", "false"), "is paused")
+	s.says(s.must(cli.ExitOK, append(hook, "10m", "--dry-run")...), "neither finished nor undone")
+	s.on("n1", "test -z \"$(systemctl list-units --no-legend 'clusterctl-deadline-*')\"")
+	s.says(s.must(cli.ExitOK, append(hook, "10m")...), "neither finished nor undone", "powering off: n1, n2, n3")
+	powerReturns()
+	s.checkUnharmed()
+
+	s.t.Log("another clusterctl waits for a drain that is stuck")
+	s.on("n3", "touch /run/hang-db")
+	rival := s.command(s.t.Context(), "reboot", "n3", "--yes")
+	try(s, rival.Start())
+	s.await("the drain", func() bool { return strings.Contains(s.standbyNodes(), "n3") })
+	s.says(s.must(cli.ExitOK, append(hook, "20s")...), "held by", "powering off: n1, n2, n3")
+	s.await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
+	_, _ = rival.Process.Kill(), rival.Wait() // it may have ended by itself
+	powerReturns()
+
+	s.t.Log("a resource does not stop, and clusterctl is killed")
+	s.on("n3", "touch /run/hang-db")
+	s.killMidway("n3", append(hook, "40s")...)
+	powerReturns()
 }
 
 // Two nodes and a quorum device: each failure pauses the run, and no node reboots twice.

@@ -47,4 +47,5 @@
 //	the unit clusterctl-upgrade         systemd, with /run/clusterctl-upgrade, when the update ends
 //	clusterctl-upgrade.conf drop-ins    that unit, or the next boot: they are in /run/systemd/system
 //	clusterctl-reboot and -poweroff     units that end with the boot
+//	clusterctl-deadline-*               units, and their scripts in /run; they end with the boot
 package node

@@ -3,9 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
@@ -15,7 +19,18 @@ func (a *app) powerOff(ctx context.Context, s cluster.ServiceSpec) error {
 		return err
 	}
 	machines := func(t *cluster.Task) []string { return t.Plan.Steps[len(t.Plan.Steps)-1].Do.Nodes }
-	t, err := callCluster(ctx, a, withRequest((*cluster.Client).PowerOff, s), a.asking(func(t *cluster.Task) string {
+	call := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
+		if s.Within > 0 {
+			c.Changing = nil // Ctrl-C undoes nothing, so it must not say so
+		}
+		return c.PowerOff(ctx, seeds, s)
+	}
+	if s.All { // the hook goes on if nobody reads its output any more
+		unread := make(chan os.Signal, 1)
+		signal.Notify(unread, syscall.SIGPIPE)
+		defer signal.Stop(unread)
+	}
+	t, err := callCluster(ctx, a, call, a.asking(func(t *cluster.Task) string {
 		return fmt.Sprintf("Power off %s of cluster %s?", nodesText(machines(t)), t.Plan.Cluster)
 	}))
 	if err != nil || a.dryRun {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -54,16 +56,28 @@ resources away. Where each one goes is printed before; --dry-run prints only
 that plan. If a resource fails to stop, pacemaker fences its node.
 
 --all stops the whole cluster, pacemaker everywhere before corosync. It asks
-for confirmation, and needs --yes in a script.`,
+for confirmation, and needs --yes in a script.
+
+--all --poweroff is for a UPS hook. Every machine that answers is off after
+--within, by force if need be, whatever else is going on in the cluster. Once
+it is confirmed, Ctrl-C does not cancel it.`,
 		Example: `  # stop one node for maintenance
   clusterctl stop n3
   # stop the whole cluster
   clusterctl stop --all
   # drain a node and switch it off; start ends its standby
-  clusterctl stop n3 --poweroff`,
+  clusterctl stop n3 --poweroff
+  # in a UPS hook: switch all machines off within three minutes
+  clusterctl stop --all --poweroff --yes --within 3m`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
+			if !powerOff || !s.All {
+				if c.Flags().Changed("within") {
+					return &usageError{errors.New("--within needs --all and --poweroff"), "see: " + helpLine(c)}
+				}
+				s.Within = 0
+			}
 			if powerOff {
 				return a.powerOff(c.Context(), s)
 			}
@@ -76,6 +90,7 @@ for confirmation, and needs --yes in a script.`,
 		},
 	}
 	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
+	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute, "with --all --poweroff: the machines are off after this time; 0: no limit")
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
 	return c
 }

@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/probe"
 	"clusterctl/internal/remote"
-	"clusterctl/ssh"
 )
 
 // surveyor is a Node that a check can survey, and on which it can start an agent.
@@ -26,7 +25,7 @@ type surveyor interface {
 // ProgramRunner is a Node with a shell that can also start a program beside it.
 type ProgramRunner interface {
 	remote.Shell
-	StartProgram(ctx context.Context, script string, args ...string) (*ssh.Program, error)
+	remote.Programs
 }
 
 // surveyShell is the surveyor for a machine with a shell.

@@ -23,6 +23,8 @@ type ServiceSpec struct {
 
 	Wait          bool // for Start: return when pacemaker has joined and is idle
 	KeepResources bool // for Restart: pacemaker's resources keep running where they are
+
+	Within time.Duration // for PowerOff with All: the machines are off after this time; 0: no limit
 }
 
 // ChooseNodes returns the nodes that a request is about, in the order of the
