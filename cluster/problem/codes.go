@@ -72,6 +72,7 @@ const (
 	CodeHADisarmed    Code = "ha-disarmed"
 	CodeHAMaintenance Code = "ha-maintenance"
 	CodeHAGuest       Code = "ha-guest"
+	CodeHATimeout     Code = "ha-timeout"
 	CodeHeld          Code = "held"
 	CodeQuorum        Code = "quorum"
 	CodeFence         Code = "fence"
@@ -237,6 +238,7 @@ func CodeTable() []CodeInfo {
 		{CodeHADisarmed, Finding, "HA of Proxmox VE is disarmed: it fences no node, and recovers no guest"},
 		{CodeHAMaintenance, Finding, "a node of Proxmox VE is in HA maintenance mode"},
 		{CodeHAGuest, Finding, "an HA guest of Proxmox VE is frozen, has failed, or keeps pve-ha-lrm from stopping"},
+		{CodeHATimeout, Refused, "corosync's token timeout and consensus are too long for the watchdog of Proxmox VE's HA"},
 		{CodeHeld, Refused, "another operation holds a node"},
 		{CodeQuorum, Refused, "a step that would cost the cluster its quorum"},
 		{CodeFence, Refused, "something on the node would fence it for what is asked"},

@@ -223,3 +223,16 @@ conf:
 		t.Errorf("the key is missing, or (-want +got):\n%s", diff)
 	}
 }
+
+func TestApplyChecksTheTokenOfTheFinalClusterAgainstHAFirst(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 4)
+	w.Machine("n1").Guard()
+	before := w.State()
+	_, err := applyText(t, w, "cluster: prod\nnodes: {n4: }\nconf: {totem.token_coefficient: 9000}", cluster.ApplySpec{}) // each alone fits
+	if !problem.ProblemsOf(err).HasCode(problem.CodeHATimeout, "") {
+		t.Errorf("got %v", err)
+	}
+	if diff := cmp.Diff(before, w.State()); diff != "" {
+		t.Errorf("something was changed:\n%s", diff)
+	}
+}

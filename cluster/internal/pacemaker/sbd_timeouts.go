@@ -11,34 +11,15 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// failoverTime returns how long corosync takes to form a membership without a lost node: the
-// token timeout with its coefficient, plus consensus.
-func failoverTime(f *corosyncconf.File, r corosyncconf.Release) time.Duration {
-	token := f.ConfigIn(r).TokenTimeout()
-	consensus := defaultConsensus(token)
-	if totem := f.Root().Section("totem"); totem != nil {
-		text, _ := totem.Get("consensus")
-		if ms, err := strconv.Atoi(text); err == nil && ms > 0 {
-			consensus = ms
-		}
-	}
-	return time.Duration(token+consensus) * time.Millisecond
-}
-
-// defaultFailoverTime is failoverTime for the same nodes, with corosync's default timeouts.
-func defaultFailoverTime(f *corosyncconf.File, r corosyncconf.Release) time.Duration {
+// defaultFailover is the failover time of the same nodes, with corosync's default timeouts.
+func defaultFailover(f *corosyncconf.File, r corosyncconf.Release) time.Duration {
 	defaultOf := func(name string) int {
 		key, _ := corosyncconf.LookupKey("totem", name)
 		ms, _ := strconv.Atoi(key.DefaultIn(r))
 		return ms
 	}
-	c := f.ConfigIn(r)
-	c.Totem.Token, c.Totem.TokenCoefficient = defaultOf("token"), defaultOf("token_coefficient")
-	token := c.TokenTimeout()
-	return time.Duration(token+defaultConsensus(token)) * time.Millisecond
+	return view.Timeouts{Nodes: len(f.Config().Nodes), Token: defaultOf("token"), Coefficient: defaultOf("token_coefficient")}.Failover()
 }
-
-func defaultConsensus(token int) int { return token * 12 / 10 }
 
 // CheckSBDTimeouts warns if corosync with conf takes longer to notice a lost node than the timeouts
 // of sbd allow for. The figures are those of crmsh (class SBDTimeout in crmsh/sbd.py):
@@ -59,7 +40,7 @@ func CheckSBDTimeouts(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 		if n.Conf == nil || f == nil || !usesSBD(f) || f.SBDSettings.WatchdogTimeout == 0 {
 			continue
 		}
-		delay := failoverTime(conf, v.Release())
+		delay := view.TimeoutsOf(conf, v.Release()).Failover()
 		if HasDisklessSBD(f) {
 			delay += 2 * f.SBDSettings.WatchdogTimeout
 			longest = max(longest, f.SBDSettings.WatchdogTimeout)
@@ -87,8 +68,8 @@ func CheckSBDTimeouts(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 func checkWatchdogTimeout(
 	ps *problem.Problems, f *node.Facts, longest time.Duration, conf *corosyncconf.File, r corosyncconf.Release,
 ) {
-	failover, watchdog := failoverTime(conf, r), f.SBDSettings.WatchdogTimeout
-	if failover <= 2*watchdog || failover <= defaultFailoverTime(conf, r) {
+	failover, watchdog := view.TimeoutsOf(conf, r).Failover(), f.SBDSettings.WatchdogTimeout
+	if failover <= 2*watchdog || failover <= defaultFailover(conf, r) {
 		return
 	}
 	enough := wholeSeconds(max(failover/2, longest))
@@ -105,7 +86,7 @@ func wholeSeconds(d time.Duration) int { return int((d + time.Second - 1) / time
 
 // WarnOfLongerToken is CheckSBDTimeouts for a change to conf. What does not get worse is left to doctor.
 func WarnOfLongerToken(ps *problem.Problems, v *view.View, conf *corosyncconf.File) {
-	if failoverTime(conf, v.Release()) > failoverTime(v.Conf, v.Release()) {
+	if v.SlowsFailover(conf) {
 		CheckSBDTimeouts(ps, v, conf)
 	}
 }

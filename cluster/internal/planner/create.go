@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -58,6 +59,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	for i, n := range nodes {
 		machine.WarnOfSharedNICs(&ps, n, facts[i])
 	}
+	pve.CheckFirstToken(&ps, conf, facts)
 	checkFoundingVotes(&ps, facts, conf.Config())
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -384,7 +386,7 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	}
 	s.isLikePvecm = true
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
-	s.tokenCoefficient = 125
+	s.tokenCoefficient = pve.TokenCoefficient
 	if s.NoStart {
 		ps.Add(problem.CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
 	}

@@ -101,7 +101,12 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 	p.Quorum.After = view.QuorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
-	pacemaker.WarnOfLongerToken(&p.Notes, v, r.conf)
+	var ps problem.Problems
+	checkWatchdogs(&ps, v, r.conf, r.joining)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes = append(p.Notes, ps...)
 	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
 	r.warnOfSharedNICs()
 	if err := r.checkVotes(); err != nil {

@@ -41,6 +41,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	}
 	sy.chooseNodes(&ps, truth, key)
 	newVotes{view: v, after: truth.Config()}.check(&ps)
+	checkWatchdogs(&ps, v, truth, nil)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
