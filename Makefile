@@ -7,7 +7,7 @@ LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
 # So the programs and all tests are made of the same compiled packages.
 export CGO_ENABLED := 0
 
-.PHONY: build demo test test-long test-all test-kernel unit race api fuzz sim faults bench bench-peers bench-upgrade bench-steps bench-scale scale oracle lint cross packages install docs setup clean
+.PHONY: build demo test test-long test-all test-kernel unit race api fuzz sim faults bench bench-peers bench-upgrade scale oracle lint cross packages install docs setup clean
 
 build:
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
@@ -86,11 +86,9 @@ lint:
 	$(GO) vet -tags node,long,kernel ./...
 	$(LINT) run ./...
 
-# How long things take: corosync.conf read, beside a scan of its lines and corosync
-# -t, and clusterctl, beside the same work done by bare ssh; minutes. No test.
-bench: setup build
+# How long it takes to read corosync.conf, beside a scan of its lines and corosync -t. No test.
+bench: setup
 	$(GO) test -tags node -run '^$$' -bench . ./internal/dev/oracle
-	$(GO) run ./internal/dev/bench
 
 # clusterctl beside pcs, with Pacemaker and fencing: docs/dev/performance.md. A quarter
 # of an hour; ROWS=status,nodes measures only some rows.
@@ -100,14 +98,6 @@ bench-peers: setup build
 # A rolling upgrade beside a plain ssh loop; five minutes.
 bench-upgrade: setup build
 	$(GO) run ./internal/dev/bench --upgrade
-
-# Where the time of the slower commands goes, step by step; five minutes.
-bench-steps: setup build
-	$(GO) run ./internal/dev/bench --steps
-
-# What clusters of 2 to 16 real nodes cost; ten minutes.
-bench-scale: setup build
-	$(GO) run ./internal/dev/bench --scale --json dist/bench-scale.json
 
 # What clusterctl itself costs with 2 to 384 nodes, which here are SSH servers that
 # answer at once; a quarter of an hour. No root, no lab.

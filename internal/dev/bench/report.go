@@ -20,7 +20,6 @@ import (
 type report struct {
 	Machine string // on what
 	Startup string // what it costs to start clusterctl at all
-	Check   string // how long a check takes; "" unless it is measured
 
 	order []string
 	times map[string]map[side][]time.Duration        // by operation
@@ -155,7 +154,7 @@ func (r *report) printTables(out io.Writer) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(out, "\n%s\n", strings.TrimSpace(strings.Join(append(r.gave, r.Check, r.Startup), "\n")))
+	_, err := fmt.Fprintf(out, "\n%s\n", strings.TrimSpace(strings.Join(append(r.gave, r.Startup), "\n")))
 	return err
 }
 
@@ -175,8 +174,4 @@ func medianTime(times []time.Duration) time.Duration {
 	sorted := slices.Sorted(slices.Values(times))
 	n := len(sorted)
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
-}
-
-func timeSpread(times []time.Duration) string {
-	return fmt.Sprintf("%.2f–%.2f", slices.Min(times).Seconds(), slices.Max(times).Seconds())
 }
