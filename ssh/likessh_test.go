@@ -3,11 +3,8 @@
 package ssh_test
 
 import (
-	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,8 +14,8 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 )
 
-// sideBySide is a place in which ssh(1) and a Dialer log in with the same configuration: two servers, one and other, and the
-// files that rows name in braces.
+// sideBySide is a place in which a Dialer logs in with a configuration for ssh(1): two servers, one and other, and the
+// files that tests name in braces.
 type sideBySide struct {
 	dir        string
 	words      *strings.Replacer
@@ -37,14 +34,8 @@ func newSideBySide(t *testing.T, one sshtest.Config) *sideBySide {
 	b.other = sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}, Env: []string{"SERVER=other"}})
 	write(t, filepath.Join(dir, "known"), b.one.KnownHosts()+b.other.KnownHosts())
 	write(t, filepath.Join(dir, "empty"), "")
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
-	b.words = strings.NewReplacer("{closed}", fmt.Sprint(closed.Addr().(*net.TCPAddr).Port), "{dir}", dir, "{key}", key, "{known}", filepath.Join(dir, "known"), "{empty}", filepath.Join(dir, "empty"),
-		"{one}", fmt.Sprint(b.one.Port()), "{other}", fmt.Sprint(b.other.Port()),
-		"{socket}", `bash -c 'exec 2>/dev/null 3<>/dev/tcp/%h/%p; cat <&3 & exec cat >&3'`)
+	b.words = strings.NewReplacer("{dir}", dir, "{key}", key, "{known}", filepath.Join(dir, "known"), "{empty}", filepath.Join(dir, "empty"),
+		"{one}", fmt.Sprint(b.one.Port()), "{other}", fmt.Sprint(b.other.Port()))
 	return b
 }
 
@@ -65,20 +56,7 @@ Host *
 	return file
 }
 
-// bySSH returns the server that ssh(1) logs in to, or "" and what it says.
-func (b *sideBySide) bySSH(t *testing.T, config string) (server, message string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "ssh", "-F", config, "-o", "BatchMode=yes", "n1", "echo $SERVER")
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Fatal("ssh is not installed: run hack/setup.sh")
-	}
-	return strings.TrimSpace(string(out)), stderr.String()
-}
-
-// byDialer does the same with a Dialer.
+// byDialer returns the server that a Dialer logs in to.
 func (b *sideBySide) byDialer(t *testing.T, opts ssh.Options) (server string, err error) {
 	t.Helper()
 	opts.Home = b.dir
@@ -93,71 +71,6 @@ func (b *sideBySide) byDialer(t *testing.T, opts ssh.Options) (server string, er
 	}
 	r := run(t, openShell(t, c), ssh.Command{Script: "echo $SERVER"})
 	return strings.TrimSpace(string(r.Stdout)), nil
-}
-
-// Each row is a configuration with which ssh(1) and a Dialer must end at the same server, or at none.
-func TestADialerLogsInWhereSSHDoes(t *testing.T) {
-	b := newSideBySide(t, sshtest.Config{})
-	public := func(s *sshtest.Server) string { return strings.SplitN(strings.TrimSpace(s.KnownHosts()), " ", 2)[1] }
-	write(t, filepath.Join(b.dir, "revoked"), "# keys\n"+public(b.one)+"\n")
-	write(t, filepath.Join(b.dir, "revoked other"), public(b.other)+"\n")
-	if out, err := exec.Command("ssh-keygen", "-k", "-f", filepath.Join(b.dir, "krl"), filepath.Join(b.dir, "revoked")).CombinedOutput(); err != nil {
-		t.Fatalf("ssh-keygen: %v: %s", err, out)
-	}
-	write(t, filepath.Join(b.dir, "include", "a.conf"), "Port "+fmt.Sprint(b.other.Port()))
-	if err := errors.Join(os.Mkdir(filepath.Join(b.dir, "include", "folder"), 0o700), os.Symlink("/nonexistent", filepath.Join(b.dir, "include", "link"))); err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct{ name, config, want string }{
-		{"a plain host", "", "one"},
-		{"Match exec that is true", "Match host n1 exec \"test %n = n1\"\nPort {other}", "other"},
-		{"Match exec that is false", "Match exec false\nPort {other}", "one"},
-		{"Match exec for another host", "Match host n2 exec true\nPort {other}", "one"},
-		{"Match final", "Match final host 127.0.0.1\nHostKeyAlias x\nMatch final all\nPort {other}\nHost 127.0.0.1\nPort {other}", ""},
-		{"Match final sees HostName", "Match final originalhost n1 host 127.0.0.1\nIdentityFile /none\nHost n1\nHostName 127.0.0.1", "one"},
-		{"Match with =", "Match originalhost=n1\nPort {other}", "other"},
-		{"Match !final", "Match !final host n1\nPort {other}", "other"},
-		{"CanonicalizeHostname", "CanonicalizeHostname yes\nCanonicalDomains invalid\nMatch exec true\nPort {other}", "other"},
-		{"ProxyCommand", "ProxyCommand {socket}", "one"},
-		{"ProxyCommand with tokens", "ProxyCommand test %n-%r-%% = n1-admin-% && {socket}", ""},
-		{"ProxyCommand that fails", "ProxyCommand false", ""},
-		{"ProxyCommand before ProxyJump", "ProxyCommand {socket}\nProxyJump 127.0.0.1:{closed}", "one"},
-		{"ProxyJump before ProxyCommand", "Host n1\nProxyJump 127.0.0.1:{other}\nProxyCommand false", "one"},
-		{"ProxyCommand none", "ProxyCommand none\nProxyCommand false", "one"},
-		{"RevokedHostKeys", "RevokedHostKeys {dir}/revoked", ""},
-		{"RevokedHostKeys with others", "RevokedHostKeys \"{dir}/revoked other\"", "one"},
-		{"RevokedHostKeys with a revocation list", "RevokedHostKeys {dir}/krl", ""},
-		{"RevokedHostKeys with a revocation list of others", "Port {other}\nRevokedHostKeys {dir}/krl", "other"},
-		{"RevokedHostKeys that is not there", "RevokedHostKeys /nonexistent", ""},
-		{"GlobalKnownHostsFile", "UserKnownHostsFile {empty}\nGlobalKnownHostsFile /none {known}", "one"},
-		{"KnownHostsCommand", "UserKnownHostsFile {empty}\nKnownHostsCommand /bin/sh -c \"test %H = 127.0.0.1 -o %H = [127.0.0.1]:{one} && cat {known}\"", "one"},
-		{"KnownHostsCommand that fails", "KnownHostsCommand /bin/false", ""},
-		{"KnownHostsCommand that knows nothing", "UserKnownHostsFile {empty}\nKnownHostsCommand /bin/true", ""},
-		{"an unknown host", "UserKnownHostsFile {empty}", ""},
-		{"StrictHostKeyChecking yes", "UserKnownHostsFile {empty}\nStrictHostKeyChecking yes", ""},
-		{"StrictHostKeyChecking accept-new", "UserKnownHostsFile {dir}/{row}\nStrictHostKeyChecking accept-new", "one"},
-		{"StrictHostKeyChecking no", "UserKnownHostsFile /dev/null\nStrictHostKeyChecking no", "one"},
-		{"StrictHostKeyChecking accept-new by ssh -G", "UserKnownHostsFile {dir}/{row}\nMatch exec true\nStrictHostKeyChecking accept-new", "one"},
-		{"BindAddress", "BindAddress 127.0.0.2\nAddressFamily inet", "one"},
-		{"BindAddress that is not ours", "BindAddress 192.0.2.1", ""},
-		{"BindInterface", "BindInterface lo", "one"},
-		{"AddressFamily of the other kind", "AddressFamily inet6", ""},
-		{"a jump host as a URI", "Host n1\nProxyJump ssh://admin@127.0.0.1:{other}", "one"},
-		{"Include with a folder and a dangling link", "Include {dir}/include/*", "other"},
-		{"an algorithm that nobody has", "KexAlgorithms diffie-hellman-group-exchange-sha1", ""},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			bySSH, byDialer := strings.ReplaceAll(tt.config, "{row}", "known-ssh"), strings.ReplaceAll(tt.config, "{row}", "known-dialer")
-			for _, file := range []string{"known-ssh", "known-dialer"} {
-				os.Remove(filepath.Join(b.dir, file))
-			}
-			want, message := b.bySSH(t, b.config(t, "ssh", bySSH))
-			got, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{b.config(t, "dialer", byDialer)}})
-			if want != tt.want || got != tt.want {
-				t.Errorf("ssh logs in to %q, a Dialer to %q, want %q\nssh: %sDialer: %v", want, got, tt.want, message, err)
-			}
-		})
-	}
 }
 
 // A setting that cannot be honoured must not lead to another host.

@@ -78,7 +78,13 @@ func newLoginTest(t *testing.T, l login, shared, hostname string) *loginTest {
 	c := &loginTest{login: l, dir: own, one: sshtest.New(t, l.server),
 		other: sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}, Execute: endAtOnce})}
 	_, hostKey, _ := strings.Cut(c.one.KnownHosts(), " ")
-	writeFile(t, filepath.Join(c.dir, "revoked"), hostKey)
+	writeFile(t, filepath.Join(c.dir, "revoked"), "# keys\n"+hostKey)
+	writeFile(t, filepath.Join(c.dir, "revoked other"), string(key))
+	if strings.Contains(l.config, "{own}/krl") {
+		if out, err := exec.Command("ssh-keygen", "-k", "-f", c.dir+"/krl", c.dir+"/revoked").CombinedOutput(); err != nil {
+			t.Fatalf("ssh-keygen: %v: %s", err, out)
+		}
+	}
 	writeFile(t, filepath.Join(c.dir, "empty"), "")
 	writeFile(t, filepath.Join(c.dir, "include", "a.conf"), fmt.Sprint("Port ", c.other.Port()))
 	short, _, _ := strings.Cut(hostname, ".")
@@ -90,8 +96,14 @@ func newLoginTest(t *testing.T, l login, shared, hostname string) *loginTest {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	closed.Close()
 	c.words = []string{"{one}", fmt.Sprint(c.one.Port()), "{other}", fmt.Sprint(c.other.Port()), "{dir}", shared, "{own}", c.dir,
 		"{key}", filepath.Join(shared, "key"), "{empty}", filepath.Join(c.dir, "empty"),
+		"{closed}", fmt.Sprint(closed.Addr().(*net.TCPAddr).Port),
 		"{socket}", `bash -c 'exec 2>/dev/null 3<>/dev/tcp/%h/%p; cat <&3 & exec cat >&3'`}
 	return c
 }
@@ -388,6 +400,40 @@ func TestClusterctlLogsInWhereSSHDoes(t *testing.T) {
 		{name: "BindAddress and AddressFamily", server: keys, config: "BindAddress 127.0.0.2\nAddressFamily inet", want: "one"},
 		{name: "AddressFamily of the other kind", server: keys, config: "AddressFamily inet6"},
 		{name: "CanonicalizeHostname", server: keys, config: "CanonicalizeHostname yes\nCanonicalDomains invalid\nMatch exec true\nPort {other}", want: "other"},
+		{name: "a plain host", server: keys, want: "one"},
+		{name: "Match exec that is false", server: keys, config: "Match exec false\nPort {other}", want: "one"},
+		{name: "Match exec for another host", server: keys, config: "Match host n2 exec true\nPort {other}", want: "one"},
+		{name: "Match final with another alias", server: keys,
+			config: "BatchMode yes\nMatch final host 127.0.0.1\nHostKeyAlias x\nMatch final all\nPort {other}"},
+		{name: "Match final sees HostName", server: keys,
+			config: "Match final originalhost n1 host 127.0.0.1\nIdentityFile /none\nHost n1\nHostName 127.0.0.1", want: "one"},
+		{name: "Match with =", server: keys, config: "Match originalhost=n1\nPort {other}", want: "other"},
+		{name: "Match !final", server: keys, config: "Match !final host n1\nPort {other}", want: "other"},
+		{name: "ProxyCommand with tokens", server: keys, config: "ProxyCommand test %n-%r-%% = n1-admin-% && {socket}"},
+		{name: "ProxyCommand that fails", server: keys, config: "ProxyCommand false"},
+		{name: "ProxyCommand before ProxyJump", server: keys, config: "ProxyCommand {socket}\nProxyJump 127.0.0.1:{closed}", want: "one"},
+		{name: "ProxyJump before ProxyCommand", server: keys,
+			config: "Host n1\nProxyJump 127.0.0.1:{other}\nProxyCommand false", want: "one"},
+		{name: "ProxyCommand none", server: keys, config: "ProxyCommand none\nProxyCommand false", want: "one"},
+		{name: "RevokedHostKeys with others", server: keys, config: "RevokedHostKeys \"{own}/revoked other\"", want: "one"},
+		{name: "RevokedHostKeys with a revocation list", server: keys, config: "RevokedHostKeys {own}/krl"},
+		{name: "RevokedHostKeys with a revocation list of others", server: keys,
+			config: "Port {other}\nRevokedHostKeys {own}/krl", want: "other"},
+		{name: "RevokedHostKeys that is not there", server: keys, config: "RevokedHostKeys /nonexistent"},
+		{name: "GlobalKnownHostsFile with two files", server: keys,
+			config: "UserKnownHostsFile {empty}\nGlobalKnownHostsFile /none {known}", want: "one"},
+		{name: "KnownHostsCommand with tokens", server: keys,
+			config: "UserKnownHostsFile {empty}\nKnownHostsCommand /bin/sh -c \"test %H = 127.0.0.1 -o %H = [127.0.0.1]:{one} && cat {known}\"", want: "one"},
+		{name: "KnownHostsCommand that fails", server: keys, config: "KnownHostsCommand /bin/false"},
+		{name: "KnownHostsCommand that knows nothing", server: keys,
+			config: "BatchMode yes\nUserKnownHostsFile {new}\nKnownHostsCommand /bin/true"},
+		{name: "a new host in BatchMode", server: keys, config: "BatchMode yes\nUserKnownHostsFile {new}"},
+		{name: "StrictHostKeyChecking yes", server: keys, config: "UserKnownHostsFile {new}\nStrictHostKeyChecking yes"},
+		{name: "StrictHostKeyChecking accept-new by ssh -G", server: keys,
+			config: "UserKnownHostsFile {new}\nMatch exec true\nStrictHostKeyChecking accept-new", want: "one"},
+		{name: "BindAddress that is not ours", server: keys, config: "BindAddress 192.0.2.1"},
+		{name: "BindInterface", server: keys, config: "BindInterface lo", want: "one"},
+		{name: "an algorithm that nobody has", server: keys, config: "KexAlgorithms diffie-hellman-group-exchange-sha1"},
 	} {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
