@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -57,6 +58,9 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 	chosen := planner.ChooseNodes(s, &ps, t.View.inner(), "stop")
 	if err := ps.Err(); err != nil { // it is not clear which machines are meant
 		return t, err
+	}
+	if !slices.ContainsFunc(chosen, func(n *view.Node) bool { return n.Facts != nil }) {
+		return t, problem.Problems{view.NodeProblem(chosen[0].Name, chosen[0].Err)}
 	}
 	refusal := t.planInTime(ctx, nodes, s)
 	if ctx.Err() != nil {

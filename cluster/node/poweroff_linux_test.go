@@ -1,0 +1,44 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/dev/nodetest"
+)
+
+// runPowerOff runs shell code with the functions of poweroff.sh. dir takes the place of /etc/pve and of the journal.
+func runPowerOff(t *testing.T, dir, code string) string {
+	t.Helper()
+	script := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir).Replace(node.Script("poweroff"))
+	stubs := map[string]string{"systemctl": "exit 1", "systemd-run": "exit 1", "poweroff": "exit 1", "sync": ""}
+	return string(nodetest.RunScript(t, script, stubs, "eval", "cd "+dir+"\n"+code))
+}
+
+func TestOtherNodesStayUntilHAAndTheGuestsHaveStopped(t *testing.T) {
+	dir := pmxcfs(t, map[string]string{"ha/manager_status": haStarted, "priv/lock/other": ""})
+	got := runPowerOff(t, dir, `
+is_pve() { true; }
+report() { has_cluster_workloads && echo "$1"; }
+op_stopall() { report guests >outside; }
+op_quiet() { report "$unit"; }
+op_stopha() { report 'HA guests'; }
+stop_workloads; cat outside; has_cluster_workloads || echo free`)
+	if want := "pve-ha-lrm\nHA guests\npve-ha-crm\nguests\nfree\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAPowerOffEndsNoOperationThatChangesFiles(t *testing.T) {
+	const begun = "2026-01-02T03:04:05Z do first\n"
+	dir := pmxcfs(t, map[string]string{
+		"op/add/op.json": `{"ops":[{"kind":"put"}]}`, "op/add/log": begun,
+		"op/reboot/op.json": `{"pauses":true}`, "op/reboot/log": begun,
+		"op/off/op.json": `{"ops":[{"kind":"poweroff"}]}`, "op/off/log": begun,
+		"done/earlier/log": "",
+	})
+	if got := runPowerOff(t, dir, "end_rolling_operations; ls op; grep -l ' undone$' */*/log"); got != "add\ndone/off/log\ndone/reboot/log\n" {
+		t.Errorf("got %q", got)
+	}
+}
