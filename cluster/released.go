@@ -340,8 +340,7 @@ func (v *View) Operations() []*Operation { return v.inner().Operations() }
 // Targets returns how to reach the nodes of a request.
 func Targets(specs []NodeSpec) []PlanNode { return machine.Targets(specs) }
 
-// PlanMigration plans to change how guests are moved, and returns the new Migration. The
-// plan has no steps if nothing needs to change. The error, if any, is Problems.
+// Deprecated: use Client.SetMigration.
 func PlanMigration(s MigrationSpec, v *View) (*Plan, Migration, error) {
 	return pve.PlanMigration(s, v.inner())
 }
@@ -350,95 +349,46 @@ func PlanMigration(s MigrationSpec, v *View) (*Plan, Migration, error) {
 // the most important first. If old is nil, nothing has changed.
 func Changes(old, now *Status) []string { return status.Changes(old, now) }
 
-// Links asks the nodes of v about the links of the cluster. The error, if any, names the
-// nodes that did not report their measurements. Only these measurements are then missing.
+// Deprecated: use Client.Links.
 func Links(ctx context.Context, v *View, nodes map[string]Node) ([]LinkInfo, error) {
 	return status.Links(ctx, v.inner(), nodes)
 }
 
-// NewStatus makes the Status of a View.
+// Deprecated: use Client.Status.
 func NewStatus(v *View) *Status { return status.New(v.inner()) }
 
-// PlanAdd plans that nodes join a running cluster. The facts are those of
-// s.Nodes, in that order. The key is the cluster's authkey, or nil if it has
-// none. The error, if any, is Problems.
-//
-// A first reload lists the new nodes without votes. They start and become
-// members before a second reload gives them their votes. So quorum never
-// depends on a node that is not there. With last_man_standing all votes must be
-// equal at all times, so there the nodes are listed with their votes. Either
-// way, one reload adds only as many votes as the cluster can take without
-// losing quorum (see countAffordable).
-//
-// A listed node that was reinstalled keeps its node id and its votes. If its
-// addresses are the same, no other node changes.
+// Deprecated: use Client.Add.
 func PlanAdd(s AddSpec, v *View, facts []*Facts, key []byte) (*Plan, error) {
 	return planner.Add(planner.AddSpec(s), v.inner(), facts, key)
 }
 
-// SharedKey reads the cluster's authkey from a member. It returns nil if the
-// cluster does not encrypt, or has its key in corosync.conf.
+// Deprecated: use Client.Add.
 func SharedKey(ctx context.Context, v *View, nodes map[string]Node) ([]byte, error) {
 	return planner.SharedKey(ctx, v.inner(), nodes)
 }
 
-// PlanCreate plans a new cluster. The facts are those of s.Nodes, in that
-// order. The key is a new authkey. The error, if any, is Problems, with every
-// reason why the cluster cannot be created.
+// Deprecated: use Client.Create.
 func PlanCreate(s CreateSpec, facts []*Facts, key []byte) (*Plan, error) {
 	return planner.Create(s, facts, key)
 }
 
-// PlanDelete plans that nodes leave a running cluster. The error, if any, is
-// Problems.
-//
-// A first reload takes the votes of the nodes. Then they are stopped and locked
-// out, and a second reload takes them off the list. So quorum never depends on
-// a node that is leaving. Nodes that run no corosync are taken off the list at
-// once, by the first reload.
-//
-// With last_man_standing all votes must be equal at all times. There the nodes
-// keep their votes until they are off the list. Only as many leave at a time as
-// the remaining votes allow.
-//
-// At the end the remaining nodes change their key. If that fails, only the change of the
-// key is rolled back (Step.Stands): the nodes stay out.
+// Deprecated: use Client.Delete.
 func PlanDelete(s DeleteSpec, v *View) (*Plan, error) { return planner.Delete(s, v.inner()) }
 
-// PlanDevice plans that a running cluster gets a quorum device. arbiter is what its host
-// says of itself, and seen is what the nodes say, by name. The error, if any, is Problems.
-//
-// The daemons on the nodes can start only when the device is in corosync.conf. With
-// ffsplit, the cluster expects its vote from then on, before it has the vote. With lms it
-// would expect one vote less than there are nodes, which can cost quorum. So there the
-// device comes without votes first, and gets them when it works.
+// Deprecated: use Client.AddDevice.
 func PlanDevice(s DeviceSpec, v *View, arbiter *Arbiter, seen map[string]*DeviceMember) (*Plan, error) {
 	return planner.AddDevice(s, v.inner(), arbiter, seen)
 }
 
-// PlanNoDevice plans that a running cluster loses its quorum device. The host of the device
-// is not asked. If hostGone is set, it is dead for good, and the cluster need not have
-// quorum: no other node can have the vote of the device. The error, if any, is Problems.
-//
-// The device leaves corosync.conf before its daemons are stopped. The other way round, the
-// last node that is left would lose quorum in between.
+// Deprecated: use Client.RemoveDevice.
 func PlanNoDevice(hostGone bool, v *View) (*Plan, error) {
 	return planner.RemoveDevice(hostGone, v.inner())
 }
 
-// PlanExpected plans that a partition expects another number of votes. It is
-// the only partition, or the one of the node that was asked for. The error, if
-// any, is Problems.
-//
-// votequorum refuses a number below the votes that are present. While it is
-// quorate, it also refuses a number so high that quorum would be lost. (See
-// exec/votequorum.c, message_handler_req_lib_votequorum_setexpected, since
-// 2.4.6 and 3.0.4.) Both are checked here for all versions.
+// Deprecated: use Client.Expected.
 func PlanExpected(votes int, v *View) (*Plan, error) { return planner.Expected(votes, v.inner()) }
 
-// History reads from the nodes of v which configurations the cluster has had,
-// the newest first. For the last 50 operations of clusterctl, a node keeps the
-// file that it had when the operation began.
+// Deprecated: use Client.History.
 func History(ctx context.Context, v *View, nodes map[string]Node) ([]ConfVersion, error) {
 	return planner.History(ctx, v.inner(), nodes)
 }
@@ -449,131 +399,72 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 	return planner.FindVersion(all, label)
 }
 
-// PlanRestore plans that a running cluster returns to an earlier configuration,
-// by the rules of PlanConf. restart allows changes that need a restart of
-// corosync.
+// Deprecated: use Client.RestoreConf.
 func PlanRestore(was *ConfVersion, restart bool, v *View) (*Plan, error) {
 	return planner.Restore(was, restart, v.inner())
 }
 
-// PlanRotate plans that a running cluster changes its key. The error, if any,
-// is Problems.
-//
-// Every node gets the new key beside the old one, and then in its place. One
-// reload makes all members take it. Each member first decrypts with both keys,
-// then encrypts with the new one, and then drops the old one (exec/cfg.c of
-// corosync 3.1, message_handler_req_exec_cfg_reconfig_crypto). A member whose
-// reload fails breaks the ring for all. So everything that a reload reads is
-// tested on every node first. The change is refused unless every node can be
-// reached: none may be left behind with the old key.
-//
-// The members do not wait for each other. A member that reads its files a
-// moment later misses what the others already send with the new key. Its own
-// message to change over then waits behind the messages that it missed. It asks
-// for those only at the fifth token (miss_count_const). By then the others have
-// dropped the old key, with which it still sends. So the configuration that
-// comes with the key makes members ask at the first token. One more reload
-// resets that.
-//
-// If a member falls out all the same, it has the new key too. It returns on its
-// own after the token timeout and the consensus timeout. The plan waits for the
-// member. Going back to the old key would separate the members once more.
+// Deprecated: use Client.RotateKey.
 func PlanRotate(key []byte, v *View) (*Plan, error) { return planner.RotateKey(key, v.inner()) }
 
-// PlanLinkAdd plans to add a link to a running cluster. One write gives every node its
-// address, and a name if it has none. With knet one reload activates the link, and all
-// members must then be connected on it. A second ring of corosync 2 needs a stop and start
-// of all nodes.
+// Deprecated: use Client.AddLink.
 func PlanLinkAdd(s LinkChange, v *View) (*Plan, error) { return planner.AddLink(s, v.inner()) }
 
-// PlanLinkRemove plans to remove a link from a running cluster. Another link must connect
-// all members meanwhile.
+// Deprecated: use Client.RemoveLink.
 func PlanLinkRemove(s LinkChange, v *View) (*Plan, error) { return planner.RemoveLink(s, v.inner()) }
 
-// PlanLinkSet plans to give a link of a running cluster other addresses, another port or
-// another priority.
-//
-// corosync cannot move a knet link. One reload removes the link and a second one adds it
-// again, while another link connects all members. If no other link does, the plan adds a
-// temporary link on the new addresses. The old addresses then go only after the new ones
-// have worked. A new priority alone takes one reload. Links of other transports need a stop
-// and start of all nodes.
+// Deprecated: use Client.SetLink.
 func PlanLinkSet(s LinkChange, v *View) (*Plan, error) { return planner.SetLink(s, v.inner()) }
 
-// PlanRestart plans a restart of corosync on one node after the other, and of
-// its companions there. Each node is a member again before the next one
-// is stopped. Nodes on which corosync does not run are left alone. A plan
-// without steps means that it runs on none of them.
+// Deprecated: use Client.Restart.
 func PlanRestart(s ServiceSpec, v *View) (*Plan, error) { return planner.Restart(s, v.inner()) }
 
-// PlanEnable plans that corosync starts at boot, or no longer does. The same
-// goes for its companions that are installed. A plan without steps means that
-// nothing has to change.
+// Deprecated: use Client.Enable or Client.Disable.
 func PlanEnable(s ServiceSpec, v *View, enable bool) (*Plan, error) {
 	return planner.Enable(s, v.inner(), enable)
 }
 
-// PlanSeparate plans that a node leaves a running cluster and can be used on
-// its own afterwards. It leaves as with PlanDelete. The state that corosync and
-// pacemaker keep of the cluster is set aside too, as if the node had never been
-// in one. newKey is the authkey that the remaining nodes change to. The error,
-// if any, is Problems.
+// Deprecated: use Client.Separate.
 func PlanSeparate(name string, newKey []byte, v *View) (*Plan, error) {
 	return planner.Separate(name, newKey, v.inner())
 }
 
-// LeftToDo lists what only the admin can do after a node was separated. It is
-// about the things that the node and the cluster still share.
+// Deprecated: use Client.Separate.
 func LeftToDo(node string, v *View) []string { return planner.LeftToDo(node, v.inner()) }
 
-// LeftToDoBy is LeftToDo with completed commands.
+// Deprecated: use Client.Separate.
 func LeftToDoBy(node string, v *View, complete CompleteCommand) []string {
 	return planner.LeftToDoBy(node, v.inner(), complete)
 }
 
-// PlanStart plans the start of nodes. A plan without steps means that all of
-// them run already.
+// Deprecated: use Client.Start.
 func PlanStart(s ServiceSpec, v *View) (*Plan, error) { return planner.Start(s, v.inner()) }
 
-// PlanStop plans the stop of nodes. A plan without steps means that none of
-// them runs.
-//
-// A node may be stopped if the others keep quorum, and if the stop does not make
-// anything fence the node. Both are checked here (the second by checkFencingAtStop).
-// Both are checked again right before the stop: the votes by guardStop in package operation,
-// fencing by the operations that checkBeforeStop adds.
+// Deprecated: use Client.Stop.
 func PlanStop(s ServiceSpec, v *View) (*Plan, error) { return planner.Stop(s, v.inner()) }
 
-// PlanSync plans that every reached node gets the cluster's corosync.conf and
-// key. This is for nodes that were down during a change, and for files that
-// were changed by hand. key is the cluster's authkey.
-//
-// If all members run that configuration already, only files are put in place.
-// Otherwise one reload, under a new config_version, makes them run it. A plan
-// without steps means that all nodes are equal.
+// Deprecated: use Client.SyncConf.
 func PlanSync(s SyncSpec, v *View, key []byte) (*Plan, error) { return planner.Sync(s, v.inner(), key) }
 
-// SyncKey reads the authkey that all nodes are to have. It comes from the
-// running members, or from the node whose file is right. The result is nil if
-// there is no key.
+// Deprecated: use Client.SyncConf.
 func SyncKey(ctx context.Context, s SyncSpec, v *View, nodes map[string]Node) ([]byte, error) {
 	return planner.SyncKey(ctx, s, v.inner(), nodes)
 }
 
-// CheckCluster begins a check of the cluster's own nodes and links.
+// Deprecated: use Client.Check.
 func CheckCluster(s CheckSpec, v *View) *Check { return netcheck.OfCluster(s, v.inner()) }
 
-// Networks reads the networks of all nodes, in the order of the view.
+// Deprecated: use Client.Networks.
 func Networks(ctx context.Context, v *View, nodes map[string]Node) []NodeNetwork {
 	return network.ReadAll(ctx, v.inner(), nodes)
 }
 
-// PlanNetwork plans a change of one interface on each node.
+// Deprecated: use Client.ChangeNetwork.
 func PlanNetwork(s NetworkChange, v *View, networks []NodeNetwork) (*Plan, error) {
 	return network.PlanChange(s, v.inner(), networks)
 }
 
-// PlanNetworkFile plans to give nodes a whole new file.
+// Deprecated: use Client.ApplyNetwork.
 func PlanNetworkFile(s NetworkFile, v *View, networks []NodeNetwork) (*Plan, error) {
 	return network.PlanFile(s, v.inner(), networks)
 }
@@ -583,25 +474,18 @@ func PlanNetworkFile(s NetworkFile, v *View, networks []NodeNetwork) (*Plan, err
 // network, has one finding that says so.
 func CheckNetworks(v *View, all []NodeNetwork) []NetworkFinding { return network.Check(v.inner(), all) }
 
-// PlanIPv6 plans to turn IPv6 on or off, now and at each start. It is turned off only if nothing
-// uses it. So all nodes try that at once.
+// Deprecated: use Client.SetIPv6.
 func PlanIPv6(s IPv6Change, v *View, networks []NodeNetwork) (*Plan, error) {
 	return network.PlanIPv6(s, v.inner(), networks)
 }
 
-// Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
-// most likely cause comes first. Problems that follow from a cause become its evidence. The
-// result is empty if nothing is wrong.
+// Deprecated: use Client.Diagnose.
 func Diagnose(v *View) []Cause { return doctor.Diagnose(v.inner()) }
 
-// PlanFix plans the fix of a cause that Diagnose found in v. nodes are the connected nodes
-// of v.
+// Deprecated: use Client.Fix.
 func PlanFix(ctx context.Context, c *Cause, v *View, nodes map[string]Node) (*Plan, error) {
 	return doctor.PlanFix(ctx, c, v.inner(), nodes)
 }
 
-// PlanMend plans the repair of a cluster in which corosync runs nowhere because it refuses
-// the corosync.conf of every node. All nodes get the file that lastGood returns, and all
-// are started. Nodes that start keep running even if others fail. The error, if any, is
-// Problems.
+// Deprecated: use Client.Fix.
 func PlanMend(v *View) (*Plan, error) { return doctor.PlanMend(v.inner()) }
