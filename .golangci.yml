@@ -27,9 +27,9 @@ linters:
     depguard:
       rules:
         pure:
-          files: ["**/corosyncconf/*.go", "**/interfaces/*.go", "**/quorum/*.go", "!$test"]
+          files: ["**/corosyncconf/*.go", "**/interfaces/*.go", "**/quorum/*.go", "**/internal/spelling/*.go", "!$test"]
           list-mode: strict
-          allow: [$gostd]
+          allow: [$gostd, clusterctl/internal/spelling]
         ssh:
           files: ["**/ssh/*.go", "**/ssh/sshtest/*.go", "!$test"]
           deny:
@@ -152,6 +152,7 @@ linters:
   exclusions:
     rules:
       - {linters: [revive], path: "cluster/released\\.go"} # the packages below have the comments
+      - {linters: [staticcheck], path: "_test\\.go|/clustertest/|internal/dev/", text: 'SA1019: cluster\.'} # they test the released names
       - {linters: [revive], path: "cluster/internal/clustertest/", text: "^exported"} # helpers of tests
       - {linters: [errcheck], source: "fmt.Fprint"}  # a reader that went away is found out by the next result
       - {linters: [errcheck], source: "Close\\(\\)"}   # what is written is synced or checked before

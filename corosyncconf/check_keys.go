@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"clusterctl/internal/spelling"
 )
 
 // Codes of keys that a release does not know, or that have no effect.
@@ -112,7 +114,7 @@ func (c *checker) reportUnknownKey(s *Section, l *line) {
 
 // remedySpelling suggests a similar word from words. Without one, it returns otherwise.
 func remedySpelling(word string, words []string, otherwise string) string {
-	if meant := closestWord(word, words); meant != "" {
+	if meant := spelling.Closest(word, words); meant != "" {
 		return fmt.Sprintf("write %s, if that is meant, or %s", meant, otherwise)
 	}
 	return otherwise

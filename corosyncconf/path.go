@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/spelling"
 )
 
 // KeyPath is the path of a key in a corosync.conf, or of a whole section:
@@ -189,7 +191,7 @@ func (p KeyPath) unknownKeyError() error {
 		}
 		paths = append(paths, path)
 	}
-	meant := closestWord(joinPath(p.section, p.key), paths)
+	meant := spelling.Closest(joinPath(p.section, p.key), paths)
 	if link := linkLike.FindStringSubmatch(p.key); link != nil && p.section == "nodelist.node" {
 		meant = p.section + ".ring" + link[1] + "_addr"
 	}

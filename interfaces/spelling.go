@@ -3,6 +3,8 @@ package interfaces
 import (
 	"slices"
 	"strings"
+
+	"clusterctl/internal/spelling"
 )
 
 // commonOptions are the options that most files have. A misspelling is compared with them.
@@ -25,42 +27,9 @@ func meantOption(name string) string {
 	if len(name) < 3 || slices.Contains(misspeltWords, name) || slices.Contains(similarOptions, name) {
 		return ""
 	}
-	name = strings.ToLower(name)
-	meant, nearest := "", 2
+	edits := 1
 	if len(name) >= 7 {
-		nearest = 3
+		edits = 2
 	}
-	for _, word := range misspeltWords {
-		if gap := len(word) - len(name); max(gap, -gap) >= nearest {
-			continue
-		}
-		if d := editDistance(name, word); d < nearest {
-			meant, nearest = word, d
-		}
-	}
-	return meant
-}
-
-// editDistance returns how many letters must be changed, added, left out or swapped with their
-// neighbour to turn a into b. b has fewer than 32 bytes.
-func editDistance(a, b string) int {
-	var before, above, row [32]int // for the letters of a so far: the last row, and the two before it
-	for k := range row {
-		row[k] = k
-	}
-	for i := 1; i <= len(a); i++ {
-		before, above = above, row
-		row[0] = i
-		for k := 1; k <= len(b); k++ {
-			change := 1
-			if a[i-1] == b[k-1] {
-				change = 0
-			}
-			row[k] = min(above[k]+1, row[k-1]+1, above[k-1]+change)
-			if i > 1 && k > 1 && a[i-1] == b[k-2] && a[i-2] == b[k-1] {
-				row[k] = min(row[k], before[k-2]+1)
-			}
-		}
-	}
-	return row[len(b)]
+	return spelling.Within(edits, strings.ToLower(name), misspeltWords)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"clusterctl/internal/spelling"
 )
 
 // otherWords has, for each of our commands, what admins type for it who know pvecm, pcs or crmsh,
@@ -193,10 +195,9 @@ func similarCommands(c *cobra.Command, word string) []string {
 
 // similarWords returns those of words for which word may be a typing error.
 func similarWords(word string, words []string) []string {
-	// cobra compares only names of commands.
-	c := &cobra.Command{SuggestionsMinimumDistance: min(2, max(1, len(word)/3))}
-	for _, w := range words {
-		c.AddCommand(&cobra.Command{Use: w, Run: func(*cobra.Command, []string) {}})
-	}
-	return slices.Compact(c.SuggestionsFor(word))
+	word = strings.ToLower(word)
+	return slices.Compact(slices.DeleteFunc(slices.Clone(words), func(w string) bool {
+		w = strings.ToLower(w)
+		return !strings.HasPrefix(w, word) && spelling.Within(min(2, max(1, len(word)/3)), word, []string{w}) == ""
+	}))
 }

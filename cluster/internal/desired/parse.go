@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/spelling"
 )
 
 // Parse reads a cluster file, in YAML or JSON, and in UTF-8 or UTF-16. name is for messages. The
@@ -61,7 +62,7 @@ func (r *reader) readFile(f *File, root entry) {
 			r.refuseUnknownKey(e, "at the top of the file", keysOf[File]())
 		}
 	}
-	hasName := slices.ContainsFunc(entries, func(e entry) bool { return closest(e.name, keysOf[File]()) == "cluster" })
+	hasName := slices.ContainsFunc(entries, func(e entry) bool { return spelling.Closest(e.name, keysOf[File]()) == "cluster" })
 	if !hasName && (len(entries) > 0 || len(r.mistakes) == 0) {
 		r.refuse(root.key, "begin with cluster: NAME", "the file does not name its cluster")
 	}

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/spelling"
 )
 
 // The limits of a file. That of 384 nodes with 8 links has 80 kB and 5000 keys.
@@ -264,30 +265,10 @@ func (r *reader) refuseUnknownKey(e entry, where string, known []string) {
 	remedy := "known are " + problem.AndList(known)
 	if name, _, hasColon := strings.Cut(e.name, ":"); hasColon && slices.Contains(known, name) {
 		remedy = "put a space after the colon"
-	} else if meant := closest(e.name, known); meant != "" {
+	} else if meant := spelling.Closest(strings.ToLower(e.name), known); meant != "" {
 		remedy = "did you mean " + meant + "?"
 	} else if strings.Contains(e.name, ".") {
 		remedy = "keys of corosync.conf go under conf; " + remedy
 	}
 	r.refuse(e.key, remedy, "unknown key %.80q %s", e.name, where)
-}
-
-// closest returns the one of words that was probably meant, or "". Apart from case, they differ in
-// at most two letters in one place.
-func closest(word string, words []string) string {
-	word = strings.ToLower(word)
-	best, least := "", 3
-	for _, candidate := range words {
-		a, b := word, candidate
-		for a != "" && b != "" && a[0] == b[0] {
-			a, b = a[1:], b[1:]
-		}
-		for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-			a, b = a[:len(a)-1], b[:len(b)-1]
-		}
-		if distance := max(len(a), len(b)); distance < min(least, len(candidate)) {
-			best, least = candidate, distance
-		}
-	}
-	return best
 }

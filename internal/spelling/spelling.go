@@ -1,16 +1,21 @@
-package corosyncconf
+// Package spelling finds the word that was meant by a misspelt one. It uses only the standard library.
+package spelling
 
 import "strings"
 
-// closestWord returns the one of words that was probably meant by word; "" if none is
-// similar.
-func closestWord(word string, words []string) string {
+// Closest returns the one of words that was probably meant by word, or "". Longer words may have more mistakes.
+func Closest(word string, words []string) string {
 	for _, w := range words {
 		if w != word && strings.EqualFold(w, word) {
 			return w
 		}
 	}
-	best, nearest := "", min(2, len(word)/3)+1
+	return Within(min(2, len(word)/3), word, words)
+}
+
+// Within returns the first of words that is closest to word, or "" if each needs more than that many edits.
+func Within(edits int, word string, words []string) string {
+	best, nearest := "", edits+1
 	for _, w := range words {
 		if lengthGap := len(w) - len(word); max(lengthGap, -lengthGap) >= nearest {
 			continue // at least so many letters are added or left out
