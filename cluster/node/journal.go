@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/internal/schema"
 )
 
 // Entry is what the journal of one node says about an operation.
@@ -24,8 +26,7 @@ type Entry struct {
 	encoded []byte // the entry as JSON, which is the same for all nodes
 }
 
-// JournalSchema is the format in which this clusterctl writes entries. It is also
-// the newest format that it can read.
+// JournalSchema is the first format of entries, which every clusterctl reads. The executor writes a newer one.
 const JournalSchema = 1
 
 // UnmarshalJSON reads an entry. If a newer clusterctl wrote the entry, it reads
@@ -42,7 +43,7 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 	if !operationID.MatchString(head.ID) {
 		return fmt.Errorf("operation %q: not an id", head.ID)
 	}
-	if head.Schema > JournalSchema {
+	if head.Schema > schema.Journal {
 		*e = Entry{Schema: head.Schema, ID: head.ID, User: head.User, Host: head.Host}
 		return nil
 	}

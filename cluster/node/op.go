@@ -24,12 +24,12 @@ const (
 	OpSwap  OpKind = "swap"  // rename Path.new to Path; the old file becomes Path.bak; refused if the old file is not Base
 	// restore Path, Path.new and Path.bak as they were when the operation began; with Unit, skipped if that unit runs now and did not then
 	OpRestore OpKind = "restore"
-	OpStart   OpKind = "start"   // start Unit; with a Name, see StartPacemakerUnlessAlone
-	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with a Name, see StopAndDisableWith and LeaveCluster
+	OpStart   OpKind = "start"   // start Unit; with the Name "member" of older journals, do nothing
+	OpStop    OpKind = "stop"    // stop Unit if it runs or is about to restart; with a Name, see StopAndDisableWith
 	OpEnable  OpKind = "enable"  // enable the start of Unit at boot
 	OpReset   OpKind = "reset"   // start or stop, enable or disable Unit, as it was when the operation began
 	OpBoot    OpKind = "boot"    // enable or disable Unit, as it was when the operation began
-	OpAgain   OpKind = "again"   // restart Unit; with Name, only if the step with that ID was begun on the node
+	OpAgain   OpKind = "again"   // stop pacemaker and restart Unit; with Name, only if the step with that ID was begun on the node
 	OpRevive  OpKind = "revive"  // start Unit if it ran when the operation began
 	OpDisable OpKind = "disable" // disable the start of Unit at boot
 	OpTest    OpKind = "test"    // let corosync test Blob as the content of Path; without Blob, test Path as it is
@@ -146,8 +146,9 @@ func StopAndDisableWith(unit string, others []string) Op {
 	return Op{Kind: OpStop, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
 }
 
-// LeaveCluster is StopAndDisableWith for corosync, but may end as soon as corosync has left its membership.
-// A later StopUnit waits for the end of its process.
+// LeaveCluster is StopAndDisableWith for corosync, as older journals have it.
+//
+// Deprecated: use StopAndDisableWith.
 func LeaveCluster(others []string) Op {
 	return Op{Kind: OpStop, Unit: "corosync", Name: strings.Join(append([]string{"leave"}, others...), " ")}
 }

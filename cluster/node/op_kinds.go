@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/interfaces"
+	"clusterctl/internal/opkind"
 )
 
 // kindSpec says how operations of one kind are carried out.
@@ -15,6 +16,7 @@ type kindSpec struct {
 	script    func() string           // has the function op_KIND
 	limit     time.Duration           // how long it may take on a node; 0: usualLimit
 	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
+	flags     opkind.Flag
 
 	// isIrreversible is set if a rollback leaves the effect in place. A step with such an
 	// operation is a commit point as soon as it has begun.
@@ -48,14 +50,14 @@ var kinds = map[OpKind]kindSpec{
 	OpIDs:     {script: changeCall},
 
 	// Units.
-	OpStart:   {script: changeCall},
+	OpStart:   {script: changeCall, flags: opkind.StartsUnit},
 	OpStop:    {script: changeCall}, // pacemaker takes longer: see TimeLimit
 	OpEnable:  {script: changeCall},
 	OpDisable: {script: changeCall},
-	OpReset:   {script: changeCall},
+	OpReset:   {script: changeCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan},
 	OpBoot:    {script: changeCall},
-	OpRevive:  {script: changeCall},
-	OpAgain:   {script: changeCall, limit: moveLimit}, // it stops pacemaker first
+	OpRevive:  {script: changeCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan},
+	OpAgain:   {script: changeCall, limit: moveLimit, flags: opkind.RestartsUnit},
 
 	// The running corosync.
 	OpReload: {script: changeCall},
@@ -68,7 +70,7 @@ var kinds = map[OpKind]kindSpec{
 
 	// Pacemaker and the quorum device.
 	OpForget:     {script: companionsCall},
-	OpOnline:     {script: companionsCall},
+	OpOnline:     {script: companionsCall, flags: opkind.NeedsPacemaker},
 	OpIdle:       {script: companionsCall, limit: moveLimit, checkName: checkWait},
 	OpMaintain:   {script: companionsCall},
 	OpCertify:    {script: companionsCall},
@@ -114,6 +116,27 @@ var kinds = map[OpKind]kindSpec{
 	OpUndrain:  {script: upgradeCall, limit: haLimit},
 	OpEmpty:    {script: upgradeCall},
 	OpCeph:     {script: upgradeCall},
+}
+
+// TraitsOf returns what the executor must know about the operations, taken together. The result is internal to clusterctl.
+func TraitsOf(ops ...Op) opkind.Traits {
+	var all opkind.Traits
+	for _, o := range ops {
+		all.Flags |= o.flags()
+	}
+	return all
+}
+
+// flags returns the flags of the operation's kind, and those that follow from its other fields.
+func (o Op) flags() opkind.Flag {
+	flags := kinds[o.Kind].flags
+	if o == StartPacemakerUnlessAlone() { // it does nothing
+		return 0
+	}
+	if flags&opkind.StartsUnit != 0 && o.Unit == "pacemaker" {
+		flags |= opkind.StartsPacemaker
+	}
+	return flags
 }
 
 // scriptFor returns the shortest script that has the functions for the operations. Each script

@@ -132,6 +132,7 @@ func checkWait(words string) error {
 	return err
 }
 
-// StartPacemakerUnlessAlone starts pacemaker on a new node, and kills it if corosync there is still alone after 10 s.
-// After 20 s it would become the DC of an empty CIB, and could then win against the members' DC or CIB.
+// StartPacemakerUnlessAlone does nothing. Older journals have it, and start pacemaker once more in a later step.
+//
+// Deprecated: use StartUnit. The executor starts pacemaker only on a node that has joined the others.
 func StartPacemakerUnlessAlone() Op { return Op{Kind: OpStart, Unit: "pacemaker", Name: "member"} }

@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 
@@ -8,55 +10,65 @@ import (
 	"clusterctl/internal/dev/nodetest"
 )
 
-// unitTools stand for a node on which corosync runs and is enabled. They record each change in $ASKED.
+// unitTools stand for a node on which the units in $RUNNING run, and corosync is enabled. They record each change in $ASKED.
 var unitTools = map[string]string{
-	"corosync-cmapctl": `exit "$CMAP_STATUS"`,
 	"systemctl": `case $* in
-'is-active sbd') echo "$SBD" ;;
-'is-active corosync') grep -q stop "$ASKED" && echo deactivating || echo active ;;
-'-q is-active corosync') ;;
+is-active*) case " $RUNNING " in *" $2 "*) echo active ;; *) echo inactive ;; esac ;;
 'is-enabled corosync') echo enabled ;;
-is-enabled*) echo disabled ;;
+is-enabled* | '-q is-'* | reset-failed* | daemon-reload | show*) ;;
 *) echo "$*" >>"$ASKED" ;;
 esac`,
 }
 
-func TestALeavingNodeIsWaitedForUntilCorosyncHasEndedItsServices(t *testing.T) {
+// changesBy returns what an operation asks systemd to change, sorted.
+func changesBy(t *testing.T, o node.Op, running string) string {
+	t.Helper()
 	script := node.ChangeScript + `
-export CMAP_STATUS=$1 SBD=$2
+export RUNNING=$4
 : >"$ASKED"
-unit=corosync name='leave pacemaker' op_stop || exit
-grep -q 'disable corosync$' "$ASKED" && grep -q daemon-reload "$ASKED" && grep stop "$ASKED"`
-	const begins, waits = "stop --no-block corosync\n", "stop corosync\n"
-	for _, tt := range []struct{ name, cmapStatus, sbd, want string }{
-		{"it no longer answers", "1", "inactive", begins},
-		{"it still answers", "0", "inactive", begins + waits},
-		{"it hangs", "124", "inactive", begins + waits},
-		{"sbd has to stop too", "1", "active", waits},
-	} {
-		if got := string(nodetest.RunScript(t, script, unitTools, tt.cmapStatus, tt.sbd)); got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+unit=$2 name=$3 "op_$1" || exit
+sort "$ASKED"`
+	return string(nodetest.RunScript(t, script, unitTools, string(o.Kind), o.Unit, o.Name, running))
+}
+
+// releasedOp returns the first operation whose Name begins with a word, from a journal that commit 6f25d21 wrote.
+func releasedOp(t *testing.T, journal, word string) node.Op {
+	t.Helper()
+	var entry node.Entry
+	text, err := os.ReadFile("../operation/testdata/journal/6f25d21/" + journal)
+	if err == nil {
+		err = json.Unmarshal(text, &entry)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range entry.Plan.Steps {
+		for _, o := range step.Do.Ops {
+			if strings.HasPrefix(o.Name, word) {
+				return o
+			}
 		}
+	}
+	t.Fatalf("%s has no %q", journal, word)
+	return node.Op{}
+}
+
+func TestTheEarlyStartOfAnOlderJournalStartsNoPacemaker(t *testing.T) {
+	if got := changesBy(t, releasedOp(t, "add.json", "member"), "corosync"); got != "" {
+		t.Errorf("systemd is asked to %q", got)
 	}
 }
 
-func TestOnlyAPacemakerThatWasJustStartedIsKilledForBeingAlone(t *testing.T) {
-	script := node.ChangeScript + `
-export STATE=$1
-: >"$ASKED"
-members=$2
-read_corosync_state() { member_count=$members SECONDS=$((SECONDS + 11)); }
-unit=pacemaker name=member op_start || exit
-grep -oE '^(start|kill)' "$ASKED" | tr '\n' ' '`
-	tools := map[string]string{"systemctl": `echo "$STATE"; echo "$*" >>"$ASKED"`}
-	for _, tt := range []struct{ state, members, want string }{
-		{"inactive", "4", "start "},
-		{"inactive", "1", "start kill "},
-		{"active", "1", ""},
-	} {
-		out := string(nodetest.RunScript(t, script, tools, tt.state, tt.members))
-		if got := strings.ReplaceAll(out, tt.state+"\n", ""); got != tt.want {
-			t.Errorf("%s with %s members: got %q, want %q", tt.state, tt.members, got, tt.want)
-		}
+func TestTheLeaveOfAnOlderJournalWaitsUntilCorosyncHasStopped(t *testing.T) {
+	const want = "-q --no-reload disable corosync\nstop corosync\n"
+	if got := changesBy(t, releasedOp(t, "delnode.json", "leave"), "corosync"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestARestartInARollbackLeavesTheStartOfPacemakerToTheExecutor(t *testing.T) {
+	const want = "start corosync\nstop corosync\nstop pacemaker\n"
+	if got := changesBy(t, node.RestartAfter("", "corosync"), "corosync pacemaker"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

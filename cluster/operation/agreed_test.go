@@ -36,7 +36,7 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 		{"one is damaged", []string{"{", good, good}, ""},
 		{"one is another", []string{good, clustertest.EntryOf(`{"kind":"swap","path":"/etc/corosync/authkey"}`), good}, "n2: the journal has another plan"},
 		{"all are damaged", []string{"{", "", "nonsense"}, "n1, n2 and n3: the journal of operation " + clustertest.OpID + " is damaged"},
-		{"of a newer clusterctl", []string{good, strings.Replace(strings.Replace(good, `"schema":1`, `"schema":2`, 1), `"steps":[`, `"steps":[7,`, 1)}, "n2: operation " + clustertest.OpID + " was begun by a newer clusterctl"},
+		{"of a newer clusterctl", []string{good, strings.Replace(strings.Replace(good, `"schema":1`, `"schema":3`, 1), `"steps":[`, `"steps":[7,`, 1)}, "n2: operation " + clustertest.OpID + " was begun by a newer clusterctl"},
 		{"another file", []string{clustertest.EntryOf(`{"kind":"put","path":"/root/.ssh/authorized_keys"}`)}, `does not manage "/root/.ssh/authorized_keys"`},
 		{"a way out of a folder", []string{clustertest.EntryOf(`{"kind":"put","path":"/etc/corosync/../passwd"}`)}, "does not manage"},
 		{"another unit", []string{clustertest.EntryOf(`{"kind":"stop","unit":"sshd"}`)}, `does not manage "sshd"`},

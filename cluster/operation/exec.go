@@ -12,6 +12,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
+	"clusterctl/internal/schema"
 )
 
 // Executor carries plans out, and rolls them back if a step fails.
@@ -26,7 +28,7 @@ type Executor struct {
 	// and the journal name them.
 	User, Host string
 	// Grace is how long a rollback waits for a lost node, and at its end for members, links
-	// and quorum to return. 0 means 30 s.
+	// and quorum to return. The start of Pacemaker waits as long for its node to join. 0 means 30 s.
 	Grace time.Duration
 	// Patience is how long Resume and Undo wait for locks that the interrupted run
 	// still holds. 0 means 45 s, which is longer than a shell waits for its client.
@@ -76,6 +78,9 @@ func undoLimit(steps []node.Step, extraWait time.Duration) time.Duration {
 			if l := node.TimeLimit(act.Ops...); l > stepTimeout {
 				limit += l
 			}
+			if node.TraitsOf(act.Ops...).Has(opkind.StartsPacemaker | opkind.RestartsUnit) { // the node must join first
+				limit += stepTimeout
+			}
 			if len(act.Carry) > 0 { // corosync may have to be restarted
 				limit += restartTimeout
 			}
@@ -111,7 +116,7 @@ type run struct {
 // operation.
 func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
 	started := time.Now().UTC().Truncate(time.Second)
-	entry := node.Entry{Schema: 1, ID: newID(started), User: x.User, Host: x.Host, Started: started, Plan: plan}
+	entry := node.Entry{Schema: schema.Journal, ID: newID(started), User: x.User, Host: x.Host, Started: started, Plan: plan}
 	r := x.newRun(entry, nodes)
 	defer r.close()
 	if err := r.lock(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 )
@@ -48,4 +49,16 @@ func decode[T any](t *testing.T, text []byte) (value T) {
 		t.Fatal(err)
 	}
 	return value
+}
+
+// The releases refuse every schema but 1. They would start Pacemaker without waiting for its node to join.
+func TestANewJournalHasASchemaThatTheReleasesRefuse(t *testing.T) {
+	w, p, _ := createIn(t)
+	clustertest.KillAtStep(t, w, p, "n1", p.Steps[0].ID)
+	if got := w.Machine("n1").Facts().Ops[0].Schema; got <= node.JournalSchema {
+		t.Errorf("its schema is %d", got)
+	}
+	if err := w.OnlyOperation(t).Check(); err != nil {
+		t.Errorf("this version refuses it too: %v", err)
+	}
 }

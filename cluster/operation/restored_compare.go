@@ -247,21 +247,52 @@ func runOrRuns(units []string) string {
 }
 
 // howToStart returns the remedy for units that no longer run on a node. clusterctl starts the
-// corosync of a member, because it checks first that the node has the cluster's files.
-// That starts pacemaker too. sbd starts only with corosync.
+// corosync and the pacemaker of a member, because it checks first that the node has the cluster's
+// files, and has joined the others. sbd starts only with corosync.
 func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
 	remedy := "journalctl -u " + strings.Join(units, " -u ") + " there shows why; when that is fixed"
-	if slices.Contains(c.late, name) { // see lateAct
+	switch {
+	case slices.Contains(c.late, name): // see lateAct
 		remedy = "nothing is started on a node that is rolled back after the others"
+	case slices.Contains(c.unjoined, name) && !slices.Contains(units, "corosync"):
+		remedy = "when the node has joined the others (" + problem.ToolCommand("doctor") + " looks for the cause)"
 	}
-	if isInCluster && slices.Contains(units, "corosync") {
+	var started []string
+	switch {
+	case isInCluster && slices.Contains(units, "corosync"):
 		remedy += ": " + problem.ToolCommand("start", name)
-		if units = withoutNames(units, []string{"corosync", "pacemaker", "sbd"}); len(units) == 0 {
-			return remedy
-		}
+		started = []string{"corosync", "pacemaker", "sbd"}
+	case isInCluster && slices.Contains(units, "pacemaker"):
+		remedy += ": " + problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
+		started = []string{"pacemaker"}
+	}
+	if units = withoutNames(units, started); len(units) == 0 {
+		return remedy
+	}
+	if len(started) > 0 {
 		remedy += "; after that"
 	}
 	return remedy + ", run there: systemctl start " + strings.Join(units, " ")
+}
+
+// nodesToStartWith returns the nodes that clusterctl start must be given to start pacemaker on one of them. If
+// pacemaker runs nowhere, these are all that run corosync: otherwise it takes the cluster for one without pacemaker.
+func (c *comparison) nodesToStartWith(name string) []string {
+	var active []string
+	for _, other := range c.plan.NodeNames() {
+		is := c.states[other]
+		if is.Baseline == nil || !is.Baseline.IsInCluster || !is.Active {
+			continue
+		}
+		if slices.Contains(is.Baseline.Running, "pacemaker") {
+			return []string{name}
+		}
+		active = append(active, other)
+	}
+	if !slices.Contains(active, name) {
+		active = append(active, name)
+	}
+	return active
 }
 
 // howToReunite is the remedy for members that all run, but no longer meet.

@@ -117,7 +117,7 @@ func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 
 func waitRemedy(w crm.Wait) string {
 	if w.IfMaintenance {
-		return "start pacemaker on all nodes; for a node that is switched off for good, end maintenance mode by hand " +
+		return "bring all nodes back into the cluster; for a node that is switched off for good, end maintenance mode by hand " +
 			"(crm_attribute -n maintenance-mode -D); then undo again"
 	}
 	return problem.ToolCommand("status") + " shows the state of pacemaker"

@@ -120,16 +120,36 @@ func (r *run) runStep(ctx context.Context, step node.Step) error {
 // carryOut has all nodes of a step carry it out at once. If one node is enough
 // (Act.One), it asks one node after the other, until it has reached one.
 func (r *run) carryOut(ctx context.Context, step node.Step) error {
-	limit, nodes := node.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
-	if step.Do.One {
-		nodes = nodes[:min(1, len(nodes))]
+	if !step.Do.One {
+		if err := r.guardAct(ctx, step.Do); err != nil {
+			return err
+		}
+		return r.sendGuarded(ctx, step)
 	}
+	var err error
+	for _, name := range step.Do.Nodes {
+		if err := r.guardAct(ctx, step.Do); err != nil { // checked again for each node that is tried
+			return err
+		}
+		attempt := step
+		attempt.Do.Nodes = []string{name}
+		if err = r.sendGuarded(ctx, attempt); err == nil || !node.MayWorkLater(err) {
+			return err
+		}
+		r.dropNode(name)
+	}
+	return err
+}
+
+// sendStep sends the operations of a step to its nodes, and waits until they have ended there.
+func (r *run) sendStep(ctx context.Context, step node.Step) error {
+	limit, explained := node.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
 	if step.Do.HasOp(node.OpIdle) || outlastsCall(step.Do) { // such a wait explains itself
-		nodes = nil
+		explained = nil
 	}
-	done, stop := r.explainNodes(limit, nodes)
+	done, stop := r.explainNodes(limit, explained)
 	defer stop()
-	do := func(name string) error {
+	return node.Each(step.Do.Nodes, func(name string) error {
 		defer done(name)
 		note, ops := node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name)
 		n, err := r.connectFor(ctx, name, ops)
@@ -139,24 +159,7 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 			err = r.followPending(ctx, name, step, err)
 		}
 		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, err))
-	}
-	if !step.Do.One {
-		if err := r.guardAct(ctx, step.Do); err != nil {
-			return err
-		}
-		return node.Each(step.Do.Nodes, do)
-	}
-	var err error
-	for _, name := range step.Do.Nodes {
-		if err := r.guardAct(ctx, step.Do); err != nil { // checked again for each node that is tried
-			return err
-		}
-		if err = do(name); err == nil || !node.MayWorkLater(err) {
-			return err
-		}
-		r.dropNode(name)
-	}
-	return err
+	})
 }
 
 // needsSecondReload reports whether a member still expects more votes than the

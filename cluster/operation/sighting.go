@@ -28,10 +28,15 @@ type reply struct {
 
 // askNodes asks nodes what corosync reports there.
 func (r *run) askNodes(ctx context.Context, nodes []string) sighting {
+	return r.askWith(ctx, nodes, runtimeOf)
+}
+
+// askWith is askNodes with runtimeOf or votesOf.
+func (r *run) askWith(ctx context.Context, nodes []string, read func(context.Context, node.Node) (*node.Runtime, error)) sighting {
 	seen := sighting{}
 	var mu sync.Mutex
 	_ = node.Each(nodes, func(name string) error {
-		rt, err := r.readRuntime(ctx, name)
+		rt, err := r.readWith(ctx, name, read)
 		mu.Lock()
 		defer mu.Unlock()
 		seen[name] = reply{rt, err}

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
 )
 
 // A rollback goes through the acts of Step.Undo, from the last step that was begun
@@ -31,6 +34,8 @@ type undoing struct {
 	undoState
 	run   *run
 	grace time.Duration // how long to wait for a node that does not answer
+
+	restarted sync.Map // has the names of the nodes on which the current act has stopped pacemaker, to restart corosync
 }
 
 // undoSteps rolls back the steps from index last down to the last commit point
@@ -118,7 +123,11 @@ func (u *undoing) withLostNodes(err error) error {
 
 func (u *undoing) undoStep(ctx context.Context, step node.Step) error {
 	for i, act := range step.Undo {
-		if err := u.undoAct(ctx, "undo: "+step.What, actName(step, i), act); err != nil {
+		what, name := "undo: "+step.What, actName(step, i)
+		if err := u.undoAct(ctx, what, name, act); err != nil {
+			return err
+		}
+		if err := u.restartPacemaker(ctx, what, name); err != nil {
 			return err
 		}
 	}
@@ -152,7 +161,8 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 		expired := time.Now().After(deadline)
 		switch {
 		case err == nil:
-			if err = u.carryOut(ctx, what, name, left, seen); err == nil {
+			send := func(part node.Act) error { return u.carryOut(ctx, what, name, part, seen) }
+			if err = u.sendGuarded(ctx, left, send); err == nil {
 				return u.awaitEffect(ctx, left)
 			}
 			if len(node.NodesWhere(err, func(e *problem.NodeError) bool { return !node.MayWorkLater(e) })) > 0 {
@@ -225,6 +235,7 @@ func (u *undoing) leaveOut(err error) {
 
 // carryOut has the nodes of an act carry it out.
 func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act, seen sighting) error {
+	isUnjoined := func(nodeName string) bool { return slices.Contains(u.unjoined, nodeName) }
 	do := func(nodeName string, ops []node.Op) error {
 		n, err := u.run.node(ctx, nodeName)
 		if err != nil {
@@ -232,6 +243,12 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 		}
 		if u.run.isFenced(nodeName) {
 			ops = withoutStart(ops)
+		}
+		if isUnjoined(nodeName) {
+			ops = withoutPacemaker(ops)
+		}
+		if node.TraitsOf(ops...).Has(opkind.RestartsUnit) && u.run.runsPacemaker(ctx, nodeName) {
+			u.restarted.Store(nodeName, true)
 		}
 		return u.run.doOps(ctx, n, node.Note{Phase: node.Undoing, Step: name}, ops, node.TimeLimit(ops...)+u.run.moreTime())
 	}
@@ -246,6 +263,9 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 			} else {
 				err = nil
 			}
+		}
+		if failed, ok := errors.AsType[*problem.NodeError](err); ok && failed.Code == problem.CodePacemaker && isUnjoined(nodeName) {
+			err = failed.Advise("when the node has joined the others: " + problem.ToolCommand("op", "undo"))
 		}
 		if act.Soft && !node.MayWorkLater(err) {
 			err = u.run.warnInstead(ctx, err)

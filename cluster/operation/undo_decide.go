@@ -19,6 +19,7 @@ type undoState struct {
 	late     []string               // the only nodes to roll back; nil: all nodes
 	leftOut  map[string]bool        // nodes that take no part: lost, or their journal was not read
 	lost     []error                // why nodes were left out during this rollback
+	unjoined []string               // nodes on which pacemaker was not started: see pacemaker_guard.go
 	noQuorum bool                   // a wait for quorum was in vain, because no node has it
 }
 
@@ -187,7 +188,7 @@ var errNoQuorum = errors.New("no node has quorum")
 func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 	if len(left.Nodes) == 0 {
 		if u.late == nil && slices.Contains(whole.Ops, node.Op{Kind: node.OpMaintain, Name: "off"}) {
-			return pacemakerError(whole.Nodes[0], "run on all nodes: systemctl start corosync pacemaker; then undo again",
+			return pacemakerError(whole.Nodes[0], "run on all nodes: systemctl start corosync; then undo again",
 				"corosync runs on no node, so pacemaker is still in maintenance mode")
 		}
 		if u.late == nil && changesConfOrKey(whole.Ops) && u.areMembersLeftOut(whole.Nodes, seen) {

@@ -687,39 +687,15 @@ stop_unit() { # UNIT
   fi
 }
 
-op_start() {
-  if [ "$name" != member ]; then
-    start_unit "$unit"
-  elif ! is_unit_up "$unit"; then # if the step is repeated, pacemaker may have resources by now
-    start_unit "$unit" || return
-    await_other_members 10 || kill_unit "$unit" # to stop in order, pacemaker would wait until it is the DC
-  fi
-}
-
-await_other_members() { # SECONDS
-  local running_version own_id reload_error member_count extra_seconds
-  local deadline=$((SECONDS + $1))
-  until read_corosync_state && [ "$member_count" -gt 1 ]; do
-    [ "$SECONDS" -lt "$deadline" ] || return
-    sleep 0.05
-  done
-}
-
-# kill_unit UNIT: begins to stop it first, so that systemd does not restart it.
-kill_unit() {
-  systemctl stop --no-block "$1" || return
-  systemctl kill --signal=KILL "$1" 2>/dev/null
-  systemctl stop "$1" || return
-  systemctl reset-failed "$1" 2>/dev/null
-  return 0
+op_start() { # the name "member" is in older journals, in which a later step starts the unit too
+  [ "$name" = member ] || start_unit "$unit"
 }
 
 op_stop() {
   local words
   read -r -a words <<<"$name"
   case ${words[0]-} in
-  off) stop_and_disable "$unit" "${words[@]:1}" ;;
-  leave) leave_cluster "${words[@]:1}" ;;
+  off | leave) stop_and_disable "$unit" "${words[@]:1}" ;; # older journals have "leave"
   *) stop_unit "$unit" ;;
   esac
 }
@@ -730,35 +706,6 @@ stop_and_disable() { # UNIT OTHER-UNIT...: stops the first one, and disables all
   disabling_pid=$!
   stop_unit "$1" || return
   wait "$disabling_pid"
-}
-
-# leave_cluster OTHER-UNIT...: is stop_and_disable for corosync, but may return while its process still exits.
-leave_cluster() {
-  if is_unit_up sbd; then # stop_unit also waits until sbd has stopped
-    stop_and_disable corosync "$@"
-    return
-  fi
-  if systemctl -q is-active corosync; then
-    systemctl stop --no-block corosync || return
-  fi
-  if ! disable_units corosync "$@"; then
-    stop_unit corosync # a rollback would not start a corosync that is still about to stop
-    return 1
-  fi
-  is_corosync_exiting || stop_unit corosync
-}
-
-# is_corosync_exiting: reports whether corosync has ended its services, or does so within a moment. It then leaves the
-# membership at once, and knet takes most of a second more to end its threads.
-is_corosync_exiting() {
-  local status
-  for _ in {1..10}; do
-    timeout 1 corosync-cmapctl -g totem.version >/dev/null 2>&1
-    status=$?
-    [ "$status" = 0 ] || break
-    sleep 0.02
-  done
-  [ "$status" = 1 ] && [ "$(systemctl is-active corosync)" = deactivating ]
 }
 
 # change_boot VERB UNIT...: enables or disables units, and has systemd read all units again, but only once. On Debian,
@@ -812,20 +759,13 @@ op_boot() {
   [ "$(systemctl is-enabled "$unit")" = "$old_state" ] || change_boot "$verb" "$unit"
 }
 
-op_again() { # the name is a step; pacemaker stops before corosync, and starts again after it
-  local has_pacemaker=''
+op_again() { # the name is a step; pacemaker stops before corosync, and the executor starts it when the node has joined
   if [ -n "$name" ]; then
     grep -q " do $name$" "$ENTRY/log" || return 0
   fi
-  if systemctl -q is-active pacemaker; then
-    has_pacemaker=yes
-    stop_unit pacemaker || return
-  fi
+  stop_unit pacemaker || return
   stop_unit "$unit" || return
-  start_unit "$unit" || return
-  if [ -n "$has_pacemaker" ]; then
-    start_unit pacemaker
-  fi
+  start_unit "$unit"
 }
 
 op_revive() {

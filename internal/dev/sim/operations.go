@@ -285,14 +285,10 @@ func (sh *shell) opRestore(o cluster.Op) error {
 }
 
 func (sh *shell) opStart(o cluster.Op) error {
-	mayKill := o.Name == "member" && !sh.m.Active(o.Unit)
-	if err := sh.startUnit(o.Unit); err != nil || !mayKill {
-		return err
-	}
-	if sh.waitUntil(10*time.Second, func() bool { return sh.m.corosync != nil && len(sh.m.corosync.members) > 1 }) {
+	if o.Name == "member" {
 		return nil
 	}
-	return sh.stopUnit(o.Unit)
+	return sh.startUnit(o.Unit)
 }
 
 func (sh *shell) opStop(o cluster.Op) error {
@@ -333,13 +329,12 @@ func (sh *shell) opAgain(o cluster.Op) error {
 	if o.Name != "" && !slices.Contains(sh.entry.readNotes(), cluster.Note{Phase: cluster.Doing, Step: o.Name}) {
 		return nil
 	}
-	restart := func() error {
-		return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
+	if sh.m.Active(pacemakerUnit) {
+		if err := sh.stopUnit(pacemakerUnit); err != nil {
+			return err
+		}
 	}
-	if !sh.m.Active(pacemakerUnit) {
-		return restart()
-	}
-	return runAll(func() error { return sh.stopUnit(pacemakerUnit) }, restart, func() error { return sh.startUnit(pacemakerUnit) })
+	return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
 }
 
 func (sh *shell) opRevive(o cluster.Op) error {

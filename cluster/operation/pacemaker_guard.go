@@ -1,0 +1,238 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
+	"clusterctl/quorum"
+)
+
+// Pacemaker fences the nodes that it does not see, as soon as it has quorum or is told to ignore quorum. So it
+// starts only on a node that has joined the others. This file is the one place that ensures it, for every
+// step and every rollback, whichever version of clusterctl has made the plan.
+
+// pacemakerGuard sends an act to its nodes, and holds back the start of Pacemaker until they have joined.
+type pacemakerGuard struct {
+	*run
+	reachable []string                 // the nodes that may be asked; the others count as silent
+	next      func(name string) string // what the admin does when a node has joined
+	send      func(node.Act) error     // has the nodes of an act carry it out
+}
+
+// sendAct sends the operations before the start of Pacemaker, waits, and sends the rest to the nodes that have
+// joined. The others get nothing more: refusals says why, and rest is what they have missed.
+//
+// The journal calls the act done after its first part. That does no harm, since op resume repeats the last
+// step that was begun, and op undo repeats every start.
+func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act) (rest node.Act, refusals, err error) {
+	at := slices.IndexFunc(act.Ops, startsPacemaker)
+	if at < 0 {
+		return node.Act{}, nil, g.send(act)
+	}
+	first, rest := act, act
+	first.Ops, rest.Ops = act.Ops[:at], act.Ops[at:]
+	if at > 0 {
+		err = g.send(first)
+		rest.Nodes = withoutNames(rest.Nodes, node.NamedNodes(err))
+	}
+	refusals, lost := g.awaitJoined(ctx, slices.DeleteFunc(slices.Clone(rest.Nodes), func(name string) bool {
+		return !slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.entry.Plan, name, o) })
+	}))
+	joined := rest
+	joined.Nodes = withoutNames(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))
+	rest.Nodes = node.NamedNodes(refusals)
+	return rest, refusals, node.JoinErrors(err, lost, g.send(joined))
+}
+
+func startsPacemaker(o node.Op) bool { return node.TraitsOf(o).Has(opkind.StartsPacemaker) }
+
+// needsGuard reports whether an operation may start Pacemaker on a node of a cluster. A rollback also
+// starts it again on machines that ran by themselves, as Debian installs them.
+func needsGuard(plan *node.Plan, name string, o node.Op) bool {
+	was, isKnown := plan.Seen[name]
+	switch {
+	case !startsPacemaker(o):
+		return false
+	case !isKnown || !node.TraitsOf(o).Has(opkind.OnlyIfItRan):
+		return true
+	case was.Baseline == nil:
+		return was.Active
+	}
+	return was.Baseline.IsInCluster && slices.Contains(was.Baseline.Running, "pacemaker")
+}
+
+// awaitJoined waits until Pacemaker may start on the nodes. It returns why it must not on some of
+// them, and the errors of those that cannot be asked.
+func (g pacemakerGuard) awaitJoined(ctx context.Context, waiting []string) (refusals, lost error) {
+	seen := sighting{}
+	refuse := func(name string) error { return g.refusal(name, seen) }
+	limit := g.grace() + g.moreTime()
+	defer g.explainWait(limit, func() string { return "pacemaker starts only on a node that has joined the others; waiting" })()
+	for began, isFirst := time.Now(), true; ; isFirst = false {
+		asked := time.Now()
+		own := g.askWith(ctx, waiting, g.votesOf)
+		silent := own.silentNodes()
+		lost = node.JoinErrors(lost, node.Each(silent, func(name string) error { return node.WrapError(name, own[name].err) }))
+		waiting = slices.DeleteFunc(withoutNames(waiting, silent), func(name string) bool { return hasMajority(own.quorumStatus(name)) })
+		if len(waiting) == 0 {
+			return nil, lost
+		}
+		seen = g.askWith(ctx, g.reachable, g.votesOf)
+		waiting = slices.DeleteFunc(waiting, func(name string) bool {
+			return refuse(name) == nil || isFirst && g.runsPacemaker(ctx, name) // then there is nothing to start
+		})
+		mayJoin := slices.ContainsFunc(waiting, func(name string) bool { return !seen.isStopped(name) })
+		if !mayJoin || time.Since(began) > limit || !pauseFor(ctx, max(pollLast, pauseAfter(asked))) {
+			return node.Each(waiting, refuse), lost
+		}
+	}
+}
+
+// runsPacemaker reports whether a node says that Pacemaker runs there.
+func (r *run) runsPacemaker(ctx context.Context, name string) bool {
+	n, err := r.node(ctx, name)
+	if err != nil {
+		return false
+	}
+	f, err := n.Facts(ctx, nil)
+	return err == nil && f.Units["pacemaker"].Active == "active"
+}
+
+// hasMajority reports whether a node is in a quorate partition that has more than half of the votes
+// by itself, without the help of two_node, a tie breaker or a quorum device.
+func hasMajority(s quorum.Status) bool {
+	votes := 0
+	for _, m := range s.Members {
+		votes += m.Votes
+	}
+	return s.Quorate && len(s.Members) > 1 && 2*votes > s.Expected
+}
+
+// refusal returns why Pacemaker must not start on a node now, or nil.
+func (g pacemakerGuard) refusal(name string, seen sighting) error {
+	reason, remedy := whyNotJoined(g.entry.Plan, name, seen)
+	if reason == "" {
+		return nil
+	}
+	return (&problem.NodeError{Node: name, Code: problem.CodeNotFormed,
+		Err: fmt.Errorf("pacemaker is not started, because it could fence the other nodes: %s", reason),
+	}).Advise(remedy + "; then: " + g.next(name))
+}
+
+// whyNotJoined returns why a node has not joined the others and what to do about it, or "". Nodes on
+// which corosync is stopped are not waited for. A node that may be running is never taken for stopped.
+func whyNotJoined(plan *node.Plan, name string, seen sighting) (reason, remedy string) {
+	own := seen.quorumStatus(name)
+	switch {
+	case seen.isStopped(name):
+		return "corosync does not run there", "journalctl -u corosync there shows why"
+	case len(own.Members) == 0:
+		return "corosync does not answer there", "check the load there, and journalctl -u corosync"
+	case hasMajority(own):
+		return "", ""
+	}
+	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)"
+	var apart, unknown []string
+	for _, other := range withoutNames(plan.NodeNames(), []string{name}) {
+		status, was := seen.quorumStatus(other), plan.Seen[other]
+		switch {
+		case seen.isStopped(other), hasMember(own, status.NodeID), was.Baseline != nil && hasMember(own, was.Baseline.ID):
+		case len(status.Members) > 0:
+			apart = append(apart, other)
+		case was.Active || seen.isRunning(other):
+			unknown = append(unknown, other)
+		}
+	}
+	prevails := own.Quorate && len(own.Members) > 1 && !seen.hasQuorum(apart...)
+	switch {
+	case len(apart) > 0 && !prevails:
+		return "corosync there does not see " + problem.NamesOrCount(apart), repair
+	case len(unknown) > 0:
+		names := problem.NamesOrCount(unknown)
+		return "corosync there does not see " + names + ", which may still be running", "bring " + names + " back, or cut the power there"
+	case missesUnplannedMembers(plan, name, own):
+		return "corosync there does not see all members from before", repair
+	}
+	return "", ""
+}
+
+func hasMember(s quorum.Status, id node.ID) bool {
+	return slices.ContainsFunc(s.Members, func(m quorum.Member) bool { return m.NodeID == id })
+}
+
+// missesUnplannedMembers reports whether a node has lost members that take no part in the plan, because
+// clusterctl had not reached them. They are known only by their number.
+func missesUnplannedMembers(plan *node.Plan, name string, now quorum.Status) bool {
+	was := plan.Seen[name].Baseline
+	if was == nil || !was.IsInCluster {
+		return false
+	}
+	before, present := was.Members, len(now.Members)
+	for _, other := range plan.Seen {
+		if b := other.Baseline; b != nil && b.Membership == was.Membership {
+			before--
+			if hasMember(now, b.ID) {
+				present--
+			}
+		}
+	}
+	return present < before
+}
+
+// sendGuarded has the nodes of a step carry out its act. A node that has not joined the others fails.
+func (r *run) sendGuarded(ctx context.Context, step node.Step) error {
+	guard := pacemakerGuard{run: r, reachable: r.names(), next: func(string) string { return "run the command again" }}
+	guard.send = func(act node.Act) error {
+		part := step
+		part.Do = act
+		return r.sendStep(ctx, part)
+	}
+	if r.entry.Plan.Pauses {
+		guard.next = func(string) string { return problem.ToolCommand("op", "resume") }
+	}
+	_, refusals, err := guard.sendAct(ctx, step.Do)
+	return node.JoinErrors(err, refusals)
+}
+
+// sendGuarded has the nodes of a rollback carry out an act. On a node that has not joined the others, the
+// rollback continues without Pacemaker. The comparison at its end reports that.
+func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.Act) error) error {
+	if slices.ContainsFunc(act.Ops, startsPacemaker) { // a node that was refused before may have joined since
+		u.unjoined = withoutNames(u.unjoined, act.Nodes)
+	}
+	guard := pacemakerGuard{run: u.run, reachable: u.presentNodes(), send: send}
+	guard.next = func(name string) string { return problem.ToolCommand("start", name) }
+	rest, refusals, err := guard.sendAct(ctx, act)
+	u.run.warnOf("warning: ", refusals)
+	u.unjoined = append(u.unjoined, rest.Nodes...)
+	if len(withoutPacemaker(rest.Ops)) == 0 {
+		return err
+	}
+	return node.JoinErrors(err, send(rest))
+}
+
+// withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
+func withoutPacemaker(ops []node.Op) []node.Op {
+	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool {
+		return node.TraitsOf(o).Has(opkind.StartsPacemaker | opkind.NeedsPacemaker)
+	})
+}
+
+// restartPacemaker starts Pacemaker again where an act of the rollback has stopped it, to restart corosync.
+func (u *undoing) restartPacemaker(ctx context.Context, what, name string) error {
+	var nodes []string
+	for _, nodeName := range u.plan.NodeNames() {
+		if _, wasStopped := u.restarted.LoadAndDelete(nodeName); wasStopped {
+			nodes = append(nodes, nodeName)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return u.undoAct(ctx, what, name, node.Act{Nodes: nodes, Ops: []node.Op{node.StartUnit("pacemaker")}, Soft: true})
+}
