@@ -3,9 +3,11 @@
 package test
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
+	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
 	"clusterctl/internal/dev/manual"
@@ -38,6 +40,31 @@ func TestNodePacemaker(t *testing.T) {
 		if !strings.Contains(r.err, "node 3 of 3: restart corosync and pacemaker on "+dc) {
 			s.t.Errorf("the DC %s is not the last: %v", dc, r)
 		}
+	})
+	run("doctor", func(s *site) {
+		s.must(cli.ExitOK, "doctor")
+		s.on("n1", `crm_resource -r fence -p pcmk_host_list -v "n1 n2" && crm_resource --ban -r app -N n1 && crm_resource --wait`)
+		r := s.must(cli.ExitBad, "doctor")
+		s.mentions(r, "n3: no fence device can fence n3", "cli-ban-app-on-n1", "crm_resource --clear --resource app --node n1")
+		if strings.Count(r.out, "[cannot-fence]") != 1 {
+			s.t.Errorf("only n3 cannot be fenced: %v", r)
+		}
+		s.on("n1", `crm_resource -r fence -d pcmk_host_list && crm_resource --clear --resource app --node n1
+for n in n1 n2 n3; do crm_attribute -N $n -n standby -v on; done; crm_resource --wait
+echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
+		s.mentions(s.must(cli.ExitBad, "status"), "no node can run app and db: all nodes are in standby")
+		var found struct{ Causes []cluster.Cause }
+		try(s, json.Unmarshal([]byte(s.must(cli.ExitBad, "doctor", "-o", "json").out), &found))
+		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 there") {
+			s.t.Fatalf("got %+v", found.Causes)
+		}
+		remedy, _, _ := strings.Cut(strings.TrimPrefix(found.Causes[0].Remedy, "end the standby: "), "; to keep it")
+		s.t.Log(remedy)
+		if out, err := s.Command(s.t.Context(), "sh", "-c", remedy).CombinedOutput(); err != nil {
+			s.t.Fatalf("%s: %v: %s", remedy, err, out)
+		}
+		s.on("n1", "sed -i '$d' /etc/default/pacemaker; crm_resource --wait")
+		s.must(cli.ExitOK, "doctor")
 	})
 	run("delnode, and pcs still works", func(s *site) {
 		s.asPredicted("delnode", "n3")

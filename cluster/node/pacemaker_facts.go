@@ -49,14 +49,23 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn
 	}
-	f.NoWatchdogFencing = isUnsetOrZero(sec["sbdfencing"])
+	if answer, asked := sec["sbdfencing"]; asked && (answer.status == 0 || answer.status == statusNoSuchObject) {
+		f.parseWatchdogProperty(string(answer.Out))
+	}
 }
 
-// isUnsetOrZero reports whether cibadmin has found no property, or only such whose time is 0.
-func isUnsetOrZero(answer Section) bool {
-	values := strings.Split(string(answer.Out), ` value="`)[1:]
-	isSet := func(value string) bool { return !strings.HasPrefix(strings.TrimLeft(value, "0ms"), `"`) }
-	return answer.status == statusNoSuchObject || len(values) > 0 && !slices.ContainsFunc(values, isSet)
+// parseWatchdogProperty reads the nvpairs that cibadmin has found. Pacemaker 3.0.2 has a new name for the property, and
+// ignores the old one if the new one is set (cluster_option_value in options.c).
+func (f *Facts) parseWatchdogProperty(nvpairs string) {
+	name := "stonith-watchdog-timeout"
+	if f.Pacemaker.IsAtLeast(3, 0) && strings.Contains(nvpairs, ` name="fencing-watchdog-timeout"`) {
+		name = "fencing-watchdog-timeout"
+	}
+	isSet := func(nvpair string) bool {
+		_, value, _ := strings.Cut(nvpair, ` value="`)
+		return strings.Contains(nvpair, ` name="`+name+`"`) && !strings.HasPrefix(strings.TrimLeft(value, "0ms"), `"`)
+	}
+	f.Pacemaker.WatchdogProperty, f.NoWatchdogFencing = name, !slices.ContainsFunc(strings.Split(nvpairs, "<nvpair"), isSet)
 }
 
 // PacemakerLook is what a node reports during a wait for pacemaker.

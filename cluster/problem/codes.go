@@ -79,6 +79,8 @@ const (
 	CodeUnmanaged     Code = "unmanaged"
 	CodeFenced        Code = "fenced"
 	CodeCannotFence   Code = "cannot-fence"
+	CodeCannotRun     Code = "cannot-run"
+	CodeLeftMove      Code = "leftover-move"
 	CodeDrained       Code = "drained"
 	CodePacemaker     Code = "pacemaker"
 	CodeResource      Code = "resource"
@@ -223,7 +225,7 @@ func CodeTable() []CodeInfo {
 		{CodeNoSystemd, Refused, "the node is not run by systemd"},
 		{CodeNotRoot, Refused, "the login on the node is not root, and --sudo was not given"},
 		{CodeVersion, Refused, "a corosync version that cannot do what is asked"},
-		{CodeVersionMix, Refused, "corosync versions that differ between nodes"},
+		{CodeVersionMix, Refused, "versions of corosync, or feature sets of pacemaker, that differ between nodes"},
 		{CodeMulticastName, Refused, "with multicast, what else in the network would disturb the cluster"},
 		{CodeClock, Refused, "clocks that are apart"},
 		{CodeDiskFull, Refused, "no room for the configuration and the journal on a node"},
@@ -244,7 +246,9 @@ func CodeTable() []CodeInfo {
 		{CodeFence, Refused, "something on the node would fence it for what is asked"},
 		{CodeUnmanaged, Refused, "resources that pacemaker does not stop or move: they are unmanaged, blocked or in maintenance mode"},
 		{CodeFenced, Refused, "pacemaker has fenced a node during the operation"},
-		{CodeCannotFence, Finding, "fencing is enabled, but pacemaker has no working fence device, or has failed to fence a node"},
+		{CodeCannotFence, Finding, "fencing is enabled, but pacemaker has no working fence device for a node, or has failed to fence one"},
+		{CodeCannotRun, Finding, "all nodes are in standby, or no node may run a resource of pacemaker"},
+		{CodeLeftMove, Finding, "a cli-ban or cli-prefer constraint is left from a move of a resource"},
 		{CodeDrained, Finding, "upgrade, reboot or stop --poweroff has left a node in standby"},
 		{CodePacemaker, Refused, "pacemaker has failed, does not answer, has not joined or still knows a removed node"},
 		{CodeResource, Refused, "a resource of pacemaker has failed, or it is unknown what happens to it"},

@@ -25,6 +25,9 @@ type State struct {
 	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
 	ActsWithoutQuorum bool `json:"-"`
 
+	// WatchdogProperty is the name of the property for the watchdog timeout that counts. It is read only where sbd runs.
+	WatchdogProperty string `json:"-"`
+
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`
 }

@@ -35,5 +35,6 @@ func Common(a, b []string) []string {
 
 // IsOfGuest reports whether an interface belongs to a virtual machine or container.
 func IsOfGuest(name string) bool {
-	return slices.ContainsFunc([]string{"tap", "veth", "vnet", "fwpr", "fwln", "vif"}, func(p string) bool { return strings.HasPrefix(name, p) })
+	prefixes := []string{"tap", "veth", "vnet", "fwpr", "fwln", "vif"}
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }

@@ -78,6 +78,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findPmxcfsFaults,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findDrainedNodes,
+		(*diagnosis).findPacemakerFaults,
 		(*diagnosis).findLeftKeyCopies,
 		(*diagnosis).findDeviceFaults,
 		(*diagnosis).findQuorumLoss,

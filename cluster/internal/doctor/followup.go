@@ -5,16 +5,19 @@ import (
 	"slices"
 	"sync"
 
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 )
 
-// followUp has the answers to what doctor asks only after it has seen a symptom.
+// followUp has the answers to what doctor asks only after it has seen a symptom, or Pacemaker.
 type followUp struct {
 	arbiter    *node.Arbiter // nil: it was not asked, or does not answer
 	arbiterErr error         // why it does not answer
 	paths      []*peerPath   // from nodes to the peers that they have lost
 	lastChange *node.Entry   // the operation that wrote the corosync.conf that runs, if that was overwritten
+
+	pacemaker pacemaker.Examination
 }
 
 // arbiterReader connects to the host of a quorum device, and reads its state.
@@ -27,6 +30,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 	if v.HasDevice() && !v.HasDeviceVotes() {
 		wg.Go(func() { asked.arbiter, asked.arbiterErr = readArbiter(ctx, v.ArbiterTarget()) })
 	}
+	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)

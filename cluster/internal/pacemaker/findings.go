@@ -12,7 +12,8 @@ import (
 )
 
 // Diagnose finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
-// and resources that have failed. Standby, maintenance mode and disabled fencing are the admin's choice.
+// and resources that have failed or find all nodes in standby. Otherwise standby,
+// maintenance mode and disabled fencing are the admin's choice.
 func Diagnose(ps *problem.Problems, v *view.View) {
 	isUsed := len(runningMembers(v, nil)) > 0
 	for i := range v.Nodes {
@@ -24,6 +25,7 @@ func Diagnose(ps *problem.Problems, v *view.View) {
 		diagnoseFormerNodes(ps, v, on)
 		diagnoseFencing(ps, on)
 		diagnoseResources(ps, on)
+		diagnoseStandstill(ps, v, on)
 	}
 }
 
@@ -87,18 +89,22 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 		}
 	}
 	isService := func(r crm.Resource) bool { return !r.IsFenceDevice() }
-	isUsable := func(r crm.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) }
-	if !slices.ContainsFunc(s.Resources, isService) || slices.ContainsFunc(s.Resources, isUsable) {
+	if !slices.ContainsFunc(s.Resources, isService) || hasFenceDevice(s) {
 		return
 	}
 	remedy := "set up or repair a fence device, with pcs stonith or crm configure"
 	if on.Facts.NoWatchdogFencing {
-		remedy += "; or let pacemaker rely on sbd: set its property stonith-watchdog-timeout to twice SBD_WATCHDOG_TIMEOUT"
+		remedy += "; or let pacemaker rely on sbd: set its property " + WatchdogProperty(on.Facts) + " to twice SBD_WATCHDOG_TIMEOUT"
 	} else if runsSBD(on.Facts) {
 		return
 	}
 	ps.Add(problem.CodeCannotFence, "", remedy,
 		"fencing (STONITH) is enabled, but there is no working fence device: after a node failure no resource is recovered")
+}
+
+// hasFenceDevice reports whether some fence device is neither disabled nor down.
+func hasFenceDevice(s *crm.State) bool {
+	return slices.ContainsFunc(s.Resources, func(r crm.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) })
 }
 
 // isDown reports whether a resource has failed, and has not recovered on any node.

@@ -74,11 +74,20 @@ func checkWatchdogTimeout(
 	}
 	enough := wholeSeconds(max(failover/2, longest))
 	ps.Warn(problem.CodeSBDTimeout, "",
-		fmt.Sprintf("lower totem.token or totem.token_coefficient; or raise pacemaker's stonith-watchdog-timeout to at least %d, "+
-			"then SBD_WATCHDOG_TIMEOUT to %d on all nodes, and restart them", 2*enough, enough),
+		fmt.Sprintf("lower totem.token or totem.token_coefficient; or raise pacemaker's %s to at least %d, "+
+			"then SBD_WATCHDOG_TIMEOUT to %d on all nodes, and restart them", WatchdogProperty(f), 2*enough, enough),
 		"corosync's token timeout and consensus add up to %.1f s, more than twice sbd's watchdog timeout (%g s on %s): "+
 			"a node that is cut off may take longer to notice than watchdog fencing allows for",
 		failover.Seconds(), watchdog.Seconds(), f.Node)
+}
+
+// WatchdogProperty returns the name of Pacemaker's property for the watchdog timeout, for a remedy. If the node does not
+// say which of its two names counts, it returns both.
+func WatchdogProperty(f *node.Facts) string {
+	if f.Pacemaker != nil && f.Pacemaker.WatchdogProperty != "" {
+		return f.Pacemaker.WatchdogProperty
+	}
+	return "stonith-watchdog-timeout (fencing-watchdog-timeout if that is set)"
 }
 
 // wholeSeconds rounds up.

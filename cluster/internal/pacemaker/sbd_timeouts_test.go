@@ -101,7 +101,7 @@ func TestTheRemedyLowersNoWatchdogTimeout(t *testing.T) {
 	v.Nodes[1].Facts.SBDSettings.WatchdogTimeout = time.Minute
 	var ps problem.Problems
 	pacemaker.CheckSBDTimeouts(&ps, v, v.Conf)
-	const want = "raise pacemaker's stonith-watchdog-timeout to at least 120, then SBD_WATCHDOG_TIMEOUT to 60"
+	const want = "stonith-watchdog-timeout (fencing-watchdog-timeout if that is set) to at least 120, then SBD_WATCHDOG_TIMEOUT to 60"
 	if len(ps) != 1 || !strings.Contains(ps[0].String(), want) || !strings.Contains(ps[0].Message, "5 s on n1") {
 		t.Errorf("got %v", ps)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -147,7 +148,7 @@ func (s DeviceSpec) checkMembers(ps *problem.Problems, v *view.View, arbiter *no
 				"it does not reach corosync-qnetd at %s, port %d", s.Address, node.QnetdPort)
 		}
 		if n.Facts.Units["sbd"].Running() && m.Watchdog > 0 && m.Watchdog < 30 {
-			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's stonith-watchdog-timeout to 70",
+			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's "+pacemaker.WatchdogProperty(n.Facts)+" to 70",
 				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s", m.Watchdog)
 		}
 	}

@@ -1,0 +1,111 @@
+package pacemaker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/ssh"
+)
+
+// Diagnose finds what doctor reports beyond the problems of status.
+func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
+	on := Contact(v)
+	if on == nil || !hasJoined(on) || on.Facts.Holder != nil { // an operation may be restarting or updating nodes
+		return
+	}
+	if isAllInStandby(on.Facts.Pacemaker) {
+		e.reportStandby(ps, v, on)
+	} else {
+		diagnoseNoNode(ps, on)
+	}
+	e.diagnoseFenceDevices(ps, on)
+	e.diagnoseMoves(ps, on)
+	diagnoseFeatureSets(ps, v, on)
+}
+
+func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.Node) {
+	message, remedy := "all nodes are in standby, so nothing can run", howToEndStandby(v, on)
+	if names := slices.Sorted(maps.Keys(e.standbyBy)); len(names) > 0 {
+		message += "; PCMK_node_start_state=standby puts " + problem.NamesOrCount(names) + " there whenever pacemaker starts"
+		remedy += "; to keep it from coming back, remove that setting from " + e.standbyBy[names[0]]
+	}
+	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
+}
+
+// watchdogDevice is the name under which a fencer lists the watchdog of its own node.
+const watchdogDevice = "watchdog"
+
+// needsFenceDevices reports whether each node needs a fence device. With watchdog fencing none does, unless a
+// fence_watchdog device limits that to some nodes. If no device works at all, status says so already.
+func needsFenceDevices(on *view.Node) bool {
+	s := on.Facts.Pacemaker
+	limitsWatchdog := func(r crm.Resource) bool { return r.Agent == "stonith:fence_watchdog" }
+	if runsSBD(on.Facts) && !on.Facts.NoWatchdogFencing && !slices.ContainsFunc(s.Resources, limitsWatchdog) {
+		return false
+	}
+	return s.Fencing && hasFenceDevice(s)
+}
+
+func (e Examination) diagnoseFenceDevices(ps *problem.Problems, on *view.Node) {
+	for _, name := range slices.Sorted(maps.Keys(e.fenceable)) {
+		query := "stonith_admin --list " + ssh.Quote(name)
+		switch e.fenceable[name] {
+		case hasNoDevice:
+			ps.Add(problem.CodeCannotFence, name, "add it to pcmk_host_list or pcmk_host_map of a fence device that another node may run, "+
+				"with pcs stonith or crm configure; to check, run on such a node: "+query,
+				"no fence device can fence %s: if it fails, its resources are not recovered", name)
+		case mayHaveDevice:
+			ps.Warn(problem.CodeCannotFence, name, "see whether the fence devices answer: "+view.CommandOnNode(on, query),
+				"it is not known whether %s can be fenced: stonith_admin has failed or timed out on a node, and no other has a device for it", name)
+		}
+	}
+}
+
+func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
+	for _, c := range e.moves {
+		effect, clear := "ties "+c.Resource+" to", []string{"crm_resource", "--clear", "--resource", c.Resource}
+		if strings.HasPrefix(c.ID, "cli-ban-") {
+			effect = "keeps " + c.Resource + " off"
+		}
+		where := "some nodes"
+		if c.Node != "" {
+			where, clear = c.Node, append(clear, "--node", c.Node)
+		}
+		ps.Warn(problem.CodeLeftMove, "", "if it is no longer wanted, clear it; the resource may then move: "+
+			view.CommandOnNode(on, ssh.Quote(clear...)), "the constraint %s is left from a move or a ban, and %s %s", c.ID, effect, where)
+	}
+}
+
+// diagnoseFeatureSets finds nodes whose Pacemaker is older than that of others. A DC turns away a node with a lower minor
+// feature set (controld_join_dc.c), so once a newer node is the DC, an older one cannot join again.
+func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
+	sets := map[[2]int][]string{}
+	for _, n := range v.Nodes {
+		if n.Conf == nil {
+			continue
+		}
+		var set [2]int
+		text := strings.TrimPrefix(on.Facts.Pacemaker.Member(n.Conf.ID).FeatureSet, "<") // crm_mon says <3.15.1 of older ones
+		if _, err := fmt.Sscanf(text, "%d.%d", &set[0], &set[1]); err == nil {
+			sets[set] = append(sets[set], n.Name)
+		}
+	}
+	if len(sets) < 2 {
+		return
+	}
+	var texts, older []string
+	for i, set := range slices.SortedFunc(maps.Keys(sets), func(a, b [2]int) int { return slices.Compare(a[:], b[:]) }) {
+		texts = append(texts, fmt.Sprintf("%d.%d on %s", set[0], set[1], problem.NamesOrCount(sets[set])))
+		if i < len(sets)-1 {
+			older = append(older, sets[set]...)
+		}
+	}
+	upgrade := problem.ToolCommand(append([]string{"upgrade"}, older...)...)
+	ps.Warn(problem.CodeVersionMix, "", "update the older ones before they restart: "+upgrade,
+		"pacemaker's feature sets differ (%s): the last older node cannot join again once it stops", strings.Join(texts, "; "))
+}
