@@ -49,7 +49,7 @@ func pacemakerScenarios() []Scenario {
 		with("upgrade", upgradeNodes("always", "n3"), pacemakerSetup{}),
 		with("standby-upgrade", upgradeNodes("always", "n3"), pacemakerSetup{standby: "n3"}),
 	}
-	return slices.Concat(three, twoNodeScenarios("two", "two_node: 1"))
+	return slices.Concat(three, twoNodeScenarios("two", "two_node: 1"), twoNodeScenarios("two-nowait", "two_node: 1", "wait_for_all: 0"))
 }
 
 // twoNodeScenarios are those in which Pacemaker has two nodes, with these lines in the quorum section.
