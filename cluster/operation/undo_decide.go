@@ -249,11 +249,18 @@ func changesConfOrKey(ops []node.Op) bool {
 	})
 }
 
-// strandsLostMember reports whether an act begins to stop the whole cluster around a member that does not
+// strandsLostMember reports whether an act stops the whole cluster around a member that does not
 // answer, beside Pacemaker or HA. That member would lose quorum while it runs resources, and may be reset.
+// It may also have been lost after Pacemaker has stopped on the others, and then runs all resources.
 func (u *undoState) strandsLostMember(act node.Act, seen sighting) bool {
-	stopsCompanion := slices.Contains(act.Ops, node.StopUnit("pacemaker")) || act.HasOp(node.OpQuiet)
-	return stopsCompanion && u.plan.StopsAll() && seen.seesMember(u.leftOutIDs())
+	hasCompanion := slices.ContainsFunc(u.plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, stopsCompanion) })
+	isPartOfStop := stopsCompanion(act) || hasCompanion && slices.Contains(act.Ops, node.StopUnit("corosync"))
+	return isPartOfStop && u.plan.StopsAll() && seen.seesMember(u.leftOutIDs())
+}
+
+// stopsCompanion reports whether an act stops Pacemaker or HA.
+func stopsCompanion(act node.Act) bool {
+	return slices.Contains(act.Ops, node.StopUnit("pacemaker")) || act.HasOp(node.OpQuiet)
 }
 
 // backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
