@@ -196,7 +196,8 @@ func (p *pacemakerCluster) judgeLeftStopped() {
 	for _, r := range p.resources {
 		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
 			if c := p.controllers[m]; c != nil {
-				return p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
+				awaitsStart := p.w.wasStruck(m) && m.File(drainedPath) != "" // the rollback could not end its standby
+				return awaitsStart || p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
 			}
 			return p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full)
 		})
