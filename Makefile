@@ -68,12 +68,15 @@ fuzz:
 		done; \
 	done
 
-# Random schedules of faults in the simulator, every single fault, and random pairs of cluster files.
+# Random schedules of faults in the simulator, every single fault, random pairs of cluster files,
+# and random clusters in which the commands must agree with ok-to-stop.
 SEEDS ?= 100000
 PAIRS ?= 2000
+CLUSTERS ?= 5000
 sim:
 	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
+	$(GO) test ./cluster/internal/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.

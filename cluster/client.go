@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -222,7 +223,7 @@ func (t *Task) checkPlan(ctx context.Context, nodes map[string]node.Node) error 
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	return pacemaker.ForecastResources(ctx, t.View.inner(), t.Plan, nodes)
+	return verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes)
 }
 
 func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {
@@ -258,7 +259,7 @@ func (c *Client) executor() *operation.Executor {
 
 // NewExecutor returns an Executor for the person and the machine that run this program.
 func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
-	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown"}
+	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
 	x.Host, _ = os.Hostname()
 	if u, err := user.Current(); err == nil {
 		x.User = u.Username

@@ -6,7 +6,6 @@ import (
 
 	"clusterctl/cluster/internal/local"
 	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/upgrade"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -98,7 +97,6 @@ func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec
 		if err != nil {
 			return nil, err
 		}
-		upgrade.EndDrain(s, v, plan)
 		if s.All {
 			planner.AwaitQuorum(v, plan)
 		}

@@ -25,6 +25,8 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceS
 	switch {
 	case s.Within < 0:
 		ps.Add(problem.CodeBadOption, "", "give a time such as 5m, or 0 for no limit", "--within cannot be %s", s.Within)
+	case s.All && s.NoOutage:
+		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and --no-outage exclude each other")
 	case s.All:
 		return c.powerOffAll(ctx, seeds, s)
 	case s.Within > 0:

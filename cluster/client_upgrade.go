@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/upgrade"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -74,9 +74,6 @@ func surveyForStop(
 		return nil, nil, err
 	}
 	surveys, err := upgrade.Read(ctx, chosen, nodes, false)
-	if err == nil && !s.All {
-		err = upgrade.AskCephTogether(ctx, chosen, nodes, surveys)
-	}
 	return chosen, surveys, err
 }
 
@@ -89,14 +86,10 @@ func (c *Client) OKToStop(ctx context.Context, seeds []node.PlanNode, names []st
 		return nil, err
 	}
 	defer CloseAll(nodes)
-	v, s := t.View.inner(), ServiceSpec{Nodes: names}
-	chosen, surveys, err := surveyForStop(ctx, v, nodes, s, "ok-to-stop")
-	if err != nil {
+	var ps problem.Problems
+	chosen := planner.ChooseNodes(ServiceSpec{Nodes: names}, &ps, t.View.inner(), "ok-to-stop")
+	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	plan, err := planner.Stop(s, v)
-	if err == nil {
-		err = pacemaker.ForecastResources(ctx, v, plan, nodes)
-	}
-	return upgrade.ReasonsToStay(v, chosen, surveys, plan, err), ctx.Err()
+	return verdict.ReasonsToStay(ctx, t.View.inner(), chosen, nodes)
 }

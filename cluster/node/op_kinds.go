@@ -69,12 +69,13 @@ var kinds = map[OpKind]kindSpec{
 	OpReach:  {script: changeCall},
 
 	// Pacemaker and the quorum device.
-	OpForget:     {script: companionsCall},
-	OpOnline:     {script: companionsCall, flags: opkind.NeedsPacemaker},
-	OpIdle:       {script: companionsCall, limit: moveLimit, checkName: checkWait},
-	OpMaintain:   {script: companionsCall},
-	OpCertify:    {script: companionsCall},
-	OpUnregister: {script: companionsCall},
+	OpForget:       {script: companionsCall},
+	OpOnline:       {script: companionsCall, flags: opkind.NeedsPacemaker},
+	OpIdle:         {script: companionsCall, limit: moveLimit, checkName: checkWait},
+	OpMaintain:     {script: companionsCall},
+	opkind.Standby: {script: companionsCall},
+	OpCertify:      {script: companionsCall},
+	OpUnregister:   {script: companionsCall},
 
 	// Proxmox VE.
 	OpPublish:  {script: companionsCall, limit: pveLimit},

@@ -114,6 +114,9 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 		if p.Starts {
 			words = "start"
 		}
+		if p.IsStandby {
+			words += "-by-standby"
+		}
 		for i, name := range p.Nodes {
 			words += fmt.Sprintf(" %d:%s", p.IDs[i], name)
 		}
@@ -130,6 +133,8 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 	if err != nil {
 		return nil, fmt.Errorf("crm_simulate: %w", err)
 	}
+	// They only explain the forecast, which holds without them.
+	states[0].Constraints, _ = crm.ParseConstraints(sec["constraints"].Out, string(sec["shutdown-lock"].Out))
 	return states, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.
@@ -39,6 +40,12 @@ type Plan struct {
 
 	// Resources say what happens to pacemaker's resources, for the admin to read. A Client sets them.
 	Resources []crm.Move `json:"-"`
+
+	// Stops lists the nodes that go out of service, in order. A Client asks their workloads about them.
+	Stops []downtime.Stop `json:"-"`
+
+	// Outages are those that a Client has announced. It is nil if no Client has asked.
+	Outages *downtime.Outages `json:"outages,omitempty"`
 
 	// Seen holds the state of each node that the plan was made from. Once the
 	// Executor has the locks, it reads the nodes again and refuses if anything has
@@ -169,6 +176,11 @@ type Step struct {
 	// Hook names a moment at which the admin's own check runs for the step's node. The check itself
 	// is never part of a plan, because a journal is not trusted.
 	Hook string `json:"hook,omitempty"`
+
+	// Asks is set on the steps that take a node down in a rolling run. The Executor asks again whether it may stop.
+	Asks *downtime.Stop `json:"asks,omitempty"`
+	// Compares is set on the last step of a rolling run, which fails unless this work runs again.
+	Compares *downtime.Work `json:"compares,omitempty"`
 
 	// Phase says in the admin's terms what this step and its neighbours with the same Phase achieve:
 	// "remove the vote of n4". If it is "", as in older journals, the step is a phase of its own.

@@ -35,6 +35,8 @@ type Executor struct {
 	Patience time.Duration
 	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
 	Hook func(ctx context.Context, moment, node string) error
+	// Recheck judges the cluster again for a step with Asks or Compares. An error fails the step. It may be nil.
+	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
 }
 
 // Reporter receives the progress of an operation.
@@ -99,6 +101,8 @@ type run struct {
 	logs  map[string][]node.Note // the journals of an interrupted run, by node; without the nodes whose journal was not read
 	ended map[string]node.Phase  // other operations that are done, although some journals do not say so
 	op    *Operation             // the operation that was interrupted; nil: this run began it
+
+	askedAbout []string // the nodes of the turn for which this run has called Recheck
 
 	awaited       atomic.Value // the string that a wait for pacemaker has reported last; several nodes may wait at once
 	fenced        sync.Map     // has the names of the nodes that pacemaker has fenced during this run

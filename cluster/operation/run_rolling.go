@@ -24,10 +24,10 @@ const (
 
 // pausesAt reports whether a failure of the step with this index leaves the operation open. Until
 // a step with an undo has begun, nothing is lost by ending it. A power-off that has failed is
-// neither done nor can it be rolled back.
+// neither done nor can it be rolled back, and no rollback brings back a resource that is missing at the end.
 func (r *run) pausesAt(i int) bool {
 	plan := r.entry.Plan
-	if plan.Steps[i].Do.HasOp(node.OpPoweroff) {
+	if plan.Steps[i].Do.HasOp(node.OpPoweroff) || plan.Steps[i].Compares != nil {
 		return true
 	}
 	return plan.Pauses && slices.ContainsFunc(plan.Steps[:i+1], func(s node.Step) bool { return len(s.Undo) > 0 })

@@ -90,6 +90,9 @@ func (r *run) runStep(ctx context.Context, step node.Step) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if err := r.askAgain(ctx, step); err != nil {
+		return err
+	}
 	endWatch := r.watchStop(ctx, step)
 	err := endWatch(r.carryOut(ctx, step))
 	if step.Do.Soft {
@@ -97,6 +100,9 @@ func (r *run) runStep(ctx context.Context, step node.Step) error {
 	}
 	if err == nil {
 		err = r.runHook(ctx, step)
+	}
+	if err == nil {
+		err = r.compareWork(ctx, step)
 	}
 	if err != nil || step.Do.Want == nil {
 		return err

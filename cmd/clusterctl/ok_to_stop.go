@@ -27,8 +27,9 @@ func (a *app) okToStopCmd() *cobra.Command {
 		Short: "Ask whether the cluster can do without these nodes",
 		Long: `Exit with 0 if the nodes may go down together now, and with 3 and the reasons if
 not. The others must keep quorum, nothing may be fenced, every resource and
-guest must have somewhere to go, and Ceph must agree. It changes nothing and
-takes no lock, so ask for one node at a time.`,
+guest must have somewhere to go, and Ceph must agree. What cannot be found out
+counts as a no. It changes nothing and takes no lock, so ask for one node at a
+time.`,
 		Example: `  # before you pull the plug of n3
   clusterctl ok-to-stop n3
   # for a script

@@ -53,7 +53,8 @@ remaining nodes would lose quorum. Without NODE and --all it is this machine.
 
 Fencing (STONITH, sbd) stays enabled: pacemaker stops first and moves its
 resources away. Where each one goes is printed before; --dry-run prints only
-that plan. If a resource fails to stop, pacemaker fences its node.
+that plan. If a resource fails to stop, pacemaker fences its node. A resource
+that no other node can run is named with the reason; --no-outage refuses then.
 
 --all stops the whole cluster, pacemaker everywhere before corosync. It asks
 for confirmation, and needs --yes in a script.
@@ -90,6 +91,7 @@ it is confirmed, Ctrl-C does not cancel it.`,
 		},
 	}
 	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
+	addOutageFlags(c, &s.NoOutage, &s.Force)
 	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute, "with --all --poweroff: the machines are off after this time; 0: no limit")
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
 	return c
@@ -107,8 +109,9 @@ it is this machine.
 
 Fencing (STONITH, sbd) stays enabled. Pacemaker moves its resources away, and
 has joined again and is idle before the next node stops. The DC goes last. The
-restart ends if a resource fails. With --keep-resources no resource stops or
-moves: pacemaker is in maintenance mode meanwhile.`,
+restart ends if a resource fails, or would stay down although the plan did not
+say so. With --keep-resources no resource stops or moves: pacemaker is in
+maintenance mode meanwhile.`,
 		Example: `  # restart one node
   clusterctl restart n3
   # restart all nodes, one after the other
@@ -123,6 +126,7 @@ moves: pacemaker is in maintenance mode meanwhile.`,
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node on which corosync runs")
 	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "Pacemaker's resources keep running where they are")
+	addOutageFlags(c, &s.NoOutage, &s.Force)
 	return c
 }
 

@@ -35,6 +35,7 @@ func (f *rollingFlags) addTo(c *cobra.Command) *cobra.Command {
 	c.Flags().DurationVar(&f.spec.HealthyFor, "healthy-for", 15*time.Second,
 		"how long the cluster must stay healthy after each node")
 	c.Flags().DurationVar(&f.spec.BootTimeout, "boot-timeout", 30*time.Minute, "how long a reboot may take")
+	addOutageFlags(c, &f.spec.NoOutage, &f.spec.Force)
 	return f.hooks.addTo(c)
 }
 

@@ -15,6 +15,9 @@ type Move struct {
 	Restarts []string `json:"restarts,omitempty"` // the nodes on which it stops and starts again
 	Stranded bool     `json:"stranded"`           // it stops because no other node can run it
 	When     string   `json:"when"`               // such as "when n3 stops"
+
+	Reason   string `json:"reason,omitempty"` // why it is stranded
+	IsLocked bool   `json:"-"`                // that reason is shutdown-lock
 }
 
 // String is "app: n3 -> n1".
@@ -24,6 +27,8 @@ func (m Move) String() string {
 		name += " (" + strings.ToLower(m.Role) + ")"
 	}
 	switch {
+	case m.IsLocked:
+		return name + ": stops, shutdown-lock keeps it on " + from
 	case m.Stranded:
 		return name + ": stops, no other node can run it"
 	case len(m.Restarts) > 0:
@@ -52,6 +57,9 @@ func Moves(before, after *State) []Move {
 			from, to := was[placed{r.ID, role}], is[placed{r.ID, role}]
 			m := Move{Resource: r.ID, Role: role, From: without(from, to), To: without(to, from)}
 			m.Stays, m.Stranded = without(from, m.From), len(to) == 0 && !r.IsFenceDevice() && !r.Disabled
+			if role == "" && r.IsInBundle && after.hasReplica(r.Parent) { // each replica has resources with ids of their own
+				m.Stranded = false
+			}
 			stays := without(m.Stays, after.Stops[r.ID])
 			if len(m.From)+len(m.To) > 0 {
 				moves = append(moves, m)
@@ -62,6 +70,11 @@ func Moves(before, after *State) []Move {
 		}
 	}
 	return moves
+}
+
+// hasReplica reports whether a replica of a bundle runs.
+func (s *State) hasReplica(bundle string) bool {
+	return slices.ContainsFunc(s.Resources, func(r Resource) bool { return r.Parent == bundle && r.IsActive() })
 }
 
 // placed is a resource in any role (""), or in the role Promoted.
@@ -87,7 +100,8 @@ func without(names, drop []string) []string {
 
 // Phase is an orderly stop of Pacemaker on some nodes, or its start there.
 type Phase struct {
-	Starts bool
-	Nodes  []string // as Pacemaker names them
-	IDs    []uint32 // corosync's ids of the Nodes
+	Starts    bool
+	IsStandby bool     // the nodes go into standby, or leave it, and Pacemaker keeps running
+	Nodes     []string // as Pacemaker names them
+	IDs       []uint32 // corosync's ids of the Nodes
 }

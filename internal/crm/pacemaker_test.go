@@ -53,7 +53,7 @@ func TestBundlesAndOldNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []crm.Resource{
-		{ID: "my_db", Agent: "ocf:heartbeat:galera", Parent: "b", Role: "Promoted", Nodes: []string{"b-0"}, Pending: "Monitoring"},
+		{ID: "my_db", Agent: "ocf:heartbeat:galera", Parent: "b", Role: "Promoted", Nodes: []string{"b-0"}, Pending: "Monitoring", IsInBundle: true},
 	}
 	if diff := cmp.Diff(want, s.Resources); diff != "" {
 		t.Error(diff)
@@ -178,4 +178,56 @@ func TestWhatAPartitionWithoutQuorumDoes(t *testing.T) {
 			t.Errorf("%s: %+v, %v", policy, s, err)
 		}
 	}
+}
+
+// bundleWith is a bundle whose replicas run on these nodes. "" is a replica that is stopped.
+func bundleWith(t *testing.T, nodes ...string) *crm.State {
+	t.Helper()
+	text := `<crm_mon><summary><cluster_options/></summary><resources><bundle id="web">`
+	for i, name := range nodes {
+		on := ""
+		if name != "" {
+			on = `<node name="` + name + `"/>`
+		}
+		text += fmt.Sprintf(`<replica id="%d"><resource id="web-podman-%[1]d">%s</resource></replica>`, i, on)
+	}
+	s, err := crm.Parse([]byte(text + `</bundle></resources></crm_mon>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestAReplicaIsStrandedOnlyIfItsBundleHasNoOther(t *testing.T) {
+	for other, want := range map[string]string{"n2": "[web-podman-0: stops on n1]", "": "[web-podman-0: stops, no other node can run it]"} {
+		if got := fmt.Sprint(crm.Moves(bundleWith(t, "n1", other), bundleWith(t, "", other))); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+const someConstraints = `<constraints>
+<rsc_colocation id="with" rsc="ip" with-rsc="db" score="INFINITY"/><rsc_colocation id="wish" rsc="ip" with-rsc="web" score="10"/>
+<rsc_colocation id="apart" rsc="a" with-rsc="b" score="-INFINITY"/>
+<rsc_order id="after" first="fs" then="db"/><rsc_order id="maybe" first="fs" then="web" kind="Optional"/>
+</constraints>`
+
+func TestOnlyMandatoryConstraintsAreRead(t *testing.T) {
+	got, err := crm.ParseConstraints([]byte(someConstraints), "True")
+	want := crm.Constraints{
+		Needs:  []crm.Relation{{ID: "with", Resource: "ip", Other: "db"}, {ID: "after", Resource: "db", Other: "fs"}},
+		Avoids: []crm.Relation{{ID: "apart", Resource: "a", Other: "b"}}, HasShutdownLock: true,
+	}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Errorf("%v: %s", err, diff)
+	}
+}
+
+func FuzzParseConstraints(f *testing.F) {
+	f.Add([]byte(someConstraints))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if c, err := crm.ParseConstraints(text, ""); err != nil && len(c.Needs)+len(c.Avoids) > 0 {
+			t.Errorf("it returns %+v with the error %v", c, err)
+		}
+	})
 }

@@ -25,6 +25,7 @@ type document struct {
 		Fencing     string `xml:"fencing-enabled,attr"` // its new name
 		Maintenance bool   `xml:"maintenance-mode,attr"`
 		NoQuorum    string `xml:"no-quorum-policy,attr"`
+		Symmetric   string `xml:"symmetric-cluster,attr"`
 	} `xml:"summary>cluster_options"`
 	Nodes       []Node    `xml:"nodes>node"`
 	Bans        []Ban     `xml:"bans>ban"`
@@ -100,8 +101,8 @@ func Parse(text []byte) (*State, error) {
 	}
 	s.Version, _, _ = strings.Cut(d.DC.Version, "-")
 	s.ActsWithoutQuorum = !slices.Contains([]string{"", "stop", "freeze", "demote"}, d.Options.NoQuorum)
-	s.Bans = d.Bans
-	s.addResources(d.Resources.Children, "")
+	s.Bans, s.IsOptIn = d.Bans, d.Options.Symmetric == "false"
+	s.addResources(d.Resources.Children, "", false)
 	for _, f := range d.Failures {
 		resource := actionSuffix.ReplaceAllString(cmp.Or(f.Key, f.ID), "")
 		s.Failures = append(s.Failures, Failure{resource, f.Task, f.Node, f.ExitCode, f.reason(), f.Call})
@@ -119,16 +120,16 @@ var actionSuffix = regexp.MustCompile(`_(migrate_to|migrate_from|last_failure|[a
 // newRoles has the names that roles have since Pacemaker 2.1.
 var newRoles = map[string]string{"Master": Promoted, "Slave": "Unpromoted"}
 
-func (s *State) addResources(elements []element, parent string) {
+func (s *State) addResources(elements []element, parent string, isInBundle bool) {
 	for _, e := range elements {
 		if e.XMLName.Local != "resource" {
-			s.addResources(e.Children, cmp.Or(parent, e.ID))
+			s.addResources(e.Children, cmp.Or(parent, e.ID), isInBundle || e.XMLName.Local == "bundle")
 			continue
 		}
 		r := Resource{
 			ID: e.ID, Agent: strings.Replace(e.Agent, "::", ":", 1), Parent: parent, Role: cmp.Or(newRoles[e.Role], e.Role),
 			Nodes: []string{}, Managed: e.Managed, Blocked: e.Blocked, Failed: e.Failed && !e.Ignored,
-			Disabled: strings.EqualFold(e.TargetRole, "Stopped"), Pending: e.Pending,
+			Disabled: strings.EqualFold(e.TargetRole, "Stopped"), Pending: e.Pending, IsInBundle: isInBundle,
 		}
 		if strings.HasSuffix(e.Role, "ing") { // crm_mon gives an action that changes the role in place of the role
 			r.Pending = e.Role

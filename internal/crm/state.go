@@ -20,7 +20,8 @@ type State struct {
 	Failures    []Failure    `json:"failures"`
 	FenceEvents []FenceEvent `json:"fence_events"`
 
-	Bans []Ban `json:"-"`
+	Bans    []Ban `json:"-"`
+	IsOptIn bool  `json:"-"` // symmetric-cluster is off: a resource runs only where a constraint allows it
 
 	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
 	ActsWithoutQuorum bool `json:"-"`
@@ -28,6 +29,8 @@ type State struct {
 	// WatchdogProperty is the name of the property for the watchdog timeout that counts. It is read only where sbd runs.
 	WatchdogProperty string `json:"-"`
 
+	// Constraints is set in the state from which a simulation starts.
+	Constraints Constraints `json:"-"`
 	// Stops is set in a simulated state. It has, by resource, the nodes on which it was stopped on the way.
 	Stops map[string][]string `json:"-"`
 }
@@ -63,6 +66,9 @@ type Ban struct {
 	IsPromotedOnly bool   `xml:"master_only,attr"`
 }
 
+// IsAbsolute reports whether the score is -INFINITY. A higher one is only a preference.
+func (b Ban) IsAbsolute() bool { return b.Score <= -1000000 }
+
 // Resource is a primitive, or one instance of it in a clone or a bundle.
 type Resource struct {
 	ID       string   `json:"id"`
@@ -75,6 +81,8 @@ type Resource struct {
 	Failed   bool     `json:"failed"`
 	Disabled bool     `json:"disabled"`
 	Pending  string   `json:"pending,omitempty"` // the action that runs now, such as Starting
+
+	IsInBundle bool `json:"-"`
 }
 
 // Promoted is the role of the primary instance of a promotable clone.

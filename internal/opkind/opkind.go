@@ -24,3 +24,7 @@ type Traits struct {
 
 // Has reports whether one of the flags is set.
 func (t Traits) Has(flags Flag) bool { return t.Flags&flags != 0 }
+
+// Standby is the kind of Op that switches standby "on" or "off", as its Name says, if PCMK_node_start_state
+// has overridden it at Pacemaker's start.
+const Standby = "standby"

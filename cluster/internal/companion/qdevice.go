@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -16,44 +17,10 @@ import (
 // vote, and each node counts only what its own daemon says. systemd stops it with corosync, but does not start it.
 const QdeviceUnit = "corosync-qdevice"
 
-// restartDevice starts the daemon again where it ran, and waits for its vote before another node
-// may be stopped. The daemon is not stopped before corosync: without the vote, the
-// node may lose quorum in between. An undo that starts corosync again starts the daemon, too.
-func restartDevice(v *view.View, s CorosyncStop) (before, after []node.Step) {
-	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool {
-		return !v.HasDevice() || !v.Node(name).Facts.Units[QdeviceUnit].Running()
-	})
-	if len(nodes) == 0 || s.ID == "" {
-		return nil, nil
-	}
-	start := view.UnitStep("vote-"+s.ID, node.OpStart, QdeviceUnit, nodes)
-	start.Undo = nil
-	start.Do.Want = WantDevice(v.AsMembers(nodes), !v.HasDeviceVotes())
-	return nil, []node.Step{start}
-}
-
 // WantDevice is the state in which the quorum device votes on nodes. If it may stay silent,
 // that is only a warning.
 func WantDevice(nodes []node.Member, mayBeSilent bool) *node.Want {
 	return &node.Want{Members: nodes, Device: true, Soft: mayBeSilent, Deadline: DeviceTime}
-}
-
-// startDevice starts the daemon where it does not run. Without a certificate it would not
-// start: see PlanDevice.
-func startDevice(v *view.View, s CorosyncStart) (steps, soft []node.Step) {
-	if !v.HasDevice() {
-		return nil, nil
-	}
-	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool {
-		u := v.Node(name).Facts.Units[QdeviceUnit]
-		return u.Running() || !u.Loaded || !v.Node(name).Facts.Certified && v.Conf.Config().Quorum.Device.TLS != "off"
-	})
-	if len(nodes) == 0 {
-		return nil, nil
-	}
-	start := s.unitStep("qdevice", QdeviceUnit, nodes)
-	start.Do.Want = WantDevice(v.AsMembers(nodes), true)
-	return []node.Step{start}, nil
 }
 
 // certifyNewNodes gives new nodes their certificates.
@@ -74,7 +41,8 @@ func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.St
 		return nil
 	}
 	start := view.UnitStep("qdevice-"+id, node.OpStart, QdeviceUnit, nodes)
-	start.Do.Ops = append(start.Do.Ops, node.EnableUnit(QdeviceUnit))
+	start.Do.Ops = append(start.Do.Ops, j.BootOp(QdeviceUnit))
+	start.Undo = []node.Act{pve.LeaveIfVacantAct(j, nodes, node.ResetUnit(QdeviceUnit))}
 	added := slices.DeleteFunc(slices.Clone(j.Added), func(m node.Member) bool { return !slices.Contains(nodes, m.Name) })
 	start.Do.Want = WantDevice(added, !j.Members.HasDeviceVotes())
 	return []node.Step{start}

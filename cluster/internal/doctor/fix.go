@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/downtime"
 	"clusterctl/quorum"
 )
 
@@ -210,9 +212,9 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		Undo:   []node.Act{node.ActOn(names, node.RestoreFile(node.ConfPath))},
 		Stands: "all have a corosync.conf that corosync takes",
 	})
-	p.Steps = append(p.Steps,
-		planner.PlanStartOfAll(names, node.Want{Members: members, Quorate: t.Quorate,
-			Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}, nil)...)
+	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
+	start := outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Start, Nodes: names}, Back: back, Stands: planner.WhatStartedRuns}
+	p.Steps = append(p.Steps, outofservice.For(&view.View{Conf: good, Nodes: v.Nodes}, start).Up()...)
 	return p, nil
 }
 

@@ -11,21 +11,23 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/companion"
-	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
+	"clusterctl/internal/downtime"
 )
 
 // planTrials returns the steps in which the nodes try their new networks and keep them.
 func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, confirm time.Duration) []node.Step {
 	links := v.ConnectedLinks(v.RunningMembers(nil))
 	atRisk := checkDisconnections(v, ps, p, changes, links)
-	steps, after := pve.AroundHA(v, atRisk)
+	all := outofservice.For(v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Disconnect, Nodes: atRisk}})
+	steps := all.StopHA
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []nodeTrial
@@ -33,14 +35,19 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			trials = append(trials, c.planTrial(p, confirm, earlier))
 			earlier = append(earlier, c)
 		}
-		try, keep := trialSteps(v, i+1, trials, confirm)
+		var checks []node.Op
+		if len(group[0].touched) > 0 && slices.Contains(atRisk, group[0].Node) {
+			checks = pve.WatchdogCheckOps(v)
+		}
+		try, keep := trialSteps(v, i+1, trials, confirm, checks...)
 		phase := "change the network of " + problem.NamesOrCount(try.Do.Nodes)
 		var stop, start []node.Step
 		if c := group[0]; len(c.touched) > 0 { // then it is the only one
 			try.Do.Carry = c.linksThatStay(links)
 			if slices.Contains(atRisk, c.Node) {
-				companion.CheckBeforeStop(v, &try)
-				stop, start = pacemaker.AroundCut(v, c.Node, strconv.Itoa(i+1))
+				cut := downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{c.Node}}
+				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1)})
+				stop, start = around.StopPacemaker, around.StartServices
 			}
 			if c.movesTo.IsValid() {
 				keep.What = fmt.Sprintf("reconnect to %s at %s, and keep the new network", c.Node, c.movesTo)
@@ -54,7 +61,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		}
 		steps = append(steps, turn...)
 	}
-	return append(steps, after...)
+	return append(steps, all.StartHA...)
 }
 
 // forgetFloatingAddresses leaves in the plan's baselines the addresses that a rollback has to restore:
@@ -138,20 +145,19 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		}
 		atRisk = append(atRisk, c.Node)
 		left := voting.Without(c.view.Conf.ID).Tally()
-		if left.Votes-left.Quorum < p.Quorum.Lowest.Votes-p.Quorum.Lowest.Quorum {
-			p.Quorum.Lowest = view.QuorumPoint(left)
-		}
+		view.NoteLowest(p, left)
 		if !left.Quorate {
 			isAllAtRisk = true
 			ps.Warn(problem.CodeQuorum, c.Node, "do it when nobody needs the cluster, or add a second link first",
 				"corosync has no other link there, and if the interruption is longer than the token timeout, all nodes lose quorum")
 		}
 	}
+	for _, name := range atRisk {
+		verdict.Add(ps, v, p, downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{name}})
+	}
 	if isAllAtRisk {
 		atRisk = node.MemberNames(members)
-	}
-	for _, name := range atRisk {
-		pacemaker.CheckFencingAtCut(v, ps, v.Node(name), isAllAtRisk)
+		verdict.Check(ps, v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: atRisk, IsWholeCluster: true})
 	}
 	return atRisk
 }
@@ -171,8 +177,8 @@ func newTrial(p *node.Plan, nodeName, path, base string, old, text []byte, confi
 	return t
 }
 
-// trialSteps returns the two steps of nodes that try their networks at the same time.
-func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Duration) (tryStep, keepStep node.Step) {
+// trialSteps returns the two steps of nodes that try their networks at the same time. checks come before the trial.
+func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Duration, checks ...node.Op) (tryStep, keepStep node.Step) {
 	var nodes []string
 	var try, keep, back []node.Op
 	for _, t := range trials {
@@ -187,7 +193,7 @@ func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Durat
 			ID: fmt.Sprintf("try-%d", number), Class: node.ClassSwitch,
 			What: fmt.Sprintf("try the new network on %s; the old one returns unless that is confirmed within %s",
 				problem.NamesOrCount(nodes), confirm),
-			Do: node.Act{Nodes: nodes, Ops: try, Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
+			Do: node.Act{Nodes: nodes, Ops: append(checks, try...), Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
 		}, node.Step{
 			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch,
 			What: fmt.Sprintf("reconnect to %s, and keep the new network", problem.NamesOrCount(nodes)),

@@ -110,7 +110,7 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 
 // WarnOfStartupFencing warns that a pacemaker which starts anew with quorum fences the nodes that it has not seen.
 func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []string) {
-	runs := slices.ContainsFunc(v.ReachedFacts(), runsPacemaker)
+	runs := slices.ContainsFunc(v.ReachedFacts(), Runs)
 	if runs && !v.IsQuorate() || !runs && len(NodesToStart(v, nodes)) > 0 {
 		warnOfUnseen(ps, missing)
 	}
@@ -153,9 +153,9 @@ func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 	}
 }
 
-// CheckFencingAtCut refuses to disconnect a node for a moment if it could be fenced although
-// AroundCut stops pacemaker there. isAllAtRisk is set if all nodes may lose quorum.
-func CheckFencingAtCut(v *view.View, ps *problem.Problems, n *view.Node, isAllAtRisk bool) {
+// CheckDisconnection refuses to disconnect a node for a moment if it could be fenced although pacemaker stops there first.
+// isAllAtRisk is set if all nodes may lose quorum. It returns false if it has refused.
+func CheckDisconnection(ps *problem.Problems, n *view.Node, isAllAtRisk bool) bool {
 	stop := problem.ToolCommand("stop", n.Name)
 	if isAllAtRisk {
 		stop = problem.ToolCommand("stop", "--all")
@@ -167,24 +167,56 @@ func CheckFencingAtCut(v *view.View, ps *problem.Problems, n *view.Node, isAllAt
 	case isAllAtRisk && n.Facts.Fencing != node.FencingOff:
 		ps.Add(problem.CodeFence, n.Name, remedy, "it may lose quorum while pacemaker runs there, and fencing may be enabled")
 	default:
-		CheckDisklessSBD(ps, v, n)
-		CheckCorosyncStop(ps, n)
-		CheckStop(ps, n)
+		return true
+	}
+	return false
+}
+
+// CheckDrain refuses a node whose resources standby would not move.
+func CheckDrain(ps *problem.Problems, n *view.Node) {
+	if !Runs(n.Facts) {
+		return
+	}
+	state := n.Facts.Pacemaker
+	if state == nil {
+		ps.Add(problem.CodePacemaker, n.Name, "crm_mon -1 must work there", "pacemaker does not report what runs there")
+		return
+	}
+	var unmanaged []string
+	for _, r := range state.Resources {
+		if r.RunsOn(state.Member(n.Conf.ID).Name) && (!r.Managed || r.Blocked) {
+			unmanaged = append(unmanaged, r.ID)
+		}
+	}
+	switch {
+	case state.Maintenance:
+		ps.Add(problem.CodeUnmanaged, n.Name, "end it first, on a node: crm_attribute -n maintenance-mode -D",
+			"pacemaker is in maintenance mode, so standby moves nothing")
+	case len(unmanaged) > 0:
+		ps.Add(problem.CodeUnmanaged, n.Name, "let pacemaker manage them again, or stop them; crm_mon -1 shows them",
+			"standby cannot move what is unmanaged or blocked: %s", problem.AndList(unmanaged))
 	}
 }
 
-// AroundCut returns the steps around a change that may disconnect a node for a moment. Pacemaker
-// does not fence a node on which it was stopped in order. A rollback disconnects the node again.
-func AroundCut(v *view.View, name, id string) (before, after []node.Step) {
-	if f := v.Node(name).Facts; f.Maintenance && !f.DLM {
-		return nil, nil
+// CheckRunsAsBefore finds resources that ran in the baseline, and have fewer instances now or no promoted one.
+// It leaves out those that were disabled or deleted since.
+func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline) {
+	if before == nil {
+		return
 	}
-	before, after = AroundStop(v, []string{name}, id)
-	if len(after) > 0 {
-		if before[0].Undo[0].Want == nil { // corosync has kept running, so wait_for_all does not hold the node back
-			before[0].Undo = slices.Insert(before[0].Undo, 0, awaitMembers(v, []string{name}))
-		}
-		after[0].Undo = []node.Act{node.ActOn([]string{name}, node.StopUnit("pacemaker"))}
+	on := Contact(v)
+	if on == nil || !HasJoined(on) {
+		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker does not report what runs now")
+		return
 	}
-	return before, after
+	s := on.Facts.Pacemaker
+	now := s.Baseline()
+	lost := s.IDsWhere(func(r crm.Resource) bool {
+		isDemoted := slices.Contains(before.Promoted, r.ID) && !slices.Contains(now.Promoted, r.ID)
+		return !r.Disabled && (isDemoted || now.Running[r.ID] < before.Running[r.ID])
+	})
+	if len(lost) > 0 {
+		ps.Add(problem.CodeResource, "", problem.ToolCommand("doctor")+" looks for the cause",
+			"not everything runs as before: %s", resourceList(lost))
+	}
 }

@@ -41,7 +41,7 @@ type moveConstraint struct {
 // Examine asks the members on which Pacemaker has joined. It changes nothing.
 func Examine(ctx context.Context, v *view.View, nodes map[string]node.Node) Examination {
 	on := Contact(v)
-	if on == nil || !hasJoined(on) || on.Facts.UID != 0 {
+	if on == nil || !HasJoined(on) || on.Facts.UID != 0 {
 		return Examination{}
 	}
 	x := examiner{on: on, shells: map[string]remote.Shell{}}

@@ -1,7 +1,6 @@
 package pacemaker
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 // Diagnose finds what doctor reports beyond the problems of status.
 func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 	on := Contact(v)
-	if on == nil || !hasJoined(on) || on.Facts.Holder != nil { // an operation may be restarting or updating nodes
+	if on == nil || !HasJoined(on) || on.Facts.Holder != nil { // an operation may be restarting or updating nodes
 		return
 	}
 	if isAllInStandby(on.Facts.Pacemaker) {
@@ -79,33 +78,4 @@ func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 		ps.Warn(problem.CodeLeftMove, "", "if it is no longer wanted, clear it; the resource may then move: "+
 			view.CommandOnNode(on, ssh.Quote(clear...)), "the constraint %s is left from a move or a ban, and %s %s", c.ID, effect, where)
 	}
-}
-
-// diagnoseFeatureSets finds nodes whose Pacemaker is older than that of others. A DC turns away a node with a lower minor
-// feature set (controld_join_dc.c), so once a newer node is the DC, an older one cannot join again.
-func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
-	sets := map[[2]int][]string{}
-	for _, n := range v.Nodes {
-		if n.Conf == nil {
-			continue
-		}
-		var set [2]int
-		text := strings.TrimPrefix(on.Facts.Pacemaker.Member(n.Conf.ID).FeatureSet, "<") // crm_mon says <3.15.1 of older ones
-		if _, err := fmt.Sscanf(text, "%d.%d", &set[0], &set[1]); err == nil {
-			sets[set] = append(sets[set], n.Name)
-		}
-	}
-	if len(sets) < 2 {
-		return
-	}
-	var texts, older []string
-	for i, set := range slices.SortedFunc(maps.Keys(sets), func(a, b [2]int) int { return slices.Compare(a[:], b[:]) }) {
-		texts = append(texts, fmt.Sprintf("%d.%d on %s", set[0], set[1], problem.NamesOrCount(sets[set])))
-		if i < len(sets)-1 {
-			older = append(older, sets[set]...)
-		}
-	}
-	upgrade := problem.ToolCommand(append([]string{"upgrade"}, older...)...)
-	ps.Warn(problem.CodeVersionMix, "", "update the older ones before they restart: "+upgrade,
-		"pacemaker's feature sets differ (%s): the last older node cannot join again once it stops", strings.Join(texts, "; "))
 }

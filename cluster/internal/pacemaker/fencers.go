@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
 	"clusterctl/quorum"
 )
 
@@ -52,10 +53,8 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 		})
 	}
 	users := activeMembersWith(v, usesDLM)
-	stopsAll := func(s node.Step) bool {
-		return slices.Contains(s.Do.Ops, node.StopUnit("corosync")) && len(s.Do.Nodes) >= len(v.RunningMembers(nil))
-	}
-	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Steps, stopsAll) {
+	stopsAll := func(s downtime.Stop) bool { return s.IsWholeCluster }
+	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
 		p.Notes.Warn(problem.CodeLeftToDo, "",
 			"keep the old networks up, and restart no single node, until all were stopped together: "+
 				problem.ToolCommand("stop", "--all")+", then "+problem.ToolCommand("start", "--all"),

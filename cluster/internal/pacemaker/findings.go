@@ -21,7 +21,7 @@ func Diagnose(ps *problem.Problems, v *view.View) {
 			diagnoseDaemon(ps, n, isUsed)
 		}
 	}
-	if on := Contact(v); on != nil && hasJoined(on) {
+	if on := Contact(v); on != nil && HasJoined(on) {
 		diagnoseFormerNodes(ps, v, on)
 		diagnoseFencing(ps, on)
 		diagnoseResources(ps, on)
@@ -45,7 +45,7 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 		}
 	case f.PacemakerErr != nil:
 		ps.Warn(problem.CodePacemaker, n.Name, "if that lasts: "+log, "pacemaker runs, but does not answer: %v", f.PacemakerErr)
-	case f.Pacemaker != nil && !hasJoined(n):
+	case f.Pacemaker != nil && !HasJoined(n):
 		ps.Warn(problem.CodePacemaker, n.Name, "after a start that takes some 20 s; wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
 			"pacemaker runs, but has not joined the cluster")
 	}

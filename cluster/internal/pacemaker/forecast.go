@@ -2,90 +2,126 @@ package pacemaker
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
 )
 
-// ForecastResources asks pacemaker's scheduler what the plan does to each resource, and adds that to
-// the plan. It refuses a plan in which pacemaker could not stop. v may be nil.
-func ForecastResources(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) error {
-	if v == nil || slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpMaintain) }) {
-		return nil
-	}
+// Forecast is what Pacemaker's scheduler makes of one stop. It is the zero value if no resource is affected.
+type Forecast struct {
+	Err        error      // why it is not known
+	Down, Back []crm.Move // when the nodes go out of service, and when they return
+	Stranded   []Stranded
+	Hangs      problem.Problems // where Pacemaker could not stop
+}
+
+// Stranded is a resource, or its promoted role, for which there is no other node.
+type Stranded struct {
+	crm.Move
+	Remedy string
+	// LacksSuccessor is set if other instances keep running, and none of them can be promoted.
+	LacksSuccessor bool
+}
+
+// ForecastStops asks the scheduler about stops that follow each other, and returns a forecast for each.
+func ForecastStops(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[string]node.Node) []Forecast {
+	forecasts := make([]Forecast, len(stops))
 	on := Contact(v)
 	if on == nil || on.Facts.Maintenance || !slices.ContainsFunc(on.Facts.Pacemaker.Resources, crm.Resource.IsActive) {
-		return nil
+		return forecasts
 	}
-	phases, stopsAll := phasesOf(v, p, on.Facts.Pacemaker)
-	reader, canSimulate := nodes[on.Name].(node.PacemakerReader)
-	if len(phases) == 0 || !canSimulate {
-		return nil
-	}
-	states, err := reader.SimulatePacemaker(ctx, phases)
-	if err != nil {
-		p.Notes.Warn(problem.CodeResource, on.Name, "", "it is unknown where resources will move: %v", err)
-		return ctx.Err()
-	}
-	var ps problem.Problems
-	for i, phase := range phases {
-		for _, m := range crm.Moves(states[i], states[i+1]) {
-			m.When = describePhase(phase)
-			m.Stranded = m.Stranded && (!stopsAll || i < len(phases)-1)
-			p.Resources = append(p.Resources, m)
-		}
-		if !phase.Starts {
-			checkStopped(&ps, phase.Nodes, states[0], states[i+1])
+	var phases []crm.Phase
+	first := map[int]int{} // the index of the first phase, by that of the stop
+	for i, s := range stops {
+		if own := phasesOf(v, s, on.Facts.Pacemaker); len(own) > 0 {
+			first[i], phases = len(phases), append(phases, own...)
 		}
 	}
-	return ps.Err()
-}
-
-// phasesOf returns where the plan stops and starts pacemaker, in order. They end where it runs on
-// no node any more, which stopsAll reports.
-func phasesOf(v *view.View, p *node.Plan, s *crm.State) (phases []crm.Phase, stopsAll bool) {
-	isStopped, running := map[string]bool{}, 0
-	for _, n := range s.Nodes {
-		if n.Online && n.Type != "remote" {
-			running++
-		}
+	if len(phases) == 0 {
+		return forecasts
 	}
-	for _, step := range p.Steps {
-		phase := crm.Phase{Starts: slices.Contains(step.Do.Ops, node.StartUnit("pacemaker"))}
-		if !phase.Starts && !slices.Contains(step.Do.Ops, node.StopUnit("pacemaker")) {
+	states, err := simulate(ctx, nodes[on.Name], phases)
+	for i, at := range first {
+		if err != nil {
+			forecasts[i].Err = err
 			continue
 		}
-		for _, name := range step.Do.Nodes {
-			i := v.FindNode(name)
-			if i >= 0 && hasJoined(&v.Nodes[i]) && s.HasJoined(v.Nodes[i].Conf.ID) && isStopped[name] == phase.Starts {
-				isStopped[name] = !phase.Starts
-				phase.Nodes = append(phase.Nodes, s.Member(v.Nodes[i].Conf.ID).Name)
-				phase.IDs = append(phase.IDs, v.Nodes[i].Conf.ID)
-			}
-		}
-		if len(phase.Nodes) == 0 {
-			continue
-		}
-		phases = append(phases, phase)
-		if phase.Starts {
-			running += len(phase.Nodes)
-		} else if running -= len(phase.Nodes); running == 0 {
-			return phases, true
+		forecasts[i] = forecastDown(on, stops[i], phases[at], states[0], states[at], states[at+1])
+		if stops[i].ComesBack() && !stops[i].IsWholeCluster {
+			forecasts[i].Back = movesIn(phases[at+1], states[at+1], states[at+2])
 		}
 	}
-	return phases, false
+	return forecasts
 }
 
-func describePhase(p crm.Phase) string {
+func simulate(ctx context.Context, n node.Node, phases []crm.Phase) ([]*crm.State, error) {
+	reader, canSimulate := n.(node.PacemakerReader)
+	if !canSimulate {
+		return nil, errors.New("the connection cannot run crm_simulate")
+	}
+	return reader.SimulatePacemaker(ctx, phases)
+}
+
+// phasesOf returns the phase in which the nodes of a stop lose their resources, and that in which they
+// return. A node that is drained loses them to standby, which shutdown-lock does not hinder.
+func phasesOf(v *view.View, stop downtime.Stop, s *crm.State) []crm.Phase {
+	down := crm.Phase{IsStandby: stop.Drains()}
+	for _, name := range stop.Nodes {
+		n := v.Node(name)
+		if !HasJoined(n) || !s.HasJoined(n.Conf.ID) {
+			continue
+		}
+		if member := s.Member(n.Conf.ID); !down.IsStandby || !member.Standby {
+			down.Nodes, down.IDs = append(down.Nodes, member.Name), append(down.IDs, n.Conf.ID)
+		}
+	}
+	back := down
+	back.Starts = true
+	switch {
+	case len(down.Nodes) == 0 || stop.KeepsResources:
+		return nil
+	case stop.ComesBack() && !stop.IsWholeCluster:
+		return []crm.Phase{down, back}
+	}
+	return []crm.Phase{down}
+}
+
+// forecastDown compares the states before and after a phase. now is the state before all phases.
+func forecastDown(on *view.Node, stop downtime.Stop, phase crm.Phase, now, before, after *crm.State) Forecast {
+	f := Forecast{Down: movesIn(phase, before, after)}
+	for i := range f.Down {
+		m := &f.Down[i]
+		if m.Stranded = m.Stranded && !stop.IsWholeCluster; !m.Stranded {
+			continue
+		}
+		why := explainStranded(on, *m, phase, now.Constraints, after)
+		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
+		keepsRunning := len(after.IDsWhere(func(r crm.Resource) bool { return r.ID == m.Resource && r.IsActive() })) > 0
+		if m.Role == "" || keepsRunning { // otherwise the resource itself is stranded, too
+			f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted})
+		}
+	}
+	checkStopped(&f.Hangs, phase.Nodes, now, after)
+	return f
+}
+
+func movesIn(p crm.Phase, before, after *crm.State) []crm.Move {
 	verb := phrase.SingularOrPlural(len(p.Nodes), "stops", "stop")
 	if p.Starts {
 		verb = phrase.SingularOrPlural(len(p.Nodes), "is back", "are back")
 	}
-	return "when " + problem.NamesOrCount(p.Nodes) + " " + verb
+	moves := crm.Moves(before, after)
+	for i := range moves {
+		moves[i].When = "when " + problem.NamesOrCount(p.Nodes) + " " + verb
+	}
+	return moves
 }
 
 // checkStopped refuses a stop after which the scheduler still has managed resources on the nodes.

@@ -11,7 +11,7 @@ import (
 )
 
 // bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
-func bringsCIB(f *node.Facts) bool { return f.CIB || runsPacemaker(f) }
+func bringsCIB(f *node.Facts) bool { return f.CIB || Runs(f) }
 
 // SetCIBAside has pacemaker start without a configuration on new nodes. When nodes meet, the
 // configuration that was changed most often replaces all others.
@@ -49,18 +49,26 @@ func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
 	return ops
 }
 
-// StartOnNewNodes starts pacemaker on the new nodes if the members run it. In a new cluster it
-// starts again where it ran before, and wherever it is installed if it is to be waited for.
-func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
-	isNew := j.Members == nil
-	isForAll := isNew && j.Wait || !isNew && len(runningMembers(j.Members, nil)) > 0
+// isForAllNewNodes reports whether pacemaker starts on every new node that has it: the members run it, or a new cluster waits for it.
+func isForAllNewNodes(j *view.Joining) bool {
+	return j.Members == nil && j.Wait || j.Members != nil && len(runningMembers(j.Members, nil)) > 0
+}
+
+// NewNodesToStart returns the new nodes on which pacemaker starts. In a new cluster it also starts again where it ran before.
+func NewNodesToStart(j *view.Joining) []string {
 	var nodes []string
 	for _, f := range j.Facts {
-		if isNew && runsPacemaker(f) || isForAll && f.Units["pacemaker"].Loaded {
+		if j.Members == nil && Runs(f) || isForAllNewNodes(j) && f.Units["pacemaker"].Loaded {
 			nodes = append(nodes, f.Node)
 		}
 	}
-	if isForAll && (!isNew || len(nodes) > 0) {
+	return nodes
+}
+
+// StartOnNewNodes starts pacemaker once the new nodes are members.
+func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
+	isNew, nodes := j.Members == nil, NewNodesToStart(j)
+	if isForAllNewNodes(j) && (!isNew || len(nodes) > 0) {
 		warnOfMissingPacemaker(j, ps)
 	}
 	if len(nodes) == 0 {
@@ -69,7 +77,7 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 	start := view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)
 	start.Undo = []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))}
 	if !isNew || j.Wait && j.Enable { // the packages of RHEL and SUSE leave it disabled
-		start.Do.Ops = slices.Insert(start.Do.Ops, 0, node.EnableUnit("pacemaker"))
+		start.Do.Ops = slices.Insert(start.Do.Ops, 0, j.BootOp("pacemaker"))
 		start.Undo[0].Ops = append(start.Undo[0].Ops, node.ResetBoot("pacemaker"))
 	}
 	if !isNew {

@@ -62,7 +62,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	joined.What, joined.Do.One = idle, true
 	return KeptResources{
 		Before: []node.Step{on}, Idle: []node.Step{joined},
-		After: append([]node.Step{off}, idleSteps(v, "managed", idle, nil)...),
+		After: append([]node.Step{off}, IdleSteps(v, "managed", idle, nil)...),
 	}, nil
 }
 

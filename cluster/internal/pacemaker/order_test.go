@@ -175,7 +175,7 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 			for _, a := range s.Undo {
 				for _, n := range a.Nodes {
 					ops := a.OpsFor(n)
-					isAwaited := len(ops) == 1 && ops[0].Kind == node.OpIdle
+					isAwaited := len(ops) > 0 && ops[0].Kind == node.OpIdle
 					isJoining[n] = isJoining[n] && !isAwaited || slices.Contains(ops, node.ReviveUnit("pacemaker"))
 				}
 			}
@@ -186,20 +186,21 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 	}
 }
 
-// A pacemaker that starts with quorum fences the nodes that it does not see.
-func TestARollbackStartsNoPacemakerOnANodeThatHasQuorumAlone(t *testing.T) {
-	for flags, want := range map[string]bool{"2Node": true, "2Node WaitForAll": false} {
-		v := clustertest.WithPacemaker(t, 2, 2).View(t)
-		for _, n := range v.Nodes {
-			n.Facts.Runtime.Quorum.Flags = strings.Fields(flags)
-		}
-		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
+func TestNoPlanStartsPacemakerBeforeTheNodeIsAMember(t *testing.T) {
+	for name, plan := range clustertest.HAPlans {
+		p, err := plan(withResources(t, func(*cluster.Facts) {}))
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s: %v", name, err)
 		}
-		undo := p.Steps[0].Undo
-		if waits := undo[0].Want != nil && len(undo[0].Want.Members) == 2 && len(undo[0].Ops) == 0; waits != want {
-			t.Errorf("%s: the rollback is %+v", flags, undo)
+		for _, s := range p.Steps {
+			for _, a := range append([]node.Act{s.Do}, s.Undo...) {
+				starts := func(unit string) bool {
+					return slices.Contains(a.Ops, node.StartUnit(unit)) || slices.Contains(a.Ops, node.ReviveUnit(unit))
+				}
+				if starts("corosync") && starts("pacemaker") {
+					t.Errorf("%s: step %s starts both at once: %+v", name, s.ID, a)
+				}
+			}
 		}
 	}
 }

@@ -9,45 +9,12 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-func runsPacemaker(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
+// Runs reports whether Pacemaker runs on a machine.
+func Runs(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
 
 // RunningOn returns those of the nodes on which pacemaker runs.
 func RunningOn(v *view.View, nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !runsPacemaker(v.Node(name).Facts) })
-}
-
-// AroundStop stops pacemaker where it runs, and starts it again. If its state can be read, it is
-// idle after each of both. If an undo cannot start it again, the undo continues. The start has no
-// undo: where an undo stops corosync again, pacemaker stops before it.
-func AroundStop(v *view.View, nodes []string, id string) (before, after []node.Step) {
-	nodes = RunningOn(v, nodes)
-	if len(nodes) == 0 {
-		return nil, nil
-	}
-	const moved = "wait until pacemaker is idle on the other nodes"
-	if id == "" {
-		stop := view.UnitStep("pacemaker", node.OpStop, "pacemaker", nodes)
-		stop.Undo = aroundRevival(v, stop.Undo[0])
-		return view.InPhase(stop.What, append([]node.Step{stop}, idleSteps(v, "moved", moved, nodes)...)...), nil
-	}
-	stop, start := view.UnitStep("unpace-"+id, node.OpStop, "pacemaker", nodes), view.UnitStep("pace-"+id, node.OpStart, "pacemaker", nodes)
-	stop.Undo[0].Soft = true
-	stop.Undo, start.Undo = aroundRevival(v, stop.Undo[0]), nil
-	before, after = append([]node.Step{stop}, idleSteps(v, "moved-"+id, moved, nodes)...), []node.Step{start}
-	if Contact(v) != nil {
-		after = append(after, JoinStep(v, "joined-"+id, nodes))
-	}
-	return view.InPhase(stop.What, before...), view.InPhase(start.What, after...)
-}
-
-// BeforeLeaving returns the steps that move the resources away from nodes, before anything else is
-// changed for their removal. If one of them is fenced at that, there is nothing to roll back.
-func BeforeLeaving(v *view.View, nodes []string) []node.Step {
-	if Contact(v) == nil {
-		return nil
-	}
-	before, _ := AroundStop(v, nodes, "leaving")
-	return before
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !Runs(v.Node(name).Facts) })
 }
 
 // NodesToStart returns those of the nodes on which pacemaker starts with corosync: where it starts
@@ -57,7 +24,7 @@ func NodesToStart(v *view.View, nodes []string) []string {
 	facts := v.ReachedFacts()
 	runsBeside := func(n view.Node) bool { return view.IsActive(&n) && !slices.Contains(nodes, n.Name) }
 	hasCIB := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.CIB })
-	isUsed := slices.ContainsFunc(facts, runsPacemaker) || hasCIB && !slices.ContainsFunc(v.Nodes, runsBeside)
+	isUsed := slices.ContainsFunc(facts, Runs) || hasCIB && !slices.ContainsFunc(v.Nodes, runsBeside)
 	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
 		u := v.Node(name).Facts.Units["pacemaker"]
 		isWanted := u.Enabled || u.Active == "failed" || isUsed && u.Loaded

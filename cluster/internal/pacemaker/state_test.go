@@ -8,11 +8,14 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
 )
 
 // withResources is a cluster of three with fencing, whose DC is n1, and with app on n3. edit changes
@@ -60,29 +63,6 @@ func TestARollingRestartWaitsAndTakesTheDCLast(t *testing.T) {
 	}
 	if want := "stop[n2] idle[n2] stop[n3] idle[n3] stop[n1] idle[n1]"; strings.Join(got, " ") != want {
 		t.Errorf("got %v, want %s", got, want)
-	}
-}
-
-func TestPacemakerStartsWithCorosyncOnlyIfItDoesNothingAlone(t *testing.T) {
-	for name, tt := range map[string]struct {
-		edit func(*cluster.Facts)
-		want bool
-	}{
-		"as usual":       {func(*cluster.Facts) {}, true},
-		"beside sbd":     {runSBD, false},
-		"without quorum": {func(f *cluster.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, false},
-		"unknown state":  {func(f *cluster.Facts) { f.Pacemaker = nil }, false},
-	} {
-		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n3"}}, withResources(t, tt.edit))
-		if err != nil {
-			t.Fatal(err)
-		}
-		startsBoth := func(s node.Step) bool {
-			return slices.Equal(s.Do.Ops, []node.Op{node.StartUnit("corosync"), node.StartUnit("pacemaker")})
-		}
-		if got := slices.ContainsFunc(p.Steps, startsBoth); got != tt.want {
-			t.Errorf("%s: got %t", name, got)
-		}
 	}
 }
 
@@ -167,13 +147,16 @@ func TestMaintenanceModeThatWasOnStaysOn(t *testing.T) {
 
 func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
 	v := (*view.View)(withResources(t, func(*cluster.Facts) {}))
-	before, after := pacemaker.AroundCut(v, "n3", "1")
+	cut := downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{"n3"}}
+	steps := outofservice.For(v, outofservice.Request{Stop: cut, ID: "1"})
+	before, after := steps.Down(), steps.Up()
 	if stop := node.StopUnit("pacemaker"); before[0].Do.Ops[0] != stop || after[0].Undo[0].Ops[0] != stop {
 		t.Errorf("before %+v, after %+v", before, after)
 	}
 	for _, isAllAtRisk := range []bool{false, true} {
 		var ps problem.Problems
-		if pacemaker.CheckFencingAtCut(v, &ps, v.Node("n3"), isAllAtRisk); (ps.Err() != nil) != isAllAtRisk {
+		cut.IsWholeCluster = isAllAtRisk
+		if verdict.Check(&ps, v, cut); (ps.Err() != nil) != isAllAtRisk {
 			t.Errorf("all at risk: %t; got %v", isAllAtRisk, ps)
 		}
 	}

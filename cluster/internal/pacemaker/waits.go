@@ -19,7 +19,7 @@ func Contact(v *view.View) *view.Node {
 			case n.Conf == nil || n.Facts.Pacemaker == nil:
 			case isDC(n):
 				return n
-			case found == nil || hasJoined(n) && !hasJoined(found):
+			case found == nil || HasJoined(n) && !HasJoined(found):
 				found = n
 			}
 		}
@@ -30,11 +30,12 @@ func Contact(v *view.View) *view.Node {
 	return nil
 }
 
-func hasJoined(n *view.Node) bool {
+// HasJoined reports whether Pacemaker on the node takes part in the cluster.
+func HasJoined(n *view.Node) bool {
 	return n.Conf != nil && n.Facts != nil && n.Facts.Pacemaker != nil && n.Facts.Pacemaker.HasJoined(n.Conf.ID)
 }
 
-func isDC(n *view.Node) bool { return hasJoined(n) && pacemakerName(n) == n.Facts.Pacemaker.DC }
+func isDC(n *view.Node) bool { return HasJoined(n) && pacemakerName(n) == n.Facts.Pacemaker.DC }
 
 // pacemakerName returns the name that pacemaker has for a node on which it answers.
 func pacemakerName(n *view.Node) string { return n.Facts.Pacemaker.Member(n.Conf.ID).Name }
@@ -66,22 +67,25 @@ func newWait(v *view.View, joining []string) crm.Wait {
 	return w
 }
 
+// IdleOp returns the operation that waits until pacemaker has joined on nodes, and is idle. It must be the first of its act.
+func IdleOp(v *view.View, nodes []string) node.Op { return node.AwaitIdle(newWait(v, nodes)) }
+
 // JoinStep returns the step that waits until pacemaker has joined on nodes, and is idle. It fails
-// if a resource has newly failed, or a node was fenced.
-func JoinStep(v *view.View, id string, nodes []string) node.Step {
+// if a resource has newly failed, or a node was fenced. The operations in then follow the wait.
+func JoinStep(v *view.View, id string, nodes []string, then ...node.Op) node.Step {
 	return node.Step{
 		ID: id, What: "wait until pacemaker has joined on " + problem.NamesOrCount(nodes) + " and is idle", Class: node.ClassPrepare,
-		Do: node.ActOn(nodes, node.AwaitIdle(newWait(v, nodes))),
+		Do: node.ActOn(nodes, append([]node.Op{IdleOp(v, nodes)}, then...)...),
 	}
 }
 
-// idleSteps returns the step in which one of the members waits until pacemaker is idle, if it
+// IdleSteps returns the step in which one of the members waits until pacemaker is idle, if it
 // runs on any but those in gone.
-func idleSteps(v *view.View, id, what string, gone []string) []node.Step {
+func IdleSteps(v *view.View, id, what string, gone []string) []node.Step {
 	var nodes []string
 	if parts := view.Partitions(v); len(parts) > 0 {
 		for _, n := range parts[0].Seen {
-			if hasJoined(n) && !slices.Contains(gone, n.Name) {
+			if HasJoined(n) && !slices.Contains(gone, n.Name) {
 				nodes = append(nodes, n.Name)
 			}
 		}
@@ -104,62 +108,11 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 	return []node.Step{step}
 }
 
-// aroundRevival returns the act with which a rollback starts pacemaker again, between two waits. If its nodes
-// could act on their own, they must see the others first: pacemaker would fence those.
-// Afterwards each node waits until it has joined, and not for the others, which may stay down.
-func aroundRevival(v *view.View, revive node.Act) []node.Act {
-	acts := []node.Act{revive}
-	if actsAlone(v, revive.Nodes) {
-		acts = []node.Act{awaitMembers(v, revive.Nodes), revive}
-	}
-	joined := node.Act{Soft: true}
-	for _, name := range revive.Nodes {
-		if v.Node(name).Facts.Pacemaker != nil {
-			op := node.AwaitIdle(crm.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true})
-			op.Node = name
-			joined.Nodes, joined.Ops = append(joined.Nodes, name), append(joined.Ops, op)
-		}
-	}
-	if len(joined.Nodes) == 0 {
-		return acts
-	}
-	return append(acts, joined)
-}
-
-// actsAlone reports whether pacemaker, on nodes that start again, may act before they see the other members.
-func actsAlone(v *view.View, nodes []string) bool {
-	var others []node.ID
-	for _, m := range v.RunningMembers(nodes) {
-		others = append(others, m.ID)
-	}
-	f := v.Node(nodes[0]).Facts
-	if len(others) == 0 || f.Runtime == nil {
-		return false
-	}
-	hasQuorum := !slices.Contains(f.Runtime.Quorum.Flags, "WaitForAll") && f.Runtime.QuorumWithout(others...).Quorate
-	return hasQuorum || f.Pacemaker != nil && f.Pacemaker.ActsWithoutQuorum
-}
-
-// StartPacemakerEarly makes the step that starts corosync again on one member start pacemaker too, as pcs and a boot do.
-// Its daemons then start while the links come up. That needs a pacemaker which does nothing until the node has joined.
-func StartPacemakerEarly(v *view.View, s *node.Step) {
-	n := v.Node(s.Do.Nodes[0])
-	if hasJoined(n) && !usesSBD(n.Facts) && len(runningMembers(v, nil)) > 1 && !actsAlone(v, s.Do.Nodes) {
-		s.Do.Ops = append(s.Do.Ops, node.StartUnit("pacemaker"))
-	}
-}
-
-// awaitMembers returns the act with which a rollback waits until the members from before see each other.
-func awaitMembers(v *view.View, nodes []string) node.Act {
-	members := v.RunningMembers(nil)
-	return node.Act{Nodes: nodes, Want: &node.Want{Members: members, Deadline: view.FormTime(len(members))}}
-}
-
 // AwaitStarted returns the step of start --wait, if pacemaker runs on any of the nodes after the start.
 func AwaitStarted(v *view.View, nodes []string) []node.Step {
 	starting := NodesToStart(v, nodes)
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool {
-		return !runsPacemaker(v.Node(name).Facts) && !slices.Contains(starting, name)
+		return !Runs(v.Node(name).Facts) && !slices.Contains(starting, name)
 	})
 	if len(nodes) == 0 {
 		return nil

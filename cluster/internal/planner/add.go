@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
-	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -64,7 +63,7 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 	}
 	v = withoutListed(v.WithoutMachines(facts...), returning)
 	join := view.NewJoining(v, facts)
-	join.Force, join.Wait = s.Force, s.Wait
+	join.Force, join.Wait, join.OffAtBoot = s.Force, s.Wait, unitsOffAtBoot(v.ReachedFacts())
 	s.checkMachines(&found, v, join)
 	handoverFiles := handover.Decide(&found, join)
 	nodes := s.placeNodes(&found, v, facts, returning)
@@ -93,7 +92,14 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 					"link %d does not connect all members now, and is not waited for", link)
 			}
 		}
-		return a.roll, a.planAll(nodes)
+		a.nodes = nodes
+		return a.roll, planPhases(
+			a.clearMachines,
+			a.startReturningNodes,
+			a.listNewNodes,
+			a.roll.dropTwoNode(),
+			a.startCompanions,
+		)
 	})
 	if err != nil {
 		return nil, err
@@ -222,6 +228,7 @@ type adding struct {
 	v             *view.View
 	plan          *node.Plan
 	roll          *rollout
+	nodes         []corosyncconf.Node // the entries of the machines in the nodelist
 	facts         []*node.Facts
 	key           []byte
 	join          *view.Joining // what the companions have to know
@@ -239,25 +246,29 @@ type adding struct {
 	deferredPhase string // the phase to which that wait belongs
 }
 
-// planAll plans that the nodes join. While the cluster has at most two voters,
-// they join one at a time: two_node lets one of two nodes continue alone only
-// while there are no more than two members.
-func (a *adding) planAll(nodes []corosyncconf.Node) error {
+// clearMachines stops what runs on the new nodes, and sets aside what they have of another cluster.
+func (a *adding) clearMachines() error {
 	var running []string
-	for i, n := range nodes {
+	for i, n := range a.nodes {
 		if slices.ContainsFunc(append(companion.Units(a.v), "corosync"), func(unit string) bool { return a.facts[i].Units[unit].Running() }) {
 			running = append(running, n.Name)
 		}
 	}
-	a.roll.addSteps(a.handoverFiles.FirstSteps()...)
-	if len(running) > 0 {
-		a.roll.addSteps(planDefaultStop(running))
-	}
-	a.roll.addSteps(companion.BeforeJoin(&a.plan.Notes, a.join)...)
-	listed := listedAsBefore(nodes, a.returning)
-	a.planReturning(listed)
-	isListed := func(n corosyncconf.Node) bool { return view.HasNodeID(listed, n.ID) }
-	toList := slices.DeleteFunc(slices.Clone(nodes), isListed)
+	a.roll.addSteps(slices.Concat(a.handoverFiles.FirstSteps(), planDefaultStop(running), companion.BeforeJoin(&a.plan.Notes, a.join))...)
+	return nil
+}
+
+// startReturningNodes starts the reinstalled nodes whose entries stay as they are.
+func (a *adding) startReturningNodes() error {
+	a.planReturning(listedAsBefore(a.nodes, a.returning))
+	return nil
+}
+
+// listNewNodes plans that the other nodes are listed, start, and get their votes. While the cluster has at most two voters,
+// they join one at a time: two_node lets one of two nodes continue alone only while there are no more than two members.
+func (a *adding) listNewNodes() error {
+	listed := listedAsBefore(a.nodes, a.returning)
+	toList := slices.DeleteFunc(slices.Clone(a.nodes), func(n corosyncconf.Node) bool { return view.HasNodeID(listed, n.ID) })
 	if err := a.planUnlisting(slices.DeleteFunc(slices.Clone(toList), func(n corosyncconf.Node) bool { return !a.isReturning(n) })); err != nil {
 		return err
 	}
@@ -279,14 +290,6 @@ func (a *adding) planAll(nodes []corosyncconf.Node) error {
 		}
 		rest = rest[n:]
 	}
-	if a.roll.dropsTwoNode(a.roll.conf.Config()) {
-		c, err := a.roll.beginTwoNodeDrop()
-		if err != nil {
-			return err
-		}
-		a.roll.planChange(c)
-	}
-	a.planCompanions()
 	return nil
 }
 
@@ -467,7 +470,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	start := node.Step{
 		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names), Class: node.ClassStart,
 		// corosync looks for the others while systemd enables the unit
-		Do:   node.ActOn(names, node.StartUnit("corosync"), node.EnableUnit("corosync")),
+		Do:   node.ActOn(names, node.StartUnit("corosync"), a.join.BootOp("corosync")),
 		Undo: undo,
 	}
 	start.Phase = start.What
@@ -477,9 +480,5 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	} else {
 		start.Do.Want, start.What = a.roll.wantAfter(a.roll.conf), start.What+" and "+see
 	}
-	a.roll.addSteps(a.bootLikeMembers(start))
-	for _, s := range companions {
-		s.Undo = pve.LeaveIfVacant(a.join, s.Undo, names)
-		a.roll.addSteps(a.bootLikeMembers(s))
-	}
+	a.roll.addSteps(append([]node.Step{start}, companions...)...)
 }

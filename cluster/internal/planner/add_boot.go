@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -47,41 +48,30 @@ func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
 		problem.AndList(nodes))
 }
 
-// staysDisabled reports whether the new nodes do not start a unit at boot.
-func (a *adding) staysDisabled(unit string) bool {
-	members := a.v.ReachedFacts()
-	if unit == companion.QdeviceUnit {
-		return stayOutAtBoot(members) && isOffAtBoot(members, unit)
-	}
-	return isOffAtBoot(members, unit) && (isOffAtBoot(members, "corosync") || isOffAtBoot(members, "pacemaker"))
-}
-
-// bootLikeMembers returns a step that enables only the units that the members start at boot, and
-// disables the others. Debian enables corosync and pacemaker when it installs them, so it is not
-// enough to leave them alone.
-func (a *adding) bootLikeMembers(s node.Step) node.Step {
-	s.Do.Ops = slices.Clone(s.Do.Ops)
-	for i, op := range s.Do.Ops {
-		if op.Kind == node.OpEnable && a.staysDisabled(op.Unit) {
-			s.Do.Ops[i] = node.DisableUnit(op.Unit)
+// unitsOffAtBoot returns the units that new nodes do not start at boot, like the members.
+func unitsOffAtBoot(members []*node.Facts) []string {
+	var units []string
+	for _, unit := range []string{"corosync", pacemaker.Unit} {
+		if isOffAtBoot(members, unit) {
+			units = append(units, unit)
 		}
 	}
-	return s
+	if stayOutAtBoot(members) && isOffAtBoot(members, companion.QdeviceUnit) {
+		units = append(units, companion.QdeviceUnit)
+	}
+	return units
 }
 
-// planCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
-func (a *adding) planCompanions() {
-	startsPacemaker := false
-	for _, s := range companion.AfterJoin(&a.plan.Notes, a.join) {
-		startsPacemaker = startsPacemaker || s.ID == "pacemaker"
-		a.roll.addSteps(a.bootLikeMembers(s))
-	}
-	if a.v.HasDevice() && a.staysDisabled(companion.QdeviceUnit) {
+// startCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
+func (a *adding) startCompanions() error {
+	a.roll.addSteps(companion.AfterJoin(&a.plan.Notes, a.join)...)
+	if a.v.HasDevice() && slices.Contains(a.join.OffAtBoot, companion.QdeviceUnit) {
 		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
 	}
-	if !startsPacemaker {
+	if len(pacemaker.NewNodesToStart(a.join)) == 0 {
 		a.planIdlePacemaker()
 	}
+	return nil
 }
 
 // planIdlePacemaker plans that Pacemaker starts at boot as on the members, which do not run it now.

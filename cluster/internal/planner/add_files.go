@@ -18,17 +18,19 @@ func (a *adding) handoverSteps(nodes []corosyncconf.Node) []node.Step {
 
 // filesStep returns the step that gives nodes the key and the configuration.
 func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
-	conf := a.plan.ConfFile(a.roll.conf)
+	conf, names := a.plan.ConfFile(a.roll.conf), view.LabelsOf(nodes)
+	withoutDatabase := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return pve.HasOldDatabase(a.join, name) })
+	undo := slices.Concat(
+		pve.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
+		pacemaker.DropReceivedCIB(a.join, names),
+		[]node.Op{node.RestoreFile(node.KeyPath), node.RestoreFile(node.ConfPath), node.ResetUnit("corosync")},
+	)
 	step := node.Step{ID: a.roll.stepID("prepare"),
-		What: "give " + problem.AndList(view.LabelsOf(nodes)) + " the cluster's files and test them", Class: node.ClassPrepare,
-		Do: node.Act{Nodes: view.LabelsOf(nodes)},
-		Undo: []node.Act{node.ActOn(view.LabelsOf(nodes), node.RestoreFile(node.KeyPath),
-			node.RestoreFile(node.ConfPath), node.ResetUnit("corosync"))},
+		What: "give " + problem.AndList(names) + " the cluster's files and test them", Class: node.ClassPrepare,
+		Do:    node.Act{Nodes: names},
+		Undo:  append([]node.Act{node.ActOn(names, undo...)}, pve.RestartActs(a.join, withoutDatabase)...),
+		Phase: "copy the cluster's files to " + problem.AndList(names),
 	}
-	step.Phase = "copy the cluster's files to " + problem.AndList(step.Do.Nodes)
-	step.Undo[0].Ops = append(pacemaker.DropReceivedCIB(a.join, step.Do.Nodes), step.Undo[0].Ops...)
-	step.Undo = pve.StopFirst(a.join, step.Undo, view.LabelsOf(nodes)) // a node that restarts meanwhile starts corosync on its own
-	step.Undo = pve.ThenRestart(a.join, step.Undo, slices.DeleteFunc(view.LabelsOf(nodes), func(name string) bool { return pve.HasOldDatabase(a.join, name) }))
 	if a.key != nil {
 		step.Do.Ops = append(step.Do.Ops, a.plan.KeyFile(a.key).Put())
 	} else { // a key on the node belongs to another cluster

@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -16,8 +16,7 @@ func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 	names := view.LabelsOf(nodes)
 	gone := a.roll.wantAfter(a.roll.conf)
 	gone.Version, gone.Gone = 0, idsOf(nodes)
-	stop := node.Act{Nodes: names, Ops: append(companion.OnUnits(a.v, node.StopUnit), node.StopUnit("corosync")), Want: gone}
-	return pve.StopFirst(a.join, []node.Act{stop}, names)
+	return []node.Act{{Nodes: names, Ops: append(pve.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Want: gone}}
 }
 
 // guardedStop returns stop for nodes that have votes, as with last_man_standing. The rollback starts

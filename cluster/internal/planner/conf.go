@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
@@ -92,7 +93,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 			planFirstKey(p, s.FirstKey)
 		}
 		r = newRollout(v, p, rollouts)
-		r.values = cmapValues(changes)
+		r.values, r.keepsResources = cmapValues(changes), s.KeepResources
 		r.reloadsTwice = slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Twice })
 		// A value that is in the file already may still need its reload.
 		if same && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {
@@ -113,6 +114,9 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 			return nil, err
 		}
 		plan.Steps = slices.Concat(kept.Before, kept.Idle, plan.Steps, kept.After)
+	}
+	if r.isRolling {
+		plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
 	}
 	plan.Changes = changes
 	return plan, nil

@@ -68,68 +68,21 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	p := &node.Plan{Cluster: s.Name, Notes: ps, Diff: corosyncconf.UnifiedDiff("/dev/null", node.ConfPath, nil, conf.Bytes())}
 	p.RelyOn(facts...)
 	p.Quorum.After = view.WholeQuorum(conf.Config())
-	names := make([]string, len(nodes))
-	members := make([]node.Member, len(nodes))
-	var running []string
+	f := founding{spec: s, plan: p, conf: conf, join: view.NewJoining(nil, facts)}
+	f.join.Wait, f.join.Enable = s.Wait, !s.NoEnable
 	for i, n := range nodes {
-		names[i], members[i] = n.Name, node.Member{Name: n.Name, ID: n.ID}
+		f.names, f.members = append(f.names, n.Name), append(f.members, node.Member{Name: n.Name, ID: n.ID})
 		if facts[i].Units["corosync"].Running() {
-			running = append(running, n.Name)
+			f.running = append(f.running, n.Name)
 		}
 	}
-	if len(running) > 0 {
-		p.Steps = append(p.Steps, planDefaultStop(running))
-	}
-	j := view.NewJoining(nil, facts)
-	j.Wait, j.Enable = s.Wait, !s.NoEnable
-	p.Steps = append(p.Steps, companion.BeforeJoin(&p.Notes, j)...)
-	stage := node.Step{
-		ID: "stage", What: "write corosync.conf.new and test it with corosync", Class: node.ClassPrepare, Undo: []node.Act{{Nodes: names}},
-	}
-	stage.Phase = "write corosync.conf"
-	if s.isEncrypted() {
-		stage.Phase += " and a new authkey"
-		stage.What = "install a new authkey, " + stage.What
-		stage.Do.Ops = []node.Op{p.KeyFile(key).Put()}
-		stage.Undo[0].Ops = []node.Op{node.RestoreFile(node.KeyPath)}
-	}
-	file := p.ConfFile(conf)
-	stage.Do = node.Act{Nodes: names, Ops: append(stage.Do.Ops, file.Stage(""))}
-	stage.Undo[0].Ops = append(stage.Undo[0].Ops, node.RestoreFile(node.ConfPath))
-	p.Steps = append(p.Steps, stage,
-		node.Step{
-			ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch, Phase: stage.Phase,
-			Do: node.ActOn(names, file.Swap(""), view.NoteUsedIDs(conf, 0)),
-			// Proxmox VE starts corosync at boot if there is a configuration
-			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"), node.RestoreFile(node.ConfPath))},
-		})
-	boot := node.Step{
-		ID: "enable", What: "start corosync at boot", Class: node.ClassPrepare,
-		Do:   node.ActOn(names, node.EnableUnit("corosync")),
-		Undo: []node.Act{node.ActOn(names, node.ResetBoot("corosync"), node.StopUnit("corosync"))}, // a reboot may have started it
-	}
-	if s.NoStart && !s.NoEnable {
-		p.Steps = append(p.Steps, boot)
-	}
-	if !s.NoStart {
-		start := node.Step{
-			ID: "start", What: "start corosync and wait until the nodes form one cluster", Class: node.ClassStart,
-			Do: node.Act{
-				Nodes: names, Ops: []node.Op{node.StartUnit("corosync")}, Want: &node.Want{
-					Members: members, Exactly: true, Quorate: true, Links: view.MonitoredLinks(conf.Config()), Deadline: view.FormTime(len(nodes)),
-				},
-			},
-			Undo: []node.Act{node.ActOn(names, node.StopUnit("corosync"))},
-		}
-		start.Phase = "start corosync"
-		if !s.NoEnable { // the nodes look for each other while systemd enables the unit
-			start.Phase += ", now and at boot"
-			start.What = "start corosync, also at boot, and wait until the nodes form one cluster"
-			start.Do.Ops, start.Undo = append(start.Do.Ops, boot.Do.Ops...), boot.Undo
-		}
-		p.Steps = append(p.Steps, start)
-		p.Steps = slices.Concat(p.Steps, companion.JoinCluster(j, names, "", file), companion.AfterJoin(&p.Notes, j))
-	}
+	p.Steps = slices.Concat(
+		planDefaultStop(f.running),
+		companion.BeforeJoin(&p.Notes, f.join),
+		f.writeFiles(key),
+		f.startCorosync(),
+		f.startCompanions(),
+	)
 	return p, nil
 }
 
@@ -146,17 +99,6 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())
 	return s, s.placeNodes(ps, facts)
-}
-
-// planDefaultStop returns the step that stops corosync and its companions on nodes that
-// run another configuration, such as the distribution's default.
-func planDefaultStop(nodes []string) node.Step {
-	var none *view.View // that configuration has no quorum device
-	return node.Step{
-		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)", Class: node.ClassStop,
-		Do:   node.ActOn(nodes, append(companion.OnUnits(none, node.StopUnit), node.StopUnit("corosync"))...),
-		Undo: []node.Act{node.ActOn(nodes, append([]node.Op{node.ResetUnit("corosync")}, companion.OnUnits(none, node.ResetUnit)...)...)},
-	}
 }
 
 // forCorosyncOf fills in what depends on the nodes' release of corosync, and

@@ -5,24 +5,34 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/downtime"
 )
 
 // DeleteSpec is what delnode was asked for.
 type DeleteSpec struct {
 	Nodes   []string // names or node ids
 	Offline bool     // the nodes are dead, and nothing waits for them
-	Force   bool     // even if the remaining nodes have no quorum, or will lose it
+	Force   bool     // even if the remaining nodes have no quorum, or will lose it, or a promoted resource has no successor
 	Purge   bool     // remove what /etc/pve of Proxmox VE has of the nodes, except guests
 	NewKey  []byte   // the authkey that the remaining nodes change to in the end; nil: Client.Delete makes one
 	KeepKey bool     // Client.Delete leaves the remaining nodes their key, as the planner does without a NewKey
+
+	NoOutage bool // refuse if a resource or guest would stay down
+}
+
+// stopOf returns the stop of those of the leaving nodes that answer.
+func (s DeleteSpec) stopOf(leaving []*view.Node) downtime.Stop {
+	reached := slices.DeleteFunc(slices.Clone(leaving), func(n *view.Node) bool { return n.Facts == nil })
+	return downtime.Stop{Purpose: downtime.Leave, Nodes: view.NamesOf(reached), Options: downtime.Options{NoOutage: s.NoOutage, Force: s.Force}}
 }
 
 // Delete plans that nodes leave a running cluster. The error, if any, is
@@ -37,7 +47,7 @@ type DeleteSpec struct {
 // keep their votes until they are off the list. Only as many leave at a time as
 // the remaining votes allow.
 //
-// If a purge or a change of the key follows, the removal is a commit point: a later failure
+// If any step follows the removal, that is a commit point: a later failure
 // leaves the nodes out. An earlier one brings them back.
 func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval(s, v, false) }
 
@@ -51,6 +61,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 		return planPurge(left, s, v)
 	}
 	leaving := findLeaving(v, &ps, s)
+	verdict.Check(&ps, v, s.stopOf(leaving))
 	checkReadyWithout(v, &ps, s, leaving)
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -66,39 +77,28 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	}
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
-		p.Notes = slices.Clone(ps)
-		d := newDeleting(v, p, leaving, rollouts)
-		d.roll.force, d.separates = s.Force, separates
-		if s.NewKey != nil {
-			d.key = checkRekey(v, &p.Notes, d.leaving())
-		}
-		if err := d.planAll(s.Force); err != nil {
-			return d.roll, err
-		}
-		var purge []node.Step
-		if s.Purge {
-			purge = remains.PlanPurgeStep(p)
-		}
-		if d.key.isRekeyable || len(purge) > 0 {
-			d.roll.addCommitPoint(d.whatIsReached())
-		}
-		d.roll.addSteps(purge...)
-		if d.key.changesNow {
-			return d.roll, d.roll.planRekey(s.NewKey)
-		}
-		return d.roll, nil
+		p.Notes, p.Stops = slices.Clone(ps), []downtime.Stop{s.stopOf(leaving)}
+		d := newDeleting(s, v, p, leaving, rollouts)
+		d.separates, d.remains = separates, remains
+		return d.roll, planPhases(
+			d.moveWorkAway,
+			d.removeStoppedNodes,
+			d.removeRunningNodes,
+			d.roll.dropTwoNode(d.withKeyNote),
+			d.cleanUp,
+			d.changeKey,
+		)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if low := p.Quorum.Lowest; s.Force && v.IsQuorate() && low.Votes < low.Quorum { // without quorum the remaining nodes may be fenced
-		for i := range v.Nodes {
-			if n := &v.Nodes[i]; n.Conf != nil && view.IsActive(n) && !slices.Contains(leaving, n) {
-				companion.CheckFencingWithoutQuorum(n, &ps)
-			}
+	if low := p.Quorum.Lowest; s.Force && v.IsQuorate() && low.Votes < low.Quorum {
+		var staying []*view.Node
+		for _, m := range v.RunningMembers(view.NamesOf(leaving)) {
+			staying = append(staying, v.Node(m.Name))
 		}
-		if err := ps.Err(); err != nil {
-			return nil, err
+		if verdict.CheckQuorumLoss(&ps, staying); ps.Err() != nil {
+			return nil, ps.Err()
 		}
 	}
 	return p, nil
@@ -126,6 +126,7 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 
 // deleting is the state of Delete while it plans.
 type deleting struct {
+	spec  DeleteSpec
 	v     *view.View
 	plan  *node.Plan
 	roll  *rollout
@@ -134,13 +135,14 @@ type deleting struct {
 
 	key       keyAfterRemoval
 	separates bool // the state of corosync and its companions is set aside too
+	remains   *pve.Leftovers
 }
 
 // leaving returns all nodes that leave.
 func (d *deleting) leaving() []*view.Node { return slices.Concat(d.down, d.alive) }
 
-func newDeleting(v *view.View, p *node.Plan, leaving []*view.Node, rollouts int) *deleting {
-	d := &deleting{v: v, plan: p, roll: newRollout(v, p, rollouts)}
+func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node, rollouts int) *deleting {
+	d := &deleting{spec: s, v: v, plan: p, roll: newRollout(v, p, rollouts)}
 	for _, n := range leaving {
 		if view.IsActive(n) {
 			d.alive = append(d.alive, n)
@@ -149,27 +151,38 @@ func newDeleting(v *view.View, p *node.Plan, leaving []*view.Node, rollouts int)
 		}
 	}
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) }) // a node that leaves and runs no corosync needs no new file
+	d.roll.force = s.Force
+	if s.NewKey != nil {
+		d.key = checkRekey(v, &p.Notes, d.leaving())
+	}
 	return d
 }
 
-// planAll plans that the nodes leave. Nodes that are down go first, which
-// lowers the expected votes. Then those that are alive go, normally all at
-// once.
+// moveWorkAway stops HA and Pacemaker on the leaving nodes before anything else is changed. If one of them is fenced
+// at that, there is nothing to roll back.
+func (d *deleting) moveWorkAway() error {
+	steps := outofservice.For(d.v, outofservice.Request{Stop: d.spec.stopOf(d.leaving()), ID: "leaving"})
+	d.roll.addSteps(slices.Concat(steps.StopHA, steps.StopPacemaker)...)
+	return nil
+}
+
+// removeStoppedNodes comes before the running nodes leave, because it lowers the expected votes.
+func (d *deleting) removeStoppedNodes() error {
+	if len(d.down) == 0 {
+		return nil
+	}
+	d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *view.Node) bool { return n.Facts == nil }))
+	return d.planUnlistingOfDown()
+}
+
+// removeRunningNodes plans that the nodes which run corosync leave, normally all at once.
 //
 // If only one or two voters remain, one of the nodes goes after the others.
 // two_node keeps the remaining voters quorate only while there are no more than
 // two members. With two voters and three other nodes that are leaving, a voter
 // that dies would take quorum with it.
-func (d *deleting) planAll(force bool) error {
-	stopHA, _ := pve.AroundHA(d.v, view.NamesOf(d.leaving()))
-	d.roll.addSteps(stopHA...) // nothing starts again: see lockOut
-	d.roll.addSteps(pacemaker.BeforeLeaving(d.v, view.NamesOf(d.alive))...)
-	if len(d.down) > 0 {
-		d.lockOut(slices.DeleteFunc(slices.Clone(d.down), func(n *view.Node) bool { return n.Facts == nil }))
-		if err := d.planUnlistingOfDown(); err != nil {
-			return err
-		}
-	}
+func (d *deleting) removeRunningNodes() error {
+	force := d.spec.Force
 	rest := slices.Clone(d.roll.members)
 	rest = slices.DeleteFunc(rest, func(m node.Member) bool { return view.IsAmong(d.alive, m.Name) })
 	if t := d.roll.votesAfter(d.finalConf(), rest).Tally(); !force && d.v.IsQuorate() && !t.Quorate {
@@ -197,19 +210,32 @@ func (d *deleting) planAll(force bool) error {
 		}
 		left = left[n:]
 	}
-	if d.roll.dropsTwoNode(d.roll.conf.Config()) {
-		c, err := d.roll.beginTwoNodeDrop()
-		if err != nil {
-			return err
-		}
-		d.roll.planChange(d.withKeyNote(c))
-	}
+	return nil
+}
+
+// cleanUp has Pacemaker forget the nodes, and purges them from /etc/pve. The removal is a commit point before either, and
+// before a change of the key: a node that came back then would lack its attributes in Pacemaker.
+func (d *deleting) cleanUp() error {
 	var gone []corosyncconf.Node
 	for _, n := range d.leaving() {
 		gone = append(gone, *n.Conf)
 	}
-	d.roll.addSteps(pacemaker.Forget(d.v, gone)...)
+	steps := pacemaker.Forget(d.v, gone)
+	if d.spec.Purge {
+		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
+	}
+	if d.key.isRekeyable || len(steps) > 0 {
+		d.roll.addCommitPoint(d.whatIsReached())
+	}
+	d.roll.addSteps(steps...)
 	return nil
+}
+
+func (d *deleting) changeKey() error {
+	if !d.key.changesNow {
+		return nil
+	}
+	return d.roll.planRekey(d.spec.NewKey)
 }
 
 // whatIsReached describes what is achieved once the nodes have left.
@@ -331,35 +357,19 @@ func hasID(nodes []*view.Node, id node.ID) bool {
 // planStop plans that nodes are stopped, and that the remaining members see
 // them gone. with are all members before the stop.
 func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) {
-	names := view.NamesOf(nodes)
 	gone := d.roll.wantMembers()
 	for _, n := range nodes {
 		gone.Gone = append(gone.Gone, n.Conf.ID)
 	}
 	back := *gone
 	back.Members, back.Gone = with, nil
-	var voting []node.ID // with last_man_standing the nodes keep their votes until they are off the list
-	for _, n := range d.roll.conf.Config().Nodes {
-		if n.Votes > 0 && !force && slices.Contains(gone.Gone, n.ID) {
-			voting = append(voting, n.ID)
-		}
-	}
-	d.roll.noteVotes(d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
-	if len(voting) > 0 && pacemaker.Contact(d.v) == nil { // resources can take minutes to move, so the votes are counted after that
-		before, _ := companion.AroundStop(d.v, companion.CorosyncStop{Nodes: names, ID: fmt.Sprint(d.roll.count)})
-		d.roll.addSteps(before...)
-	}
-	stop := append(companion.OnUnits(d.v, node.StopUnit), node.StopAndDisableWith("corosync", companion.Units(d.v)))
-	revive := slices.Concat(companion.OnUnits(d.v, node.ResetBoot), []node.Op{node.ResetBoot("corosync"), node.ReviveUnit("corosync")},
-		companion.OnUnits(d.v, node.ReviveUnit))
-	step := node.Step{
-		ID: d.roll.stepID("stop"), What: "stop corosync on " + problem.AndList(names), Class: node.ClassStop,
-		Do:   node.Act{Nodes: names, Ops: stop, Want: gone, Leave: voting},
-		Undo: []node.Act{{Nodes: names, Ops: revive, Want: &back}},
-	}
-	companion.CheckBeforeStop(d.v, &step)
-	pve.CheckVacant(d.v, &step)
-	d.roll.addSteps(step)
+	// With last_man_standing the nodes keep their votes until they are off the list.
+	isVoting := func(n corosyncconf.Node) bool { return n.Votes > 0 && slices.Contains(gone.Gone, n.ID) }
+	view.NoteLowest(d.plan, d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
+	d.roll.addSteps(outofservice.For(d.v, outofservice.Request{
+		Stop: d.spec.stopOf(nodes), ID: fmt.Sprint(d.roll.count), Gone: gone, Undone: &back,
+		KeepsVotes: !force && slices.ContainsFunc(d.roll.conf.Config().Nodes, isVoting),
+	}).StopCorosync...)
 }
 
 // lockOut plans that the nodes cannot return on their own. Nothing is started

@@ -48,7 +48,6 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		case n.Facts != nil && s.Offline:
 			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
 		case n.Facts != nil:
-			companion.CheckFencingAtStop(v, ps, n)
 			pacemaker.CheckResourcesLeave(ps, v, n, s.Force)
 			pve.CheckNoHAGuests(ps, v, n)
 		}

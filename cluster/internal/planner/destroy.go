@@ -5,10 +5,13 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
 )
 
 // DestroySpec is what destroy was asked for.
@@ -39,10 +42,11 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 		case n.Facts == nil:
 			checkSkippable(v, &ps, n, s)
 		case view.CheckUsable(n, &ps):
-			companion.CheckFencingAtFullStop(v, &ps, n)
 			names = append(names, n.Name)
 		}
 	}
+	stop := downtime.Stop{Purpose: downtime.Leave, Nodes: names, IsWholeCluster: true}
+	verdict.Check(&ps, v, stop)
 	pve.CheckDestroy(v, &ps)
 	if len(names) == 0 {
 		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H", "no node that answers has the cluster's files")
@@ -51,9 +55,9 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 		return nil, err
 	}
 	p := v.NewPlan()
-	p.Notes = ps
+	p.Notes, p.Stops = ps, []downtime.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(v.EffectiveConfig())
-	p.Steps = append(planLastStop(v, names), setAllAside(v, p, names))
+	p.Steps = append(planLastStop(v, stop), setAllAside(v, p, names))
 	return p, nil
 }
 
@@ -113,33 +117,18 @@ func howToDestroyLater(name, cluster string) string {
 	return "if it comes back: " + problem.ToolCommand("-H", name, "destroy", cluster, "--offline")
 }
 
-// planLastStop returns the steps that stop the companions on all nodes, and then corosync. Its
-// start at boot is disabled in the same step, so that nodes which reboot form no cluster.
-func planLastStop(v *view.View, names []string) []node.Step {
-	running := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !v.Node(name).Facts.MayRunCorosync() })
-	if len(running) == 0 {
+// planLastStop returns the steps that stop the nodes on which corosync runs. Its start at boot is disabled in the same
+// step, so that nodes which reboot form no cluster.
+func planLastStop(v *view.View, stop downtime.Stop) []node.Step {
+	request := outofservice.Request{Stop: stop}
+	request.Nodes = slices.DeleteFunc(slices.Clone(stop.Nodes), func(name string) bool { return !v.Node(name).Facts.MayRunCorosync() })
+	if len(request.Nodes) == 0 {
 		return nil
 	}
-	haSteps, _ := pve.AroundHA(v, running)
-	companionSteps, _ := companion.AroundStop(v, companion.CorosyncStop{Nodes: running})
-	stop := view.UnitStep("stop", node.OpStop, "corosync", running)
-	stop.Do.Ops = []node.Op{node.StopAndDisableWith("corosync", companion.Units(v))}
-	companion.CheckBeforeStop(v, &stop)
-
-	// In a rollback the companions start when the members see each other. Pacemaker would fence one that is late.
-	outdated := findOutdated(v, running) // a rollback must not start these
-	stop.Undo = append(stop.Undo, node.ActOn(running, companion.OnUnits(v, node.ReviveUnit)...))
-	if len(view.Partitions(v)) == 1 {
-		stop.Undo[0].Want = &node.Want{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(names))}
+	if len(view.Partitions(v)) == 1 { // in a rollback Pacemaker starts after that, and would fence a member that is late
+		request.Undone = &node.Want{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(stop.Nodes))}
 	}
-	resetBoot := node.ActOn(running, append(companion.OnUnits(v, node.ResetBoot), node.ResetBoot("corosync"))...)
-	stop.Undo = append([]node.Act{resetBoot}, actsWithout(stop.Undo, outdated)...)
-
-	steps := slices.Concat(haSteps, companionSteps)
-	for i := range steps {
-		steps[i].Undo = actsWithout(steps[i].Undo, outdated)
-	}
-	return append(steps, stop)
+	return outofservice.For(v, request).Down()
 }
 
 // setAllAside returns the step that makes each node a machine of its own.

@@ -1,18 +1,17 @@
 package planner
 
 import (
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 
-	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/outofservice"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/downtime"
 )
 
 // A change of addresses often comes after the network has changed. By then the nodes
@@ -36,29 +35,19 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	if len(apart) == 0 {
 		return plan(s, v, nil)
 	}
-	before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: apart, ID: "apart", Quorate: true})
-	stop := view.UnitStep("stop-apart", node.OpStop, "corosync", apart)
-	stop.What += fmt.Sprintf(", %s apart from the others", phrase.SingularOrPlural(len(apart), "which is", "which are"))
-	companion.CheckBeforeStop(v, &stop)
-	p, err := plan(s, withStopped(v, apart), append(before, stop))
+	stop := downtime.Stop{Purpose: downtime.Rejoin, Nodes: apart}
+	back := &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.Names()))}
+	steps := outofservice.For(v, outofservice.Request{Stop: stop, ID: "apart", Back: back})
+	p, err := plan(s, withStopped(v, apart), steps.Down())
 	if err != nil {
 		return nil, err
 	}
-	var ps problem.Problems
-	for _, name := range apart {
-		companion.CheckFencingAtStop(v, &ps, v.Node(name))
-	}
-	if err := ps.Err(); err != nil {
+	verdict.Add(&p.Notes, v, p, stop)
+	if err := p.Notes.Err(); err != nil {
 		return nil, err
 	}
-	p.Notes = append(p.Notes, ps...)
 	p.RelyOn(v.ReachedFacts()...)
-
-	start := view.UnitStep("start-apart", node.OpStart, "corosync", apart)
-	// undoing the step stop-apart starts corosync again
-	start.Undo = []node.Act{node.ActOn(apart, append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"))...)}
-	start.Do.Want = &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.EffectiveConfig().Nodes))}
-	p.Steps = slices.Concat(p.Steps, []node.Step{start}, after)
+	p.Steps = append(p.Steps, steps.Up()...)
 	return p, nil
 }
 
@@ -154,9 +143,9 @@ func (r *rollout) planRebuild(what string, conf *corosyncconf.File) error {
 	if err := r.planFullRestart(what, conf, true); err != nil {
 		return err
 	}
-	names := node.MemberNames(r.members)
-	companions, last := companion.AfterStart(found, companion.CorosyncStart{Nodes: names, Started: names, Quorate: true})
-	r.plan.Steps = slices.Concat(r.plan.Steps, companions, last)
+	start := downtime.Stop{Purpose: downtime.Start, Nodes: node.MemberNames(r.members)}
+	up := outofservice.For(found, outofservice.Request{Stop: start, Back: &node.Want{Quorate: true}}) // for what did not run before
+	r.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 )
@@ -14,7 +15,7 @@ func lockOutOps(v *view.View) []node.Op {
 	stop, off, _ := companion.LeaveOps(v)
 	return slices.Concat(
 		companion.OnUnits(v, node.DisableUnit), []node.Op{node.DisableUnit("corosync")},
-		stop, companion.OnUnits(v, node.StopUnit), []node.Op{node.StopUnit("corosync")},
+		stop, outofservice.StopUnitsOps(v),
 		[]node.Op{node.MoveAside(node.ConfPath), node.MoveAside(node.KeyPath)}, off)
 }
 

@@ -5,11 +5,14 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
 )
 
 // Restart plans a restart of corosync on one node after the other, and of
@@ -18,24 +21,20 @@ import (
 // without steps means that it runs on none of them.
 func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
-	conf := v.EffectiveConfig()
-	files := v.NewFileJudge()
 	var chosen []*view.Node
 	for _, n := range ChooseNodes(s, &ps, v, "restart") {
 		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) || !view.IsActive(n) {
 			continue
 		}
-		companion.CheckFencingAtStop(v, &ps, n)
-		files.Check(&ps, n)
 		chosen = append(chosen, n)
 	}
-	v.CheckSameKey(&ps, conf)
-	v.CheckNothingPending(&ps)
-	view.CheckStartBeside(&ps, v, view.NamesOf(chosen))
+	CheckRestartable(&ps, v, chosen)
 	p := v.NewPlan()
-	p.Quorum = v.UnchangedQuorum(conf)
-	before, after := pve.AroundHA(v, view.NamesOf(chosen))
-	p.Steps = slices.Concat(before, planRollingRestart(v, &ps, &p.Quorum, chosen, nil), after)
+	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	turn := outofservice.Request{Stop: s.stopOf(downtime.Restart, nil)}
+	turn.KeepsResources = s.KeepResources
+	roll := planRollingRestart(v, &ps, p, chosen, turn, nil)
+	p.Steps = slices.Concat(roll.stopHA, roll.turns, roll.startHA)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -47,53 +46,60 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		}
 		p.Steps = slices.Concat(kept.Before, p.Steps, kept.After) // a rolling restart waits by itself until pacemaker is idle
 	}
+	if len(chosen) > 0 {
+		p.Steps = append(p.Steps, outofservice.CompareSteps(v)...)
+	}
 	return p, nil
 }
 
-// planRollingRestart returns the steps that restart nodes one after the other.
-// It lowers q.Lowest to the lowest point on the way. The members must run with values.
-func planRollingRestart(
-	v *view.View, ps *problem.Problems, q *node.QuorumRange, nodes []*view.Node, values []node.CmapValue,
-) []node.Step {
-	if len(nodes) == 0 {
-		return nil
+// CheckRestartable refuses to restart corosync on nodes whose files would not bring them back into the cluster.
+func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
+	files := v.NewFileJudge()
+	for _, n := range nodes {
+		files.Check(ps, n)
 	}
-	quorate, judge := v.IsQuorate(), newStopJudge(v)
-	members := v.RunningMembers(nil)
-	links, deadline := v.ConnectedLinks(members), view.FormTime(len(v.EffectiveConfig().Nodes))
+	v.CheckSameKey(ps, v.EffectiveConfig())
+	v.CheckNothingPending(ps)
+	view.CheckStartBeside(ps, v, view.NamesOf(nodes))
 	pacemaker.WarnOfIdleSBD(ps, nodes)
-	steps := pacemaker.BeforeRollingRestart(v)
+}
+
+// rollingRestart has the steps that restart nodes one after the other. HA stops on all of them before the first turn:
+// if another node failed during a turn, its watchdogs would reset the rest.
+type rollingRestart struct {
+	stopHA, turns, startHA []node.Step
+	rollback               []node.Act // with UndoRestarts; the node that was stopped last goes first
+}
+
+// planRollingRestart plans a turn like the given one for each node. It adds their stops to p.
+// The members must run with values.
+func planRollingRestart(
+	v *view.View, ps *problem.Problems, p *node.Plan, nodes []*view.Node, turn outofservice.Request, values []node.CmapValue,
+) rollingRestart {
+	if len(nodes) == 0 {
+		return rollingRestart{}
+	}
+	all := outofservice.For(v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Restart, Nodes: view.NamesOf(nodes)}})
+	roll := rollingRestart{stopHA: all.StopHA, turns: pacemaker.BeforeRollingRestart(v), startHA: all.StartHA}
+	quorate, members, deadline := v.IsQuorate(), v.RunningMembers(nil), view.FormTime(len(v.Names()))
+	turn.IsTurn, turn.IsWholeCluster = true, len(v.Names()) == 1
+	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}
 	for i, n := range pacemaker.WithDCLast(nodes) {
-		away, loss := judge.quorumWithout(n.Conf.ID)
-		alone := len(members) == 1 && away.Votes == 0
-		if loss != "" && !alone {
-			ps.Add(problem.CodeQuorum, n.Name, "bring nodes that are offline back first; "+
-				problem.ToolCommand("stop", "--all")+" and "+problem.ToolCommand("start", "--all")+" restart the whole cluster",
-				"without it the cluster %s", loss)
-		}
-		if away.Votes-away.Quorum < q.Lowest.Votes-q.Lowest.Quorum {
-			q.Lowest = view.QuorumPoint(away)
-		}
+		turn.Nodes, turn.ID = []string{n.Name}, fmt.Sprint(i+1)
+		away := verdict.Add(ps, v, p, turn.Stop)
+		view.NoteLowest(p, away)
 		pacemaker.WarnOfLoneRestart(ps, v, n)
 		if len(nodes) > 1 {
 			pacemaker.CheckKnown(ps, n, "restart one node at a time")
 		}
-		rest := v.RunningMembers([]string{n.Name})
-		one := []string{n.Name}
-		before, after := companion.AroundStop(v, companion.CorosyncStop{Nodes: one, ID: fmt.Sprint(i + 1), Quorate: quorate})
-		stop := view.UnitStep(fmt.Sprintf("stop-%d", i+1), node.OpStop, "corosync", one)
-		start := view.UnitStep(fmt.Sprintf("start-%d", i+1), node.OpStart, "corosync", one)
-		companion.CheckBeforeStop(v, &stop)
-		stop.Do.Leave = []node.ID{n.Conf.ID}
-		stop.Do.Want = &node.Want{Members: rest, Gone: stop.Do.Leave, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline}
-		start.Do.Want = &node.Want{Members: members, Quorate: quorate, Links: links, Cmap: values, Deadline: deadline}
-		pacemaker.StartPacemakerEarly(v, &start)
-		start.Undo = nil         // the undo of stop starts corosync again
-		stop.Undo[0].Soft = true // if corosync does not start, that is only a warning: nothing else has to be undone
-		turn := view.InPhase(restartPhase(n), slices.Concat(before, []node.Step{stop, start}, after)...)
-		steps = append(steps, view.InTurn(i+1, len(nodes), turn...)...)
+		turn.Gone = &node.Want{
+			Members: v.RunningMembers(turn.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline,
+		}
+		s := outofservice.For(v, turn)
+		steps := view.InPhase(restartPhase(n), slices.Concat(s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)...)
+		roll.turns, roll.rollback = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...), append(s.Rollback, roll.rollback...)
 	}
-	return steps
+	return roll
 }
 
 func restartPhase(n *view.Node) string {

@@ -44,9 +44,11 @@ type rollout struct {
 
 	joining []*node.Facts // the machines that become nodes
 
-	values       []node.CmapValue // what members must run with after each reload and start, except in a rollback
-	reloadsTwice bool             // every reload is repeated, forward and back
-	restarted    []string         // the nodes on which the steps so far restart corosync
+	values         []node.CmapValue // what members must run with after each reload and start, except in a rollback
+	reloadsTwice   bool             // every reload is repeated, forward and back
+	keepsResources bool             // pacemaker is in maintenance mode during restarts
+	isRolling      bool             // the nodes restart one after the other
+	restarted      []string         // the nodes on which the steps so far restart corosync
 }
 
 // newRollout begins to plan for the cluster that v shows. steps is the number
@@ -116,14 +118,6 @@ func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
 		return nil, err
 	}
 	return p, nil
-}
-
-// noteVotes notes the votes of a moment in the plan if they are closer to a
-// loss of quorum than all before.
-func (r *rollout) noteVotes(now quorum.Tally) {
-	if low := r.plan.Quorum.Lowest; now.Votes-now.Quorum < low.Votes-low.Quorum {
-		r.plan.Quorum.Lowest = view.QuorumPoint(now)
-	}
 }
 
 // checkQuorumAfter refuses a reload that would cost the cluster its quorum. now
@@ -217,4 +211,32 @@ func findWaitForAll(v *view.View) (node.Version, bool) {
 		}
 	}
 	return node.Version{}, false
+}
+
+// planPhases plans the phases of a command in order, up to the first that refuses it.
+func planPhases(phases ...func() error) error {
+	for _, plan := range phases {
+		if err := plan(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropTwoNode returns the phase that takes two_node out, if the remaining voters must not have it. extend adds to its change.
+func (r *rollout) dropTwoNode(extend ...func(confChange) confChange) func() error {
+	return func() error {
+		if !r.dropsTwoNode(r.conf.Config()) {
+			return nil
+		}
+		c, err := r.beginTwoNodeDrop()
+		if err != nil {
+			return err
+		}
+		for _, more := range extend {
+			c = more(c)
+		}
+		r.planChange(c)
+		return nil
+	}
 }

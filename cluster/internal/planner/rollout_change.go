@@ -73,7 +73,7 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err := r.checkQuorumAfter(what, now); err != nil {
 		return c, err
 	}
-	r.noteVotes(now)
+	view.NoteLowest(r.plan, now)
 	want := r.wantAfter(c.conf)
 	want.Cmap = r.values
 	c.reload = r.reloadAct(r.members, c.is.Hash, want, expectFewer(from, to)...)

@@ -174,7 +174,7 @@ func TestAColdStartBringsUpWhatItCan(t *testing.T) {
 		says, not string
 	}{
 		"all come up":                 {3, nil, "", ""},
-		"one does not":                {3, []string{"n3"}, "n3: check that all nodes have joined: no such device", "n1"},
+		"one does not":                {3, []string{"n3"}, "n3: check that the started nodes have joined: no such device", "n1"},
 		"too few for quorum":          {5, []string{"n2", "n3", "n5"}, "not quorate: 2 of 5 votes are present, 3 are needed; missing: n2, n3 and n5; start the others as well or, only if they are down for sure, continue without them: clusterctl -H n1 expected 2", "such device"},
 		"none does":                   {3, []string{"n1", "n2", "n3"}, "no such device", "quorate"},
 		"the only one that has to be": {1, nil, "", ""},

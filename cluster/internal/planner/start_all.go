@@ -44,7 +44,7 @@ func AwaitQuorum(v *view.View, p *node.Plan) {
 		return
 	}
 	if len(p.Steps) > 0 {
-		p.Steps = view.ThenCommit(whatStartedRuns, p.Steps...)
+		p.Steps = view.ThenCommit(WhatStartedRuns, p.Steps...)
 	}
 	p.Steps = append(p.Steps, node.Step{
 		ID: "quorum", What: "wait until the cluster has quorum", Class: node.ClassStart,

@@ -340,7 +340,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
 	after := r.votesAfter(is.Config(), r.members).Tally()
 	p.Quorum.After = view.QuorumPoint(after)
-	r.noteVotes(after)
+	view.NoteLowest(r.plan, after)
 	if err := r.checkQuorumAfter("make every member use this configuration", after); err != nil {
 		return err
 	}

@@ -22,16 +22,20 @@ const (
 	CrmUnit = "pve-ha-crm"
 )
 
-// HAStopOps stops HA where it ran. It may run again because the node has restarted
-// meanwhile.
-func HAStopOps(v *view.View, nodes []string) (quiet, check []node.Op) {
-	if rest, _ := AroundHA(v, nodes); len(rest) > 0 {
-		quiet = stopHAOps()
+// StopAgainOps returns the operations that stop HA if it ran on any of the nodes. It runs again on a node that has rebooted.
+func StopAgainOps(v *view.View, nodes []string) []node.Op {
+	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) == 0 {
+		return nil
 	}
-	if v.IsPVE() {
-		check = []node.Op{{Kind: node.OpDisarmed}}
+	return stopHAOps()
+}
+
+// WatchdogCheckOps returns the operation that fails on a node whose watchdog would reset it without quorum.
+func WatchdogCheckOps(v *view.View) []node.Op {
+	if !v.IsPVE() {
+		return nil
 	}
-	return quiet, check
+	return []node.Op{{Kind: node.OpDisarmed}}
 }
 
 // StartHAWhereOff starts HA where it is off.
@@ -78,55 +82,62 @@ func nodesToStopHAOn(j *view.Joining) []string {
 	return names
 }
 
-// withHAStopped makes an act stop HA first if it is in use. A node may have rebooted since StopHABeforeJoin.
-func withHAStopped(j *view.Joining, act node.Act) node.Act {
+// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them.
+func StopHABeforeJoin(j *view.Joining) []node.Step { return StopHA(j.All, nodesToStopHAOn(j), nil) }
+
+// StartHAAfterJoin starts HA on the new nodes, as it runs on the members. A rollback stops it only where there is no
+// guest: once HA is stopped, a guest cannot move away.
+func StartHAAfterJoin(j *view.Joining) []node.Step {
+	nodes := nodesRunning(j.All, nodesToStopHAOn(j), LrmUnit, CrmUnit)
+	return append(RestartHA(j.All, nodes, stillVacantOps(j, nodes)...), enableHALikeMembers(j)...)
+}
+
+// StopFirstOps returns the operations with which each act of a rollback begins on new nodes. The act may be
+// repeated after a node has rebooted, and HA runs again then.
+func StopFirstOps(j *view.Joining, nodes []string) []node.Op {
+	if stop := StopAgainOps(j.All, nodes); len(stop) > 0 {
+		return append(stop, WatchdogCheckOps(j.All)...)
+	}
+	return nil
+}
+
+// RestartActs returns the act that ends a rollback on new nodes that were running HA.
+func RestartActs(j *view.Joining, nodes []string) []node.Act {
+	if nodes = nodesRunning(j.All, nodes, LrmUnit, CrmUnit); len(nodes) == 0 {
+		return nil
+	}
+	return []node.Act{{Nodes: nodes, Ops: startHAOps(), Soft: true}}
+}
+
+// LeaveIfVacantAct returns an act of a rollback that takes new nodes out of the cluster. It fails while HA has a guest
+// there, which would be frozen, and run outside the cluster. One may also arrive while HA stops.
+func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...node.Op) node.Act {
+	vacant := stillVacantOps(j, nodes)
+	if stop := StopFirstOps(j, nodes); len(stop) > 0 && j.Members != nil {
+		return node.ActOn(nodes, slices.Concat(vacant, stop, vacant, ops)...)
+	}
+	return node.ActOn(nodes, slices.Concat(vacant, ops)...)
+}
+
+// stillVacantOps returns the operation that fails if new nodes have HA guests, except those that a reinstalled node had.
+func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
+	if j.Members == nil || !j.Members.IsPVE() {
+		return nil
+	}
+	return []node.Op{vacantExcept(guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))}
+}
+
+// stopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
+func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
 	for _, name := range nodesToStopHAOn(j) {
 		for _, op := range stopHAOps() {
-			if op.Node = name; slices.Contains(act.Nodes, name) {
+			if op.Node = name; slices.Contains(nodes, name) {
 				ops = append(ops, op)
 			}
 		}
 	}
-	act.Ops = append(ops, act.Ops...)
-	return act
-}
-
-// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them.
-func StopHABeforeJoin(j *view.Joining) []node.Step {
-	rest, _ := AroundHA(j.All, nodesToStopHAOn(j))
-	return rest
-}
-
-// StartHAAfterJoin starts HA on the new nodes, as it runs on the members.
-func StartHAAfterJoin(j *view.Joining) []node.Step {
-	_, back := AroundHA(j.All, nodesToStopHAOn(j))
-	steps := append(back, enableHALikeMembers(j)...)
-	for _, s := range steps {
-		requireVacant(j, s.Undo) // once HA is stopped there, a guest cannot move away
-	}
-	return steps
-}
-
-// LeaveIfVacant is StopFirst for the acts that take new nodes out of the cluster's /etc/pve. They fail while HA
-// has a guest there, which would be frozen, and run outside the cluster. One may also arrive while HA stops.
-func LeaveIfVacant(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
-	requireVacant(j, acts)
-	if quiet, _ := HAStopOps(j.All, nodes); len(quiet) > 0 {
-		requireVacant(j, StopFirst(j, acts, nodes))
-	}
-	return acts
-}
-
-// requireVacant makes acts on new nodes begin with OpVacant. It allows the guests that a reinstalled node had.
-func requireVacant(j *view.Joining, acts []node.Act) {
-	if j.Members == nil || !j.Members.IsPVE() {
-		return
-	}
-	for i, act := range acts {
-		own := guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(act.Nodes, g.Node) })
-		acts[i].Ops = append([]node.Op{vacantExcept(own)}, act.Ops...)
-	}
+	return ops
 }
 
 func vacantExcept(guests []Guest) node.Op {
@@ -154,7 +165,8 @@ func enableHALikeMembers(j *view.Joining) []node.Step {
 	start.Soft = true
 	return []node.Step{{
 		ID: "ha", What: "start HA on " + problem.AndList(nodes) + ", and at boot", Class: node.ClassStart, Do: start,
-		Undo: []node.Act{node.ActOn(nodes, append(stopHAOps(), node.ResetUnit(CrmUnit), node.ResetUnit(LrmUnit))...)},
+		Undo: []node.Act{node.ActOn(nodes,
+			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []node.Op{node.ResetUnit(CrmUnit), node.ResetUnit(LrmUnit)})...)},
 	}}
 }
 
@@ -186,40 +198,53 @@ func mustKeepLRM(p *node.PVE, name string) bool {
 	return ha.ignoresGuestsOf(name) && !ha.IsChanging
 }
 
-// AroundHA stops HA on nodes, which releases their watchdogs, and starts it again. It first waits for
-// guests that move from or to the nodes. It leaves pve-ha-lrm alone where HA is disarmed and it cannot stop.
-func AroundHA(v *view.View, nodes []string) (rest, back []node.Step) {
+// StopHA stops HA on nodes, which releases their watchdogs. It first waits for guests that move from or to the nodes.
+// It leaves pve-ha-lrm alone where HA is disarmed and it cannot stop. A rollback starts HA again, except on the
+// nodes in stayOff: its units would start corosync too.
+func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 	lrms, crms := nodesRunning(v, nodes, LrmUnit), nodesRunning(v, nodes, CrmUnit)
+	undo := func(unit string, nodes []string) []node.Act {
+		if nodes = view.Without(nodes, stayOff); len(nodes) == 0 {
+			return nil
+		}
+		return []node.Act{{Nodes: nodes, Ops: []node.Op{{Kind: node.OpRouse, Unit: unit}}, Soft: true}}
+	}
+	var steps []node.Step
 	settle := node.Op{Kind: node.OpSettle}
 	phase := "stop HA on " + problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)) + ": guests keep running, and nobody is fenced"
 	if len(lrms) > 0 {
 		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
-			rest = append(rest, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
+			steps = append(steps, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
 		}
-		rest = append(rest, node.Step{
+		steps = append(steps, node.Step{
 			ID: "ha-lrm", What: "stop pve-ha-lrm on " + problem.AndList(lrms) +
 				": HA freezes its guests, which keep running, and fences nobody",
 			Class: node.ClassPrepare, Phase: phase,
 			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
 			Do:   node.ActOn(lrms, settle, node.Op{Kind: node.OpQuiet, Unit: LrmUnit}, settle),
-			Undo: []node.Act{{Nodes: lrms, Ops: []node.Op{{Kind: node.OpRouse, Unit: LrmUnit}}, Soft: true}},
+			Undo: undo(LrmUnit, lrms),
 		})
 	}
 	if len(crms) > 0 {
-		rest = append(rest, node.Step{
+		steps = append(steps, node.Step{
 			ID: "ha-crm", What: "stop pve-ha-crm on " + problem.AndList(crms), Class: node.ClassPrepare, Phase: phase,
 			Do:   node.Act{Nodes: crms, Ops: stopHAOps()}, // after a reboot pve-ha-lrm runs again, and cannot stop without a master
-			Undo: []node.Act{{Nodes: crms, Ops: []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}}, Soft: true}},
+			Undo: undo(CrmUnit, crms),
 		})
 	}
-	if either := nodesRunning(v, nodes, LrmUnit, CrmUnit); len(either) > 0 {
-		back = []node.Step{{
-			ID: "ha-back", What: "start HA again on " + problem.AndList(either), Class: node.ClassPrepare,
-			Do:   node.Act{Nodes: either, Ops: startHAOps(), Soft: true},
-			Undo: []node.Act{{Nodes: either, Ops: stopHAOps()}},
-		}}
+	return steps
+}
+
+// RestartHA starts HA again where StopHA has stopped it. Its undo begins with the operations in check.
+func RestartHA(v *view.View, nodes []string, check ...node.Op) []node.Step {
+	if nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit); len(nodes) == 0 {
+		return nil
 	}
-	return rest, back
+	return []node.Step{{
+		ID: "ha-back", What: "start HA again on " + problem.AndList(nodes), Class: node.ClassPrepare,
+		Do:   node.Act{Nodes: nodes, Ops: startHAOps(), Soft: true},
+		Undo: []node.Act{{Nodes: nodes, Ops: slices.Concat(check, stopHAOps())}},
+	}}
 }
 
 // describeHAWait says what OpSettle will wait for on nodes, or "" if HA is at rest there.
@@ -246,41 +271,20 @@ func describeHAWait(ha HAState, nodes []string) string {
 	return ""
 }
 
-// CheckVacant makes the step that stops leaving nodes fail if HA has given one of them a guest
+// VacancyCheckOps returns the operation that fails on leaving nodes if HA has given one of them a guest
 // since the plan was made, or has not moved one away.
-func CheckVacant(v *view.View, s *node.Step) {
+func VacancyCheckOps(v *view.View, nodes []string) []node.Op {
 	if !v.IsPVE() {
-		return
+		return nil
 	}
 	ha := ReadHA(v)
-	staying := guestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(s.Do.Nodes, g.Node) && !ha.isLeaving(g) })
-	for _, name := range s.Do.Nodes {
+	staying := guestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
+	for _, name := range nodes {
 		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
 			staying = append(staying, guestsWhere(haOf(p).Guests, func(g Guest) bool { return g.involves(name) })...)
 		}
 	}
-	s.Do.Ops = append([]node.Op{vacantExcept(staying)}, s.Do.Ops...)
-}
-
-// StopFirst makes the acts of an undo stop the companions on new nodes first. Every act does
-// so: it may be repeated after a node has restarted, and the companion with it.
-func StopFirst(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
-	if quiet, check := HAStopOps(j.All, nodes); len(quiet) > 0 {
-		for i := range acts {
-			acts[i].Ops = slices.Concat(quiet, check, acts[i].Ops)
-		}
-	}
-	return acts
-}
-
-// ThenRestart appends acts that start the companions again on new nodes that were running
-// them. By then the other acts have restored those nodes.
-func ThenRestart(j *view.Joining, acts []node.Act, nodes []string) []node.Act {
-	_, after := AroundHA(j.All, nodes)
-	for _, s := range after {
-		acts = append(acts, s.Do)
-	}
-	return acts
+	return []node.Op{vacantExcept(staying)}
 }
 
 // ReleaseWatchdogOps returns the operations that stop HA, and fail if the watchdog is still held afterwards.

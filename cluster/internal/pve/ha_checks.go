@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"maps"
 	"slices"
 
 	"clusterctl/cluster/internal/view"
@@ -206,7 +207,7 @@ func requestedState(p *node.PVE, id string) string {
 // WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
-	if rest, _ := AroundHA(v, nodes); len(rest) > 0 {
+	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
 		ps.Warn(problem.CodeUnmanaged, "", start+" starts HA again, too",
 			"HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
 	}
@@ -224,5 +225,45 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 					"it starts a second copy on another node",
 				problem.AndList(ids))
 		}
+	}
+}
+
+// CheckDrain refuses a node whose HA guests maintenance mode would not move. stopped are all nodes that go down with it.
+func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string) {
+	canTakeOver := func(other string) bool {
+		return !slices.Contains(stopped, other) && ha.Nodes[other] == HANode{State: "online"}
+	}
+	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
+	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
+	case ha.Err != nil:
+		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "the state of HA is unknown: %v", ha.Err)
+	case ha.Disarm != "" && len(ha.Guests) > 0:
+		ps.Add(problem.CodeHADisarmed, name, "arm it first: ha-manager crm-command arm-ha",
+			"HA is disarmed, so it moves no guests")
+	case len(pinned) > 0:
+		ps.Add(problem.CodeHAGuest, name, "shut them down, or change their HA rules", "HA cannot move %s away",
+			problem.AndList(pinned))
+	case isAlone && len(active) > 0:
+		ps.Add(problem.CodeHAGuest, name, "bring another node back first; ha-manager status shows them",
+			"HA cannot move %s away: all other nodes are offline or in maintenance mode", problem.AndList(active))
+	}
+}
+
+// CheckRunsAsBefore finds those of the HA guests that are down although they are to run.
+func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
+	ha, on := ReadHA(v), haContact(v)
+	if len(guests) == 0 || on == nil {
+		return
+	}
+	down := guestsWhere(ha.Guests, func(g Guest) bool {
+		isDown := slices.Contains([]string{"stopped", "error", "fence", "recovery"}, g.State)
+		return isDown && slices.Contains(guests, g.ID) && requestedState(on.Facts.PVE, g.ID) == "started"
+	})
+	switch {
+	case ha.Err != nil:
+		ps.Add(problem.CodeHAGuest, "", view.CommandOnNode(on, "ha-manager status"), "the state of HA is unknown: %v", ha.Err)
+	case len(down) > 0:
+		ps.Add(problem.CodeHAGuest, "", problem.ToolCommand("doctor")+" looks for the cause",
+			"not everything runs as before: %s", problem.AndList(GuestIDs(down)))
 	}
 }

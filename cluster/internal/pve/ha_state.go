@@ -201,6 +201,16 @@ func (ha HAState) GuestsOn(name string) []Guest {
 	return guestsWhere(ha.Guests, func(g Guest) bool { return g.Node == name })
 }
 
+// Unmanaged returns those of the guests that are outside HA. Maintenance mode does not move them.
+func (ha HAState) Unmanaged(ids []string) []string {
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return ha.findGuest(id) >= 0 })
+}
+
+// Started returns the guests that HA keeps running.
+func (ha HAState) Started() []Guest {
+	return guestsWhere(ha.Guests, func(g Guest) bool { return g.State == "started" })
+}
+
 // Moving returns the guests that move from or to these nodes, or are queued to. Without nodes, it
 // returns all that move.
 func (ha HAState) Moving(nodes ...string) []Guest {

@@ -235,42 +235,22 @@ func StopOldDatabases(j *view.Joining) []node.Step {
 	return []node.Step{{
 		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
 		Do:   node.ActOn(nodes, restartPmxcfs("off", "")),
-		Undo: ThenRestart(j, []node.Act{restorePmxcfs(nodes)}, nodes),
+		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, RestartActs(j, nodes)...),
 	}}
 }
 
 // JoinPmxcfs makes pmxcfs of new nodes that of the cluster. In a new cluster, the database
 // of the first node becomes the cluster's.
 func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
-	steps := planPmxcfsJoin(j, nodes, id, conf)
-	for i := range steps {
-		steps[i].Do = withHAStopped(j, steps[i].Do)
-		for k, act := range steps[i].Undo {
-			steps[i].Undo[k] = withHAStopped(j, act)
-		}
-	}
-	return steps
-}
-
-func planPmxcfsJoin(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
 	switch {
 	case !j.All.IsPVE():
 		return nil
-	case j.Members == nil && len(nodes) == 1:
-		return []node.Step{joinPmxcfs("pmxcfs", conf.Hash, true, nodes)}
-	case j.Members == nil:
-		return []node.Step{joinPmxcfs("pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs("pmxcfs-others", conf.Hash, false, nodes[1:])}
+	case j.Members != nil:
+		return []node.Step{joinPmxcfs(j, "pmxcfs-"+id, conf.Hash, false, nodes)}
+	case len(nodes) == 1:
+		return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes)}
 	}
-	join := joinPmxcfs("pmxcfs-"+id, conf.Hash, false, nodes)
-	old := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !HasOldDatabase(j, name) })
-	join.Undo[0].Nodes = slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return HasOldDatabase(j, name) })
-	if len(old) == len(nodes) {
-		join.Undo = nil
-	}
-	if len(old) > 0 { // its own database comes back later, when corosync no longer runs
-		join.Undo = append(join.Undo, node.ActOn(old, restartPmxcfs("off", "")))
-	}
-	return []node.Step{join}
+	return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])}
 }
 
 // HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
@@ -288,22 +268,28 @@ func HowToLeaveByHand(v *view.View) string {
 // once corosync runs on them. If keeps is set, the node is the first one, and
 // its database becomes the cluster's. The databases of the others are set
 // aside, as pvecm does, and restored by an undo.
-func joinPmxcfs(id, blob string, keeps bool, nodes []string) node.Step {
+func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) node.Step {
 	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", "fresh"
 	if keeps {
 		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", "keep"
 	}
-	return node.Step{
-		ID: id, What: what, Class: node.ClassStart,
-		Do:   node.ActOn(nodes, restartPmxcfs(how, blob)),
-		Undo: []node.Act{restorePmxcfs(nodes)},
+	var undo []node.Act
+	leave := func(nodes []string, ops ...node.Op) {
+		if len(nodes) > 0 {
+			undo = append(undo, LeaveIfVacantAct(j, nodes, append(stopHAInUseOps(j, nodes), ops...)...))
+		}
 	}
+	fresh := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return j.Members != nil && HasOldDatabase(j, name) })
+	leave(fresh, restorePmxcfsOps()...)
+	leave(view.Without(nodes, fresh), restartPmxcfs("off", "")) // their own databases come back when corosync no longer runs
+	do := node.ActOn(nodes, append(stopHAInUseOps(j, nodes), restartPmxcfs(how, blob))...)
+	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 
-// restorePmxcfs returns the act that makes pmxcfs of new nodes run with its database from before. The operation
+// restorePmxcfsOps makes pmxcfs of a new node run with its database from before. The operation
 // may have stopped pmxcfs without having copied the database.
-func restorePmxcfs(nodes []string) node.Act {
-	return node.ActOn(nodes, restartPmxcfs("back", ""), restartPmxcfs("stay", ""))
+func restorePmxcfsOps() []node.Op {
+	return []node.Op{restartPmxcfs("back", ""), restartPmxcfs("stay", "")}
 }
 
 // AwaitWritable returns the step that waits until /etc/pve can be written on nodes

@@ -4,9 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -49,68 +47,6 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 	}
 }
 
-// checkDrain refuses a node whose work cannot be moved away.
-func checkDrain(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
-	if s.CephRefusal != "" {
-		ps.Add(problem.CodeCeph, n.Name, "wait until Ceph has recovered; ceph health detail shows what it is missing",
-			"Ceph cannot do without this node: %s", s.CephRefusal)
-	}
-	if v.IsPVE() {
-		checkHA(ps, pve.ReadHA(v), n.Name)
-	} else if runsPacemaker(n) {
-		checkPacemaker(ps, n)
-	}
-}
-
-func checkHA(ps *problem.Problems, ha pve.HAState, name string) {
-	switch pinned := pve.GuestIDs(ha.Pinned(name)); {
-	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "the state of HA is unknown: %v", ha.Err)
-	case ha.Disarm != "" && len(ha.Guests) > 0:
-		ps.Add(problem.CodeHADisarmed, name, "arm it first: ha-manager crm-command arm-ha",
-			"HA is disarmed, so it moves no guests")
-	case len(pinned) > 0:
-		ps.Add(problem.CodeHAGuest, name, "shut them down, or change their HA rules", "HA cannot move %s away",
-			problem.AndList(pinned))
-	}
-}
-
-func checkPacemaker(ps *problem.Problems, n *view.Node) {
-	state := n.Facts.Pacemaker
-	if state == nil {
-		ps.Add(problem.CodePacemaker, n.Name, "crm_mon -1 must work there", "pacemaker does not report what runs there")
-		return
-	}
-	var unmanaged []string
-	for _, r := range state.Resources {
-		if r.RunsOn(state.Member(n.Conf.ID).Name) && (!r.Managed || r.Blocked) {
-			unmanaged = append(unmanaged, r.ID)
-		}
-	}
-	switch {
-	case state.Maintenance:
-		ps.Add(problem.CodeUnmanaged, n.Name, "end it first, on a node: crm_attribute -n maintenance-mode -D",
-			"pacemaker is in maintenance mode, so standby moves nothing")
-	case len(unmanaged) > 0:
-		ps.Add(problem.CodeUnmanaged, n.Name, "let pacemaker manage them again, or stop them; crm_mon -1 shows them",
-			"standby cannot move what is unmanaged or blocked: %s", problem.AndList(unmanaged))
-	}
-}
-
-// guestsOutsideHA returns the guests that run on a node and that maintenance mode does not move.
-func guestsOutsideHA(v *view.View, s Survey) []string {
-	managed := pve.GuestIDs(pve.ReadHA(v).Guests)
-	return slices.DeleteFunc(slices.Clone(s.Guests), func(id string) bool { return slices.Contains(managed, id) })
-}
-
-// reportGuests names the guests that go down with a node.
-func reportGuests(ps *problem.Problems, isWarning bool, name string, guests []string) {
-	if len(guests) > 0 {
-		ps.Report(isWarning, problem.New(problem.Error, problem.CodeGuests, name, "to keep them running, migrate them first",
-			"guests outside HA do not move, and are shut down with the node: %s", problem.AndList(guests)))
-	}
-}
-
 // vitalPackages are those that an upgrade must not remove. check_updates in script/updates.sh has them too.
 var vitalPackages = []string{"corosync", "corosync-qdevice", "pacemaker", "proxmox-ve", "pve-cluster", "pve-ha-manager"}
 
@@ -143,14 +79,4 @@ func howToChangeMajor(major int) string {
 	}
 	return "hold the package back, or plan a downtime: " + check + "; then " + problem.ToolCommand("stop", "--all") +
 		"; upgrade the packages and the file on every node; then " + problem.ToolCommand("start", "--all")
-}
-
-func runsPacemaker(n *view.Node) bool { return n.Facts != nil && n.Facts.Units["pacemaker"].Running() }
-
-// problemsOf returns the warnings of a plan, or the errors that have refused it.
-func problemsOf(plan *node.Plan, err error) problem.Problems {
-	if err != nil {
-		return problem.ProblemsOf(err)
-	}
-	return plan.Notes
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/upgrade"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -22,7 +23,7 @@ func powerOffAll(t *testing.T, commands string) *node.Plan {
 	w.Machine("n1").SetShared("ha/crm_commands", commands)
 	v := viewOf(w.View(t))
 	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
-	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, upgrade.Surveys{"n2": {Guests: []string{"vm:100", "vm:999"}}})
+	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, upgrade.Surveys{"n2": {Machine: verdict.Machine{Guests: []string{"vm:100", "vm:999"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

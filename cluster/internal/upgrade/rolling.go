@@ -2,13 +2,14 @@ package upgrade
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -23,6 +24,9 @@ type Spec struct {
 	HealthyFor  time.Duration // how long the cluster must stay healthy before the next node goes down
 	BootTimeout time.Duration // how long a reboot may take; 0 means DefaultBootTimeout
 	Hooks       []string      // the moments at which the admin's own checks run: BeforeEach, AfterEach
+
+	NoOutage bool // refuse, or pause, if a resource or guest would stay down
+	Force    bool // go ahead although a promoted resource has no successor, or pacemaker may be unable to rejoin
 }
 
 // DefaultBootTimeout leaves time for guests to shut down, and for the firmware of a large server.
@@ -116,121 +120,50 @@ func newForecast(v *view.View, n *view.Node, survey Survey, reboot string) Forec
 		}
 	}
 	if reboot != never {
-		f.Stops = append(f.Stops, guestsOutsideHA(v, survey)...)
+		f.Stops = append(f.Stops, pve.ReadHA(v).Unmanaged(survey.Guests)...)
 	}
 	return f
 }
 
 // planTurns checks the cluster, and plans a turn for each node that is not skipped. ps are the problems so far.
 func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, surveys Surveys) (*node.Plan, error) {
-	forecasts = slices.DeleteFunc(slices.Clone(forecasts), func(f Forecast) bool { return f.Skipped })
-	if len(forecasts) == 0 {
-		plan := v.NewPlan()
-		plan.Notes, plan.Quorum = ps, v.UnchangedQuorum(v.EffectiveConfig())
-		return plan, ps.Err()
-	}
+	plan := v.NewPlan()
+	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	var turns []turn
 	var due []*view.Node
 	for _, f := range forecasts {
-		n := v.Node(f.Node)
-		due = append(due, n)
-		checkDrain(&ps, v, n, surveys[f.Node])
-		reportGuests(&ps, true, f.Node, f.Stops)
-		if n.Local && f.Reboot != never {
-			ps.Warn(problem.CodeLeftToDo, n.Name, "after its reboot, finish the run with: "+problem.ToolCommand("op", "resume"),
-				"clusterctl runs on this node, so it goes last")
+		if !f.Skipped {
+			turns, due = append(turns, newTurn(s, v, f, surveys[f.Node])), append(due, v.Node(f.Node))
 		}
+	}
+	if len(turns) == 0 {
+		plan.Notes = ps
+		return plan, ps.Err()
 	}
 	if checkHealth(&ps, v, due); ps.Err() != nil {
 		return nil, ps.Err()
 	}
-	plan, err := planner.Restart(planner.ServiceSpec{Nodes: view.NamesOf(due)}, v) // for its checks, and its votes
-	if ps = append(ps, problemsOf(plan, err)...); ps.Err() != nil {
-		return nil, ps.Err()
+	planner.CheckRestartable(&ps, v, due)
+	for _, t := range turns {
+		view.NoteLowest(plan, verdict.Add(&ps, v, plan, t.request.Stop))
+		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
+			ps.Warn(problem.CodeLeftToDo, t.forecast.Node, "after its reboot, finish the run with: "+problem.ToolCommand("op", "resume"),
+				"clusterctl runs on this node, so it goes last")
+		}
 	}
-	plan.Notes, plan.Pauses, plan.Steps = ps, true, nil
-	if len(forecasts[0].Packages) > 0 {
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	plan.Notes, plan.Pauses = ps, true
+	if turns[0].request.Updates {
 		plan.Steps = []node.Step{{
 			ID: "fetch", What: "download the packages on " + problem.NamesOrCount(view.NamesOf(due)), Class: node.ClassPrepare,
 			Do: node.ActOn(view.NamesOf(due), node.Op{Kind: node.OpFetch}),
 		}}
 	}
-	for i, f := range forecasts {
-		steps := turn{v, due[i], surveys[f.Node]}.allSteps(s, f, plan.NodeNames())
-		plan.Steps = append(plan.Steps, view.InTurn(i+1, len(forecasts), steps...)...)
+	for i, t := range turns {
+		plan.Steps = append(plan.Steps, view.InTurn(i+1, len(turns), t.allSteps(plan.NodeNames())...)...)
 	}
+	plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
 	return plan, nil
-}
-
-// allSteps returns the whole turn. All nodes note its first step, so that each of them refuses
-// other changes while the run is paused.
-func (t turn) allSteps(s Spec, f Forecast, everyNode []string) []node.Step {
-	check := t.step("check", node.ClassPrepare, "check that the cluster is healthy before %s goes down")
-	check.Do.Nodes, check.Do.Want, check.Undo = everyNode, t.healthy(), t.undo()
-	steady := t.step("steady", node.ClassStart,
-		"check that the cluster stays healthy with %s for "+s.HealthyFor.String(), t.revive()...)
-	steady.Do.Want = t.healthy()
-	steady.Do.Want.Steady = s.HealthyFor
-	units := "corosync on " + t.n.Name
-	if runsPacemaker(t.n) {
-		units = "corosync and pacemaker on " + t.n.Name
-	}
-	stop, start := view.InPhase("stop "+units, t.stop()...), view.InPhase("start "+units, t.start()...)
-	stays := view.InPhase("check that the cluster stays healthy with "+t.n.Name, append([]node.Step{steady}, t.settled()...)...)
-	return slices.Concat(
-		[]node.Step{check}, t.hook(s, BeforeEach), t.askCeph(), t.drain(), stop,
-		t.restCRM(f), t.update(f), t.reboot(s, f),
-		start, t.awaitCeph(), t.undrain(), stays, t.hook(s, AfterEach),
-	)
-}
-
-func (t turn) hook(s Spec, moment string) []node.Step {
-	if !slices.Contains(s.Hooks, moment) {
-		return nil
-	}
-	step := t.step(moment, node.ClassPrepare, "run --"+moment+" for %s")
-	step.Hook = moment
-	return []node.Step{step}
-}
-
-// restCRM stops pve-ha-crm before an update. The HA master holds the watchdog even in maintenance
-// mode, and packages restart corosync and pmxcfs. revive starts it again.
-func (t turn) restCRM(f Forecast) []node.Step {
-	if len(f.Packages) == 0 || !t.v.IsPVE() || !t.n.Facts.Units[pve.CrmUnit].Running() {
-		return nil
-	}
-	return []node.Step{t.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s",
-		node.Op{Kind: node.OpQuiet, Unit: pve.CrmUnit})}
-}
-
-// update stops the units once more, because a resumed run may find that the node has booted and started them.
-func (t turn) update(f Forecast) []node.Step {
-	if len(f.Packages) == 0 {
-		return nil
-	}
-	update := node.Op{Kind: node.OpUpdate, Name: "alone"}
-	if t.v.IsPVE() {
-		update.Name = ""
-	}
-	title := fmt.Sprintf("update %s on %%s", problem.CountOf(len(f.Packages), "package"))
-	return []node.Step{t.guarded(t.step("update", node.ClassStop, title, append(t.stopUnits(), update)...))}
-}
-
-func (t turn) reboot(s Spec, f Forecast) []node.Step {
-	limit := cmp.Or(s.BootTimeout, DefaultBootTimeout)
-	reboot, title := node.Op{Kind: node.OpReboot, Name: f.Reboot, N: uint32((limit + time.Second - 1) / time.Second)}, "reboot %s"
-	switch f.Reboot {
-	case never:
-		return nil
-	case auto:
-		title += " if it needs that"
-	}
-	return []node.Step{t.guarded(t.step("reboot", node.ClassStop, title, reboot))}
-}
-
-func (t turn) awaitCeph() []node.Step {
-	if !t.survey.hasCeph() {
-		return nil
-	}
-	return []node.Step{t.step("ceph-back", node.ClassStart, "wait until Ceph has recovered with %s",
-		node.Op{Kind: node.OpCeph, Name: "back"})}
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/upgrade"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -64,9 +65,7 @@ func TestAnUpgradeThatWouldDoHarmIsRefused(t *testing.T) {
 	}{
 		"a new major version": {survey: updating(upgrade.Package{Name: "corosync", To: "1:4.0.0-1"}), want: problem.CodeVersion},
 		"corosync is removed": {survey: updating(upgrade.Package{Name: "corosync", From: "3.1.7-1"}), want: problem.CodePackages},
-		"Ceph says no": {survey: upgrade.Survey{Updates: oneUpdate.Updates, CephRefusal: "unsafe"},
-			want: problem.CodeCeph},
-		"no vote to spare": {survey: oneUpdate, down: []string{"n3"}, want: problem.CodeQuorum},
+		"no vote to spare":    {survey: oneUpdate, down: []string{"n3"}, want: problem.CodeQuorum},
 	} {
 		w := clustertest.Running(t, 3, 3, nil)
 		for _, name := range c.down {
@@ -80,12 +79,12 @@ func TestAnUpgradeThatWouldDoHarmIsRefused(t *testing.T) {
 
 func TestOnProxmoxVECorosyncRunsUntilTheGuestsAreDown(t *testing.T) {
 	v := viewOf(clustertest.WithPVE(t, 3, 3).View(t))
-	surveys := upgrade.Surveys{"n2": {Updates: oneUpdate.Updates, Guests: []string{"vm:200"}, OSDs: []string{"4"}}}
+	surveys := upgrade.Surveys{"n2": {Updates: oneUpdate.Updates, Machine: verdict.Machine{OSDs: []string{"4"}}}}
 	p, err := plan(t, v, surveys)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(nodesWith(p, node.OpStop)) > 0 || len(nodesWith(p, node.OpCeph)) != 2 || !strings.Contains(p.Notes.Error(), "vm:200") {
+	if len(nodesWith(p, node.OpStop)) > 0 || len(nodesWith(p, node.OpCeph)) != 2 {
 		t.Errorf("steps %+v, warnings %v", p.Steps, p.Notes)
 	}
 }

@@ -1,6 +1,10 @@
 package view
 
-import "clusterctl/cluster/node"
+import (
+	"slices"
+
+	"clusterctl/cluster/node"
+)
 
 // Joining describes nodes that join a cluster.
 type Joining struct {
@@ -11,6 +15,8 @@ type Joining struct {
 	Force   bool          // what the new nodes have of an old cluster may be set aside
 	Wait    bool          // companions are waited for until they have joined, too
 	Enable  bool          // in a new cluster, the companions that are waited for also start at boot
+
+	OffAtBoot []string // the units that the members do not start at boot
 }
 
 // NewJoining describes the join of machines to the cluster of members.
@@ -23,4 +29,13 @@ func NewJoining(members *View, facts []*node.Facts) *Joining {
 		j.All.Nodes = append(j.All.Nodes, members.Nodes...)
 	}
 	return j
+}
+
+// BootOp returns the operation that makes a unit start at boot on a new node, unless it does not on the members.
+// Debian enables corosync and pacemaker when it installs them, so it is not enough to leave them alone.
+func (j *Joining) BootOp(unit string) node.Op {
+	if slices.Contains(j.OffAtBoot, unit) {
+		return node.DisableUnit(unit)
+	}
+	return node.EnableUnit(unit)
 }

@@ -246,3 +246,8 @@ func ResolveOn(f *node.Facts, text string) (netip.Addr, bool) {
 
 // MaxLink is the highest link number (INTERFACE_MAX-1, totem.h in corosync 3).
 const MaxLink = 7
+
+// Without returns the names that are not in drop.
+func Without(names, drop []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(drop, name) })
+}

@@ -118,3 +118,10 @@ func CountVoters(conf corosyncconf.Config) int {
 	}
 	return n
 }
+
+// NoteLowest notes the votes of a moment in the plan if they are closer to a loss of quorum than all before.
+func NoteLowest(p *node.Plan, now quorum.Tally) {
+	if low := p.Quorum.Lowest; now.Votes-now.Quorum < low.Votes-low.Quorum {
+		p.Quorum.Lowest = QuorumPoint(now)
+	}
+}

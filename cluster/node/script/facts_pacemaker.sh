@@ -51,7 +51,8 @@ watch_pacemaker() {
 }
 
 # simulate_pacemaker PHASE...: records the state after each phase, as the scheduler computes it from a copy of the CIB.
-# A phase is "stop" or "start", and then ID:NAME of nodes. The copy is private, because the CIB may hold passwords.
+# A phase is "stop" or "start", perhaps with "-by-standby" at its end, and then ID:NAME of nodes. The copy is private,
+# because the CIB may hold passwords.
 simulate_pacemaker() {
   local phase number=0
   private_directory=$(mktemp -d /run/clusterctl.XXXXXX) || exit
@@ -59,6 +60,8 @@ simulate_pacemaker() {
   timeout 30 cibadmin --query >"$private_directory/cib" || exit
   export CIB_file=$private_directory/cib
   put state:0 0 "$(print_pacemaker 30)"
+  put constraints 0 "$(timeout 30 cibadmin --query --scope constraints 2>/dev/null)"
+  put shutdown-lock 0 "$(sed -n '/<nvpair [^>]*name="shutdown-lock"/{s/.* value="\([^"]*\)".*/\1/p;q}' "$CIB_file")"
   for phase; do
     simulate_phase "$phase" >/dev/null </dev/null || exit
     number=$((number + 1))
@@ -70,16 +73,17 @@ simulate_pacemaker() {
 # simulate_phase PHASE: a node that stops in order asks for that with an attribute. --node-down would simulate a node
 # that is gone already. cibadmin sets it, because crm_attribute may send such an attribute to the real cluster.
 simulate_phase() {
-  local words node id shutdown=1 options=()
+  local words node id name=shutdown value=1 options=()
   read -r -a words <<<"$1"
+  [[ ${words[0]} != *-by-standby ]] || name=standby
+  [[ ${words[0]} != start* ]] || value=0
   for node in "${words[@]:1}"; do
     id=${node%%:*}
     if [ "${words[0]}" = start ]; then
-      shutdown=0
       options+=("--node-up=${node#*:}")
     fi
     cibadmin --modify --allow-create --scope status --xml-text "<node_state id='$id'><transient_attributes id='$id'>
-      <instance_attributes id='status-$id'><nvpair id='status-$id-shutdown' name='shutdown' value='$shutdown'/>
+      <instance_attributes id='status-$id'><nvpair id='status-$id-$name' name='$name' value='$value'/>
       </instance_attributes></transient_attributes></node_state>" || return
   done
   timeout 60 crm_simulate --xml-file="$CIB_file" --simulate --quiet "${options[@]}" \

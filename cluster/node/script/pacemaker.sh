@@ -54,6 +54,16 @@ op_idle() { # clusterctl has waited before it sent this step, so only the note i
   return 0
 }
 
+# op_standby: PCMK_node_start_state makes a Pacemaker that joins put its node into standby, or take it out. This sets
+# standby to $name then. Without that setting, only the admin can have changed it.
+op_standby() {
+  local pid node
+  pid=$(systemctl show -p MainPID --value pacemaker)
+  grep -qzixE 'PCMK_node_start_state=(standby|online)' "/proc/$pid/environ" 2>/dev/null || return 0
+  node=$(timeout 20 crm_node --name) || return
+  timeout 20 crm_attribute --type nodes --node "$node" --name standby --update "$name"
+}
+
 # op_maintain: the id of the property tells that it was not set before, so that it is removed again.
 op_maintain() {
   local value id=clusterctl-maintenance-mode

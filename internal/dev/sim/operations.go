@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/opkind"
 )
 
 func (sh *shell) fileHash(name string) string {
@@ -159,6 +160,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpForget:   (*shell).opForget,
 	cluster.OpOnline:   withPacemaker((*shell).opOnline),
 	node.OpIdle:        (*shell).opNothing,
+	opkind.Standby:     withPacemaker(func(*shell, cluster.Op) error { return nil }), // no node has PCMK_node_start_state
 	node.OpMaintain:    withPacemaker((*shell).opMaintain),
 	cluster.OpPublish:  (*shell).opPublish,
 	cluster.OpShare:    (*shell).opShare,

@@ -1,0 +1,221 @@
+package outofservice
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
+)
+
+// drain moves the work of one node after the other to the other nodes.
+func (b builder) drain() []node.Step {
+	if !b.v.IsQuorate() {
+		return nil
+	}
+	var steps []node.Step
+	for _, name := range b.Nodes {
+		one := b
+		one.Nodes, one.ID = []string{name}, fmt.Sprint(b.v.Node(name).Conf.ID)
+		steps = append(steps, one.drainOne(b.v.Node(name))...)
+	}
+	return steps
+}
+
+func (b builder) drainOne(n *view.Node) []node.Step {
+	var mode, work string
+	var wait []node.Op
+	switch {
+	case b.usesHA(n):
+		mode, work, wait = "maintenance mode", "HA guests", []node.Op{{Kind: node.OpSettle}}
+	case pacemaker.Runs(n.Facts):
+		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), {Kind: node.OpEmpty}}
+	default:
+		return nil
+	}
+	begin := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), node.Op{Kind: node.OpDrain})...))
+	begin.Undo = b.ownUndo(node.ActOn(b.Nodes, node.Op{Kind: node.OpUndrain}))
+	moved := b.step("drained", node.ClassPrepare, "wait until the "+work+" have left %s", wait...)
+	return view.InPhase(begin.What+", and move its "+work+" away", begin, moved)
+}
+
+func (b builder) usesHA(n *view.Node) bool {
+	return b.v.IsPVE() && len(pve.ReadHA(b.v).Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+}
+
+// stopHA releases the watchdogs of Proxmox VE. Where corosync keeps running, only an update needs that: the HA master holds
+// the watchdog even in maintenance mode, and packages restart corosync and pmxcfs.
+func (b builder) stopHA() []node.Step {
+	if !b.keepsCorosync() {
+		return pve.StopHA(b.v, b.Nodes, b.outdated())
+	}
+	if ops := b.stopMasterOps(); len(ops) > 0 {
+		return []node.Step{b.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s", ops...)}
+	}
+	return nil
+}
+
+func (b builder) stopMasterOps() []node.Op {
+	runsMaster := func(n *view.Node) bool { return n.Facts.Units[pve.CrmUnit].Running() }
+	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
+		return nil
+	}
+	return []node.Op{{Kind: node.OpQuiet, Unit: pve.CrmUnit}}
+}
+
+// pacemakerNodes returns the nodes on which Pacemaker stops. In maintenance mode it fences nobody, so it may be disconnected.
+func (b builder) pacemakerNodes() []string {
+	return b.nodesWhere(func(n *view.Node) bool {
+		mayBeCutOff := b.Purpose == downtime.Disconnect && n.Facts.Maintenance && !n.Facts.DLM
+		return pacemaker.Runs(n.Facts) && !mayBeCutOff
+	})
+}
+
+func (b builder) stopPacemaker() []node.Step {
+	nodes := b.pacemakerNodes()
+	if len(nodes) == 0 {
+		return nil
+	}
+	id := b.stepID("unpace")
+	if b.ID == "" {
+		id = "pacemaker"
+	}
+	stop := node.Step{
+		ID: id, What: "stop pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
+		Do:   node.ActOn(nodes, node.StopUnit(pacemaker.Unit)),
+		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, view.Without(nodes, b.outdated()), b.ID != "")...),
+	}
+	if b.holdsPacemakerAtBoot() {
+		stop.Do.Ops = append(stop.Do.Ops, node.DisableUnit(pacemaker.Unit))
+	}
+	if b.pauses() {
+		return []node.Step{b.guarded(stop)} // the drain has waited for the resources
+	}
+	idle := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait until pacemaker is idle on the other nodes", nodes)
+	return view.InPhase(stop.What, append([]node.Step{stop}, idle...)...)
+}
+
+// holdsPacemakerAtBoot reports whether Pacemaker is disabled until the node has joined the others again. If the node booted
+// without its cluster network, Pacemaker would fence them.
+func (b builder) holdsPacemakerAtBoot() bool {
+	isDangerous := func(n *view.Node) bool {
+		return pacemaker.Runs(n.Facts) && n.Facts.Units[pacemaker.Unit].Enabled && pacemaker.CouldActAlone(b.v, n)
+	}
+	return b.Purpose == downtime.Maintain && !b.SparesMachine && len(b.nodesWhere(isDangerous)) > 0
+}
+
+func (b builder) stopCorosync() []node.Step {
+	if b.keepsCorosync() || b.Purpose == downtime.Disconnect {
+		return nil
+	}
+	stop := b.step("stop", node.ClassStop, "stop corosync on %s", b.stopCorosyncOps()...)
+	stop.Do.Want, stop.Asks = b.Gone, b.question()
+	switch {
+	case b.Purpose == downtime.Rejoin:
+		stop.What += fmt.Sprintf(", %s apart from the others", phrase.SingularOrPlural(len(b.Nodes), "which is", "which are"))
+	case b.IsWholeCluster && b.ComesBack():
+		stop.What += " (the whole cluster is down)"
+	case !b.IsWholeCluster && (b.Purpose != downtime.Leave || b.KeepsVotes):
+		stop.Do.Leave = b.ids()
+	}
+	stop.Undo = b.ownUndo(b.reviveCorosyncActs()...)
+	return []node.Step{stop}
+}
+
+// stopCorosyncOps check first that nothing would reset the node. Where the plan may be resumed after a reboot, they
+// also stop once more what has to stop before corosync.
+func (b builder) stopCorosyncOps() []node.Op {
+	forGood := []node.Op{node.StopAndDisableWith("corosync", companion.Units(b.v))}
+	switch {
+	case b.Purpose == downtime.Leave && b.IsWholeCluster:
+		return append(pve.WatchdogCheckOps(b.v), forGood...)
+	case b.Purpose == downtime.Leave:
+		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, node.StopUnit), forGood)
+	case b.pauses() && len(b.pacemakerNodes()) > 0:
+		return []node.Op{node.StopUnit(pacemaker.Unit), node.StopUnit("corosync")}
+	}
+	return append(pve.WatchdogCheckOps(b.v), node.StopUnit("corosync"))
+}
+
+// reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
+func (b builder) reviveCorosyncActs() []node.Act {
+	// In a turn, a corosync that does not start is only a warning: nothing else has to be undone.
+	revive := node.Act{Nodes: view.Without(b.Nodes, b.outdated()), Ops: []node.Op{node.ReviveUnit("corosync")}, Want: b.Undone, Soft: b.IsTurn}
+	if b.Purpose != downtime.Leave {
+		return append([]node.Act{revive}, b.AfterUndo...)
+	}
+	if b.v.HasDevice() {
+		revive.Ops = append(revive.Ops, node.ReviveUnit(companion.QdeviceUnit))
+	}
+	return []node.Act{node.ActOn(b.Nodes, append(companion.OnUnits(b.v, node.ResetBoot), node.ResetBoot("corosync"))...), revive}
+}
+
+// outdated returns the nodes that a rollback must not start: they have another corosync.conf, and are outside the main partition.
+// A plan that brings them back, or that removes them from a running cluster, has checked or replaced their files.
+func (b builder) outdated() []string {
+	parts := view.Partitions(b.v)
+	if len(parts) == 0 || b.ComesBack() || b.Purpose == downtime.Leave && !b.IsWholeCluster {
+		return nil
+	}
+	return b.nodesWhere(func(n *view.Node) bool { return !b.v.HasClusterFile(n.Facts) && !slices.Contains(parts[0].Seen, n) })
+}
+
+// question returns what the executor asks the verdict before a step, or nil.
+func (b builder) question() *downtime.Stop {
+	if !b.IsTurn {
+		return nil
+	}
+	return &b.Stop
+}
+
+// guarded makes a step of a drained node fail if quorum needs the node by then, or if the verdict has changed.
+func (b builder) guarded(s node.Step) node.Step {
+	s.Asks, s.Do.Leave = b.question(), b.ids()
+	s.Do.Want = &node.Want{Members: b.v.RunningMembers(b.Nodes), Quorate: true, Deadline: view.FormTime(len(b.v.Nodes))}
+	return s
+}
+
+// UpdateStep returns the step that installs packages on the node of a request with Maintain. It follows Steps.Down.
+func UpdateStep(v *view.View, r Request, format string) node.Step {
+	b := builder{v: v, Request: r}
+	if b.keepsCorosync() {
+		return b.guarded(b.step("update", node.ClassStop, format, append(b.stopMasterOps(), node.Op{Kind: node.OpUpdate})...))
+	}
+	return b.guarded(b.step("update", node.ClassStop, format, append(b.stopCorosyncOps(), node.Op{Kind: node.OpUpdate, Name: "alone"})...))
+}
+
+// MachineStep returns the step that reboots the machines of a request or switches them off, with op. It follows Steps.Down.
+func MachineStep(v *view.View, r Request, format string, op node.Op) node.Step {
+	b := builder{v: v, Request: r}
+	step := b.step(string(op.Kind), node.ClassStop, format, op)
+	if b.pauses() || b.keepsCorosync() {
+		return b.guarded(step)
+	}
+	return step
+}
+
+// StopAgainActs returns the acts with which a rollback stops a whole cluster that the plan has started, and then carries out ops.
+// HA and Pacemaker stop on all nodes before corosync does on any: they cannot stop without quorum. The last act
+// stops HA once more, in case a node reboots in between.
+func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
+	first := pve.StopAgainOps(v, nodes)
+	last := node.ActOn(nodes, slices.Concat(first, pve.WatchdogCheckOps(v), ops)...)
+	if len(pacemaker.RunningOn(v, nodes)) > 0 {
+		first = append(slices.Clone(first), node.StopUnit(pacemaker.Unit))
+	}
+	if len(first) == 0 {
+		return []node.Act{last}
+	}
+	return []node.Act{node.ActOn(nodes, first...), last}
+}
+
+// StopUnitsOps stop corosync and its companions at once, without any check. They are for nodes that carry no work yet.
+func StopUnitsOps(v *view.View) []node.Op {
+	return append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"))
+}

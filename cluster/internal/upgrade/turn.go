@@ -1,0 +1,108 @@
+package upgrade
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/outofservice"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
+)
+
+// turn is what an upgrade or a reboot does to one node.
+type turn struct {
+	v        *view.View
+	spec     Spec
+	forecast Forecast
+	survey   Survey
+	request  outofservice.Request
+}
+
+func newTurn(s Spec, v *view.View, f Forecast, survey Survey) turn {
+	n, deadline := v.Node(f.Node), view.FormTime(len(v.Nodes))
+	stop := downtime.Stop{
+		Purpose: downtime.Maintain, Nodes: []string{n.Name}, SparesMachine: f.Reboot == never,
+		UpdatesPacemaker: slices.ContainsFunc(f.Packages, func(p Package) bool { return strings.HasPrefix(p.Name, "pacemaker") }),
+		Options:          downtime.Options{NoOutage: s.NoOutage, Force: s.Force},
+	}
+	healthy := &node.Want{
+		Members: v.RunningMembers(nil), Quorate: true, Links: view.MonitoredLinks(v.EffectiveConfig()), Device: v.HasDevice(), Deadline: deadline,
+	}
+	gone := &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline}
+	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true, Updates: len(f.Packages) > 0, Gone: gone, Back: healthy}
+	return turn{v: v, spec: s, forecast: f, survey: survey, request: request}
+}
+
+// allSteps returns the whole turn. All nodes note its first step, so that each of them refuses
+// other changes while the run is paused.
+func (t turn) allSteps(everyNode []string) []node.Step {
+	s := outofservice.For(t.v, t.request)
+	check := t.step("check", node.ClassPrepare, "check that the cluster is healthy before %s goes down")
+	check.Do.Nodes, check.Do.Want, check.Undo = everyNode, t.request.Back, s.Rollback
+	units := "corosync on " + t.forecast.Node
+	if len(s.StopPacemaker) > 0 {
+		units = "corosync and pacemaker on " + t.forecast.Node
+	}
+	return slices.Concat(
+		[]node.Step{check},
+		t.hook(BeforeEach),
+		t.awaitCeph("ceph", node.ClassPrepare, "ask Ceph whether %s may stop", ""),
+		s.Drain,
+		s.StopHA,
+		view.InPhase("stop "+units, slices.Concat(s.StopPacemaker, s.StopCorosync)...),
+		t.update(),
+		t.reboot(),
+		view.InPhase("start "+units, slices.Concat(s.StartCorosync, s.StartServices)...),
+		t.awaitCeph("ceph-back", node.ClassStart, "wait until Ceph has recovered with %s", "back"),
+		s.Undrain,
+		outofservice.SteadySteps(t.v, t.request, t.spec.HealthyFor),
+		t.hook(AfterEach),
+	)
+}
+
+func (t turn) step(id, class, format string, ops ...node.Op) node.Step {
+	return node.Step{
+		ID: id + "-" + t.request.ID, What: fmt.Sprintf(format, t.forecast.Node), Class: class, Do: node.ActOn(t.request.Nodes, ops...),
+	}
+}
+
+func (t turn) hook(moment string) []node.Step {
+	if !slices.Contains(t.spec.Hooks, moment) {
+		return nil
+	}
+	step := t.step(moment, node.ClassPrepare, "run --"+moment+" for %s")
+	step.Hook = moment
+	return []node.Step{step}
+}
+
+// awaitCeph returns a step with OpCeph, if the node runs Ceph.
+func (t turn) awaitCeph(id, class, format, name string) []node.Step {
+	if !t.survey.HasCeph() {
+		return nil
+	}
+	return []node.Step{t.step(id, class, format, node.Op{Kind: node.OpCeph, Name: name})}
+}
+
+func (t turn) update() []node.Step {
+	if !t.request.Updates {
+		return nil
+	}
+	return []node.Step{outofservice.UpdateStep(t.v, t.request, "update "+problem.CountOf(len(t.forecast.Packages), "package")+" on %s")}
+}
+
+func (t turn) reboot() []node.Step {
+	format := "reboot %s"
+	switch t.forecast.Reboot {
+	case never:
+		return nil
+	case auto:
+		format += " if it needs that"
+	}
+	seconds := uint32((cmp.Or(t.spec.BootTimeout, DefaultBootTimeout) + time.Second - 1) / time.Second)
+	return []node.Step{outofservice.MachineStep(t.v, t.request, format, node.Op{Kind: node.OpReboot, Name: t.forecast.Reboot, N: seconds})}
+}

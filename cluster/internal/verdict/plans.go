@@ -1,0 +1,116 @@
+package verdict
+
+import (
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
+	"clusterctl/quorum"
+)
+
+// Check is how a planner asks: it adds the problems of a stop to ps, and returns the votes that are left.
+// The planner then lists the stop in Plan.Stops, for Enforce.
+func Check(ps *problem.Problems, v *view.View, s downtime.Stop) quorum.Tally {
+	d := Of(v, s, Evidence{})
+	addNew(ps, d.Problems(s.Options))
+	return d.Quorum
+}
+
+// Add is Check that also lists the stop in the plan.
+func Add(ps *problem.Problems, v *view.View, p *node.Plan, s downtime.Stop) quorum.Tally {
+	p.Stops = append(p.Stops, s)
+	return Check(ps, v, s)
+}
+
+// addNew adds the problems that ps does not have yet. The turns of a rolling run share many.
+func addNew(ps *problem.Problems, more problem.Problems) {
+	for _, p := range more {
+		if !slices.Contains(*ps, p) {
+			*ps = append(*ps, p)
+		}
+	}
+}
+
+// Enforce asks the workloads' tools about the stops of a finished plan. It refuses the plan, or adds the moves
+// and outages to it. v may be nil if the plan has no stops.
+func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) error {
+	if len(p.Stops) == 0 {
+		return nil
+	}
+	evidence, err := gather(ctx, v, p.Stops, nodes)
+	if err != nil {
+		return err
+	}
+	ps := slices.Clone(p.Notes)
+	p.Outages = &downtime.Outages{}
+	for i, s := range p.Stops {
+		d := Of(v, s, evidence[i])
+		addNew(&ps, d.Problems(s.Options))
+		p.Resources = slices.Concat(p.Resources, evidence[i].Resources.Down, evidence[i].Resources.Back)
+		for _, o := range d.Outages {
+			p.Outages.Names = append(p.Outages.Names, o.Names...)
+		}
+		if s.NoOutage {
+			addNew(&ps, findOperations(v))
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return err
+	}
+	p.Notes = ps
+	return nil
+}
+
+// ReasonsToStay is the answer of ok-to-stop: why the cluster, or what it runs, cannot do without these machines now.
+func ReasonsToStay(ctx context.Context, v *view.View, chosen []*view.Node, nodes map[string]node.Node) (problem.Problems, error) {
+	stop := downtime.Stop{Purpose: downtime.Shutdown, Nodes: view.NamesOf(chosen), Options: downtime.Options{NoOutage: true}}
+	evidence, err := gather(ctx, v, []downtime.Stop{stop}, nodes)
+	if err != nil {
+		return nil, err
+	}
+	var reasons problem.Problems
+	view.CheckAnswered(&reasons, v)
+	for _, n := range chosen {
+		view.CheckUsable(n, &reasons)
+	}
+	addNew(&reasons, Of(v, stop, evidence[0]).Reasons())
+	addNew(&reasons, findOperations(v))
+	return reasons, nil
+}
+
+// findOperations returns the operations that are under way or open. They may take another node down at any moment.
+func findOperations(v *view.View) problem.Problems {
+	var ps problem.Problems
+	for _, n := range v.Nodes {
+		if n.Facts != nil && len(ps) == 0 {
+			view.CheckIdle(&ps, n.Facts, n.Name)
+		}
+	}
+	return ps
+}
+
+// gather asks the workloads' tools about stops that follow each other.
+func gather(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[string]node.Node) ([]Evidence, error) {
+	var names []string
+	for _, s := range stops {
+		if !s.IsWholeCluster && (s.Drains() || s.NoOutage) {
+			names = append(names, s.Nodes...)
+		}
+	}
+	machines, err := readMachines(ctx, names, nodes)
+	if err == nil && len(stops) == 1 {
+		err = askCephTogether(ctx, names, nodes, machines)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var all []Evidence
+	for _, f := range pacemaker.ForecastStops(ctx, v, stops, nodes) {
+		all = append(all, Evidence{Resources: f, Machines: machines})
+	}
+	return all, ctx.Err()
+}

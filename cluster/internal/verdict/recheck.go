@@ -1,0 +1,106 @@
+package verdict
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
+)
+
+// Recheck is what the executor calls during a rolling run. It reads the cluster again, over the connections of the run.
+// It returns why the step must not begin (Step.Asks), or what no longer runs (Step.Compares).
+func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
+	v, err := lookAgain(ctx, p, nodes)
+	switch {
+	case err != nil:
+		return err
+	case s.Asks != nil:
+		return askAgain(ctx, v, p, *s.Asks, nodes)
+	}
+	var ps problem.Problems
+	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)
+	pve.CheckRunsAsBefore(&ps, v, s.Compares.Guests)
+	return ps.Err()
+}
+
+// askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
+func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
+	var ps problem.Problems
+	for _, name := range s.Nodes {
+		if v.FindNode(name) < 0 {
+			v.RefuseUnknownNode(&ps, name)
+			return ps
+		}
+	}
+	evidence, err := gather(ctx, v, []downtime.Stop{s}, nodes)
+	if err != nil {
+		return err
+	}
+	evidence[0].IsDuringRun = true
+	d := Of(v, s, evidence[0])
+	ps = d.Refusals
+	for _, o := range d.Outages {
+		if s.NoOutage || !isAnnounced(p.Outages, o) {
+			o.Message += " (the plan did not say so)"
+			ps = append(ps, o.Problem)
+		}
+	}
+	return ps.Err()
+}
+
+// isAnnounced reports whether the admin has accepted an outage. announced is nil if a program has made
+// the plan without a Client, and so without a forecast.
+func isAnnounced(announced *downtime.Outages, o Outage) bool {
+	if announced == nil || o.Code == problem.CodeResource && slices.Contains(announced.Names, unknownResources) {
+		return true
+	}
+	return !slices.ContainsFunc(o.Names, func(name string) bool { return !slices.Contains(announced.Names, name) })
+}
+
+// lookAgain returns the cluster as the connected nodes report it now. A node that does not answer has no facts.
+func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*view.View, error) {
+	var mu sync.Mutex
+	var facts []*node.Facts
+	byName := map[string]*node.Facts{}
+	err := node.Each(slices.Sorted(maps.Keys(nodes)), func(name string) error {
+		f, err := nodes[name].Facts(ctx, nil)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		f.Node, byName[name] = name, f
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range p.NodeNames() {
+		if f := byName[name]; f != nil {
+			facts = append(facts, f)
+		}
+	}
+	v := &view.View{Conf: node.ChooseReference(facts)}
+	if v.Conf == nil {
+		return nil, errors.New("no node that answers has the cluster's corosync.conf")
+	}
+	for _, entry := range v.Conf.Config().Nodes {
+		n := view.Node{Name: entry.Label(), Conf: &entry, Facts: byName[entry.Label()], Reach: view.MemberTarget(entry)}
+		if n.Facts == nil {
+			n.Err = errors.New("it does not answer")
+		}
+		if entry.ID == 0 {
+			entry.ID = view.MadeID(&n)
+		}
+		v.Nodes = append(v.Nodes, n)
+	}
+	return v, nil
+}

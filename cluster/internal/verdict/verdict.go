@@ -1,0 +1,285 @@
+// Package verdict decides whether nodes may go out of service. Of, in this file, is the only place that does so.
+// ok-to-stop prints its answer, every plan obeys it, and a rolling run asks it again before each node.
+package verdict
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
+	"clusterctl/quorum"
+)
+
+// Verdict says what happens if some nodes stop.
+type Verdict struct {
+	Quorum quorum.Tally // the votes that are left
+
+	// Refusals are a loss of quorum, a reset, a loss of data, or a node that could not be drained or could not come back.
+	// No plan goes ahead against them.
+	Refusals problem.Problems
+	// Outages are the admin's choice. A plan announces them, and --no-outage forbids them. What is not known is among them.
+	Outages []Outage
+	// Delays are moves that are under way. A plan waits for them.
+	Delays problem.Problems
+	// Warnings are no reason to stay.
+	Warnings problem.Problems
+}
+
+// Outage is something that stays down while the nodes do, or that may.
+type Outage struct {
+	problem.Problem
+	Names []string // the resources or guests, or one of the names below
+}
+
+// The names of outages that are not of one resource or guest.
+const (
+	unknownResources = "unknown resources"
+	wholeCluster     = "the cluster"
+	oldPacemaker     = "old pacemaker"
+)
+
+// Evidence is what the workloads' own tools say about a stop. The zero value leaves them out of the verdict,
+// which is enough for a planner: Enforce asks them about its finished plan.
+type Evidence struct {
+	Resources pacemaker.Forecast
+	Machines  Machines
+
+	// IsDuringRun is set if the plan is under way. It has begun maintenance mode by then, and its own steps wait for Ceph.
+	IsDuringRun bool
+}
+
+// Of answers what happens if nodes stop. It asks nobody.
+func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
+	j := judge{v: v, stop: s, evidence: e}
+	for _, name := range s.Nodes {
+		if n := v.Node(name); n.Facts != nil {
+			j.nodes = append(j.nodes, n)
+		}
+	}
+	j.judgeQuorum()
+	j.judgeWayBack()
+	j.judgeSkippedMembers()
+	for _, n := range j.nodes {
+		j.judgeFencing(n)
+		j.judgeRejoining(n)
+		j.judgeMachine(n)
+	}
+	j.judgeResources()
+	j.judgeMoves()
+	return j.Verdict
+}
+
+// Reasons returns all that speaks against the stop. ok-to-stop says yes only if there is none.
+func (d Verdict) Reasons() problem.Problems {
+	reasons := slices.Clone(d.Refusals)
+	for _, o := range d.Outages {
+		reasons = append(reasons, o.Problem)
+	}
+	return append(reasons, d.Delays...)
+}
+
+// Problems returns what a plan has to obey: errors refuse it, and warnings are shown with it.
+func (d Verdict) Problems(o downtime.Options) problem.Problems {
+	if o.NoOutage {
+		return append(d.Reasons(), d.Warnings...)
+	}
+	ps := slices.Concat(d.Refusals, d.Warnings)
+	for _, outage := range d.Outages {
+		ps.Report(true, outage.Problem)
+	}
+	return ps
+}
+
+// judge is the state of Of.
+type judge struct {
+	Verdict
+	v        *view.View
+	stop     downtime.Stop
+	nodes    []*view.Node // those of the stop that answer
+	evidence Evidence
+}
+
+// check runs the check of a companion. Its errors are refusals.
+func (j *judge) check(run func(*problem.Problems)) {
+	var found problem.Problems
+	run(&found)
+	for _, p := range found {
+		if p.Severity == problem.Error {
+			j.Refusals = append(j.Refusals, p)
+		} else {
+			j.Warnings = append(j.Warnings, p)
+		}
+	}
+}
+
+func (j *judge) addOutage(names []string, code problem.Code, name, remedy, format string, args ...any) {
+	j.Outages = append(j.Outages, Outage{problem.New(problem.Error, code, name, remedy, format, args...), names})
+}
+
+// judgeQuorum refuses a stop that costs the others their quorum.
+func (j *judge) judgeQuorum() {
+	running := slices.DeleteFunc(slices.Clone(j.nodes), func(n *view.Node) bool { return !n.Facts.MayRunCorosync() })
+	var loss string
+	j.Quorum, loss = quorumWithout(j.v, running)
+	switch purpose := j.stop.Purpose; {
+	case j.stop.NoOutage && j.stop.IsWholeCluster:
+		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "leave out --no-outage", "the whole cluster would stop")
+	case j.stop.NoOutage && !j.v.IsQuorate():
+		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "", problem.ToolCommand("status"), "the cluster has no quorum")
+	case loss == "" || len(running) == 0 || j.stop.IsWholeCluster:
+	case purpose == downtime.Leave: // their votes leave first, and the planner counts them at each reload
+	case purpose == downtime.Rejoin || purpose == downtime.Disconnect: // they do not vote now, or corosync keeps running
+	case j.stop.ComesBack():
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, j.howToRestart(), "without it the cluster %s%s", loss, j.describeWayBack())
+	default:
+		j.Refusals.Add(problem.CodeQuorum, "", "stop fewer nodes at once, or the whole cluster with: "+problem.ToolCommand("stop", "--all"),
+			"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
+	}
+}
+
+func (j *judge) howToRestart() string {
+	const remedy = "bring nodes that are offline back first"
+	if len(awaitedAfterFullStop(j.v)) > 0 {
+		return remedy
+	}
+	return remedy + "; " + problem.ToolCommand("stop", "--all") + " and " + problem.ToolCommand("start", "--all") + " restart the whole cluster"
+}
+
+// describeWayBack says for whom a member that is alone would wait after its restart, as the end of a sentence.
+func (j *judge) describeWayBack() string {
+	if awaited := awaitedAfterFullStop(j.v); len(awaited) > 0 && len(j.v.RunningMembers(j.stop.Nodes)) == 0 {
+		return "; quorum would return only with " + problem.NamesOrCount(awaited)
+	}
+	return ""
+}
+
+// judgeWayBack warns if the nodes that run now would have no quorum after a stop of the whole cluster.
+func (j *judge) judgeWayBack() {
+	if awaited := awaitedAfterFullStop(j.v); j.stop.IsWholeCluster && j.stop.Purpose != downtime.Leave && len(awaited) > 0 {
+		j.Warnings.Warn(problem.CodeQuorum, "", "start all nodes together; without them, only "+problem.ToolCommand("expected", "VOTES")+" helps",
+			"after this stop, quorum returns only with %s", problem.NamesOrCount(awaited))
+	}
+}
+
+// judgeSkippedMembers refuses to stop a whole cluster around a member that does not answer, if that would then be fenced.
+func (j *judge) judgeSkippedMembers() {
+	for i := range j.v.Nodes {
+		if n := &j.v.Nodes[i]; n.Conf != nil && j.stop.IsWholeCluster && j.stop.Purpose != downtime.Disconnect {
+			pacemaker.CheckSkippedMember(&j.Refusals, j.v, n)
+		}
+	}
+}
+
+// judgeFencing refuses a stop for which Pacemaker, sbd, dlm or Proxmox VE's watchdog would reset this node or another.
+func (j *judge) judgeFencing(n *view.Node) {
+	j.check(func(ps *problem.Problems) {
+		pve.CheckHAStop(j.v, ps, n)
+		if j.stop.Purpose == downtime.Disconnect && !pacemaker.CheckDisconnection(ps, n, j.stop.IsWholeCluster) {
+			return
+		}
+		if !j.stop.IsWholeCluster {
+			pacemaker.CheckDisklessSBD(ps, j.v, n)
+		}
+		pacemaker.CheckCorosyncStop(ps, n)
+		if !j.stop.KeepsResources || !j.evidence.IsDuringRun {
+			pacemaker.CheckStop(ps, n)
+		}
+	})
+}
+
+// judgeRejoining finds a Pacemaker that is too old to join those that keep running.
+func (j *judge) judgeRejoining(n *view.Node) {
+	own, theirs, isTooOld := pacemaker.CompareFeatureSets(j.v, n, j.stop.Nodes)
+	if !isTooOld || j.stop.UpdatesPacemaker || j.stop.Purpose == downtime.Leave {
+		return
+	}
+	const message = "pacemaker could not join again: it has feature set %s there, and the nodes that stay have %s"
+	remedy := "update it: " + problem.ToolCommand("upgrade", n.Name)
+	if j.stop.ComesBack() && !j.stop.Force {
+		j.Refusals.Add(problem.CodeVersion, n.Name, remedy+"; if it was updated since its start, restart it with --force", message, own, theirs)
+	} else {
+		j.addOutage([]string{oldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
+	}
+}
+
+// judgeMachine finds work that a drain cannot move, and what goes down with the machine. A stop of the cluster's
+// services alone is held to that only with --no-outage.
+func (j *judge) judgeMachine(n *view.Node) {
+	if j.stop.IsWholeCluster || !j.stop.Drains() && !j.stop.NoOutage {
+		return
+	}
+	machine := j.evidence.Machines[n.Name]
+	if machine.CephRefusal != "" && !j.evidence.IsDuringRun {
+		j.Refusals.Add(problem.CodeCeph, n.Name, "wait until Ceph has recovered; ceph health detail shows what it is missing",
+			"Ceph cannot do without this node: %s", machine.CephRefusal)
+	}
+	if !j.v.IsPVE() {
+		if !j.stop.KeepsResources {
+			j.check(func(ps *problem.Problems) { pacemaker.CheckDrain(ps, n) })
+		}
+		return
+	}
+	ha := pve.ReadHA(j.v)
+	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, ha, n.Name, j.stop.Nodes) })
+	if guests := ha.Unmanaged(machine.Guests); len(guests) > 0 && !j.stop.SparesMachine {
+		j.addOutage(guests, problem.CodeGuests, n.Name, "to keep them running, migrate them first",
+			"guests outside HA do not move, and are shut down if the machine goes down: %s", problem.AndList(guests))
+	}
+}
+
+// judgeResources goes by the forecast of Pacemaker's scheduler.
+func (j *judge) judgeResources() {
+	f := j.evidence.Resources
+	j.Refusals = append(j.Refusals, f.Hangs...)
+	if f.Err != nil {
+		j.addOutage([]string{unknownResources}, problem.CodeResource, "", "make sure that crm_simulate --live-check works on the DC",
+			"it is unknown where resources will move: %v", f.Err)
+	}
+	for _, n := range j.nodes {
+		if n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n) && !j.stop.IsWholeCluster {
+			j.addOutage([]string{unknownResources}, problem.CodePacemaker, n.Name, "wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
+				"pacemaker has not joined the cluster there, so it is unknown what happens to its resources")
+		}
+	}
+	for _, r := range f.Stranded {
+		switch {
+		case r.LacksSuccessor && !j.stop.Force:
+			j.Refusals.Add(problem.CodeResource, "", strings.TrimPrefix(r.Remedy+"; "+howToForce, "; "),
+				"no other node can take the promoted role of %s, so its latest data may be lost: %s", r.Resource, r.Reason)
+		case r.LacksSuccessor:
+			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy,
+				"no other node can take the promoted role of %s: %s", r.Resource, r.Reason)
+		case r.IsLocked:
+			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "%s does not move: %s", r.Resource, r.Reason)
+		default:
+			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+		}
+	}
+}
+
+const howToForce = "stop, restart, reboot, upgrade and delnode go ahead with --force"
+
+// judgeMoves finds resources and guests that are moving right now.
+func (j *judge) judgeMoves() {
+	if moving := pve.ReadHA(j.v).Moving(); len(moving) > 0 {
+		j.Delays.Add(problem.CodeHAGuest, "", "wait until they have arrived", "HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
+	}
+	for _, f := range j.v.ReachedFacts() {
+		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {
+			j.Delays.Add(problem.CodePacemaker, "", "wait until it is idle", "pacemaker is busy with %s", f.Pacemaker.Activity())
+			return
+		}
+	}
+}
+
+// CheckQuorumLoss refuses to let members lose quorum if something would then fence or reset them.
+func CheckQuorumLoss(ps *problem.Problems, members []*view.Node) {
+	for _, n := range members {
+		pve.CheckHAWatchdog(ps, n.Facts, n.Name)
+		pacemaker.CheckQuorumLoss(ps, n)
+	}
+}

@@ -1,0 +1,60 @@
+package verdict
+
+import (
+	"fmt"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/quorum"
+)
+
+// quorumWithout returns the votes that are left when nodes have stopped. loss is empty if they may stop, and otherwise
+// says what happens to quorum. Members that cannot be reached do not count for that, because corosync takes a while to
+// notice that one has died.
+func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss string) {
+	parts := view.Partitions(v)
+	if len(parts) == 0 {
+		return view.VotingRules(v.EffectiveConfig()).Tally(), ""
+	}
+	var stopped, gone []node.ID
+	var unseen []string
+	for _, n := range nodes {
+		stopped = append(stopped, n.Conf.ID)
+	}
+	for _, n := range v.Nodes {
+		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
+			gone, unseen = append(gone, n.Conf.ID), append(unseen, n.Name)
+		}
+	}
+	runtime := parts[0].Seen[0].Facts.Runtime
+	after, sure := runtime.QuorumWithout(stopped...), runtime.QuorumWithout(append(gone, stopped...)...)
+	if sure.Quorate || !runtime.Quorum.Quorate {
+		return after, ""
+	}
+	loss = "loses quorum"
+	if len(unseen) > 0 {
+		loss = "could lose quorum, since " + problem.AndList(unseen) + " cannot be reached"
+	}
+	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed", loss, sure.Votes, sure.Expected, sure.Quorum)
+}
+
+// awaitedAfterFullStop returns the nodes that are offline, if the members have quorum now and would have none without
+// them after a cold start. wait_for_all then applies again, and so do the expected votes of corosync.conf.
+func awaitedAfterFullStop(v *view.View) []string {
+	members := v.RunningMembers(nil)
+	offline := v.NodesWithout(members)
+	if len(offline) == 0 || !v.IsQuorate() {
+		return nil
+	}
+	conf := v.EffectiveConfig()
+	votes := view.VotesAfter(conf, members)
+	votes.Quorate = false
+	for i := range votes.Nodes {
+		votes.Nodes[i].Device = v.HasDeviceVotes()
+	}
+	if votes.Tally().Quorate {
+		return nil
+	}
+	return offline
+}

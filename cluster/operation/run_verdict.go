@@ -1,0 +1,68 @@
+package operation
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// askAgain asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
+// step, or at the one with which it is resumed.
+func (r *run) askAgain(ctx context.Context, step node.Step) error {
+	if step.Asks == nil || slices.Equal(step.Asks.Nodes, r.askedAbout) {
+		return nil
+	}
+	r.askedAbout = step.Asks.Nodes
+	return r.recheck(ctx, step)
+}
+
+// compareWork fails if something that ran before the plan does not run at its end.
+func (r *run) compareWork(ctx context.Context, step node.Step) error {
+	if step.Compares == nil {
+		return nil
+	}
+	return r.recheck(ctx, step)
+}
+
+// recheck calls Executor.Recheck until that has no objection. A node that has just come back needs a moment:
+// the agents of its resources have to report their scores, for example.
+func (r *run) recheck(ctx context.Context, step node.Step) error {
+	if r.Recheck == nil {
+		return nil
+	}
+	began, explain := time.Now(), r.explainChanges()
+	for {
+		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx))
+		waited := time.Since(began)
+		if err == nil || waited >= 2*r.grace() {
+			return err
+		}
+		for _, name := range node.LostNodes(err) {
+			r.dropNode(name)
+		}
+		explain("this to pass: " + problem.ProblemsOf(err)[0].Message)
+		if !pauseFor(ctx, min(retryPause+waited/2, 10*time.Second)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// connectedNodes returns the nodes of the plan that are connected, or can be connected again.
+func (r *run) connectedNodes(ctx context.Context) map[string]node.Node {
+	var mu sync.Mutex
+	nodes := map[string]node.Node{}
+	_ = node.Each(r.names(), func(name string) error { // the verdict does not count on a node that is missing
+		n, err := r.node(ctx, name)
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			nodes[name] = n
+		}
+		return err
+	})
+	return nodes
+}

@@ -1,0 +1,57 @@
+// Package downtime has the plain data with which a plan says which nodes go out of service, and what for.
+// Package verdict judges it, package outofservice makes the steps for it, and journals keep it.
+package downtime
+
+// Purpose says what nodes go out of service for.
+type Purpose string
+
+// The values of Purpose.
+const (
+	StayOff    Purpose = "stay-off"   // corosync stops, and stays off
+	Leave      Purpose = "leave"      // corosync stops for good, and does not start at boot
+	Restart    Purpose = "restart"    // corosync stops, and starts again
+	Rejoin     Purpose = "rejoin"     // Restart for nodes that are cut off from the cluster
+	Disconnect Purpose = "disconnect" // corosync keeps running, and may lose its links for a moment
+	Maintain   Purpose = "maintain"   // the machine is drained, updated or rebooted, and comes back
+	PowerOff   Purpose = "power-off"  // the machine is drained, and switched off
+	Shutdown   Purpose = "shutdown"   // the machine goes down without a drain: what ok-to-stop asks about
+	Start      Purpose = "start"      // the nodes are out of service already, and come back
+)
+
+// Stop is some nodes that go out of service at the same time.
+type Stop struct {
+	Purpose Purpose  `json:"purpose"`
+	Nodes   []string `json:"nodes"`
+
+	IsWholeCluster   bool `json:"whole_cluster,omitempty"`     // no node stays in service, and the admin knows that
+	KeepsResources   bool `json:"keeps_resources,omitempty"`   // Pacemaker is in maintenance mode meanwhile
+	UpdatesPacemaker bool `json:"updates_pacemaker,omitempty"` // the nodes come back with a newer Pacemaker
+	SparesMachine    bool `json:"spares_machine,omitempty"`    // with Maintain: there is no reboot
+	Options
+}
+
+// Options are what the admin accepts.
+type Options struct {
+	NoOutage bool `json:"no_outage,omitempty"` // no resource or guest may stay down
+	Force    bool `json:"force,omitempty"`     // a promoted resource may lack a successor, and Pacemaker may be unable to rejoin
+}
+
+// Drains reports whether the work moves away before anything stops.
+func (s Stop) Drains() bool {
+	return (s.Purpose == Maintain || s.Purpose == PowerOff) && !s.IsWholeCluster
+}
+
+// ComesBack reports whether the same plan brings the nodes back into service.
+func (s Stop) ComesBack() bool {
+	return s.Purpose == Restart || s.Purpose == Rejoin || s.Purpose == Disconnect || s.Purpose == Maintain
+}
+
+// Outages are those that a plan has announced, by the names of the resources and guests.
+type Outages struct {
+	Names []string `json:"names,omitempty"`
+}
+
+// Work is what ran before a plan, apart from Pacemaker's resources, which are in the plan's baseline.
+type Work struct {
+	Guests []string `json:"guests,omitempty"` // those of Proxmox VE's HA
+}
