@@ -21,8 +21,8 @@ import (
 var pcsPackages = []string{"pacemaker", "pacemaker-cli-utils", "pcs"}
 
 // fencedSite is a cluster of all nodes that pcs has made, with fencing enabled and nothing enabled at
-// boot. testdata/pacemaker has its resources, and the agents, which record what they do. It has at
-// least three nodes, and runs.
+// boot. testdata/pacemaker has its resources, and the agents, which record what they do. It runs.
+// With fewer than three nodes, the resource db has no node.
 func fencedSite(t *testing.T, o lab.Options) *site {
 	t.Helper()
 	o.Packages = append(o.Packages, pcsPackages...)

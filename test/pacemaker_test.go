@@ -13,6 +13,20 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
+// dependentUnits makes units that systemd stops with corosync or Pacemaker, and starts all but idle. eager would start
+// Pacemaker early, resource is marked as one of Pacemaker's, and broken starts only once.
+const dependentUnits = `cd /run/systemd/system
+unit() { printf '[Unit]\n%b\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=%s\n' "$2" "${3:-true}" >$1.service; }
+unit direct Requires=corosync.service
+unit indirect BindsTo=direct.service
+unit paced PartOf=pacemaker.service
+unit eager 'Requires=corosync.service\nWants=pacemaker.service' 'sh -c "corosync-quorumtool -s | grep -q Nodes:.*3"'
+unit resource Requires=corosync.service
+unit idle Requires=corosync.service
+unit broken Requires=corosync.service 'mkdir /run/broken'
+mkdir resource.service.d; echo '[Unit]' >resource.service.d/50-pacemaker.conf
+systemctl daemon-reload; systemctl start direct indirect paced eager resource broken`
+
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
 func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
@@ -36,7 +50,13 @@ func TestNodePacemaker(t *testing.T) {
 	})
 	run("restart", func(s *site) {
 		dc := s.status().Pacemaker.DC
+		s.on("n2", dependentUnits)
 		r := s.asPredicted("restart", "--all")
+		s.mentions(r, "warning: n2: broken.service ran before, and has not started again")
+		got := s.on("n2", "systemctl is-active direct indirect paced eager resource idle | xargs")
+		if want := "active active active active inactive inactive\n"; got != want {
+			s.t.Errorf("the units that depend on the cluster are %q, want %q", got, want)
+		}
 		if !strings.Contains(r.err, "node 3 of 3: restart corosync and pacemaker on "+dc) {
 			s.t.Errorf("the DC %s is not the last: %v", dc, r)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/opkind"
 	"clusterctl/ssh"
 )
 
@@ -20,6 +21,7 @@ const (
 	statusUnfinished = 76
 	statusOver       = 78
 	statusPending    = 79
+	statusWarned     = 81
 )
 
 // shellNode is a Node on a machine with a shell. Everything runs in one bash there,
@@ -217,6 +219,9 @@ func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, time
 	}
 	if statusOf(err) == statusPending {
 		return pendingError{err}
+	}
+	if statusOf(err) == statusWarned {
+		return opkind.WarningError{Text: err.Error()}
 	}
 	return err
 }

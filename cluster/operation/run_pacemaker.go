@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/opkind"
 )
 
 const (
@@ -30,7 +31,15 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 			return err
 		}
 	}
-	return n.Do(ctx, r.entry.ID, note, ops, limit)
+	err := n.Do(ctx, r.entry.ID, note, ops, limit)
+	warning, isDone := errors.AsType[opkind.WarningError](err)
+	if !isDone {
+		return err
+	}
+	if r.Report != nil {
+		r.Report.Warn("warning: " + n.Name() + ": " + warning.Text)
+	}
+	return nil
 }
 
 // noteWaitAfterCommit notes the step with this index in the journals if it waits for pacemaker right after a

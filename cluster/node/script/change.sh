@@ -10,11 +10,18 @@ export LC_ALL=C
 umask 077
 JOURNAL=/var/lib/clusterctl
 ENTRY= # the directory of the current operation, $JOURNAL/op/ID; the entry points set it
+HAS_WARNED=
 
 # fail MESSAGE: prints the message and fails. A plain return after it passes its status on.
 fail() {
   echo "$*" >&2
   return 1
+}
+
+# warn MESSAGE: prints a message that the admin must read, although the step succeeds.
+warn() {
+  echo "$*" >&2
+  HAS_WARNED=yes
 }
 
 fail_as_changed() { # MESSAGE
@@ -354,7 +361,8 @@ step() {
     "op_$kind" || return
     shift 9
   done
-  note "$phase_after $step"
+  note "$phase_after $step" || return
+  [ -z "$HAS_WARNED" ] || return 81
 }
 
 # An Op is nine words, which are the fields of Op in cluster/node/op.go. The functions op_KIND read them from the
@@ -652,6 +660,7 @@ start_unit() { # UNIT OPTION...
   if [ "$unit" = corosync ]; then
     revive_qdevice
   fi
+  start_dependents "$unit"
   return 0 # even if corosync-qdevice has not started
 }
 
@@ -673,6 +682,7 @@ await_sbd() {
 
 stop_unit() { # UNIT
   if is_unit_up "$1"; then
+    note_dependents "$1"
     if [ "$1" = pacemaker ]; then # its resources may take half an hour, and systemd goes on without this script
       while_connected systemctl stop "$1"
       return
@@ -742,7 +752,7 @@ op_reset() {
   op_boot || return
   grep -q "^$unit " "$ENTRY/units" || return 0
   if was_active "$unit"; then
-    systemctl is-active -q "$unit" || start_unit "$unit"
+    ensure_running "$unit"
   else
     stop_unit "$unit"
   fi
@@ -773,7 +783,109 @@ op_revive() {
   if [ "$unit" = pacemaker ]; then # it would start corosync too, also on a node that was fenced and has rebooted
     systemctl -q is-active corosync || return 0
   fi
-  systemctl -q is-active "$unit" || start_unit "$unit"
+  ensure_running "$unit"
+}
+
+ensure_running() { # UNIT
+  if systemctl -q is-active "$1"; then
+    start_dependents "$1" # a reboot may have started it without them
+  else
+    start_unit "$1"
+  fi
+}
+
+# --- Units that depend on corosync or Pacemaker ---
+# systemd stops them with these, but does not start them again. The file $JOURNAL/stopped-with-UNIT has the id of the
+# operation that has stopped the unit, and then its dependents, one on each line.
+
+# note_dependents UNIT: remembers the units that are about to stop with this one. It never keeps the unit from stopping.
+note_dependents() {
+  local file=$JOURNAL/stopped-with-$1 noted=() dependents=()
+  [[ $1 == corosync || $1 == pacemaker ]] || return 0
+  find_dependents "$1.service"
+  if [ -e "$file" ]; then
+    mapfile -t noted <"$file"
+    if [ "${noted[0]-}" != "${ENTRY##*/}" ]; then # someone else has started the unit since
+      noted=()
+      rm -f "$file"
+    fi
+  fi
+  [ ${#dependents[@]} -gt 0 ] || return 0
+  write_lines "$file" "${ENTRY##*/}" "${noted[@]:1}" "${dependents[@]}" ||
+    warn "these units stop with $1, and must be started by hand: ${dependents[*]}"
+}
+
+# find_dependents UNIT: adds the running units that stop with it, also indirectly, to the array dependents. It leaves out
+# the units that clusterctl or Pacemaker starts, and those that stop only with a resource of Pacemaker.
+find_dependents() {
+  local seen=" $1 " level=("$1") properties key value id='' state='' drop_ins='' users='' user
+  while [ ${#level[@]} -gt 0 ]; do
+    properties=$(exec systemctl show -p Id,ActiveState,DropInPaths,RequiredBy,RequisiteOf,BoundBy,ConsistsOf -- "${level[@]}")
+    level=()
+    while IFS='=' read -r key value; do
+      case $key in
+      Id) id=$value ;;
+      ActiveState) state=$value ;;
+      DropInPaths) drop_ins=$value ;;
+      RequiredBy | RequisiteOf | BoundBy | ConsistsOf) users+=" ${value//\"/}" ;;
+      '') # the end of a unit
+        if [[ $state == active || $state == reloading ]] && [[ $drop_ins != */50-pacemaker.conf* ]]; then
+          check_managed_unit "${id%.service}" 2>/dev/null || dependents+=("$id")
+          for user in ${users//\\\\/\\}; do # systemctl quotes a name that has a backslash
+            [[ $seen == *" $user "* ]] || level+=("$user")
+            seen+="$user "
+          done
+        fi
+        state='' drop_ins='' users=''
+        ;;
+      esac
+    done <<<"$properties"$'\n'
+  done
+}
+
+# start_dependents UNIT: starts the units that have stopped with this one.
+start_dependents() {
+  case $1 in
+  corosync) start_noted "$JOURNAL/stopped-with-corosync" ;;
+  pacemaker)
+    start_noted "$JOURNAL/stopped-with-corosync"
+    start_noted "$JOURNAL/stopped-with-pacemaker"
+    ;;
+  esac
+}
+
+start_noted() { # FILE: units that would start Pacemaker stay in it, until that runs
+  local noted dependent due=() later=()
+  [ -e "$1" ] || return 0
+  mapfile -t noted <"$1"
+  for dependent in "${noted[@]:1}"; do
+    if would_start_pacemaker "$dependent"; then
+      later+=("$dependent")
+    else
+      due+=("$dependent")
+    fi
+  done
+  if [ ${#due[@]} -gt 0 ]; then
+    timeout 30 systemctl start -- "${due[@]}" 2>/dev/null
+  fi
+  for dependent in "${due[@]}"; do
+    systemctl -q is-active -- "$dependent" ||
+      warn "$dependent ran before, and has not started again; journalctl -u $dependent there shows why"
+  done
+  if [ ${#later[@]} = 0 ]; then
+    rm -f "$1"
+  else
+    write_lines "$1" "${noted[0]}" "${later[@]}"
+  fi
+  return 0
+}
+
+would_start_pacemaker() { # UNIT
+  local needed
+  command -v pacemakerd >/dev/null || return 1
+  ! systemctl -q is-active pacemaker || return 1
+  needed=$(exec systemctl list-dependencies --all --plain --full --no-pager -- "$1") || return 0
+  [[ $needed$'\n' == *' pacemaker.service'$'\n'* ]]
 }
 
 # --- Ops on the running corosync ---

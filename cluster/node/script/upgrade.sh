@@ -119,6 +119,7 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
       fail "Ceph cannot do without this node now (ceph health detail): $reason"
       return
     fi
+    ! is_unit_up corosync || note_dependents corosync # on Proxmox VE no step has stopped it
     write_lines "$ENTRY/boot" "$boot_id" || return 1
     after_disconnect reboot || return 1
   fi
