@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,7 +17,11 @@ type kindSpec struct {
 	script    func() string           // has the function op_KIND
 	limit     time.Duration           // how long it may take on a node; 0: usualLimit
 	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
-	flags     opkind.Flag
+
+	// What the executor must know: see opkind.Traits.
+	flags        opkind.Flag
+	pendingLimit time.Duration
+	remedy, kept string
 
 	// isIrreversible is set if a rollback leaves the effect in place. A step with such an
 	// operation is a commit point as soon as it has begun.
@@ -33,63 +38,69 @@ const (
 	moveLimit    = 31 * time.Minute // pacemaker moves its resources to other nodes; the limit of its unit is 30 min
 )
 
+// Limits for the time that the executor keeps sending a step that is still at work.
+const (
+	updateLimit = 4 * time.Hour    // the package manager is never ended; the run only stops waiting for it
+	cephLimit   = 30 * time.Minute // Ceph recovers what was written while a node was down
+)
+
 // kinds has every kind of Op. Plan.Check refuses any other.
 var kinds = map[OpKind]kindSpec{
 	// Files.
-	OpPut:     {script: changeCall},
+	OpPut:     {script: changeCall, flags: opkind.InstallsFile},
 	OpWrite:   {script: changeCall},
 	OpStage:   {script: changeCall},
 	OpUnstage: {script: changeCall},
 	OpPending: {script: changeCall},
 	OpTest:    {script: changeCall},
 	OpSwap:    {script: changeCall},
-	OpUnswap:  {script: changeCall},
+	OpUnswap:  {script: changeCall, flags: opkind.RestoresFile},
 	OpAside:   {script: changeCall},
-	OpRestore: {script: changeCall},
+	OpRestore: {script: changeCall, flags: opkind.RestoresFile},
 	OpOwe:     {script: changeCall},
 	OpIDs:     {script: changeCall},
 
 	// Units.
 	OpStart:   {script: changeCall, flags: opkind.StartsUnit},
-	OpStop:    {script: changeCall}, // pacemaker takes longer: see TimeLimit
+	OpStop:    {script: changeCall, flags: opkind.StopsUnit}, // pacemaker takes longer: see TimeLimit
 	OpEnable:  {script: changeCall},
 	OpDisable: {script: changeCall},
-	OpReset:   {script: changeCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan},
+	OpReset:   {script: changeCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan | opkind.ResetsUnit},
 	OpBoot:    {script: changeCall},
 	OpRevive:  {script: changeCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan},
 	OpAgain:   {script: changeCall, limit: moveLimit, flags: opkind.RestartsUnit},
 
 	// The running corosync.
-	OpReload: {script: changeCall},
+	OpReload: {script: changeCall, flags: opkind.SpreadsConf},
 	OpExpect: {script: changeCall},
 	OpVotes:  {script: changeCall},
 	OpRekey:  {script: changeCall},
 	OpHasten: {script: changeCall},
-	OpReread: {script: changeCall},
+	OpReread: {script: changeCall, flags: opkind.ChangesKey},
 	OpReach:  {script: changeCall},
 
 	// Pacemaker and the quorum device.
-	OpForget:       {script: companionsCall},
+	OpForget:       {script: companionsCall, isIrreversible: true, kept: "the nodes are out of the cluster"},
 	OpOnline:       {script: companionsCall, flags: opkind.NeedsPacemaker},
-	OpIdle:         {script: companionsCall, limit: moveLimit, checkName: checkWait},
+	OpIdle:         {script: companionsCall, limit: moveLimit, checkName: checkWait, flags: opkind.WaitsForPacemaker},
 	OpMaintain:     {script: companionsCall},
-	opkind.Standby: {script: companionsCall},
+	opkind.Standby: {script: companionsCall, flags: opkind.NeedsPacemaker},
 	OpCertify:      {script: companionsCall},
-	OpUnregister:   {script: companionsCall},
+	OpUnregister:   {script: companionsCall, flags: opkind.StopsUnit},
 
 	// Proxmox VE.
-	OpPublish:  {script: companionsCall, limit: pveLimit},
+	OpPublish:  {script: companionsCall, limit: pveLimit, flags: opkind.SpreadsConf | opkind.NeedsQuorum},
 	OpShare:    {script: companionsCall, limit: pveLimit},
 	OpPmxcfs:   {script: companionsCall, limit: pveLimit},
 	OpUnmount:  {script: companionsCall},
 	OpWritable: {script: companionsCall},
 	OpPurge:    {script: companionsCall, checkName: checkNodeDirectory},
-	OpQuiet:    {script: companionsCall, limit: haLimit},
-	OpRouse:    {script: companionsCall},
+	OpQuiet:    {script: companionsCall, limit: haLimit, flags: opkind.StopsManager},
+	OpRouse:    {script: companionsCall, flags: opkind.StartsUnit | opkind.OnlyIfItRan},
 	OpDisarmed: {script: companionsCall},
 	OpSettle:   {script: companionsCall, limit: moveLimit},
-	OpDismiss:  {script: companionsCall},
-	OpVacant:   {script: companionsCall, limit: moveLimit},
+	OpDismiss:  {script: companionsCall, flags: opkind.StopsManager},
+	OpVacant:   {script: companionsCall, limit: moveLimit, flags: opkind.NeedsMembership},
 
 	// The node's network.
 	OpTry:     {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
@@ -99,31 +110,45 @@ var kinds = map[OpKind]kindSpec{
 	OpReturn:  {script: networkCall, limit: networkLimit, checkName: checkInterfaceNames},
 
 	// Packages and firewalls.
-	OpDownload: {script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true},
-	OpInstall:  {script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true},
-	OpRelabel:  {script: prepareCall, isIrreversible: true},
-	OpOpen:     {script: prepareCall, checkName: checkFirewallRule},
-	OpClose:    {script: prepareCall, checkName: checkFirewallRule, isIrreversible: true},
+	OpDownload: {
+		script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true,
+		flags: opkind.PreparesMachine | opkind.RunsPackageManager,
+	},
+	OpInstall: {
+		script: prepareCall, limit: packageLimit, checkName: checkPackages, isIrreversible: true,
+		flags: opkind.PreparesMachine | opkind.RunsPackageManager,
+	},
+	OpRelabel: {script: prepareCall, isIrreversible: true, flags: opkind.PreparesMachine},
+	OpOpen:    {script: prepareCall, checkName: checkFirewallRule, flags: opkind.PreparesMachine},
+	OpClose:   {script: prepareCall, checkName: checkFirewallRule, isIrreversible: true},
 
 	// Taking a node out of service.
-	OpFetch:    {script: upgradeCall, limit: 3 * packageLimit},
-	OpUpdate:   {script: upgradeCall},
+	OpFetch: {script: upgradeCall, limit: 3 * packageLimit, flags: opkind.RunsPackageManager},
+	OpUpdate: {
+		script: upgradeCall, flags: opkind.InstallsUpdates, pendingLimit: updateLimit, kept: "packages that were installed stay",
+		remedy: "fix that on the node, which is out of service; resuming runs the package manager again",
+	},
 	OpUpdated:  {script: upgradeCall, limit: 3 * packageLimit},
-	OpReboot:   {script: upgradeCall},
-	OpPoweroff: {script: upgradeCall, isIrreversible: true},
+	OpReboot:   {script: upgradeCall, flags: opkind.Reboots},
+	OpPoweroff: {script: upgradeCall, isIrreversible: true, flags: opkind.StaysOpen},
 	OpStopAll:  {script: upgradeCall, limit: moveLimit, isIrreversible: true},
 	OpStopHA:   {script: upgradeCall, limit: moveLimit, isIrreversible: true},
 	OpDrain:    {script: upgradeCall, limit: haLimit},
 	OpUndrain:  {script: upgradeCall, limit: haLimit},
-	OpEmpty:    {script: upgradeCall},
-	OpCeph:     {script: upgradeCall},
+	OpEmpty: {
+		script: upgradeCall, remedy: "crm_mon -1 shows them; an unmanaged or blocked resource must be managed again, or stopped by hand",
+	},
+	OpCeph: {script: upgradeCall, pendingLimit: cephLimit, remedy: "ceph health detail shows what Ceph is missing"},
 }
 
 // TraitsOf returns what the executor must know about the operations, taken together. The result is internal to clusterctl.
 func TraitsOf(ops ...Op) opkind.Traits {
 	var all opkind.Traits
 	for _, o := range ops {
+		kind := kinds[o.Kind]
 		all.Flags |= o.flags()
+		all.PendingLimit = max(all.PendingLimit, kind.pendingLimit)
+		all.Remedy, all.Kept = cmp.Or(all.Remedy, kind.remedy), cmp.Or(all.Kept, kind.kept)
 	}
 	return all
 }
@@ -134,8 +159,15 @@ func (o Op) flags() opkind.Flag {
 	if o == StartPacemakerUnlessAlone() { // it does nothing
 		return 0
 	}
-	if flags&opkind.StartsUnit != 0 && o.Unit == "pacemaker" {
+	switch {
+	case o.Unit == "pacemaker" && flags&opkind.StartsUnit != 0:
 		flags |= opkind.StartsPacemaker
+	case o.Unit == "pacemaker" && flags&opkind.StopsUnit != 0:
+		flags |= opkind.StopsPacemaker | opkind.StopsManager
+	case o.Path == ConfPath && flags&opkind.InstallsFile != 0:
+		flags |= opkind.InstallsConf
+	case o.Path == ConfPath && flags&opkind.RestoresFile != 0:
+		flags |= opkind.RestoresConf
 	}
 	return flags
 }
@@ -158,7 +190,7 @@ func TimeLimit(ops ...Op) time.Duration {
 	limit := usualLimit
 	for _, o := range ops {
 		limit = max(limit, kinds[o.Kind].limit)
-		if o.Kind == OpStop && o.Unit == "pacemaker" {
+		if o.flags()&opkind.StopsPacemaker != 0 {
 			limit = max(limit, moveLimit)
 		}
 	}

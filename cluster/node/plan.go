@@ -299,7 +299,7 @@ func (p *Plan) Starts() bool {
 func (p *Plan) FirstToUndo(last int) (first int, stood string) {
 	for i, s := range p.Steps[:max(0, min(last+1, len(p.Steps)))] {
 		if s.Do.isIrreversible() || s.Stands != "" && i < last {
-			first, stood = i+1, cmp.Or(s.Stands, stood)
+			first, stood = i+1, cmp.Or(s.Stands, stood, TraitsOf(s.Do.Ops...).Kept)
 		}
 	}
 	return first, stood

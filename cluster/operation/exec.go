@@ -80,7 +80,7 @@ func undoLimit(steps []node.Step, extraWait time.Duration) time.Duration {
 			if l := node.TimeLimit(act.Ops...); l > stepTimeout {
 				limit += l
 			}
-			if node.TraitsOf(act.Ops...).Has(opkind.StartsPacemaker | opkind.RestartsUnit) { // the node must join first
+			if actHas(act, opkind.StartsPacemaker|opkind.RestartsUnit) { // the node must join first
 				limit += stepTimeout
 			}
 			if len(act.Carry) > 0 { // corosync may have to be restarted

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
 )
 
 // State is the state of an operation, over all nodes.
@@ -190,7 +191,7 @@ func (o *Operation) owedNodes() []string {
 func (o *Operation) isLeftBehind(name string) bool {
 	for _, step := range o.entry.Plan.Steps {
 		for i, act := range step.Undo {
-			puts := slices.ContainsFunc(act.Ops, func(op node.Op) bool { return op.Kind == node.OpPut && op.Path == node.ConfPath })
+			puts := actHas(act, opkind.InstallsConf)
 			did := func(name string) bool { return hasUndone(o.logs[name], actName(step, i)) }
 			if puts && slices.Contains(act.Nodes, name) && !did(name) && slices.ContainsFunc(act.Nodes, did) {
 				return true

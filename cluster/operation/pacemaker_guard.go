@@ -49,7 +49,7 @@ func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act) (rest node.Ac
 	return rest, refusals, node.JoinErrors(err, lost, g.send(joined))
 }
 
-func startsPacemaker(o node.Op) bool { return node.TraitsOf(o).Has(opkind.StartsPacemaker) }
+func startsPacemaker(o node.Op) bool { return opHas(o, opkind.StartsPacemaker) }
 
 // needsGuard reports whether an operation may start Pacemaker on a node of a cluster. A rollback also
 // starts it again on machines that ran by themselves, as Debian installs them.
@@ -58,7 +58,7 @@ func needsGuard(plan *node.Plan, name string, o node.Op) bool {
 	switch {
 	case !startsPacemaker(o):
 		return false
-	case !isKnown || !node.TraitsOf(o).Has(opkind.OnlyIfItRan):
+	case !isKnown || !opHas(o, opkind.OnlyIfItRan):
 		return true
 	case was.Baseline == nil:
 		return was.Active
@@ -202,7 +202,7 @@ func (r *run) sendGuarded(ctx context.Context, step node.Step) error {
 // sendGuarded has the nodes of a rollback carry out an act. On a node that has not joined the others, the
 // rollback continues without Pacemaker. The comparison at its end reports that.
 func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.Act) error) error {
-	if slices.ContainsFunc(act.Ops, startsPacemaker) { // a node that was refused before may have joined since
+	if actHas(act, opkind.StartsPacemaker) { // a node that was refused before may have joined since
 		u.unjoined = withoutNames(u.unjoined, act.Nodes)
 	}
 	guard := pacemakerGuard{run: u.run, reachable: u.presentNodes(), send: send}
@@ -218,9 +218,7 @@ func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.
 
 // withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
 func withoutPacemaker(ops []node.Op) []node.Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool {
-		return node.TraitsOf(o).Has(opkind.StartsPacemaker | opkind.NeedsPacemaker)
-	})
+	return withoutOps(ops, opkind.StartsPacemaker|opkind.NeedsPacemaker)
 }
 
 // restartPacemaker starts Pacemaker again where an act of the rollback has stopped it, to restart corosync.

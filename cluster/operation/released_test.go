@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -60,5 +61,21 @@ func TestANewJournalHasASchemaThatTheReleasesRefuse(t *testing.T) {
 	}
 	if err := w.OnlyOperation(t).Check(); err != nil {
 		t.Errorf("this version refuses it too: %v", err)
+	}
+}
+
+// Pacemaker has dropped the attributes of the node, such as standby, and no rollback brings them back.
+func TestAReleasedDelnodeIsNotRolledBackOncePacemakerForgetsTheNode(t *testing.T) {
+	written, err := os.ReadFile("testdata/journal/6f25d21/delnode.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := decode[node.Entry](t, written).Plan
+	forget := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpForget) })
+	if first, _ := plan.FirstToUndo(forget - 1); first != 0 {
+		t.Errorf("before that, the rollback ends at step %d", first)
+	}
+	if first, stood := plan.FirstToUndo(forget); first <= forget || stood == "" {
+		t.Errorf("the rollback ends at step %d, and keeps %q", first, stood)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
 )
 
 // difference is one thing that is not as it was before the operation. Its node is "" if it concerns the cluster.
@@ -78,15 +79,11 @@ func (c *comparison) staysStopped(name, unit string) bool {
 		}
 		for _, op := range act.OpsFor(name) {
 			if op.Unit == unit {
-				isStopped = isStopped && !startsUnit(op) || op.Kind == node.OpStop || op.Kind == node.OpUnregister
+				isStopped = isStopped && !opHas(op, opkind.StartsUnit) || opHas(op, opkind.StopsUnit)
 			}
 		}
 	}
 	return isStopped
-}
-
-func startsUnit(op node.Op) bool {
-	return slices.Contains([]node.OpKind{node.OpStart, node.OpRevive, node.OpReset, node.OpRouse}, op.Kind)
 }
 
 // add notes a difference that will not end by itself.
@@ -142,7 +139,7 @@ func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 
 // putsBack reports whether the rollback installs the file with this hash.
 func (c *comparison) putsBack(hash string) bool {
-	puts := func(op node.Op) bool { return op.Kind == node.OpPut && op.Blob == hash }
+	puts := func(op node.Op) bool { return opHas(op, opkind.InstallsFile) && op.Blob == hash }
 	return slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool {
 		return slices.ContainsFunc(s.Undo, func(a node.Act) bool { return slices.ContainsFunc(a.Ops, puts) })
 	})

@@ -22,7 +22,7 @@ const (
 
 // doOps has a node carry out operations. If the first one is OpIdle, it waits for pacemaker before.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
-	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && ops[0].Kind == node.OpIdle {
+	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], opkind.WaitsForPacemaker) {
 		wait, err := crm.ParseWait(ops[0].Name)
 		if err == nil {
 			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
@@ -46,7 +46,7 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 // commit point. A wait is otherwise noted only when it is over, and op undo would not know of the commit point.
 func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	steps := r.entry.Plan.Steps
-	if i == 0 || steps[i-1].Stands == "" || !steps[i].Do.HasOp(node.OpIdle) {
+	if i == 0 || steps[i-1].Stands == "" || !actHas(steps[i].Do, opkind.WaitsForPacemaker) {
 		return
 	}
 	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step finds out what is wrong with a node
@@ -173,7 +173,7 @@ func (r *run) isFenced(name string) bool {
 
 // mustStayOpen reports whether a rollback from this step would stop more nodes, after one was fenced.
 func (r *run) mustStayOpen(last int) bool {
-	stopsNodes := func(a node.Act) bool { return a.HasOp(node.OpAgain) || a.HasOp(node.OpStop) }
+	stopsNodes := func(a node.Act) bool { return actHas(a, opkind.RestartsUnit|opkind.StopsUnit) }
 	first, _ := r.entry.Plan.FirstToUndo(last)
 	steps := r.entry.Plan.Steps[first : last+1]
 	return slices.ContainsFunc(r.names(), r.isFenced) &&
@@ -183,7 +183,7 @@ func (r *run) mustStayOpen(last int) bool {
 // watchStop looks at pacemaker from another node while a step stops it. It says which resource the
 // stop waits for. The function that it returns gets the step's error, and returns it with its cause.
 func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) error) {
-	if !slices.Contains(step.Do.Ops, node.StopUnit("pacemaker")) {
+	if !actHas(step.Do, opkind.StopsPacemaker) {
 		return func(err error) error { return err }
 	}
 	witness, wait := r.findWitness(ctx, step)
@@ -238,7 +238,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerReader, crm.Wait) {
 	steps := r.entry.Plan.Steps
 	next := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }) + 1
-	if next == len(steps) || !steps[next].Do.HasOp(node.OpIdle) {
+	if next == len(steps) || !actHas(steps[next].Do, opkind.WaitsForPacemaker) {
 		return nil, crm.Wait{}
 	}
 	wait, _ := crm.ParseWait(steps[next].Do.Ops[0].Name) // the next step reports an error

@@ -3,16 +3,16 @@ package operation
 import (
 	"errors"
 	"regexp"
-	"slices"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
 )
 
 // withTitle returns a step as the progress shows it. A step that prepares machines names them,
 // because it skips those that need nothing.
 func withTitle(step node.Step) node.Step {
-	if slices.ContainsFunc([]node.OpKind{node.OpDownload, node.OpInstall, node.OpRelabel, node.OpOpen}, step.Do.HasOp) {
+	if actHas(step.Do, opkind.PreparesMachine) {
 		step.What += " on " + problem.NamesOrCount(step.Do.Nodes)
 	}
 	return step
@@ -21,10 +21,9 @@ func withTitle(step node.Step) node.Step {
 // withPackageRemedy adds a remedy to the error of a step in which a package manager has failed.
 func withPackageRemedy(act node.Act, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
-	runsPackageManager := act.HasOp(node.OpDownload) || act.HasOp(node.OpInstall)
-	if ok && runsPackageManager && failed.Code == problem.CodeStep {
+	if ok && actHas(act, opkind.RunsPackageManager) && failed.Code == problem.CodeStep {
 		failed.Code, failed.Remedy = problem.CodePackages, packageRemedy(failed.Err.Error())
-		if act.Soft {
+		if act.Soft && actHas(act, opkind.PreparesMachine) {
 			failed.Code, failed.Remedy = problem.CodeLeftToDo, "the node joins without them; if the cluster needs them, install them by hand"
 		}
 	}

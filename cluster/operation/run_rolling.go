@@ -10,15 +10,14 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/opkind"
 )
 
 // This file has what plans need that take one node after the other out of service: they pause
 // instead of rolling back (Plan.Pauses), and their steps outlast a connection.
 
 const (
-	updateLimit    = 4 * time.Hour    // the package manager is never ended; the run only stops waiting for it
-	cephLimit      = 30 * time.Minute // Ceph recovers what was written while a node was down
-	reconnectLimit = 2 * time.Minute  // an update may restart sshd or the network
+	reconnectLimit = 2 * time.Minute // an update may restart sshd or the network
 	retryPause     = 500 * time.Millisecond
 )
 
@@ -27,7 +26,7 @@ const (
 // neither done nor can it be rolled back, and no rollback brings back a resource that is missing at the end.
 func (r *run) pausesAt(i int) bool {
 	plan := r.entry.Plan
-	if plan.Steps[i].Do.HasOp(node.OpPoweroff) || plan.Steps[i].Compares != nil {
+	if actHas(plan.Steps[i].Do, opkind.StaysOpen) || plan.Steps[i].Compares != nil {
 		return true
 	}
 	return plan.Pauses && slices.ContainsFunc(plan.Steps[:i+1], func(s node.Step) bool { return len(s.Undo) > 0 })
@@ -45,32 +44,33 @@ func (r *run) pausedError(step node.Step, cause error) error {
 // keptByPaused returns what the undo of a plan that pauses leaves in place, or "". last is the
 // index of the last step that was begun.
 func keptByPaused(plan *node.Plan, last int) string {
-	if slices.ContainsFunc(plan.Steps[:last+1], func(s node.Step) bool { return s.Do.HasOp(node.OpUpdate) }) {
-		return "packages that were installed stay"
+	for _, step := range plan.Steps[:last+1] {
+		if kept := node.TraitsOf(step.Do.Ops...).Kept; kept != "" {
+			return kept
+		}
 	}
 	return ""
 }
 
 // outlastsCall reports whether an act may be sent many times, and so take longer than its TimeLimit.
 func outlastsCall(a node.Act) bool {
-	return a.HasOp(node.OpUpdate) || a.HasOp(node.OpReboot) || a.HasOp(node.OpCeph)
+	traits := node.TraitsOf(a.Ops...)
+	return traits.PendingLimit > 0 || traits.Has(opkind.Reboots)
 }
 
 // followPending continues a step that is still at work on a node. err is the result of the first attempt.
 func (r *run) followPending(ctx context.Context, name string, step node.Step, err error) error {
-	switch {
-	case step.Do.HasOp(node.OpReboot):
+	traits := node.TraitsOf(step.Do.Ops...)
+	if traits.Has(opkind.Reboots) {
 		return r.followReboot(ctx, name, step, err)
-	case step.Do.HasOp(node.OpUpdate):
-		if err = r.repeatWhilePending(ctx, name, step, updateLimit, err); err == nil {
-			r.warnOfKeptFiles(ctx, name)
-		}
-	case step.Do.HasOp(node.OpCeph):
-		err = r.repeatWhilePending(ctx, name, step, cephLimit, err)
-	case errors.Is(err, node.ErrPending):
-		err = r.repeatWhilePending(ctx, name, step, node.TimeLimit(step.Do.Ops...), err)
 	}
-	return withRollingRemedy(name, step, err)
+	if traits.PendingLimit > 0 || errors.Is(err, node.ErrPending) {
+		err = r.repeatWhilePending(ctx, name, step, cmp.Or(traits.PendingLimit, node.TimeLimit(step.Do.Ops...)), err)
+	}
+	if err == nil && traits.Has(opkind.InstallsUpdates) {
+		r.warnOfKeptFiles(ctx, name)
+	}
+	return withRollingRemedy(name, traits, err)
 }
 
 // repeatStep has a node carry out a step again. It connects first if that is needed.
@@ -112,7 +112,7 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine reboots now")}).
 			Advise("when it is back, finish the run with: " + problem.ToolCommand("op", "resume"))
 	}
-	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpReboot })
+	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, opkind.Reboots) })
 	limit := time.Duration(step.Do.Ops[i].N) * time.Second
 	ended := r.report("wait for " + name + " to boot")
 	for began := time.Now(); time.Since(began) < limit && pauseFor(ctx, retryPause); r.dropNode(name) {
@@ -161,25 +161,15 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 }
 
 // withRollingRemedy adds what to do to the error of a step that has failed on a node.
-func withRollingRemedy(name string, step node.Step, err error) error {
-	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy || err == nil || node.MayWorkLater(err) {
+func withRollingRemedy(name string, traits opkind.Traits, err error) error {
+	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy || err == nil || node.MayWorkLater(err) || traits.Remedy == "" {
 		return err
 	}
-	code, remedy := problem.CodeStep, ""
-	switch {
-	case step.Do.HasOp(node.OpFetch):
-		code, remedy = problem.CodePackages, packageRemedy(err.Error())
-	case step.Do.HasOp(node.OpUpdate):
+	code := problem.CodeStep
+	if traits.Has(opkind.InstallsUpdates) {
 		code = problem.CodePackages
-		remedy = "fix that on " + name + ", which is out of service; resuming runs the package manager again"
-	case step.Do.HasOp(node.OpEmpty):
-		remedy = "crm_mon -1 shows them; an unmanaged or blocked resource must be managed again, or stopped by hand"
-	case step.Do.HasOp(node.OpCeph):
-		remedy = "ceph health detail shows what Ceph is missing"
-	default:
-		return err
 	}
-	return &problem.NodeError{Node: name, Code: code, Remedy: remedy, Err: err}
+	return &problem.NodeError{Node: name, Code: code, Remedy: traits.Remedy, Err: err}
 }
 
 // runHook runs the admin's own check of a step, if it has one.

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/opkind"
 )
 
 // runSteps carries out the steps from index first on. If a step fails, runSteps
@@ -60,7 +60,7 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 	switch {
 	case step.Class == node.ClassReload:
 		r.awaitLastCommand(ctx, step, 20*time.Second)
-	case step.Do.HasOp(node.OpDownload) || step.Do.HasOp(node.OpInstall) || step.Do.HasOp(node.OpFetch):
+	case actHas(step.Do, opkind.RunsPackageManager):
 		ended := r.report("wait for the package manager to end")
 		r.awaitLastCommand(ctx, step, node.TimeLimit(step.Do.Ops...))
 		ended(nil)
@@ -150,7 +150,7 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 // sendStep sends the operations of a step to its nodes, and waits until they have ended there.
 func (r *run) sendStep(ctx context.Context, step node.Step) error {
 	limit, explained := node.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
-	if step.Do.HasOp(node.OpIdle) || outlastsCall(step.Do) { // such a wait explains itself
+	if actHas(step.Do, opkind.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
 		explained = nil
 	}
 	done, stop := r.explainNodes(limit, explained)
@@ -177,7 +177,7 @@ func (r *run) sendStep(ctx context.Context, step node.Step) error {
 // expected votes.
 func (r *run) needsSecondReload(ctx context.Context, a node.Act, said map[string]*node.Runtime) bool {
 	f, err := corosyncconf.Parse(node.ConfPath, r.entry.Plan.Blobs[a.Conf])
-	if a.Conf == "" || err != nil || !slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == node.OpReload }) {
+	if a.Conf == "" || err != nil || !a.HasOp(node.OpReload) {
 		return false
 	}
 	conf := f.Config()

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/opkind"
 	"clusterctl/quorum"
 )
 
@@ -49,7 +50,7 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 		act.Nodes = slices.DeleteFunc(act.Nodes, seen.isRunning)
 	}
 	act.Nodes = u.nodesToRestart(name, act)
-	if act.HasOp(node.OpPublish) && !seen.hasQuorum(act.Nodes...) {
+	if actHas(act, opkind.NeedsQuorum) && !seen.hasQuorum(act.Nodes...) {
 		act.Soft = true // without quorum /etc/pve cannot be written; conf sync does it later
 	}
 	if act.One {
@@ -67,22 +68,22 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 }
 
 // stopsNewVoters reports whether an act of a rollback stops voters for good, and does not restart them.
-func stopsNewVoters(act node.Act) bool { return act.StopsVoters() && !act.HasOp(node.OpAgain) }
+func stopsNewVoters(act node.Act) bool { return act.StopsVoters() && !actHas(act, opkind.RestartsUnit) }
 
 // lateAct returns the part of an act that is left for late nodes. They get back their
 // files. They also reload if corosync runs there, since it may have read a file that is
 // gone by now. Nothing is started and no effect is awaited, because the cluster may
 // have been changed since.
 func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
-	needsCorosync := act.One || act.HasOp(node.OpAgain)
+	needsCorosync := act.One || actHas(act, opkind.RestartsUnit)
 	act.Nodes = slices.DeleteFunc(act.Nodes, func(node string) bool {
 		return !slices.Contains(u.late, node) || needsCorosync && !seen.isRunning(node)
 	})
 	act.Want = nil
 	// /etc/pve of a node that the others have unlisted keeps showing the guests that it once had.
-	act.Ops = slices.DeleteFunc(withoutStart(act.Ops), func(o node.Op) bool { return o.Kind == node.OpVacant })
+	act.Ops = withoutOps(withoutStart(act.Ops), opkind.NeedsMembership)
 	if act.One {
-		act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return o.Kind != node.OpReload && o.Kind != node.OpPublish })
+		act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return !opHas(o, opkind.SpreadsConf) })
 	}
 	return act
 }
@@ -96,9 +97,7 @@ func (u *undoState) isOvertaken(name string, nodes []string) bool {
 	for _, step := range u.plan.Steps { // from the last act of the rollback to the first
 		for i, act := range slices.Backward(step.Undo) {
 			later := actName(step, i)
-			changes := slices.ContainsFunc(act.Ops, func(o node.Op) bool {
-				return o.Path == node.ConfPath && (o.Kind == node.OpPut || o.Kind == node.OpRestore || o.Kind == node.OpUnswap)
-			})
+			changes := actHas(act, opkind.InstallsConf|opkind.RestoresConf)
 			stopsAll := changes && u.plan.StopsAll() && slices.Contains(act.Ops, node.StopUnit("corosync"))
 			if later == name || stopsAll && actName(step, i-1) == name {
 				isDue := func(n string) bool { return !u.leftOut[n] && !hasUndone(u.logs[n], later) }
@@ -140,7 +139,7 @@ func (u *undoState) catchUpAct(name string, act node.Act) node.Act {
 // left out, because quorum may need them by now. If the act does nothing else, nodes
 // that the operation itself has not restarted are left out too.
 func (u *undoState) nodesToRestart(name string, act node.Act) []string {
-	if !act.HasOp(node.OpAgain) {
+	if !actHas(act, opkind.RestartsUnit) {
 		return act.Nodes
 	}
 	nodes := slices.DeleteFunc(slices.Clone(act.Nodes), func(nodeName string) bool {
@@ -244,9 +243,7 @@ func (u *undoState) checkReload(act node.Act, seen sighting) error {
 // changesConfOrKey reports whether ops give members another configuration or key. A
 // member that does not answer would not get it.
 func changesConfOrKey(ops []node.Op) bool {
-	return slices.ContainsFunc(ops, func(o node.Op) bool {
-		return o.Kind == node.OpPut && o.Path == node.ConfPath || o.Kind == node.OpReread
-	})
+	return node.TraitsOf(ops...).Has(opkind.InstallsConf | opkind.ChangesKey)
 }
 
 // strandsLostMember reports whether an act stops the whole cluster around a member that does not
@@ -259,9 +256,7 @@ func (u *undoState) strandsLostMember(act node.Act, seen sighting) bool {
 }
 
 // stopsCompanion reports whether an act stops Pacemaker or HA.
-func stopsCompanion(act node.Act) bool {
-	return slices.Contains(act.Ops, node.StopUnit("pacemaker")) || act.HasOp(node.OpQuiet)
-}
+func stopsCompanion(act node.Act) bool { return actHas(act, opkind.StopsManager) }
 
 // backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
 var backOrQuorum = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " +
@@ -332,9 +327,9 @@ func (u *undoState) leftOutIDs() []node.ID {
 	return ids
 }
 
-// withoutStart returns ops without those that start a unit.
+// withoutStart returns ops without those that only start a unit.
 func withoutStart(ops []node.Op) []node.Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return o.Kind == node.OpRevive || o.Kind == node.OpStart })
+	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, opkind.StartsUnit) && !opHas(o, opkind.ResetsUnit) })
 }
 
 // withoutNames returns names without those in drop.

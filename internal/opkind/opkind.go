@@ -47,7 +47,7 @@ type Traits struct {
 	PendingLimit time.Duration
 	// Remedy says what to do if the Op fails; "" if only its error can tell.
 	Remedy string
-	// Kept says what stays of the Op when a paused run is undone; "": nothing.
+	// Kept says what stays of the Op when the operation is rolled back; "": nothing.
 	Kept string
 }
 

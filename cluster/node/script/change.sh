@@ -5,7 +5,8 @@
 # Each process costs time, so bash does what it can itself, and some functions set variables instead of printing.
 #
 # Exit status: 76 an operation is unfinished, 77 something was changed meanwhile, 78 another clusterctl has ended the
-# operation, 79 an Op is still at work, and the executor must send the step again.
+# operation, 79 an Op is still at work, and the executor must send the step again, 81 the step was done, and standard
+# error has a warning.
 export LC_ALL=C
 umask 077
 JOURNAL=/var/lib/clusterctl
