@@ -45,7 +45,9 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 				told.mayBeFenced |= setOf(m)
 			}
 		}
-		told.isUnforeseen = told.isUnforeseen || note.Code == problem.CodeResource
+	}
+	if plan.Outages != nil && slices.Contains(plan.Outages.Names, "unknown resources") {
+		told.isUnforeseen = true
 	}
 }
 

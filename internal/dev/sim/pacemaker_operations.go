@@ -211,9 +211,14 @@ func (p *pacemakerCluster) simulatePhases(config cibConfig, s cibStatus, phases 
 	states := []*crm.State{p.describeCIB(config, &s)}
 	for _, phase := range phases {
 		for _, name := range phase.Nodes {
-			if changed := setOf(p.w.machines[name]); phase.Starts {
+			switch changed := setOf(p.w.machines[name]); {
+			case phase.IsStandby && phase.Starts:
+				config.standby &^= changed
+			case phase.IsStandby:
+				config.standby |= changed
+			case phase.Starts:
 				s.joined |= changed
-			} else {
+			default:
 				s.joined &^= changed
 			}
 		}
