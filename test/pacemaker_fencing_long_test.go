@@ -32,22 +32,20 @@ func (s *site) asksAboutDB() {
 	}
 }
 
-// addsALateNode kills an add while the new node cannot reach the members. Pacemaker must not stay running there.
+// addsALateNode kills an add while the new node cannot reach the members. Pacemaker must not run there.
 func (s *site) addsALateNode() {
 	s.asPredicted("delnode", "n2")
 	before := s.resourceLog()
 	try(s, s.Node("n2").Cut(s.t.Context(), 0))
 	add := s.command(s.t.Context(), "add", "n2", "--wait", "--skip-check")
 	try(s, add.Start())
-	awaitPacemaker := func(state string) {
-		s.await("pacemaker is "+state, func() bool { return s.on("n2", "systemctl is-active pacemaker; true") == state+"\n" })
-	}
-	awaitPacemaker("active")
+	s.await("corosync runs alone", func() bool {
+		return s.on("n2", "test -e /etc/corosync/corosync.conf && systemctl is-active corosync; true") == "active\n"
+	})
 	try(s, add.Process.Kill())
 	_ = add.Wait() // it was killed
-	awaitPacemaker("inactive")
-	if cib := s.on("n2", "cat /var/lib/pacemaker/cib/cib.xml"); strings.Contains(cib, "dc-version") {
-		s.t.Errorf("pacemaker on n2 has become the DC:\n%s", cib)
+	if state := s.on("n2", "systemctl is-active pacemaker; true"); state != "inactive\n" {
+		s.t.Errorf("pacemaker on n2 is %s", state)
 	}
 	try(s, s.Node("n2").Heal(s.t.Context(), 0))
 	s.must(cli.ExitOK, "-H", "n1", "op", "resume", strings.TrimSpace(s.on("n1", "ls /var/lib/clusterctl/op")), "--yes")
@@ -67,6 +65,10 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	}
 	run("the export of what pcs has made", func(s *site) { s.exportChangesNothing() })
 	run("a resource without a node is asked about", (*site).asksAboutDB)
+	run("verdict: why a resource cannot move", (*site).saysWhyAResourceCannotMove)
+	run("verdict: a forecast that fails", (*site).takesAFailedForecastForANo)
+	run("verdict: shutdown-lock", (*site).knowsShutdownLock)
+	run("verdict: nodes that start in standby", (*site).restartsNodesThatStartInStandby)
 	run("an unmanaged resource is named", func(s *site) {
 		s.on("n1", "crm_resource -r app --meta -p is-managed -v false")
 		s.mentions(s.must(cli.ExitOK, "stop", "n3", "--dry-run"), "neither stops nor moves app")
