@@ -37,25 +37,29 @@
 //
 // The rest is in the packages below internal, one for each subject:
 //
-//	report      the HTML report
-//	metrics     the status for Prometheus
-//	apply       all plans for a cluster file
-//	desired     cluster files for apply and export
-//	connect     dials nodes, directly or through a member, and finds their cluster
-//	events      what happened, from the logs of all nodes
-//	upgrade     rolling upgrades, reboots and shutdowns
-//	invite      invitations for new machines
-//	prepare     packages and open ports
-//	doctor      causes of problems, their order, and repairs
-//	network     the nodes' own networks
-//	netcheck    measures the network between nodes
-//	planner     the plans for members, services, corosync.conf, links, the key and the quorum device
-//	status      the state of a cluster and its problems; compares the nodes' corosync.conf
-//	companion   services beside corosync; whether a stop would fence a node
-//	machine     whether a machine can become a node
-//	view        a cluster as it was found: partitions, votes, preconditions
-//	contacts    the ssh_config files of known clusters
-//	local       corosync, names and key files on this machine
+//	report        the HTML report
+//	metrics       the status for Prometheus
+//	apply         all plans for a cluster file
+//	desired       cluster files for apply and export
+//	connect       dials nodes, directly or through a member, and finds their cluster
+//	events        what happened, from the logs of all nodes
+//	upgrade       rolling upgrades, reboots and shutdowns
+//	invite        invitations for new machines
+//	prepare       packages and open ports
+//	doctor        causes of problems, their order, and repairs
+//	network       the nodes' own networks
+//	netcheck      measures the network between nodes
+//	planner       the plans for members, services, corosync.conf, links, the key and the quorum device
+//	status        the state of a cluster and its problems; compares the nodes' corosync.conf
+//	verdict       whether nodes may stop
+//	outofservice  the order in which a node goes down and comes back
+//	companion     what the services beside corosync need when a node joins or leaves
+//	pacemaker     Pacemaker, sbd and dlm
+//	pve           Proxmox VE's HA and pmxcfs
+//	machine       whether a machine can become a node
+//	view          a cluster as it was found: partitions, votes, preconditions
+//	contacts      the ssh_config files of known clusters
+//	local         corosync, names and key files on this machine
 //
 // Three more packages are public. Package operation carries plans out. Package node has the facts,
 // the journal and the shell of one machine, and plans as data; its comment lists what is written on
