@@ -14,15 +14,18 @@ func TestNodePacemakerNeverStartsAlone(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 2, Links: 1})
 	s.must(cli.ExitOK, "conf", "set", "quorum.wait_for_all", "0", "--restart", "--yes")
-	const cutOff = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }; add rule inet cut in iif link0 drop'`
+	const cutOff = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }'
+nft add rule inet cut in iif link0 drop`
 	for _, version := range []int{1, 2} {
 		try(s, s.Node("n2").OfferPackage(t.Context(), version, cutOff))
 	}
+	s.on("n2", dependentUnits)
 	checkStopped := func() {
 		t.Helper()
 		if got := s.on("n2", "systemctl is-active pacemaker || true"); got != "inactive\n" {
 			t.Errorf("pacemaker on n2 is %s", got)
 		}
+		s.checkDependents("n2", "direct indirect")
 	}
 
 	s.says(s.must(cli.ExitPartial, append([]string{"upgrade", "n2"}, quickTurns...)...), "is paused")
@@ -36,6 +39,7 @@ func TestNodePacemakerNeverStartsAlone(t *testing.T) {
 	s.awaitWhole(1)
 	s.must(cli.ExitOK, "start", "n2", "--wait")
 	s.goodStatus()
+	s.checkDependents("n2", "direct indirect paced eager")
 	if got := s.standbyNodes(); got != "" {
 		t.Errorf("in standby: %q", got)
 	}

@@ -20,12 +20,21 @@ unit() { printf '[Unit]\n%b\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecS
 unit direct Requires=corosync.service
 unit indirect BindsTo=direct.service
 unit paced PartOf=pacemaker.service
-unit eager 'Requires=corosync.service\nWants=pacemaker.service' 'sh -c "corosync-quorumtool -s | grep -q Nodes:.*3"'
+unit eager 'Requires=corosync.service\nWants=pacemaker.service' 'sh -c "corosync-quorumtool -s | grep -q Nodes:.*[23]"'
 unit resource Requires=corosync.service
 unit idle Requires=corosync.service
 unit broken Requires=corosync.service 'mkdir /run/broken'
 mkdir resource.service.d; echo '[Unit]' >resource.service.d/50-pacemaker.conf
 systemctl daemon-reload; systemctl start direct indirect paced eager resource broken`
+
+// checkDependents checks which of dependentUnits run on a node.
+func (s *site) checkDependents(node, want string) {
+	s.t.Helper()
+	got := s.on(node, "for u in direct indirect paced eager resource idle; do systemctl -q is-active $u && echo $u; done | xargs")
+	if strings.TrimSpace(got) != want {
+		s.t.Errorf("of the units that depend on the cluster, %q run; want %q", got, want)
+	}
+}
 
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
 func TestNodePacemaker(t *testing.T) {
@@ -53,10 +62,7 @@ func TestNodePacemaker(t *testing.T) {
 		s.on("n2", dependentUnits)
 		r := s.asPredicted("restart", "--all")
 		s.mentions(r, "warning: n2: broken.service ran before, and has not started again")
-		got := s.on("n2", "systemctl is-active direct indirect paced eager resource idle | xargs")
-		if want := "active active active active inactive inactive\n"; got != want {
-			s.t.Errorf("the units that depend on the cluster are %q, want %q", got, want)
-		}
+		s.checkDependents("n2", "direct indirect paced eager")
 		if !strings.Contains(r.err, "node 3 of 3: restart corosync and pacemaker on "+dc) {
 			s.t.Errorf("the DC %s is not the last: %v", dc, r)
 		}
