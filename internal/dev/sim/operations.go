@@ -160,7 +160,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	cluster.OpForget:   (*shell).opForget,
 	cluster.OpOnline:   withPacemaker((*shell).opOnline),
 	node.OpIdle:        (*shell).opNothing,
-	opkind.Standby:     withPacemaker(func(*shell, cluster.Op) error { return nil }), // no node has PCMK_node_start_state
+	opkind.Standby:     withPacemaker((*shell).opStandby),
 	node.OpMaintain:    withPacemaker((*shell).opMaintain),
 	cluster.OpPublish:  (*shell).opPublish,
 	cluster.OpShare:    (*shell).opShare,

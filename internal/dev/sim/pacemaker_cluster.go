@@ -61,15 +61,16 @@ type cibStatus struct {
 
 // controller is one run of Pacemaker on a machine.
 type controller struct {
-	m           *Machine
-	started     time.Duration
-	status      cibStatus // empty until it has joined
-	isStopping  bool
-	actions     [resourceCount]string // Starting or Stopping
-	waitsUntil  time.Duration         // see quorumDelay
-	hadQuorum   bool
-	isLone      bool          // clusterctl has started it on a node that it could know to be alone, and no other has been seen since
-	starvedFrom time.Duration // since when sbd has not fed the watchdog; 0: it does
+	m             *Machine
+	started       time.Duration
+	status        cibStatus // empty until it has joined
+	isStopping    bool
+	actions       [resourceCount]string // Starting or Stopping
+	waitsUntil    time.Duration         // see quorumDelay
+	hadQuorum     bool
+	hasStartState bool          // PCMK_node_start_state has had its effect
+	isLone        bool          // clusterctl has started it on a node that it could know to be alone, and no other has been seen since
+	starvedFrom   time.Duration // since when sbd has not fed the watchdog; 0: it does
 }
 
 func (c *controller) hasJoined() bool { return c.status.dc != nil }
@@ -250,6 +251,13 @@ func (p *pacemakerCluster) updateStatus(dc *controller, peers []*controller) {
 	s.seen |= s.members
 	config := p.configs[dc.m]
 	config.nodes |= s.members
+	for _, c := range peers {
+		if p.setup.startsInStandby && !c.hasStartState && p.w.now-c.started >= joinTime { // set_join_state
+			c.hasStartState = true
+			config.standby |= setOf(c.m)
+			config.epoch++
+		}
+	}
 	p.configs[dc.m] = config
 	s.lost |= s.joined &^ s.leaving
 	s.joined, s.leaving = 0, 0

@@ -165,11 +165,30 @@ func (p *player) forgetByHand(ctx context.Context) {
 	}
 }
 
+// endStartStateByHand does what an admin with PCMK_node_start_state=standby does for nodes that have started by themselves,
+// or are yet to be started. After a command that has ended without the loss of a node, there must be no need for it.
+func (p *player) endStartStateByHand() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isComplete := (p.done || p.undone) && len(p.after) == 1 && !p.wasStruck(nil)
+	if !p.pacemaker.setup.startsInStandby || isComplete {
+		return
+	}
+	p.pacemaker.setup.startsInStandby = false
+	for m, config := range p.pacemaker.configs {
+		config.standby = 0
+		p.pacemaker.configs[m] = config
+	}
+	p.pacemaker.wake()
+	p.wakeUp()
+}
+
 // judgeResources checks the resources when all operations have ended, and again after clusterctl start.
 func (p *player) judgeResources(ctx context.Context) {
 	if p.pacemaker == nil {
 		return
 	}
+	p.endStartStateByHand()
 	time.Sleep(time.Minute)
 	spec := cluster.ServiceSpec{Wait: true}
 	p.mu.Lock()
@@ -198,7 +217,7 @@ func (p *pacemakerCluster) judgeLeftStopped() {
 	for _, r := range p.resources {
 		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
 			if c := p.controllers[m]; c != nil {
-				awaitsStart := p.w.wasStruck(m) && m.File(drainedPath) != "" // the rollback could not end its standby
+				awaitsStart := p.w.wasStruck(m) && m.File(drainedPath) != ""    // the rollback could not end its standby
 				return awaitsStart || p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
 			}
 			return p.w.wasStruck(nil) || p.w.hasHadFault(m, Drop, Astray, Twin, Full)

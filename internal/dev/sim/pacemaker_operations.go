@@ -84,6 +84,17 @@ func (sh *shell) opMaintain(o cluster.Op) error {
 	return sh.changeCIB(func(config *cibConfig) { config.maintenance = o.Name == "on" })
 }
 
+func (sh *shell) opStandby(o cluster.Op) error {
+	if p := sh.w.pacemaker; !p.setup.startsInStandby || p.controllers[sh.m] == nil {
+		return nil
+	}
+	return sh.changeCIB(func(config *cibConfig) {
+		if config.standby &^= setOf(sh.m); o.Name == "on" {
+			config.standby |= setOf(sh.m)
+		}
+	})
+}
+
 // forgetInCIB is the part of crm_node -R that changes the CIB.
 func (sh *shell) forgetInCIB(gone *Machine) error {
 	if err := sh.changeCIB(func(config *cibConfig) { config.nodes &^= setOf(gone) }); err != nil {

@@ -12,10 +12,11 @@ import (
 // pacemakerSetup says how Pacemaker runs when the command of a scenario begins. Fencing is on, and
 // n1 is the DC. The resource app can run anywhere and db only on the last member, where both are if they can.
 type pacemakerSetup struct {
-	stopped     string // the members on which Pacemaker and corosync were stopped in order
-	standby     string // those in standby
-	maintenance bool
-	sbd         bool // sbd without a disk fences, and no power switch
+	stopped         string // the members on which Pacemaker and corosync were stopped in order
+	standby         string // those in standby
+	maintenance     bool
+	startsInStandby bool // all nodes have PCMK_node_start_state=standby
+	sbd             bool // sbd without a disk fences, and no power switch
 }
 
 // pacemakerScenarios are those in which Pacemaker has resources.
@@ -41,6 +42,8 @@ func pacemakerScenarios() []Scenario {
 		with("stop-one", throughClient((*cluster.Client).Stop, n3), pacemakerSetup{}),
 		with("start-one", throughClient((*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
 		with("restart", restart, pacemakerSetup{}),
+		with("start-state-restart", restart, pacemakerSetup{startsInStandby: true}),
+		with("start-state-upgrade", upgradeNodes("always", "n3"), pacemakerSetup{startsInStandby: true}),
 		with("sbd-restart", restart, pacemakerSetup{sbd: true}),
 		with("keep-resources", keep, pacemakerSetup{}),
 		with("keep-maintenance", keep, pacemakerSetup{maintenance: true}),
@@ -115,7 +118,7 @@ func (w *World) startPacemaker(setup *pacemakerSetup, members []*Machine) {
 		}
 		p.startSBD(m)
 		m.units[pacemakerUnit].active = "active"
-		p.controllers[m] = &controller{m: m, started: -time.Hour, status: status, hadQuorum: true}
+		p.controllers[m] = &controller{m: m, started: -time.Hour, status: status, hadQuorum: true, hasStartState: true}
 	}
 	w.Settle()
 	p.watch.before = config
