@@ -67,6 +67,7 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	run("a resource without a node is asked about", (*site).asksAboutDB)
 	run("verdict: why a resource cannot move", (*site).saysWhyAResourceCannotMove)
 	run("verdict: a forecast that fails", (*site).takesAFailedForecastForANo)
+	run("verdict: feature sets", (*site).keepsAnOldPacemakerRunning)
 	run("verdict: shutdown-lock", (*site).knowsShutdownLock)
 	run("verdict: nodes that start in standby", (*site).restartsNodesThatStartInStandby)
 	run("an unmanaged resource is named", func(s *site) {

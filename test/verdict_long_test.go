@@ -27,7 +27,7 @@ func TestNodeTheLastOfTwoNodesIsNotRestarted(t *testing.T) {
 		t.Errorf("corosync on n1 was restarted: process %s, then %s", before, after)
 	}
 	s.must(cli.ExitOK, "start", "n2")
-	s.must(cli.ExitOK, "restart", "n1")
+	s.must(cli.ExitOK, "conf", "set", "nodelist.node[n2].name", "n2.example.com", "--restart")
 }
 
 // withConstraints runs a test while the CIB has more constraints.
@@ -46,7 +46,7 @@ func (s *site) withConstraints(test func(), constraints ...string) {
 func (s *site) saysWhyAResourceCannotMove() {
 	before := s.resourceLog()
 	s.on("n1", "crm_resource --ban -r app -N n1 && crm_standby -N n2 -v on && crm_resource --wait")
-	reasons := []string{"no other node can run app", "cli-ban-app-on-n1", "n2 is in standby", "db-needs-n3 keeps it off n1"}
+	reasons := []string{"no other node can run app", "cli-ban-app-on-n1", "n2 is in standby", "db-rule keeps it off n1 and n2"}
 	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n3"), reasons...)
 	s.mentions(s.must(cli.ExitOK, "reboot", "--all", "--dry-run"), reasons...)
 	for _, command := range []string{"reboot --all", "restart n3", "stop n3", "stop n3 --poweroff", "delnode n3"} {
@@ -71,6 +71,17 @@ func (s *site) takesAFailedForecastForANo() {
 	s.onEach("chmod -x /usr/sbin/crm_simulate")
 	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n1"), "it is unknown where resources will move")
 	s.onEach("chmod +x /usr/sbin/crm_simulate")
+}
+
+// A wrapper of crm_mon shows a newer feature set for n1 and n2. n3 then asks its own pacemakerd.
+func (s *site) keepsAnOldPacemakerRunning() {
+	s.onEach(`printf '%s\n' '#!/bin/sh' '/usr/sbin/crm_mon "$@" | sed -E "/<node name=.n[12]. /s/feature_set=.[0-9.]+./feature_set=\"3.99.0\"/"' \
+  >/usr/local/sbin/crm_mon; chmod +x /usr/local/sbin/crm_mon`)
+	s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "pacemaker could not join again", "the nodes that stay have 3.99.0")
+	s.on("n3", `printf '%s\n' '#!/bin/sh' 'pacemakerd=/usr/sbin/pacemakerd; $pacemakerd "$@" | sed "s/v3[.][0-9]*/v3.99/"' \
+  >/usr/local/sbin/pacemakerd; chmod +x /usr/local/sbin/pacemakerd`)
+	s.must(cli.ExitOK, "restart", "n3", "--dry-run")
+	s.onEach("rm -f /usr/local/sbin/crm_mon /usr/local/sbin/pacemakerd")
 }
 
 func (s *site) knowsShutdownLock() {

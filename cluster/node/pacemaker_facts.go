@@ -45,6 +45,8 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
+	_, supported, _ := strings.Cut(string(sec["pacemakerfeatures"].Out), "Supporting v")
+	state.InstalledFeatureSet, _, _ = strings.Cut(supported, ":")
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn

@@ -17,6 +17,13 @@ func (r *run) askAgain(ctx context.Context, step node.Step) error {
 		return nil
 	}
 	r.askedAbout = step.Asks.Nodes
+	// A reboot may be over by now, and an update must be finished. Their scripts check that the node is still drained.
+	hasBegun := func(name string) bool {
+		return slices.Contains(r.logs[name], node.Note{Phase: node.Doing, Step: step.ID})
+	}
+	if outlastsCall(step.Do) && slices.ContainsFunc(step.Do.Nodes, hasBegun) {
+		return nil
+	}
 	return r.recheck(ctx, step)
 }
 
@@ -39,7 +46,7 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx))
 		waited := time.Since(began)
 		if err == nil || waited >= 2*r.grace() {
-			return err
+			return withoutWarnings(err)
 		}
 		for _, name := range node.LostNodes(err) {
 			r.dropNode(name)
@@ -65,4 +72,12 @@ func (r *run) connectedNodes(ctx context.Context) map[string]node.Node {
 		return err
 	})
 	return nodes
+}
+
+// withoutWarnings returns nil for an error that has only warnings.
+func withoutWarnings(err error) error {
+	if problem.ProblemsOf(err).Err() == nil {
+		return nil
+	}
+	return err
 }

@@ -10,5 +10,5 @@ func addNoOutageFlag(c *cobra.Command, noOutage *bool) {
 // addOutageFlags adds --no-outage and --force.
 func addOutageFlags(c *cobra.Command, noOutage, force *bool) {
 	addNoOutageFlag(c, noOutage)
-	c.Flags().BoolVar(force, "force", false, "also if a promoted resource has no successor, or pacemaker may be too old to rejoin")
+	c.Flags().BoolVar(force, "force", false, "also if a promoted resource has no successor")
 }

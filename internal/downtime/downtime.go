@@ -33,7 +33,7 @@ type Stop struct {
 // Options are what the admin accepts.
 type Options struct {
 	NoOutage bool `json:"no_outage,omitempty"` // no resource or guest may stay down
-	Force    bool `json:"force,omitempty"`     // a promoted resource may lack a successor, and Pacemaker may be unable to rejoin
+	Force    bool `json:"force,omitempty"`     // a promoted resource may lack a successor
 }
 
 // Drains reports whether the work moves away before anything stops.

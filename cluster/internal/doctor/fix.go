@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/outofservice"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -180,6 +181,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), good.Bytes())
 	var names, away []string
 	var members []node.Member
+	mended := &view.View{Conf: good}
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
@@ -190,6 +192,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		}
 		n := &v.Nodes[i]
 		view.CheckUsable(n, &ps)
+		mended.Nodes = append(mended.Nodes, view.Node{Name: n.Name, Conf: &c, Facts: n.Facts})
 		names, members = append(names, n.Name), append(members, node.Member{Name: n.Name, ID: c.ID})
 	}
 	mayRun(&ps, good.Config(), away)
@@ -214,7 +217,10 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	})
 	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
 	start := outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Start, Nodes: names}, Back: back, Stands: planner.WhatStartedRuns}
-	p.Steps = append(p.Steps, outofservice.For(&view.View{Conf: good, Nodes: v.Nodes}, start).Up()...)
+	p.Steps = append(p.Steps, outofservice.For(mended, start).Up()...)
+	if t.Quorate {
+		pacemaker.WarnOfStartupFencing(&p.Notes, mended, names, away)
+	}
 	return p, nil
 }
 

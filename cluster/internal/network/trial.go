@@ -26,8 +26,7 @@ import (
 func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nodeChange, confirm time.Duration) []node.Step {
 	links := v.ConnectedLinks(v.RunningMembers(nil))
 	atRisk := checkDisconnections(v, ps, p, changes, links)
-	all := outofservice.For(v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Disconnect, Nodes: atRisk}})
-	steps := all.StopHA
+	steps, startHA := outofservice.HAAround(v, atRisk)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []nodeTrial
@@ -46,7 +45,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			try.Do.Carry = c.linksThatStay(links)
 			if slices.Contains(atRisk, c.Node) {
 				cut := downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{c.Node}}
-				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1)})
+				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1), IsTurn: true})
 				stop, start = around.StopPacemaker, around.StartServices
 			}
 			if c.movesTo.IsValid() {
@@ -61,7 +60,11 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		}
 		steps = append(steps, turn...)
 	}
-	return append(steps, all.StartHA...)
+	steps = append(steps, startHA...)
+	if len(atRisk) > 0 {
+		steps = append(steps, outofservice.CompareSteps(v)...)
+	}
+	return steps
 }
 
 // forgetFloatingAddresses leaves in the plan's baselines the addresses that a rollback has to restore:
@@ -153,11 +156,13 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		}
 	}
 	for _, name := range atRisk {
-		verdict.Add(ps, v, p, downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{name}})
+		p.Stops = append(p.Stops, downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{name}})
 	}
 	if isAllAtRisk {
 		atRisk = node.MemberNames(members)
-		verdict.Check(ps, v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: atRisk, IsWholeCluster: true})
+	}
+	for _, name := range atRisk {
+		verdict.Check(ps, v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{name}, IsWholeCluster: isAllAtRisk})
 	}
 	return atRisk
 }

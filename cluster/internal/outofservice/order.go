@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -55,6 +56,11 @@ func (s Steps) Down() []node.Step {
 	return slices.Concat(s.Drain, s.StopHA, s.StopPacemaker, s.StopCorosync)
 }
 
+// Restart returns the steps of one turn between those of HAAround.
+func (s Steps) Restart() []node.Step {
+	return slices.Concat(s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)
+}
+
 // Up returns the steps that bring them back.
 func (s Steps) Up() []node.Step {
 	return slices.Concat(s.StartCorosync, s.StartServices, s.StartHA, s.Undrain)
@@ -80,6 +86,12 @@ func For(v *view.View, r Request) Steps {
 	}
 	s.Rollback = b.rollback()
 	return s
+}
+
+// HAAround returns the steps that stop HA before the first turn of a rolling run, and start it after the last. If it ran on
+// the other nodes during a turn and one of them failed, its watchdogs would reset the rest.
+func HAAround(v *view.View, nodes []string) (stop, start []node.Step) {
+	return pve.StopHA(v, nodes, nil), pve.RestartHA(v, nodes)
 }
 
 // builder makes the steps for one request: down.go has those for the way down, and up.go those for the way back.

@@ -20,6 +20,11 @@ func resourcesOn(n *view.Node, is func(crm.Resource) bool) []string {
 	return n.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !r.IsFenceDevice() && is(r) })
 }
 
+// PromotedOn returns the ids of the resources that are promoted on a node.
+func PromotedOn(n *view.Node) []string {
+	return resourcesOn(n, func(r crm.Resource) bool { return r.Role == crm.Promoted })
+}
+
 func isUnmanaged(r crm.Resource) bool { return !r.Managed }
 
 // resourceList names the first resources, and counts the others.

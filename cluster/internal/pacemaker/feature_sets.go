@@ -1,6 +1,7 @@
 package pacemaker
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +30,7 @@ func CompareFeatureSets(v *view.View, n *view.Node, stopped []string) (own, thei
 			staying = append(staying, s.Member(m.ID).FeatureSet)
 		}
 	}
-	if own = s.Member(n.Conf.ID).FeatureSet; own == "" || len(staying) == 0 {
+	if own = cmp.Or(n.Facts.Pacemaker.InstalledFeatureSet, s.Member(n.Conf.ID).FeatureSet); own == "" || len(staying) == 0 {
 		return own, "", false
 	}
 	compare := func(a, b string) int { return parseFeatureSet(a).compare(parseFeatureSet(b)) }

@@ -105,7 +105,7 @@ func forecastDown(on *view.Node, stop downtime.Stop, phase crm.Phase, now, befor
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
 		keepsRunning := len(after.IDsWhere(func(r crm.Resource) bool { return r.ID == m.Resource && r.IsActive() })) > 0
 		if m.Role == "" || keepsRunning { // otherwise the resource itself is stranded, too
-			f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted})
+			f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted && !m.IsLocked})
 		}
 	}
 	checkStopped(&f.Hangs, phase.Nodes, now, after)

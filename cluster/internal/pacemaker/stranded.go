@@ -2,6 +2,7 @@ package pacemaker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,8 @@ type explanation struct {
 	move  crm.Move
 	after *crm.State // the simulated state without the nodes
 	names []string   // those that constraints may have for the resource
+
+	banned map[string][]string // the nodes, by constraint
 }
 
 // mostReasons keeps the explanation of a large cluster readable.
@@ -27,12 +30,15 @@ const mostReasons = 6
 
 // explainStranded looks for the reason on each of the nodes that stay. The scheduler itself gives none.
 func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, after *crm.State) explanation {
-	e := explanation{on: on, move: m, after: after, names: familyOf(after, m.Resource)}
+	e := explanation{on: on, move: m, after: after, names: familyOf(after, m.Resource), banned: map[string][]string{}}
 	var unexplained []string
 	for _, n := range after.Nodes {
 		if !slices.Contains(p.Nodes, n.Name) && n.Type != "remote" && !e.explainNode(n, c) {
 			unexplained = append(unexplained, n.Name)
 		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(e.banned)) {
+		e.add("", "the constraint %s keeps it off %s", id, problem.NamesOrCount(e.banned[id]))
 	}
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
@@ -55,13 +61,14 @@ func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, 
 	if len(e.reasons) == 0 {
 		e.add("", "the cluster has no other node")
 	}
+	if more := len(e.reasons) - mostReasons; more > 0 {
+		e.reasons = append(e.reasons[:mostReasons], "and "+problem.CountOf(more, "more reason"))
+	}
+	e.remedies = e.remedies[:min(len(e.remedies), mostReasons)]
 	return e
 }
 
 func (e *explanation) add(remedy, format string, args ...any) {
-	if len(e.reasons) == mostReasons {
-		return
-	}
 	e.reasons = append(e.reasons, fmt.Sprintf(format, args...))
 	if remedy != "" && !slices.Contains(e.remedies, remedy) {
 		e.remedies = append(e.remedies, remedy)
@@ -84,7 +91,8 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 		e.add("clear it: "+run("crm_resource", "--clear", "--resource", b.Resource, "--node", n.Name),
 			"the constraint %s, left by an earlier move or ban, keeps it off %s", b.ID, n.Name)
 	case ban >= 0:
-		e.add("", "the constraint %s keeps it off %s", e.after.Bans[ban].ID, n.Name)
+		id := e.after.Bans[ban].ID
+		e.banned[id] = append(e.banned[id], n.Name)
 	case !n.Online:
 		e.add(problem.ToolCommand("start", n.Name), "%s is offline", n.Name)
 	case n.Standby:

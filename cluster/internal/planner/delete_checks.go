@@ -47,9 +47,6 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 				"it cannot be reached, but the other nodes count it as a member: it is not dead")
 		case n.Facts != nil && s.Offline:
 			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
-		case n.Facts != nil:
-			pacemaker.CheckResourcesLeave(ps, v, n, s.Force)
-			pve.CheckNoHAGuests(ps, v, n)
 		}
 	}
 	switch {

@@ -64,8 +64,7 @@ func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	pacemaker.WarnOfIdleSBD(ps, nodes)
 }
 
-// rollingRestart has the steps that restart nodes one after the other. HA stops on all of them before the first turn:
-// if another node failed during a turn, its watchdogs would reset the rest.
+// rollingRestart has the steps that restart nodes one after the other.
 type rollingRestart struct {
 	stopHA, turns, startHA []node.Step
 	rollback               []node.Act // with UndoRestarts; the node that was stopped last goes first
@@ -79,8 +78,8 @@ func planRollingRestart(
 	if len(nodes) == 0 {
 		return rollingRestart{}
 	}
-	all := outofservice.For(v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Restart, Nodes: view.NamesOf(nodes)}})
-	roll := rollingRestart{stopHA: all.StopHA, turns: pacemaker.BeforeRollingRestart(v), startHA: all.StartHA}
+	roll := rollingRestart{turns: pacemaker.BeforeRollingRestart(v)}
+	roll.stopHA, roll.startHA = outofservice.HAAround(v, view.NamesOf(nodes))
 	quorate, members, deadline := v.IsQuorate(), v.RunningMembers(nil), view.FormTime(len(v.Names()))
 	turn.IsTurn, turn.IsWholeCluster = true, len(v.Names()) == 1
 	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}
@@ -88,7 +87,6 @@ func planRollingRestart(
 		turn.Nodes, turn.ID = []string{n.Name}, fmt.Sprint(i+1)
 		away := verdict.Add(ps, v, p, turn.Stop)
 		view.NoteLowest(p, away)
-		pacemaker.WarnOfLoneRestart(ps, v, n)
 		if len(nodes) > 1 {
 			pacemaker.CheckKnown(ps, n, "restart one node at a time")
 		}
@@ -96,7 +94,7 @@ func planRollingRestart(
 			Members: v.RunningMembers(turn.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline,
 		}
 		s := outofservice.For(v, turn)
-		steps := view.InPhase(restartPhase(n), slices.Concat(s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)...)
+		steps := view.InPhase(restartPhase(n), s.Restart()...)
 		roll.turns, roll.rollback = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...), append(s.Rollback, roll.rollback...)
 	}
 	return roll

@@ -24,7 +24,7 @@ type ServiceSpec struct {
 	Wait          bool // for Start: return when pacemaker has joined and is idle
 	KeepResources bool // for Restart: pacemaker's resources keep running where they are
 	NoOutage      bool // for Stop, Restart and PowerOff: refuse what OKToStop would not allow
-	Force         bool // for the same: go ahead although a promoted resource has no successor, or pacemaker may be unable to rejoin
+	Force         bool // for the same: go ahead although a promoted resource has no successor
 
 	Within time.Duration // for PowerOff with All: the machines are off after this time; 0: no limit
 }

@@ -26,7 +26,7 @@ type Spec struct {
 	Hooks       []string      // the moments at which the admin's own checks run: BeforeEach, AfterEach
 
 	NoOutage bool // refuse, or pause, if a resource or guest would stay down
-	Force    bool // go ahead although a promoted resource has no successor, or pacemaker may be unable to rejoin
+	Force    bool // go ahead although a promoted resource has no successor
 }
 
 // DefaultBootTimeout leaves time for guests to shut down, and for the firmware of a large server.
@@ -140,7 +140,10 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		plan.Notes = ps
 		return plan, ps.Err()
 	}
-	if checkHealth(&ps, v, due); ps.Err() != nil {
+	if view.CheckAnswered(&ps, v) {
+		checkHealth(&ps, v, due)
+	}
+	if ps.Err() != nil {
 		return nil, ps.Err()
 	}
 	planner.CheckRestartable(&ps, v, due)

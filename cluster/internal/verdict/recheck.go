@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
 )
 
@@ -32,10 +33,11 @@ func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]no
 }
 
 // askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
+// A move that is under way is only a warning.
 func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
 	var ps problem.Problems
 	for _, name := range s.Nodes {
-		if v.FindNode(name) < 0 {
+		if v.Node(name) == nil {
 			v.RefuseUnknownNode(&ps, name)
 			return ps
 		}
@@ -53,7 +55,11 @@ func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, 
 			ps = append(ps, o.Problem)
 		}
 	}
-	return ps.Err()
+	if len(ps) > 0 || len(d.Delays) == 0 {
+		return ps.Err()
+	}
+	ps.Report(true, d.Delays[0])
+	return ps
 }
 
 // isAnnounced reports whether the admin has accepted an outage. announced is nil if a program has made
@@ -93,7 +99,8 @@ func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*
 		return nil, errors.New("no node that answers has the cluster's corosync.conf")
 	}
 	for _, entry := range v.Conf.Config().Nodes {
-		n := view.Node{Name: entry.Label(), Conf: &entry, Facts: byName[entry.Label()], Reach: view.MemberTarget(entry)}
+		name := plannedName(p, entry)
+		n := view.Node{Name: name, Conf: &entry, Facts: byName[name], Reach: view.MemberTarget(entry)}
 		if n.Facts == nil {
 			n.Err = errors.New("it does not answer")
 		}
@@ -103,4 +110,14 @@ func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*
 		v.Nodes = append(v.Nodes, n)
 	}
 	return v, nil
+}
+
+// plannedName returns the name that a plan has for a node. The plan may have renamed it in corosync.conf by now.
+func plannedName(p *node.Plan, entry corosyncconf.Node) string {
+	for _, name := range p.NodeNames() {
+		if was := p.Seen[name].Baseline; was != nil && was.IsInCluster && entry.ID != 0 && was.ID == entry.ID {
+			return name
+		}
+	}
+	return entry.Label()
 }

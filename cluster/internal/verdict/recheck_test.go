@@ -2,10 +2,12 @@ package verdict_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 )
@@ -73,4 +75,18 @@ func TestARollingRunStaysOpenIfSomethingDoesNotRunAtItsEnd(t *testing.T) {
 			t.Errorf("op resume: %v", err)
 		}
 	})
+}
+
+func TestARollingRunFindsANodeThatItHasRenamed(t *testing.T) {
+	s := newSite(t, 3)
+	p, err := s.plan(t, "restart --all", "", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.WriteConf(strings.Replace(s.Machine("n1").File(node.ConfPath), "name: n2", "name: db2", 1), "n1", "n2", "n3")
+	for _, stop := range p.Stops {
+		if err := verdict.Recheck(t.Context(), p, node.Step{Asks: &stop}, s.Nodes()); err != nil {
+			t.Errorf("%v: %v", stop.Nodes, err)
+		}
+	}
 }

@@ -1,4 +1,5 @@
-// Package verdict decides whether nodes may go out of service. Of, in this file, is the only place that does so.
+// Package verdict decides whether nodes may go out of service: see Of, in this file. A planner adds only what its own
+// change needs, such as equal files.
 // ok-to-stop prints its answer, every plan obeys it, and a rolling run asks it again before each node.
 package verdict
 
@@ -37,9 +38,10 @@ type Outage struct {
 
 // The names of outages that are not of one resource or guest.
 const (
-	unknownResources = "unknown resources"
-	wholeCluster     = "the cluster"
-	oldPacemaker     = "old pacemaker"
+	unknownResources  = "unknown resources"
+	wholeCluster      = "the cluster"
+	oldPacemaker      = "old pacemaker"
+	unjoinedPacemaker = "unjoined pacemaker"
 )
 
 // Evidence is what the workloads' own tools say about a stop. The zero value leaves them out of the verdict,
@@ -66,6 +68,7 @@ func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
 	for _, n := range j.nodes {
 		j.judgeFencing(n)
 		j.judgeRejoining(n)
+		j.judgeRemoval(n)
 		j.judgeMachine(n)
 	}
 	j.judgeResources()
@@ -159,7 +162,8 @@ func (j *judge) describeWayBack() string {
 
 // judgeWayBack warns if the nodes that run now would have no quorum after a stop of the whole cluster.
 func (j *judge) judgeWayBack() {
-	if awaited := awaitedAfterFullStop(j.v); j.stop.IsWholeCluster && j.stop.Purpose != downtime.Leave && len(awaited) > 0 {
+	isColdStartAhead := j.stop.Purpose != downtime.Leave && j.stop.Purpose != downtime.Disconnect
+	if awaited := awaitedAfterFullStop(j.v); j.stop.IsWholeCluster && isColdStartAhead && len(awaited) > 0 {
 		j.Warnings.Warn(problem.CodeQuorum, "", "start all nodes together; without them, only "+problem.ToolCommand("expected", "VOTES")+" helps",
 			"after this stop, quorum returns only with %s", problem.NamesOrCount(awaited))
 	}
@@ -188,6 +192,9 @@ func (j *judge) judgeFencing(n *view.Node) {
 		if !j.stop.KeepsResources || !j.evidence.IsDuringRun {
 			pacemaker.CheckStop(ps, n)
 		}
+		if j.stop.Purpose == downtime.Maintain || j.stop.Purpose == downtime.Restart && !j.stop.IsWholeCluster {
+			pacemaker.WarnOfLoneRestart(ps, j.v, n)
+		}
 	})
 }
 
@@ -199,10 +206,21 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	}
 	const message = "pacemaker could not join again: it has feature set %s there, and the nodes that stay have %s"
 	remedy := "update it: " + problem.ToolCommand("upgrade", n.Name)
-	if j.stop.ComesBack() && !j.stop.Force {
-		j.Refusals.Add(problem.CodeVersion, n.Name, remedy+"; if it was updated since its start, restart it with --force", message, own, theirs)
+	if j.evidence.IsDuringRun {
+		remedy = "when this operation has ended, " + remedy
+	}
+	if j.stop.ComesBack() {
+		j.Refusals.Add(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
 		j.addOutage([]string{oldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
+	}
+}
+
+// judgeRemoval refuses to remove a node from the cluster while work would keep running there, and could then run twice.
+func (j *judge) judgeRemoval(n *view.Node) {
+	if j.stop.Purpose == downtime.Leave && !j.stop.IsWholeCluster {
+		pacemaker.CheckResourcesLeave(&j.Refusals, j.v, n, j.stop.Force)
+		pve.CheckNoHAGuests(&j.Refusals, j.v, n)
 	}
 }
 
@@ -240,15 +258,19 @@ func (j *judge) judgeResources() {
 			"it is unknown where resources will move: %v", f.Err)
 	}
 	for _, n := range j.nodes {
+		if promoted := pacemaker.PromotedOn(n); f.Err != nil && len(promoted) > 0 && !j.stop.Force && !j.stop.IsWholeCluster {
+			j.Refusals.Add(problem.CodeResource, n.Name, j.howToForce(),
+				"it is unknown whether another node can take the promoted role of %s: %v", problem.AndList(promoted), f.Err)
+		}
 		if n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n) && !j.stop.IsWholeCluster {
-			j.addOutage([]string{unknownResources}, problem.CodePacemaker, n.Name, "wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
+			j.addOutage([]string{unjoinedPacemaker}, problem.CodePacemaker, n.Name, "wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
 				"pacemaker has not joined the cluster there, so it is unknown what happens to its resources")
 		}
 	}
 	for _, r := range f.Stranded {
 		switch {
 		case r.LacksSuccessor && !j.stop.Force:
-			j.Refusals.Add(problem.CodeResource, "", strings.TrimPrefix(r.Remedy+"; "+howToForce, "; "),
+			j.Refusals.Add(problem.CodeResource, "", strings.TrimPrefix(r.Remedy+"; "+j.howToForce(), "; "),
 				"no other node can take the promoted role of %s, so its latest data may be lost: %s", r.Resource, r.Reason)
 		case r.LacksSuccessor:
 			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy,
@@ -261,7 +283,11 @@ func (j *judge) judgeResources() {
 	}
 }
 
-const howToForce = "stop, restart, reboot, upgrade and delnode go ahead with --force"
+// howToForce names no --force of delnode or conf set, which allow more than this.
+func (j *judge) howToForce() string {
+	return "if you accept that, first run " + problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...) +
+		", or give --force to restart, reboot or upgrade"
+}
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {

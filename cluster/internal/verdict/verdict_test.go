@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/downtime"
 )
 
@@ -151,4 +152,20 @@ func TestWhatGoesDownWithTheMachine(t *testing.T) {
 	if p, err := s.plan(t, "restart --all", "", asUsual); err != nil || len(p.Notes) > 0 {
 		t.Errorf("a restart of corosync leaves guests and Ceph alone: %v", err)
 	}
+}
+
+func TestAPacemakerThatWasUpdatedSinceItsStartIsRestarted(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t)
+	s.featureSets = map[string]string{"n1": "3.19.0", "n2": "3.19.0"}
+	s.edit = func(f *node.Facts) { f.Pacemaker.InstalledFeatureSet = "3.19.0" }
+	if _, err := s.plan(t, "restart", "n3", asUsual); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAPromotedResourceStaysIfItsSuccessorIsUnknown(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t, resource{id: "db", isPromotable: true})
+	s.simulateErr = errors.New("timed out")
+	_, err := s.plan(t, "reboot", "n1", asUsual)
+	mentions(t, "reboot", err, "it is unknown whether another node can take the promoted role of db")
 }
