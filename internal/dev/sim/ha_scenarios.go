@@ -116,12 +116,17 @@ func (h *haManager) judgePmxcfsStart(m *Machine) {
 func (p *player) startHAByHand() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.hasHadFault(nil) {
+		return
+	}
 	for _, said := range p.reported {
-		m := p.Machine(said.Node)
-		_, command, isStart := strings.Cut(said.Remedy, "systemctl start ")
-		for _, name := range []string{crmUnit, lrmUnit} {
-			if isStart && strings.Contains(command, name) && m != nil && p.hasHadFault(nil) && m.units[name].active == "inactive" {
-				m.units[name].active = "active"
+		nodes, _, _ := strings.Cut(said.String(), ":") // one message may be about several
+		_, units, _ := strings.Cut(said.Remedy, "systemctl start ")
+		for _, m := range p.all {
+			for _, name := range []string{crmUnit, lrmUnit} {
+				if strings.Contains(nodes, m.name) && strings.Contains(units, name) && m.units[name].active == "inactive" {
+					m.units[name].active = "active"
+				}
 			}
 		}
 	}
