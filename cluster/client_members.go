@@ -87,22 +87,22 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 // Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
 // the cluster has no quorum; what has started keeps running.
 func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	isApproved, starter := false, *c
-	starter.Approve = func(ctx context.Context, t *Task) (_ bool, err error) {
-		isApproved, err = c.approve(ctx, t)
-		return isApproved, err
+	t := &Task{}
+	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	if err != nil {
+		return t, err
 	}
-	t, err := starter.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
-		plan, err := planner.Start(s, v)
-		if err != nil {
-			return nil, err
-		}
-		if s.All {
-			planner.AwaitQuorum(v, plan)
-		}
-		return plan, nil
-	})
-	if err != nil || !isApproved || !s.All {
+	defer CloseAll(nodes)
+	if t.Plan, err = planner.Start(s, t.View.inner()); err != nil {
+		return t, err
+	}
+	if err := t.checkPlan(ctx, nodes); err != nil {
+		return t, err
+	}
+	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
+		return t, err
+	}
+	if err := c.execute(ctx, t, nodes); err != nil || !s.All {
 		return t, err
 	}
 	if err = planner.NotStarted(t.View.inner()).Err(); err != nil {

@@ -2,13 +2,18 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 )
 
 func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
@@ -92,5 +97,86 @@ func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
 		if _, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true}); (err == nil) != comesBack || len(w.Open()) > 0 {
 			t.Errorf("quorum comes back: %v; got %v, open on %v", comesBack, err, w.Open())
 		}
+	}
+}
+
+// withStoppedPacemaker returns a cluster on which corosync runs, and Pacemaker is yet to start. One of two nodes has quorum alone.
+func withStoppedPacemaker(t *testing.T, nodes int) (*clustertest.World, *cluster.Client) {
+	w := clustertest.Running(t, nodes, nodes, func(f *corosyncconf.File) error {
+		return f.Root().Section("quorum").Set("wait_for_all", "0")
+	})
+	w.Trouble = nil
+	for _, m := range w.Machines() {
+		if err := m.Pace(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, m := range w.Machines() {
+		m.Stop("pacemaker")
+	}
+	w.Settle()
+	return w, &cluster.Client{Connector: &cluster.Connector{Connect: w.Admin.Connect}}
+}
+
+func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
+	for name, spoil := range map[string]func(*clustertest.World){
+		"it is cut off": func(w *clustertest.World) { w.Machine("n3").Plug(false, 0, 1) },
+		"its pacemaker fails, and corosync starts too": func(w *clustertest.World) {
+			w.StopAll()
+			w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+				if o == node.StartUnit("pacemaker") {
+					return errors.New("it broke")
+				}
+				return nil
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, c := withStoppedPacemaker(t, 3)
+				spoil(w)
+				w.Settle()
+				task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{All: true})
+				if !slices.Equal(node.NamedNodes(err), []string{"n3"}) || !task.Committed || len(w.Open()) > 0 {
+					t.Errorf("committed %v, open on %v, error %v", task.Committed, w.Open(), err)
+				}
+				for _, name := range []string{"n1", "n2", "n3"} {
+					if runs := w.Machine(name).Active("pacemaker"); runs != (name != "n3") {
+						t.Errorf("pacemaker runs on %s: %v", name, runs)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestStartOfAllEndsADrainOnceThereIsQuorum(t *testing.T) {
+	w, _ := withStoppedPacemaker(t, 3)
+	for _, m := range w.Machines() {
+		m.Plug(false, 0, 1)
+	}
+	v := w.ViewWithoutQuorum()
+	v.Nodes[1].Facts.IsDrained = true
+	plan, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first, last := plan.Steps[0].ID, plan.Steps[len(plan.Steps)-1].ID; first != "quorum" || last != "undrain" {
+		t.Errorf("the plan goes from %s to %s", first, last)
+	}
+}
+
+func TestStartOfASurvivorWarnsThatTheOtherNodeMayRun(t *testing.T) {
+	w, c := withStoppedPacemaker(t, 2)
+	w.StopAll()
+	w.Lose("n2")
+	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
+	task, err := c.Start(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	notes := slices.DeleteFunc(task.Plan.Notes, func(p problem.Problem) bool { return p.Code != problem.CodeFence })
+	if len(notes) != 1 || !strings.Contains(notes[0].Message, "only cut off") || strings.Contains(notes[0].Remedy, "--all") {
+		t.Errorf("got %+v", notes)
 	}
 }

@@ -118,15 +118,31 @@ func (b builder) resetBootOps() []node.Op {
 }
 
 // checkAllStarted fails for the nodes that a start with Stands has gone on without, and for a lack of quorum.
+// Its steps have no undo.
 func (b builder) checkAllStarted() []node.Step {
 	if b.Stands == "" {
 		return nil
 	}
-	all := *b.Back
-	all.Quorate, all.Deadline = true, 10*time.Second
+	first := checkUnitRuns(companion.QdeviceUnit, b.deviceNodes())
+	if nodes := b.corosyncNodes(); len(nodes) > 0 { // then quorum is what counts, with the device or without
+		all := *b.Back
+		all.Quorate, all.Deadline = true, 10*time.Second
+		first = []node.Step{{
+			ID: "rest", What: "check that the started nodes have joined", Class: node.ClassStart,
+			Do: node.Act{Nodes: nodes, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
+		}}
+	}
+	return append(first, checkUnitRuns(pacemaker.Unit, pacemaker.NodesToStart(b.v, b.Nodes))...)
+}
+
+// checkUnitRuns returns the step that tries once more to start a unit, and fails where it does not run then.
+func checkUnitRuns(unit string, nodes []string) []node.Step {
+	if len(nodes) == 0 {
+		return nil
+	}
 	return []node.Step{{
-		ID: "rest", What: "check that the started nodes have joined", Class: node.ClassStart,
-		Do: node.Act{Nodes: b.corosyncNodes(), Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
+		ID: "rest-" + unit, What: "check that " + unit + " runs on " + problem.AndList(nodes), Class: node.ClassStart,
+		Do: node.ActOn(nodes, node.StartUnit(unit)),
 	}}
 }
 

@@ -117,22 +117,34 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []string) {
 	runs := slices.ContainsFunc(v.ReachedFacts(), Runs)
 	if runs && !v.IsQuorate() || !runs && len(NodesToStart(v, nodes)) > 0 {
-		warnOfUnseen(ps, missing)
+		warnOfUnseen(ps, v, missing)
 	}
 }
 
 // WarnOfLoneRestart is WarnOfStartupFencing for the restart of the only node that runs pacemaker.
 func WarnOfLoneRestart(ps *problem.Problems, v *view.View, n *view.Node) {
 	if n.Facts.Fencing != node.FencingOff && len(runningMembers(v, nil)) == 1 {
-		warnOfUnseen(ps, v.NodesWithout(v.RunningMembers(nil)))
+		warnOfUnseen(ps, v, v.NodesWithout(v.RunningMembers(nil)))
 	}
 }
 
-func warnOfUnseen(ps *problem.Problems, missing []string) {
-	if len(missing) > 0 {
+func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
+	const fences = "if fencing is enabled, pacemaker fences %s once it has quorum, because it cannot know what runs there (startup-fencing)"
+	var stopped, silent []string
+	for _, name := range missing {
+		if n := v.Node(name); n != nil && n.Facts != nil {
+			stopped = append(stopped, name)
+		} else {
+			silent = append(silent, name)
+		}
+	}
+	if len(stopped) > 0 {
 		ps.Warn(problem.CodeFence, "", "to avoid that, start all nodes together: "+problem.ToolCommand("start", "--all"),
-			"if fencing is enabled, pacemaker fences %s once it has quorum, because it cannot know what runs there (startup-fencing)",
-			problem.AndList(missing))
+			fences, problem.AndList(stopped))
+	}
+	if len(silent) > 0 {
+		ps.Warn(problem.CodeFence, "", "first make sure that the power is off on "+problem.AndList(silent),
+			fences+"; a node that does not answer may be running, and only cut off", problem.AndList(silent))
 	}
 }
 

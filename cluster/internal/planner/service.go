@@ -140,15 +140,17 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
 			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
 	}
+	quorumWait := awaitQuorum(s, v)
 	seen := &node.Want{
-		Members: members, Quorate: after.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
+		Members: members, Quorate: after.Quorate || len(quorumWait) > 0,
+		Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
 	}
 	request := outofservice.Request{Stop: s.stopOf(downtime.Start, nodes), Back: seen}
-	if len(names) > 0 && (s.All || s.Each) {
+	if s.All || s.Each {
 		request.Stands = WhatStartedRuns
 	}
 	up := outofservice.For(v, request)
-	p.Steps = slices.Concat(up.StartCorosync, up.StartServices, up.StartHA)
+	p.Steps = slices.Concat(quorumWait, up.StartCorosync, up.StartServices, up.StartHA)
 	if after.Quorate {
 		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
 	}

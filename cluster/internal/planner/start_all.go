@@ -36,18 +36,15 @@ func NotStarted(v *view.View) problem.Problems {
 	return ps
 }
 
-// AwaitQuorum makes the plan for a start of all nodes wait for quorum if corosync runs everywhere already, but has none.
-// That is so right after the nodes have booted, and in a split.
-func AwaitQuorum(v *view.View, p *node.Plan) {
+// awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs everywhere already, but
+// has none. That is so right after the nodes have booted, and in a split.
+func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
 	members := v.RunningMembers(nil)
-	if v.IsQuorate() || len(v.NodesWithout(members)) > 0 {
-		return
+	if !s.All || v.IsQuorate() || len(v.NodesWithout(members)) > 0 {
+		return nil
 	}
-	if len(p.Steps) > 0 {
-		p.Steps = view.ThenCommit(WhatStartedRuns, p.Steps...)
-	}
-	p.Steps = append(p.Steps, node.Step{
+	return []node.Step{{
 		ID: "quorum", What: "wait until the cluster has quorum", Class: node.ClassStart,
 		Do: node.Act{Nodes: node.MemberNames(members), Want: &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))}},
-	})
+	}}
 }
