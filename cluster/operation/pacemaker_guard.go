@@ -15,12 +15,17 @@ import (
 // Pacemaker fences the nodes that it does not see, as soon as it has quorum or is told to ignore quorum. So it
 // starts only on a node that has joined the others. This file is the one place that ensures it, for every
 // step and every rollback, whichever version of clusterctl has made the plan.
+//
+// There is one exception. A node that did not answer when the plan was made, and was no member then, is not waited
+// for: otherwise the survivor of two nodes could not be started. It may be running and only cut off, and the plan
+// warns of that: see pacemaker.WarnOfStartupFencing.
 
 // pacemakerGuard sends an act to its nodes, and holds back the start of Pacemaker until they have joined.
 type pacemakerGuard struct {
 	*run
 	reachable []string                 // the nodes that may be asked; the others count as silent
 	next      func(name string) string // what the admin does when a node has joined
+	pauses    bool                     // a refusal leaves the operation open
 	send      func(node.Act) error     // has the nodes of an act carry it out
 }
 
@@ -115,28 +120,28 @@ func hasMajority(s quorum.Status) bool {
 
 // refusal returns why Pacemaker must not start on a node now, or nil.
 func (g pacemakerGuard) refusal(name string, seen sighting) error {
-	reason, remedy := whyNotJoined(g.entry.Plan, name, seen)
+	reason, remedy := g.whyNotJoined(name, seen)
 	if reason == "" {
 		return nil
 	}
 	return (&problem.NodeError{Node: name, Code: problem.CodeNotFormed,
 		Err: fmt.Errorf("pacemaker is not started, because it could fence the other nodes: %s", reason),
-	}).Advise(remedy + "; then: " + g.next(name))
+	}).Advise(remedy)
 }
 
 // whyNotJoined returns why a node has not joined the others and what to do about it, or "". Nodes on
-// which corosync is stopped are not waited for. A node that may be running is never taken for stopped.
-func whyNotJoined(plan *node.Plan, name string, seen sighting) (reason, remedy string) {
-	own := seen.quorumStatus(name)
+// which corosync is stopped are not waited for. A node that was seen running is not taken for stopped when it goes silent.
+func (g pacemakerGuard) whyNotJoined(name string, seen sighting) (reason, remedy string) {
+	plan, own, then := g.entry.Plan, seen.quorumStatus(name), "; then: "+g.next(name)
 	switch {
 	case seen.isStopped(name):
-		return "corosync does not run there", "journalctl -u corosync there shows why"
+		return "corosync does not run there", "journalctl -u corosync there shows why" + then
 	case len(own.Members) == 0:
-		return "corosync does not answer there", "check the load there, and journalctl -u corosync"
+		return "corosync does not answer there", "check the load there, and journalctl -u corosync" + then
 	case hasMajority(own):
 		return "", ""
 	}
-	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)"
+	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)" + then
 	var apart, unknown []string
 	for _, other := range withoutNames(plan.NodeNames(), []string{name}) {
 		status, was := seen.quorumStatus(other), plan.Seen[other]
@@ -154,7 +159,12 @@ func whyNotJoined(plan *node.Plan, name string, seen sighting) (reason, remedy s
 		return "corosync there does not see " + problem.NamesOrCount(apart), repair
 	case len(unknown) > 0:
 		names := problem.NamesOrCount(unknown)
-		return "corosync there does not see " + names + ", which may still be running", "bring " + names + " back, or cut the power there"
+		remedy = "bring " + names + " back, or cut the power there" + then
+		if g.pauses { // the journal has them as running, so op resume would wait for them again
+			remedy = "bring " + names + " back" + then + "; or cut the power there; then: " +
+				problem.ToolCommand("op", "undo") + ", and " + problem.ToolCommand("start", name)
+		}
+		return "corosync there does not see " + names + ", which may still be running", remedy
 	case missesUnplannedMembers(plan, name, own):
 		return "corosync there does not see all members from before", repair
 	}
@@ -193,6 +203,7 @@ func (r *run) sendGuarded(ctx context.Context, step node.Step) error {
 		return r.sendStep(ctx, part)
 	}
 	if r.entry.Plan.Pauses {
+		guard.pauses = true
 		guard.next = func(string) string { return problem.ToolCommand("op", "resume") }
 	}
 	_, refusals, err := guard.sendAct(ctx, step.Do)

@@ -165,3 +165,20 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 		t.Errorf("pacemaker runs: %t; the journal is open on %v", w.Machine("n2").Active("pacemaker"), w.Open())
 	}
 }
+
+func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
+	w := pacedCluster(t, 2)
+	stopAllUnits(w, "n2")
+	whenOp(w, "n2", node.OpStart, func() error { w.Die("n1"); return nil })
+	start := node.ActOn([]string{"n2"}, node.StartUnit("corosync"), node.StartUnit("pacemaker"))
+	p := planOf(w, node.Step{ID: "start", What: "start n2", Do: start})
+	p.Pauses = true
+	ps := cluster.ProblemsOf(w.CarryOut(t, p))
+	if len(ps) == 0 {
+		t.Fatal("the run does not pause")
+	}
+	_, after, _ := strings.Cut(ps[0].Remedy, "cut the power")
+	if !strings.Contains(after, "op undo") || !strings.Contains(after, "start n2") {
+		t.Errorf("the remedy is: %s", ps[0].Remedy)
+	}
+}
