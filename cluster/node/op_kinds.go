@@ -164,6 +164,8 @@ func (o Op) flags() opkind.Flag {
 		flags |= opkind.StartsPacemaker
 	case o.Unit == "pacemaker" && flags&opkind.StopsUnit != 0:
 		flags |= opkind.StopsPacemaker | opkind.StopsManager
+	case o.Unit == "corosync" && flags&opkind.StopsUnit != 0:
+		flags |= opkind.StopsCorosync
 	case o.Path == ConfPath && flags&opkind.InstallsFile != 0:
 		flags |= opkind.InstallsConf
 	case o.Path == ConfPath && flags&opkind.RestoresFile != 0:

@@ -98,7 +98,7 @@ func (u *undoState) isOvertaken(name string, nodes []string) bool {
 		for i, act := range slices.Backward(step.Undo) {
 			later := actName(step, i)
 			changes := actHas(act, opkind.InstallsConf|opkind.RestoresConf)
-			stopsAll := changes && u.plan.StopsAll() && slices.Contains(act.Ops, node.StopUnit("corosync"))
+			stopsAll := changes && u.plan.StopsAll() && actHas(act, opkind.StopsCorosync)
 			if later == name || stopsAll && actName(step, i-1) == name {
 				isDue := func(n string) bool { return !u.leftOut[n] && !hasUndone(u.logs[n], later) }
 				return stopsAll && !slices.ContainsFunc(act.Nodes, isDue)
@@ -251,7 +251,7 @@ func changesConfOrKey(ops []node.Op) bool {
 // It may also have been lost after Pacemaker has stopped on the others, and then runs all resources.
 func (u *undoState) strandsLostMember(act node.Act, seen sighting) bool {
 	hasCompanion := slices.ContainsFunc(u.plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, stopsCompanion) })
-	isPartOfStop := stopsCompanion(act) || hasCompanion && slices.Contains(act.Ops, node.StopUnit("corosync"))
+	isPartOfStop := stopsCompanion(act) || hasCompanion && actHas(act, opkind.StopsCorosync)
 	return isPartOfStop && u.plan.StopsAll() && seen.seesMember(u.leftOutIDs())
 }
 

@@ -36,6 +36,7 @@ const (
 
 	StartsPacemaker
 	StopsPacemaker
+	StopsCorosync
 	InstallsConf // InstallsFile, for corosync.conf
 	RestoresConf // RestoresFile, for corosync.conf
 )
