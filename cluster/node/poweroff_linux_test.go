@@ -42,3 +42,30 @@ func TestAPowerOffEndsNoOperationThatChangesFiles(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAPowerOffEnablesPacemakerAgainWhereAnUpgradeHasDisabledIt(t *testing.T) {
+	dir := pmxcfs(t, map[string]string{
+		"op/upgrade/op.json": `{"pauses":true}`, "op/upgrade/log": "2026-01-02T03:04:05Z do first\n",
+		"op/upgrade/units": "corosync active enabled\npacemaker active enabled\n", "done/earlier/log": "",
+	})
+	if got := runPowerOff(t, dir, `change_boot() { echo "$*"; }; end_rolling_operations`); got != "enable pacemaker\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAForcedPowerOffDisarmsSbdBeforeItFreezesPacemaker(t *testing.T) {
+	got := runPowerOff(t, t.TempDir(), `timeout() { echo "${*:4}"; }; sleep() { :; }; poweroff() { :; }; force_poweroff`)
+	if !strings.Contains(got, "--signal=TERM sbd\nsystemctl kill --signal=STOP pacemaker\n") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAUnitThatRunsGetsOnlyTheDependentsThatThisOperationHasStopped(t *testing.T) {
+	for id, want := range map[string]string{"this": "systemctl start -- app.service\n", "earlier": ""} {
+		dir := pmxcfs(t, map[string]string{"stopped-with-corosync": id + "\napp.service\n"})
+		got := runPowerOff(t, dir, `systemctl() { :; }; timeout() { echo "${*:2}"; }; ENTRY=op/this; ensure_running corosync`)
+		if got != want {
+			t.Errorf("stopped by %s operation: got %q, want %q", id, got, want)
+		}
+	}
+}

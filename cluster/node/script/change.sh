@@ -789,7 +789,7 @@ op_revive() {
 
 ensure_running() { # UNIT
   if systemctl -q is-active "$1"; then
-    start_dependents "$1" # a reboot may have started it without them
+    start_dependents "$1" "${ENTRY##*/}" # a reboot may have started it without them
   else
     start_unit "$1"
   fi
@@ -844,21 +844,23 @@ find_dependents() {
   done
 }
 
-# start_dependents UNIT: starts the units that have stopped with this one.
+# start_dependents UNIT [ID]: starts the units that have stopped with this one. With ID, only if that operation has
+# stopped them: the list of an earlier one is out of date if someone else has started the unit since.
 start_dependents() {
   case $1 in
-  corosync) start_noted "$JOURNAL/stopped-with-corosync" ;;
+  corosync) start_noted "$JOURNAL/stopped-with-corosync" "${2-}" ;;
   pacemaker)
-    start_noted "$JOURNAL/stopped-with-corosync"
-    start_noted "$JOURNAL/stopped-with-pacemaker"
+    start_noted "$JOURNAL/stopped-with-corosync" "${2-}"
+    start_noted "$JOURNAL/stopped-with-pacemaker" "${2-}"
     ;;
   esac
 }
 
-start_noted() { # FILE: units that would start Pacemaker stay in it, until that runs
+start_noted() { # FILE ID: units that would start Pacemaker stay in the file, until that runs
   local noted dependent due=() later=()
   [ -e "$1" ] || return 0
   mapfile -t noted <"$1"
+  [[ -z $2 || $2 == "${noted[0]-}" ]] || return 0
   for dependent in "${noted[@]:1}"; do
     if would_start_pacemaker "$dependent"; then
       later+=("$dependent")

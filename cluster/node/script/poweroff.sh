@@ -55,6 +55,7 @@ end_rolling_operations() {
   local entry
   for entry in "$JOURNAL"/op/*; do
     if is_unfinished "$entry" && grep -qE '"pauses":true|"kind":"poweroff"' "$entry/op.json"; then
+      ENTRY=$entry unit=pacemaker op_boot # it may be disabled until the node has joined the others again
       end "${entry##*/}" undone
       is_unit_up "$UPDATE_UNIT" || retire "${entry##*/}" # the update writes to the entry
     fi
@@ -99,6 +100,8 @@ has_cluster_workloads() { # on any member
 force_poweroff() {
   echo "the time is up: forcing the power-off"
   trap '' TERM HUP # the first --force sends these to all processes
+  # On SIGTERM sbd disarms its watchdog, which would reset the node once Pacemaker is frozen.
+  timeout -s KILL 1 systemctl kill --kill-who=main --signal=TERM sbd 2>/dev/null
   timeout -s KILL 1 systemctl kill --signal=STOP pacemaker 2>/dev/null
   sleep 2
   timeout -s KILL 1 systemctl kill --signal=KILL pacemaker 2>/dev/null
