@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
@@ -269,11 +270,16 @@ func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
 
 // lookAtCluster connects to the cluster and reads it into the task.
 func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []node.PlanNode) (map[string]node.Node, error) {
+	return c.lookWithin(ctx, t, seeds, 0)
+}
+
+// lookWithin is lookAtCluster with a time limit for each node: see connect.Connector.LookWithin.
+func (c *Client) lookWithin(ctx context.Context, t *Task, seeds []node.PlanNode, limit time.Duration) (map[string]node.Node, error) {
 	end := c.start("connect to the cluster")
-	v, nodes, err := c.Connector.Look(ctx, seeds)
+	v, nodes, err := c.Connector.inner().LookWithin(ctx, seeds, limit)
 	if err == nil {
-		t.View = v
-		v.inner().EachReached(c.noteReached)
+		t.View = (*View)(v)
+		v.EachReached(c.noteReached)
 	}
 	end(err)
 	return nodes, err

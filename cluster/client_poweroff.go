@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,6 +21,8 @@ import (
 // With s.All it stops the whole cluster. If that is refused or fails, the reasons become warnings, and the nodes
 // stop their workloads and switch off by themselves. With s.Within they are off after that time, which does not
 // count the time that Approve takes. Nothing cancels that after Approve, not even the end of ctx.
+//
+// A member that is not reached stays on, which is an error. Without s.Within, a refusal is then final.
 func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	var ps problem.Problems
 	switch {
@@ -51,7 +54,7 @@ var errOutOfTime = errors.New("the planned shutdown has used up its share of --w
 
 func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	t, start := &Task{}, time.Now()
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	nodes, err := c.lookWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
 	if err != nil {
 		return t, err
 	}
@@ -68,24 +71,33 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 	if ctx.Err() != nil {
 		return t, ctx.Err()
 	}
+	leftOn := upgrade.MembersLeftOn(t.View.inner(), chosen).Err()
 	if refusal != nil {
+		if leftOn != nil && s.Within == 0 {
+			return t, refusal
+		}
 		t.Plan = upgrade.LastResort(t.View.inner(), chosen, refusal)
 	}
+	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
 	asked := time.Now()
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return t, err
 	}
 	off := &powerOffTimers{
-		start: start.Add(time.Since(asked)), within: s.Within, nodes: nodes,
-		names: t.Plan.Steps[len(t.Plan.Steps)-1].Do.Nodes,
+		client: c, start: start.Add(time.Since(asked)), within: s.Within, nodes: maps.Clone(nodes),
+		names: t.Plan.Steps[len(t.Plan.Steps)-1].Do.Nodes, targets: t.Plan.Nodes,
 	}
 	if refusal != nil {
-		err = off.handOver(ctx)
+		err = off.takeOverNow(ctx)
 	} else {
-		err = c.tryPlannedPowerOff(ctx, t, off)
+		err = c.tryPlannedPowerOff(ctx, t, nodes, off)
+	}
+	if err == nil && leftOn != nil {
+		t.Done, t.Committed = false, true
+		return t, leftOn
 	}
 	t.Done = err == nil
-	return t, err
+	return t, node.JoinErrors(err, leftOn)
 }
 
 // planInTime makes and checks the plan of a task. No timer runs yet, so a node that hangs must not hold that up.
@@ -105,21 +117,19 @@ func (t *Task) planInTime(ctx context.Context, nodes map[string]node.Node, s Ser
 }
 
 // tryPlannedPowerOff carries out the plan of a task, and hands over to the nodes if that fails.
-func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, off *powerOffTimers) error {
+func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[string]node.Node, off *powerOffTimers) error {
 	handOver := sync.OnceValue(func() error { return off.handOver(ctx) })
 	planCtx, stopWatching := ctx, func() bool { return true }
 	if off.within > 0 {
 		deadline := upgrade.NewDeadline(off.start, off.within)
-		for _, p := range asWarnings(off.arm(ctx, deadline)) {
-			c.warn(p)
-		}
+		off.warnOf(off.arm(ctx, deadline, off.names))
 		t.Plan.Pauses = true // a rollback would start again what is about to be switched off
 		var cancel context.CancelFunc
 		planCtx, cancel = context.WithDeadlineCause(ctx, deadline.TakeOver.Add(-time.Second), errOutOfTime) // timers round down
 		defer cancel()
 		stopWatching = context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 	}
-	err := c.execute(planCtx, t, off.nodes)
+	err := c.execute(planCtx, t, nodes)
 	stopWatching()
 	if err == nil || off.within == 0 && ctx.Err() != nil {
 		return err
@@ -133,32 +143,68 @@ func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, off *powerOffT
 	return handOver()
 }
 
+const reconnectLimit = 10 * time.Second
+
 // powerOffTimers are the timers with which nodes switch themselves off.
 type powerOffTimers struct {
-	start  time.Time
-	within time.Duration
-	names  []string
-	nodes  map[string]node.Node
-	armed  sync.Map // has the names of the nodes on which a timer runs
+	client  *Client
+	start   time.Time
+	within  time.Duration
+	names   []string
+	targets []node.PlanNode
+	nodes   map[string]node.Node
+	armed   sync.Map // has the names of the nodes on which a timer runs
 }
 
-// arm starts a timer on each node. It fails for the nodes that are left without any.
-func (p *powerOffTimers) arm(ctx context.Context, d upgrade.Deadline) error {
-	return node.Each(p.names, func(name string) error {
-		err := d.Arm(context.WithoutCancel(ctx), p.nodes[name])
+// arm starts a timer on nodes. It fails for those that are left without any, and warns of those that keep an earlier one.
+func (p *powerOffTimers) arm(ctx context.Context, d upgrade.Deadline, names []string) error {
+	return node.Each(names, func(name string) error {
+		err := node.WrapError(name, d.Arm(context.WithoutCancel(ctx), p.nodes[name]))
 		if err == nil {
 			p.armed.Store(name, true)
-		}
-		if _, isArmed := p.armed.Load(name); isArmed {
+		} else if p.isArmed(name) {
+			p.warnOf(err)
 			return nil
 		}
-		return node.WrapError(name, err)
+		return err
 	})
 }
 
-// handOver makes the nodes take over now.
+func (p *powerOffTimers) isArmed(name string) bool {
+	_, isArmed := p.armed.Load(name)
+	return isArmed
+}
+
+func (p *powerOffTimers) warnOf(err error) {
+	for _, warning := range asWarnings(err) {
+		p.client.warn(warning)
+	}
+}
+
+// handOver makes the nodes take over now. It connects again first, because a broken connection may be why the plan failed.
+//
+// If a node that has a timer is not reached, all keep the time of that timer. Otherwise the others would power off
+// before it, and its watchdog would reset it for the lack of quorum.
 func (p *powerOffTimers) handOver(ctx context.Context) error {
+	connectCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reconnectLimit)
+	defer cancel()
+	reached, err := p.client.Connector.All(connectCtx, p.targets)
+	defer CloseAll(reached)
+	maps.Copy(p.nodes, reached) // for the others, the old connection may still work
+	if slices.ContainsFunc(p.names, func(name string) bool { return reached[name] == nil && p.isArmed(name) }) {
+		d := upgrade.NewDeadline(p.start, p.within)
+		p.warnOf(err)
+		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", "",
+			"not all nodes were reached again, so all take over at the time of their first timer, in %s",
+			max(0, time.Until(d.TakeOver)).Round(time.Second)))
+		return p.arm(ctx, d, slices.DeleteFunc(slices.Clone(p.names), p.isArmed))
+	}
+	return p.takeOverNow(ctx)
+}
+
+// takeOverNow starts a timer on each node that makes it take over at once.
+func (p *powerOffTimers) takeOverNow(ctx context.Context) error {
 	d := upgrade.NewDeadline(p.start, p.within)
 	d.TakeOver = time.Now()
-	return p.arm(ctx, d)
+	return p.arm(ctx, d, p.names)
 }

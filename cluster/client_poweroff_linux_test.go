@@ -5,24 +5,114 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 )
 
-// timerNode is a simulated node that records the timers that it is given. It runs none of them.
+// powerOffRig is a simulated cluster that records the timers that its nodes are given. It runs none of them.
+type powerOffRig struct {
+	*cluster.Client
+	world *clustertest.World
+
+	mu       sync.Mutex
+	timers   map[string][]string
+	warnings string
+	breaks   map[string]int // how often the connections to a node have broken
+	noTimer  string         // the node that cannot start a timer
+	hanging  string         // the node to which connecting takes for ever
+}
+
+func newPowerOffRig(t *testing.T) *powerOffRig {
+	r := &powerOffRig{timers: map[string][]string{}, breaks: map[string]int{}}
+	r.world, r.Client = runningCluster(t)
+	r.world.Trouble, r.Report = nil, r
+	r.Execute = func(context.Context, *node.Plan, map[string]node.Node) error { return nil }
+	r.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		if target.Name == r.hanging {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		n, err := r.world.Admin.Connect(ctx, target)
+		return timerNode{n, r, r.breaks[target.Name]}, err
+	}
+	return r
+}
+
+func (*powerOffRig) Start(string) func(error) { return func(error) {} }
+
+func (r *powerOffRig) Warn(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.warnings += text + "\n"
+}
+
+func (r *powerOffRig) powerOff(ctx context.Context, within time.Duration) (*cluster.Task, error) {
+	return r.PowerOff(ctx, fromN1, cluster.ServiceSpec{All: true, Within: within})
+}
+
+func (r *powerOffRig) checkTimers(t *testing.T, want []string, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if !slices.Equal(r.timers[name], want) {
+			t.Errorf("%s has the timers %q, want %q", name, r.timers[name], want)
+		}
+	}
+}
+
+// refusePlan makes the planner refuse the stop.
+func (r *powerOffRig) refusePlan() {
+	connect := r.Connector.Connect
+	r.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
+		n, err := connect(ctx, target)
+		if err != nil {
+			return nil, err
+		}
+		return unprivilegedNode{n.(timerNode)}, nil
+	}
+}
+
 type timerNode struct {
 	node.Node
-	record func(name string, times []string)
+	rig    *powerOffRig
+	breaks int // of the rig, when this connection was made
 }
 
 func (n timerNode) StartProgram(ctx context.Context, _ string, args ...string) (*ssh.Program, error) {
-	n.record(n.Name(), args[1:])
+	n.rig.mu.Lock()
+	if n.breaks != n.rig.breaks[n.Name()] || n.Name() == n.rig.noTimer {
+		n.rig.mu.Unlock()
+		return nil, io.ErrClosedPipe
+	}
+	timer := "later"
+	if args[1] == "0" {
+		timer = "now"
+	}
+	if args[3] != "never" {
+		timer += ", forced"
+	}
+	n.rig.timers[n.Name()] = append(n.rig.timers[n.Name()], timer)
+	n.rig.mu.Unlock()
 	return ssh.Local(n.Name(), false).Program(ctx, "echo armed")
+}
+
+// unprivilegedNode says that the login is not root.
+type unprivilegedNode struct{ timerNode }
+
+func (n unprivilegedNode) Facts(ctx context.Context, hosts []string) (*node.Facts, error) {
+	f, err := n.timerNode.Facts(ctx, hosts)
+	if err == nil {
+		f.UID = 1000
+	}
+	return f, err
 }
 
 func TestTheNodesTakeOverAPowerOffThatCannotBeFinished(t *testing.T) {
@@ -31,53 +121,126 @@ func TestTheNodesTakeOverAPowerOffThatCannotBeFinished(t *testing.T) {
 	hangs := func(ctx context.Context, _ context.CancelFunc) error { <-ctx.Done(); return ctx.Err() }
 	isInterrupted := func(ctx context.Context, cancel context.CancelFunc) error { cancel(); return ctx.Err() }
 	for _, tt := range []struct {
-		name   string
-		within time.Duration
-		plan   func(context.Context, context.CancelFunc) error // nil: the answer is no
-		want   []string                                        // the timers of each node
-		err    error
+		name      string
+		within    time.Duration
+		plan      func(context.Context, context.CancelFunc) error // nil: the answer is no
+		isRefused bool
+		want      []string // the timers of each node
+		err       error
 	}{
-		{"the answer is no", time.Hour, nil, nil, nil},
-		{"the plan works", time.Hour, succeeds, []string{"later, forced"}, nil},
-		{"the plan fails", time.Hour, fails, []string{"later, forced", "now, forced"}, nil},
-		{"the plan hangs", 10 * time.Second, hangs, []string{"now, forced", "now, forced"}, nil},
-		{"Ctrl-C", time.Hour, isInterrupted, []string{"later, forced", "now, forced"}, nil},
-		{"no limit", 0, succeeds, nil, nil},
-		{"no limit, and the plan fails", 0, fails, []string{"now"}, nil},
-		{"no limit, and Ctrl-C", 0, isInterrupted, nil, context.Canceled},
+		{name: "the answer is no", within: time.Hour},
+		{name: "the plan works", within: time.Hour, plan: succeeds, want: []string{"later, forced"}},
+		{name: "the plan fails", within: time.Hour, plan: fails, want: []string{"later, forced", "now, forced"}},
+		{name: "the plan hangs", within: time.Hour, plan: hangs, want: []string{"later, forced", "now, forced"}},
+		{name: "the plan is refused", within: time.Hour, plan: succeeds, isRefused: true, want: []string{"now, forced"}},
+		{name: "there is no time for the plan", within: 10 * time.Second, plan: hangs, want: []string{"now, forced", "now, forced"}},
+		{name: "Ctrl-C", within: time.Hour, plan: isInterrupted, want: []string{"later, forced", "now, forced"}},
+		{name: "no limit", plan: succeeds},
+		{name: "no limit, and the plan fails", plan: fails, want: []string{"now"}},
+		{name: "no limit, and the plan is refused", plan: succeeds, isRefused: true, want: []string{"now"}},
+		{name: "no limit, and Ctrl-C", plan: isInterrupted, err: context.Canceled},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			w, c := runningCluster(t)
-			var mu sync.Mutex
-			timers := map[string][]string{}
-			record := func(name string, times []string) {
-				mu.Lock()
-				defer mu.Unlock()
-				timer := "later"
-				if times[0] == "0" {
-					timer = "now"
-				}
-				if times[2] != "never" {
-					timer += ", forced"
-				}
-				timers[name] = append(timers[name], timer)
-			}
-			c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
-				n, err := w.Admin.Connect(ctx, target)
-				return timerNode{n, record}, err
+		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
+			if tt.isRefused {
+				r.refusePlan()
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			c.Approve = func(context.Context, *cluster.Task) (bool, error) { return tt.plan != nil, nil }
-			c.Execute = func(ctx context.Context, _ *node.Plan, _ map[string]node.Node) error { return tt.plan(ctx, cancel) }
-			task, err := c.PowerOff(ctx, fromN1, cluster.ServiceSpec{All: true, Within: tt.within})
+			r.Approve = func(context.Context, *cluster.Task) (bool, error) { return tt.plan != nil, nil }
+			r.Execute = func(ctx context.Context, _ *node.Plan, _ map[string]node.Node) error { return tt.plan(ctx, cancel) }
+			task, err := r.powerOff(ctx, tt.within)
 			if !errors.Is(err, tt.err) || task.Done != (tt.plan != nil && tt.err == nil) {
 				t.Errorf("done: %v; error: %v", task.Done, err)
 			}
-			for _, name := range []string{"n1", "n2", "n3", "n4"} {
-				if !slices.Equal(timers[name], tt.want) {
-					t.Errorf("%s has the timers %q, want %q", name, timers[name], tt.want)
+			r.checkTimers(t, tt.want, "n1", "n2", "n3", "n4")
+		})
+	}
+}
+
+// runInBubble runs a subtest in which waiting takes no time.
+func runInBubble(t *testing.T, name string, test func(*testing.T, *powerOffRig)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, newPowerOffRig(t)) }) })
+}
+
+func TestTheNodesTakeOverAPowerOffTogether(t *testing.T) {
+	early, common := []string{"later, forced", "now, forced"}, []string{"later, forced"}
+	for _, tt := range []struct {
+		name    string
+		happen  func(*powerOffRig)
+		n1, n2  []string
+		warning string
+	}{
+		{"a connection breaks", func(r *powerOffRig) { r.breaks["n2"]++ }, early, early, ""},
+		{"a node is not reached again", func(r *powerOffRig) { r.breaks["n2"]++; r.hanging = "n2" }, common, common, "first timer"},
+		{"the second timer fails", func(r *powerOffRig) { r.noTimer = "n2" }, early, common, "n2: start the timer"},
+	} {
+		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
+			r.Execute = func(context.Context, *node.Plan, map[string]node.Node) error {
+				tt.happen(r)
+				return io.ErrUnexpectedEOF
+			}
+			if _, err := r.powerOff(t.Context(), time.Hour); err != nil || !strings.Contains(r.warnings, tt.warning) {
+				t.Errorf("error: %v; warnings: %s", err, r.warnings)
+			}
+			r.checkTimers(t, tt.n1, "n1", "n3", "n4")
+			r.checkTimers(t, tt.n2, "n2")
+		})
+	}
+}
+
+func TestAPowerOffFailsForAMachineThatStaysOn(t *testing.T) {
+	now, later := []string{"now, forced"}, []string{"later, forced"}
+	isDeaf := func(r *powerOffRig) { r.world.Machine("n4").Deaf = true }
+	for _, tt := range []struct {
+		name      string
+		within    time.Duration
+		spoil     func(*powerOffRig)
+		isRefused bool
+		want      []string
+		fails     bool
+	}{
+		{"it is off already", time.Hour, func(r *powerOffRig) { r.world.Lose("n4") }, true, now, false},
+		{"a member is not reached", time.Hour, isDeaf, false, later, true},
+		{"a member is not reached, and the plan is refused", time.Hour, isDeaf, true, now, true},
+		{"no limit, and the refusal stays", 0, isDeaf, true, nil, true},
+		{"connecting to a member hangs", time.Hour, func(r *powerOffRig) { r.hanging = "n4" }, false, later, true},
+		{"its timer does not start", time.Hour, func(r *powerOffRig) { r.noTimer = "n4" }, true, now, true},
+	} {
+		runInBubble(t, tt.name, func(t *testing.T, r *powerOffRig) {
+			if tt.spoil(r); tt.isRefused {
+				r.refusePlan()
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			_, err := r.powerOff(ctx, tt.within)
+			if (err != nil) != tt.fails || tt.fails && tt.within > 0 && problem.ProblemsOf(err)[0].Node != "n4" {
+				t.Errorf("got %v", err)
+			}
+			r.checkTimers(t, tt.want, "n1", "n2", "n3")
+		})
+	}
+}
+
+func TestThePlanOfAPowerOffNamesItsDeadline(t *testing.T) {
+	for within, want := range map[time.Duration][]string{
+		0:                nil,
+		5 * time.Minute:  {"after 4m50s whatever still runs is killed"},
+		12 * time.Second: {"after 2s whatever still runs is killed", "no time is left to stop the workloads in order"},
+	} {
+		runInBubble(t, within.String(), func(t *testing.T, r *powerOffRig) {
+			r.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
+			task, err := r.powerOff(t.Context(), within)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, p := range task.Plan.Notes {
+				if strings.Contains(p.Remedy, "--within") {
+					got = append(got, p.Message)
 				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("got %q, want %q", got, want)
 			}
 		})
 	}

@@ -183,7 +183,7 @@ func CodeTable() []CodeInfo {
 	return []CodeInfo{
 		{CodeFailed, Refused, "something failed that has no code of its own"},
 		{CodeUsage, Usage, "a command line that cannot be understood"},
-		{CodeTimeout, Refused, "the time given with --timeout has passed"},
+		{CodeTimeout, Refused, "the time given with --timeout has passed; as a warning: what happens when that of --within has"},
 		{CodeBadName, Usage, "a cluster or node name that cannot be used"},
 		{CodeBadNodeSpec, Usage, "a node argument that cannot be understood, or an unknown key in it"},
 		{CodeBadLink, Usage, "a link number over 7, or a link address or network that cannot be understood"},

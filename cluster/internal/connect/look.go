@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -19,7 +20,13 @@ import (
 //
 // Look fails only if no seed answers, or if none of them is in a cluster.
 func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	l := &looker{Connector: c}
+	return c.LookWithin(ctx, seeds, 0)
+}
+
+// LookWithin is Look, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
+// asked first, and the other nodes in up to two more rounds. Each round has that time.
+func (c *Connector) LookWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
+	l := &looker{Connector: c, limit: limit}
 	l.askAll(ctx, seeds, nil)
 	for i := range l.found {
 		l.found[i].Asked = true

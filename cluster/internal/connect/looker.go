@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -13,6 +14,7 @@ import (
 // looker gathers the nodes for a View.
 type looker struct {
 	*Connector
+	limit time.Duration // for each call of askAll; 0: none
 	found []view.Node
 	conns []node.Node // the connection to each machine that was found; nil: it is closed, or there is none
 }
@@ -33,6 +35,11 @@ type isNode func(target node.PlanNode, f *node.Facts) bool
 // is not the node that was meant, askAll closes the connection and tries the next
 // address. If is is nil, every machine that answers counts as the node.
 func (l *looker) askAll(ctx context.Context, targets []node.PlanNode, is isNode) {
+	if l.limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, l.limit)
+		defer cancel()
+	}
 	found := make([]view.Node, len(targets))
 	conns := make([]node.Node, len(targets))
 	var wg sync.WaitGroup

@@ -27,6 +27,7 @@ const (
 	forceTime    = 10 * time.Second // what force_poweroff takes
 	shutdownTime = 30 * time.Second // less than the minute after which Proxmox VE resets a node without quorum
 	stopTime     = 30 * time.Minute // the limit of Pacemaker's unit
+	minStopTime  = 5 * time.Second  // no workload stops in less
 	armLimit     = 20 * time.Second
 )
 
@@ -38,6 +39,42 @@ func NewDeadline(start time.Time, within time.Duration) Deadline {
 	force := max(0, within-forceTime)
 	shutDown := force - min(shutdownTime, force/3)
 	return Deadline{TakeOver: start.Add(shutDown * 2 / 3), ShutDown: start.Add(shutDown), Force: start.Add(force)}
+}
+
+// ConnectLimit returns how long a power-off waits for a node to answer; 0: there is no limit. It is never so short
+// that a healthy node would be left on.
+func ConnectLimit(within time.Duration) time.Duration {
+	if within == 0 {
+		return 0
+	}
+	return max(within/8, 10*time.Second)
+}
+
+// DeadlineNotes returns what the plan of a power-off that began at start says about its time limit.
+func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
+	if within == 0 {
+		return nil
+	}
+	const remedy = "if the workloads need longer, give more time with --within, or --within 0 for no limit"
+	var ps problem.Problems
+	d := NewDeadline(start, within)
+	ps.Warn(problem.CodeTimeout, "", remedy, "after %s whatever still runs is killed", d.Force.Sub(start))
+	if time.Until(d.ShutDown) < minStopTime {
+		ps.Warn(problem.CodeTimeout, "", remedy, "no time is left to stop the workloads in order")
+	}
+	return ps
+}
+
+// MembersLeftOn returns an error for each node that was not reached, and that the others count as a member.
+func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
+	var ps problem.Problems
+	for _, n := range chosen {
+		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
+			ps.Add(problem.CodeAbsent, n.Name, "switch it off on its console",
+				"it stays on: it does not answer, but was a member; the other nodes power off")
+		}
+	}
+	return ps
 }
 
 // Arm makes a node keep the deadline without clusterctl. It takes no lock, and does not wait for a script that runs there.
