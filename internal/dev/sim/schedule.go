@@ -77,7 +77,9 @@ func ParseSchedule(line string) (Schedule, error) {
 // and in what ends it. Two seeds in five get a scenario with a workload. traces has the calls of the scenarios to choose from.
 func Random(seed uint64, traces map[string][]Call) Schedule {
 	rng := rand.New(rand.NewPCG(seed, 0xfa17))
-	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool { return s.Refused && s.Severed == "" || traces[s.Name] == nil })
+	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool {
+		return s.Refused && s.Severed == "" || traces[s.Name] == nil // a severed upgrade pauses, and leaves the most to do
+	})
 	isOtherKind := func(s Scenario) bool { return s.HasWorkload() != (seed%5 < 2) }
 	if ofKind := slices.DeleteFunc(slices.Clone(all), isOtherKind); len(ofKind) > 0 {
 		all = ofKind
