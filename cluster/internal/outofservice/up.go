@@ -42,7 +42,17 @@ func (b builder) startCorosync() []node.Step {
 		start.Undo = StopAgainActs(b.v, nodes, node.StopUnit("corosync"))
 	}
 	start.Do.Want = b.Back
+	if b.awaitsLinksLast() {
+		members := *b.Back
+		members.Links = nil
+		start.Do.Want = &members
+	}
 	return []node.Step{start}
+}
+
+// awaitsLinksLast reports whether Pacemaker starts as soon as the node is a member. Its other links come up meanwhile.
+func (b builder) awaitsLinksLast() bool {
+	return b.Purpose == downtime.Restart && b.IsTurn && len(b.pacemakerNodes()) > 0
 }
 
 // unitStep returns the step that starts a unit. It has an undo only if the unit did not run before the plan:
@@ -97,6 +107,9 @@ func (b builder) startPacemaker() []node.Step {
 		return nil
 	}
 	start := b.unitStep(name, pacemaker.Unit, nodes)
+	if b.awaitsLinksLast() {
+		start.Do.Want = b.Back
+	}
 	switch b.Purpose {
 	case downtime.Start:
 		return []node.Step{start}
