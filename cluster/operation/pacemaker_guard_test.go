@@ -48,13 +48,13 @@ func stopAllUnits(w *clustertest.World, names ...string) {
 
 func cutOff(w *clustertest.World, name string) { w.Machine(name).Plug(false, 0, 1) }
 
-// whenOp calls happen before a node carries out the first operation of a kind, which fails with its result.
-func whenOp(w *clustertest.World, name string, kind node.OpKind, happen func() error) {
-	w.Machine(name).Fail = func(_ node.Note, o node.Op) error {
+// whenN2Does calls happen before a node carries out the first operation of a kind, which fails with its result.
+func whenN2Does(w *clustertest.World, kind node.OpKind, happen func() error) {
+	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind != kind {
 			return nil
 		}
-		w.Machine(name).Fail = nil
+		w.Machine("n2").Fail = nil
 		return happen()
 	}
 }
@@ -84,7 +84,7 @@ func TestPacemakerStartsOnlyOnANodeThatHasJoinedTheOthers(t *testing.T) {
 				w.Settle()
 			}
 			if tt.midway != nil {
-				whenOp(w, "n2", node.OpStart, func() error { tt.midway(w); return nil })
+				whenN2Does(w, node.OpStart, func() error { tt.midway(w); return nil })
 			}
 			start := node.ActOn([]string{"n2"}, node.StartUnit("corosync"), node.StartUnit("pacemaker"))
 			err := w.CarryOut(t, planOf(w, node.Step{ID: "start", What: "start n2", Do: start}))
@@ -103,7 +103,7 @@ func TestPacemakerWaitsForAMemberThatTakesNoPartInThePlan(t *testing.T) {
 	w.Machine("n1").Deaf = true
 	restart := node.ActOn([]string{"n2"},
 		node.StopUnit("pacemaker"), node.StopUnit("corosync"), node.StartUnit("corosync"), node.StartUnit("pacemaker"))
-	whenOp(w, "n2", node.OpStart, func() error { cutOff(w, "n2"); return nil })
+	whenN2Does(w, node.OpStart, func() error { cutOff(w, "n2"); return nil })
 	err := w.CarryOut(t, planOf(w, node.Step{ID: "restart", What: "restart n2", Do: restart}))
 	if err == nil || !strings.Contains(err.Error(), "all members from before") || w.Machine("n2").Active("pacemaker") {
 		t.Errorf("pacemaker runs: %t; error: %v", w.Machine("n2").Active("pacemaker"), err)
@@ -114,7 +114,7 @@ func TestARollbackThatRestartsCorosyncStartsPacemakerOnlyIfTheNodeJoins(t *testi
 	for _, isCutOff := range []bool{false, true} {
 		w := pacedCluster(t, 2)
 		n2 := []string{"n2"}
-		whenOp(w, "n2", node.OpHasten, func() error {
+		whenN2Does(w, node.OpHasten, func() error {
 			if isCutOff {
 				cutOff(w, "n2")
 			}
@@ -142,7 +142,7 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 	stop.Do = node.ActOn([]string{"n2"}, node.StopUnit("pacemaker"), node.StopUnit("corosync"))
 	p := planOf(w, stop, released[7])
 	p.Pauses = true
-	whenOp(w, "n2", node.OpStart, func() error { cutOff(w, "n2"); return nil })
+	whenN2Does(w, node.OpStart, func() error { cutOff(w, "n2"); return nil })
 
 	if err := w.CarryOut(t, p); err == nil || !strings.Contains(cluster.ProblemsOf(err)[0].Remedy, "clusterctl op resume") {
 		t.Fatalf("the run does not pause: %v", err)
@@ -169,7 +169,7 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
 	w := pacedCluster(t, 2)
 	stopAllUnits(w, "n2")
-	whenOp(w, "n2", node.OpStart, func() error { w.Die("n1"); return nil })
+	whenN2Does(w, node.OpStart, func() error { w.Die("n1"); return nil })
 	start := node.ActOn([]string{"n2"}, node.StartUnit("corosync"), node.StartUnit("pacemaker"))
 	p := planOf(w, node.Step{ID: "start", What: "start n2", Do: start})
 	p.Pauses = true
