@@ -48,7 +48,7 @@ func stopAllUnits(w *clustertest.World, names ...string) {
 
 func cutOff(w *clustertest.World, name string) { w.Machine(name).Plug(false, 0, 1) }
 
-// whenN2Does calls happen before a node carries out the first operation of a kind, which fails with its result.
+// whenN2Does calls happen before n2 carries out the first operation of a kind, which fails with its result.
 func whenN2Does(w *clustertest.World, kind node.OpKind, happen func() error) {
 	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
 		if o.Kind != kind {

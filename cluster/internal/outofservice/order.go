@@ -94,7 +94,7 @@ func HAAround(v *view.View, nodes []string) (stop, start []node.Step) {
 	return pve.StopHA(v, nodes, nil), pve.RestartHA(v, nodes)
 }
 
-// builder makes the steps for one request: down.go has those for the way down, and up.go those for the way back.
+// builder makes the steps for one request: down.go has those that stop nodes, and up.go those that start them.
 type builder struct {
 	v *view.View
 	Request

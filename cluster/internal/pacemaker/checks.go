@@ -48,7 +48,7 @@ func howToManage(n *view.Node) (why, remedy string) {
 		"let pacemaker manage them first: remove their meta attribute is-managed or maintenance (pcs resource manage, crm resource manage)"
 }
 
-// CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm may have it fenced for that.
+// CheckQuorumLoss refuses to let a node lose quorum while Pacemaker, sbd or dlm could then have it fenced.
 func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 	CheckSBDAndDLM(ps, n.Facts, n.Name)
 	if n.Facts.Fencing != node.FencingOff {

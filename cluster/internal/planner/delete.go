@@ -363,7 +363,7 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 	}
 	back := *gone
 	back.Members, back.Gone = with, nil
-	// With last_man_standing the nodes keep their votes until they are off the list.
+	// With last_man_standing the nodes keep their votes until they are off the nodelist.
 	isVoting := func(n corosyncconf.Node) bool { return n.Votes > 0 && slices.Contains(gone.Gone, n.ID) }
 	view.NoteLowest(d.plan, d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
 	d.roll.addSteps(outofservice.For(d.v, outofservice.Request{

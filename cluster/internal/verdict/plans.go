@@ -12,8 +12,8 @@ import (
 	"clusterctl/quorum"
 )
 
-// Check is how a planner asks: it adds the problems of a stop to ps, and returns the votes that are left.
-// The planner then lists the stop in Plan.Stops, for Enforce.
+// Check adds the problems of a stop to ps, and returns the votes that are left. A planner calls it, and
+// then lists the stop in Plan.Stops for Enforce.
 func Check(ps *problem.Problems, v *view.View, s downtime.Stop) quorum.Tally {
 	d := Of(v, s, Evidence{})
 	addNew(ps, d.Problems(s.Options))

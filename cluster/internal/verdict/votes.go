@@ -10,7 +10,7 @@ import (
 )
 
 // quorumWithout returns the votes that are left when nodes have stopped. loss is empty if they may stop, and otherwise
-// says what happens to quorum. Members that cannot be reached do not count for that, because corosync takes a while to
+// says what happens to quorum. Members that cannot be reached do not count as present, because corosync takes a while to
 // notice that one has died.
 func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss string) {
 	parts := view.Partitions(v)
