@@ -38,7 +38,7 @@ func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, 
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.banned)) {
-		e.add("", "the constraint %s keeps it off %s", id, problem.NamesOrCount(e.banned[id]))
+		e.add("", "the constraint %s keeps it off %s", id, problem.AndList(e.banned[id]))
 	}
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
@@ -51,12 +51,12 @@ func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, 
 		e.add("", "the constraint %s makes it depend on %s, which stops", c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.add("wait until it has caught up there; crm_mon -1 -A shows the promotion scores",
-			"it cannot be promoted on %s", problem.NamesOrCount(unexplained))
+			"it cannot be promoted on %s", problem.AndList(unexplained))
 	case after.IsOptIn:
-		e.add("add one", "symmetric-cluster is off, and no location constraint allows %s", problem.NamesOrCount(unexplained))
+		e.add("add one", "symmetric-cluster is off, and no location constraint allows %s", problem.AndList(unexplained))
 	default:
 		e.add("the scores show why: "+view.CommandOnNode(on, "crm_simulate --live-check --show-scores"),
-			"the scheduler finds no place for it on %s", problem.NamesOrCount(unexplained))
+			"the scheduler finds no place for it on %s", problem.AndList(unexplained))
 	}
 	if len(e.reasons) == 0 {
 		e.add("", "the cluster has no other node")
