@@ -27,8 +27,8 @@ words() { "$@" 2>/dev/null | sed -n 's/\t.*//p'; }
 # commands COMMAND...: prints the released commands from this one down, one on each line.
 commands() {
   echo "$*"
-  "$old/released" "$@" --help | grep -q -e '\[command\]' -e '^  clusterctl.* COMMAND$' || return 0
-  for word in $(words "$old/released" __complete "$@" ''); do (commands "$@" "$word"); done
+  "$old/bin/clusterctl" "$@" --help | grep -q -e '\[command\]' -e '^  clusterctl.* COMMAND$' || return 0
+  for word in $(words "$old/bin/clusterctl" __complete "$@" ''); do (commands "$@" "$word"); done
 }
 # flags PROGRAM: prints each released command with each flag that it has in the program.
 flags() {
@@ -51,9 +51,9 @@ for release in $releases; do
     echo "the Go API is not compatible with commit $release any more"
     broken=1
   fi
-  (cd "$old" && "$go" build -trimpath -buildvcs=false -o released ./cmd/clusterctl)
+  (cd "$old" && "$go" build -trimpath -buildvcs=false -o bin/clusterctl ./cmd/clusterctl) # its help has the name of its file
   commands >"$old/commands"
-  flags "$old/released" | sort -u >"$old/promised"
+  flags "$old/bin/clusterctl" | sort -u >"$old/promised"
   flags "$work/clusterctl" >"$old/kept"
   grep -qx 'clusterctl conf set --file' "$old/promised" || {
     echo "api: the released flags were not found" >&2

@@ -8,19 +8,22 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/importer"
 	"go/token"
 	"go/types"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 func main() {
 	released := importer.ForCompiler(token.NewFileSet(), "source", nil).(types.ImporterFrom)
-	u := &uses{imports: map[string]bool{"reflect": true, "strings": true}}
+	u := &uses{imports: map[string]bool{"reflect": true, "strings": true}, aliases: map[string]string{}}
+	var objects []types.Object
 	for _, path := range os.Args[1:] {
 		pkg, err := released.ImportFrom(path, ".", 0)
 		if err != nil {
@@ -29,13 +32,19 @@ func main() {
 		}
 		for _, name := range pkg.Scope().Names() {
 			if o := pkg.Scope().Lookup(name); o.Exported() {
-				u.useObject(o)
+				objects = append(objects, o)
+				u.noteAlias(o)
 			}
 		}
 	}
+	for _, o := range objects {
+		u.useObject(o)
+	}
 	fmt.Println("package main\n\nimport (")
 	for path := range u.imports {
-		fmt.Printf("\t%s %q\n", importName(path), path)
+		if strings.Contains(helpers+u.text.String(), importName(path)+".") {
+			fmt.Printf("\t%s %q\n", importName(path), path)
+		}
 	}
 	fmt.Printf(")\n%s\n%s", helpers, u.text.String())
 }
@@ -60,6 +69,7 @@ func hasJSONName[T any](field, name string) bool {
 // uses collects the uses of packages.
 type uses struct {
 	imports map[string]bool
+	aliases map[string]string // the public names of internal types
 	text    strings.Builder
 }
 
@@ -70,7 +80,46 @@ func (u *uses) typeText(t types.Type) string {
 	if named, ok := t.(*types.Named); ok && named.Obj().Pkg() != nil && !named.Obj().Exported() {
 		t = t.Underlying()
 	}
-	return types.TypeString(t, u.usePackage)
+	return internalType.ReplaceAllStringFunc(types.TypeString(t, u.usePackage), func(name string) string {
+		return cmp.Or(u.aliases[name], name)
+	})
+}
+
+// internalType matches a type of an internal package. Another program can name it only by an alias.
+var internalType = regexp.MustCompile(`\bclusterctl\w*_internal_\w+\.\w+`)
+
+func (u *uses) noteAlias(o types.Object) {
+	if alias, ok := o.Type().(*types.Alias); ok && alias.Obj() == o {
+		u.aliases[types.TypeString(types.Unalias(alias), u.usePackage)] = u.usePackage(o.Pkg()) + "." + o.Name()
+	}
+}
+
+func (u *uses) canName(t types.Type) bool { return !internalType.MatchString(u.typeText(t)) }
+
+// useValue uses all that can be reached from an expression, also if its type cannot be named. v in it has the type owner.
+func (u *uses) useValue(owner, expression string, t types.Type) {
+	if u.canName(t) {
+		u.line("func _(v %s) %s { return %s }", owner, u.typeText(t), expression)
+		return
+	}
+	u.line("func _(v %s) { _ = %s }", owner, expression)
+	for m := range types.NewMethodSet(t).Methods() {
+		if m.Obj().Exported() {
+			u.line("func _(v %s) { _ = %s.%s }", owner, expression, m.Obj().Name())
+		}
+	}
+	switch under := t.Underlying().(type) {
+	case *types.Pointer:
+		u.useValue(owner, "(*"+expression+")", under.Elem())
+	case *types.Slice:
+		u.useValue(owner, expression+"[0]", under.Elem())
+	case *types.Struct:
+		for f := range under.Fields() {
+			if f.Exported() {
+				u.useValue(owner, expression+"."+f.Name(), f.Type())
+			}
+		}
+	}
 }
 
 // usePackage imports a package, and returns its name in the program.
@@ -96,6 +145,10 @@ func (u *uses) useObject(o types.Object) {
 
 // useFunction uses a function as a value. A generic one is used with its type parameters.
 func (u *uses) useFunction(name string, sig *types.Signature) {
+	if !u.canName(sig) {
+		u.line("var _ = %s", name)
+		return
+	}
 	if sig.TypeParams().Len() == 0 {
 		u.line("var _ %s = %s", u.typeText(sig), name)
 		return
@@ -110,7 +163,13 @@ func (u *uses) useFunction(name string, sig *types.Signature) {
 
 func (u *uses) useType(name string, t types.Type) {
 	switch under := t.Underlying().(type) {
-	case *types.Interface: // others may call its methods, and implement them
+	case *types.Interface: // others may call its methods, and implement them if they can name all types
+		if !u.canName(under) {
+			for m := range under.Methods() {
+				u.useMethod(name, t, m)
+			}
+			return
+		}
 		u.line("var _ = []%s{%s(nil)}", u.typeText(under), name)
 		u.line("var _ = []%s{%s(nil)}", name, u.typeText(under))
 		return
@@ -120,9 +179,11 @@ func (u *uses) useType(name string, t types.Type) {
 			if key, _, _ := strings.Cut(reflect.StructTag(under.Tag(i)).Get("json"), ","); key != "" {
 				u.line("var _ = hasJSONName[%s](%q, %q)", name, f.Name(), key)
 			}
-			if f.Exported() {
+			if f.Exported() && u.canName(f.Type()) {
 				u.line("func _(v %s) { _ = %s{%s: v} }", u.typeText(f.Type()), name, f.Name())
-				u.line("func _(v %s) %s { return v.%s }", name, u.typeText(f.Type()), f.Name())
+			}
+			if f.Exported() {
+				u.useValue(name, "v."+f.Name(), f.Type())
 			}
 		}
 	default:
@@ -145,6 +206,10 @@ func (u *uses) useMethod(name string, t types.Type, m *types.Func) {
 		name = "*" + name
 	}
 	sig := m.Signature()
+	if !u.canName(sig) {
+		u.line("func _(v %s) { _ = v.%s }", name, m.Name())
+		return
+	}
 	params, args := []string{"v " + name}, []string{}
 	for i := range sig.Params().Len() {
 		arg := fmt.Sprint("a", i)

@@ -174,7 +174,7 @@ func FuzzParse(f *testing.F) {
 func TestWhatAPartitionWithoutQuorumDoes(t *testing.T) {
 	for policy, want := range map[string]bool{"stop": false, "freeze": false, "demote": false, "ignore": true, "suicide": true, "fence": true} {
 		s, err := crm.Parse([]byte(`<crm_mon><summary><cluster_options no-quorum-policy="` + policy + `"/></summary></crm_mon>`))
-		if err != nil || s.ActsWithoutQuorum != want {
+		if err != nil || s.ActsWithoutQuorum != want || s.Freezes != (policy == "freeze") {
 			t.Errorf("%s: %+v, %v", policy, s, err)
 		}
 	}

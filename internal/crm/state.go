@@ -25,6 +25,8 @@ type State struct {
 
 	// ActsWithoutQuorum is set if no-quorum-policy lets a partition without quorum run resources, or fence itself.
 	ActsWithoutQuorum bool `json:"-"`
+	// Freezes is set if no-quorum-policy lets such a partition keep the resources that it has.
+	Freezes bool `json:"-"`
 
 	// WatchdogProperty is the name of the property for the watchdog timeout that counts. It is read only where sbd runs.
 	WatchdogProperty string `json:"-"`
