@@ -78,7 +78,9 @@ func phasesOf(v *view.View, stop downtime.Stop, s *crm.State) []crm.Phase {
 		if !HasJoined(n) || !s.HasJoined(n.Conf.ID) {
 			continue
 		}
-		if member := s.Member(n.Conf.ID); !down.IsStandby || !member.Standby {
+		member := s.Member(n.Conf.ID)
+		hasWork := slices.ContainsFunc(s.Resources, func(r crm.Resource) bool { return r.RunsOn(member.Name) })
+		if !member.Standby || hasWork && !down.IsStandby { // a node that is drained already has nothing to lose
 			down.Nodes, down.IDs = append(down.Nodes, member.Name), append(down.IDs, n.Conf.ID)
 		}
 	}
