@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"clusterctl/cluster/problem"
 )
 
 // Side is a partition that is left after a failure.
 type Side struct {
 	Nodes     []string
 	IsQuorate bool
+	Unpowered []string // the lost nodes that have no power, so that their BMCs do not answer
 }
 
 // Has reports whether a node is on this side.
@@ -50,6 +53,12 @@ type Effects struct {
 	Harms    []string // what else is not survived, such as a resource that runs twice
 	Unknown  []string
 	Remedies []string
+	Risks    []Risk // the causes of Stops, Harms and Unknown
+
+	// Checked is what a yes rests on, and Untested what it takes for granted. Both are short phrases without names of nodes.
+	Checked, Untested []string
+	// LeftOff has the fenced nodes that are switched off, and not on again.
+	LeftOff []string
 
 	// Delay is the time from the new membership until the work is started elsewhere.
 	Delay time.Duration
@@ -57,23 +66,49 @@ type Effects struct {
 	NeedsNoQuorum bool
 }
 
-// AddStop adds something that stays down.
+// AddRisk adds a reason why the failure is not survived, or may not be.
+func (e *Effects) AddRisk(r Risk) {
+	switch {
+	case r.IsUnknown:
+		e.Unknown = appendNew(e.Unknown, r.Message)
+	case len(r.Resources) == 0:
+		e.Harms = appendNew(e.Harms, r.Message)
+	default:
+		for _, id := range r.Resources {
+			e.AddConsequence(id, r.Message)
+		}
+	}
+	e.Risks = append(e.Risks, r)
+	e.AddRemedy(r.Remedy)
+}
+
+// AddConsequence adds something that stays down because of another risk, such as a node that cannot be fenced.
+func (e *Effects) AddConsequence(id, reason string) {
+	if !slices.ContainsFunc(e.Stops, func(s Stop) bool { return s.ID == id }) {
+		e.Stops = append(e.Stops, Stop{id, reason})
+	}
+}
+
+// AddStop adds something that has no other node, which may be on purpose.
 func (e *Effects) AddStop(id, reason, remedy string) {
-	e.Stops = append(e.Stops, Stop{id, reason})
-	e.AddRemedy(remedy)
+	e.AddRisk(Risk{Code: problem.CodeResource, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
-// AddHarm adds to Harms.
+// AddHarm adds what --accept never covers: lost quorum, lost data or a split brain.
 func (e *Effects) AddHarm(remedy, format string, args ...any) {
-	e.Harms = appendNew(e.Harms, fmt.Sprintf(format, args...))
-	e.AddRemedy(remedy)
+	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
-// AddUnknown adds to Unknown.
+// AddUnknown adds a doubt that --accept never covers, because it may hide one of those harms.
 func (e *Effects) AddUnknown(remedy, format string, args ...any) {
-	e.Unknown = appendNew(e.Unknown, fmt.Sprintf(format, args...))
-	e.AddRemedy(remedy)
+	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy, IsUnknown: true})
 }
+
+// AddChecked adds to Checked, such as "the login of the fence devices".
+func (e *Effects) AddChecked(phrase string) { e.Checked = appendNew(e.Checked, phrase) }
+
+// AddUntested adds to Untested, such as "real fencing".
+func (e *Effects) AddUntested(phrase string) { e.Untested = appendNew(e.Untested, phrase) }
 
 // AddRemedy adds a remedy, unless it is empty or there already.
 func (e *Effects) AddRemedy(remedy string) { e.Remedies = appendNew(e.Remedies, remedy) }

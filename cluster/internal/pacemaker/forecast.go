@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/failure"
 )
 
 // Forecast is what Pacemaker's scheduler makes of one stop. It is the zero value if no resource is affected.
@@ -19,6 +20,7 @@ type Forecast struct {
 	Err        error      // why it is not known
 	Down, Back []crm.Move // when the nodes go out of service, and when they return
 	Stranded   []Stranded
+	Risks      []failure.Risk   // what the scheduler takes for granted, and is false or not known
 	Hangs      problem.Problems // where Pacemaker could not stop
 
 	Unconfirmed []crm.Candidate // the successors that have only just started, so that their scores may be outdated

@@ -21,15 +21,17 @@ type Losses struct {
 	v *view.View
 	x *examiner // nil: Pacemaker could not be asked
 
+	testsFencing bool
+
 	transitions map[string]crm.Transition // by lossOf; those for which crm_simulate has failed are missing
 	constraints crm.Constraints
 	delays      crm.FenceDelays
 	messageWait time.Duration // msgwait of sbd's disk
 }
 
-// AskAboutLosses asks what each of the sides would do. It changes nothing.
-func AskAboutLosses(ctx context.Context, v *view.View, sides []failure.Side, nodes map[string]node.Node) *Losses {
-	l := &Losses{v: v, x: newExaminer(v, nodes), transitions: map[string]crm.Transition{}}
+// AskAboutLosses asks what each of the sides would do. It changes nothing. With testsFencing, the fence devices log in.
+func AskAboutLosses(ctx context.Context, v *view.View, sides []failure.Side, nodes map[string]node.Node, testsFencing bool) *Losses {
+	l := &Losses{v: v, testsFencing: testsFencing, x: newExaminer(v, nodes), transitions: map[string]crm.Transition{}}
 	if l.x == nil {
 		return l
 	}

@@ -99,7 +99,7 @@ func (c *cluster) readEvidence(ctx context.Context, nodes map[string]node.Node, 
 			return known, err
 		}
 	}
-	known.pacemaker, known.arbiter = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes), c.findArbiterHome(known.guests)
+	known.pacemaker, known.arbiter = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes, true), c.findArbiterHome(known.guests)
 	known.moving = verdict.Of(c.v, downtime.Stop{Purpose: downtime.Shutdown}, verdict.Evidence{}).Delays
 	return known, ctx.Err()
 }

@@ -1,0 +1,20 @@
+package failure
+
+import "clusterctl/cluster/problem"
+
+// Risk is a reason why a service stays down when nodes fail or stop, or why that is not known.
+// whatif, doctor, drill, ok-to-stop and the plans all report the same risks, under the same words for --accept.
+type Risk struct {
+	Code    problem.Code // "": --accept cannot cover it
+	Subject string       // the resource, guest, device, node or setting; --accept CODE:SUBJECT covers it
+	Node    string       // where it has to be repaired, if that is one node
+	Message string
+	Remedy  string
+
+	// Resources are the resources or guests that stay down, or may.
+	Resources []string
+	// IsUnknown is set if clusterctl cannot tell whether they do.
+	IsUnknown bool
+	// IsFault is set for what nobody sets up on purpose. doctor reports that as a cause, and all else as a note.
+	IsFault bool
+}
