@@ -147,13 +147,15 @@ func parsePaths(out []byte, paths []*peerPath) error {
 	if err != nil {
 		return err
 	}
-	neighbours := parseIPLines(sec["neighbours"].Out)
+	// The link is reported as down in any case. What ip does not tell only leaves that without a cause.
+	lines := func(name string) []ipLine { return parseIPLines([]byte(sec[name].Unchecked())) }
+	neighbours := lines("neighbours")
 	for i, p := range paths {
-		if chosen := parseIPLines(sec[fmt.Sprintf("route:%d", i)].Out); len(chosen) > 0 {
+		if chosen := lines(fmt.Sprintf("route:%d", i)); len(chosen) > 0 {
 			p.chosen = chosen[0]
 		}
-		p.matches, p.neighbours = parseIPLines(sec[fmt.Sprintf("matches:%d", i)].Out), neighbours
-		for _, rule := range parseIPLines(sec["rules"+p.family()].Out) {
+		p.matches, p.neighbours = lines(fmt.Sprintf("matches:%d", i)), neighbours
+		for _, rule := range lines("rules"+p.family()) {
 			if !slices.Contains([]string{"0:", "32766:", "32767:"}, rule[0]) { // every machine has these
 				p.rules = append(p.rules, "ip rule: "+rule.String())
 			}

@@ -130,7 +130,8 @@ func (x *examiner) readPlacement(ctx context.Context) {
 	x.moves, x.standbyBy = parseMoveConstraints(answers[x.on.Name]["constraints"].Out), map[string]string{}
 	x.pinned = crm.NodesNamedIn(answers[x.on.Name]["constraints"].Out)
 	for name, sec := range answers {
-		if file := parseStandbyAtStart(string(sec["startstate"].Out)); file != "" {
+		// This only explains a finding. grep fails as a rule, since a node has just one of the two files.
+		if file := parseStandbyAtStart(sec["startstate"].Unchecked()); file != "" {
 			x.standbyBy[name] = file
 		}
 	}
@@ -219,11 +220,11 @@ func (x *examiner) askFencers(ctx context.Context, targets map[string][]string) 
 // parseFenceDevices reads the answer of stonith_admin --list: a line for each device, and a sentence with their number.
 // A query that failed has no section.
 func parseFenceDevices(sec map[string]node.Section, target string) (devices []string, isKnown bool) {
-	answer, isKnown := sec["devices:"+target]
-	for line := range strings.Lines(string(answer.Out)) {
+	answer, err := sec["devices:"+target].Text()
+	for line := range strings.Lines(answer) {
 		if words := strings.Fields(line); len(words) == 1 {
 			devices = append(devices, words[0])
 		}
 	}
-	return devices, isKnown
+	return devices, err == nil
 }

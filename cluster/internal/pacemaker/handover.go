@@ -141,11 +141,12 @@ func parseInventory(f *node.Facts, out []byte, questions []question) (inventory,
 	}
 	has := func(name string) bool { _, exists := sections[name]; return exists }
 	i := inventory{
-		facts: f, uidgid: map[string][]byte{}, found: map[question]string{}, unusual: string(sections["unusual"].Out),
+		facts: f, uidgid: map[string][]byte{}, found: map[question]string{},
+		unusual:  sections["unusual"].Unchecked(), // no tool is involved
 		isDebian: has("debian"), usesPCS: has("pcs"), usesBooth: has("booth"),
 	}
 	for name, s := range sections {
-		content, err := base64.StdEncoding.DecodeString(string(s.Out))
+		content, err := base64.StdEncoding.DecodeString(s.Unchecked()) // the script fails if it cannot read a file
 		switch file, isUIDGID := strings.CutPrefix(name, "uidgid:"); {
 		case name == "key":
 			i.key = content
@@ -164,7 +165,7 @@ func parseInventory(f *node.Facts, out []byte, questions []question) (inventory,
 	}
 	for position, q := range questions {
 		if s, exists := sections["answer:"+strconv.Itoa(position)]; exists {
-			i.found[q] = string(s.Out)
+			i.found[q] = s.Unchecked() // empty for a disk that cannot be read, which hasDiskOf allows for
 		}
 	}
 	return i, nil

@@ -92,13 +92,15 @@ func (l *Losses) simulate(ctx context.Context, sides []failure.Side) {
 	var settings map[string]node.Section
 	for worker, sec := range l.x.ask(ctx, "put_losses", shares) {
 		for i, loss := range shares[worker] {
-			if t, err := crm.ParseTransition(sec["graph:"+strconv.Itoa(i)].Out); err == nil {
+			graph := sec["graph:"+strconv.Itoa(i)].Unchecked() // the parser refuses one that is missing or cut short
+			if t, err := crm.ParseTransition([]byte(graph)); err == nil {
 				l.transitions[loss], settings = t, sec
 			}
 		}
 	}
-	l.constraints, _ = crm.ParseConstraints(settings["constraints"].Out, "") // they only explain the forecast
-	l.delays = crm.ParseFenceDelays(string(settings["delays"].Out))
+	l.constraints, _ = crm.ParseConstraints([]byte(settings["constraints"].Unchecked()), "") // they only explain the forecast
+	// grep reads the copy of the CIB that the scheduler has just read, and fails if that has no such line.
+	l.delays = crm.ParseFenceDelays(settings["delays"].Unchecked())
 	l.readMessageWait(ctx)
 }
 
@@ -108,8 +110,8 @@ func (l *Losses) readMessageWait(ctx context.Context) {
 	on := l.x.on
 	if disks := on.Facts.SBDSettings.Disks; runsSBD(on.Facts) && len(disks) > 0 {
 		header := l.x.ask(ctx, "put_sbd_header", map[string][]string{on.Name: disks[:1]})[on.Name]["header"]
-		if found := messageWaitLine.FindSubmatch(header.Out); found != nil {
-			l.messageWait = crm.ParseTime(string(found[1]))
+		if found := messageWaitLine.FindStringSubmatch(header.Unchecked()); found != nil { // it only adds to an estimated time
+			l.messageWait = crm.ParseTime(found[1])
 		}
 	}
 }

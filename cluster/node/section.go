@@ -1,0 +1,59 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Section is one answer in the output of the scripts.
+type Section struct {
+	status int
+	Out    []byte // says nothing of a failure: read it with Text
+}
+
+// Text returns the output. The error says that the tool has failed, timed out or is missing, or that the script has no
+// such section; the output may then be incomplete. harmless lists exit statuses that are no failure, such as 1 for grep.
+func (s Section) Text(harmless ...int) (string, error) {
+	var err error
+	switch {
+	case s.Out == nil:
+		err = errors.New("the tool was not run")
+	case s.status == 0 || slices.Contains(harmless, s.status):
+	case s.status == 124 || s.status == 137: // of timeout(1)
+		err = errors.New("the tool timed out")
+	case s.status == 127:
+		err = errors.New("the tool is not installed")
+	default:
+		err = fmt.Errorf("the tool exited with status %d", s.status)
+	}
+	return string(s.Out), err
+}
+
+// Unchecked returns the output even if the tool has failed, and "" if there is no such section.
+// It is for callers to whom a failure rightly means the same as no output.
+func (s Section) Unchecked() string { return string(s.Out) }
+
+// ParseSections reads records of the form `name status length\n<bytes>\n`.
+func ParseSections(out []byte) (map[string]Section, error) {
+	all := map[string]Section{}
+	for len(out) > 0 {
+		line, rest, ok := bytes.Cut(out, []byte("\n"))
+		var name string
+		var s Section
+		var n int
+		if !ok {
+			return nil, fmt.Errorf("cut short after %d answers", len(all))
+		}
+		if _, err := fmt.Sscanf(string(line), "%s %d %d", &name, &s.status, &n); err != nil || n < 0 || n >= len(rest) {
+			return nil, fmt.Errorf("cannot read answer header %.80q", line)
+		}
+		s.Out, out = rest[:n], rest[n+1:]
+		all[name] = s
+	}
+	if _, ok := all["end"]; !ok {
+		return nil, fmt.Errorf("cut short after %d answers", len(all))
+	}
+	return all, nil
+}
