@@ -78,10 +78,15 @@ look_at_new_node() { # KIND:NAME...
   put_questions "$@"
 }
 
+list_debian_packages() {
+  set -o pipefail
+  # shellcheck disable=SC2016 # dpkg-query expands them
+  dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p'
+}
+
 put_packages() { # the names of all installed packages
   if [ -e /etc/debian_version ]; then
-    # shellcheck disable=SC2016 # dpkg-query expands them
-    put packages 0 "$(dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p')"
+    run packages list_debian_packages
   else
     run packages timeout 60 rpm -qa --qf '%{NAME}\n'
   fi

@@ -23,6 +23,8 @@ type Examination struct {
 	pinned    []string          // the nodes that location constraints name
 	standbyBy map[string]string // by node, the file in which PCMK_node_start_state is standby
 	lostRoles []Stranded        // the promoted roles that have no successor
+
+	constraintsErr error // why moves and pinned are not known
 }
 
 // fenceability says whether a node can be fenced. Of several answers, the highest counts.
@@ -127,8 +129,9 @@ func (x *examiner) readPlacement(ctx context.Context) {
 		}
 	}
 	answers := x.ask(ctx, "put_placement", asked)
-	x.moves, x.standbyBy = parseMoveConstraints(answers[x.on.Name]["constraints"].Out), map[string]string{}
-	x.pinned = crm.NodesNamedIn(answers[x.on.Name]["constraints"].Out)
+	constraints, err := answers[x.on.Name]["constraints"].Text()
+	x.moves, x.pinned = parseMoveConstraints([]byte(constraints)), crm.NodesNamedIn([]byte(constraints))
+	x.constraintsErr, x.standbyBy = err, map[string]string{}
 	for name, sec := range answers {
 		// This only explains a finding. grep fails as a rule, since a node has just one of the two files.
 		if file := parseStandbyAtStart(sec["startstate"].Unchecked()); file != "" {

@@ -68,6 +68,10 @@ func (e Examination) diagnoseFenceDevices(ps *problem.Problems, on *view.Node) {
 }
 
 func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
+	if e.constraintsErr != nil {
+		ps.Warn(problem.CodeNoAnswer, on.Name, "see why: "+view.CommandOnNode(on, "cibadmin --query --scope constraints"),
+			"pacemaker's constraints were not checked: cibadmin: %v", e.constraintsErr)
+	}
 	for _, c := range e.moves {
 		effect, clear := "ties "+c.Resource+" to", []string{"crm_resource", "--clear", "--resource", c.Resource}
 		if strings.HasPrefix(c.ID, "cli-ban-") {

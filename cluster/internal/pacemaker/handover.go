@@ -186,13 +186,22 @@ func Packages(
 	if !hasShell {
 		return member, nil, nil
 	}
-	var sections map[string]node.Section
 	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("handover"), Args: []string{"put_packages"}})
 	if err == nil {
-		sections, err = node.ParseSections(out)
+		packages, err = parsePackages(out)
 	}
 	if err != nil {
 		return nil, nil, node.WrapError(member.Node, fmt.Errorf("list its packages: %w", err))
 	}
-	return member, strings.Fields(string(sections["packages"].Out)), nil
+	return member, packages, nil
+}
+
+// parsePackages reads the answer of put_packages.
+func parsePackages(out []byte) ([]string, error) {
+	sections, err := node.ParseSections(out)
+	if err != nil {
+		return nil, err
+	}
+	text, err := sections["packages"].Text()
+	return strings.Fields(text), err
 }
