@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [node, long, extra, kernel, workloads, pve]
+  build-tags: [node]
 linters:
   default: none
   enable:

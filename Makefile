@@ -8,7 +8,7 @@ LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
 export CGO_ENABLED := 0
 export GOFLAGS := $(GOFLAGS) -trimpath
 
-.PHONY: build help test-release demo test test-long test-all test-extra test-kernel test-workloads test-pve unit race api fuzz sim faults bench bench-peers bench-upgrade bench-postgres bench-pve scale oracle lint cross packages install docs setup clean
+.PHONY: build help test-release demo test test-containers test-vms test-ci test-long test-all test-extra test-kernel test-workloads test-pve unit race api fuzz sim faults bench bench-peers bench-upgrade bench-postgres bench-pve scale oracle lint cross packages install docs setup clean
 
 build: ## bin/clusterctl and bin/clusterlab
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
@@ -33,52 +33,48 @@ setup: ## install what the lab needs (root, Debian)
 demo: setup build ## create, grow and shrink a cluster of real nodes (root, Debian)
 	sh hack/demo.sh
 
-# The unit tests, then the short set of those on real nodes: docs/dev/testing.md says what is where.
-test: setup unit ## the unit tests and the short set of node tests (root, Debian)
-	$(NODE_TESTS) -tags node -run '^TestNode' $(call packages,node)
+# Node tests belong to suites, which are named by what they need: docs/dev/testing.md.
+# SUITE_FLAGS='-v -run Park' runs some tests of a suite, and SUITE_FLAGS=-list lists them.
+SUITE = $(GO) run ./internal/dev/suite/run $(SUITE_FLAGS)
 
-# The long set: what `make test` leaves out. Its tests are in files with the build tag long.
-test-long: setup ## the long set of node tests
+test: setup unit ## the unit tests and the short set of container tests (root, Debian)
+	$(SUITE) short
+
+test-containers: setup ## all node tests in containers; more than an hour
 	sh hack/setup.sh long
-	$(NODE_TESTS) -tags node,long $(call tests,node && long)
+	$(SUITE) containers
 
-# Both sets: each test once.
-test-all: test test-long ## test and test-long
-
-# Further situations on the same nodes, for which CI has no time. Their files have the build tag extra.
-test-extra: setup ## further node tests, which CI does not run
-	sh hack/setup.sh long
-	$(NODE_TESTS) -tags node,long,extra $(call tests,node && extra)
-
-# On virtual machines, for what needs a kernel of the node's own: bonds, VLANs, sbd. They are emulated and
-# keep two processors busy, so these tests run one at a time, and not in CI. Their files have the build tag kernel.
-test-kernel: setup ## node tests on virtual machines
+test-vms: setup ## node tests on virtual machines: bonds, VLANs, sbd
 	sh hack/setup.sh kernel
-	$(NODE_TESTS) -tags node,kernel -run '^TestNodeKernel' $(call packages,node && kernel)
+	$(SUITE) vms
 
-# With real workloads and package managers for which CI has no time. One lab runs at a time, because a workload keeps the
-# processors busy. Their files have the build tag workloads.
 test-workloads: setup ## node tests with databases, Ceph, dnf and zypper
-	$(NODE_TESTS) -parallel 1 -tags node,workloads -run '^TestNodeWorkload' $(call packages,node && workloads)
+	$(SUITE) workloads
 
-# Beside the real programs of Proxmox VE, from the tree that CLUSTERCTL_PVE_TREE names: docs/dev/lab.md. One test at a
-# time, and not in CI. Their files have the build tag pve.
 test-pve: setup ## node tests with Proxmox VE (CLUSTERCTL_PVE_TREE)
-	$(NODE_TESTS) -tags node,pve -run '^TestNodePVE' $(call packages,node && pve)
+	$(SUITE) pve
+
+# The beginning of the commit's hash, as a number. It chooses among what is too much for one run.
+COMMIT_NUMBER = $(shell printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1))
+SHARE ?= $(COMMIT_NUMBER)
+test-ci: setup ## what CI adds to test: a test of each command, and one SHARE of the other container tests
+	sh hack/setup.sh long
+	$(SUITE) -share $(SHARE) ci
+
+test-long: setup ## the container tests that test leaves out
+	sh hack/setup.sh long
+	$(SUITE) long
+
+test-all: test test-long ## test and test-long
+test-extra: test-long ## another name for test-long
+test-kernel: test-vms ## another name for test-vms
 
 # One after the other, even with -j: labs need the processors for themselves.
 test-release: ## everything that has to pass before a release; hours
-	$(MAKE) -j1 test-pve test test-long test-extra test-workloads test-kernel race lint api cross sim fuzz
-
-# A test keeps one processor busy. With more than two labs at a time, a corosync that
-# gets no processor time loses its token.
-NODE_TESTS = $(GO) test -count=1 -p 1 -parallel 2 -timeout 80m
-files      = $(shell grep -rl --include='*_test.go' '^//go:build linux && $(1)' ./cluster ./corosyncconf ./interfaces ./internal ./ssh ./test)
-packages   = $(sort $(dir $(call files,$(1))))
-tests      = -run "^($$(sed -n 's/^func \(TestNode[^(]*\).*/\1/p' $(call files,$(1)) | paste -sd '|'))\$$" $(call packages,$(1))
+	$(MAKE) -j1 test-pve unit test-containers test-workloads test-vms race lint api cross sim fuzz
 
 # The tests that need no root and no lab. The simulator runs a sample of its schedules, which each commit chooses anew.
-SIM_FIRST ?= $(shell printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1))
+SIM_FIRST ?= $(COMMIT_NUMBER)
 unit: ## the tests that need no root and no lab
 	@echo "simulator: the first seed, and the offset of the single faults, is $(SIM_FIRST); make unit SIM_FIRST=$(SIM_FIRST) repeats them"
 	SIM_FIRST=$(SIM_FIRST) $(GO) test ./...
@@ -116,12 +112,12 @@ sim: ## many schedules of faults in the simulator
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
 # six of them.
 faults: setup ## plant faults on nodes, and ask doctor
-	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node,long -count=1 -parallel 3 -timeout 60m -run TestNodeDoctor -v ./test
+	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test
 
 lint: ## go vet, golangci-lint, ShellCheck and shfmt
 	sh hack/setup.sh lint
 	sh hack/lint-scripts.sh
-	$(GO) vet -tags node,long,extra,kernel,workloads,pve ./...
+	$(GO) vet -tags node ./...
 	$(LINT) run ./...
 
 # How long it takes to read corosync.conf, beside a scan of its lines and corosync -t. No test.
@@ -144,7 +140,7 @@ bench-postgres: setup build ## what a client of PostgreSQL sees during an upgrad
 
 # Emptying a node of Proxmox VE beside pvenode migrateall; it needs the tree of test-pve. Then plans for 1,000 guests.
 bench-pve: setup ## times beside pvenode migrateall
-	$(NODE_TESTS) -v -tags node,pve -run '^TestBenchPVE' ./test
+	$(GO) test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
 	$(GO) test -run '^$$' -bench ThousandGuests ./cluster/internal/verdict
 
 # What clusterctl itself costs with 2 to 384 nodes, which here are SSH servers that

@@ -1,4 +1,4 @@
-//go:build linux && node && long
+//go:build linux && node
 
 package corosyncconf_test
 
@@ -16,6 +16,8 @@ import (
 
 // TestNodeCorosyncRefusesToStart holds the table to the corosync of each Debian:
 // -t accepts every file, and a start exits where there are findings.
+//
+//suite:containers 35s
 func TestNodeCorosyncRefusesToStart(t *testing.T) {
 	t.Parallel()
 	for _, suite := range []string{"bookworm", "trixie"} {

@@ -213,6 +213,8 @@ func with(t *testing.T, f *corosyncconf.File, l *lab.Lab, want func(corosyncconf
 // What the table says a reload does, it does: every such key, all at once, comes
 // into cmap on every node and, where corosync shows it, into what it runs by;
 // nothing is refused. Taken out again, all is as before.
+//
+//suite:containers 11s short
 func TestNodeReload(t *testing.T) {
 	t.Parallel()
 	reloads(t, "bookworm")

@@ -77,6 +77,8 @@ type answer struct {
 
 // TestNodeProgramsReadTheSame compares the readings of this package with the programs
 // themselves, on 2,000 generated files.
+//
+//suite:containers 11s short
 func TestNodeProgramsReadTheSame(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1, Links: 1, Packages: []string{"ifupdown2"}})
 	n := l.Node("n1")

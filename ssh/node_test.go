@@ -33,6 +33,8 @@ func TestMain(m *testing.M) {
 
 // What only a real sshd shows: there, ending a session or a connection does not
 // end what runs in it.
+//
+//suite:containers 6s short
 func TestNodeSSHD(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1, Links: 1})
 	exe, err := os.Executable()

@@ -1,4 +1,4 @@
-//go:build linux && node && workloads
+//go:build linux && node
 
 package test
 

@@ -1,4 +1,4 @@
-//go:build linux && node && workloads
+//go:build linux && node
 
 package test
 
@@ -38,6 +38,7 @@ func (s cephSite) offerCephUpdate() {
 	}
 }
 
+//suite:workloads
 func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 	s := newCephSite(t)
 	s.offerCephUpdate()
@@ -87,6 +88,7 @@ func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 // hideDisk makes the directory of osd.2 an empty tmpfs at the next boot, as it is until ceph-volume has found the disk.
 const hideDisk = `echo 'tmpfs /var/lib/ceph/osd/ceph-2 tmpfs defaults 0 0' >/etc/fstab`
 
+//suite:workloads
 func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	s := newCephSite(t)
 	const quickly = " --yes --healthy-for 1s --boot-timeout 25s"
@@ -114,6 +116,7 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	s.awaitOut("osd.2")
 }
 
+//suite:workloads
 func TestNodeWorkloadCephIsAsked(t *testing.T) {
 	s := newCephSite(t)
 	s.expect(cli.ExitOK, "ok-to-stop n3")

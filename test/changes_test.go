@@ -11,6 +11,8 @@ import (
 )
 
 // What is done to a cluster while it runs, one after the other on the same nodes.
+//
+//suite:containers 70s short
 func TestNodeChanges(t *testing.T) {
 	t.Parallel()
 	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2}), []namedChange{

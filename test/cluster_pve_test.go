@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -13,6 +13,8 @@ import (
 )
 
 // Corosync has a network of its own, as Proxmox advises.
+//
+//suite:pve
 func TestNodePVEClusterOfPvecm(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
@@ -59,6 +61,7 @@ func TestNodePVEClusterOfPvecm(t *testing.T) {
 	})
 }
 
+//suite:pve
 func TestNodePVEClusterOfClusterctl(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

@@ -1,4 +1,4 @@
-//go:build linux && node && (long || workloads)
+//go:build linux && node
 
 package test
 

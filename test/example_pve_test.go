@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -9,6 +9,7 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
+//suite:pve
 func TestNodePVEExample(t *testing.T) {
 	s := newPVESite(t, 3)
 	created := s.typed(cli.ExitOK, "create prod n1 n2 --link 10.99.11.0/24")

@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -48,6 +48,7 @@ var obstacles = []obstacle{
 	},
 }
 
+//suite:pve
 func TestNodePVEForecastEqualsTheMigration(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	const file = "/etc/pve/local/qemu-server/100.conf"

@@ -144,6 +144,8 @@ type growth struct {
 
 // The life of a cluster, with a file that an admin's hand has been in: after
 // each step every node agrees, and no member was without quorum at any time.
+//
+//suite:containers 30s short
 func TestNodeGrowAndShrink(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2})

@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -14,6 +14,7 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
+//suite:pve
 func TestNodePVEGuests(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -149,6 +149,8 @@ func (s *loginSite) noPasswordLeft() {
 }
 
 // An admin without keys does all that one with keys does, and no password stays anywhere.
+//
+//suite:containers 20s short
 func TestNodeLoginsThatAsk(t *testing.T) {
 	t.Parallel()
 	s := newLoginSite(t)

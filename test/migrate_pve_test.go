@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -79,6 +79,7 @@ func (s pveSite) drainedNodes() (names []string) {
 	return names
 }
 
+//suite:pve
 func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n2", 103: "n2", 104: "n3", 105: "n3"})
 	s.on("n1", "ha-manager add vm:100 && ha-manager add vm:102")
@@ -154,6 +155,7 @@ func (s pveSite) killWhileMigrating(after time.Duration, args ...string) {
 	s.onEach("flock -w 60 /var/lib/clusterctl/lock true")
 }
 
+//suite:pve
 func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1"})
 	s.startContainer("n1")

@@ -55,6 +55,7 @@ systemctl show -p ActiveState,UnitFileState,MainPID,ExecMainStartTimestampMonoto
 	return all
 }
 
+//suite:containers 20s short
 func TestNodeNamesakesOfAnotherClusterAreNotTouched(t *testing.T) {
 	t.Parallel()
 	admin, east := twoSites(t)

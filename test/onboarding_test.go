@@ -18,6 +18,8 @@ const examples = "../examples/"
 
 // The script of the examples brings a bare node in without anybody at hand; run
 // again, it changes nothing. It gets no HOME, as from cloud-init.
+//
+//suite:containers 15s short
 func TestNodeOnboardingScript(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
@@ -66,6 +68,8 @@ func TestNodeOnboardingScript(t *testing.T) {
 }
 
 // The script that cloud-init.yaml carries is the one that is tested here.
+//
+//suite:containers 1s short
 func TestNodeOnboardingUserData(t *testing.T) {
 	script, userData := readFile(t, examples+"join.sh"), readFile(t, examples+"cloud-init.yaml")
 	const indent = "\n      "

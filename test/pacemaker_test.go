@@ -37,6 +37,8 @@ func (s *site) checkDependents(node, want string) {
 }
 
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
+//
+//suite:containers 150s short
 func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})

@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -11,6 +11,8 @@ import (
 )
 
 // n3 has a guest under HA, one outside of it, and one with a local disk that starts at boot.
+//
+//suite:pve
 func TestNodePVEPark(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -1,4 +1,4 @@
-//go:build linux && node && workloads
+//go:build linux && node
 
 package test
 
@@ -9,6 +9,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
+//suite:workloads
 func TestNodeWorkloadPostgreSQLOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	s, db := postgresSite(t, 3)

@@ -35,6 +35,8 @@ func (s *site) prepared() map[string]string {
 }
 
 // Machines that have only sshd, behind a packet filter, become a cluster.
+//
+//suite:containers 20s short
 func TestNodePrepareBareMachines(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})

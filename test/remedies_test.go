@@ -175,6 +175,8 @@ func (s *site) wellAgain() {
 // or with a sentence that names what only a person can do. Situations that need no
 // real nodes are in cluster/internal/doctor/fix_test.go. Two clusters in one lab take turns.
 // They keep two processors busy, so no other test runs beside this one.
+//
+//suite:containers 35s short
 func TestNodeRemediesLeadToHealth(t *testing.T) {
 	remediesLeadToHealth(t, func(c situation) bool { return c.first })
 }

@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -35,6 +35,7 @@ func (s pveSite) awaitHAGuest() {
 	})
 }
 
+//suite:pve
 func TestNodePVERename(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
@@ -64,6 +65,7 @@ func TestNodePVERename(t *testing.T) {
 	})
 }
 
+//suite:pve
 func TestNodePVERenameBegunByHand(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
@@ -103,6 +105,7 @@ mv corosync.conf.new corosync.conf`)
 	})
 }
 
+//suite:pve
 func TestNodePVERenameKeepsHostKeysAndHALock(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

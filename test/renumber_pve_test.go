@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -28,6 +28,7 @@ ip link set link0 master vmbr0 && ip addr add %s/24 dev vmbr0`, n.Addr(0)))
 	return s
 }
 
+//suite:pve
 func TestNodePVERenumber(t *testing.T) {
 	s := newBridgedSite(t)
 	s.on("n1", fmt.Sprintf("pvesm add dir %s --path %s --shared 1 --content images", sharedStorage, lab.SharedDir))
@@ -48,6 +49,7 @@ func TestNodePVERenumber(t *testing.T) {
 	s.on("n2", "ifquery vmbr0 | grep -F 'address 10.99.20.12/24'")
 }
 
+//suite:pve
 func TestNodePVERenumberIsUndone(t *testing.T) {
 	s := newBridgedSite(t)
 	s.killAt("n1", "do try-2", "--yes", "renumber", "10.99.10.11=10.99.10.21") // only the removal of the old address is left

@@ -1,4 +1,4 @@
-//go:build linux && node && workloads
+//go:build linux && node
 
 package test
 
@@ -23,6 +23,7 @@ type rpmManager struct {
 	isWaiting    string // succeeds once it has waited for its lock
 }
 
+//suite:workloads
 func TestNodeWorkloadDnf(t *testing.T) {
 	checkRPMUpgrades(t, rpmManager{
 		program: "dnf", repositories: "/etc/yum.repos.d",
@@ -33,6 +34,7 @@ printf '[main]\nbest=0\n' >/etc/dnf/dnf.conf; printf '[main]\nenabled=0\n' >/etc
 	})
 }
 
+//suite:workloads
 func TestNodeWorkloadZypper(t *testing.T) {
 	checkRPMUpgrades(t, rpmManager{
 		program: "zypper", repositories: "/etc/zypp/repos.d",

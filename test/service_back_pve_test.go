@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -9,6 +9,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
+//suite:pve
 func TestNodePVEAGuestThatDoesNotStartComesBack(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

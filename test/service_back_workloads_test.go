@@ -1,4 +1,4 @@
-//go:build linux && node && workloads
+//go:build linux && node
 
 package test
 
@@ -8,6 +8,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
+//suite:workloads
 func TestNodeWorkloadPostgreSQLComesBackAfterAFailedDrain(t *testing.T) {
 	s, db := postgresSite(t, 2)
 	const agents = "/usr/lib/ocf/resource.d/heartbeat/"

@@ -339,6 +339,8 @@ func (s *site) agrees(n cluster.StatusNode, st cluster.Status, own ownView) {
 
 // A cluster on new nodes: first its creation fails on a node, then it succeeds; then the cluster is looked at,
 // stopped, started and cut apart.
+//
+//suite:containers 35s short
 func TestNodeCreateAndStatus(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -1,4 +1,4 @@
-//go:build linux && node && pve
+//go:build linux && node
 
 package test
 
@@ -12,6 +12,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
+//suite:pve
 func TestNodePVEWhatIf(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	s.mentions(s.run(cli.ExitBad, "whatif"), "vm:100 stops: not managed by HA")

@@ -111,6 +111,7 @@ func (a privateApt) installs(n uint32) bool {
 	return strings.HasPrefix(string(a.run(fmt.Sprintf("check_updates apt-get %d && echo yes", n))), "yes")
 }
 
+//suite:containers 1s short
 func TestNodeUpdatesThatAptLeavesOutAreNamed(t *testing.T) {
 	a := newApt(t, "pacemaker 1; Status: hold ok installed", "pcs 1; Status: hold ok installed", "sbd 1", "corosync 3.1.7-1", "libknet1 1")
 	a.offer("stable", "", "pacemaker 2", "pcs 1", "sbd 2; Phased-Update-Percentage: 0",
@@ -134,6 +135,7 @@ func TestNodeUpdatesThatAptLeavesOutAreNamed(t *testing.T) {
 	}
 }
 
+//suite:containers 1s short
 func TestNodeUpdatesAreUnknownIfNoListCanBeRefreshed(t *testing.T) {
 	const expired = "Valid-Until: Fri, 02 Jan 2015 00:00:00 UTC\n"
 	v := threeNodes(t)
@@ -183,6 +185,7 @@ func TestNodeUpdatesAreUnknownIfNoListCanBeRefreshed(t *testing.T) {
 	}
 }
 
+//suite:containers 1s short
 func TestNodeANewReleaseIsRefusedByThePlanAndOnTheNode(t *testing.T) {
 	v := threeNodes(t)
 	for _, c := range []struct{ installed, offered, steps string }{
@@ -211,6 +214,7 @@ func TestNodeANewReleaseIsRefusedByThePlanAndOnTheNode(t *testing.T) {
 	}
 }
 
+//suite:containers 1s short
 func TestNodeACorosyncThatWouldNotJoinIsRefusedByThePlanAndOnTheNode(t *testing.T) {
 	unencrypted := viewOf(clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error {
 		f.Root().Section("totem").Set("crypto_cipher", "none")

@@ -1,4 +1,4 @@
-//go:build linux && node && long
+//go:build linux && node
 
 package lab_test
 
@@ -31,6 +31,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
+//suite:containers 5s
 func TestNodesAnswerByName(t *testing.T) {
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run(suite, func(t *testing.T) {
@@ -49,6 +50,7 @@ func TestNodesAnswerByName(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodesAreMachinesOfTheirOwn(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	one, two := l.Node("n1"), l.Node("n2")
@@ -65,6 +67,7 @@ func TestNodesAreMachinesOfTheirOwn(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeCorosyncSharesTheProcessorsAndStaysInItsUnit(t *testing.T) {
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run(suite, func(t *testing.T) {
@@ -79,6 +82,7 @@ func TestNodeCorosyncSharesTheProcessorsAndStaysInItsUnit(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeMorePackagesAreOnTheNodesOfThatLabOnly(t *testing.T) {
 	more, usual := lab.Start(t, lab.Options{Nodes: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}}), lab.Start(t, lab.Options{Nodes: 1})
 	if got := run(t, more.Node("n1"), "systemctl is-enabled pacemaker; systemctl is-active pacemaker; systemctl is-system-running"); got != "enabled\nactive\nrunning\n" {
@@ -89,6 +93,7 @@ func TestNodeMorePackagesAreOnTheNodesOfThatLabOnly(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeCommandsRunBesideTheNodes(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	dir := t.TempDir()
@@ -102,6 +107,7 @@ func TestNodeCommandsRunBesideTheNodes(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeCutPullsOneCableAndHealPutsItBack(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	n := l.Node("n1")
@@ -119,6 +125,7 @@ func TestNodeCutPullsOneCableAndHealPutsItBack(t *testing.T) {
 	pollUntil(t, "a ping over link 0", func() bool { return pings(l, "n1", "n2", 0) })
 }
 
+//suite:containers 5s
 func TestNodeCutAllPullsAllCables(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	n := l.Node("n1")
@@ -133,6 +140,7 @@ func TestNodeCutAllPullsAllCables(t *testing.T) {
 	pollUntil(t, "SSH", func() bool { return answers(l, "n1") })
 }
 
+//suite:containers 5s
 func TestNodeDropLosesPacketsSilently(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	n := l.Node("n1")
@@ -160,6 +168,7 @@ func TestNodeDropLosesPacketsSilently(t *testing.T) {
 	pollUntil(t, "SSH", func() bool { return answers(l, "n1") })
 }
 
+//suite:containers 5s
 func TestNodeFirewallIsTheNodesOwnUntilItBoots(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	n := l.Node("n1")
@@ -182,6 +191,7 @@ func TestNodeFirewallIsTheNodesOwnUntilItBoots(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeAFrozenNodeAnswersPingsOnlyUntilItThaws(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 2})
 	n := l.Node("n1")
@@ -195,6 +205,7 @@ func TestNodeAFrozenNodeAnswersPingsOnlyUntilItThaws(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeAKilledNodeBootsWithItsDisk(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	n := l.Node("n1")
@@ -223,6 +234,7 @@ func TestNodeAKilledNodeBootsWithItsDisk(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeANodeCanReboot(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	n := l.Node("n1")
@@ -232,6 +244,7 @@ func TestNodeANodeCanReboot(t *testing.T) {
 	pollUntil(t, "SSH", func() bool { return answers(l, "n1") })
 }
 
+//suite:containers 5s
 func TestNodeANodeThatPoweredOffBootsAgain(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	n := l.Node("n1")
@@ -243,6 +256,7 @@ func TestNodeANodeThatPoweredOffBootsAgain(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeANodeWithABrokenServiceBoots(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	n := l.Node("n1")
@@ -254,6 +268,7 @@ func TestNodeANodeWithABrokenServiceBoots(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeAFullDiskTakesNoMoreData(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1, DiskMiB: 32})
 	n := l.Node("n1")
@@ -265,6 +280,7 @@ func TestNodeAFullDiskTakesNoMoreData(t *testing.T) {
 	run(t, n, "cat /etc/passwd > /etc/corosync/new")
 }
 
+//suite:containers 5s
 func TestNodeResetGivesNewNodes(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 3})
 	n := l.Node("n1")
@@ -287,6 +303,7 @@ func TestNodeResetGivesNewNodes(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeACopiedProgramRunsOnTheNode(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	n := l.Node("n1")
@@ -294,6 +311,7 @@ func TestNodeACopiedProgramRunsOnTheNode(t *testing.T) {
 	run(t, n, "/opt/tool/answer")
 }
 
+//suite:containers 5s
 func TestNodeDownLeavesNothing(t *testing.T) {
 	before := machine(t)
 	l := lab.Start(t, lab.Options{})
@@ -329,6 +347,7 @@ func TestNodeDownLeavesNothing(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeDownLeavesNothingOfACrashedUp(t *testing.T) {
 	// How far an up gets in that time depends on the machine; over all of them, somewhere.
 	for _, after := range []time.Duration{0, 5, 20, 40, 80, 120, 200, 300, 500, 800, 1300} {
@@ -360,6 +379,7 @@ func crashUp(t *testing.T, after time.Duration) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeLabsRunSideBySide(t *testing.T) {
 	a, b := lab.Start(t, lab.Options{Nodes: 2}), lab.Start(t, lab.Options{Nodes: 2})
 	if x, y := read(t, a.Node("n1"), "/etc/machine-id"), read(t, b.Node("n1"), "/etc/machine-id"); x == y {
@@ -376,6 +396,7 @@ func TestNodeLabsRunSideBySide(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeUpRefusesANameInUse(t *testing.T) {
 	l := lab.Start(t, lab.Options{Nodes: 1})
 	_, err := lab.Up(t.Context(), lab.Options{Name: l.Name()})
@@ -384,6 +405,7 @@ func TestNodeUpRefusesANameInUse(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeAnInterruptedUpLeavesNothing(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
@@ -394,6 +416,7 @@ func TestNodeAnInterruptedUpLeavesNothing(t *testing.T) {
 	isGone(t, name)
 }
 
+//suite:containers 5s
 func TestNodeUpWithoutRootIsRefusedInOneSentence(t *testing.T) {
 	cmd := child("nobody")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
@@ -404,6 +427,7 @@ func TestNodeUpWithoutRootIsRefusedInOneSentence(t *testing.T) {
 	}
 }
 
+//suite:containers 5s
 func TestNodeATestsLabEndsWithItsProcess(t *testing.T) {
 	const variable = "CLUSTERLAB_TEST_HOLD"
 	if os.Getenv(variable) != "" { // in the child

@@ -8,6 +8,8 @@ var suites = []string{"bookworm", "trixie"}
 
 // TestNodeCorosyncAgrees asks about the same configurations each time. make oracle asks
 // about new ones. What it finds goes to testdata: internal/dev/oracle --seed S --from N --n 1 --save.
+//
+//suite:containers 1s short
 func TestNodeCorosyncAgrees(t *testing.T) { corosyncAgrees(t, "bookworm", 100) }
 
 func corosyncAgrees(t *testing.T, suite string, n int) {

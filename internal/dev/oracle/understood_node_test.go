@@ -1,4 +1,4 @@
-//go:build linux && node && long
+//go:build linux && node
 
 package main
 
@@ -17,9 +17,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+//suite:containers 16s
 func TestNodeNextCorosyncAgrees(t *testing.T) { corosyncAgrees(t, "trixie", 500) }
 
 // TestNodeCorosyncStillSaysSo holds what testdata says of corosync to corosync.
+//
+//suite:containers 16s
 func TestNodeCorosyncStillSaysSo(t *testing.T) {
 	known := readAnswered(t)
 	for _, suite := range suites {
@@ -45,6 +48,8 @@ func TestNodeCorosyncStillSaysSo(t *testing.T) {
 // TestNodeCorosyncUnderstoodTheSame starts corosync with configurations that it
 // accepts, and holds what it has in its database to the typed view: totem,
 // nodelist and quorum, and the expected votes and flags that it made of them.
+//
+//suite:containers 16s
 func TestNodeCorosyncUnderstoodTheSame(t *testing.T) {
 	const seed, sample = 4, 24
 	for _, suite := range suites {

@@ -1,0 +1,101 @@
+package suite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Runner runs each test in a process of its own, and prints how long it took.
+type Runner struct {
+	Binaries  map[string]string // the compiled tests, by Test.Dir
+	Timeout   time.Duration     // for one test
+	IsVerbose bool              // also print the output of tests that pass
+	Out       io.Writer
+
+	mu     sync.Mutex
+	failed []string
+}
+
+// Run runs all tests, even if some fail. Its error names those.
+func (r *Runner) Run(ctx context.Context, tests []Test) error {
+	r.runAtOnce(ctx, labs, filter(tests, func(t Test) bool { return !t.IsAlone }))
+	r.runAtOnce(ctx, 1, filter(tests, func(t Test) bool { return t.IsAlone }))
+	if len(r.failed) > 0 {
+		return fmt.Errorf("%d of %d tests failed: %s", len(r.failed), len(tests), strings.Join(r.failed, ", "))
+	}
+	return ctx.Err()
+}
+
+func (r *Runner) runAtOnce(ctx context.Context, count int, tests []Test) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, count)
+	for _, t := range inOrder(tests) {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			began := time.Now()
+			output, err := r.runOne(ctx, t)
+			r.report(t, time.Since(began), output, err)
+			<-slots
+		})
+	}
+	running.Wait()
+}
+
+var skipLine = regexp.MustCompile(`(?m)^ *--- SKIP: `)
+
+func (r *Runner) runOne(ctx context.Context, t Test) ([]byte, error) {
+	record, err := os.CreateTemp("", "clusterctl-record")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = record.Close(), os.Remove(record.Name()) }()
+
+	cmd := exec.CommandContext(ctx, r.Binaries[t.Dir],
+		"-test.run=^"+t.Name+"$", "-test.v", "-test.parallel=1", "-test.timeout="+r.Timeout.String())
+	cmd.Dir, cmd.WaitDelay = t.Dir, time.Minute
+	cmd.Env = append(cmd.Environ(), recordVariable+"="+record.Name())
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		return output, err
+	}
+	if skipLine.Match(output) || !strings.Contains(string(output), "--- PASS: "+t.Name+" ") {
+		return output, errors.New("the test, or a part of it, did not run")
+	}
+	recorded, err := io.ReadAll(record)
+	if err != nil {
+		return output, err
+	}
+	if missing := notRun(t.Commands, string(recorded)); len(missing) > 0 {
+		return output, fmt.Errorf("//suite:runs names commands that never succeeded: %s", strings.Join(missing, ", "))
+	}
+	return output, nil
+}
+
+func (r *Runner) report(t Test, took time.Duration, output []byte, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil || r.IsVerbose {
+		fmt.Fprintf(r.Out, "%s", output)
+	}
+	line := fmt.Sprintf("%4.0fs  %s  ./%s", took.Seconds(), t.Name, t.Dir)
+	if t.Duration > 0 {
+		line += fmt.Sprintf("  (declared: %.0fs)", t.Duration.Seconds())
+	}
+	if err != nil {
+		r.failed = append(r.failed, t.Name)
+		fmt.Fprintf(r.Out, "FAIL %s: %v\n", line, err)
+		return
+	}
+	fmt.Fprintf(r.Out, "ok   %s\n", line)
+}

@@ -1,0 +1,54 @@
+package suite_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/dev/suite"
+)
+
+// TestMain imitates a node test if a Runner has started this program.
+func TestMain(m *testing.M) {
+	output, isChild := os.LookupEnv("SUITE_TEST_OUTPUT")
+	if !isChild {
+		os.Exit(m.Run())
+	}
+	fmt.Println(output)
+	if suite.Record(strings.Fields(os.Getenv("SUITE_TEST_COMMAND"))...) != nil || strings.Contains(output, "panic") {
+		os.Exit(1)
+	}
+}
+
+func TestRunnerPassesOnlyWhatRanAsDeclared(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const pass = "--- PASS: TestA (0s)\n"
+	for _, tt := range []struct{ name, output, command, want string }{
+		{"the command ran", pass, "restore file", "ok "},
+		{"after global flags", pass, "-H n1 --yes restore", "ok "},
+		{"a dry run", pass, "restore --dry-run", "never succeeded: restore"},
+		{"another command", pass, "conf restore 3", "never succeeded: restore"},
+		{"the value of a flag", pass, "-H restore status", "never succeeded: restore"},
+		{"the process fails", pass + "panic", "restore", "panic\nFAIL"},
+		{"a part is skipped", pass + "    --- SKIP: TestA/b (0s)", "restore", "did not run"},
+		{"no such test", "PASS", "restore", "did not run"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Setenv("SUITE_TEST_OUTPUT", tt.output)
+			t.Setenv("SUITE_TEST_COMMAND", tt.command)
+			var out strings.Builder
+			runner := suite.Runner{Binaries: map[string]string{".": self}, Out: &out}
+			test := suite.Test{Name: "TestA", Dir: ".", Commands: []string{"restore"}}
+			alone := test
+			alone.IsAlone = true
+			err := runner.Run(t.Context(), []suite.Test{test, alone})
+			if (err == nil) != (tt.want == "ok ") || strings.Count(out.String(), tt.want) != 2 {
+				t.Errorf("want %q twice, got %v:\n%s", tt.want, err, &out)
+			}
+		})
+	}
+}

@@ -1,0 +1,262 @@
+//go:build linux && node
+
+package test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
+)
+
+// More of what is done to a cluster while it runs, on the next Debian release.
+//
+//suite:containers 100s
+func TestNodeMoreChanges(t *testing.T) {
+	t.Parallel()
+	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"}), []namedChange{
+		{"conf restore", (*site).restoresKeys},
+		{"conf edit", (*site).looksAndEdits},
+		{"conf sync of a node that was stopped", (*site).syncsStopped},
+		{"two admins at once", (*site).changesAtOnce},
+		{"restart of all nodes", (*site).restartsAll},
+		{"separate", (*site).separates},
+	})
+}
+
+// restoresKeys sets the token, takes it away, and gets it back.
+func (s *site) restoresKeys() {
+	t := s.t
+	watchers := s.watch(s.names()...)
+	s.must(0, "-H", "n1", "conf", "set", "totem.token", "1200")
+	version := versionOf(t, s.conf("n1"))
+	s.must(0, "-H", "n1", "conf", "unset", "totem.token")
+	s.healthy()
+	s.must(0, "-H", "n1", "conf", "restore", fmt.Sprint(version), "--yes")
+	s.healthy()
+	s.pingsFollowToken()
+	if token := s.runtime("n2")["totem.token"].Text; token != "1200" {
+		t.Errorf("after the way back it runs with token %q", token)
+	}
+	for _, w := range watchers {
+		w.unbroken(t)
+	}
+}
+
+// edits is a run of conf edit with a command for an editor.
+func (s *site) edits(editor string, args ...string) result {
+	s.t.Helper()
+	cmd := s.command(s.t.Context(), append([]string{"-H", "n1", "conf", "edit"}, args...)...)
+	cmd.Env = append(cmd.Env, "VISUAL="+editor, "TMPDIR="+s.t.TempDir())
+	var out, errs bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	_ = cmd.Run() // the exit code tells
+	return result{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
+}
+
+// looksAndEdits checks what conf show, get, check and diff say of the cluster, and
+// what conf edit does, on a cluster that runs with a token of 1200.
+func (s *site) looksAndEdits() {
+	t := s.t
+	t.Helper()
+	expect := func(r result, code int, says ...string) {
+		t.Helper()
+		for _, text := range says {
+			if r.code != code || !strings.Contains(r.out+r.err, text) {
+				t.Errorf("want exit code %d and %q: %v", code, text, r)
+			}
+		}
+	}
+	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitOK, "")
+	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "Name:             prod", "n3", "the cluster's")
+	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitOK, "/etc/corosync/corosync.conf of 3 nodes (corosync 3.1): nothing is wrong")
+	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK, "1200")
+	expect(s.ctl("-H", "n1", "conf", "get", "totem.join"), cli.ExitFailed, "corosync runs with 50")
+
+	// One file is edited by hand, and not reloaded.
+	was := s.conf("n2")
+	s.on("n2", "sed -i -e 's/token: 1200/token: 1900/' -e 's/ring1_addr: .*/ring1_addr: 127.0.0.1/' /etc/corosync/corosync.conf")
+	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitBad, "The file of n2 is not the cluster's", "token: 1200 ms -> 1900 ms", "What runs on n2 is not what the file says", "link replace in two steps  ring1_addr of n2")
+	manual.Check(s.t, "docs/conf.md", "clusterctl conf diff", s.ctl("-H", "n1", "conf", "diff").out)
+	expect(s.ctl("-H", "n1", "conf", "check"), cli.ExitBad, "n2:/etc/corosync/corosync.conf:", "127.0.0.1 is the node itself")
+	expect(s.ctl("-H", "n1", "conf", "show"), cli.ExitOK, "another one")
+	expect(s.ctl("-H", "n1", "conf", "get", "totem.token"), cli.ExitOK, "n2: its corosync.conf has totem.token 1900", "n2: corosync runs with totem.token 1200")
+	var got struct {
+		Files []struct {
+			Node           string
+			Same           bool
+			Settings, Runs []struct{ Value string }
+			Effective      map[string]string
+		}
+	}
+	if err := json.Unmarshal([]byte(s.must(cli.ExitOK, "-H", "n1", "conf", "get", "totem.token", "-o", "json").out), &got); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"1200", "1900", "1200"} {
+		k := got.Files[i]
+		// The effective token is longer the more nodes there are.
+		if k.Settings[0].Value != want || k.Runs[0].Value != "1200" || k.Effective["totem.token"] != "1850" || k.Same != (want == "1200") {
+			t.Errorf("totem.token of %s: %+v", k.Node, k)
+		}
+	}
+	if err := s.Node("n2").WriteFile(cluster.ConfPath, []byte(was), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	expect(s.ctl("-H", "n1", "conf", "diff"), cli.ExitOK, "")
+
+	expect(s.edits(`sed -i "s/token: 1200/# for the backup\n    token: 1500/"`), cli.ExitOK, "cluster prod runs config_version")
+	s.healthy()
+	s.pingsFollowToken()
+	if !strings.Contains(s.conf("n3"), "    # for the backup\n    token: 1500\n") {
+		t.Errorf("what was edited is not there:\n%s", s.conf("n3"))
+	}
+}
+
+// syncsStopped has n3 miss a change, and gives it to n3 before it is started.
+func (s *site) syncsStopped() {
+	t := s.t
+	s.must(0, "-H", "n1", "stop", "n3")
+	version := versionOf(t, s.conf("n1")) + 1
+	s.edit("n1", 1100, version)
+	s.edit("n2", 1100, version)
+	s.on("n1", "corosync-cfgtool -R")
+	s.must(1, "-H", "n1", "start", "n3")
+	s.on("n3", "head -c 256 /dev/zero >/etc/corosync/authkey")
+	s.must(0, "-H", "n1", "conf", "sync")
+	if s.conf("n3") != s.conf("n1") {
+		t.Error("n3 has another file than n1")
+	}
+	s.must(0, "-H", "n1", "start", "n3")
+	s.healthy()
+}
+
+// changesAtOnce has two admins change the same cluster at the same time: each change is
+// there in the end, or was refused with a reason, and there are never two files.
+func (s *site) changesAtOnce() {
+	t := s.t
+	watchers := s.watch(s.names()...)
+	for i := range rounds(t, 1) {
+		settings := [2][2]string{{"totem.join", fmt.Sprint(60 + i)}, {"totem.merge", fmt.Sprint(300 + i)}}
+		var cmds [2]*exec.Cmd
+		var errs [2]bytes.Buffer
+		var wg sync.WaitGroup
+		for j, set := range settings {
+			cmds[j] = s.command(t.Context(), "-H", []string{"n1", "n3"}[j], "conf", "set", set[0], set[1])
+			cmds[j].Stderr = &errs[j]
+			wg.Go(func() { _ = cmds[j].Run() }) // its exit code tells
+		}
+		wg.Wait()
+		s.oneConf(s.names()...)
+		through := 0
+		for j, set := range settings {
+			path, err := corosyncconf.ParsePath(set[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			f, err := corosyncconf.Parse("", []byte(s.conf("n2")))
+			if err != nil {
+				t.Fatal(err)
+			}
+			found, err := f.Get(path)
+			there := err == nil && len(found) == 1 && found[0].Value == set[1]
+			code := cmds[j].ProcessState.ExitCode()
+			switch {
+			case there != (code == cli.ExitOK):
+				t.Errorf("round %d: %s is there: %t, but the exit code is %d:\n%s", i, set[0], there, code, errs[j].String())
+			case !there && !strings.Contains(errs[j].String(), "error: "):
+				t.Errorf("round %d: refused without a reason:\n%s", i, errs[j].String())
+			case there:
+				through++
+			}
+		}
+		if through == 0 {
+			t.Errorf("round %d: neither went through:\n%s\n%s", i, errs[0].String(), errs[1].String())
+		}
+	}
+	for _, w := range watchers {
+		w.unbroken(t)
+	}
+}
+
+// restartsAll checks changes for which all nodes are stopped. If a node does not come up, all of it is undone.
+func (s *site) restartsAll() {
+	t := s.t
+	// One node does not start with the new name.
+	const bad = "/etc/systemd/system/corosync.service.d/bad.conf"
+	s.on("n3", "mkdir -p $(dirname "+bad+"); printf '[Service]\nExecStartPre=/bin/sh -c \"! grep -q other /etc/corosync/corosync.conf\"\n' >"+bad+"; systemctl daemon-reload")
+	if r := s.must(cli.ExitFailed, "-H", "n1", "--yes", "conf", "set", "totem.cluster_name", "other", "--restart"); !strings.Contains(r.err, "n3: ") || !strings.Contains(r.err, "undone") {
+		t.Errorf("the failure does not name n3, and that all was taken back: %v", r)
+	}
+	s.on("n3", "rm "+bad+"; systemctl daemon-reload")
+	s.healthy()
+	if st := s.status("-H", "n2"); st.Cluster.Name != "prod" {
+		t.Errorf("the cluster is called %s", st.Cluster.Name)
+	}
+
+	s.changesTransport()
+}
+
+// changesTransport goes from knet to udpu and back.
+func (s *site) changesTransport() {
+	t := s.t
+	// knet to udpu, which has one link and no encryption, and back.
+	knet := filepath.Join(t.TempDir(), "knet.conf")
+	if err := os.WriteFile(knet, []byte(s.conf("n1")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	udpu := "sed -i -e 's/transport: knet/transport: udpu/' -e '/crypto_/d' -e '/link_mode/d' -e '/ring1_addr/d'"
+	if r := s.edits(udpu); r.code != cli.ExitFailed || !strings.Contains(r.err, "all nodes must be stopped") {
+		t.Errorf("udpu without --restart: %v", r)
+	}
+	if r := s.edits(udpu, "--restart"); r.code != cli.ExitUsage || !strings.Contains(r.err, "--yes") {
+		t.Errorf("all nodes are stopped unasked: %v", r)
+	}
+	if r := s.edits(udpu, "--restart", "--yes"); r.code != cli.ExitOK {
+		t.Fatalf("to udpu: %v", r)
+	}
+	if st := s.status("-H", "n1"); st.Cluster.Transport != "udpu" || st.Cluster.Links != 1 || len(st.Problems) > 0 {
+		t.Errorf("on udpu: %+v, %v", st.Cluster, st.Problems)
+	}
+	for _, n := range s.names() {
+		if log := s.on(n, "journalctl -q -b -u corosync -o cat | grep 'Initializing transport' | tail -n 1"); !strings.Contains(log, "UDP/IP Unicast") {
+			t.Errorf("%s: %s", n, log)
+		}
+	}
+	if r := s.edits("cp "+knet, "--restart", "--yes"); r.code != cli.ExitOK {
+		t.Fatalf("back to knet: %v", r)
+	}
+	s.healthy()
+	if st := s.status("-H", "n3"); st.Cluster.Transport != "knet" || st.Cluster.CryptoCipher != "aes256" {
+		t.Errorf("back on knet: %+v", st.Cluster)
+	}
+}
+
+// separates checks that a node that was separated is out, and that a cluster can be made of it alone.
+func (s *site) separates() {
+	t := s.t
+	r := s.must(cli.ExitOK, "separate", "n3", "--yes")
+	if !strings.Contains(r.out, "cluster prod continues without n3, which is on its own now\nLeft to do by hand:\n  - storage") {
+		t.Error(r)
+	}
+	if out := s.on("n3", "ls /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/ringid_3 2>/dev/null; systemctl is-active corosync; systemctl is-enabled corosync; true"); strings.Fields(out)[0] != "inactive" || strings.Fields(out)[1] != "disabled" {
+		t.Errorf("n3 still has of the cluster: %s", out)
+	}
+	if st := s.goodStatus("-H", "n1"); len(st.Problems) > 0 || len(st.Nodes) != 2 {
+		t.Errorf("the rest: %+v", st)
+	}
+	s.must(cli.ExitOK, "create", "solo", "n3", "--link", s.Net(0).String())
+	if st := s.status("-H", "n3"); !st.Quorum.Quorate || st.Cluster.Name != "solo" || len(st.Problems) > 0 {
+		t.Errorf("n3 by itself: %+v", st)
+	}
+}

@@ -1,0 +1,186 @@
+//go:build linux && node
+
+package test
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// Faults of single paths and of a cluster are found, too.
+//
+//suite:containers 50s
+func TestNodeCheckFindsMore(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
+	s.checksMore([]string{"n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String()})
+	s.checksCluster()
+}
+
+// Linux repeats a request for a hardware address only after a second. One lost answer must not
+// look like a second of lost packets, or like a broken cable.
+//
+//suite:containers 50s
+func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
+	try(s, s.Node("n2").Drop(t.Context(), 1, 100))
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "nobody there answers for the address") {
+		t.Errorf("with a broken cable: %v", r)
+	}
+	try(s, s.Node("n2").Drop(t.Context(), 1, 0))
+
+	const dropFirstReply = `table arp lossy { chain in { type filter hook input priority 0; iifname link1 arp operation reply numgen inc mod 1000 0 counter drop; }; }`
+	for _, args := range [][]string{{"check", "n1", "n2", "--link", s.Net(1).String(), "--quick"}, s.create()} {
+		for _, n := range []string{"n1", "n2"} {
+			s.on(n, "ip neigh flush dev link1 && nft flush ruleset && nft '"+dropFirstReply+"'")
+		}
+		if r := s.ctl(args...); r.code != cli.ExitOK || strings.Contains(r.out, "lost") || strings.Contains(r.err, "get through") {
+			t.Error(r)
+		}
+		if rules := s.on("n1", "nft list ruleset") + s.on("n2", "nft list ruleset"); !strings.Contains(rules, "counter packets 1 ") {
+			t.Errorf("%s has lost no reply:\n%s", args[0], rules)
+		}
+	}
+}
+
+// checksMore checks faults of single paths.
+func (s *site) checksMore(nodes []string) {
+	t, n1, n2, n3 := s.t, s.Node("n1"), s.Node("n2"), s.Node("n3")
+	// An address of another node, and a name that leads there.
+	f := s.check(cli.ExitBad, "n1,link0="+n1.Addr(0).String(), "n2,link0="+n3.Addr(0).String(), "--quick")
+	s.finds(f, "error address n2")
+
+	// A place for programs cannot be found on n3, and n1 and n2 are measured; nor does multicast get to n2.
+	s.on("n3", "for d in /tmp /run /var/tmp /root; do mount --bind $d $d && mount -o remount,bind,noexec $d; done")
+	try(s, n2.Firewall(t.Context(), "ip daddr 224.0.0.0/4 drop"))
+	f = s.check(cli.ExitBad, "n1", "n2", "n3", "--link", s.Net(0).String(), "--transport", "udp", "--quick")
+	s.finds(f, "error multicast n2", "error unmeasured n3")
+	if len(f.Paths) != 2 || *s.path(f, 0, "n1", "n2").Multicast || !*s.path(f, 0, "n2", "n1").Multicast {
+		t.Errorf("%+v", f.Paths)
+	}
+	s.on("n3", "for d in /tmp /run /var/tmp /root; do umount $d; done")
+	try(s, n2.Firewall(t.Context()))
+
+	// What is lost is counted.
+	try(s, n2.Drop(t.Context(), 1, 5))
+	f = s.check(cli.ExitBad, nodes...)
+	s.finds(f, "error packet-loss n2")
+	for _, p := range f.Paths {
+		planted := 0.0
+		if p.Link == 1 && (p.From == "n2" || p.To == "n2") {
+			planted = 5
+		}
+		if math.Abs(p.Loss-planted) > 1 {
+			t.Errorf("%.2f %% lost of %.0f planted: %+v", p.Loss, planted, p)
+		}
+	}
+	try(s, n2.Drop(t.Context(), 1, 0))
+}
+
+// checksCluster checks a cluster that there is, while a node is off and an address is on another one.
+func (s *site) checksCluster() {
+	t, n2, n3 := s.t, s.Node("n2"), s.Node("n3")
+	s.must(cli.ExitOK, s.create()...)
+	f := s.check(cli.ExitOK, "-H", "n1", "--quick")
+	s.finds(f)
+	for _, p := range f.Paths {
+		if !p.PortOpen || p.Port == 5405+p.Link {
+			t.Errorf("%+v", p)
+		}
+	}
+	try(s, n3.Kill(t.Context()))
+	s.on("n2", fmt.Sprintf("ip addr del %s/24 dev link1 && ip addr add 10.99.11.77/24 dev link1", n2.Addr(1)))
+	s.on("n1", fmt.Sprintf("ip addr add %s/32 dev lo", n2.Addr(1)))
+	f = s.check(cli.ExitBad, "-H", "n1", "--quick", "--connect-timeout", "2s")
+	s.finds(f, "error unreachable n3", "error address n2")
+}
+
+// What is wrong with a network or a node is found where it is, and nothing else.
+//
+//suite:containers 30s
+func TestNodeCheck(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
+	n1, n2, n3 := s.Node("n1"), s.Node("n2"), s.Node("n3")
+	do := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	nodes := []string{"n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String()}
+	quick := append(slices.Clone(nodes), "--quick")
+
+	// All is well.
+	before := s.state()
+	f := s.check(cli.ExitOK, quick...)
+	s.finds(f)
+	if len(f.Paths) != 12 {
+		t.Errorf("%d paths", len(f.Paths))
+	}
+	for _, p := range f.Paths {
+		if !p.PortOpen || p.Loss > 0 || p.MTU != 1500 || p.Port != 5405+p.Link || p.RTTAvg == nil || p.Multicast != nil {
+			t.Errorf("%+v", p)
+		}
+	}
+
+	// Faults of many kinds at once.
+	do(n2.Firewall(t.Context(), "ip saddr "+n1.Addr(0).String()+" udp dport 5405 drop"), n3.Clock(t.Context(), time.Minute))
+	s.on("n3", "ip link set link1 mtu 1400")
+	s.on("n1", "cp /etc/hosts /root/hosts && sed -i 's/^.* n1$/127.0.1.1 n1/' /etc/hosts")
+	f = s.check(cli.ExitBad, quick...)
+	s.finds(f, "error port-blocked n2", "error clock n3", "warning mtu n3", "warning loopback n1")
+	for _, p := range f.Paths {
+		if blocked := p.From == "n1" && p.To == "n2" && p.Link == 0; p.PortOpen == blocked {
+			t.Errorf("%+v", p)
+		}
+		// A veth takes 4 bytes more than it should, for a VLAN's tag.
+		if narrow := p.Link == 1 && (p.From == "n3" || p.To == "n3"); p.PortOpen && p.RTTAvg != nil && narrow != (1400 <= p.MTU && p.MTU <= 1404) {
+			t.Errorf("MTU: %+v", p)
+		}
+	}
+	r := s.must(cli.ExitBad, append([]string{"check"}, quick...)...)
+	for line := range strings.Lines(r.out[:strings.Index(r.out, "Findings")]) {
+		if len(line) > 81 {
+			t.Errorf("a line of %d columns: %s", len(line)-1, line)
+		}
+	}
+	if !strings.Contains(r.out, "its firewall: ip saddr") || !strings.Contains(r.out, "blocked") {
+		t.Error(r)
+	}
+	// Create finds the port too, and leaves all as it is.
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "n2: its clock") && !strings.Contains(r.err, "clock") {
+		t.Error(r)
+	}
+	do(n3.Clock(t.Context(), 0))
+	s.on("n3", "ip link set link1 mtu 1500")
+	s.on("n1", "cat /root/hosts >/etc/hosts")
+	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "n2: link 0: packets to the UDP port of the link do not get through to it from n1, while those to another port do") {
+		t.Error(r)
+	}
+	do(n2.Firewall(t.Context()))
+
+	// An agent goes with its client, however that ends.
+	cmd := s.command(t.Context(), append([]string{"check", "--duration", "10m"}, nodes...)...)
+	do(cmd.Start())
+	agents := func() string { return strings.TrimSpace(s.on("n1", "pgrep -f '^/proc/self/fd/[0-9]+ probe$' || true")) }
+	s.await("an agent runs", func() bool { return agents() != "" })
+	do(cmd.Process.Kill())
+	_ = cmd.Wait() // it was killed
+	s.await("the agent is gone", func() bool { return agents() == "" })
+	if left := s.on("n1", "ls -d /tmp/clusterctl.* /run/clusterctl.* /var/tmp/clusterctl.* /root/clusterctl.* 2>/dev/null || true"); left != "" {
+		t.Errorf("left: %s", left)
+	}
+	if diff := s.state(); fmt.Sprint(diff) != fmt.Sprint(before) {
+		t.Errorf("changed: %v", diff)
+	}
+}

@@ -1,0 +1,103 @@
+//go:build linux && node
+
+package test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// A cluster grows to five nodes and shrinks to one, after an add that fails twice. No member is without quorum.
+//
+//suite:containers 90s
+func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 5, Links: 2, Suite: "trixie"})
+	s.must(cli.ExitOK, s.createOf(three...)...)
+	comments := s.byHand(three...)
+	s.failedAdds()
+	s.growsAndShrinks(comments,
+		growth{[]string{"add", "n4", "n5"}, []string{"n1", "n2", "n3", "n4", "n5"}},
+		growth{[]string{"delnode", "n2", "n3"}, []string{"n1", "n4", "n5"}},
+	)
+	nodes := configOf(t, s.conf("n1")).Nodes
+	n4 := nodes[slices.IndexFunc(nodes, func(n corosyncconf.Node) bool { return n.Name == "n4" })].ID // the failed adds have used up some ids
+	s.growsAndShrinks(comments,
+		growth{[]string{"rm", "--keep-key", "n5", fmt.Sprint(n4)}, []string{"n1"}},
+		growth{[]string{"add", "n2"}, []string{"n1", "n2"}},
+	)
+	t.Run("expected", func(t *testing.T) {
+		s := &site{s.Lab, t, s.home}
+		s.must(cli.ExitUsage, "-H", "n1", "expected", "3")           // nobody to ask
+		s.must(cli.ExitFailed, "-H", "n1", "expected", "1", "--yes") // fewer than there are
+		s.must(cli.ExitFailed, "-H", "n1", "expected", "4", "--yes") // quorum would be lost
+		s.must(cli.ExitOK, "-H", "n1", "expected", "3", "--yes")
+		if st := s.status("-H", "n1"); st.Quorum.ExpectedVotes != 3 {
+			t.Errorf("quorum: %+v", st.Quorum)
+		}
+		s.must(cli.ExitOK, "-H", "n1", "expected", "2", "--yes")
+	})
+	t.Run("a removed node is not mistaken for a member", func(t *testing.T) {
+		s := &site{s.Lab, t, s.home}
+		s.must(cli.ExitFailed, "-H", "n3", "status") // it is in no cluster
+		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "--if-missing")
+		before := s.conf("n1")
+		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "--if-missing")
+		if s.conf("n1") != before {
+			t.Error("--if-missing changed the file")
+		}
+		s.must(cli.ExitFailed, "-H", "n1", "add", "n3")
+	})
+}
+
+// failedAdds checks that an add of n4 that fails leaves the old nodes with their old bytes
+// under a higher version and quorate, and the new node as it was.
+func (s *site) failedAdds() {
+	t, n4 := s.t, s.Node("n4")
+	s.dropIn("n4", slowStop)
+	for _, tt := range []struct {
+		name     string
+		do, mend func() error
+		code     int
+	}{
+		{"it is cut off altogether", func() error { return n4.CutAll(t.Context()) }, func() error { return n4.HealAll(t.Context()) }, cli.ExitPartial},
+		{"its cluster networks go", func() error { return errors.Join(n4.Cut(t.Context(), 0), n4.Cut(t.Context(), 1)) },
+			func() error { return errors.Join(n4.Heal(t.Context(), 0), n4.Heal(t.Context(), 1)) }, cli.ExitFailed},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := &site{s.Lab, t, s.home}
+			fresh := s.state()["n4"]
+			before := s.on("n1", "cat /etc/corosync/corosync.conf")
+			watchers := s.watch(three...)
+			if r := s.midway("n4", tt.do, nil, "-H", "n1", "add", "n4"); r.code != tt.code {
+				t.Errorf("want exit code %d, got %v", tt.code, r)
+			}
+			if err := tt.mend(); err != nil {
+				t.Fatal(err)
+			}
+			if tt.code == cli.ExitPartial {
+				s.await("n4 answers", func() bool { return s.ctl("-H", "n4", "op", "list").code == cli.ExitOK })
+				s.elsewhere().must(cli.ExitOK, "-H", "n1", "op", "undo", "--yes")
+			}
+			for _, w := range watchers {
+				w.unbroken(t)
+			}
+			s.together(t, three...)
+			after := s.on("n1", "cat /etc/corosync/corosync.conf")
+			if a, b := versionOf(t, before), versionOf(t, after); b < a || strings.ReplaceAll(after, fmt.Sprintf("config_version: %d", b), fmt.Sprintf("config_version: %d", a)) != before {
+				t.Errorf("the old nodes' file is not as before under a higher version:\n%s", corosyncconf.UnifiedDiff("before", "after", []byte(before), []byte(after)))
+			}
+			if now := s.state()["n4"]; now != fresh {
+				t.Errorf("n4 is not as before:\n%s\nwas:\n%s", now, fresh)
+			}
+		})
+	}
+	s.dropIn("n4", "[Service]")
+}

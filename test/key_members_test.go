@@ -1,0 +1,97 @@
+//go:build linux && node
+
+package test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// A node that has the new key later than the others misses what they send, and nobody misses the node.
+//
+//suite:containers 50s
+func TestNodeKeyRotateWithALateNode(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"})
+	s.must(cli.ExitOK, append(s.create(), "--token", "3000")...) // n3 is to be late, not lost
+	names := s.names()
+	old := s.key(names...)
+	before := s.state()
+	s.must(cli.ExitOK, "key", "rotate", "--dry-run")
+	if diff := cmp.Diff(before, s.state()); diff != "" {
+		t.Fatalf("--dry-run changed something:\n%s", diff)
+	}
+	// One of them reads its files later than the others, and misses what these
+	// send with the new key already: corosync reads all of this folder too.
+	s.on("n3", "mkdir -p /etc/corosync/uidgid.d && yes '# a line that takes a moment' | head -c 40M >/etc/corosync/uidgid.d/late")
+	watchers := s.watch(names...)
+	for range 2 { // knet has room for two keys: the second change goes the other way
+		r := s.must(cli.ExitOK, "key", "rotate", "--size", "1024")
+		now := s.key(names...)
+		if now == old {
+			t.Fatal("the key is the old one")
+		}
+		for _, n := range names {
+			if bak := s.on(n, "sha256sum /etc/corosync/authkey.bak"); !strings.HasPrefix(bak, old) {
+				t.Errorf("%s: the old key is not kept as .bak", n)
+			}
+			if left := s.on(n, "find /var/lib/clusterctl -type f -exec sha256sum {} + | grep -e "+old+" -e "+now+"; find /var/lib/clusterctl /etc/corosync -name 'authkey*' -perm /077"); left != "" {
+				t.Errorf("%s: keys lie about: %s", n, left)
+			}
+		}
+		if strings.Contains(r.out+r.err, now) {
+			t.Error("it prints the key's hash")
+		}
+		old = now
+	}
+	for _, w := range watchers {
+		w.unbroken(t)
+		if text := w.apart(); text != "" {
+			t.Errorf("%s was in another membership:\n%s", w.node, text)
+		}
+	}
+	if missed := s.on("n3", "journalctl -q -u corosync | grep -c 'Unable to decrypt'; true"); strings.TrimSpace(missed) == "0" {
+		t.Error("n3 was in time: nothing is shown")
+	}
+	s.on("n3", "rm /etc/corosync/uidgid.d/late")
+	s.healthy()
+
+	t.Run("a node that is stopped gets it too", func(t *testing.T) {
+		s := &site{s.Lab, t, s.home}
+		s.must(cli.ExitOK, "stop", "n3")
+		s.must(cli.ExitOK, "key", "rotate")
+		s.key(names...)
+		s.must(cli.ExitOK, "start", "n3")
+		s.healthy()
+	})
+}
+
+// The key changes right after the reload that takes a node off the list. The others must stay
+// together then: each sees only the removed nodes leave.
+//
+//suite:containers 50s
+func TestNodeRemovalsKeepTheOthersTogether(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 4, Links: 2})
+	s.must(cli.ExitOK, append(s.create(), "--token", "3000")...) // the polls take processor time from corosync
+	for range rounds(t, 1) {
+		for _, staying := range []int{3, 2} {
+			watchers := s.poll(s.names()[:staying]...)
+			s.must(cli.ExitOK, "-H", "n1", "delnode", s.names()[staying])
+			for _, w := range watchers {
+				w.unbroken(t)
+				if journal := w.journal(); strings.Count(journal, "Members left") != 1 {
+					t.Errorf("%s did not see exactly one node leave:\n%s", w.node, journal)
+				}
+			}
+		}
+		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "n4")
+		s.onEach("corosync-cmapctl -g runtime.config.totem.interface.0.knet_ping_interval | grep ' 1075$'") // corosync's own again
+		s.onEach("corosync-cmapctl -g runtime.config.totem.hold | grep ' 808$'")
+	}
+}

@@ -1,0 +1,17 @@
+//go:build linux && node
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/dev/lab"
+)
+
+//suite:containers 50s
+func TestNodeNamesakesAreNotTouchedByMoreCommands(t *testing.T) {
+	t.Parallel()
+	admin, east := twoSites(t)
+	admin.changesWestOnly(east, "conf set totem.token 1200", "link remove 1", "key rotate", "delnode n2",
+		"add n2,ssh=root@"+admin.Node("n2").Addr(lab.Mgmt).String(), "stop --all", "doctor --fix")
+}

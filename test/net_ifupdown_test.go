@@ -1,0 +1,76 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+)
+
+// hasSetUp checks that all nodes have an interface with an address: in the kernel, in the file,
+// and in what ifupdown remembers. Without an address the interface must be nowhere.
+func (s *site) hasSetUp(device, address string) {
+	s.t.Helper()
+	const show = `cd /sys/class/net; echo $(ls -d $i; ip -o -4 addr show dev $i | awk '{print $4}'; ifquery $i | awk '/^address/{print $2}'; ifquery --state $i)`
+	want := ""
+	if address != "" {
+		want = fmt.Sprintf("%s %s/24 %s %s=%s", device, address, address, device, device)
+	}
+	for _, n := range s.names() {
+		if now := strings.TrimSpace(s.on(n, "i="+device+"; "+show)); now != want {
+			s.t.Errorf("%s: there is %q, want %q", n, now, want)
+		}
+	}
+}
+
+// Classic ifupdown changes what nobody uses. Afterwards its own commands work as before.
+//
+//suite:containers 50s
+func TestNodeNetworksOfIfupdown(t *testing.T) {
+	t.Parallel()
+	s := newNetSiteWith(t, "for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")
+	watchers := s.watch(s.names()...)
+	s.must(cli.ExitOK, "net", "add", "vmbr1", "10.10.10.1/24", "--run", "post-up touch /run/came", "--run", "post-down touch /run/went")
+	s.hasSetUp("vmbr1", "10.10.10.1")
+	s.onEach("rm /run/came && ifdown vmbr1 && test ! -e /sys/class/net/vmbr1 && ifup vmbr1 && rm /run/came /run/went")
+	s.hasSetUp("vmbr1", "10.10.10.1")
+	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String())
+	for _, n := range s.names() {
+		s.has(n, "link2", 2)
+	}
+
+	// The node returns by itself if a command fails, or a port is missing.
+	s.must(cli.ExitFailed, "net", "add", "vmbr2", "10.10.20.1/24", "--run", "post-up exit 1")
+	s.hasSetUp("vmbr2", "")
+	s.onEach("printf '\\niface eth9 inet manual\\n' >>" + cluster.InterfacesPath)
+	if r := s.must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9"); !strings.Contains(r.err, "eth9 has not become a port of vmbr2") {
+		t.Errorf("it is not said that the port is missing: %s", r.err)
+	}
+	s.hasSetUp("vmbr2", "")
+
+	// n3 fails, and the others have kept their new network already.
+	s.on("n3", "touch /run/broken")
+	s.must(cli.ExitFailed, "net", "set", "vmbr1", "10.10.30.1/24", "--run", "post-up test ! -e /run/broken")
+	s.hasSetUp("vmbr1", "10.10.10.1")
+
+	// clusterctl is killed when n1 has kept its new network.
+	run := s.background("net", "set", "vmbr1", "10.10.40.1/24")
+	s.awaitTrial("kept")
+	run.kill()
+	s.must(cli.ExitOK, "op", "undo", "--yes")
+	s.hasSetUp("vmbr1", "10.10.10.1")
+
+	if r := s.must(cli.ExitFailed, "net", "add", "vmbr0", "--take", "link0"); !strings.Contains(r.err, "install ifupdown2") {
+		t.Errorf("there is no remedy: %s", r.err)
+	}
+	s.must(cli.ExitOK, "net", "remove", "vmbr1")
+	s.hasSetUp("vmbr1", "")
+	s.onEach("test -e /run/went")
+	for _, w := range watchers {
+		w.unbroken(t)
+	}
+}

@@ -1,0 +1,78 @@
+//go:build linux && node
+
+package test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+)
+
+// saysWith checks that a command ends with an exit code, and prints a text.
+func (s *site) saysWith(code int, text string, args ...string) {
+	s.t.Helper()
+	r := s.must(code, args...)
+	if !strings.Contains(r.out+r.err, text) {
+		s.t.Errorf("%v does not say %q: %v", args, text, r)
+	}
+}
+
+// keepsMAC checks that a command gives a bridge of n2 the MAC address of its NIC, and that the bridge
+// has it again when a script has set it up anew.
+func (s *site) keepsMAC(bridge, card, setUp string) {
+	s.t.Helper()
+	mac := s.on("n2", "cat /sys/class/net/"+card+"/address")
+	s.must(cli.ExitOK, "net", "add", bridge, "--take", card, "--node", "n2")
+	// Linux gives a bridge the lowest address of its ports, unless it was told one.
+	const guest = `ip link add veth-low address 02:00:00:00:00:01 type veth && ip link set veth-low master $b &&
+cat /sys/class/net/$b/address && ip link del veth-low`
+	for _, script := range []string{"true", setUp} {
+		if now := s.on("n2", "b="+bridge+"; { "+script+"; } >/dev/null 2>&1 && "+guest); now != mac {
+			s.t.Errorf("after %q, %s has the MAC address %s, and %s has %s", script, bridge, now, card, mac)
+		}
+	}
+}
+
+//suite:containers 50s
+func TestNodeNetworkForceAndMAC(t *testing.T) {
+	t.Parallel()
+	s := newNetSite(t)
+	s.must(cli.ExitOK, "net", "add", "vmbr1", "10.10.10.1/24", "--node", "n2")
+	twin := []string{"net", "add", "link2", "10.10.10.2/24", "--node", "n2"}
+	s.saysWith(cli.ExitFailed, "add --force", twin...)
+	s.failsAndReturns("has returned to its old network", append(twin, "--force", "--run", "post-up false")...)
+	s.saysWith(cli.ExitOK, "overlaps", append(twin, "--force")...)
+	s.failsAndReturns("link 0 of corosync goes over link0", "net", "add", "vmbr0", "--port", "link0", "--force")
+	s.saysWith(cli.ExitOK, "net set link1 --mtu 1400 --node n1 --node n3", "net", "set", "link1", "--mtu", "1400", "--node",
+		"n2", "--dry-run")
+
+	s.on("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+cluster.InterfacesPath+" && ifreload -a")
+	s.failsAndReturns("has the MAC address", "net", "add", "vmbr2", "--take", "link2", "--node", "n2",
+		"--run", "post-up ip link set vmbr2 address 02:00:00:00:00:02")
+	s.keepsMAC("vmbr2", "link2", "ifdown vmbr2 && ifup --perfmode vmbr2 && ip addr show vmbr2 | grep fd00::2")
+
+	// Debian's installer writes allow-hotplug, and a reload leaves such a NIC out.
+	s.on("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+cluster.InterfacesPath+" && ifup link1")
+	s.failsAndReturns("has returned to its old network", "net", "add", "vmbr3", "--take", "link1", "--node", "n3", "--run",
+		"post-up false")
+	s.must(cli.ExitOK, "net", "add", "vmbr3", "--take", "link1", "--node", "n3")
+	s.awaitWhole(2)
+}
+
+// The file calls the NICs by alternative names. ifupdown sets those up, as Proxmox VE 9 does.
+//
+//suite:containers 50s
+func TestNodeNetworkWithAlternativeNames(t *testing.T) {
+	t.Parallel()
+	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+cluster.InterfacesPath+
+		"; for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")
+	s.saysWith(cli.ExitOK, "nothing is wrong", "net", "check")
+	s.failsAndReturns("link 0 of corosync uses", "net", "set", "enp0s0", "10.99.78.0/24")
+	s.onEach("printf '\\niface enp0s2 inet manual\\n' >>" + cluster.InterfacesPath)
+	s.must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--mtu", "1400")
+	s.onEach("grep 'auto enp0s2' " + cluster.InterfacesPath + " && ! grep link2 " + cluster.InterfacesPath)
+	s.keepsMAC("vmbr1", "link2", "ifdown vmbr1 && ifup vmbr1")
+	s.saysWith(cli.ExitOK, "nothing is wrong", "net", "check")
+}

@@ -1,0 +1,49 @@
+//go:build linux && node
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// Without wait_for_all, one of two nodes has quorum as soon as it starts. Its Pacemaker would fence the other node.
+//
+//suite:containers 150s
+func TestNodePacemakerNeverStartsAlone(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 2, Links: 1})
+	s.must(cli.ExitOK, "conf", "set", "quorum.wait_for_all", "0", "--restart", "--yes")
+	const cutOff = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }'
+nft add rule inet cut in iif link0 drop`
+	for _, version := range []int{1, 2} {
+		try(s, s.Node("n2").OfferPackage(t.Context(), version, cutOff))
+	}
+	s.on("n2", dependentUnits)
+	checkStopped := func() {
+		t.Helper()
+		if got := s.on("n2", "systemctl is-active pacemaker || true"); got != "inactive\n" {
+			t.Errorf("pacemaker on n2 is %s", got)
+		}
+		s.checkDependents("n2", "direct indirect")
+	}
+
+	s.says(s.must(cli.ExitPartial, append([]string{"upgrade", "n2"}, quickTurns...)...), "is paused")
+	undo := s.ctl("op", "undo", "--yes")
+	checkStopped()
+	s.says(undo, "pacemaker ran before, and no longer runs", "clusterctl start n2")
+	s.says(s.must(cli.ExitFailed, "start", "n2"), "could fence the other nodes", "does not see n1")
+	checkStopped()
+
+	s.on("n2", "nft delete table inet cut")
+	s.awaitWhole(1)
+	s.must(cli.ExitOK, "start", "n2", "--wait")
+	s.goodStatus()
+	s.checkDependents("n2", "direct indirect paced eager")
+	if got := s.standbyNodes(); got != "" {
+		t.Errorf("in standby: %q", got)
+	}
+	s.checkUnharmed()
+}

@@ -1,0 +1,36 @@
+//go:build linux && node
+
+package test
+
+import (
+	"slices"
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+//suite:containers 220s
+func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
+	t.Parallel()
+	s, db := postgresSite(t, 2)
+	try(s, db.OfferUpdate(t.Context()), db.BreakReplication(t.Context()))
+	s.mentions(s.ctl("status"), "Promoted: db on n1", "Unpromoted: db on n2 (score -1000)")
+	s.mentions(s.must(cli.ExitBad, "doctor"), "db is promoted on n1, and no other node could take over")
+	for _, args := range [][]string{{"upgrade"}, {"reboot", "n1"}, {"stop", "n1"}, {"restart", "--all"}, {"delnode", "n1"}} {
+		s.mentions(s.must(cli.ExitFailed, append(args, "--yes")...), "it cannot be promoted on n2 (score -1000)", "--force")
+	}
+
+	try(s, db.RepairReplication(t.Context()), db.SlowDownStandby(t.Context()))
+	s.checkOneSwitch(db, func() {
+		// The score of n2 stays at 1000 during its reboot, until the primary's next monitor.
+		r := s.must(cli.ExitOK, "upgrade", "--yes", "--healthy-for", "0s")
+		t.Log(r)
+		s.mentions(r, "waiting until db can be promoted on n2 (score -1000)")
+	})
+
+	s.on("n2", "stonith_admin --fence n1")
+	if state := s.Node("n1").State(); state != lab.Off || !slices.Equal(db.Fenced(), []string{"n1"}) {
+		t.Errorf("the fence agent does not work: n1 is %s", state)
+	}
+}

@@ -1,0 +1,230 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// The lab's management network, and another one on the same cable. The admin's machine is the gateway of both.
+const (
+	firstNetwork  = "10.99.0."
+	secondNetwork = "10.99.1."
+)
+
+// newOneNICSite is a cluster of three whose SSH and only link are on mgmt0. The admin knows the nodes by their addresses.
+func newOneNICSite(t *testing.T, o lab.Options) *site {
+	t.Helper()
+	o.Nodes, o.Links = 3, 1
+	s := newSite(t, o)
+	s.knowOnlyAddresses()
+	s.beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
+	create := []string{"create", "prod", "--link", firstNetwork + "0/24", "--token", "1000"}
+	for _, n := range s.Nodes() {
+		try(s, n.WriteFile(cluster.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		create = append(create, fmt.Sprintf("%s,ssh=%s", n.Name(), n.Addr(lab.Mgmt)))
+	}
+	s.onEach("ip addr flush dev link0 && ip link set link0 down && ip route add default via " + firstNetwork + "1")
+	s.must(cli.ExitOK, create...)
+	return s
+}
+
+func oneNICFile(address, gateway string) string {
+	const text = "auto lo\niface lo inet loopback\n\nauto mgmt0\niface mgmt0 inet static\n\taddress %s/24\n\tgateway %s\n"
+	return fmt.Sprintf(text, address, gateway)
+}
+
+// moveArgs is the command line that moves all nodes from the first network to another.
+func moveArgs(to string) []string {
+	return []string{"--yes", "renumber", firstNetwork + "0/24=" + to + "0/24", "--gateway", to + "1"}
+}
+
+// addresses returns every place in which each node has addresses.
+func (s *site) addresses() map[string]string {
+	s.t.Helper()
+	return s.readEach(`ip -o -4 addr show scope global | awk '{print $2, $4}'; ip route | sed 's/ onlink//' | sort
+cat /etc/hosts /etc/network/interfaces; grep _addr /etc/corosync/corosync.conf; ls /var/lib/clusterctl/op
+corosync-cmapctl nodelist | grep _addr; corosync-cfgtool -s | grep addr`)
+}
+
+// hasAddresses checks that the nodes have the addresses from before, with some texts replaced.
+func (s *site) hasAddresses(before map[string]string, replacements ...string) {
+	s.t.Helper()
+	want := map[string]string{}
+	for name, text := range before {
+		want[name] = strings.NewReplacer(replacements...).Replace(text)
+	}
+	if diff := cmp.Diff(want, s.addresses()); diff != "" {
+		s.t.Errorf("the addresses differ (-want +got):\n%s", diff)
+	}
+}
+
+//suite:containers 60s
+func TestNodeRenumberAClusterWithOneNIC(t *testing.T) {
+	t.Parallel()
+	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})
+	s.onEach("ifreload -a")
+	s.on("n2", "echo 'address 10.99.0.12;' >/etc/other.conf")
+	before, watchers := s.addresses(), s.watch(s.names()...)
+
+	s.shows(cli.ExitOK, append(moveArgs(secondNetwork), "--dry-run")...)
+	s.beside("ip addr add 10.99.1.13/24 dev mgmt0")
+	if r := s.must(cli.ExitFailed, moveArgs(secondNetwork)...); !strings.Contains(r.err, "10.99.1.13 is in use") {
+		t.Errorf("want the address that is taken: %v", r)
+	}
+	s.hasAddresses(before)
+	s.beside("ip addr del 10.99.1.13/24 dev mgmt0")
+
+	r := s.must(cli.ExitOK, moveArgs(secondNetwork)...)
+	t.Log(r)
+	if !strings.Contains(r.err, "/etc/other.conf:1 on n2 still has 10.99.0.12") {
+		t.Errorf("want the other file: %v", r)
+	}
+	s.hasAddresses(before, firstNetwork, secondNetwork)
+	for _, w := range watchers {
+		w.whole(t, 3)
+	}
+	if got := s.on("n1", "cat /etc/network/interfaces.bak"); got != oneNICFile(firstNetwork+"11", firstNetwork+"1") {
+		t.Errorf("the backup is not the file from before:\n%s", got)
+	}
+	s.on("n1", "grep -F 10.99.0.11 /etc/hosts.bak && ifreload -a && ifquery -c mgmt0")
+	s.hasAddresses(before, firstNetwork, secondNetwork)
+
+	saved := filepath.Join(s.Home(), ".config", "clusterctl", "prod.ssh_config")
+	if text := readFile(t, saved); strings.Contains(text, firstNetwork) {
+		t.Errorf("the saved cluster has an old address:\n%s", text)
+	}
+	s.goodStatus("-c", "prod")
+	try(s, os.Remove(saved))
+	s.goodStatus("-H", secondNetwork+"12") // all host keys are known
+}
+
+//suite:containers 85s
+func TestNodeRenumberIsKilled(t *testing.T) {
+	t.Parallel()
+	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown", "bridge-utils"}})
+	before, watchers := s.addresses(), s.watch(s.names()...)
+
+	s.killAt("n2", "do try-5", moveArgs(secondNetwork)...) // n1 has given up its old address, and n2 is doing so
+	s.shows(cli.ExitOK, "--yes", "op", "undo")
+	s.hasAddresses(before)
+
+	s.killAt("n1", "do swap-2", moveArgs(secondNetwork)...) // only the temporary link is about to be left
+	s.onEach(`test "$(ifquery mgmt0 | grep -c ^address)" = 2`)
+	s.shows(cli.ExitOK, "--yes", "op", "resume")
+	s.hasAddresses(before, firstNetwork, secondNetwork)
+	s.goodStatus("-c", "prod")
+
+	s.shows(cli.ExitOK, "--yes", "renumber", "10.99.1.12=10.99.1.22")
+	s.hasAddresses(before, "10.99.0.12", "10.99.1.22", firstNetwork, secondNetwork)
+	s.goodStatus("-c", "prod")
+	for _, w := range watchers {
+		w.whole(t, 3)
+	}
+}
+
+//suite:containers 50s
+func TestNodeRenumberToAWrongNetwork(t *testing.T) {
+	t.Parallel()
+	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})
+	before, watchers := s.addresses(), s.watch(s.names()...)
+	s.beside("ip addr add 10.99.7.1/24 dev mgmt0 noprefixroute") // a router, which does not lead to the admin
+	for want, args := range map[string][]string{
+		"this machine reaches the new address 10.99.7.11": moveArgs("10.99.7."),
+		"the gateway 10.99.1.9 does not answer":           append(moveArgs(secondNetwork), "--gateway", "10.99.1.9"),
+	} {
+		r := s.must(cli.ExitFailed, args...)
+		if t.Log(r); !strings.Contains(r.err, want) || strings.Contains(r.err, "--confirm") {
+			t.Errorf("want %q, and no flag that renumber lacks", want)
+		}
+		s.hasAddresses(before)
+	}
+
+	// Nobody confirms, and nobody undoes.
+	s.killAt("n1", "do try-1", moveArgs(secondNetwork)...)
+	s.awaitTrial("returned")
+	s.on("n1", "! ip addr | grep -F "+secondNetwork+" && ip route | grep -F 'default via 10.99.0.1 '")
+	s.must(cli.ExitOK, "--yes", "op", "undo")
+	s.hasAddresses(before)
+	for _, w := range watchers {
+		w.whole(t, 3)
+	}
+}
+
+// The connections to the other nodes use the address that goes.
+//
+//suite:containers 45s
+func TestNodeRenumberTheNodeThatReachesTheOthers(t *testing.T) {
+	t.Parallel()
+	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})
+	before, watchers := s.addresses(), s.watch(s.names()...)
+	n1 := s.Node("n1")
+	try(s, n1.CopyIn(tool, "/usr/local/bin/clusterctl"), n1.CopyIn(filepath.Join(s.Home(), ".ssh", "id_ed25519"), "/root/key"))
+	t.Log(s.on("n1", "chmod 600 /root/key; clusterctl -i /root/key --accept-new-host-keys --yes renumber 10.99.0.11=10.99.0.21 2>&1"))
+	s.hasAddresses(before, "10.99.0.11", "10.99.0.21")
+
+	try(s, os.RemoveAll(filepath.Join(s.Home(), ".config")))
+	for _, name := range []string{"n2", "n3"} {
+		try(s, s.Node(name).Firewall(t.Context(), "ip saddr { 10.99.0.1, 10.99.1.1 } tcp dport 22 reject"))
+	}
+	s.shows(cli.ExitOK, append(moveArgs(secondNetwork), "-H", "10.99.0.21", "--accept-new-host-keys")...)
+	s.hasAddresses(before, "10.99.0.11", "10.99.1.21", firstNetwork, secondNetwork)
+	s.goodStatus("-H", "10.99.1.21")
+	for _, w := range watchers {
+		w.whole(t, 3)
+	}
+}
+
+//suite:containers 30s
+func TestNodeRenumberIPv6WithAQuorumDevice(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true, Packages: []string{"ifupdown2"}})
+	for i, n := range s.Nodes() {
+		s.on(n.Name(), fmt.Sprintf(`printf '%%s\n' 'auto link0' 'iface link0 inet static' ' address %s/24' \
+'iface link0 inet6 static' ' address fd00::%d/64' >/etc/network/interfaces && ifup link0`, n.Addr(0), i+1))
+	}
+	s.onEach(`timeout 30 sh -c 'while ip addr show dev link0 tentative | grep -q .; do sleep 0.1; done'`)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", "fd00::/64", "--token", "1000")
+	s.must(cli.ExitOK, "qdevice", "add", "q1", "--address", s.Node("q1").Addr(0).String())
+	watchers := s.watch(s.names()...)
+	s.shows(cli.ExitOK, "--yes", "renumber", "fd00::/64=fd01::/64", "10.99.10.12=10.99.10.22")
+	s.onEach("! ip addr | grep -F -e fd00:: -e 10.99.10.12/ && grep 'ring0_addr: fd01::2' /etc/corosync/corosync.conf")
+	s.on("n2", "ss -Htn state established dport = :5403 | grep -F 10.99.10.22")
+	s.goodStatus()
+	for _, w := range watchers {
+		w.unbroken(t)
+	}
+}
+
+// These nodes have no ifupdown, so the admin adds and removes the address.
+//
+//suite:containers 40s
+func TestNodeRenumberByHandWithPacemaker(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
+	resources := s.resourceLog()
+	args := []string{"--yes", "renumber", "10.99.10.12=10.99.20.12"}
+	if r := s.must(cli.ExitFailed, args...); !strings.Contains(r.err, "add 10.99.20.12/24 to link0 yourself") {
+		t.Errorf("want the address to add: %v", r)
+	}
+	for _, n := range s.Nodes() {
+		s.on(n.Name(), "ip addr add "+strings.Replace(n.Addr(0).String(), ".10.", ".20.", 1)+"/24 dev link0")
+	}
+	s.shows(cli.ExitOK, "--yes", "renumber", "10.99.10.0/24=10.99.20.0/24")
+	s.onEach("ip addr flush dev link0 to 10.99.10.0/24 && ! grep -F 10.99.10. /etc/hosts /etc/corosync/corosync.conf")
+	s.goodStatus()
+	s.checkUnharmed()
+	if now := s.resourceLog(); len(now) != len(resources) {
+		t.Errorf("resources have stopped or started: %v", now[len(resources):])
+	}
+}

@@ -1,0 +1,83 @@
+//go:build linux && node
+
+package test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/termtest"
+)
+
+// A container has no watchdog. So a unit that does nothing stands for an sbd that is enabled.
+const enableSBD = `printf '[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=emergency.target\n' >/etc/systemd/system/sbd.service
+systemctl enable sbd 2>&1
+echo '#SBD_DEVICE=""' >/etc/default/sbd`
+
+// Three nodes with sbd and no disk become two. Each refusal on the way is followed by its remedy.
+//
+//suite:containers 90s
+func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Arbiter: true})
+	says := func(code int, words string, args ...string) {
+		t.Helper()
+		if r := s.must(code, args...); !strings.Contains(r.out+r.err, words) {
+			t.Fatalf("want %q: %v", words, r)
+		}
+	}
+	doctorObjects := func() bool {
+		return slices.ContainsFunc(s.causes(), func(c cluster.Cause) bool { return c.Code == problem.CodeTwoNode })
+	}
+	hasTieBreaker := func() bool { return slices.Contains(s.membersOf("n1").Flags, "AutoTieBreaker") }
+	s.must(cli.ExitOK, s.create()...)
+	s.onEach(enableSBD + "; echo SBD_DEVICE=/dev/sdb >>/etc/default/sbd")
+	says(cli.ExitOK, "two_node: 1", "delnode", "n3", "--dry-run")
+	s.onEach(enableSBD)
+	says(cli.ExitFailed, "qdevice add HOST --force", "delnode", "n3")
+	s.must(cli.ExitOK, "qdevice", "add", "q1", "--force")
+	s.must(cli.ExitOK, "delnode", "n3")
+
+	s.must(cli.ExitOK, "stop", "n2")
+	says(cli.ExitFailed, "would reset it at once", "qdevice", "remove")
+	s.on("n1", "systemctl stop corosync")
+	s.must(cli.ExitOK, "start", "n1")
+	u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
+	screen, _ := u.Run(t, s.command(t.Context(), "qdevice", "remove", "--host-gone"))
+	if len(u.Asked) != 1 || !strings.Contains(s.conf("n1"), "device") {
+		t.Fatalf("--host-gone did not wait for a yes:\n%s", screen)
+	}
+	says(cli.ExitOK, "delnode --offline n2", "qdevice", "remove", "--host-gone")
+	s.must(cli.ExitOK, "start", "n2")
+	s.sameQuorum("n1", "n2")
+	if !doctorObjects() {
+		t.Error("doctor accepts two_node")
+	}
+
+	for _, n := range []string{"n1", "n2"} {
+		s.on(n, "sed -i 's/two_node: 1/auto_tie_breaker: 1/' "+cluster.ConfPath)
+	}
+	s.on("n1", "corosync-cfgtool -R")
+	s.await("two_node is off", func() bool { return !slices.Contains(s.membersOf("n1").Flags, "2Node") })
+	if hasTieBreaker() || !doctorObjects() {
+		t.Errorf("after a reload: flags %v, doctor %v", s.membersOf("n1").Flags, s.causes())
+	}
+	for _, n := range []string{"n1", "n2"} {
+		s.on(n, "sed -i 's/auto_tie_breaker: 1/two_node: 1/' "+cluster.ConfPath)
+	}
+	s.on("n1", "corosync-cfgtool -R")
+	s.await("two_node is on", func() bool { return slices.Contains(s.membersOf("n1").Flags, "2Node") })
+	says(cli.ExitBad, "quorum.auto_tie_breaker", "doctor")
+	s.must(cli.ExitOK, "conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart", "--yes")
+	if !hasTieBreaker() || doctorObjects() {
+		t.Errorf("after a start: flags %v, doctor %v", s.membersOf("n1").Flags, s.causes())
+	}
+	says(cli.ExitFailed, "loses quorum", "stop", "n1")
+	s.must(cli.ExitOK, "stop", "n2")
+	s.sameQuorum("n1")
+}

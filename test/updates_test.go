@@ -1,0 +1,48 @@
+//go:build linux && node
+
+package test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// likeUnattendedUpgrades makes a node look as if that package were installed and switched on.
+const likeUnattendedUpgrades = `ln -s /bin/true /usr/local/bin/unattended-upgrade
+mkdir -p /etc/systemd/system/timers.target.wants
+ln -sf /lib/systemd/system/apt-daily-upgrade.timer /etc/systemd/system/timers.target.wants/
+echo 'APT::Periodic::Unattended-Upgrade "1";' >/etc/apt/apt.conf.d/20auto-upgrades`
+
+//suite:containers 50s
+func TestNodeDoctorPreparesForUpdates(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--transport", "udpu", "--link", s.Net(0).String())
+	for _, name := range s.names() {
+		s.on(name, "rm -f /etc/corosync/authkey")
+	}
+	s.on("n2", likeUnattendedUpgrades)
+
+	const toKnet = "conf set totem.transport knet totem.crypto_cipher aes256 totem.crypto_hash sha256 --restart"
+	const exempt = `echo 'Unattended-Upgrade::Package-Blacklist {"corosync"; "libknet"; "pacemaker"; "sbd";};' ` +
+		">/etc/apt/apt.conf.d/51cluster"
+	r := s.must(cli.ExitBad, "doctor")
+	if said := strings.Join(strings.Fields(r.out), " "); !strings.Contains(said, toKnet) || !strings.Contains(said, exempt) {
+		t.Fatal(r)
+	}
+	s.on("n2", exempt)
+	s.must(cli.ExitOK, append(strings.Fields(toKnet), "--yes")...)
+	s.healthy()
+	if st := s.status("-H", "n3"); st.Cluster.Transport != "knet" || st.Cluster.CryptoCipher != "aes256" {
+		t.Errorf("after the remedy: %+v", st.Cluster)
+	}
+	if r := s.must(cli.ExitOK, "status"); strings.Contains(r.out, "authkey") {
+		t.Error(r)
+	}
+	if r := s.ctl("doctor"); strings.Contains(r.out, "after 3.1") || strings.Contains(r.out, "unattended") {
+		t.Error(r)
+	}
+}

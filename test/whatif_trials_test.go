@@ -1,0 +1,248 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
+	"clusterctl/internal/script"
+)
+
+// In each cluster, a failure that is hard to recover from comes last.
+//
+//suite:containers 600s
+func TestNodeWhatIfPairs(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		cluster  trialCluster
+		failures string
+	}{
+		{"two", trialCluster{nodes: 2, links: 2}, "node n2; link 0; split n1"},
+		{"three-lms", trialCluster{nodes: 3, links: 1, device: "lms"}, "split n1; node n1 n2; arbiter"},
+		{"four-tie-breaker", trialCluster{nodes: 4, links: 1, quorum: "auto_tie_breaker"}, "node n1; split n3,n4; node n3 n4; node n1 n2"},
+		{"four-ffsplit", trialCluster{nodes: 4, links: 1, device: "ffsplit"}, "split n1,n4; node n1 n2; link 0"},
+		{"three-unfenced", trialCluster{nodes: 3, links: 1, pacemaker: true}, "node n3; split n1; link 0"},
+		{"two-delay", trialCluster{nodes: 2, links: 1, pacemaker: true, fence: attribute("pcmk_delay_base", "n2:5s")}, "split n1; node n2"},
+		{
+			"two-ffsplit", trialCluster{nodes: 2, links: 2, device: "ffsplit", pacemaker: true, fence: fenceAll},
+			"node n1; split n1; link 0; arbiter",
+		},
+		{"three", trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll}, "node n3; split n1; link 1; split n1,n3; node n1 n2"},
+		{
+			"five", trialCluster{nodes: 5, links: 1, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3 n4")},
+			"node n2 n4; split n1,n2; node n5",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := newTrialSite(t, tt.cluster)
+			for failure := range strings.SplitSeq(tt.failures, "; ") {
+				s.mend()
+				if forecast, took := s.tryFailure(failure); forecast > 0 && (took < forecast/2 || took > 2*forecast) {
+					t.Errorf("%s: forecast %g s, and it took %.1f s", failure, forecast, took)
+				}
+			}
+		})
+	}
+}
+
+// finds plants a weakness in the CIB, and checks that whatif finds it and no other.
+func (s trialSite) finds(plant, remove, node, words string) {
+	s.t.Helper()
+	s.on("n1", plant+" && crm_resource --wait")
+	bad := slices.DeleteFunc(s.whatif(""), func(o cluster.FailureOutcome) bool { return o.Survived })
+	if len(bad) != 1 || bad[0].String() != "node "+node || !strings.Contains(fmt.Sprint(bad[0].Harms, bad[0].Stops), words) {
+		s.t.Errorf("want %q for %s, got %#v", words, node, bad)
+	}
+	s.mentions(s.must(cli.ExitOK, "report", "-"), "What it survives", words)
+	s.on("n1", remove+" && crm_resource --wait")
+}
+
+//suite:containers 50s
+func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
+	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3")})
+	s.mend()
+	const setHosts, removeRule = "crm_resource -r fence -p pcmk_host_list -v ", `cibadmin -D -X '<rsc_location id="%s-place"/>'`
+	s.finds(only("app", "app", "", "n3"), fmt.Sprintf(removeRule, "app"), "n3", "the constraint app-only keeps it off n1 and n2")
+	s.finds(only("db", "db-clone", `role="Master"`, "n1"), fmt.Sprintf(removeRule, "db"), "n1", "no other node can take the promoted role")
+	s.finds(setHosts+"'n1 n3'", setHosts+"'n1 n2 n3'", "n2", "n2 cannot be fenced")
+	s.finds(only("fence", "fence", "", "n3"), fmt.Sprintf(removeRule, "fence"), "n3", "n3 cannot be fenced")
+	s.must(cli.ExitOK, "whatif")
+}
+
+//suite:containers 50s
+func TestNodeWhatIfFindsASharedNIC(t *testing.T) {
+	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
+	args := []string{"create", "prod", "--token", "1000"}
+	for i, n := range s.Nodes() {
+		s.on(n.Name(), fmt.Sprintf("ip address add 10.98.0.%d/24 dev link0", i+1))
+		args = append(args, fmt.Sprintf("%s,link0=%s,link1=10.98.0.%d", n.Name(), n.Addr(0), i+1))
+	}
+	s.must(cli.ExitOK, args...)
+	s.mentions(s.must(cli.ExitOK, "whatif"), "NIC link0 of n1, n2 or n3 yes the others", "move one of the links to another NIC")
+}
+
+const (
+	listRules = "nft list ruleset"
+	listDrill = listRules + "; systemctl list-units --all --no-legend 'clusterctl-drill*'"
+)
+
+func (s *site) awaitNoTraceOfADrill() {
+	s.t.Helper()
+	s.await("no rule and no unit is left", func() bool { return !strings.Contains(fmt.Sprint(s.readEach(listDrill)), "drill") })
+	s.goodStatus()
+}
+
+// signalDrill sends a signal to a drill as soon as a script on n1 prints a trace of it.
+func (s *site) signalDrill(signal os.Signal, script string, args ...string) {
+	s.t.Helper()
+	cmd := s.command(s.t.Context(), append([]string{"drill", "--yes"}, args...)...)
+	var printed strings.Builder
+	cmd.Stderr = &printed
+	try(s, cmd.Start())
+	defer func() { s.t.Logf("drill %v, %v:\n%s", args, signal, &printed) }()
+	s.await("the drill shows", func() bool { return strings.Contains(s.on("n1", script), "drill") })
+	try(s, cmd.Process.Signal(signal))
+	if cmd.Wait() == nil || signal == syscall.SIGTERM && !strings.Contains(printed.String(), "the fault was ended early") {
+		s.t.Error("the drill has exited with 0, or does not say what it has left")
+	}
+}
+
+// drillAndBoot runs a drill, and switches on the node that it gets fenced.
+func (s trialSite) drillAndBoot(fenced string, args ...string) result {
+	s.t.Helper()
+	booted := make(chan error, 1)
+	before := len(s.fencing.Fenced())
+	go func() {
+		for len(s.fencing.Fenced()) == before && s.t.Context().Err() == nil {
+			time.Sleep(time.Second)
+		}
+		booted <- s.Node(fenced).Boot(s.t.Context())
+	}()
+	r := s.must(cli.ExitOK, append([]string{"drill", "--yes", "--timeout", "90s"}, args...)...)
+	s.t.Logf("drill %v: %v", args, r)
+	try(s.site, <-booted)
+	s.awaitNoTraceOfADrill()
+	return r
+}
+
+//suite:containers 50s
+func TestNodeDrill(t *testing.T) {
+	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll})
+	s.mend()
+	// Its unit starts before its journal is closed, so this one may leave an open operation.
+	s.signalDrill(syscall.SIGKILL, listDrill, "link", "1", "--for", "8s")
+	t.Log(s.must(cli.ExitOK, "op", "resume"))
+	s.awaitNoTraceOfADrill()
+
+	s.signalDrill(syscall.SIGKILL, listRules, "link", "1", "--for", "8s")
+	s.await("the link is down", func() bool { return s.ctl("status").code == cli.ExitBad })
+	s.awaitNoTraceOfADrill()
+
+	s.signalDrill(syscall.SIGTERM, listRules, "link", "0", "--for", "1h")
+	s.awaitNoTraceOfADrill()
+
+	s.onEach("systemctl -q disable corosync pacemaker")
+	page := filepath.Join(t.TempDir(), "failover.html")
+	r := s.drillAndBoot("n3", "node", "n3", "--for", "15s", "--report", page)
+	manual.Check(t, "docs/failures.md", "clusterctl drill node n3 --report failover.html", r.out)
+	s.mentions(result{out: readFile(t, page)}, "as forecast", "app: n3 -&gt; n")
+
+	events := s.must(cli.ExitOK, "events", "-o", "json")
+	t.Log(s.must(cli.ExitOK, "events").out)
+	s.mentions(events, "drill --yes link 1", "node n3 --for 15s")
+	if strings.Count(events.out, `"cause"`) != strings.Count(events.out, `"operation"`) {
+		t.Errorf("not all incidents are operations: %v", events)
+	}
+}
+
+//suite:containers 50s
+func TestNodeDrillWithAnArbiter(t *testing.T) {
+	s := newTrialSite(t, trialCluster{nodes: 2, links: 2, device: "ffsplit", pacemaker: true, fence: fenceAll})
+	s.mend()
+	t.Log(s.must(cli.ExitOK, "drill", "arbiter", "--for", "21s", "--yes", "--timeout", "90s"))
+	s.drillAndBoot("n1", "node", "n1", "--for", "22s")
+}
+
+// largeCIB has 16 nodes and 500 resources, each of which has been probed on every node.
+func largeCIB() string {
+	var nodes, resources, status strings.Builder
+	for r := range 500 {
+		fmt.Fprintf(&resources, `<primitive id="r%d" class="ocf" provider="pacemaker" type="Dummy"/>`, r)
+	}
+	for n := 1; n <= 16; n++ {
+		fmt.Fprintf(&nodes, `<node id="%d" uname="n%[1]d"/>`, n)
+		fmt.Fprintf(&status, `<node_state id="%d" uname="n%[1]d" in_ccm="true" crmd="online" join="member" expected="member">`+
+			`<lrm id="%[1]d"><lrm_resources>`, n)
+		for r := range 500 {
+			operation, code := "monitor", 7
+			if r%16 == n-1 {
+				operation, code = "start", 0
+			}
+			fmt.Fprintf(&status, `<lrm_resource id="r%d" class="ocf" provider="pacemaker" type="Dummy"><lrm_rsc_op id="r%[1]d_last_0" `+
+				`operation_key="r%[1]d_%[2]s_0" operation=%[2]q crm_feature_set="3.16.2" transition-key="1:1:%[3]d:%[4]s" `+
+				`transition-magic="0:%[3]d;1:1:%[3]d:%[4]s" on_node="n%[5]d" call-id="1" rc-code="%[3]d" op-status="0" interval="0" `+
+				`last-rc-change="1" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/></lrm_resource>`,
+				r, operation, code, "00000000-0000-0000-0000-000000000000", n)
+		}
+		status.WriteString(`</lrm_resources></lrm></node_state>`)
+	}
+	return `<cib validate-with="pacemaker-3.5" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1" dc-uuid="1"><configuration>` +
+		`<crm_config/><nodes>` + nodes.String() + `</nodes><resources><primitive id="fence" class="stonith" type="fence_lab"/>` +
+		resources.String() + `</resources><constraints/><rsc_defaults><meta_attributes id="defaults">` + attribute("resource-stickiness", "1") +
+		`</meta_attributes></rsc_defaults></configuration><status>` + status.String() + `</status></cib>`
+}
+
+// BenchmarkNodeWhatIf runs status and whatif in turns on three nodes. Then it measures what each node of a large cluster has
+// to do at the same time as the others: it simulates one failure.
+func BenchmarkNodeWhatIf(b *testing.B) {
+	c, ctx := trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll}, b.Context()
+	l := lab.Start(b, c.options())
+	fencing, err := l.StartFencing(ctx)
+	if err != nil {
+		b.Fatal(err)
+	}
+	fencing.Stop()
+	if err := c.start(ctx, l); err != nil {
+		b.Fatal(err)
+	}
+	b.Run("three-nodes", func(b *testing.B) {
+		took := map[string]time.Duration{}
+		for b.Loop() {
+			for _, command := range []string{"status", "whatif"} {
+				began := time.Now()
+				if out, err := l.Command(ctx, tool, command).CombinedOutput(); err != nil {
+					b.Fatalf("%s: %v\n%s", command, err, out)
+				}
+				took[command] += time.Since(began)
+			}
+		}
+		for command, sum := range took {
+			b.ReportMetric(sum.Seconds()/float64(b.N), "s/"+command)
+		}
+	})
+	b.Run("one-of-16-nodes", func(b *testing.B) {
+		n := l.Node("n1")
+		for path, text := range map[string]string{"/root/cib": largeCIB(), "/root/script": script.Named("pacemaker-doctor")} {
+			if err := n.WriteFile(path, []byte(text), 0o600); err != nil {
+				b.Fatal(err)
+			}
+		}
+		for b.Loop() {
+			out, err := n.Run(ctx, "export CIB_file=/root/cib; crm_mon --output-as=xml --inactive >/dev/null; bash /root/script put_losses n2")
+			if starts := strings.Count(out, `operation="start"`); err != nil || starts < 32 || starts > 100 {
+				b.Fatalf("%d starts: %v\n%.2000s", starts, err, out)
+			}
+		}
+	})
+}
