@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"os/user"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 )
 
 // Client carries out whole tasks, each with one call. The seeds of a call are any nodes of the
@@ -55,8 +57,10 @@ type Client struct {
 	PrepareFirst bool
 	// SkipReachTest skips the test whether the nodes reach each other on every link.
 	SkipReachTest bool
-	// Accept overrides the refusals whose remedies offer --accept. A word is a problem code, or CODE:SUBJECT.
+	// Accept covers the refusals and risks whose remedies offer --accept. A word is a problem code, or CODE:SUBJECT.
 	Accept []string
+	// SkipFenceTest keeps the fence devices from logging in during WhatIf, Drill, MakeReport and the calls of doctor.
+	SkipFenceTest bool
 	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
 	Overwrite bool
 }
@@ -233,7 +237,14 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	return verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, c.reporter().Warn)
+	accepted := accept.New(c.Accept...)
+	accepted.MarkUsed(t.Plan.Accepted)
+	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
+	if refusals, isRefused := errors.AsType[problem.Problems](err); isRefused && len(accepted.Unused()) > 0 {
+		return append(refusals, accepted.Unused()...)
+	}
+	t.Plan.Notes, t.Plan.Accepted = append(t.Plan.Notes, accepted.Unused()...), accepted.Used()
+	return err
 }
 
 func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {

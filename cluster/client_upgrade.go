@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
 )
 
@@ -92,6 +93,18 @@ func (c *Client) OKToStop(ctx context.Context, seeds []node.PlanNode, names []st
 
 // OKToStopWith is OKToStop for the Nodes of a request. With Migrate, guests that could migrate are no reason.
 func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (problem.Problems, error) {
+	answer, err := c.AskToStop(ctx, seeds, s)
+	if err != nil {
+		return nil, err
+	}
+	return answer.Reasons, nil
+}
+
+// StopAnswer is the answer of AskToStop.
+type StopAnswer = verdict.Answer
+
+// AskToStop is OKToStopWith, and also says what a yes rests on.
+func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*StopAnswer, error) {
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {
@@ -103,5 +116,6 @@ func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s Serv
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	return verdict.ReasonsToStay(ctx, t.View.inner(), chosen, downtime.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks}, nodes)
+	options := downtime.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks}
+	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, accept.New(c.Accept...))
 }

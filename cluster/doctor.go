@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/internal/events"
+	"clusterctl/cluster/internal/whatif"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -15,9 +16,10 @@ import (
 
 // Diagnose finds out why a cluster is unhealthy, the most likely cause first. It asks the arbiter if
 // the quorum device does not vote, and reads the routes and ARP entries of nodes that have lost a peer.
-// v must have been read Closely, and nodes are its connected nodes.
+// v must have been read Closely, and nodes are its connected nodes. No fence device logs in.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
-	return doctor.Investigate(ctx, v.inner(), nodes, c.inner().LookAtArbiter)
+	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().LookAtArbiter)
+	return append(causes, doctor.LookAhead(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).Faults...)
 }
 
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
@@ -27,13 +29,19 @@ func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, 
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
-	return e.completedCauses(), nil
+	e.lookAhead(ctx)
+	return e.completedCauses(), context.Cause(ctx)
 }
 
 // Diagnosis is what is wrong with a cluster now, and what may go wrong again.
 type Diagnosis struct {
 	Causes    []Cause    // the most likely first
 	Incidents []Incident // of the last 24 hours, if they are still going on, or are over and can come back
+
+	// Notes are the failures that the cluster does not survive, for a reason that may be on purpose or is not known.
+	Notes problem.Problems
+	// Basis says what the forecast of the other failures rests on, and what was not tested.
+	Basis string
 }
 
 // pastTimeout is how long DiagnoseWithPast waits for the logs.
@@ -47,7 +55,10 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
-	d := &Diagnosis{Causes: e.completedCauses()}
+	d := e.conclude(ctx)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, pastTimeout)
 	defer cancel()
 	if h, err := events.Read(ctx, e.view.inner(), e.nodes, events.Spec{}); err == nil {
@@ -61,6 +72,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 type FixHooks struct {
 	Begin  func(Cause)            // Fix turns to this cause
 	Failed func(problem.Problems) // the warnings say why that cause stays; Fix continues with the next one
+	End    func(*Diagnosis)       // the last diagnosis, without incidents
 }
 
 // mostLooks limits how often Fix plans again because the cluster has changed since it was examined.
@@ -79,8 +91,12 @@ func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks)
 		}
 		i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[keyOf(cause)] })
 		if i < 0 {
+			d := e.conclude(ctx)
 			CloseAll(e.nodes)
-			return e.completedCauses(), nil
+			if hooks.End != nil {
+				hooks.End(d)
+			}
+			return d.Causes, context.Cause(ctx)
 		}
 		if hooks.Begin != nil {
 			hooks.Begin(e.causes[i])
@@ -122,8 +138,27 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 	if err != nil {
 		return nil, err
 	}
-	e.causes = conn.Diagnose(ctx, e.view, e.nodes)
+	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().LookAtArbiter)
 	return e, nil
+}
+
+// lookAhead adds the faults that only a failure would show. A task calls it once, because the fence devices log in.
+func (e *examination) lookAhead(ctx context.Context) doctor.Outlook {
+	options := e.client.forecastOptions()
+	end := e.client.startReading("forecast failures")
+	outlook := doctor.LookAhead(ctx, e.view.inner(), e.nodes, e.causes, options)
+	end(context.Cause(ctx))
+	if outlook.Outcomes != nil {
+		e.client.warnOfUnused(options.Accepted)
+	}
+	e.causes = append(e.causes, outlook.Faults...)
+	return outlook
+}
+
+// conclude calls lookAhead, and returns all that was found.
+func (e *examination) conclude(ctx context.Context) *Diagnosis {
+	outlook := e.lookAhead(ctx)
+	return &Diagnosis{Causes: e.completedCauses(), Notes: e.client.withCommands(outlook.Notes), Basis: whatif.Basis(outlook.Outcomes)}
 }
 
 func (e *examination) completedCauses() []Cause {

@@ -29,7 +29,10 @@ func (s DrillSpec) Check() error {
 	if s.For < 0 || s.For > opkind.LongestDrill || s.For%time.Second != 0 {
 		return fmt.Errorf("a drill lasts whole seconds, for an hour at most, and not %s", s.For)
 	}
-	_, err := whatif.ParseFailure(s.Failure)
+	f, err := whatif.ParseFailure(s.Failure)
+	if f.Kind == whatif.Power {
+		return errors.New("a drill cannot cut the power of a node: give node NODE..., or pull the plug yourself")
+	}
 	return err
 }
 
@@ -69,11 +72,14 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 		})
 	}
 	t, err := timed.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-		d, err := drill.New(ctx, v.inner(), nodes, f, lasts)
+		d, err := drill.New(ctx, v.inner(), nodes, c.forecastOptions(), f, lasts)
 		if err != nil {
 			return nil, err
 		}
 		c.reporter().Warn(d.Announcement())
+		if c.SkipFenceTest && len(d.Fenced) > 0 {
+			c.reporter().Warn("the fence devices were not tested")
+		}
 		w, timed.Report = d.NewWatch(ctx, nodes), timer
 		return d.Plan, nil
 	})
@@ -197,6 +203,9 @@ func (c *Client) awaitWhole(ctx context.Context, w *drill.Watch) (lacks problem.
 	what := "wait until the cluster is whole"
 	if len(w.Fenced) > 0 {
 		what = "wait until " + problem.AndList(w.Fenced) + " can be started, and the cluster is whole"
+	}
+	if len(w.LeftOff) > 0 {
+		c.reporter().Warn("fencing does not restart nodes here: switch " + problem.AndList(w.LeftOff) + " on now")
 	}
 	end := c.start(what)
 	var nextStart time.Time

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/connect"
+	"clusterctl/cluster/internal/doctor"
 	"clusterctl/cluster/internal/events"
 	"clusterctl/cluster/internal/report"
 	"clusterctl/cluster/internal/status"
@@ -36,8 +37,9 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 	}
 	defer CloseAll(e.nodes)
 	e.view.inner().EachReached(c.noteReached)
+	outlook := e.lookAhead(ctx)
 	end := c.startReading("read the logs")
-	f := e.findings(ctx, s)
+	f := e.findings(ctx, s, outlook)
 	err = context.Cause(ctx)
 	end(err)
 	if err != nil {
@@ -76,7 +78,7 @@ func (c *Client) renderReport(f report.Findings, anonymize bool) (*ReportPage, e
 }
 
 // findings reads the rest of what a report shows.
-func (e *examination) findings(ctx context.Context, s ReportSpec) report.Findings {
+func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor.Outlook) report.Findings {
 	v := e.view.inner()
 	f := report.Findings{At: time.Now(), Version: s.Version, View: v, Status: status.New(v), Logins: e.logins()}
 	for _, cause := range e.causes {
@@ -90,8 +92,8 @@ func (e *examination) findings(ctx context.Context, s ReportSpec) report.Finding
 	var err error
 	f.Links, err = measureLinks(ctx, v, e.nodes)
 	note("", err)
-	if v.IsQuorate() {
-		f.WhatIf, err = whatif.Ask(ctx, v, e.nodes)
+	if f.WhatIf = outlook.Outcomes; f.WhatIf == nil && v.IsQuorate() {
+		f.WhatIf, err = whatif.Ask(ctx, v, e.nodes, whatif.Options{SkipsFenceTest: true}) // the cluster is in trouble
 		note("there is no forecast of failures: ", err)
 	}
 	f.Records, err = report.ReadRecords(ctx, e.nodes)

@@ -6,11 +6,12 @@ import (
 	"clusterctl/cluster/internal/whatif"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 )
 
 // FailureSpec is the request of WhatIf.
 type FailureSpec struct {
-	// Failure is in the words of the command line: node NODE..., link N, arbiter, or split NODE,NODE.
+	// Failure is in the words of the command line: node NODE..., power NODE..., link N, arbiter, or split NODE,NODE.
 	// Without any, WhatIf asks about every single failure.
 	Failure []string
 }
@@ -39,6 +40,7 @@ type FailureRow = whatif.Row
 type FailureForecast struct {
 	Outcomes []FailureOutcome
 	Rows     []FailureRow // equal outcomes share one
+	Basis    string       // what the outcomes that are survived rest on, and what was not tested
 }
 
 // WhatIf forecasts what failures do to a cluster that has quorum. It changes nothing.
@@ -48,8 +50,10 @@ func (c *Client) WhatIf(ctx context.Context, seeds []node.PlanNode, s FailureSpe
 		return nil, err
 	}
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
-		outcomes, err := whatif.Ask(ctx, v.inner(), nodes, failures...)
+		options := c.forecastOptions()
+		outcomes, err := whatif.Ask(ctx, v.inner(), nodes, options, failures...)
 		if err == nil {
+			c.warnOfUnused(options.Accepted)
 			f = c.completeForecast(outcomes...)
 		}
 		return err
@@ -61,5 +65,15 @@ func (c *Client) completeForecast(outcomes ...whatif.Outcome) *FailureForecast {
 	for i, o := range outcomes {
 		outcomes[i].Remedy = problem.CompleteCommands(o.Remedy, c.complete)
 	}
-	return &FailureForecast{outcomes, whatif.Rows(outcomes)}
+	return &FailureForecast{outcomes, whatif.Rows(outcomes), whatif.Basis(outcomes)}
+}
+
+func (c *Client) forecastOptions() whatif.Options {
+	return whatif.Options{Accepted: accept.New(c.Accept...), SkipsFenceTest: c.SkipFenceTest}
+}
+
+func (c *Client) warnOfUnused(accepted *accept.List) {
+	for _, p := range accepted.Unused() {
+		c.warn(p)
+	}
 }

@@ -268,6 +268,9 @@ func (c *checker) checkDevice() {
 			incomplete(at, fmt.Sprintf("tie_breaker is %q", d.TieBreaker), "write lowest, highest, or a node id")
 		case c.firstUnlistedID([]int64{id}) != "":
 			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("tie_breaker is node id %d, which is not in the nodelist", id), "write lowest, highest, or the id of a node")
+		case d.Algorithm == "lms" && len(c.conf.Nodes) > 3:
+			c.report(CodeTieBreakerNode, Accepted, at,
+				fmt.Sprintf("with lms, only node %d gets the vote in a tie, and the rest of its partition loses quorum", id), "write lowest or highest")
 		}
 	}
 	c.checkHeuristics()

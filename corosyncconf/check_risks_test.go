@@ -74,6 +74,7 @@ var lives = map[string]struct {
 		[]string{"device-incomplete error: model: net"}},
 	"a device with another tie breaker":  {cluster{nodes: nodes(2), quorum: "device {; model: net; votes: 1; net {; host: q; tie_breaker: n1; }; }"}, []string{"device-incomplete error: tie_breaker: n1"}},
 	"a device with a tie breaker":        {cluster{nodes: nodes(2), quorum: "device {; model: net; votes: 1; net {; host: q; tie_breaker: 2; }; }"}, nil},
+	"lms with a node as tie breaker":     {cluster{nodes: nodes(4), quorum: "device {; model: net; net {; host: q; algorithm: lms; tie_breaker: 2; }; }"}, []string{"tie-breaker-node warning: tie_breaker: 2"}},
 	"a device whose tie breaker is gone": {cluster{nodes: nodes(2), quorum: "device {; model: net; votes: 1; net {; host: q; tie_breaker: 3; }; }"}, []string{"tie-breaker-node warning: tie_breaker: 3"}},
 	"ffsplit without votes":              {cluster{nodes: nodes(2), quorum: device("")}, []string{"device-votes error: device {"}},
 	"ffsplit with two votes":             {cluster{nodes: nodes(4), quorum: device("votes: 2")}, []string{"device-votes error: votes: 2"}},

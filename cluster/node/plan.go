@@ -51,6 +51,9 @@ type Plan struct {
 	// Outages are those that a Client has announced. It is nil if no Client has asked.
 	Outages *downtime.Outages `json:"outages,omitempty"`
 
+	// Accepted has the words of --accept that cover a risk of this plan.
+	Accepted []string `json:"accepted,omitempty"`
+
 	// Seen holds the state of each node that the plan was made from. Once the
 	// Executor has the locks, it reads the nodes again and refuses if anything has
 	// changed. If Seen is nil, it does not read them again.

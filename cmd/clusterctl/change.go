@@ -59,11 +59,16 @@ func (a *app) asking(question func(*cluster.Task) string) askFunc {
 		if q := question(t); q != "" && len(t.Plan.Steps) > 0 {
 			return a.askToContinue(ctx, q)
 		}
-		if q := strandedQuestion(t.Plan); q != "" && a.canAsk("") == nil { // scripts are not asked
-			return a.askToContinue(ctx, q)
-		}
-		return nil
+		return a.askAboutStranded(ctx, t)
 	}
+}
+
+// askAboutStranded asks on a terminal if a plan leaves resources without a node. Scripts are not asked.
+func (a *app) askAboutStranded(ctx context.Context, t *cluster.Task) error {
+	if q := strandedQuestion(t.Plan); q != "" && a.canAsk("") == nil {
+		return a.askToContinue(ctx, q)
+	}
+	return nil
 }
 
 // strandedQuestion returns what is asked if a plan leaves resources without a node, or "".
@@ -73,6 +78,9 @@ func strandedQuestion(p *node.Plan) string {
 		if m.Stranded && !slices.Contains(ids, m.Resource) {
 			ids = append(ids, m.Resource)
 		}
+	}
+	if len(ids) == 0 && p.Outages != nil {
+		ids = slices.Compact(slices.Sorted(slices.Values(p.Outages.Failing)))
 	}
 	if len(ids) == 0 {
 		return ""
@@ -87,12 +95,13 @@ func hasChanged(t *cluster.Task) bool { return t != nil && (t.Done || t.Committe
 // warnings are printed. With --dry-run, the plan is printed instead of being carried out.
 func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *cluster.Client {
 	return &cluster.Client{
-		Accept:    a.accept,
-		Complete:  a.complete,
-		Connector: conn,
-		Report:    &reporter{p: p, showsSteps: a.verbose},
-		Reached:   a.noteAddress,
-		Changing:  a.runChange,
+		Accept:        a.accept,
+		SkipFenceTest: a.skipsFenceTest,
+		Complete:      a.complete,
+		Connector:     conn,
+		Report:        &reporter{p: p, showsSteps: a.verbose},
+		Reached:       a.noteAddress,
+		Changing:      a.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
 			t.Plan.Command = a.commandLine()
 			if !a.dryRun {

@@ -62,7 +62,7 @@ works after a node has left.`,
 		"also without quorum for the remaining nodes or a successor for a promoted resource, or with Ceph daemons")
 	f.BoolVar(&s.Purge, "purge", false, "on Proxmox VE: remove what /etc/pve has of them, except guests")
 	f.BoolVar(&s.KeepKey, "keep-key", false, "do not change the authkey of the remaining nodes")
-	addNoOutageFlag(c, &s.NoOutage)
+	a.addNoOutageFlag(c, &s.NoOutage)
 	return c
 }
 

@@ -25,7 +25,11 @@ each with its evidence and the command that fixes it. It also works if corosync
 runs on no node. If the only fix is dangerous, no command is printed; the text
 explains the risk.
 
-It also mentions incidents of the last day that are still going on or can come
+It also asks whatif, for which each fence device logs in at most once. A fault
+that would prevent a failover is a cause. What may be on purpose, such as a
+pinned resource, is a note, and does not change the exit code.
+
+It mentions incidents of the last day that are still going on or can come
 back, such as retransmits or a flapping link. They do not change the exit code;
 see clusterctl events.
 
@@ -35,7 +39,7 @@ finish or undo an operation, and correct the mode of the key and the expected
 votes. If corosync starts on no node because of its file, all nodes get the last
 good one. What was fixed stays fixed, even if a later fix fails.
 
-Exit code 0: nothing is wrong. 3: something is. 4: no node answers.`,
+Exit code 0: no cause was found. 3: there is one. 4: no node answers.`,
 		Example: `  # what is wrong, and what to do
   clusterctl doctor
   # fix what is safe to fix
@@ -52,7 +56,7 @@ Exit code 0: nothing is wrong. 3: something is. 4: no node answers.`,
 		},
 	}
 	c.Flags().BoolVar(&fix, "fix", false, "carry out the safe fixes, and ask before each")
-	return c
+	return a.withAcceptFlag(a.withFenceTestFlag(c))
 }
 
 // diagnose prints what is wrong, and the incidents that can come back.
@@ -61,44 +65,59 @@ func (a *app) diagnose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.printCauses(d.Causes, d.Incidents...)
+	return a.printDiagnosis(d)
 }
 
 // fixCauses fixes what it may, and prints the causes that are left.
 func (a *app) fixCauses(ctx context.Context) error {
-	causes, err := callCluster(ctx, a, a.fixCall(), nil)
+	d, err := callCluster(ctx, a, a.fixCall(), nil)
 	switch {
 	case errors.Is(err, errPlanPrinted):
 		return nil
 	case err != nil:
 		return err
 	}
-	return a.printCauses(causes)
+	return a.printDiagnosis(d)
 }
 
-// printCauses prints causes and past incidents. If there are causes, it returns the error for exit code 3.
-func (a *app) printCauses(causes []cluster.Cause, past ...cluster.Incident) error {
+// printDiagnosis prints causes, notes and past incidents. If there are causes, it returns the error for exit code 3.
+func (a *app) printDiagnosis(d *cluster.Diagnosis) error {
 	var err error
 	if a.json() {
-		err = cli.JSON(a.env.Out, doctorDocument{Causes: causes, Incidents: past})
+		err = cli.JSON(a.env.Out, doctorDocument{Causes: d.Causes, Notes: d.Notes, Basis: d.Basis, Incidents: d.Incidents})
 	} else {
-		for i, c := range causes {
+		for i, c := range d.Causes {
 			if i > 0 {
 				fmt.Fprintln(a.env.Out)
 			}
 			a.printCause(a.env.Out, c)
 		}
-		if len(causes) == 0 && slices.ContainsFunc(past, func(i cluster.Incident) bool { return i.Ongoing }) {
-			_, err = fmt.Fprintln(a.env.Out, "nothing is wrong with the state of the nodes, but their logs show trouble")
-		} else if len(causes) == 0 {
-			_, err = fmt.Fprintln(a.env.Out, "nothing is wrong")
+		if len(d.Causes) == 0 {
+			_, err = fmt.Fprintln(a.env.Out, summaryWithoutCauses(d))
 		}
-		a.printRecurring(past)
+		if d.Basis != "" && (len(d.Causes) == 0 || a.skipsFenceTest) {
+			fmt.Fprint(a.env.Out, a.streams.Paragraph("", "failover "+d.Basis))
+		}
+		for _, note := range d.Notes {
+			fmt.Fprintln(a.env.Out)
+			a.printCause(a.env.Out, cluster.Cause{Code: note.Code, Severity: "note", Message: note.Message, Remedy: note.Remedy})
+		}
+		a.printRecurring(d.Incidents)
 	}
-	if err == nil && len(causes) > 0 {
+	if err == nil && len(d.Causes) > 0 {
 		err = badNews{cli.ExitBad}
 	}
 	return err
+}
+
+func summaryWithoutCauses(d *cluster.Diagnosis) string {
+	switch {
+	case len(d.Notes) > 0:
+		return "no fault was found, but the cluster may not survive every failure"
+	case slices.ContainsFunc(d.Incidents, func(i cluster.Incident) bool { return i.Ongoing }):
+		return "nothing is wrong with the state of the nodes, but their logs show trouble"
+	}
+	return "nothing is wrong"
 }
 
 // maxEvidence is how many lines of evidence are printed for a cause. With -o json all are
@@ -108,7 +127,7 @@ const maxEvidence = 7
 // printCause prints one cause.
 func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	style := cli.Bad
-	if c.Severity == problem.Warning {
+	if c.Severity != problem.Error {
 		style = cli.Warn
 	}
 	text := c.Message
@@ -135,8 +154,8 @@ var errPlanPrinted = errors.New("the plan was printed")
 
 // fixCall returns the call of doctor --fix. It prints each cause with its plan, and asks. That
 // happens between steps, when the progress has nothing on the screen.
-func (a *app) fixCall() clientCall[[]cluster.Cause] {
-	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) ([]cluster.Cause, error) {
+func (a *app) fixCall() clientCall[*cluster.Diagnosis] {
+	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (last *cluster.Diagnosis, err error) {
 		approve := c.Approve
 		c.Approve = func(ctx context.Context, t *cluster.Task) (bool, error) {
 			if err := a.askToFix(ctx, t); errors.Is(err, errDeclined) {
@@ -151,10 +170,12 @@ func (a *app) fixCall() clientCall[[]cluster.Cause] {
 			}
 			return isApproved, err
 		}
-		return c.Fix(ctx, seeds, cluster.FixHooks{
+		_, err = c.Fix(ctx, seeds, cluster.FixHooks{
 			Begin:  func(cause cluster.Cause) { a.printCause(a.env.Err, cause) },
 			Failed: a.printProblems,
+			End:    func(d *cluster.Diagnosis) { last = d },
 		})
+		return last, err
 	}
 }
 

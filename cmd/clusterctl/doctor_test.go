@@ -44,7 +44,7 @@ func fixing(t *testing.T, answers string, plant func(*sim.World)) (w *sim.World,
 	left, err := a.fixCall()(client, t.Context(), []cluster.PlanNode{{Name: "n1"}})
 	p.Close()
 	if err == nil {
-		err = a.printCauses(left)
+		err = a.printDiagnosis(left)
 	}
 	text2, rerr := os.ReadFile(out.Name())
 	if rerr != nil {

@@ -101,6 +101,8 @@ type nodesDocument struct {
 // doctorDocument is the result of doctor.
 type doctorDocument struct {
 	Causes    []cluster.Cause    `json:"causes"`
+	Notes     problem.Problems   `json:"notes,omitempty"`
+	Basis     string             `json:"basis,omitempty"`
 	Incidents []cluster.Incident `json:"incidents,omitempty"`
 	Schema    schemaVersion      `json:"schema"`
 }

@@ -34,7 +34,7 @@ would stop, it asks for confirmation, and needs --yes in a script.`,
 			return a.changeDrain(c, "drain", s, (*cluster.Client).Drain)
 		},
 	}
-	addOutageFlags(c, &s.NoOutage, &s.Force)
+	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	return c
@@ -69,7 +69,7 @@ func (a *app) changeDrain(c *cobra.Command, verb string, s cluster.ServiceSpec, 
 	}
 	t, err := callCluster(c.Context(), a, withRequest(call, s), func(ctx context.Context, t *cluster.Task) error {
 		if t.Plan.Outages == nil || len(t.Plan.Outages.Names) == 0 || a.dryRun {
-			return nil
+			return a.askAboutStranded(ctx, t)
 		}
 		if err := a.canAsk("a drain that stops something"); err != nil {
 			return err

@@ -58,7 +58,7 @@ Exit code 0: all went as forecast. 3: it did not.`,
 	}
 	c.Flags().DurationVar(&spec.For, "for", time.Minute, "how long the fault lasts")
 	c.Flags().StringVar(&file, "report", "", "also write the result to this `file`, as an HTML page")
-	return c
+	return a.withAcceptFlag(a.withFenceTestFlag(c))
 }
 
 func (a *app) drill(ctx context.Context, spec cluster.DrillSpec, file string) error {

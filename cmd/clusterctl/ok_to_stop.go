@@ -46,22 +46,23 @@ time.`,
 		},
 	}
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
-	return c
+	return a.withAcceptFlag(c)
 }
 
 func (a *app) okToStop(ctx context.Context, s cluster.ServiceSpec) error {
-	reasons, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (problem.Problems, error) {
-		return c.OKToStopWith(ctx, seeds, s)
+	answer, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.StopAnswer, error) {
+		return c.AskToStop(ctx, seeds, s)
 	}, nil)
 	if err != nil {
 		return err
 	}
-	reasons = append(problem.Problems{}, reasons.WithCommands(a.complete)...)
+	a.printProblems(answer.Warnings)
+	reasons := append(problem.Problems{}, answer.Reasons.WithCommands(a.complete)...)
 	switch list := cli.Clean(strings.Join(s.Nodes, ", ")); {
 	case a.json():
 		err = cli.JSON(a.env.Out, okToStopDocument{OK: len(reasons) == 0, Nodes: s.Nodes, Problems: reasons})
 	case len(reasons) == 0:
-		_, err = fmt.Fprintln(a.messages(), "ok to stop: "+list)
+		_, err = fmt.Fprint(a.messages(), "ok to stop: "+list+"\n"+a.streams.Paragraph("", answer.Basis))
 	default:
 		_, err = fmt.Fprintln(a.messages(), "not ok to stop: "+list)
 		a.printProblemSection(a.env.Out, reasons)

@@ -8,14 +8,15 @@ import (
 	"clusterctl/internal/downtime"
 )
 
-// addNoOutageFlag adds --no-outage to a command that takes nodes out of service.
-func addNoOutageFlag(c *cobra.Command, noOutage *bool) {
+// addNoOutageFlag adds --no-outage and --accept to a command that takes nodes out of service.
+func (a *app) addNoOutageFlag(c *cobra.Command, noOutage *bool) {
 	c.Flags().BoolVar(noOutage, "no-outage", false, "refuse if a resource or guest would stay down, as ok-to-stop does")
+	a.withAcceptFlag(c)
 }
 
-// addOutageFlags adds --no-outage and --force.
-func addOutageFlags(c *cobra.Command, noOutage, force *bool) {
-	addNoOutageFlag(c, noOutage)
+// addOutageFlags adds these, and --force.
+func (a *app) addOutageFlags(c *cobra.Command, noOutage, force *bool) {
+	a.addNoOutageFlag(c, noOutage)
 	c.Flags().BoolVar(force, "force", false, "also if a promoted resource has no successor")
 }
 

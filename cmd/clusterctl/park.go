@@ -45,7 +45,7 @@ the current corosync.conf and key, joins, and then gets its vote.`,
 		},
 	}
 	c.Flags().BoolVar(&s.PowerOff, "poweroff", false, "also switch the machines off")
-	addNoOutageFlag(c, &s.NoOutage)
+	a.addNoOutageFlag(c, &s.NoOutage)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	return c

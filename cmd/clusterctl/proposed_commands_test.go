@@ -143,7 +143,7 @@ func TestDoctorRepeatsWhichCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := a.printCauses(causes); exitCode(t.Context(), err) != cli.ExitBad {
+		if err := a.printDiagnosis(&cluster.Diagnosis{Causes: causes}); exitCode(t.Context(), err) != cli.ExitBad {
 			t.Fatal(err)
 		}
 		got, err := os.ReadFile(out.Name())

@@ -75,7 +75,7 @@ Exit code 0: the page was written, whatever it says. 4: no node answers.`,
 	c.Flags().StringVar(&since, "since", "7d", "read the logs since this `time`, as in 24h, 7d or \"2026-01-02 03:00\"")
 	c.Flags().BoolVar(&spec.Anonymize, "anonymize", false, "replace names and addresses by pseudonyms")
 	logFilesFlag(c, &logs)
-	return c
+	return a.withFenceTestFlag(c)
 }
 
 func (a *app) makeReport(ctx context.Context, logs []string, spec cluster.ReportSpec) (*cluster.ReportPage, error) {

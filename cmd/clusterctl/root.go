@@ -67,7 +67,8 @@ type app struct {
 
 	resumeFlags []string // what op resume must be given again if the run pauses
 
-	accept []string // the words of --accept
+	accept         []string // the words of --accept
+	skipsFenceTest bool
 }
 
 // Run carries out one command line and returns the exit code.

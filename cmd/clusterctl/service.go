@@ -100,7 +100,7 @@ it is confirmed, Ctrl-C does not cancel it.`,
 		},
 	}
 	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
-	addOutageFlags(c, &s.NoOutage, &s.Force)
+	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute, "with --all --poweroff: the machines are off after this time; 0: no limit")
@@ -141,7 +141,7 @@ stops or moves: pacemaker is in maintenance mode meanwhile.`,
 	c.Flags().BoolVar(&s.All, "all", false, "every node on which corosync runs")
 	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "Pacemaker's resources keep running where they are")
 	addPromoteTimeoutFlag(c, &s.PromoteTimeout)
-	addOutageFlags(c, &s.NoOutage, &s.Force)
+	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	return c
 }
 

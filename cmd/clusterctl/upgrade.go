@@ -30,13 +30,13 @@ type rollingFlags struct {
 	hooks hookFlags
 }
 
-func (f *rollingFlags) addTo(c *cobra.Command) *cobra.Command {
+func (f *rollingFlags) addTo(a *app, c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&f.spec.All, "all", false, "every node of the cluster")
 	c.Flags().DurationVar(&f.spec.HealthyFor, "healthy-for", 15*time.Second,
 		"how long the cluster must stay healthy after each node")
 	c.Flags().DurationVar(&f.spec.BootTimeout, "boot-timeout", 30*time.Minute, "how long a reboot may take, and then Ceph's daemons")
 	addPromoteTimeoutFlag(c, &f.spec.PromoteTimeout)
-	addOutageFlags(c, &f.spec.NoOutage, &f.spec.Force)
+	a.addOutageFlags(c, &f.spec.NoOutage, &f.spec.Force)
 	addMigrateFlags(c, &f.spec.Migrate, &f.spec.WithLocalDisks)
 	addParallelFlag(c, &f.spec.Parallel)
 	return f.hooks.addTo(c)
@@ -80,12 +80,12 @@ refreshes the package lists, and changes nothing else.`,
 	c.Flags().StringVar(&f.spec.Reboot, "reboot", "auto", "`when` to reboot an updated node: auto, always or never")
 	_ = c.RegisterFlagCompletionFunc("reboot",
 		cobra.FixedCompletions([]string{"auto", "always", "never"}, cobra.ShellCompDirectiveNoFileComp))
-	return f.addTo(c)
+	return f.addTo(a, c)
 }
 
 func (a *app) rebootCmd() *cobra.Command {
 	var f rollingFlags
-	return f.addTo(&cobra.Command{
+	return f.addTo(a, &cobra.Command{
 		Use:   "reboot NODE...|--all",
 		Short: "Reboot nodes one at a time (rolling reboot)",
 		Long: `Do a rolling reboot. Each node is drained (Pacemaker's standby, Proxmox VE's

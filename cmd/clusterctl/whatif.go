@@ -20,13 +20,13 @@ type whatifDocument struct {
 	Schema   schemaVersion            `json:"schema"`
 }
 
-const failureForms = `  node NODE...      these nodes fail at the same moment
+const failureForms = `  node NODE...      these nodes crash or hang at the same moment
   link N            corosync loses this link on all nodes
   arbiter           the host of the quorum device fails
   split NODE,NODE   these nodes lose all links to the others`
 
 func (a *app) whatifCmd() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "whatif [FAILURE]",
 		Short: "Show which failures the cluster survives",
 		Long: `Show what a failure would do: who keeps quorum, who is fenced or reset, what
@@ -36,12 +36,18 @@ Without FAILURE it shows every single failure: each node, each link, each NIC
 that several links share, and the arbiter. FAILURE is one of:
 
 ` + failureForms + `
+  power NODE...     these nodes lose power, and their BMCs with them
 
-Exit code 0: all of them are survived. 3: one is not, or that is unknown.`,
+The list shows a loss of power only where it ends otherwise than a crash. Each
+fence device logs in at most once, and switches nothing.
+
+Exit code 0: all are survived or accepted. 3: one is not, or that is unknown.`,
 		Example: `  # every single failure
   clusterctl whatif
   # a rack loses power
-  clusterctl whatif node n1 n2
+  clusterctl whatif power n1 n2
+  # for a cron job: app is pinned to its node on purpose
+  clusterctl whatif --accept resource:app
   # the line between two rooms is cut
   clusterctl whatif split n1,n2`,
 		Args:              args(cobra.ArbitraryArgs),
@@ -54,13 +60,16 @@ Exit code 0: all of them are survived. 3: one is not, or that is unknown.`,
 			return a.whatif(c.Context(), spec)
 		},
 	}
+	return a.withAcceptFlag(a.withFenceTestFlag(c))
 }
 
 func (a *app) completeFailure(c *cobra.Command, words []string, begun string) ([]string, cobra.ShellCompDirective) {
 	switch {
+	case len(words) == 0 && c.Name() == "whatif":
+		return []string{"node", "power", "link", "arbiter", "split"}, cobra.ShellCompDirectiveNoFileComp
 	case len(words) == 0:
 		return []string{"node", "link", "arbiter", "split"}, cobra.ShellCompDirectiveNoFileComp
-	case words[0] == "node" || words[0] == "split" && len(words) == 1:
+	case words[0] == "node" || words[0] == "power" || words[0] == "split" && len(words) == 1:
 		return a.completeNodes(-1)(c, words[1:], begun)
 	}
 	return nil, cobra.ShellCompDirectiveNoFileComp
@@ -76,22 +85,25 @@ func (a *app) whatif(ctx context.Context, spec cluster.FailureSpec) error {
 	if a.json() {
 		err = cli.JSON(a.env.Out, whatifDocument{Failures: f.Outcomes})
 	} else {
-		err = a.printFailures(f.Rows)
+		err = a.printFailures(f)
 	}
-	if err == nil && slices.ContainsFunc(f.Outcomes, func(o cluster.FailureOutcome) bool { return !o.Survived }) {
+	if err == nil && slices.ContainsFunc(f.Outcomes, func(o cluster.FailureOutcome) bool { return !o.Survived && !o.Accepted }) {
 		return badNews{cli.ExitBad}
 	}
 	return err
 }
 
 // printFailures prints the table, and below it the reasons and remedies, which would not fit in.
-func (a *app) printFailures(rows []cluster.FailureRow) error {
+func (a *app) printFailures(f *cluster.FailureForecast) error {
 	table := cli.NewTable("FAILURE", "SURVIVED", "QUORUM", "FENCED", "MOVES", "STOPS", "TIME")
 	var weaknesses problem.Problems
-	for _, r := range rows {
+	for _, r := range f.Rows {
 		style, severity := cli.Bad, problem.Error
 		if r.Survived == "yes" {
 			style, severity = cli.OK, problem.Warning
+		}
+		if r.Accepted {
+			style, r.Survived, r.Reasons = cli.Warn, r.Survived+", accepted", nil
 		}
 		table.Row(cli.Text(r.Failure), cli.Styled(style, r.Survived), cli.Text(r.Quorum), cli.Text(r.Fenced),
 			cli.Text(orDash(firstOf(r.Moves, 3))), cli.Text(orDash(firstOf(r.Stops, 3))), cli.Text(r.Time))
@@ -102,6 +114,9 @@ func (a *app) printFailures(rows []cluster.FailureRow) error {
 	}
 	if err := table.Render(a.streams); err != nil {
 		return err
+	}
+	if f.Basis != "" {
+		fmt.Fprint(a.env.Out, "\n"+a.streams.Paragraph("", f.Basis))
 	}
 	a.printProblemSection(a.env.Out, weaknesses)
 	return nil

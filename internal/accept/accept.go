@@ -3,6 +3,7 @@
 package accept
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,6 +22,34 @@ func Word(code problem.Code, subject string) string {
 // Flag returns --accept with a Word, ready to paste into a shell.
 func Flag(code problem.Code, subject string) string {
 	return "--accept " + ssh.Quote(Word(code, subject))
+}
+
+// mostSubjects is how many subjects of one code Offer lists. For more, it offers the code.
+const mostSubjects = 5
+
+// Offer returns a remedy that ends with the --accept for some words, ready to paste into a shell.
+func Offer(remedy string, words ...string) string {
+	if len(words) == 0 {
+		return remedy
+	}
+	subjects := map[string]int{}
+	for _, word := range words {
+		code, _, _ := strings.Cut(word, ":")
+		subjects[code]++
+	}
+	var offered []string
+	for _, word := range words {
+		if code, _, _ := strings.Cut(word, ":"); subjects[code] > mostSubjects {
+			word = code
+		}
+		if !slices.Contains(offered, word) {
+			offered = append(offered, word)
+		}
+	}
+	if remedy != "" && !strings.HasSuffix(remedy, "\n") {
+		remedy += "; "
+	}
+	return remedy + "if you accept that, add --accept " + ssh.Quote(strings.Join(offered, ","))
 }
 
 // List has the words of one command, and remembers which of them have covered something. A nil List covers nothing.
@@ -62,6 +91,21 @@ func (l *List) Refuse(ps *problem.Problems, code problem.Code, subject, node, re
 		remedy += "; "
 	}
 	ps.Add(code, node, remedy+"to continue anyway, add "+Flag(code, subject), format, args...)
+}
+
+// Used returns the words that have covered something so far.
+func (l *List) Used() []string {
+	if l == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(l.used))
+}
+
+// MarkUsed notes that words have covered something in another List.
+func (l *List) MarkUsed(words []string) {
+	for _, word := range words {
+		l.used[word] = true
+	}
 }
 
 // Unused returns a warning for each word that has covered nothing so far.

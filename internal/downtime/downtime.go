@@ -92,6 +92,8 @@ func (s Stop) ComesBack() bool {
 // Outages are those that a plan has announced, by the names of the resources and guests.
 type Outages struct {
 	Names []string `json:"names,omitempty"`
+	// Failing are the resources that are expected to fail where they move. If they do, they are still brought back.
+	Failing []string `json:"failing,omitempty"`
 }
 
 // UnknownResources is the name of the outage that a plan announces if Pacemaker's scheduler could not be asked.

@@ -5,6 +5,7 @@ package failure
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/cluster/problem"
@@ -109,6 +110,15 @@ func (e *Effects) AddChecked(phrase string) { e.Checked = appendNew(e.Checked, p
 
 // AddUntested adds to Untested, such as "real fencing".
 func (e *Effects) AddUntested(phrase string) { e.Untested = appendNew(e.Untested, phrase) }
+
+// Basis returns Checked and Untested as one line.
+func (e *Effects) Basis() string {
+	line := "checked: " + strings.Join(e.Checked, ", ")
+	if len(e.Untested) > 0 {
+		line += "; not tested: " + strings.Join(e.Untested, ", ")
+	}
+	return line
+}
 
 // AddRemedy adds a remedy, unless it is empty or there already.
 func (e *Effects) AddRemedy(remedy string) { e.Remedies = appendNew(e.Remedies, remedy) }

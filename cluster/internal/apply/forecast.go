@@ -149,7 +149,7 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		p := &Plan{Step: s, View: f.view, Seeds: reachedMembers(f.view)}
 		err := f.plan(ctx, p, c)
 		if err == nil {
-			err = verdict.Enforce(ctx, f.view, p.Plan, f.nodes, func(string) {})
+			err = verdict.Enforce(ctx, f.view, p.Plan, f.nodes, nil, func(string) {})
 		}
 		if err == nil {
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)

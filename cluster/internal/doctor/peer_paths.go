@@ -155,7 +155,7 @@ func parsePaths(out []byte, paths []*peerPath) error {
 			p.chosen = chosen[0]
 		}
 		p.matches, p.neighbours = lines(fmt.Sprintf("matches:%d", i)), neighbours
-		for _, rule := range lines("rules"+p.family()) {
+		for _, rule := range lines("rules" + p.family()) {
 			if !slices.Contains([]string{"0:", "32766:", "32767:"}, rule[0]) { // every machine has these
 				p.rules = append(p.rules, "ip rule: "+rule.String())
 			}

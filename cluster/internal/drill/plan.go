@@ -23,23 +23,30 @@ type Drill struct {
 	Plan *node.Plan
 	For  time.Duration
 
-	before *view.View
+	before   *view.View
+	untested string // the announcement without a fence test, which CheckAgain compares
 }
 
 // New plans a drill that lasts for a time. It changes nothing.
-func New(ctx context.Context, v *view.View, nodes map[string]node.Node, f whatif.Failure, lasts time.Duration) (*Drill, error) {
+func New(
+	ctx context.Context, v *view.View, nodes map[string]node.Node, options whatif.Options, f whatif.Failure, lasts time.Duration,
+) (*Drill, error) {
 	if err := checkCluster(v).Err(); err != nil {
 		return nil, err
 	}
-	r, err := whatif.Rehearse(ctx, v, nodes, f)
+	r, err := whatif.Rehearse(ctx, v, nodes, options, f)
 	if err != nil {
 		return nil, err
 	}
 	d := &Drill{Rehearsal: r, For: lasts, before: v}
-	if err := d.checkForecast().Err(); err != nil {
+	if refusals := d.checkForecast(); len(refusals) > 0 {
+		return nil, append(refusals, options.Accepted.Unused()...)
+	}
+	if d.untested, err = d.announceUntested(ctx, v, nodes); err != nil {
 		return nil, err
 	}
 	d.Plan = v.NewPlan()
+	d.Plan.Accepted = options.Accepted.Used()
 	d.Plan.Command = fmt.Sprintf("clusterctl drill %s --for %s", d.Failure, lasts)
 	d.Plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	view.NoteLowest(d.Plan, d.Votes)
@@ -54,12 +61,24 @@ func New(ctx context.Context, v *view.View, nodes map[string]node.Node, f whatif
 	return d, nil
 }
 
+// announceUntested returns the announcement of a new forecast. The fence devices do not log in again.
+func (d *Drill) announceUntested(ctx context.Context, v *view.View, nodes map[string]node.Node) (string, error) {
+	r, err := whatif.Rehearse(ctx, v, nodes, whatif.Options{SkipsFenceTest: true}, d.Failure)
+	if err != nil {
+		return "", err
+	}
+	return (&Drill{Rehearsal: r}).Announcement(), nil
+}
+
 // CheckAgain refuses a drill whose forecast no longer holds. A link or the arbiter may fail while the admin reads the question.
 func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
-	now, err := New(ctx, v, nodes, d.Failure, d.For)
-	if err == nil && now.Announcement() != d.Announcement() {
+	if err := checkCluster(v).Err(); err != nil {
+		return err
+	}
+	now, err := d.announceUntested(ctx, v, nodes)
+	if err == nil && now != d.untested {
 		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "run the command again",
-			"the cluster has changed meanwhile; this is now the %s", now.Announcement())}
+			"the cluster has changed meanwhile; this is now the %s", now)}
 	}
 	return err
 }
@@ -94,9 +113,9 @@ func checkCluster(v *view.View) (ps problem.Problems) {
 }
 
 func (d *Drill) checkForecast() (ps problem.Problems) {
-	if !d.Survived {
-		reasons := whatif.Rows([]whatif.Outcome{d.Outcome})[0].Reasons
-		ps.Add(problem.CodeNotSurvived, "", d.Remedy, "the cluster may not survive %s: %s", d.Failure, strings.Join(reasons, "; "))
+	if !d.Survived && !d.Accepted {
+		row := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
+		ps.Add(problem.CodeNotSurvived, "", row.Remedy, "the cluster may not survive %s: %s", d.Failure, strings.Join(row.Reasons, "; "))
 		return ps
 	}
 	// A node that returns while it is being fenced would prove nothing.
@@ -122,6 +141,9 @@ func (d *Drill) describe() string {
 	}
 	if what += fmt.Sprintf(" for %.0f s", d.For.Seconds()); len(d.Fenced) > 0 {
 		what += ", which gets " + problem.AndList(d.Fenced) + " fenced for real"
+	}
+	if len(d.LeftOff) > 0 {
+		what += "; you have to switch " + problem.AndList(d.LeftOff) + " on again"
 	}
 	return what
 }

@@ -49,6 +49,7 @@ func (w *Watch) Result(started time.Time, lacks problem.Problems) *Result {
 		list := func(items []string) string { return cmp.Or(strings.Join(items, ", "), "none") }
 		return Line{subject, list(forecast), list(observed), !slices.Equal(forecast, observed)}
 	}
+	stops := whatif.Rows([]whatif.Outcome{w.Outcome})[0].Stops // those that the admin has accepted
 	whole := "yes"
 	if len(lacks) > 0 {
 		whole = "no"
@@ -58,7 +59,7 @@ func (w *Watch) Result(started time.Time, lacks problem.Problems) *Result {
 		compare("quorum", w.Quorate, seen.Quorate),
 		compare("fenced", w.Fenced, seen.Fenced),
 		compare("moves", describeMoves(w.Moves), describeMoves(seen.Moves)),
-		compare("stops", nil, seen.Stops),
+		compare("stops", slices.Sorted(slices.Values(stops)), slices.Sorted(slices.Values(seen.Stops))),
 		{"time", describeSeconds(w.Seconds, "%g s", "-"), describeSeconds(seen.Seconds, "%g s", "-"), false},
 		{"whole again", "yes", whole, len(lacks) > 0},
 	}
@@ -88,6 +89,7 @@ func describeSeconds(seconds float64, format, none string) string {
 // Announcement returns the forecast on one line.
 func (d *Drill) Announcement() string {
 	r := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
-	return fmt.Sprintf("forecast for %s: quorum: %s; fenced: %s; moves: %s; nothing stops%s", r.Failure, r.Quorum, r.Fenced,
-		cmp.Or(strings.Join(r.Moves, ", "), "none"), describeSeconds(d.Seconds, "; about %g s", ""))
+	risks := cmp.Or(strings.Join(r.Reasons, "; "), "nothing stops")
+	return fmt.Sprintf("forecast for %s: quorum: %s; fenced: %s; moves: %s; %s%s", r.Failure, r.Quorum, r.Fenced,
+		cmp.Or(strings.Join(r.Moves, ", "), "none"), risks, describeSeconds(d.Seconds, "; about %g s", ""))
 }

@@ -60,7 +60,7 @@ func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm t
 	r.checkResources()
 	r.checkFiles()
 	r.checkFirewall()
-	r.ps = append(r.ps, r.accepted.Unused()...)
+	p.Accepted = r.accepted.Used()
 	for _, rule := range r.rules {
 		p.Retires = append(p.Retires, rule.String())
 	}

@@ -103,7 +103,7 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 		r.problems.Warn(problem.CodeLeftover, "", "if that was another machine, do not continue",
 			"%s is taken for the former name of %s, which gets all that the cluster has under it", from, r.to)
 	}
-	p.Notes = slices.Concat(p.Notes, r.problems, r.accepted.Unused())
+	p.Notes, p.Accepted = slices.Concat(p.Notes, r.problems), r.accepted.Used()
 	return p, p.Check() // the old name comes from the nodes
 }
 

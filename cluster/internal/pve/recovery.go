@@ -50,6 +50,8 @@ func (s *Site) AddRecovery(e *failure.Effects, members []string, sides []failure
 			r.online, r.free[name] = append(r.online, name), h.FreeMemory
 		}
 	}
+	e.AddChecked("HA's rules and the guests' settings")
+	e.AddUntested("the watchdog and a real start of the guests")
 	r.addDoubts()
 	r.recoverAll(view.Without(members, running), len(quorate) > 0)
 }
@@ -64,6 +66,11 @@ func FindResets(v *view.View, sides []failure.Side) (names []string) {
 		}
 	}
 	return names
+}
+
+// addStoppedGuest adds a guest that stays down, under the code that ok-to-stop has for it.
+func (r *recovery) addStoppedGuest(id, reason, remedy string) {
+	r.AddRisk(failure.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
 func (r *recovery) addDoubts() {
@@ -88,13 +95,13 @@ func (r *recovery) recoverAll(lost []string, hasQuorum bool) {
 	for _, id := range slices.Sorted(maps.Keys(guests)) {
 		switch i := r.HA.findGuest(id); {
 		case i < 0:
-			r.AddStop(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
+			r.addStoppedGuest(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
 		case !hasQuorum:
-			r.AddStop(id, "HA recovers nothing without quorum", "")
+			r.AddConsequence(id, "HA recovers nothing without quorum")
 		case r.HA.Disarm != "":
-			r.AddStop(id, "HA is disarmed", "arm it: ha-manager crm-command arm-ha")
+			r.addStoppedGuest(id, "HA is disarmed", "arm it: ha-manager crm-command arm-ha")
 		case r.HA.Guests[i].State != "started":
-			r.AddStop(id, "HA has it in the state "+r.HA.Guests[i].State, "see ha-manager status")
+			r.addStoppedGuest(id, "HA has it in the state "+r.HA.Guests[i].State, "see ha-manager status")
 		case !guests[id].IsKnown:
 			r.AddUnknown("see ha-manager status", "the configuration of %s cannot be read", id)
 		default:
@@ -109,10 +116,10 @@ func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
 	choices, rule := r.ChoicesOfHA(g.ID, r.online)
 	switch {
 	case len(r.online) == 0:
-		r.AddStop(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
+		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
 		return
 	case rule != "":
-		r.AddStop(g.ID, rule+" allows no other node", "let "+rule+" allow another node")
+		r.addStoppedGuest(g.ID, rule+" allows no other node", "let "+rule+" allow another node")
 		return
 	}
 	load := func(name string) int {
@@ -122,7 +129,7 @@ func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
 	from := managed.Node
 	managed.Node = to
 	if reason, remedy := r.whatKeepsDown(g, to); reason != "" {
-		r.AddStop(g.ID, reason, remedy)
+		r.addStoppedGuest(g.ID, reason, remedy)
 		return
 	}
 	for _, other := range choices {

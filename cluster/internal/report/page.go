@@ -207,9 +207,12 @@ func (p *page) incidentsTile() tile {
 }
 
 func (p *page) addCauses() {
-	if len(p.Causes) == 0 {
+	switch {
+	case len(p.Causes) == 0 && p.survivesAll():
 		p.add(`<p>Nothing is wrong.</p>`)
-	} else {
+	case len(p.Causes) == 0:
+		p.add(`<p>No fault was found, but the cluster may not survive <a href="#whatif">every failure</a>.</p>`)
+	default:
 		p.add(`<p class="note">The most likely cause comes first. It may explain the others.</p>`)
 	}
 	for _, c := range p.Causes {

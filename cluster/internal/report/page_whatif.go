@@ -1,6 +1,10 @@
 package report
 
-import "clusterctl/cluster/internal/whatif"
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/whatif"
+)
 
 func (p *page) addFailures() {
 	p.add(`<p class="note">A forecast for every single failure. Times are estimates.</p>`)
@@ -9,11 +13,18 @@ func (p *page) addFailures() {
 		p.row(htmlf(`<b>%s</b>`, r.Failure), survivedBadge(r), r.Quorum, r.Fenced, inLines(r.Moves), inLines(r.Stops), r.Time)
 	}
 	p.endTable()
+	if p.Basis != "" {
+		p.add(`<p class="note">%s</p>`, p.Basis)
+	}
 	for _, r := range p.Failures {
 		if len(r.Reasons) > 0 {
 			p.add(`<p><b>%s</b><br>%s<br>%s</p>`, r.Failure, inLines(r.Reasons), withCommands(r.Remedy))
 		}
 	}
+}
+
+func (p *page) survivesAll() bool {
+	return !slices.ContainsFunc(p.Failures, func(r whatif.Row) bool { return r.Survived != "yes" })
 }
 
 func survivedBadge(r whatif.Row) markup {

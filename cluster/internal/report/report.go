@@ -46,6 +46,7 @@ type Report struct {
 	Status     *status.Status    `json:"status"` // nil: only log files were read
 	Causes     []doctor.Cause    `json:"causes"`
 	Failures   []whatif.Row      `json:"whatif"` // empty without quorum
+	Basis      string            `json:"whatif_basis"`
 	Incidents  []Incident        `json:"incidents"`
 	Gaps       []events.Gap      `json:"gaps"`
 	Links      []status.LinkInfo `json:"links"`
@@ -104,7 +105,7 @@ func New(f Findings, anonymize bool) (*Report, error) {
 	for i, incident := range r.Incidents {
 		r.Incidents[i].Remedy = problem.CompleteCommands(incident.Remedy, MarkCommand)
 	}
-	r.Failures = orEmpty(whatif.Rows(f.WhatIf))
+	r.Failures, r.Basis = orEmpty(whatif.Rows(f.WhatIf)), whatif.Basis(f.WhatIf)
 	for i, row := range r.Failures {
 		r.Failures[i].Remedy = problem.CompleteCommands(row.Remedy, MarkCommand)
 	}

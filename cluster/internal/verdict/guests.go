@@ -33,7 +33,7 @@ func (j *judge) judgeGuests() {
 	forecast := site.Forecast(j.stop, j.stop.Purpose != downtime.Shutdown)
 	for _, doubt := range forecast.Doubts {
 		if doubt.Severity == problem.Error {
-			j.Outages = append(j.Outages, Outage{doubt, []string{lackOfMemory}})
+			j.Outages = append(j.Outages, Outage{Problem: doubt, Names: []string{lackOfMemory}})
 		} else {
 			j.Warnings = append(j.Warnings, doubt)
 		}

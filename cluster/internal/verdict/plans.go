@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
 	"clusterctl/quorum"
@@ -39,7 +40,7 @@ func addNew(ps *problem.Problems, more problem.Problems) {
 
 // Enforce asks the workloads' tools about the stops of a finished plan. It refuses the plan, or adds the moves
 // and outages to it. v may be nil if the plan has no stops. If it has to wait, it tells the admin with warn.
-func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, warn func(string)) error {
+func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, accepted *accept.List, warn func(string)) error {
 	if len(p.Stops) == 0 {
 		return nil
 	}
@@ -50,11 +51,14 @@ func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]n
 	ps := slices.Clone(p.Notes)
 	p.Outages = &downtime.Outages{}
 	for i, s := range p.Stops {
+		evidence[i].Accepted = accepted
 		d := Of(v, s, evidence[i])
 		addNew(&ps, d.Problems(s.Options))
+		warnOfLostReserve(&ps, v, p.Quorum, s)
 		p.Resources = slices.Concat(p.Resources, evidence[i].Resources.Down, evidence[i].Resources.Back)
 		for _, o := range d.Outages {
 			p.Outages.Names = append(p.Outages.Names, o.Names...)
+			p.Outages.Failing = append(p.Outages.Failing, o.failing()...)
 		}
 		if s.NoOutage {
 			addNew(&ps, findOperations(v))
@@ -67,10 +71,17 @@ func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]n
 	return nil
 }
 
-// ReasonsToStay is the answer of ok-to-stop: why the cluster, or what it runs, cannot do without these machines now.
-func ReasonsToStay(
-	ctx context.Context, v *view.View, chosen []*view.Node, o downtime.Options, nodes map[string]node.Node,
-) (problem.Problems, error) {
+// Answer is that of ok-to-stop.
+type Answer struct {
+	Reasons  problem.Problems // why the cluster, or what it runs, cannot do without the machines now; none means yes
+	Warnings problem.Problems // the outages that are accepted, and the words of --accept that cover nothing
+	Basis    string           // what a yes rests on, and what was not tested
+}
+
+// AskToStop answers whether some machines may go down now.
+func AskToStop(
+	ctx context.Context, v *view.View, chosen []*view.Node, o downtime.Options, nodes map[string]node.Node, accepted *accept.List,
+) (*Answer, error) {
 	o.NoOutage = true
 	stop := downtime.Stop{Purpose: downtime.Shutdown, Nodes: view.NamesOf(chosen), Options: o}
 	evidence, err := gather(ctx, v, []downtime.Stop{stop}, nodes)
@@ -82,9 +93,17 @@ func ReasonsToStay(
 	for _, n := range chosen {
 		view.CheckUsable(n, &reasons)
 	}
-	addNew(&reasons, Of(v, stop, evidence[0]).Reasons())
+	evidence[0].Accepted = accepted
+	d := Of(v, stop, evidence[0])
+	addNew(&reasons, d.Reasons())
 	addNew(&reasons, findOperations(v))
-	return reasons, nil
+	answer := &Answer{Reasons: reasons, Warnings: accepted.Unused(), Basis: basisOf(v, evidence[0])}
+	for _, outage := range d.Outages {
+		if outage.isAccepted {
+			answer.Warnings.Report(true, outage.Problem)
+		}
+	}
+	return answer, nil
 }
 
 // findOperations returns the operations that are under way or open. They may take another node down at any moment.

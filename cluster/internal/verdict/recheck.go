@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
 )
 
@@ -49,7 +50,7 @@ func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, 
 	if err != nil {
 		return err
 	}
-	evidence[0].IsDuringRun, evidence[0].Announced = true, p.Outages
+	evidence[0].IsDuringRun, evidence[0].Announced, evidence[0].Accepted = true, p.Outages, accept.New(p.Accepted...)
 	if s.ComesBack() {
 		evidence[0].Before = p.Pacemaker
 	}
@@ -60,7 +61,7 @@ func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, 
 	}
 	ps = d.Refusals
 	for _, o := range d.Outages {
-		if s.NoOutage || !isAnnounced(p.Outages, o) {
+		if s.NoOutage && !o.isAccepted || !isAnnounced(p.Outages, o) {
 			o.Message += " (the plan did not say so)"
 			ps = append(ps, o.Problem)
 		}
@@ -81,7 +82,7 @@ func isAnnounced(announced *downtime.Outages, o Outage) bool {
 	if announced == nil || o.Code == problem.CodeResource && slices.Contains(announced.Names, unknownResources) {
 		return true
 	}
-	return !slices.ContainsFunc(o.Names, func(name string) bool { return !slices.Contains(announced.Names, name) })
+	return len(view.Without(o.Names, announced.Names))+len(view.Without(o.failing(), announced.Failing)) == 0
 }
 
 // lookAgain returns the cluster as the connected nodes report it now. A node that does not answer has no facts.

@@ -11,8 +11,10 @@ import (
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/failure"
 	"clusterctl/quorum"
 )
 
@@ -38,6 +40,9 @@ type Verdict struct {
 type Outage struct {
 	problem.Problem
 	Names []string // the resources or guests, or one of the names below
+
+	risk       *failure.Risk // set for what the scheduler takes for granted; Names is empty then
+	isAccepted bool
 }
 
 // The names of outages that are not of one resource or guest.
@@ -55,6 +60,7 @@ type Evidence struct {
 	Resources pacemaker.Forecast
 	Machines  Machines
 	Guests    *pve.Site
+	Accepted  *accept.List
 
 	// IsDuringRun is set if the plan is under way. It has begun maintenance mode by then.
 	IsDuringRun bool
@@ -90,6 +96,8 @@ func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
 	j.judgeResources()
 	j.judgeSuccessors()
 	j.judgeMoves()
+	j.judgeRisks()
+	j.applyAccepted()
 	return j.Verdict
 }
 
@@ -97,19 +105,24 @@ func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
 func (d Verdict) Reasons() problem.Problems {
 	reasons := slices.Clone(d.Refusals)
 	for _, o := range d.Outages {
-		reasons = append(reasons, o.Problem)
+		if !o.isAccepted {
+			o.SetRemedy(accept.Offer(o.Advice(), o.acceptWords()...))
+			reasons = append(reasons, o.Problem)
+		}
 	}
 	return append(reasons, d.Delays...)
 }
 
 // Problems returns what a plan has to obey: errors refuse it, and warnings are shown with it.
 func (d Verdict) Problems(o downtime.Options) problem.Problems {
-	if o.NoOutage {
-		return append(d.Reasons(), d.Warnings...)
-	}
 	ps := slices.Concat(d.Refusals, d.Warnings)
+	if o.NoOutage {
+		ps = append(d.Reasons(), d.Warnings...)
+	}
 	for _, outage := range d.Outages {
-		ps.Report(true, outage.Problem)
+		if !o.NoOutage || outage.isAccepted {
+			ps.Report(true, outage.Problem)
+		}
 	}
 	return ps
 }
@@ -137,7 +150,7 @@ func (j *judge) check(run func(*problem.Problems)) {
 }
 
 func (j *judge) addOutage(names []string, code problem.Code, name, remedy, format string, args ...any) {
-	j.Outages = append(j.Outages, Outage{problem.New(problem.Error, code, name, remedy, format, args...), names})
+	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, code, name, remedy, format, args...), Names: names})
 }
 
 // judgeQuorum refuses a stop that costs the others their quorum.
@@ -318,7 +331,7 @@ func (j *judge) judgeSuccessors() {
 
 // isForced reports whether a resource may lack a successor. During a run, --force covers only those that the plan has named.
 func (j *judge) isForced(id string) bool {
-	return j.stop.Force && isAnnounced(j.evidence.Announced, Outage{problem.Problem{Code: problem.CodeResource}, []string{id}})
+	return j.stop.Force && isAnnounced(j.evidence.Announced, Outage{Problem: problem.Problem{Code: problem.CodeResource}, Names: []string{id}})
 }
 
 // howToForce names no --force of delnode or conf set, which allow more than this.

@@ -3,6 +3,7 @@ package whatif
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -108,7 +109,7 @@ func (h arbiterHome) String() string {
 func (c *cluster) cutsArbiter(f Failure, n *view.Node) bool {
 	r, hasRoute := c.routes[n.Name]
 	switch isNamed := f.names(n); {
-	case f.Kind == Arbiter || f.Kind == Node && isNamed:
+	case f.Kind == Arbiter || f.losesNodes() && isNamed:
 		return true
 	case hasRoute && f.Kind == Link:
 		address, _ := view.AddressOnLink(n, *f.Link)
@@ -128,7 +129,7 @@ func (c *cluster) findDeviceVoters(e *failure.Effects, f Failure, groups [][]*vi
 	}
 	isLMS := strings.HasSuffix(device.Algorithm, "lms")
 	var voters []*view.Node
-	var contenders [][]*view.Node // of each group that may get the vote, the nodes that reach the arbiter
+	var contenders []contender
 	for _, group := range groups {
 		var clients []*view.Node
 		for _, n := range group {
@@ -144,7 +145,7 @@ func (c *cluster) findDeviceVoters(e *failure.Effects, f Failure, groups [][]*vi
 			}
 		}
 		if len(clients) > 0 && (isLMS || 2*len(group) >= len(c.conf.Nodes)) {
-			contenders = append(contenders, clients)
+			contenders = append(contenders, contender{group, clients})
 		}
 	}
 	if len(contenders) == 0 {
@@ -156,23 +157,57 @@ func (c *cluster) findDeviceVoters(e *failure.Effects, f Failure, groups [][]*vi
 	return append(voters, c.chooseContender(e, contenders)...)
 }
 
-// chooseContender returns the largest group. Among equals, tie_breaker decides.
-func (c *cluster) chooseContender(e *failure.Effects, contenders [][]*view.Node) []*view.Node {
-	byID := func(a, b *view.Node) int { return cmp.Compare(a.Conf.ID, b.Conf.ID) }
-	clients := slices.Concat(contenders...)
-	preferred := c.conf.Quorum.Device.TieBreaker
-	switch preferred {
-	case "", "lowest":
-		preferred = strconv.Itoa(int(slices.MinFunc(clients, byID).Conf.ID))
-	case "highest":
-		preferred = strconv.Itoa(int(slices.MaxFunc(clients, byID).Conf.ID))
-	}
-	size := len(slices.MaxFunc(contenders, func(a, b []*view.Node) int { return cmp.Compare(len(a), len(b)) }))
-	largest := slices.DeleteFunc(contenders, func(group []*view.Node) bool { return len(group) < size })
-	for _, group := range largest {
-		if len(largest) == 1 || slices.ContainsFunc(group, func(n *view.Node) bool { return strconv.Itoa(int(n.Conf.ID)) == preferred }) {
-			return group
+// contender is a group that may get the vote of the quorum device.
+type contender struct {
+	members []*view.Node
+	clients []*view.Node // those that reach the arbiter
+}
+
+// tieBreaker returns the id of the node that wins a tie. ffsplit chooses it from the nodelist, and lms from its clients.
+func (c *cluster) tieBreaker(contenders []contender) (id string, isNamed bool) {
+	var ids []node.ID
+	for _, n := range c.conf.Nodes {
+		isClient := func(group contender) bool { return findByID(group.clients, fmt.Sprint(n.ID)) != nil }
+		if c.conf.Quorum.Device.Algorithm != "lms" || slices.ContainsFunc(contenders, isClient) {
+			ids = append(ids, n.ID)
 		}
+	}
+	switch setting := c.conf.Quorum.Device.TieBreaker; {
+	case len(ids) > 0 && (setting == "" || setting == "lowest"):
+		return fmt.Sprint(slices.Min(ids)), false
+	case len(ids) > 0 && setting == "highest":
+		return fmt.Sprint(slices.Max(ids)), false
+	default:
+		return setting, true
+	}
+}
+
+func findByID(nodes []*view.Node, id string) *view.Node {
+	if i := slices.IndexFunc(nodes, func(n *view.Node) bool { return fmt.Sprint(n.Conf.ID) == id }); i >= 0 {
+		return nodes[i]
+	}
+	return nil
+}
+
+// chooseContender returns the clients of the group that has most of them. Among equals, tie_breaker decides.
+func (c *cluster) chooseContender(e *failure.Effects, contenders []contender) []*view.Node {
+	most := len(slices.MaxFunc(contenders, func(a, b contender) int { return cmp.Compare(len(a.clients), len(b.clients)) }).clients)
+	largest := slices.DeleteFunc(slices.Clone(contenders), func(group contender) bool { return len(group.clients) < most })
+	if len(largest) == 1 {
+		return largest[0].clients
+	}
+	id, isNamed := c.tieBreaker(contenders)
+	for _, group := range largest {
+		winner := findByID(group.members, id)
+		if winner == nil {
+			continue
+		}
+		if isNamed && c.conf.Quorum.Device.Algorithm == "lms" && len(group.members) > 1 { // qnetd-algo-lms.c compares only the asking node
+			e.AddHarm("set quorum.device.net.tie_breaker to lowest or highest",
+				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum", winner.Name)
+			return []*view.Node{winner}
+		}
+		return group.clients
 	}
 	e.AddUnknown("let quorum.device.net.tie_breaker name a node that runs", "the largest partitions are equal, and none has the tie-breaker")
 	return nil
@@ -191,7 +226,7 @@ func (c *cluster) timeToMissArbiter(f Failure) time.Duration {
 	value, _ := c.runtime.CmapValue("quorum.device.timeout")
 	timeout, _ := strconv.Atoi(value.Text)
 	heartbeat := time.Duration(cmp.Or(timeout, defaultTimeout)) * time.Millisecond * 8 / 10
-	if f.Kind == Node {
+	if f.losesNodes() {
 		return heartbeat
 	}
 	return heartbeat * 3 / 2

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/nic"
@@ -16,7 +17,8 @@ import (
 
 // The kinds of Failure.
 const (
-	Node    = "node"    // the nodes lose power at the same moment
+	Node    = "node"    // the nodes crash or hang at the same moment
+	Power   = "power"   // the nodes lose power, and their BMCs with them
 	Link    = "link"    // corosync loses a link on all nodes
 	NIC     = "nic"     // a NIC of one node fails
 	Arbiter = "arbiter" // the host of the quorum device fails
@@ -25,7 +27,7 @@ const (
 
 // Failure is something that can fail.
 type Failure struct {
-	Kind  string   `json:"kind"` // node, link, nic, arbiter or split
+	Kind  string   `json:"kind"` // node, power, link, nic, arbiter or split
 	Nodes []string `json:"nodes"`
 	Link  *int     `json:"link"`          // nil for the other kinds
 	NIC   string   `json:"nic,omitempty"` // the name of the interface
@@ -33,15 +35,15 @@ type Failure struct {
 	isCutOff bool // the nodes of the kind Node keep running, each alone and without the arbiter
 }
 
-// ParseFailure reads the words of a failure: node NODE..., link N, arbiter, or split NODE,NODE.
+// ParseFailure reads the words of a failure: node NODE..., power NODE..., link N, arbiter, or split NODE,NODE.
 func ParseFailure(words []string) (Failure, error) {
-	const forms = "node NODE..., link N, arbiter, or split NODE,NODE"
+	const forms = "node NODE..., power NODE..., link N, arbiter, or split NODE,NODE"
 	if len(words) == 0 {
 		return Failure{}, fmt.Errorf("name a failure: %s", forms)
 	}
 	f, rest := Failure{Kind: words[0]}, strings.Fields(strings.ReplaceAll(strings.Join(words[1:], " "), ",", " "))
 	switch f.Kind {
-	case Node, Split:
+	case Node, Power, Split:
 		if f.Nodes = rest; len(rest) == 0 {
 			return f, fmt.Errorf("%s needs the names of nodes, as in: %[1]s n1", f.Kind)
 		}
@@ -77,6 +79,8 @@ func (f Failure) String() string {
 	return strings.Join(append([]string{f.Kind}, f.Nodes...), " ")
 }
 
+func (f Failure) losesNodes() bool { return f.Kind == Node || f.Kind == Power }
+
 func (f Failure) names(n *view.Node) bool { return slices.Contains(f.Nodes, n.Name) }
 
 // resolve checks that the cluster has what is to fail, and returns the failure with the names of the nodelist, in its order.
@@ -91,7 +95,7 @@ func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 	members := view.NamesOf(c.members)
 	switch others := view.Without(members, f.Nodes); {
 	case len(*ps) > 0:
-	case !slices.Contains([]string{Node, Link, Arbiter, Split}, f.Kind) || (f.Kind == Link) != (f.Link != nil):
+	case !slices.Contains([]string{Node, Power, Link, Arbiter, Split}, f.Kind) || (f.Kind == Link) != (f.Link != nil):
 		ps.Add(problem.CodeBadOption, "", "", "%q is no failure", f)
 	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
 		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("link", "list")+" shows the links", "the cluster has no link %d", *f.Link)
@@ -108,6 +112,11 @@ func (c *cluster) singleFailures() []Failure {
 	var all []Failure
 	for _, n := range c.members {
 		all = append(all, Failure{Kind: Node, Nodes: []string{n.Name}})
+	}
+	if pacemaker.Contact(c.v) != nil { // only its fence devices tell a loss of power from a crash
+		for _, n := range c.members {
+			all = append(all, Failure{Kind: Power, Nodes: []string{n.Name}})
+		}
 	}
 	for _, link := range c.conf.Links() {
 		all = append(all, Failure{Kind: Link, Link: &link})

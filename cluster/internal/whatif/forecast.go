@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
 	"clusterctl/internal/failure"
 )
@@ -32,16 +33,48 @@ type Outcome struct {
 	Unknown  []string       `json:"unknown"`
 	Remedy   string         `json:"remedy"`
 
+	Accept   []string `json:"accept"`   // the words of --accept that cover the outcome; empty if none can
+	Accepted bool     `json:"accepted"` // it is not survived, and the admin has given those words
+	Checked  []string `json:"checked"`  // what the forecast rests on
+	Untested []string `json:"untested"` // what it takes for granted
+
 	members []string // before the failure
+	risks   []failure.Risk
+	leftOff []string // the fenced nodes that stay switched off
+}
+
+// Options are the admin's choices for a forecast.
+type Options struct {
+	Accepted       *accept.List
+	SkipsFenceTest bool // the fence devices do not log in
 }
 
 // Ask forecasts failures, or without any, every single failure. The commands in the remedies are not yet completed.
-func Ask(ctx context.Context, v *view.View, nodes map[string]node.Node, failures ...Failure) ([]Outcome, error) {
-	c, failures, err := begin(ctx, v, nodes, failures)
+func Ask(ctx context.Context, v *view.View, nodes map[string]node.Node, options Options, asked ...Failure) ([]Outcome, error) {
+	c, failures, err := begin(ctx, v, nodes, asked)
 	if err != nil {
 		return nil, err
 	}
-	return c.forecastAll(ctx, nodes, failures)
+	outcomes, err := c.forecastAll(ctx, nodes, options, failures)
+	return withoutRepeatedPower(outcomes), err
+}
+
+// withoutRepeatedPower leaves out each loss of power that ends as the crash of that node does.
+func withoutRepeatedPower(outcomes []Outcome) []Outcome {
+	crashes := map[string]Outcome{}
+	for _, o := range outcomes {
+		if o.Kind == Node {
+			crashes[o.Nodes[0]] = o
+		}
+	}
+	return slices.DeleteFunc(outcomes, func(o Outcome) bool {
+		if o.Kind != Power {
+			return false
+		}
+		crash, isListed := crashes[o.Nodes[0]]
+		return isListed && o.Survived == crash.Survived && slices.Equal(o.Fenced, crash.Fenced) &&
+			slices.Equal(o.Moves, crash.Moves) && slices.Equal(o.Accept, crash.Accept)
+	})
 }
 
 // begin checks the cluster and the failures, and reads the routes to the arbiter.
@@ -77,14 +110,18 @@ type evidence struct {
 	machines  verdict.Machines // on Proxmox VE, those that fail
 }
 
-func (c *cluster) readEvidence(ctx context.Context, nodes map[string]node.Node, failures []Failure) (known evidence, err error) {
+func (c *cluster) readEvidence(
+	ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure,
+) (known evidence, err error) {
 	var sides []failure.Side
 	var dead [][]string
 	for _, f := range failures {
 		left := c.sides(&failure.Effects{}, f, false)
 		switch sides = append(sides, left...); f.Kind {
-		case Node:
-			dead = append(dead, f.Nodes)
+		case Node, Power:
+			if f.Kind == failures[0].Kind { // the list of single failures has each node under both kinds
+				dead = append(dead, f.Nodes)
+			}
 		case Split:
 			dead = append(dead, pve.FindResets(c.v, left))
 		}
@@ -99,19 +136,22 @@ func (c *cluster) readEvidence(ctx context.Context, nodes map[string]node.Node, 
 			return known, err
 		}
 	}
-	known.pacemaker, known.arbiter = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes, true), c.findArbiterHome(known.guests)
+	known.pacemaker = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes, !options.SkipsFenceTest)
+	known.arbiter = c.findArbiterHome(known.guests)
 	known.moving = verdict.Of(c.v, downtime.Stop{Purpose: downtime.Shutdown}, verdict.Evidence{}).Delays
 	return known, ctx.Err()
 }
 
-func (c *cluster) forecastAll(ctx context.Context, nodes map[string]node.Node, failures []Failure) ([]Outcome, error) {
-	known, err := c.readEvidence(ctx, nodes, failures)
+func (c *cluster) forecastAll(ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure) ([]Outcome, error) {
+	known, err := c.readEvidence(ctx, nodes, options, failures)
 	if err != nil {
 		return nil, err
 	}
 	var outcomes []Outcome
 	for _, f := range failures {
-		outcomes = append(outcomes, c.forecast(f, known))
+		o := c.forecast(f, known)
+		o.Accept, o.Accepted = acceptWords(o.risks), areCovered(options.Accepted, o.risks)
+		outcomes = append(outcomes, o)
 	}
 	return outcomes, nil
 }
@@ -123,6 +163,10 @@ func (c *cluster) isUntouched(sides []failure.Side) bool {
 
 // findEffects returns the sides after a failure, and what the workloads do then.
 func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (sides []failure.Side, e failure.Effects) {
+	e.AddChecked("votes and links")
+	if f.Kind == Link || f.Kind == NIC {
+		e.AddUntested("other traffic on a failed network")
+	}
 	if sides = c.sides(&e, f, isArbiterLost); c.isUntouched(sides) {
 		return sides, e
 	}
@@ -131,7 +175,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 		known.guests.AddRecovery(&e, view.NamesOf(c.members), sides)
 	}
 	lost := e.Fenced
-	if f.Kind == Node {
+	if f.losesNodes() {
 		lost = f.Nodes
 	}
 	for _, name := range lost {
@@ -147,7 +191,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	sides, e := c.findEffects(f, known, false)
 	home := known.arbiter.node
-	isArbiterLost := f.Kind == Node && slices.Contains(f.Nodes, home) || slices.Contains(e.Fenced, home)
+	isArbiterLost := f.losesNodes() && slices.Contains(f.Nodes, home) || slices.Contains(e.Fenced, home)
 	if isArbiterLost {
 		sides, e = c.findEffects(f, known, true)
 	}
@@ -176,6 +220,7 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 		e.AddRemedy("add a node that can take over: " + problem.ToolCommand("add", "NODE"))
 	}
 	o.Remedy = strings.Join(e.Remedies, "; ")
+	o.Checked, o.Untested, o.risks, o.leftOff = orEmpty(e.Checked), orEmpty(e.Untested), e.Risks, e.LeftOff
 	return o
 }
 
@@ -206,7 +251,7 @@ func (c *cluster) timeToNotice(f Failure, sides []failure.Side) time.Duration {
 // judgeQuorum finds a cluster in which no side keeps quorum, or several do. quorate has those that keep it and are not fenced.
 func (c *cluster) judgeQuorum(e *failure.Effects, f Failure, sides, quorate []failure.Side) {
 	switch {
-	case len(quorate) > 1 && len(e.Unknown) == 0:
+	case len(quorate) > 1 && !slices.ContainsFunc(e.Risks, mayHideHarm):
 		e.AddHarm(c.howToKeepQuorum(f), "split brain: %d partitions keep quorum", len(quorate))
 	case len(sides) == 0:
 		e.AddHarm("", "no node is left")
@@ -226,7 +271,7 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 		return "bring back " + problem.NamesOrCount(offline) + ": " + problem.ToolCommand("start", "--all")
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():
 		return "repair the quorum device: " + problem.ToolCommand("qdevice", "status")
-	case f.Kind == Node && len(f.Nodes) > 1 && c.conf.Quorum.LastManStanding:
+	case f.losesNodes() && len(f.Nodes) > 1 && c.conf.Quorum.LastManStanding:
 		return "last_man_standing helps only if nodes fail one after the other: add nodes, or put these where they do not fail together"
 	case !c.v.HasDevice() && view.WholeQuorum(c.conf).Votes%2 == 0 && 2*len(f.Nodes) <= len(c.members):
 		return pacemaker.AddDevice

@@ -53,7 +53,7 @@ func (f Failure) cutAt(n *view.Node) (cut linkSet) {
 	case f.Kind == Link:
 		return 1 << *f.Link
 	case !f.names(n):
-	case f.Kind == Node:
+	case f.losesNodes():
 		return allLinks
 	case f.Kind == NIC:
 		for link := range n.Conf.Addrs {
@@ -79,11 +79,11 @@ func (c *cluster) partition(f Failure) (groups [][]*view.Node, isClean bool) {
 	left := map[*view.Node]linkSet{}
 	var waiting []*view.Node
 	for _, n := range c.members {
-		if isDead := f.Kind == Node && !f.isCutOff && f.names(n); !isDead {
+		if isDead := f.losesNodes() && !f.isCutOff && f.names(n); !isDead {
 			left[n], waiting = configured&^f.cutAt(n), append(waiting, n)
 		}
 	}
-	if f.Kind == Node && !f.isCutOff || f.Kind == Arbiter { // the others are together now, and stay so
+	if f.losesNodes() && !f.isCutOff || f.Kind == Arbiter { // the others are together now, and stay so
 		return slices.DeleteFunc([][]*view.Node{waiting}, func(g []*view.Node) bool { return len(g) == 0 }), true
 	}
 	areLinked := func(a, b *view.Node) bool { return left[a]&left[b]&^c.down[a][b] != 0 && !f.separates(a, b) }
@@ -113,7 +113,11 @@ func (c *cluster) sides(e *failure.Effects, f Failure, isArbiterLost bool) []fai
 	voters := c.findDeviceVoters(e, f, groups, isArbiterLost)
 	var sides []failure.Side
 	for _, group := range groups {
-		sides = append(sides, failure.Side{Nodes: view.NamesOf(group), IsQuorate: c.tally(group, voters).Quorate})
+		side := failure.Side{Nodes: view.NamesOf(group), IsQuorate: c.tally(group, voters).Quorate}
+		if f.Kind == Power {
+			side.Unpowered = f.Nodes
+		}
+		sides = append(sides, side)
 	}
 	return sides
 }

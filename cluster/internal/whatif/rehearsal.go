@@ -13,28 +13,29 @@ import (
 	"clusterctl/quorum"
 )
 
-// Rehearsal is a failure as a drill makes it, with packet filters. A node does not lose power then, but is cut off from all
+// Rehearsal is a failure as a drill makes it, with packet filters. A node does not crash then, but is cut off from all
 // others and from the arbiter.
 type Rehearsal struct {
 	Outcome
+	LeftOff []string            // the fenced nodes that stay switched off
 	Votes   quorum.Tally        // of the side that keeps quorum
 	Takes   time.Duration       // until the cluster has dealt with the failure, even if the membership stays
 	Blocked map[string][]string // by node, the traffic that it has to drop: see opkind.Traffic
 }
 
 // Rehearse forecasts a drill on a cluster whose nodes have all answered.
-func Rehearse(ctx context.Context, v *view.View, nodes map[string]node.Node, f Failure) (*Rehearsal, error) {
+func Rehearse(ctx context.Context, v *view.View, nodes map[string]node.Node, options Options, f Failure) (*Rehearsal, error) {
 	f.isCutOff = true
 	c, failures, err := begin(ctx, v, nodes, []Failure{f})
 	if err != nil {
 		return nil, err
 	}
-	outcomes, err := c.forecastAll(ctx, nodes, failures)
+	outcomes, err := c.forecastAll(ctx, nodes, options, failures)
 	if err != nil {
 		return nil, err
 	}
 	var ps problem.Problems
-	r := &Rehearsal{Outcome: outcomes[0], Blocked: map[string][]string{}}
+	r := &Rehearsal{Outcome: outcomes[0], LeftOff: outcomes[0].leftOff, Blocked: map[string][]string{}}
 	staying := slices.DeleteFunc(slices.Clone(c.members), func(n *view.Node) bool { return !slices.Contains(r.Quorate, n.Name) })
 	r.Votes = c.tally(staying, slices.DeleteFunc(slices.Clone(staying), func(n *view.Node) bool {
 		return !c.hasDeviceVote(n) || c.cutsArbiter(r.Failure, n)

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 )
 
 // Row is an outcome in words, for a table.
@@ -23,6 +24,7 @@ type Row struct {
 	Time     string   `json:"time"`
 	Reasons  []string `json:"reasons"`
 	Remedy   string   `json:"remedy"`
+	Accepted bool     `json:"accepted"`
 }
 
 // Rows returns a row for each outcome. Failures of one kind that have the same outcome share a row.
@@ -55,6 +57,9 @@ func (o Outcome) row() Row {
 	row := Row{
 		Survived: "no", Quorum: o.describe(o.Quorate), Fenced: o.describe(o.Fenced), Time: "-", Remedy: o.Remedy,
 		Moves: []string{}, Stops: []string{}, Reasons: orEmpty(slices.Concat(o.Harms, o.Unknown)),
+	}
+	if row.Accepted = o.Accepted; !o.Accepted {
+		row.Remedy = accept.Offer(o.Remedy, o.Accept...)
 	}
 	row.Failure = o.String()[:strings.LastIndex(o.String(), " ")+1]
 	if o.Survived {

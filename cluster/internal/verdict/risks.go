@@ -1,0 +1,98 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
+	"clusterctl/internal/failure"
+)
+
+// judgeRisks makes an outage of what the scheduler takes for granted, and is false or not known.
+func (j *judge) judgeRisks() {
+	for _, r := range j.evidence.Resources.Risks {
+		p := problem.New(problem.Error, cmp.Or(r.Code, problem.CodeResource), "", r.Remedy, "%s", r.Message)
+		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
+	}
+}
+
+// subjects returns what --accept has to cover for an outage. There are none if it cannot be accepted.
+func (o Outage) subjects() []string {
+	switch {
+	case o.risk != nil && o.risk.Code != "":
+		return []string{o.risk.Subject}
+	case o.risk != nil || slices.Contains([]string{unknownResources, wholeCluster, oldPacemaker, unjoinedPacemaker, lackOfMemory}, o.Names[0]):
+		return nil
+	}
+	return o.Names
+}
+
+func (o Outage) acceptWords() []string {
+	var words []string
+	for _, subject := range o.subjects() {
+		words = append(words, accept.Word(o.Code, subject))
+	}
+	return words
+}
+
+// failing returns the resources that are expected to fail where they move.
+func (o Outage) failing() []string {
+	if o.risk == nil || o.risk.IsUnknown {
+		return nil
+	}
+	return o.risk.Resources
+}
+
+// applyAccepted marks the outages that --accept covers. It never covers a refusal.
+func (j *judge) applyAccepted() {
+	for i := range j.Outages {
+		o := &j.Outages[i]
+		subjects := o.subjects()
+		open := slices.DeleteFunc(slices.Clone(subjects), func(subject string) bool { return j.evidence.Accepted.Covers(o.Code, subject) })
+		if len(subjects) > 0 && len(open) == 0 {
+			o.isAccepted, o.Message = true, o.Message+" (accepted)"
+			o.SetRemedy("")
+		}
+	}
+}
+
+// warnOfLostReserve says when nodes give up the votes with which the cluster survives the failure of another one.
+func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRange, s downtime.Stop) {
+	isExplained := slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeTwoNode })
+	if !s.GivesUpVotes() || s.IsWholeCluster || isExplained {
+		return
+	}
+	hasReserve := func(q node.QuorumPoint, members []node.Member) bool {
+		isNeeded := func(m node.Member) bool { return q.Votes-v.Node(m.Name).Conf.Votes < q.Quorum }
+		return len(members) > 1 && !slices.ContainsFunc(members, isNeeded)
+	}
+	if hasReserve(votes.Before, v.RunningMembers(nil)) && !hasReserve(votes.After, v.RunningMembers(s.Nodes)) {
+		ps.Warn(problem.CodeNotSurvived, "", "afterwards, "+problem.ToolCommand("whatif")+" shows what helps",
+			"without %s, the cluster no longer survives the failure of a node", problem.AndList(s.Nodes))
+	}
+}
+
+// basisOf says in one line what a yes rests on, and what was not tested.
+func basisOf(v *view.View, e Evidence) string {
+	var basis failure.Effects
+	basis.AddChecked("votes")
+	if pacemaker.Contact(v) != nil {
+		basis.AddChecked("Pacemaker's scheduler")
+	}
+	if slices.ContainsFunc(e.Resources.Down, func(m crm.Move) bool { return len(m.To) > 0 }) {
+		basis.AddChecked("what the resources need on the other nodes")
+		basis.AddUntested("a real start there")
+	}
+	if e.Guests != nil {
+		basis.AddChecked("the guests' settings")
+		basis.AddUntested("a real migration")
+	}
+	basis.AddUntested("services outside the cluster")
+	return basis.Basis()
+}

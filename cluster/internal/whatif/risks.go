@@ -1,0 +1,104 @@
+package whatif
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/internal/accept"
+	"clusterctl/internal/failure"
+)
+
+// mayHideHarm reports whether a risk is a doubt that --accept cannot cover, such as a fence race.
+func mayHideHarm(r failure.Risk) bool { return r.IsUnknown && r.Code == "" }
+
+// acceptWords returns the words of --accept that cover all the risks, or none if one of them cannot be covered.
+func acceptWords(risks []failure.Risk) []string {
+	var words []string
+	for _, r := range risks {
+		if r.Code == "" {
+			return []string{}
+		}
+		words = append(words, accept.Word(r.Code, r.Subject))
+	}
+	slices.Sort(words)
+	return orEmpty(slices.Compact(words))
+}
+
+// areCovered reports whether there are risks, and the admin has accepted each.
+func areCovered(accepted *accept.List, risks []failure.Risk) bool {
+	covered := 0
+	for _, r := range risks { // to the end, so that each word that covers something counts as used
+		if r.Code != "" && accepted.Covers(r.Code, r.Subject) {
+			covered++
+		}
+	}
+	return covered > 0 && covered == len(risks)
+}
+
+// Weakness is a risk with the failures in which it shows.
+type Weakness struct {
+	failure.Risk
+	Failures []string
+}
+
+// Weaknesses returns the risks of all outcomes. Those with the same message are one, whose Subject is "" if theirs differ.
+// Each outcome that is neither survived nor accepted has at least one.
+func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
+	var all []Weakness
+	index := map[string]int{} // by message
+	for _, o := range outcomes {
+		risks := o.risks
+		if len(risks) == 0 && !o.Survived {
+			risks = []failure.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
+		}
+		for _, r := range risks {
+			if areCovered(accepted, []failure.Risk{r}) {
+				continue
+			}
+			i, isListed := index[r.Message]
+			if !isListed {
+				i, index[r.Message] = len(all), len(all)
+				all = append(all, Weakness{Risk: r})
+				all[i].Resources = nil
+			}
+			all[i].add(r, o.Failure)
+		}
+	}
+	return all
+}
+
+func (w *Weakness) add(r failure.Risk, f Failure) {
+	if r.Subject != w.Subject {
+		w.Subject = ""
+	}
+	w.Resources = append(w.Resources, r.Resources...)
+	if !slices.Contains(w.Failures, f.String()) {
+		w.Failures = append(w.Failures, f.String())
+	}
+}
+
+// Describe returns the message, and what it means for the resources.
+func (w Weakness) Describe() string {
+	if w.IsUnknown || len(w.Resources) == 0 {
+		return w.Message
+	}
+	return phrase.ShortList(slices.Compact(slices.Sorted(slices.Values(w.Resources)))) + " would stay down: " + w.Message
+}
+
+// Basis says in one line what the outcomes that are survived rest on, and what was not tested. It is "" if there are none.
+func Basis(outcomes []Outcome) string {
+	var all failure.Effects
+	for _, o := range outcomes {
+		for _, text := range o.Checked {
+			all.AddChecked(text)
+		}
+		for _, text := range o.Untested {
+			all.AddUntested(text)
+		}
+	}
+	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Survived }) {
+		return ""
+	}
+	return all.Basis()
+}
