@@ -1,6 +1,7 @@
 package whatif_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -73,4 +74,9 @@ func TestWithLMSANamedTieBreakerWinsAlone(t *testing.T) {
 	conf := strings.Replace(s.Machine("n1").File(node.ConfPath), "algorithm: lms", "algorithm: lms\ntie_breaker: 2", 1)
 	s.WriteConf(conf, "n1", "n2", "n3", "n4")
 	mentions(t, lines(s.whatIf(t, "split n1,n2")), ": no", "only n2 gets the arbiter's vote")
+}
+
+// Examine gives doctor the same facts as whatif.
+func (n siteNode) Examine(ctx context.Context) (*node.Facts, error) {
+	return n.Facts(ctx, nil)
 }
