@@ -88,7 +88,11 @@ func (n *Node) writeSeed() error {
 			return err
 		}
 	}
-	for _, unit := range n.maskedUnits() {
+	masked := n.maskedUnits()
+	if n.lab.options.BMCs {
+		masked = append(masked, "openipmi", "ipmievd") // they would try to load kernel modules
+	}
+	for _, unit := range masked {
 		if err := os.Symlink("/dev/null", n.seed("etc/systemd/system/"+unit+".service")); err != nil {
 			return err
 		}

@@ -41,6 +41,8 @@ type Options struct {
 	// Arbiter adds a machine outside of the cluster, q1, with corosync-qnetd for a quorum device. The nodes then have
 	// corosync-qdevice.
 	Arbiter bool
+	// BMCs adds Debian's fence agents and ipmitool, and what Node.StartBMC needs.
+	BMCs bool
 	// Bare leaves out corosync, and what the arbiter needs. These packages are in an archive on each machine, from which apt
 	// installs them without a network.
 	Bare bool
@@ -99,6 +101,9 @@ func (o *Options) fillDefaults() error {
 	}
 	if o.Arbiter && !o.Bare {
 		o.Packages = append(slices.Clone(o.Packages), arbiterPackages...)
+	}
+	if o.BMCs {
+		o.Packages = append(slices.Clone(o.Packages), "fence-agents", "ipmitool", "openipmi")
 	}
 	o.Packages = slices.Compact(slices.Sorted(slices.Values(o.Packages)))
 	for _, p := range slices.Concat(o.Packages, o.Stock) {
