@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
@@ -124,7 +125,7 @@ func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
 		"its pacemaker fails, and corosync starts too": func(w *clustertest.World) {
 			w.StopAll()
 			w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
-				if o == node.StartUnit("pacemaker") {
+				if o == op.StartUnit("pacemaker") {
 					return errors.New("it broke")
 				}
 				return nil

@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // DrillSpec is the request of Drill.
@@ -26,7 +26,7 @@ type DrillSpec struct {
 
 // Check returns what is wrong with the request.
 func (s DrillSpec) Check() error {
-	if s.For < 0 || s.For > opkind.LongestDrill || s.For%time.Second != 0 {
+	if s.For < 0 || s.For > op.LongestDrill || s.For%time.Second != 0 {
 		return fmt.Errorf("a drill lasts whole seconds, for an hour at most, and not %s", s.For)
 	}
 	f, err := whatif.ParseFailure(s.Failure)
@@ -57,7 +57,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	}
 	f, _ := whatif.ParseFailure(s.Failure) // Check has read it
 	lasts := cmp.Or(s.For, time.Minute)
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline && time.Until(deadline) < lasts+opkind.DrillLead {
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
 		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", "give a longer --timeout",
 			"the timeout would end the drill before its %s are over", lasts)}
 	}
@@ -86,7 +86,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	if err != nil || !t.Done {
 		return nil, err
 	}
-	started := cmp.Or(timer.firstEnd, time.Now()).Add(opkind.DrillLead)
+	started := cmp.Or(timer.firstEnd, time.Now()).Add(op.DrillLead)
 	if err := c.watchFault(ctx, w, started); err != nil {
 		return nil, c.endDrill(ctx, w.Drill, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // What fails after nodes have left is blamed on the key only where the key was changed.
@@ -25,10 +26,10 @@ func TestOnlyAFailedChangeOfTheKeyIsAWarning(t *testing.T) {
 		committed string
 		warns     bool
 	}{
-		"the key":                 {t.Context(), planOf(node.OpReread), "n3 has left", true},
-		"before the commit point": {t.Context(), planOf(node.OpReread), "", false},
-		"an interrupt":            {interrupted, planOf(node.OpReread), "n3 has left", false},
-		"a purge":                 {t.Context(), planOf(node.OpPurge), "files in /etc/pve no longer name n3", false},
+		"the key":                 {t.Context(), planOf(op.KindRereadKey), "n3 has left", true},
+		"before the commit point": {t.Context(), planOf(op.KindRereadKey), "", false},
+		"an interrupt":            {interrupted, planOf(op.KindRereadKey), "n3 has left", false},
+		"a purge":                 {t.Context(), planOf(op.KindPurgeNodeDirectory), "files in /etc/pve no longer name n3", false},
 	} {
 		ps := failedKeyChange(tt.ctx, tt.plan, &operation.UndoneError{Cause: cause, Stood: tt.committed})
 		if ps.HasCode(problem.CodeKeyOwed, "") != tt.warns || (ps != nil) != tt.warns || ps.Err() != nil {

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 )
 
 // bareWorld is a world of Debian machines without corosync. ufw is active on them.
@@ -73,11 +74,11 @@ func (n *bareNode) Do(ctx context.Context, id string, note node.Note, ops []node
 	if err := n.Node.Do(ctx, id, note, ops, limit); err != nil {
 		return err
 	}
-	for _, op := range ops {
-		if !slices.Contains([]node.OpKind{node.OpDownload, node.OpInstall, node.OpOpen, node.OpClose}, op.Kind) {
+	for _, o := range ops {
+		if !slices.Contains([]node.OpKind{op.KindDownloadPackages, op.KindInstallPackages, op.KindOpenPorts, op.KindClosePorts}, o.Kind) {
 			continue
 		}
-		command := string(op.Kind) + " " + op.Name
+		command := string(o.Kind) + " " + o.Name
 		if n.w.fail != nil {
 			if err := n.w.fail(n.Name(), command); err != nil {
 				return err
@@ -309,7 +310,7 @@ func (n *slowMirrorNode) awaitDownload(ctx context.Context) error {
 }
 
 func (n *slowMirrorNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
-	if len(ops) > 0 && ops[0].Kind == node.OpDownload {
+	if len(ops) > 0 && ops[0].Kind == op.KindDownloadPackages {
 		n.busyUntil = time.Now().Add(12 * time.Minute)
 		time.AfterFunc(time.Second, n.interrupt)
 	}

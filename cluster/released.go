@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // This file is frozen. It keeps the names that earlier releases exported, for programs that were
@@ -206,6 +207,54 @@ type (
 	Want            = node.Want
 )
 
+// Deprecated: Step.What and Step.Class say what a step does.
+const (
+	OpAgain      = op.KindRestartUnit
+	OpAside      = op.KindMoveAside
+	OpBoot       = op.KindResetBoot
+	OpCertify    = op.KindInstallCertificate
+	OpDisable    = op.KindDisableUnit
+	OpDisarmed   = op.KindCheckWatchdogReleased
+	OpEnable     = op.KindEnableUnit
+	OpExpect     = op.KindExpectVotes
+	OpForget     = op.KindForgetNode
+	OpIDs        = op.KindNoteUsedIDs
+	OpOnline     = op.KindAwaitPacemaker
+	OpOwe        = op.KindNoteOldKey
+	OpPmxcfs     = op.KindSwitchPmxcfs
+	OpPublish    = op.KindPublishConf
+	OpPurge      = op.KindPurgeNodeDirectory
+	OpPut        = op.KindPutFile
+	OpQuiet      = op.KindStopHAService
+	OpReach      = op.KindReachAddresses
+	OpRekey      = op.KindCheckKeyReload
+	OpHasten     = op.KindRetransmitAtOnce
+	OpReload     = op.KindReloadConf
+	OpReread     = op.KindRereadKey
+	OpReset      = op.KindResetUnit
+	OpRestore    = op.KindRestoreFile
+	OpRevive     = op.KindStartUnitIfItRan
+	OpRouse      = op.KindStartHAService
+	OpShare      = op.KindShareFile
+	OpStage      = op.KindStageFile
+	OpStart      = op.KindStartUnit
+	OpStop       = op.KindStopUnit
+	OpSwap       = op.KindSwapFile
+	OpTest       = op.KindTestConf
+	OpTry        = op.KindTryNetwork
+	OpConfirm    = op.KindKeepNetwork
+	OpLaunch     = op.KindTryNetworkDetached
+	OpAwait      = op.KindAwaitNetwork
+	OpPending    = op.KindCheckPendingFile
+	OpReturn     = op.KindRevertNetwork
+	OpUnregister = op.KindUnregisterDevice
+	OpUnstage    = op.KindUnstageFile
+	OpUnswap     = op.KindTakeBackFile
+	OpVotes      = op.KindGiveVotes
+	OpWritable   = op.KindAwaitWritable
+	OpWrite      = op.KindWriteFile
+)
+
 // Constants of package node.
 const (
 	Absent            = node.Absent
@@ -228,50 +277,6 @@ const (
 	KeySize           = node.KeySize
 	MaxKeySize        = node.MaxKeySize
 	MinKeySize        = node.MinKeySize
-	OpAgain           = node.OpAgain
-	OpAside           = node.OpAside
-	OpBoot            = node.OpBoot
-	OpCertify         = node.OpCertify
-	OpDisable         = node.OpDisable
-	OpDisarmed        = node.OpDisarmed
-	OpEnable          = node.OpEnable
-	OpExpect          = node.OpExpect
-	OpForget          = node.OpForget
-	OpIDs             = node.OpIDs
-	OpOnline          = node.OpOnline
-	OpOwe             = node.OpOwe
-	OpPmxcfs          = node.OpPmxcfs
-	OpPublish         = node.OpPublish
-	OpPurge           = node.OpPurge
-	OpPut             = node.OpPut
-	OpQuiet           = node.OpQuiet
-	OpReach           = node.OpReach
-	OpRekey           = node.OpRekey
-	OpHasten          = node.OpHasten
-	OpReload          = node.OpReload
-	OpReread          = node.OpReread
-	OpReset           = node.OpReset
-	OpRestore         = node.OpRestore
-	OpRevive          = node.OpRevive
-	OpRouse           = node.OpRouse
-	OpShare           = node.OpShare
-	OpStage           = node.OpStage
-	OpStart           = node.OpStart
-	OpStop            = node.OpStop
-	OpSwap            = node.OpSwap
-	OpTest            = node.OpTest
-	OpTry             = node.OpTry
-	OpConfirm         = node.OpConfirm
-	OpLaunch          = node.OpLaunch
-	OpAwait           = node.OpAwait
-	OpPending         = node.OpPending
-	OpReturn          = node.OpReturn
-	OpUnregister      = node.OpUnregister
-	OpUnstage         = node.OpUnstage
-	OpUnswap          = node.OpUnswap
-	OpVotes           = node.OpVotes
-	OpWritable        = node.OpWritable
-	OpWrite           = node.OpWrite
 	OwedPath          = node.OwedPath
 	PVEConfPath       = node.PVEConfPath
 	PVEDatacenterPath = node.PVEDatacenterPath

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
@@ -116,7 +117,7 @@ func (n deviceShell) LookAtMember(ctx context.Context, host string, port int) (*
 }
 
 // QnetdPort is the TCP port of corosync-qnetd, if nobody has set another one.
-const QnetdPort = 5403
+const QnetdPort = op.QnetdPort
 
 func parseDeviceMember(sec map[string]Section) *DeviceMember {
 	m := &DeviceMember{

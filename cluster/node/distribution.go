@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/op"
 )
 
 // Distribution is what clusterctl knows of a Linux distribution. The packages of corosync,
@@ -31,20 +33,20 @@ type packaging struct {
 var (
 	debian = packaging{
 		names:       []string{"Debian", "Ubuntu"},
-		program:     "apt-get",
+		program:     op.Apt,
 		synchronize: "apt-get install chrony",
-		filterFile:  "/etc/nftables.conf",
+		filterFile:  op.DebianNftFile,
 		startsUnits: true,
 	}
 	redhat = packaging{
 		names:       []string{"Red Hat", "CentOS", "Rocky", "Alma", "Fedora"},
-		program:     "dnf",
+		program:     op.DNF,
 		synchronize: "dnf install chrony && systemctl enable --now chronyd",
-		filterFile:  "/etc/sysconfig/nftables.conf",
+		filterFile:  op.RedHatNftFile,
 	}
 	suse = packaging{
 		names:       []string{"SUSE", "SLES"},
-		program:     "zypper",
+		program:     op.Zypper,
 		synchronize: "zypper install chrony && systemctl enable --now chronyd",
 	}
 )
@@ -117,3 +119,7 @@ func PackageManagerOf(os string) string {
 	}
 	return ""
 }
+
+// IsPacemakerPackage reports whether a package has Pacemaker, its command line tools, or resource
+// agents or fence agents.
+func IsPacemakerPackage(name string) bool { return op.IsPacemakerPackage(name) }

@@ -32,8 +32,8 @@
 //	the files of managed.go             a rollback restores them; .bak stays
 //	/var/lib/clusterctl/op/ID           moves to done/ without keys; the last 50 are kept
 //	lock, holder, ids, keyowed, purged  in the same folder; they stay
-//	request, in the same folder         a new key for the quorum device; OpCertify, or the next request
-//	drained, in the same folder         OpUndrain, when it ends the standby or maintenance mode
+//	request, in the same folder         a new key for the quorum device; op.KindInstallCertificate, or the next request
+//	drained, in the same folder         op.KindUndrain, when it ends the standby or maintenance mode
 //	/var/lib/pve-cluster/backup         pmxcfs's database from before a join; it stays
 //	/run/clusterctl.*                   the shell, when it ends
 //	a copy of clusterctl for check      deleted before it starts

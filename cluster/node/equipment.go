@@ -39,7 +39,7 @@ type PreparedMachine interface {
 	// RunCommands carries out commands in order, and stops at the first that fails. The
 	// error has the end of its output.
 	//
-	// Deprecated: it keeps no journal. Use a Plan with OpDownload, OpInstall and OpOpen.
+	// Deprecated: it keeps no journal. Use cluster.Client.Prepare.
 	RunCommands(ctx context.Context, commands [][]string, limit time.Duration) error
 }
 

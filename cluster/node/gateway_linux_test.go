@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 )
 
 // A default route in another table does not hide that the planned one is missing.
@@ -16,7 +17,7 @@ func TestAGatewayCountsOnlyInTheTablesOfItsInterface(t *testing.T) {
 '-4 route show default table '@(10|all)) echo 'default via 10.0.7.254 dev eno2 ' ;;&
 '-4 route show default table '@(100|all)) echo 'default via 10.0.0.253 dev eno1 ' ;;
 esac`
-	script := node.ScriptFor([]node.Op{{Kind: node.OpConfirm}})
+	script := op.ScriptFor([]node.Op{{Kind: op.KindKeepNetwork}})
 	for name, c := range map[string]struct{ word, want string }{
 		"in the main table":     {"gateway:eno1=10.0.0.254", ""},
 		"in a policy table":     {"gateway:eno1=10.0.0.253", "there is no default route over 10.0.0.253\n"},

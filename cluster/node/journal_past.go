@@ -3,6 +3,8 @@ package node
 import (
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/op"
 )
 
 // Past is a finished operation in a node's journal. Conf is the corosync.conf
@@ -20,9 +22,9 @@ func (p *Plan) ConfHashes() []string {
 	var hashes []string
 	for _, s := range p.Steps {
 		for _, act := range append([]Act{s.Do}, s.Undo...) {
-			for _, op := range act.Ops {
-				if op.Path == ConfPath && (op.Kind == OpSwap || op.Kind == OpPut) {
-					hashes = append(hashes, op.Blob)
+			for _, o := range act.Ops {
+				if o.Path == ConfPath && (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) {
+					hashes = append(hashes, o.Blob)
 				}
 			}
 		}
@@ -51,7 +53,7 @@ func parseUsedIDs(text string) UsedIDs {
 // OwedPath is where a node remembers which nodes left with the key that the
 // cluster still has. The first line is the key's hash, the second has their
 // names.
-const OwedPath = JournalDir + "/keyowed"
+const OwedPath = op.OwedPath
 
 // KeyOwed says that nodes left with the key that has this hash. As soon as the
 // cluster has another key, it means nothing.

@@ -9,7 +9,7 @@ import (
 )
 
 // managedPaths returns what the Path of an operation may name, as patterns for path.Match.
-// Some operations, such as OpPurge and OpIDs, also change fixed places of their own. A journal that names any other file is damaged or
+// Some operations, such as op.PurgeNodeDirectory and op.NoteUsedIDs, also change fixed places of their own. A journal that names any other file is damaged or
 // planted. To allow another file, add it here and to check_managed_path in
 // script/managed.sh, which refuses all others.
 func managedPaths() []string {
@@ -41,7 +41,7 @@ func managedUnits() []string {
 
 // isManaged reports whether clusterctl manages the path and the unit of an
 // operation. An operation without a path or a unit is fine.
-func (o Op) isManaged() bool {
+func isManaged(o Op) bool {
 	ownPath := o.Path == "" || slices.ContainsFunc(managedPaths(), func(pattern string) bool {
 		own, err := path.Match(pattern, o.Path)
 		return err == nil && own && path.Clean(o.Path) == o.Path

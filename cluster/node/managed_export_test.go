@@ -4,7 +4,5 @@ package node
 var (
 	ManagedPaths = managedPaths
 	ManagedUnits = managedUnits
-	Kinds        = kinds
-	ScriptFor    = scriptFor
-	IsManaged    = Op.isManaged
+	IsManaged    = isManaged
 )

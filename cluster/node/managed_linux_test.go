@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 )
 
 // firstRefusal is what script/change.sh says against an operation before anything is done.
@@ -17,12 +18,12 @@ func firstRefusal(t *testing.T, o node.Op) string {
 // A damaged journal cannot have other files and units changed than those that plans
 // change. The script and the Go side agree on them.
 func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
-	own := []node.Op{{Kind: node.OpForget, Name: "n3"}, {Kind: node.OpPut, Path: node.KeyPath, Blob: node.Hash(nil), Base: node.Absent, Mode: "0400"}}
+	own := []node.Op{{Kind: op.KindForgetNode, Name: "n3"}, {Kind: op.KindPutFile, Path: node.KeyPath, Blob: node.Hash(nil), Base: node.Absent, Mode: "0400"}}
 	for _, pattern := range node.ManagedPaths() {
-		own = append(own, node.Op{Kind: node.OpRestore, Path: strings.ReplaceAll(pattern, "*", "10.0.0.1")})
+		own = append(own, node.Op{Kind: op.KindRestoreFile, Path: strings.ReplaceAll(pattern, "*", "10.0.0.1")})
 	}
 	for _, unit := range node.ManagedUnits() {
-		own = append(own, node.Op{Kind: node.OpStop, Unit: unit})
+		own = append(own, node.Op{Kind: op.KindStopUnit, Unit: unit})
 	}
 	for _, o := range own {
 		if said := firstRefusal(t, o); said != "" || !node.IsManaged(o) {
@@ -30,14 +31,14 @@ func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
 		}
 	}
 	for _, o := range []node.Op{
-		{Kind: node.OpPut, Path: "/etc/passwd"},
-		{Kind: node.OpPut, Path: "/etc/corosync/../passwd"},
-		{Kind: node.OpAside, Path: "/var/lib/corosync/ringid_1/../../../etc"},
-		{Kind: node.OpAside, Path: "/etc/corosync/uidgid.d/.."},
-		{Kind: node.OpAside, Path: "/etc/corosync/uidgid.d/"},
-		{Kind: node.OpPut, Path: "/etc/corosync/uidgid.d/a/../../../passwd"},
-		{Kind: node.OpStop, Unit: "sshd"},
-		{Kind: node.OpStop, Unit: "corosync sshd"},
+		{Kind: op.KindPutFile, Path: "/etc/passwd"},
+		{Kind: op.KindPutFile, Path: "/etc/corosync/../passwd"},
+		{Kind: op.KindMoveAside, Path: "/var/lib/corosync/ringid_1/../../../etc"},
+		{Kind: op.KindMoveAside, Path: "/etc/corosync/uidgid.d/.."},
+		{Kind: op.KindMoveAside, Path: "/etc/corosync/uidgid.d/"},
+		{Kind: op.KindPutFile, Path: "/etc/corosync/uidgid.d/a/../../../passwd"},
+		{Kind: op.KindStopUnit, Unit: "sshd"},
+		{Kind: op.KindStopUnit, Unit: "corosync sshd"},
 	} {
 		if said := firstRefusal(t, o); !strings.Contains(said, "does not manage") || node.IsManaged(o) {
 			t.Errorf("%+v is not refused: %q", o, said)
@@ -48,12 +49,12 @@ func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
 // Names and numbers become words of commands on the node.
 func TestNamesThatMeanSomethingElseAreRefused(t *testing.T) {
 	for _, o := range []node.Op{
-		{Kind: node.OpPurge},
-		{Kind: node.OpPurge, Name: "../../root"},
-		{Kind: node.OpForget, Name: "--help"},
-		{Kind: node.OpReach, Name: "10.0.0.1 -f"},
-		{Kind: node.OpPut, Path: node.ConfPath, Blob: "../op.json"},
-		{Kind: node.OpPut, Path: node.ConfPath, Mode: "a+w"},
+		{Kind: op.KindPurgeNodeDirectory},
+		{Kind: op.KindPurgeNodeDirectory, Name: "../../root"},
+		{Kind: op.KindForgetNode, Name: "--help"},
+		{Kind: op.KindReachAddresses, Name: "10.0.0.1 -f"},
+		{Kind: op.KindPutFile, Path: node.ConfPath, Blob: "../op.json"},
+		{Kind: op.KindPutFile, Path: node.ConfPath, Mode: "a+w"},
 	} {
 		if said := firstRefusal(t, o); !strings.Contains(said, "damaged") {
 			t.Errorf("%+v is not refused: %q", o, said)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -70,14 +71,14 @@ func (p *Plan) CheckWritable(f *Facts, onNode func(script string) string) proble
 // replacedFiles returns the files that the plan writes, renames or removes on a node.
 func (p *Plan) replacedFiles(f *Facts) []string {
 	var files []string
-	for _, op := range p.opsOn(f.Node) {
+	for _, o := range p.opsOn(f.Node) {
 		switch {
-		case op.Kind == OpIDs:
+		case o.Kind == op.KindNoteUsedIDs:
 			files = append(files, JournalDir+"/ids")
-		case op.Path == "", op.Kind == OpTest, op.Kind == OpReread, op.WritesToPVE():
-		case op.Kind == OpPut && op.Path == KeyPath && op.Blob == f.Key.Hash: // it is there already
+		case o.Path == "", o.Kind == op.KindTestConf, o.Kind == op.KindRereadKey, o.WritesToPVE():
+		case o.Kind == op.KindPutFile && o.Path == KeyPath && o.Blob == f.Key.Hash: // it is there already
 		default:
-			files = append(files, op.Path)
+			files = append(files, o.Path)
 		}
 	}
 	return files

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 func planWith(ops ...node.Op) *node.Plan {
@@ -35,7 +36,7 @@ func TestAJournalCanNameOnlyCorosyncsPackagesAndPorts(t *testing.T) {
 		"":                                                                false,
 	}
 	for kind, names := range map[node.OpKind]map[string]bool{
-		node.OpDownload: packages, node.OpInstall: packages, node.OpOpen: rules, node.OpClose: rules,
+		op.KindDownloadPackages: packages, op.KindInstallPackages: packages, op.KindOpenPorts: rules, op.KindClosePorts: rules,
 	} {
 		for name, isAllowed := range names {
 			if err := planWith(node.Op{Kind: kind, Name: name}).Check(); (err == nil) != isAllowed {

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/op"
 )
 
 // Ports are ports that the machines of a network must reach.
@@ -18,7 +20,7 @@ type Ports struct {
 
 // PacemakerPorts returns the TCP ports of pcsd, Pacemaker Remote and dlm. firewalld's service
 // high-availability has them too.
-func PacemakerPorts() []int { return []int{2224, 3121, 21064} }
+func PacemakerPorts() []int { return op.PacemakerPorts() }
 
 // source returns where the packets come from, as nft and ufw show it: a single address has no length.
 func (p Ports) source() string {
@@ -31,21 +33,21 @@ func (p Ports) source() string {
 // Change is a change of a machine's firewall.
 type Change struct {
 	What     string
-	Ops      []Op       // of the kind OpOpen
+	Ops      []Op       // each adds a rule
 	Do, Undo [][]string // the same change and its rollback, as commands for RunCommands
 	Stands   string     // what Undo leaves as it is; "": nothing
 }
 
-// addRule adds a rule for the ports. See checkFirewallRule for firewall and place.
-func (c *Change) addRule(firewall string, p Ports, place ...string) {
+// addRule adds a rule for the ports. See op.Firewall for place.
+func (c *Change) addRule(firewall op.Firewall, p Ports, place ...string) {
 	source := p.source()
-	if firewall == inFirewalld || firewall == inFirewalldPermanent {
+	if firewall == op.InFirewalld || firewall == op.InFirewalldPermanent {
 		source = p.Network.String()
 	}
-	words := append([]string{firewall, source, p.Protocol, portRange(p.From, "-", p.To)}, place...)
-	c.Ops = append(c.Ops, Op{Kind: OpOpen, Name: strings.Join(words, " ")})
-	c.Do = append(c.Do, append([]string{"open_ports"}, words...))
-	c.Undo = slices.Insert(c.Undo, 0, append([]string{"close_ports"}, words...))
+	rule := op.Rule{Firewall: firewall, Source: source, Protocol: p.Protocol, Ports: portRange(p.From, "-", p.To), Place: place}
+	c.Ops = append(c.Ops, op.OpenPorts(rule))
+	c.Do = append(c.Do, append([]string{"open_ports"}, rule.Args()...))
+	c.Undo = slices.Insert(c.Undo, 0, append([]string{"close_ports"}, rule.Args()...))
 }
 
 // addressFamily is the address family in the words of firewalld and nft.
@@ -169,10 +171,10 @@ func (f *firewalld) openPorts(p Ports, device string) Change {
 		family, p.Network, portRange(p.From, "-", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in firewalld, zone %s", p, name)}
 	if !f.active[name].letsThrough(p, rule) {
-		c.addRule(inFirewalld, p, name)
+		c.addRule(op.InFirewalld, p, name)
 	}
 	if !f.lasting[name].letsThrough(p, rule) {
-		c.addRule(inFirewalldPermanent, p, name)
+		c.addRule(op.InFirewalldPermanent, p, name)
 	}
 	return c
 }
@@ -181,7 +183,7 @@ func (e *Equipment) openUFW(p Ports) Change {
 	rule := fmt.Sprintf("allow from %s to any port %s proto %s", p.source(), portRange(p.From, ":", p.To), p.Protocol)
 	c := Change{What: fmt.Sprintf("open %s in ufw", p)}
 	if !strings.Contains(e.ufwRules, rule) {
-		c.addRule(inUFW, p)
+		c.addRule(op.InUFW, p)
 	}
 	return c
 }
@@ -201,9 +203,9 @@ func (e *Equipment) openFilter(p Ports) Change {
 			continue
 		}
 		done = append(done, insert)
-		c.addRule(inNft, p, chain...)
+		c.addRule(op.InNft, p, chain...)
 		if !slices.Contains(strings.Split(e.filterFile, "\n"), insert) {
-			c.addRule(inNftFile, p, append(chain, file)...)
+			c.addRule(op.InNftFile, p, append(chain, file)...)
 		}
 	}
 	return c

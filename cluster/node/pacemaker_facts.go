@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -99,7 +100,7 @@ func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, args 
 }
 
 func (n *shellNode) LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error) {
-	sec, err := n.askPacemaker(ctx, usualLimit, "watch_pacemaker", dc)
+	sec, err := n.askPacemaker(ctx, op.TimeLimit(), "watch_pacemaker", dc)
 	if err != nil {
 		return PacemakerLook{}, fmt.Errorf("ask pacemaker: %w", err)
 	}
@@ -140,16 +141,3 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 	states[0].Constraints, _ = crm.ParseConstraints(sec["constraints"].Out, string(sec["shutdown-lock"].Out))
 	return states, nil
 }
-
-// AwaitIdle waits until pacemaker has joined and is idle. It must be the first operation of its act.
-func AwaitIdle(w crm.Wait) Op { return Op{Kind: OpIdle, Name: w.String()} }
-
-func checkWait(words string) error {
-	_, err := crm.ParseWait(words)
-	return err
-}
-
-// StartPacemakerUnlessAlone does nothing. Older journals have it, and start pacemaker once more in a later step.
-//
-// Deprecated: use StartUnit. The executor starts pacemaker only on a node that has joined the others.
-func StartPacemakerUnlessAlone() Op { return Op{Kind: OpStart, Unit: "pacemaker", Name: "member"} }

@@ -12,13 +12,14 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.
 const (
-	ConfPath   = "/etc/corosync/corosync.conf"
-	KeyPath    = "/etc/corosync/authkey"
-	JournalDir = "/var/lib/clusterctl"
+	ConfPath   = op.ConfPath
+	KeyPath    = op.KeyPath
+	JournalDir = op.JournalDir
 )
 
 // Plan is what an operation does, step by step. It is plain data. --dry-run prints
@@ -306,7 +307,7 @@ func (p *Plan) Starts() bool {
 func (p *Plan) FirstToUndo(last int) (first int, stood string) {
 	for i, s := range p.Steps[:max(0, min(last+1, len(p.Steps)))] {
 		if s.Do.isIrreversible() || s.Stands != "" && i < last {
-			first, stood = i+1, cmp.Or(s.Stands, stood, TraitsOf(s.Do.Ops...).Kept)
+			first, stood = i+1, cmp.Or(s.Stands, stood, op.TraitsOf(s.Do.Ops...).Kept)
 		}
 	}
 	return first, stood
@@ -331,9 +332,9 @@ func (p *Plan) BlobsFor(node string) map[string][]byte {
 			if !slices.Contains(act.Nodes, node) {
 				continue
 			}
-			for _, op := range act.OpsFor(node) {
-				if data, ok := p.Blobs[op.Blob]; ok {
-					blobs[op.Blob] = data
+			for _, o := range act.OpsFor(node) {
+				if data, ok := p.Blobs[o.Blob]; ok {
+					blobs[o.Blob] = data
 				}
 			}
 		}
@@ -343,7 +344,9 @@ func (p *Plan) BlobsFor(node string) map[string][]byte {
 
 // Rekeys reports whether the plan changes the key of a running cluster.
 func (p *Plan) Rekeys() bool {
-	return slices.ContainsFunc(p.Steps, func(s Step) bool { return slices.ContainsFunc(s.Do.Ops, func(o Op) bool { return o.Kind == OpReread }) })
+	return slices.ContainsFunc(p.Steps, func(s Step) bool {
+		return slices.ContainsFunc(s.Do.Ops, func(o Op) bool { return o.Kind == op.KindRereadKey })
+	})
 }
 
 // TouchedBy returns the files and units that the plan may change on a node. Their
@@ -361,11 +364,11 @@ func (p *Plan) TouchedBy(node string) (paths, units []string) {
 			if !slices.Contains(act.Nodes, node) {
 				continue
 			}
-			for _, op := range act.Ops {
-				if !op.WritesToPVE() { // the replaced file is kept beside the new one
-					add(&paths, op.Path)
+			for _, o := range act.Ops {
+				if !o.WritesToPVE() { // the replaced file is kept beside the new one
+					add(&paths, o.Path)
 				}
-				add(&units, op.Unit)
+				add(&units, o.Unit)
 			}
 		}
 	}

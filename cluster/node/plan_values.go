@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // ReloadTwice repeats every reload of the plan, forward and back. Each node
@@ -15,7 +16,7 @@ import (
 // Deprecated: the planners repeat a reload where that is needed.
 func (p *Plan) ReloadTwice() {
 	twice := func(a *Act) {
-		if i := slices.IndexFunc(a.Ops, func(o Op) bool { return o.Kind == OpReload }); i >= 0 {
+		if i := slices.IndexFunc(a.Ops, func(o Op) bool { return o.Kind == op.KindReloadConf }); i >= 0 {
 			a.Ops = slices.Insert(slices.Clone(a.Ops), i, a.Ops[i])
 		}
 	}
@@ -157,9 +158,9 @@ func (s Seen) WhatChanged(now Seen) string {
 func (p *Plan) TrialTime() time.Duration {
 	longest := time.Duration(0)
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.BeginsTrial() {
-				longest = max(longest, time.Duration(op.N)*time.Second+time.Minute)
+		for _, o := range s.Do.Ops {
+			if o.BeginsTrial() {
+				longest = max(longest, time.Duration(o.N)*time.Second+time.Minute)
 			}
 		}
 	}

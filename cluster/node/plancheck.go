@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"clusterctl/internal/op"
 )
 
 // A plan in a journal may come from an attacker who has taken over a node. It is carried
@@ -13,8 +15,6 @@ import (
 var (
 	operationID = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`) // it names a directory on each node
 	stepID      = regexp.MustCompile(`^[^\s/]+$`)                  // it is a word in the journal
-	contentHash = regexp.MustCompile(`^(|` + Absent + `|[0-9a-f]{64})$`)
-	fileMode    = regexp.MustCompile(`^(|0[0-7]{3})$`)
 )
 
 // Check refuses a plan that does something that no plan of clusterctl does.
@@ -41,8 +41,8 @@ func (p *Plan) Check() error {
 			if i := slices.IndexFunc(act.Nodes, func(n string) bool { return !slices.Contains(names, n) }); i >= 0 {
 				return fmt.Errorf("step %s is for %q, which does not take part", s.ID, act.Nodes[i])
 			}
-			for _, op := range act.Ops {
-				if err := op.check(); err != nil {
+			for _, o := range act.Ops {
+				if err := checkOp(o); err != nil {
 					return fmt.Errorf("step %s: %w", s.ID, err)
 				}
 			}
@@ -51,21 +51,18 @@ func (p *Plan) Check() error {
 	return nil
 }
 
-// check refuses an unknown or malformed operation, and one on something that
-// clusterctl does not manage.
-func (o Op) check() error {
-	kind, isKnown := kinds[o.Kind]
-	switch {
-	case !isKnown:
-		return fmt.Errorf("there is no operation %q", o.Kind)
-	case !o.isManaged():
+// checkOp refuses an unknown or malformed operation, and one on something that clusterctl does not manage.
+func checkOp(o Op) error {
+	if err := op.Check(o); err != nil {
+		return err
+	}
+	if !isManaged(o) {
 		return fmt.Errorf("clusterctl does not manage %q", o.Path+o.Unit)
-	case !contentHash.MatchString(o.Blob), !contentHash.MatchString(o.Base):
-		return fmt.Errorf("%q and %q are not both hashes", o.Blob, o.Base)
-	case !fileMode.MatchString(o.Mode):
-		return fmt.Errorf("%q is no mode of a file", o.Mode)
-	case kind.checkName != nil:
-		return kind.checkName(o.Name)
+	}
+	for _, unit := range op.HeldUnitsOf(o) {
+		if !slices.Contains(managedUnits(), unit) {
+			return fmt.Errorf("clusterctl does not manage %q", unit)
+		}
 	}
 	return nil
 }

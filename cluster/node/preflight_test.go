@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -28,22 +29,22 @@ func planOfOps(ops ...node.Op) *node.Plan {
 func asItIs(script string) string { return script }
 
 func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
-	conf, key := node.Op{Kind: node.OpSwap, Path: node.ConfPath}, node.Op{Kind: node.OpPut, Path: node.KeyPath}
+	conf, key := node.Op{Kind: op.KindSwapFile, Path: node.ConfPath}, node.Op{Kind: op.KindPutFile, Path: node.KeyPath}
 	for _, c := range []struct {
 		obstacle string
-		op       node.Op
+		o        node.Op
 		want     string
 	}{
 		{"mount /etc/corosync/corosync.conf", conf, "umount /etc/corosync/corosync.conf"},
 		{"mount /etc/corosync/corosync.conf", key, ""},
-		{"mount /etc/corosync/corosync.conf", node.StopUnit("corosync"), ""},
+		{"mount /etc/corosync/corosync.conf", op.StopUnit("corosync"), ""},
 		{"append-only /etc/corosync/corosync.conf.bak", conf, "chattr -a /etc/corosync/corosync.conf.bak"},
 		{"special /etc/corosync/corosync.conf.new", conf, "is not a regular file"},
 		{"symlink /etc/corosync/authkey", key, "is a symbolic link"},
 		{"symlink /etc/corosync/authkey", conf, ""},
 		{"read-only /etc/corosync/", key, "/etc/corosync is on a read-only file system"},
 		{"read-only /etc/network/", conf, ""},
-		{"immutable /var/lib/clusterctl/op/", node.StopUnit("corosync"), "chattr -i /var/lib/clusterctl/op/"},
+		{"immutable /var/lib/clusterctl/op/", op.StopUnit("corosync"), "chattr -i /var/lib/clusterctl/op/"},
 	} {
 		ps := planOfOps(c.op).CheckWritable(factsOf(t, nodetest.Section("obstacles", 0, c.obstacle)), asItIs)
 		if ps.HasCode(problem.CodeNotWritable, "n1") != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
@@ -97,11 +98,11 @@ logfile: /var/log/a b/corosync.log
 			f.Runtime = &node.Runtime{}
 			f.Runtime.Quorum.NodeID = 1
 			n := answering{out: section("unit", "LoadState=loaded") + c.answer + section("end", "")}
-			ps := planOfOps(node.StopUnit("corosync"), node.StartUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs)
+			ps := planOfOps(op.StopUnit("corosync"), op.StartUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs)
 			if (len(ps) > 0) != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
 				t.Errorf("got %q, want %q", ps, c.want)
 			}
-			if ps := planOfOps(node.StopUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs); len(ps) > 0 {
+			if ps := planOfOps(op.StopUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs); len(ps) > 0 {
 				t.Errorf("a stop is refused: %v", ps)
 			}
 		})

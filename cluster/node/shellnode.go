@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -204,17 +204,17 @@ func (n *shellNode) Begin(ctx context.Context, e Entry, blobs map[string][]byte,
 	return nil
 }
 
-func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, timeout time.Duration) error {
+func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []Op, timeout time.Duration) error {
 	after := Did
 	if note.Phase == Undoing {
 		after = Undid
 	}
-	args := []string{"step", op, string(note.Phase), string(after), note.Step}
+	args := []string{"step", operation, string(note.Phase), string(after), note.Step}
 	for _, o := range ops {
 		args = append(args, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit,
 			o.Name, strconv.FormatUint(uint64(o.N), 10), strconv.FormatUint(o.Version, 10))
 	}
-	_, err := n.RunScript(ctx, ssh.Command{Script: scriptFor(ops), Args: args, Timeout: timeout})
+	_, err := n.RunScript(ctx, ssh.Command{Script: op.ScriptFor(ops), Args: args, Timeout: timeout})
 	if statusOf(err) == statusOver {
 		return ErrOver
 	}
@@ -222,27 +222,27 @@ func (n *shellNode) Do(ctx context.Context, op string, note Note, ops []Op, time
 		return pendingError{err}
 	}
 	if statusOf(err) == statusWarned {
-		return opkind.WarningError{Text: err.Error()}
+		return op.WarningError{Text: err.Error()}
 	}
 	return err
 }
 
-func (n *shellNode) End(ctx context.Context, op string, phase Phase) error {
-	if _, err := n.runChange(ctx, nil, "end", op, string(phase)); err != nil {
+func (n *shellNode) End(ctx context.Context, operation string, phase Phase) error {
+	if _, err := n.runChange(ctx, nil, "end", operation, string(phase)); err != nil {
 		return fmt.Errorf("end the journal: %w", err)
 	}
 	return nil
 }
 
-func (n *shellNode) Retire(ctx context.Context, op string) error {
-	if _, err := n.runChange(ctx, nil, "retire", op); err != nil {
+func (n *shellNode) Retire(ctx context.Context, operation string) error {
+	if _, err := n.runChange(ctx, nil, "retire", operation); err != nil {
 		return fmt.Errorf("put the journal away: %w", err)
 	}
 	return nil
 }
 
-func (n *shellNode) Journal(ctx context.Context, op string) (*Entry, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: script.Change("journal_look.sh"), Args: []string{"journal", op}})
+func (n *shellNode) Journal(ctx context.Context, operation string) (*Entry, error) {
+	out, err := n.RunScript(ctx, ssh.Command{Script: script.Change("journal_look.sh"), Args: []string{"journal", operation}})
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
@@ -253,16 +253,16 @@ func (n *shellNode) Journal(ctx context.Context, op string) (*Entry, error) {
 	if string(sec["where"].Out) == "none" {
 		return nil, nil
 	}
-	e := &Entry{ID: op}
+	e := &Entry{ID: operation}
 	if err := json.Unmarshal(sec["op"].Out, e); err != nil {
-		return nil, fmt.Errorf("read the journal: entry %s: %w", op, err)
+		return nil, fmt.Errorf("read the journal: entry %s: %w", operation, err)
 	}
 	e.Log = parseLog(string(sec["log"].Out))
 	return e, nil
 }
 
-func (n *shellNode) Blobs(ctx context.Context, op string) (map[string][]byte, error) {
-	out, err := n.runChange(ctx, nil, "blobs", op)
+func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]byte, error) {
+	out, err := n.runChange(ctx, nil, "blobs", operation)
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}

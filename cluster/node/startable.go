@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -63,19 +64,19 @@ func (p *Plan) restartOf(f *Facts) *restart {
 	}
 	r := &restart{facts: f, conf: f.Conf.Bytes}
 	isStopped := false
-	for _, op := range p.opsOn(f.Node) {
-		isInstall := op.Kind == OpPut || op.Kind == OpSwap
+	for _, o := range p.opsOn(f.Node) {
+		isInstall := o.Kind == op.KindPutFile || o.Kind == op.KindSwapFile
 		switch {
-		case isInstall && op.Path == ConfPath:
-			r.conf = p.Blobs[op.Blob]
-		case isInstall && op.Path == KeyPath:
+		case isInstall && o.Path == ConfPath:
+			r.conf = p.Blobs[o.Blob]
+		case isInstall && o.Path == KeyPath:
 			r.hasNewKey = true
-		case op.ChangesNetwork():
+		case o.ChangesNetwork():
 			r.hasNewAddr = true
-		case op.Unit != "corosync":
-		case op.Kind == OpStop:
+		case o.Unit != "corosync":
+		case o.Kind == op.KindStopUnit:
 			isStopped = true
-		case op.Kind == OpAgain, op.Kind == OpStart && isStopped:
+		case o.Kind == op.KindRestartUnit, o.Kind == op.KindStartUnit && isStopped:
 			return r
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 )
 
 // unitTools stand for a node on which the units in $RUNNING run, and corosync is enabled. They record each change in $ASKED.
@@ -68,7 +69,7 @@ func TestTheLeaveOfAnOlderJournalWaitsUntilCorosyncHasStopped(t *testing.T) {
 
 func TestARestartInARollbackLeavesTheStartOfPacemakerToTheExecutor(t *testing.T) {
 	const want = "start corosync\nstop corosync\nstop pacemaker\n"
-	if got := changesBy(t, node.RestartAfter("", "corosync"), "corosync pacemaker"); got != want {
+	if got := changesBy(t, op.RestartAfter("", "corosync"), "corosync pacemaker"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // journalled is a node with an open operation, as its journal has it.
@@ -118,7 +119,7 @@ func TestADamagedEntryOfOneNodeBlocksNoUndo(t *testing.T) {
 
 // Going back to it would repeat later steps, whose files have been replaced since.
 func TestResumeDoesNotGoBackToAStepWhoseFailureWasAWarning(t *testing.T) {
-	act, soft := node.ActOn([]string{"n1"}, node.StopUnit("corosync")), node.ActOn([]string{"n1"}, node.StopUnit("pacemaker"))
+	act, soft := node.ActOn([]string{"n1"}, op.StopUnit("corosync")), node.ActOn([]string{"n1"}, op.StopUnit("pacemaker"))
 	soft.Soft = true
 	plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{ID: "soft", Do: soft}, {ID: "next", Do: act}}}
 	for want, log := range map[string][]node.Note{

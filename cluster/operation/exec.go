@@ -12,7 +12,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/internal/schema"
 )
 
@@ -55,8 +55,8 @@ type Reporter interface {
 const undoTimeout = 5 * time.Minute
 
 var (
-	stepTimeout    = node.TimeLimit() // of a step that has no slow operation
-	restartTimeout = node.TimeLimit(node.RestartAfter("", "corosync"))
+	stepTimeout    = op.TimeLimit() // of a step that has no slow operation
+	restartTimeout = op.TimeLimit(op.RestartAfter("", "corosync"))
 )
 
 // moreTime returns how much longer than usual each wait for corosync may take.
@@ -80,10 +80,10 @@ func undoLimit(steps []node.Step, extraWait time.Duration) time.Duration {
 	for _, s := range steps {
 		for _, act := range s.Undo {
 			limit += extraWait
-			if l := node.TimeLimit(act.Ops...); l > stepTimeout {
+			if l := op.TimeLimit(act.Ops...); l > stepTimeout {
 				limit += l
 			}
-			if actHas(act, opkind.StartsPacemaker|opkind.RestartsUnit) { // the node must join first
+			if actHas(act, op.StartsPacemaker|op.RestartsUnit) { // the node must join first
 				limit += stepTimeout
 			}
 			if len(act.Carry) > 0 { // corosync may have to be restarted
@@ -152,47 +152,47 @@ func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]no
 
 // reopen takes the locks of the nodes for an interrupted operation, and reads their journals
 // again. The caller closes the run.
-func (x *Executor) reopen(ctx context.Context, op *Operation, nodes map[string]node.Node) (*run, *Operation, error) {
-	if err := op.Check(); err != nil {
+func (x *Executor) reopen(ctx context.Context, o *Operation, nodes map[string]node.Node) (*run, *Operation, error) {
+	if err := o.Check(); err != nil {
 		return nil, nil, err
 	}
-	r := x.newRun(op.entry, nodes)
-	r.op = op
-	op, err := r.readAgain(ctx, op)
+	r := x.newRun(o.entry, nodes)
+	r.op = o
+	o, err := r.readAgain(ctx, o)
 	if err != nil {
 		r.close()
 		return nil, nil, err
 	}
-	return r, op, nil
+	return r, o, nil
 }
 
 // Resume continues an interrupted operation. It first takes the locks of the nodes,
 // and then decides by what their journals say. It can be repeated.
-func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]node.Node) error {
-	r, op, err := x.reopen(ctx, op, nodes)
+func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]node.Node) error {
+	r, o, err := x.reopen(ctx, o, nodes)
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	switch op.State {
+	switch o.State {
 	case StateDone:
 		return r.endJournal(ctx, node.Done, nil)
 	case StateUndoing:
-		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "", problem.ToolCommand("op", "undo", op.ID),
-			"operation %s was being undone; it can no longer continue", op.ID)}
+		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "", problem.ToolCommand("op", "undo", o.ID),
+			"operation %s was being undone; it can no longer continue", o.ID)}
 	}
 	for _, name := range r.names() {
 		if _, read := r.logs[name]; !read {
 			return (&problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("its journal cannot be read")}).
-				Advise("bring it back, or: " + problem.ToolCommand("op", "undo", op.ID))
+				Advise("bring it back, or: " + problem.ToolCommand("op", "undo", o.ID))
 		}
 	}
-	if len(op.missing) > 0 { // one node alone must not decide what is done on the others
-		slices.Sort(op.missing)
+	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
+		slices.Sort(o.missing)
 		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
-			problem.ToolCommand("op", "undo", op.ID)+", then run the command again",
+			problem.ToolCommand("op", "undo", o.ID)+", then run the command again",
 			"operation %s is not in the journal of %s: it stopped before it began there, or that journal was lost",
-			op.ID, problem.AndList(op.missing))}
+			o.ID, problem.AndList(o.missing))}
 	}
 	if isDrill(r.entry.Plan) {
 		return r.endDrill(ctx)
@@ -206,13 +206,13 @@ func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]n
 	if err := r.begin(ctx); err != nil { // on the nodes where it has not begun
 		return err
 	}
-	if err := r.resumeWithForeignChanges(ctx, op.firstOpen(), op.lastBegun()); err != nil {
+	if err := r.resumeWithForeignChanges(ctx, o.firstOpen(), o.lastBegun()); err != nil {
 		return err
 	}
-	if op.givenBack() >= 0 {
-		r.repeatsUpTo = op.lastBegun()
+	if o.givenBack() >= 0 {
+		r.repeatsUpTo = o.lastBegun()
 	}
-	return r.runSteps(ctx, op.firstOpen())
+	return r.runSteps(ctx, o.firstOpen())
 }
 
 // Undo rolls back an interrupted operation. It first takes the locks of the nodes,
@@ -220,39 +220,39 @@ func (x *Executor) Resume(ctx context.Context, op *Operation, nodes map[string]n
 //
 // Problems with CodeFinished mean that the operation was already complete. Undo has
 // then only closed its journal. With *UnfinishedOpError, the cluster is not as it was.
-func (x *Executor) Undo(ctx context.Context, op *Operation, nodes map[string]node.Node) error {
-	r, op, err := x.reopen(ctx, op, nodes)
+func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node.Node) error {
+	r, o, err := x.reopen(ctx, o, nodes)
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	if op.State == StateDone {
+	if o.State == StateDone {
 		if err := r.endJournal(ctx, node.Done, nil); err != nil {
 			return err
 		}
 		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "",
-			"operation %s had been carried out in full; only its journal was still open, and is closed now", op.ID)}
+			"operation %s had been carried out in full; only its journal was still open, and is closed now", o.ID)}
 	}
 	r.recovery = r.newRecovery(ctx)
-	r.services.hasMoved = slices.ContainsFunc(r.planned.Steps[:op.lastBegun()+1], movesServices)
-	owed := op.owedNodes()
+	r.services.hasMoved = slices.ContainsFunc(r.planned.Steps[:o.lastBegun()+1], movesServices)
+	owed := o.owedNodes()
 	if owed != nil && len(owed) == 0 { // only its journal is still open
-		if err := r.newUndoing(op.lastBegun(), owed).finish(ctx); err != nil {
-			return r.failedUndoError(ctx, err, op.Stood())
+		if err := r.newUndoing(o.lastBegun(), owed).finish(ctx); err != nil {
+			return r.failedUndoError(ctx, err, o.Stood())
 		}
 		return nil
 	}
 	if err := r.loadBlobs(ctx); err != nil {
 		return err
 	}
-	last := op.lastMaybeBegun()
-	_, stood := op.entry.Plan.FirstToUndo(last)
-	if op.commitsBy(last) { // only a node whose journal was not read can have passed the commit point
+	last := o.lastMaybeBegun()
+	_, stood := o.entry.Plan.FirstToUndo(last)
+	if o.commitsBy(last) { // only a node whose journal was not read can have passed the commit point
 		return r.failedUndoError(ctx, &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
 			Err:    fmt.Errorf("its journal is needed to know whether this step was committed: %s", stood),
 			Remedy: "bring it back, and undo again"}, "")
 	}
-	if last > op.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
+	if last > o.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
 		return r.failedUndoError(ctx, (&problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
 			Err: errors.New("it may be a step ahead, and none of the others has quorum")}).Advise(backOrQuorum), "")
 	}

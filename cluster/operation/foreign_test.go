@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/foreign"
+	"clusterctl/internal/op"
 )
 
 // endWith resumes or undoes the only open operation.
@@ -82,10 +83,10 @@ func TestAnUndoTakesOnlyItsOwnChangeOutOfAFile(t *testing.T) {
 			m, on := w.Machine("n1"), []string{"n1"}
 			m.SetFile(tt.path, tt.before)
 			p := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}}
-			put := node.Op{Kind: node.OpPut, Path: tt.path, Blob: p.AddBlob([]byte(tt.ours)), Mode: "0600"}
+			put := node.Op{Kind: op.KindPutFile, Path: tt.path, Blob: p.AddBlob([]byte(tt.ours)), Mode: "0600"}
 			p.Steps = []node.Step{
-				{ID: "put", Do: node.ActOn(on, put), Undo: []node.Act{node.ActOn(on, node.RestoreFile(tt.path))}},
-				{ID: "next", Do: node.ActOn(on, node.StopUnit("corosync"))},
+				{ID: "put", Do: node.ActOn(on, put), Undo: []node.Act{node.ActOn(on, op.RestoreFile(tt.path))}},
+				{ID: "next", Do: node.ActOn(on, op.StopUnit("corosync"))},
 			}
 			clustertest.KillAtStep(t, w, p, "n1", "next")
 			m.SetFile(tt.path, tt.edited)

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // State is the state of an operation, over all nodes.
@@ -191,7 +191,7 @@ func (o *Operation) owedNodes() []string {
 func (o *Operation) isLeftBehind(name string) bool {
 	for _, step := range o.entry.Plan.Steps {
 		for i, act := range step.Undo {
-			puts := actHas(act, opkind.InstallsConf)
+			puts := actHas(act, op.InstallsConf)
 			did := func(name string) bool { return hasUndone(o.logs[name], actName(step, i)) }
 			if puts && slices.Contains(act.Nodes, name) && !did(name) && slices.ContainsFunc(act.Nodes, did) {
 				return true
@@ -253,10 +253,10 @@ func (o *Operation) firstOpen() int {
 		return drain
 	}
 	for i, s := range o.entry.Plan.Steps {
-		if i == o.lastBegun() && i > 0 && s.Do.HasOp(node.OpConfirm) {
+		if i == o.lastBegun() && i > 0 && s.Do.HasOp(op.KindKeepNetwork) {
 			return i - 1 // the node may have returned to its old network, and then tries the new one again
 		}
-		if i == o.lastBegun() && i > 0 && s.Do.HasOp(opkind.CephAsked) {
+		if i == o.lastBegun() && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
 			return i - 1 // the answer that another node got from Ceph may be days old
 		}
 		if i == o.lastBegun() {

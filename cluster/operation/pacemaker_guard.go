@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -54,7 +54,7 @@ func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act) (rest node.Ac
 	return rest, refusals, node.JoinErrors(err, lost, g.send(joined))
 }
 
-func startsPacemaker(o node.Op) bool { return opHas(o, opkind.StartsPacemaker) }
+func startsPacemaker(o node.Op) bool { return opHas(o, op.StartsPacemaker) }
 
 // needsGuard reports whether an operation may start Pacemaker on a node of a cluster. A rollback also
 // starts it again on machines that ran by themselves, as Debian installs them.
@@ -63,7 +63,7 @@ func needsGuard(plan *node.Plan, name string, o node.Op) bool {
 	switch {
 	case !startsPacemaker(o):
 		return false
-	case !isKnown || !opHas(o, opkind.OnlyIfItRan):
+	case !isKnown || !opHas(o, op.OnlyIfItRan):
 		return true
 	case was.Baseline == nil:
 		return was.Active
@@ -197,7 +197,7 @@ func missesUnplannedMembers(plan *node.Plan, name string, now quorum.Status) boo
 // sendGuarded has the nodes of a rollback carry out an act. On a node that has not joined the others, the
 // rollback continues without Pacemaker. The comparison at its end reports that.
 func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.Act) error) error {
-	if actHas(act, opkind.StartsPacemaker) { // a node that was refused before may have joined since
+	if actHas(act, op.StartsPacemaker) { // a node that was refused before may have joined since
 		u.unjoined = withoutNames(u.unjoined, act.Nodes)
 	}
 	guard := pacemakerGuard{run: u.run, reachable: u.presentNodes(), send: send}
@@ -213,7 +213,7 @@ func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.
 
 // withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
 func withoutPacemaker(ops []node.Op) []node.Op {
-	return withoutOps(ops, opkind.StartsPacemaker|opkind.NeedsPacemaker)
+	return withoutOps(ops, op.StartsPacemaker|op.NeedsPacemaker)
 }
 
 // stopPacemaker stops Pacemaker on the nodes of an act that restarts corosync. A lost connection is left to that act.
@@ -226,7 +226,7 @@ func (u *undoing) stopPacemaker(ctx context.Context, what, name string, act node
 			return nil
 		}
 		u.restarted.Store(nodeName, true)
-		stop := node.ActOn([]string{nodeName}, node.StopUnit("pacemaker"))
+		stop := node.ActOn([]string{nodeName}, op.StopUnit("pacemaker"))
 		if err := u.carryOut(ctx, what, pacemakerActName(name), stop, nil); !node.MayWorkLater(err) {
 			return err
 		}
@@ -248,5 +248,5 @@ func (u *undoing) restartPacemaker(ctx context.Context, what, name string) error
 	if len(nodes) == 0 {
 		return nil
 	}
-	return u.undoAct(ctx, what, pacemakerActName(name), node.Act{Nodes: nodes, Ops: []node.Op{node.StartUnit("pacemaker")}, Soft: true})
+	return u.undoAct(ctx, what, pacemakerActName(name), node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("pacemaker")}, Soft: true})
 }

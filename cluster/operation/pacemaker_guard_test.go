@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // pacedCluster returns a cluster with Pacemaker. One of two nodes has quorum by itself, also right after its start.
@@ -84,9 +85,9 @@ func TestPacemakerStartsOnlyOnANodeThatHasJoinedTheOthers(t *testing.T) {
 				w.Settle()
 			}
 			if tt.midway != nil {
-				whenN2Does(w, node.OpStart, func() error { tt.midway(w); return nil })
+				whenN2Does(w, op.KindStartUnit, func() error { tt.midway(w); return nil })
 			}
-			start := node.ActOn([]string{"n2"}, node.StartUnit("corosync"), node.StartUnit("pacemaker"))
+			start := node.ActOn([]string{"n2"}, op.StartUnit("corosync"), op.StartUnit("pacemaker"))
 			err := w.CarryOut(t, planOf(w, node.Step{ID: "start", What: "start n2", Do: start}))
 			if runs := w.Machine("n2").Active("pacemaker"); runs != (tt.refusal == "") || runs != (err == nil) {
 				t.Fatalf("pacemaker runs: %t; error: %v", runs, err)
@@ -102,8 +103,8 @@ func TestPacemakerWaitsForAMemberThatTakesNoPartInThePlan(t *testing.T) {
 	w := pacedCluster(t, 2)
 	w.Machine("n1").Deaf = true
 	restart := node.ActOn([]string{"n2"},
-		node.StopUnit("pacemaker"), node.StopUnit("corosync"), node.StartUnit("corosync"), node.StartUnit("pacemaker"))
-	whenN2Does(w, node.OpStart, func() error { cutOff(w, "n2"); return nil })
+		op.StopUnit("pacemaker"), op.StopUnit("corosync"), op.StartUnit("corosync"), op.StartUnit("pacemaker"))
+	whenN2Does(w, op.KindStartUnit, func() error { cutOff(w, "n2"); return nil })
 	err := w.CarryOut(t, planOf(w, node.Step{ID: "restart", What: "restart n2", Do: restart}))
 	if err == nil || !strings.Contains(err.Error(), "all members from before") || w.Machine("n2").Active("pacemaker") {
 		t.Errorf("pacemaker runs: %t; error: %v", w.Machine("n2").Active("pacemaker"), err)
@@ -114,14 +115,14 @@ func TestARollbackThatRestartsCorosyncStartsPacemakerOnlyIfTheNodeJoins(t *testi
 	for _, isCutOff := range []bool{false, true} {
 		w := pacedCluster(t, 2)
 		n2 := []string{"n2"}
-		whenN2Does(w, node.OpHasten, func() error {
+		whenN2Does(w, op.KindRetransmitAtOnce, func() error {
 			if isCutOff {
 				cutOff(w, "n2")
 			}
 			return errors.New("it broke")
 		})
-		step := node.Step{ID: "change", What: "change n2", Do: node.ActOn(n2, node.Op{Kind: node.OpHasten})}
-		step.Undo = []node.Act{node.ActOn(n2, node.RestartAfter("change", "corosync"))}
+		step := node.Step{ID: "change", What: "change n2", Do: node.ActOn(n2, node.Op{Kind: op.KindRetransmitAtOnce})}
+		step.Undo = []node.Act{node.ActOn(n2, op.RestartAfter("change", "corosync"))}
 		err := w.CarryOut(t, planOf(w, step))
 		_, isUndone := errors.AsType[*cluster.UndoneError](err)
 		if runs := w.Machine("n2").Active("pacemaker"); runs == isCutOff || isUndone == isCutOff {
@@ -139,10 +140,10 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 	released := decode[node.Entry](t, written).Plan.Steps
 	w := pacedCluster(t, 3)
 	stop := node.Step{ID: "stop", What: "stop n2", Undo: released[0].Undo}
-	stop.Do = node.ActOn([]string{"n2"}, node.StopUnit("pacemaker"), node.StopUnit("corosync"))
+	stop.Do = node.ActOn([]string{"n2"}, op.StopUnit("pacemaker"), op.StopUnit("corosync"))
 	p := planOf(w, stop, released[7])
 	p.Pauses = true
-	whenN2Does(w, node.OpStart, func() error { cutOff(w, "n2"); return nil })
+	whenN2Does(w, op.KindStartUnit, func() error { cutOff(w, "n2"); return nil })
 
 	if err := w.CarryOut(t, p); err == nil || !strings.Contains(cluster.ProblemsOf(err)[0].Remedy, "clusterctl op resume") {
 		t.Fatalf("the run does not pause: %v", err)
@@ -169,8 +170,8 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
 	w := pacedCluster(t, 2)
 	stopAllUnits(w, "n2")
-	whenN2Does(w, node.OpStart, func() error { w.Die("n1"); return nil })
-	start := node.ActOn([]string{"n2"}, node.StartUnit("corosync"), node.StartUnit("pacemaker"))
+	whenN2Does(w, op.KindStartUnit, func() error { w.Die("n1"); return nil })
+	start := node.ActOn([]string{"n2"}, op.StartUnit("corosync"), op.StartUnit("pacemaker"))
 	p := planOf(w, node.Step{ID: "start", What: "start n2", Do: start})
 	p.Pauses = true
 	ps := cluster.ProblemsOf(w.CarryOut(t, p))

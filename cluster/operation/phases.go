@@ -5,7 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // A StepReporter is a Reporter that receives the steps of a plan as such, so that it can show their phases.
@@ -40,7 +40,7 @@ func stepsToUndo(plan *node.Plan, last int) []node.Step {
 // wordedAsUndo returns a step with the words for its undo. remark ends them.
 func wordedAsUndo(plan *node.Plan, step node.Step, remark string) node.Step {
 	step.Turn, step.Stands = "", ""
-	if plan.Pauses && !step.Do.HasOp(opkind.Noout) {
+	if plan.Pauses && !step.Do.HasOp(op.KindSetNoout) {
 		step.What, step.Phase = "make sure that "+problem.AndList(step.Undo[0].Nodes)+" is back in service"+remark, ""
 		return step
 	}

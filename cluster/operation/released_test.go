@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/internal/op"
 )
 
 // Each folder in testdata/journal has the op.json files that the commit of that name wrote on lab nodes.
@@ -75,7 +76,7 @@ func TestAReleasedDelnodeIsNotRolledBackOncePacemakerForgetsTheNode(t *testing.T
 		t.Fatal(err)
 	}
 	plan := decode[node.Entry](t, written).Plan
-	forget := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpForget) })
+	forget := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindForgetNode) })
 	if first, _ := plan.FirstToUndo(forget - 1); first != 0 {
 		t.Errorf("before that, the rollback ends at step %d", first)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // difference is one thing that is not as it was before the operation. Its node is "" if it concerns the cluster.
@@ -80,9 +80,9 @@ func (c *comparison) staysStopped(name, unit string) bool {
 		if !slices.Contains(act.Nodes, name) {
 			continue
 		}
-		for _, op := range act.OpsFor(name) {
-			if op.Unit == unit {
-				isStopped = isStopped && !opHas(op, opkind.StartsUnit) || opHas(op, opkind.StopsUnit)
+		for _, o := range act.OpsFor(name) {
+			if o.Unit == unit {
+				isStopped = isStopped && !opHas(o, op.StartsUnit) || opHas(o, op.StopsUnit)
 			}
 		}
 	}
@@ -146,7 +146,7 @@ func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 
 // putsBack reports whether the rollback installs the file with this hash.
 func (c *comparison) putsBack(hash string) bool {
-	puts := func(op node.Op) bool { return opHas(op, opkind.InstallsFile) && op.Blob == hash }
+	puts := func(o node.Op) bool { return opHas(o, op.InstallsFile) && o.Blob == hash }
 	return slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool {
 		return slices.ContainsFunc(s.Undo, func(a node.Act) bool { return slices.ContainsFunc(a.Ops, puts) })
 	})
@@ -190,8 +190,8 @@ func (c *comparison) newestConfOn() string {
 // nameNow returns a node's name for a command. It is not the plan's if the rollback has kept a rename.
 func (c *comparison) nameNow(name string) string {
 	for _, step := range c.plan.Steps {
-		if c.hasCommitPoint && step.Do.HasOp(opkind.DropName) {
-			if to, isRenamed := strings.CutPrefix(step.Do.Ops[0].Name, name+" "); isRenamed {
+		if c.hasCommitPoint && step.Do.HasOp(op.KindDropOldName) {
+			if from, to := op.NamesOf(step.Do.Ops[0]); from == name {
 				return to
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // healthy returns the state of a member of a cluster of two, with a quorum device and Proxmox VE.
@@ -21,8 +22,8 @@ func healthy(id node.ID) node.Seen {
 
 func TestStatesAreCompared(t *testing.T) {
 	both := []string{"n1", "n2"}
-	trial := []node.Step{{Do: node.ActOn(both, node.Op{Kind: node.OpTry})}}
-	dropsDevice := []node.Step{{Do: node.ActOn(both, node.StopUnit("corosync-qdevice")), Stands: "the device is gone"}, {}}
+	trial := []node.Step{{Do: node.ActOn(both, node.Op{Kind: op.KindTryNetwork})}}
+	dropsDevice := []node.Step{{Do: node.ActOn(both, op.StopUnit("corosync-qdevice")), Stands: "the device is gone"}, {}}
 	for _, c := range []struct {
 		name   string
 		steps  []node.Step

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // comparesPacemaker reports whether a rollback answers for resources and fencing. The undo of a
@@ -77,7 +78,7 @@ func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 // findMaintenanceMode finds that the mode is still on, which the plan has switched on. A node that was cut off
 // may bring it back after the others were rolled back. It is not ended then, because an admin may have set it since.
 func (c *comparison) findMaintenanceMode() {
-	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpMaintain) })
+	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) })
 	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
 	if isOwn && slices.ContainsFunc(c.plan.NodeNames(), isOn) {
 		c.addPassing("", "unless that is wanted, run on a node: crm_attribute -n maintenance-mode -D",

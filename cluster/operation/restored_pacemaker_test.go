@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // withDatabase returns a state in which db and web run on n3, after a change.
@@ -91,7 +92,7 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		p.Pacemaker = stored.Pacemaker
 	}
 	withMaintenance := func(p *cluster.Plan) {
-		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, node.Op{Kind: node.OpMaintain, Name: "on"})})
+		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, node.Op{Kind: op.KindSetMaintenance, Name: "on"})})
 	}
 	for _, c := range []struct {
 		name   string

@@ -3,29 +3,24 @@ package operation
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // A connection whose address is removed hangs, and its shell keeps the lock for half a minute. So before a node loses an
 // address, the run closes all connections that may use it.
 
-// removesAddress reports whether an operation takes an address from a node: see script/keeper_addresses.sh.
-func removesAddress(o node.Op) bool {
-	return o.BeginsTrial() && strings.Contains(o.Name, "~") || o.Kind == node.OpReturn && strings.Contains(o.Name, "=")
-}
-
 // renumbers reports whether the trials of the plan only add and remove addresses.
 func (r *run) renumbers() bool {
-	return slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Do.Ops, removesAddress) })
+	return slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Do.Ops, op.RemovesAddress) })
 }
 
 // needsNewAddress reports whether ops must be sent to the address that the node has moved to. They either remove the
 // old one, or only test the new one.
 func needsNewAddress(planned node.PlanNode, ops []node.Op) bool {
 	return planned.MovesTo.IsValid() && slices.ContainsFunc(ops, func(o node.Op) bool {
-		return o.BeginsTrial() && removesAddress(o) || o == node.ReachAddresses([]string{planned.MovesTo.String()})
+		return o.BeginsTrial() && op.RemovesAddress(o) || o == op.ReachAddresses([]string{planned.MovesTo.String()})
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // getCertificates has the nodes make keys, and has the host of the quorum device sign
@@ -19,14 +20,14 @@ import (
 // keys yet.
 func (r *run) getCertificates(ctx context.Context) error {
 	plan := r.entry.Plan
-	i := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpCertify) })
+	i := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindInstallCertificate) })
 	if i < 0 {
 		return nil
 	}
 	act := &plan.Steps[i].Do
-	at := slices.IndexFunc(act.Ops, func(o node.Op) bool { return o.Kind == node.OpCertify })
+	at := slices.IndexFunc(act.Ops, func(o node.Op) bool { return o.Kind == op.KindInstallCertificate })
 	ended := r.report("have " + plan.Arbiter.Name + " sign the nodes' certificates")
-	text, err := r.signedRequests(ctx, act.Nodes, act.Ops[at].Name)
+	text, err := r.signedRequests(ctx, act.Nodes, op.ClusterOf(act.Ops[at]))
 	ended(err)
 	if err == nil {
 		act.Ops[at].Blob = plan.AddBlob([]byte(text))

@@ -5,17 +5,17 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 func isDrill(plan *node.Plan) bool {
-	return len(plan.Steps) == 1 && plan.Steps[0].Do.HasOp(opkind.Block)
+	return len(plan.Steps) == 1 && plan.Steps[0].Do.HasOp(op.KindBlockTraffic)
 }
 
 // unblockStep returns the step that takes the place of an interrupted drill.
 func unblockStep(drill *node.Plan) node.Step {
 	step := drill.Steps[0]
-	step.What, step.Class, step.Do = "end the drill", node.ClassStart, node.ActOn(step.Do.Nodes, node.Op{Kind: opkind.Unblock})
+	step.What, step.Class, step.Do = "end the drill", node.ClassStart, node.ActOn(step.Do.Nodes, op.UnblockTraffic())
 	return step
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // endAfterFailure brings back the services that are down, and then pauses or rolls back. The step with index failed has
@@ -42,9 +42,9 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 	switch {
 	case step.Class == node.ClassReload:
 		r.awaitLastCommand(ctx, step, 20*time.Second)
-	case actHas(step.Do, opkind.RunsPackageManager):
+	case actHas(step.Do, op.RunsPackageManager):
 		ended := r.report("wait for the package manager to end")
-		r.awaitLastCommand(ctx, step, node.TimeLimit(step.Do.Ops...))
+		r.awaitLastCommand(ctx, step, op.TimeLimit(step.Do.Ops...))
 		ended(nil)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -231,7 +231,7 @@ func checkVotesWithout(a node.Act, seen sighting) error {
 
 // stopsDeviceAlone reports whether an act takes the vote of the quorum device from nodes that stay members.
 func stopsDeviceAlone(a node.Act) bool {
-	return actHas(a, opkind.StopsDevice) && !actHas(a, opkind.StopsCorosync)
+	return actHas(a, op.StopsDevice) && !actHas(a, op.StopsCorosync)
 }
 
 // checkVotesWithoutDevice refuses an act for those of its nodes that need the quorum device now. A node of the plan counts

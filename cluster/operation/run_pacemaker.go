@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 const (
@@ -146,7 +146,7 @@ func (r *run) isFenced(name string) bool {
 
 // mustStayOpen reports whether a rollback from this step would stop more nodes, after one was fenced.
 func (r *run) mustStayOpen(last int) bool {
-	stopsNodes := func(a node.Act) bool { return actHas(a, opkind.RestartsUnit|opkind.StopsUnit) }
+	stopsNodes := func(a node.Act) bool { return actHas(a, op.RestartsUnit|op.StopsUnit) }
 	first, _ := r.entry.Plan.FirstToUndo(last)
 	steps := r.entry.Plan.Steps[first : last+1]
 	return slices.ContainsFunc(r.names(), r.isFenced) &&
@@ -156,7 +156,7 @@ func (r *run) mustStayOpen(last int) bool {
 // watchStop looks at pacemaker from another node while a step stops it. It says which resource the
 // stop waits for. The function that it returns gets the step's error, and returns it with its cause.
 func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) error) {
-	if !actHas(step.Do, opkind.StopsPacemaker) {
+	if !actHas(step.Do, op.StopsPacemaker) {
 		return func(err error) error { return err }
 	}
 	witness, wait := r.findWitness(ctx, step)
@@ -212,10 +212,10 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerReader, crm.Wait) {
 	steps := r.entry.Plan.Steps
 	next := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }) + 1
-	if next == len(steps) || !actHas(steps[next].Do, opkind.WaitsForPacemaker) {
+	if next == len(steps) || !actHas(steps[next].Do, op.WaitsForPacemaker) {
 		return nil, crm.Wait{}
 	}
-	wait, _ := crm.ParseWait(steps[next].Do.Ops[0].Name) // the next step reports an error
+	wait, _ := op.WaitOf(steps[next].Do.Ops[0]) // the next step reports an error
 	for _, name := range withoutNames(steps[next].Do.Nodes, step.Do.Nodes) {
 		if n, err := r.node(ctx, name); err == nil {
 			reader, _ := n.(node.PacemakerReader)

@@ -6,13 +6,13 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // withTitle returns a step as the progress shows it. A step that prepares machines names them,
 // because it skips those that need nothing.
 func withTitle(step node.Step) node.Step {
-	if actHas(step.Do, opkind.PreparesMachine) {
+	if actHas(step.Do, op.PreparesMachine) {
 		step.What += " on " + problem.NamesOrCount(step.Do.Nodes)
 	}
 	return step
@@ -21,9 +21,9 @@ func withTitle(step node.Step) node.Step {
 // withPackageRemedy adds a remedy to the error of a step in which a package manager has failed.
 func withPackageRemedy(act node.Act, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
-	if ok && actHas(act, opkind.RunsPackageManager) && failed.Code == problem.CodeStep {
+	if ok && actHas(act, op.RunsPackageManager) && failed.Code == problem.CodeStep {
 		failed.Code, failed.Remedy = problem.CodePackages, packageRemedy(failed.Err.Error())
-		if act.Soft && actHas(act, opkind.PreparesMachine) {
+		if act.Soft && actHas(act, op.PreparesMachine) {
 			failed.Code, failed.Remedy = problem.CodeLeftToDo, "the node joins without them; if the cluster needs them, install them by hand"
 		}
 	}

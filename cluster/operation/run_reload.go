@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // needsSecondReload reports whether a member still expects more votes than the
@@ -18,7 +19,7 @@ import (
 // expected votes.
 func (r *run) needsSecondReload(ctx context.Context, a node.Act, said map[string]*node.Runtime) bool {
 	f, err := corosyncconf.Parse(node.ConfPath, r.entry.Plan.Blobs[a.Conf])
-	if a.Conf == "" || err != nil || !a.HasOp(node.OpReload) {
+	if a.Conf == "" || err != nil || !a.HasOp(op.KindReloadConf) {
 		return false
 	}
 	conf := f.Config()

@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // This file has what plans need that take one node after the other out of service: they pause
@@ -28,7 +28,7 @@ const (
 func (r *run) pausesAt(i int) bool {
 	plan := r.entry.Plan
 	step := plan.Steps[i]
-	if actHas(step.Do, opkind.StaysOpen) || step.Compares != nil && !step.Compares.RollsBack {
+	if actHas(step.Do, op.StaysOpen) || step.Compares != nil && !step.Compares.RollsBack {
 		return true
 	}
 	return plan.Pauses && slices.ContainsFunc(plan.Steps[:i+1], func(s node.Step) bool { return len(s.Undo) > 0 })
@@ -47,7 +47,7 @@ func (r *run) pausedError(step node.Step, cause error) error {
 // index of the last step that was begun.
 func keptByPaused(plan *node.Plan, last int) string {
 	for _, step := range plan.Steps[:last+1] {
-		if kept := node.TraitsOf(step.Do.Ops...).Kept; kept != "" {
+		if kept := op.TraitsOf(step.Do.Ops...).Kept; kept != "" {
 			return kept
 		}
 	}
@@ -56,17 +56,17 @@ func keptByPaused(plan *node.Plan, last int) string {
 
 // outlastsCall reports whether an act may be sent many times, and so take longer than its TimeLimit.
 func outlastsCall(a node.Act) bool {
-	traits := node.TraitsOf(a.Ops...)
-	return traits.PendingLimit > 0 || traits.Has(opkind.Reboots)
+	traits := op.TraitsOf(a.Ops...)
+	return traits.PendingLimit > 0 || traits.Has(op.Reboots)
 }
 
 // followPending continues a step that is still at work on a node. err is the result of the first attempt.
 func (r *run) followPending(ctx context.Context, name string, step node.Step, err error) error {
-	traits := node.TraitsOf(step.Do.Ops...)
+	traits := op.TraitsOf(step.Do.Ops...)
 	if traits.PendingLimit > 0 || errors.Is(err, node.ErrPending) {
-		err = r.repeatWhilePending(ctx, name, step, cmp.Or(traits.PendingLimit, node.TimeLimit(step.Do.Ops...)), err)
+		err = r.repeatWhilePending(ctx, name, step, cmp.Or(traits.PendingLimit, op.TimeLimit(step.Do.Ops...)), err)
 	}
-	if err == nil && traits.Has(opkind.InstallsUpdates) {
+	if err == nil && traits.Has(op.InstallsUpdates) {
 		r.warnOfKeptFiles(ctx, name)
 	}
 	return withRollingRemedy(name, traits, err)
@@ -79,7 +79,7 @@ func (r *run) repeatStep(ctx context.Context, name string, step node.Step) error
 		return err
 	}
 	ops := step.Do.OpsFor(name)
-	return r.doOps(ctx, n, node.Note{Phase: node.Doing, Step: step.ID}, ops, node.TimeLimit(ops...)+r.moreTime())
+	return r.doOps(ctx, n, node.Note{Phase: node.Doing, Step: step.ID}, ops, op.TimeLimit(ops...)+r.moreTime())
 }
 
 func (r *run) repeatWhilePending(ctx context.Context, name string, step node.Step, limit time.Duration, err error) error {
@@ -111,7 +111,7 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine reboots now")}).
 			Advise("when it is back, finish the run with: " + problem.ToolCommand("op", "resume"))
 	}
-	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, opkind.Reboots) })
+	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, op.Reboots) })
 	limit := time.Duration(step.Do.Ops[i].N) * time.Second
 	ended := r.report("wait for " + name + " to boot")
 	for began := time.Now(); time.Since(began) < limit && pauseFor(ctx, retryPause); r.dropNode(name) {
@@ -164,12 +164,12 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 }
 
 // withRollingRemedy adds what to do to the error of a step that has failed on a node.
-func withRollingRemedy(name string, traits opkind.Traits, err error) error {
+func withRollingRemedy(name string, traits op.Traits, err error) error {
 	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy || err == nil || node.MayWorkLater(err) || traits.Remedy == "" {
 		return err
 	}
 	code := problem.CodeStep
-	if traits.Has(opkind.InstallsUpdates) {
+	if traits.Has(op.InstallsUpdates) {
 		code = problem.CodePackages
 	}
 	return &problem.NodeError{Node: name, Code: code, Remedy: traits.Remedy, Err: err}

@@ -10,8 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // This file is the executor's main path, from top to bottom. For each step it checks the guards, sends the Ops, which the
@@ -124,8 +123,8 @@ func (r *run) sendGuarded(ctx context.Context, step node.Step) error {
 
 // sendStep sends the operations of a step to its nodes, and waits until they have ended there.
 func (r *run) sendStep(ctx context.Context, step node.Step) error {
-	limit, explained := node.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
-	if actHas(step.Do, opkind.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
+	limit, explained := op.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
+	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
 		explained = nil
 	}
 	done, stop := r.explainNodes(limit, explained)
@@ -147,16 +146,16 @@ func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit
 	switch {
 	case slices.ContainsFunc(ops, node.Op.ChangesNetwork):
 		return r.followTrial(ctx, name, note, ops, err)
-	case actHas(step.Do, opkind.Reboots):
+	case actHas(step.Do, op.Reboots):
 		return r.followReboot(ctx, name, step, err)
 	}
 	return r.followPending(ctx, name, step, err)
 }
 
-// doOps has a node carry out operations. If the first one is OpIdle, it waits for pacemaker before.
+// doOps has a node carry out operations. If the first one is op.AwaitIdle, it waits for pacemaker before.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
-	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], opkind.WaitsForPacemaker) {
-		wait, err := crm.ParseWait(ops[0].Name)
+	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], op.WaitsForPacemaker) {
+		wait, err := op.WaitOf(ops[0])
 		if err == nil {
 			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
 		}
@@ -165,7 +164,7 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 		}
 	}
 	err := n.Do(ctx, r.entry.ID, note, ops, limit)
-	warning, isDone := errors.AsType[opkind.WarningError](err)
+	warning, isDone := errors.AsType[op.WarningError](err)
 	if !isDone {
 		return err
 	}
@@ -179,7 +178,7 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 // commit point. A wait is otherwise noted only when it is over, and op undo would not know of the commit point.
 func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	steps := r.entry.Plan.Steps
-	if i == 0 || steps[i-1].Stands == "" || !actHas(steps[i].Do, opkind.WaitsForPacemaker) {
+	if i == 0 || steps[i-1].Stands == "" || !actHas(steps[i].Do, op.WaitsForPacemaker) {
 		return
 	}
 	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step finds out what is wrong with a node

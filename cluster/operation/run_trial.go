@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -24,12 +25,12 @@ const confirmPatience = 10 * time.Second
 
 // connectFor returns the connection over which a node is to carry out ops.
 func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.Node, error) {
-	planned, losesAddress := r.plannedNode(name), slices.ContainsFunc(ops, removesAddress)
+	planned, losesAddress := r.plannedNode(name), slices.ContainsFunc(ops, op.RemovesAddress)
 	if losesAddress {
 		r.hangUpVia(name)
 	}
 	switch {
-	case node.Act{Ops: ops}.HasOp(node.OpConfirm), needsNewAddress(planned, ops):
+	case node.Act{Ops: ops}.HasOp(op.KindKeepNetwork), needsNewAddress(planned, ops):
 		return r.connectAnew(ctx, name, confirmPatience)
 	case losesAddress && planned.MovesTo.IsValid():
 		return r.connectAtOldAddress(ctx, name)
@@ -41,16 +42,16 @@ func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.
 // until the new network is set up. err is how ops have ended; it is returned in all other cases.
 // When a new network is kept, it looks at the bonds.
 func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops []node.Op, err error) error {
-	i := slices.IndexFunc(ops, func(o node.Op) bool { return o.BeginsTrial() || o.Kind == node.OpConfirm })
+	i := slices.IndexFunc(ops, func(o node.Op) bool { return o.BeginsTrial() || o.Kind == op.KindKeepNetwork })
 	if i < 0 || ctx.Err() != nil {
 		return err
 	}
 	trial := ops[i]
-	switch isMoving := err == nil && trial.Kind == node.OpLaunch; {
-	case trial.Kind == node.OpConfirm && err == nil:
+	switch isMoving := err == nil && trial.Kind == op.KindTryNetworkDetached; {
+	case trial.Kind == op.KindKeepNetwork && err == nil:
 		r.warnOfBonds(ctx, name, trial)
 		return nil
-	case trial.Kind == node.OpConfirm, !isMoving && !node.LostConnection(err):
+	case trial.Kind == op.KindKeepNetwork, !isMoving && !node.LostConnection(err):
 		return r.blameVLANs(name, err)
 	}
 	n, err := r.connectAnew(ctx, name, time.Duration(trial.N)*time.Second)
@@ -58,8 +59,8 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
 			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
 	}
-	trial.Kind = node.OpAwait
-	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, node.TimeLimit(trial)))
+	trial = op.AwaitNetwork(trial)
+	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, op.TimeLimit(trial)))
 }
 
 // firstCause says why a connection has failed. A node that is cut off fails in the same way at each
@@ -92,17 +93,16 @@ func (r *run) adviseCutOff(name string) string {
 	return advice + "; if a switch needs more time, raise --confirm"
 }
 
-// newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)". The plan has them
-// from describeVLANs in cluster/internal/network/trial.go.
+// newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)".
 func (r *run) newVLANs(name string) []string {
 	var vlans []string
 	for _, step := range r.entry.Plan.Steps {
-		for _, op := range step.Do.Ops {
-			if op.Kind != node.OpConfirm || op.Node != name {
+		for _, o := range step.Do.Ops {
+			if o.Kind != op.KindKeepNetwork || o.Node != name {
 				continue
 			}
-			for _, match := range vlanWord.FindAllStringSubmatch(op.Name, -1) {
-				vlans = append(vlans, fmt.Sprintf("VLAN %s (%s)", match[2], match[1]))
+			for _, vlan := range op.VLANsOf(o) {
+				vlans = append(vlans, fmt.Sprintf("VLAN %s (%s)", vlan.ID, vlan.Device))
 			}
 		}
 	}
@@ -110,7 +110,6 @@ func (r *run) newVLANs(name string) []string {
 }
 
 var (
-	vlanWord = regexp.MustCompile(`\bvlan:(\S+)=(\d+)`)
 	// silentNetwork matches what script/keeper_checks.sh says if packets do not arrive.
 	silentNetwork = regexp.MustCompile(`gets no answer from|the (gateway|node at) .* does not answer`)
 )
@@ -129,10 +128,11 @@ const bondPatience = 10 * time.Second
 // warnOfBonds warns if a bond that the node has just kept is degraded. The network stays: it has
 // passed the trial, and the admin may be about to plug in a cable or to configure the switch.
 func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
-	if !strings.Contains(confirm.Name, "@") { // PORT@BOND: see describePlanned in cluster/internal/network/trial.go
+	changed := op.DevicesWithPortsOf(confirm)
+	if len(changed) == 0 {
 		return
 	}
-	isUnchanged := func(f node.BondFault) bool { return !strings.Contains(confirm.Name+" ", "@"+f.Bond+" ") }
+	isUnchanged := func(f node.BondFault) bool { return !slices.Contains(changed, f.Bond) }
 	for deadline := time.Now().Add(bondPatience); ; {
 		faults := slices.DeleteFunc(r.readBondFaults(ctx, name), isUnchanged)
 		if len(faults) == 0 || time.Now().After(deadline) || !pauseFor(ctx, 500*time.Millisecond) {

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -32,8 +33,8 @@ func TestATrialWaitsForTheNetworkButRepeatsNoRefusedLogin(t *testing.T) {
 
 // trialRun is a run in which n1 tries a network with a new VLAN and a new bond.
 func trialRun(x *Executor) (r *run, try, confirm node.Op) {
-	try = node.Op{Kind: node.OpTry, Node: "n1", N: 30}
-	confirm = node.Op{Kind: node.OpConfirm, Node: "n1", Name: "eno1@bond0 bond0.5=10.0.0.1/24 vlan:bond0.5=5"}
+	try = node.Op{Kind: op.KindTryNetwork, Node: "n1", N: 30}
+	confirm = node.Op{Kind: op.KindKeepNetwork, Node: "n1", Name: "eno1@bond0 bond0.5=10.0.0.1/24 vlan:bond0.5=5"}
 	plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.Act{Ops: []node.Op{confirm}}}}}
 	return x.newRun(node.Entry{Plan: plan}, nil), try, confirm
 }

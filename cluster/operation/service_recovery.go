@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -29,9 +29,9 @@ func isGiveBack(n node.Note) bool { return strings.HasSuffix(n.Step, giveBackSuf
 func openDrains(plan *node.Plan, last int) (drains []int) {
 	for i, s := range plan.Steps[:last+1] {
 		// Whether the last step has stopped Pacemaker shows in its state.
-		isHarmless := s.Class == node.ClassPrepare || s.Do.HasOp(opkind.StopGuests) || i == last && actHas(s.Do, opkind.StopsPacemaker)
+		isHarmless := s.Class == node.ClassPrepare || s.Do.HasOp(op.KindStopGuests) || i == last && actHas(s.Do, op.StopsPacemaker)
 		switch {
-		case s.Do.HasOp(node.OpDrain), s.Do.HasOp(opkind.NoteGuests):
+		case s.Do.HasOp(op.KindDrain), s.Do.HasOp(op.KindNoteGuests):
 			drains = append(drains, i)
 		case !isHarmless:
 			drains = nil
@@ -89,9 +89,9 @@ func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
 	}
 	var home string
 	for _, i := range drains {
-		if step := plan.Steps[i]; step.Do.HasOp(node.OpDrain) && c.mayTakeWork(ctx, step.Do.Nodes[0], look) {
+		if step := plan.Steps[i]; step.Do.HasOp(op.KindDrain) && c.mayTakeWork(ctx, step.Do.Nodes[0], look) {
 			name := step.Do.Nodes[0]
-			if c.send(ctx, step.ID, "give "+name+" its work back", node.ActOn(step.Do.Nodes, node.Op{Kind: node.OpUndrain})) {
+			if c.send(ctx, step.ID, "give "+name+" its work back", node.ActOn(step.Do.Nodes, op.Undrain(op.ByThisOperation))) {
 				home = name
 			}
 		}
@@ -131,8 +131,8 @@ func (c *recovery) send(ctx context.Context, id, what string, act node.Act) bool
 // the step that would tell has not run yet.
 func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 	steps := c.entry.Plan.Steps[failed:]
-	if !steps[0].Do.HasOp(opkind.Migrate) || len(steps) == 1 || !steps[1].Do.HasOp(opkind.RunGuests) {
-		return steps[0].Do.HasOp(opkind.RunGuests)
+	if !steps[0].Do.HasOp(op.KindMigrateGuests) || len(steps) == 1 || !steps[1].Do.HasOp(op.KindRunGuests) {
+		return steps[0].Do.HasOp(op.KindRunGuests)
 	}
 	check := steps[1]
 	check.ID = c.entry.Plan.Steps[drain].ID + "/check"
@@ -148,7 +148,7 @@ func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 // from the undo of their drain.
 func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 	steps := c.entry.Plan.Steps
-	revives := func(a node.Act) bool { return a.HasOp(opkind.ReviveGuests) }
+	revives := func(a node.Act) bool { return a.HasOp(op.KindRunNotedGuests) }
 	for _, step := range slices.Backward(steps[:failed]) {
 		i := slices.IndexFunc(step.Undo, revives)
 		if i < 0 {
@@ -159,7 +159,7 @@ func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 			switch on := problem.AndList(act.Nodes); {
 			case revives(act):
 				isBack = c.send(ctx, steps[drain].ID, "start the guests on "+home, act) && isBack
-			case act.HasOp(opkind.Migrate) && on != home:
+			case act.HasOp(op.KindMigrateGuests) && on != home:
 				isBack = c.send(ctx, steps[drain].ID, "migrate the guests from "+on+" back to "+home, act) && isBack
 			}
 		}
@@ -225,7 +225,7 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, look ser
 // guardUndrain is awaitCurrentScores for an act of a rollback.
 func (u *undoing) guardUndrain(ctx context.Context, act node.Act) error {
 	c := u.run.recovery
-	if before := c.services.before; before == nil || len(before.Promoted) == 0 || !act.HasOp(node.OpUndrain) {
+	if before := c.services.before; before == nil || len(before.Promoted) == 0 || !act.HasOp(op.KindUndrain) {
 		return nil
 	}
 	var ps problem.Problems
@@ -288,26 +288,24 @@ func (c *recovery) awaitServices(ctx context.Context, home string, send func(act
 
 // repairsFor returns what has to be done before the cluster manager starts the services again, each only once.
 func (c *recovery) repairsFor(first, look serviceLook, home string) (repairs []node.Step) {
-	add := func(on string, op node.Op, what string) {
-		step := node.Step{ID: "repair", What: what, Do: node.ActOn([]string{on}, op)}
+	add := func(on string, o node.Op, what string) {
+		step := node.Step{ID: "repair", What: what, Do: node.ActOn([]string{on}, o)}
 		check := node.Plan{Nodes: c.entry.Plan.Nodes, Steps: []node.Step{step}} // the names come from a node
-		if !slices.Contains(c.tried, op) && check.Check() == nil {
-			c.tried, repairs = append(c.tried, op), append(repairs, step)
+		if !slices.Contains(c.tried, o) && check.Check() == nil {
+			c.tried, repairs = append(c.tried, o), append(repairs, step)
 		}
 	}
 	if home != "" {
 		for _, id := range look.inError {
-			add(home, reclaimOp(id), "bring "+id+" back to "+home)
+			add(home, op.ReclaimGuest(id), "bring "+id+" back to "+home)
 		}
 	}
 	for _, f := range c.services.blockingStarts(first, look) {
-		add(look.from, node.Op{Kind: opkind.ConfineFailure, Name: f.Resource + " " + f.Node},
+		add(look.from, op.ConfineFailure(f.Resource, f.Node),
 			fmt.Sprintf("keep %s off %s only, where it does not start", f.Resource, f.Node))
 	}
 	return repairs
 }
-
-func reclaimOp(guest string) node.Op { return node.Op{Kind: opkind.ReclaimGuest, Name: guest} }
 
 // blockingStarts returns the failed starts that this run has caused by moving a resource, and that keep it from the nodes
 // which can run it. Either the agent calls the failure fatal, or Pacemaker tries the same node again and again.

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/internal/pveha"
 )
 
@@ -139,7 +139,7 @@ func (w *serviceWatch) patience() time.Duration {
 }
 
 func movesServices(s node.Step) bool {
-	return s.Do.HasOp(node.OpDrain) || actHas(s.Do, opkind.StopsPacemaker)
+	return s.Do.HasOp(op.KindDrain) || actHas(s.Do, op.StopsPacemaker)
 }
 
 // watchBefore notes what runs, if the step with this index moves services away. Other people may have changed that since
@@ -148,7 +148,7 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 	plan, w := r.entry.Plan, r.services
 	step := plan.Steps[i]
 	w.isAwaitingMove = i > 0 && movesServices(plan.Steps[i-1]) && w.hasForecast()
-	if step.Do.HasOp(opkind.Migrate) {
+	if step.Do.HasOp(op.KindMigrateGuests) {
 		r.migratedAt = time.Now()
 	}
 	if !keepsQuorum(plan) {
@@ -156,11 +156,11 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 	}
 	var drained []string
 	for _, drain := range openDrains(plan, i) {
-		if s := plan.Steps[drain]; s.Do.HasOp(node.OpDrain) {
+		if s := plan.Steps[drain]; s.Do.HasOp(op.KindDrain) {
 			drained = append(drained, s.Do.Nodes...)
 		}
 	}
-	isDrain, isResumedDrain := step.Do.HasOp(node.OpDrain), len(drained) > 0 && !w.hasMoved
+	isDrain, isResumedDrain := step.Do.HasOp(op.KindDrain), len(drained) > 0 && !w.hasMoved
 	if beginsMove := isDrain && len(drained) == 1 || movesServices(step) && len(drained) == 0; beginsMove {
 		w = newServiceWatch(plan)
 		r.services = w
@@ -279,7 +279,7 @@ func (r *run) lookAtGuests(ctx context.Context) (look serviceLook, ok bool) {
 			look.inError = append(look.inError, id)
 		case g.State == "migrate" && !slices.Contains(r.services.stillDown(), id), g.State == "started" && g.Running == "1":
 			serving[id] = []string{g.Node}
-		case g.State == "stopped" && r.recovery != nil && slices.Contains(r.recovery.tried, reclaimOp(id)):
+		case g.State == "stopped" && r.recovery != nil && slices.Contains(r.recovery.tried, op.ReclaimGuest(id)):
 			look.inError = append(look.inError, id)
 		case !slices.Contains([]string{"", "stopped", "request_stop", "freeze"}, g.State):
 			look.down = append(look.down, id)
@@ -292,7 +292,7 @@ func (r *run) lookAtGuests(ctx context.Context) (look serviceLook, ok bool) {
 
 // awaitGuests ends the drain of a node with HA guests. HA calls a guest moved before it has tried to start it.
 func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
-	if len(r.services.guests) == 0 || !step.Do.HasOp(node.OpSettle) {
+	if len(r.services.guests) == 0 || !step.Do.HasOp(op.KindAwaitHASettled) {
 		return nil
 	}
 	explain := r.explainChanges()

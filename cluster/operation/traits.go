@@ -4,16 +4,16 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // actHas reports whether the table of Ops gives one of the flags to an operation of an act.
-func actHas(act node.Act, flags opkind.Flag) bool { return node.TraitsOf(act.Ops...).Has(flags) }
+func actHas(act node.Act, flags op.Flag) bool { return op.TraitsOf(act.Ops...).Has(flags) }
 
 // opHas reports whether the table of Ops gives one of the flags to an operation.
-func opHas(o node.Op, flags opkind.Flag) bool { return node.TraitsOf(o).Has(flags) }
+func opHas(o node.Op, flags op.Flag) bool { return op.TraitsOf(o).Has(flags) }
 
 // withoutOps returns ops without those that have one of the flags.
-func withoutOps(ops []node.Op, flags opkind.Flag) []node.Op {
+func withoutOps(ops []node.Op, flags op.Flag) []node.Op {
 	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, flags) })
 }

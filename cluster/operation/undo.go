@@ -11,7 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // A rollback goes through the acts of Step.Undo, from the last step that was begun
@@ -168,7 +168,7 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 		if stopsDeviceAlone(left) {
 			if err := checkVotesWithoutDevice(u.plan, left, seen); err != nil && left.Soft {
 				u.run.warnOf("warning: ", err)
-				left.Ops = withoutOps(left.Ops, opkind.StopsDevice)
+				left.Ops = withoutOps(left.Ops, op.StopsDevice)
 			} else if err != nil {
 				return err
 			}
@@ -176,7 +176,7 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 		err := u.checkAct(act, left, seen)
 		expired := time.Now().After(deadline)
 		switch {
-		case err == nil && !isPacemakerStopped && left.StopsVoters() && actHas(left, opkind.RestartsUnit):
+		case err == nil && !isPacemakerStopped && left.StopsVoters() && actHas(left, op.RestartsUnit):
 			// Pacemaker can take minutes to stop, so the votes are counted again afterwards.
 			if err = u.stopPacemaker(ctx, what, name, left); err != nil {
 				return err
@@ -270,18 +270,18 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 		if isUnjoined(nodeName) {
 			ops = withoutPacemaker(ops)
 		}
-		if node.TraitsOf(ops...).Has(opkind.RestartsUnit) && u.run.runsPacemaker(ctx, nodeName) {
+		if op.TraitsOf(ops...).Has(op.RestartsUnit) && u.run.runsPacemaker(ctx, nodeName) {
 			u.restarted.Store(nodeName, true)
 		}
-		return u.run.doOps(ctx, n, node.Note{Phase: node.Undoing, Step: name}, ops, node.TimeLimit(ops...)+u.run.moreTime())
+		return u.run.doOps(ctx, n, node.Note{Phase: node.Undoing, Step: name}, ops, op.TimeLimit(ops...)+u.run.moreTime())
 	}
 	var mu sync.Mutex
 	return node.Each(act.Nodes, func(nodeName string) error {
 		err := do(nodeName, act.OpsFor(nodeName))
-		if err != nil && !node.MayWorkLater(err) && act.HasOp(node.OpReload) && seen.isAlone(nodeName) {
+		if err != nil && !node.MayWorkLater(err) && act.HasOp(op.KindReloadConf) && seen.isAlone(nodeName) {
 			// The others may have made a change that no reload can carry out here, such as
 			// another address for a link. This node is alone, so corosync can be restarted.
-			if again := do(nodeName, []node.Op{{Kind: node.OpDisarmed}, {Kind: node.OpAgain, Unit: "corosync"}}); again != nil {
+			if again := do(nodeName, []node.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")}); again != nil {
 				err = (&problem.NodeError{Node: nodeName, Code: problem.CodeStep,
 					Err: fmt.Errorf("%w; and it cannot be restarted: %w", err, again)}).Advise(restartByHand)
 			} else {
@@ -292,7 +292,7 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 			err = failed.Advise("when the node has joined the others: " + problem.ToolCommand("op", "undo"))
 		}
 		if act.Soft && !node.MayWorkLater(err) {
-			if err != nil && slices.Contains(act.Ops, node.Op{Kind: opkind.Standby, Name: "off", Node: nodeName}) {
+			if err != nil && slices.Contains(act.Ops, op.RestoreStandby(false).On(nodeName)) {
 				mu.Lock()
 				u.mayBeInStandby = append(u.mayBeInStandby, nodeName)
 				mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -46,13 +46,13 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 	if u.mayLostNodeRun(seen) {
 		act.Ops = withoutStart(act.Ops)
 	}
-	if slices.Equal(act.Ops, []node.Op{{Kind: node.OpStart, Unit: "corosync"}}) {
+	if slices.Equal(act.Ops, []node.Op{op.StartUnit("corosync")}) {
 		// If corosync dies from now on, it stays down. This node may have been the one that
 		// could tell what became of a lost node.
 		act.Nodes = slices.DeleteFunc(act.Nodes, seen.isRunning)
 	}
 	act.Nodes = u.nodesToRestart(name, act)
-	if actHas(act, opkind.NeedsQuorum) && !seen.hasQuorum(act.Nodes...) {
+	if actHas(act, op.NeedsQuorum) && !seen.hasQuorum(act.Nodes...) {
 		act.Soft = true // without quorum /etc/pve cannot be written; conf sync does it later
 	}
 	if act.One {
@@ -70,22 +70,22 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 }
 
 // stopsNewVoters reports whether an act of a rollback stops voters for good, and does not restart them.
-func stopsNewVoters(act node.Act) bool { return act.StopsVoters() && !actHas(act, opkind.RestartsUnit) }
+func stopsNewVoters(act node.Act) bool { return act.StopsVoters() && !actHas(act, op.RestartsUnit) }
 
 // lateAct returns the part of an act that is left for late nodes. They get back their
 // files. They also reload if corosync runs there, since it may have read a file that is
 // gone by now. Nothing is started and no effect is awaited, because the cluster may
 // have been changed since.
 func (u *undoState) lateAct(act node.Act, seen sighting) node.Act {
-	needsCorosync := act.One || actHas(act, opkind.RestartsUnit)
+	needsCorosync := act.One || actHas(act, op.RestartsUnit)
 	act.Nodes = slices.DeleteFunc(act.Nodes, func(node string) bool {
 		return !slices.Contains(u.late, node) || needsCorosync && !seen.isRunning(node)
 	})
 	act.Want = nil
 	// /etc/pve of a node that the others have unlisted keeps showing the guests that it once had.
-	act.Ops = withoutOps(withoutStart(act.Ops), opkind.NeedsMembership)
+	act.Ops = withoutOps(withoutStart(act.Ops), op.NeedsMembership)
 	if act.One {
-		act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return !opHas(o, opkind.SpreadsConf) })
+		act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return !opHas(o, op.SpreadsConf) })
 	}
 	return act
 }
@@ -99,8 +99,8 @@ func (u *undoState) isOvertaken(name string, nodes []string) bool {
 	for _, step := range u.plan.Steps { // from the last act of the rollback to the first
 		for i, act := range slices.Backward(step.Undo) {
 			later := actName(step, i)
-			changes := actHas(act, opkind.InstallsConf|opkind.RestoresConf)
-			stopsAll := changes && u.plan.StopsAll() && actHas(act, opkind.StopsCorosync)
+			changes := actHas(act, op.InstallsConf|op.RestoresConf)
+			stopsAll := changes && u.plan.StopsAll() && actHas(act, op.StopsCorosync)
 			if later == name || stopsAll && actName(step, i-1) == name {
 				isDue := func(n string) bool { return !u.leftOut[n] && !hasUndone(u.logs[n], later) }
 				return stopsAll && !slices.ContainsFunc(act.Nodes, isDue)
@@ -137,11 +137,11 @@ func (u *undoState) catchUpAct(name string, act node.Act) node.Act {
 }
 
 // nodesToRestart returns the nodes of an act without those that it must not restart. If
-// the act restarts a unit (OpAgain), nodes that the rollback has restarted already are
+// the act restarts a unit (op.RestartUnit), nodes that the rollback has restarted already are
 // left out, because quorum may need them by now. If the act does nothing else, nodes
 // that the operation itself has not restarted are left out too.
 func (u *undoState) nodesToRestart(name string, act node.Act) []string {
-	if !actHas(act, opkind.RestartsUnit) {
+	if !actHas(act, op.RestartsUnit) {
 		return act.Nodes
 	}
 	nodes := slices.DeleteFunc(slices.Clone(act.Nodes), func(nodeName string) bool {
@@ -150,7 +150,7 @@ func (u *undoState) nodesToRestart(name string, act node.Act) []string {
 	if len(act.Ops) > 1 {
 		return nodes
 	}
-	step := act.Ops[0].Name
+	step := op.RequiredStepOf(act.Ops[0])
 	i := slices.IndexFunc(u.plan.Steps, func(s node.Step) bool { return s.ID == step })
 	return slices.DeleteFunc(nodes, func(nodeName string) bool {
 		return i > u.last || u.logs != nil && !slices.Contains(u.logs[nodeName], node.Note{Phase: node.Doing, Step: step})
@@ -188,7 +188,7 @@ var errNoQuorum = errors.New("no node has quorum")
 // nil.
 func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 	if len(left.Nodes) == 0 {
-		if u.late == nil && slices.Contains(whole.Ops, node.Op{Kind: node.OpMaintain, Name: "off"}) {
+		if u.late == nil && slices.Contains(whole.Ops, op.SetMaintenance(false)) {
 			return pacemakerError(whole.Nodes[0], "run on all nodes: systemctl start corosync; then undo again",
 				"corosync runs on no node, so pacemaker is still in maintenance mode")
 		}
@@ -245,7 +245,7 @@ func (u *undoState) checkReload(act node.Act, seen sighting) error {
 // changesConfOrKey reports whether ops give members another configuration or key. A
 // member that does not answer would not get it.
 func changesConfOrKey(ops []node.Op) bool {
-	return node.TraitsOf(ops...).Has(opkind.InstallsConf | opkind.ChangesKey)
+	return op.TraitsOf(ops...).Has(op.InstallsConf | op.ChangesKey)
 }
 
 // strandsLostMember reports whether an act stops the whole cluster around a member that does not
@@ -253,12 +253,12 @@ func changesConfOrKey(ops []node.Op) bool {
 // It may also have been lost after Pacemaker has stopped on the others, and then runs all resources.
 func (u *undoState) strandsLostMember(act node.Act, seen sighting) bool {
 	hasCompanion := slices.ContainsFunc(u.plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, stopsCompanion) })
-	isPartOfStop := stopsCompanion(act) || hasCompanion && actHas(act, opkind.StopsCorosync)
+	isPartOfStop := stopsCompanion(act) || hasCompanion && actHas(act, op.StopsCorosync)
 	return isPartOfStop && u.plan.StopsAll() && seen.seesMember(u.leftOutIDs())
 }
 
 // stopsCompanion reports whether an act stops Pacemaker or HA.
-func stopsCompanion(act node.Act) bool { return actHas(act, opkind.StopsManager) }
+func stopsCompanion(act node.Act) bool { return actHas(act, op.StopsManager) }
 
 // backOrQuorum is the remedy for a lost node that may have quorum while the others have none.
 var backOrQuorum = "bring it back, and undo again; if it is dead for good, the other nodes need quorum first: run systemctl start corosync on them, and see " +
@@ -331,7 +331,7 @@ func (u *undoState) leftOutIDs() []node.ID {
 
 // withoutStart returns ops without those that only start a unit.
 func withoutStart(ops []node.Op) []node.Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, opkind.StartsUnit) && !opHas(o, opkind.ResetsUnit) })
+	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, op.StartsUnit) && !opHas(o, op.ResetsUnit) })
 }
 
 // withoutNames returns names without those in drop.

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/op"
 )
 
 const howNetworksChange = `
@@ -231,7 +231,7 @@ func (a *app) changeNetworks(ctx context.Context, name, done string, call client
 	text := "nothing to change: the networks are as asked for"
 	if t.Done {
 		text = fmt.Sprintf("%s on %s", done, problem.NamesOrCount(t.Plan.ChangedNodes()))
-		if t.Plan.Steps[0].Do.HasOp(node.OpWrite) {
+		if t.Plan.Steps[0].Do.HasOp(op.KindWriteFile) {
 			text += a.withFlags("; to use it: " + proposal("net", "apply"))
 		}
 	}

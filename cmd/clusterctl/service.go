@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/op"
 )
 
 func (a *app) startCmd() *cobra.Command {
@@ -210,5 +211,5 @@ func (a *app) changeServices(ctx context.Context, verb string, s cluster.Service
 
 // isPacemakerWide reports whether a step waits for Pacemaker or sets its mode, which changes no node's services.
 func isPacemakerWide(s node.Step) bool {
-	return s.Do.One && (s.Do.HasOp(node.OpIdle) || s.Do.HasOp(node.OpMaintain))
+	return s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
 }

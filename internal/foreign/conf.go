@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/linediff"
+	"clusterctl/internal/op"
 )
 
 // corosync.conf has to be the same on all nodes, and its config_version must never go down. So a change of it is added to
@@ -84,7 +85,7 @@ func (c *reconciling) reconcileConf(changes []Change) {
 	for _, name := range c.Plan.NodeNames() {
 		before := hashes[c.files[name][node.ConfPath].Before.Hash]
 		c.rewriteFor(name, node.ConfPath, func(o node.Op) []node.Op {
-			if o.Kind == node.OpRestore && o.Name == "" && before != "" {
+			if o.Kind == op.KindRestoreFile && !op.RestoresOnlyPending(o) && before != "" {
 				o = putConf(before)
 			}
 			return []node.Op{o}
@@ -108,7 +109,7 @@ func (c Change) isOnlyVersion() bool {
 }
 
 func putConf(hash string) node.Op {
-	return node.Op{Kind: node.OpPut, Path: node.ConfPath, Blob: hash, Mode: "0644"}
+	return op.NewFile(node.ConfPath, "0644", hash).Put()
 }
 
 // neededConfs returns the files that the nodes may get, by their hashes. A resume may have to install earlier ones again.
@@ -124,7 +125,7 @@ func (c *reconciling) neededConfs() map[string][]byte {
 			}
 		}
 		for name, files := range c.files {
-			restores := func(o node.Op) bool { return o.Kind == node.OpRestore }
+			restores := func(o node.Op) bool { return o.Kind == op.KindRestoreFile }
 			if c.Plan.Seen[name].Version > 0 && slices.ContainsFunc(opsOn(*act, name, node.ConfPath), restores) {
 				confs[files[node.ConfPath].Before.Hash] = files[node.ConfPath].Before.Text
 			}
@@ -238,18 +239,18 @@ func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift ui
 	for _, o := range act.Ops {
 		hash := hashes[o.Blob]
 		switch {
-		case o.Kind == node.OpIDs && o.Version > 0:
+		case o.Kind == op.KindNoteUsedIDs && o.Version > 0:
 			o.Version += shift
 		case hash == "":
-		case o.Kind == node.OpPublish && o.Base != "":
+		case o.Kind == op.KindPublishConf && o.Base != "":
 			o.Blob, o.Base, c.published = hash, c.published, hash
-		case o.Kind == node.OpSwap:
-			ops = append(ops, node.Op{Kind: node.OpStage, Path: o.Path, Blob: hash, Mode: "0644", Node: o.Node})
+		case o.Kind == op.KindSwapFile:
+			ops = append(ops, op.NewFile(o.Path, "0644", hash).Stage("").On(o.Node))
 			o.Blob, o.Base = hash, ""
-		case o.Kind == node.OpUnswap && o.Base == node.Absent:
+		case o.Kind == op.KindTakeBackFile && o.Base == node.Absent:
 			o.Blob = hash
-		case o.Kind == node.OpUnswap:
-			o.Kind, o.Blob, o.Base, o.Mode = node.OpPut, hash, "", "0644"
+		case o.Kind == op.KindTakeBackFile:
+			o = op.NewFile(o.Path, "0644", hash).Put().On(o.Node)
 		default:
 			o.Blob, o.Base = hash, ""
 		}
@@ -282,7 +283,7 @@ func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 	c.result.CatchUp = []node.Act{install}
 	for _, s := range c.Plan.Steps[:c.First] {
 		act, conf := s.Do, s.Do.Conf
-		if act.HasOp(node.OpPublish) {
+		if act.HasOp(op.KindPublishConf) {
 			conf = act.Ops[0].Blob
 		}
 		act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(name string) bool {

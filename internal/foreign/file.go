@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/linediff"
+	"clusterctl/internal/op"
 )
 
 const (
@@ -36,12 +37,12 @@ func (c *reconciling) reconcileFile(change Change) {
 			return
 		}
 		c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
-			if o.Kind == node.OpRestore || o.Kind == node.OpUnswap {
-				o = node.Op{Kind: node.OpPut, Path: o.Path, Blob: change.resultOf(o), Mode: change.Mode}
+			if o.Kind == op.KindRestoreFile || o.Kind == op.KindTakeBackFile {
+				o = op.NewFile(o.Path, change.Mode, change.resultOf(o)).Put()
 			}
 			o.Blob, o.Base = merged[o.Blob], ""
-			if o.Kind == node.OpShare {
-				o.Base, o.Name = change.Now.Hash, ""
+			if o.Kind == op.KindShareFile {
+				o = op.ShareFile(o.Path, change.Now.Hash, o.Blob).On(o.Node)
 			}
 			return []node.Op{o}
 		})
@@ -52,7 +53,7 @@ func (c *reconciling) reconcileFile(change Change) {
 // resultOf returns the hash of the file after an Op.
 func (c Change) resultOf(o node.Op) string {
 	switch {
-	case o.Kind == node.OpAside:
+	case o.Kind == op.KindMoveAside:
 		return node.Absent
 	case o.Blob == "":
 		return c.Before.Hash
@@ -94,30 +95,30 @@ func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string
 
 // leaveAlone returns what remains of an Op of a rollback if its file stays as it is.
 func leaveAlone(o node.Op) []node.Op {
-	if o.Kind == node.OpReturn { // it ends a trial, and replaces only the file that was tried
+	if o.Kind == op.KindRevertNetwork { // it ends a trial, and replaces only the file that was tried
 		return []node.Op{o}
 	}
 	if o.WritesToPVE() {
 		return nil
 	}
-	return []node.Op{{Kind: node.OpRestore, Path: o.Path, Name: "pending"}}
+	return []node.Op{op.RestorePendingFile(o.Path)}
 }
 
 // overwrite makes an Op take the changed file for the one that the operation has left.
 func (c Change) overwrite(o node.Op) []node.Op {
 	switch o.Kind {
-	case node.OpReturn:
+	case op.KindRevertNetwork:
 		if o.Blob == c.Base.Hash {
 			o.Blob = c.Now.Hash
 		}
-	case node.OpSwap: // what was staged is gone if the swap was done before
+	case op.KindSwapFile: // what was staged is gone if the swap was done before
 		mode := c.Mode
 		if o.Path == node.KeyPath || mode == "" {
 			mode = "0400"
 		}
 		o.Base = ""
-		return []node.Op{{Kind: node.OpWrite, Path: o.Path, Blob: o.Blob, Mode: mode}, o}
-	case node.OpUnswap, node.OpShare:
+		return []node.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
+	case op.KindTakeBackFile, op.KindShareFile:
 		o.Base = c.Now.Hash
 	default:
 		o.Base = ""

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/linediff"
+	"clusterctl/internal/op"
 )
 
 // Rest is what is left to do of an operation.
@@ -63,9 +64,9 @@ func (r Rest) acts(p *node.Plan) (acts []*node.Act) {
 // replacedPath returns the file that an Op replaces or relies on, if admins edit such files; or "".
 func replacedPath(o node.Op) string {
 	switch {
-	case o.Kind == node.OpPublish:
+	case o.Kind == op.KindPublishConf:
 		return node.PVEConfPath
-	case o.Kind == node.OpUnstage, o.Kind == node.OpTest, o.Kind == node.OpPending:
+	case o.Kind == op.KindUnstageFile, o.Kind == op.KindTestConf, o.Kind == op.KindCheckPendingFile:
 		return ""
 	case !strings.HasPrefix(o.Path, "/etc/"), o.Path == node.CertificatePath:
 		return ""
@@ -141,7 +142,7 @@ func (r Rest) isForeign(c Change, files map[string]Files) bool {
 	case hash == c.Before.Hash:
 		return false
 	case hash == node.Absent: // nothing is lost on a machine that was only about to join
-		isAside := func(o node.Op) bool { return o.Kind == node.OpAside }
+		isAside := func(o node.Op) bool { return o.Kind == op.KindMoveAside }
 		return r.wasMember(c.Node) && !slices.ContainsFunc(r.begunOps(c), isAside)
 	case c.Path == node.PVEConfPath: // it counts as a node's own file once pmxcfs has copied it
 		for _, own := range files {
@@ -199,7 +200,7 @@ func (r Rest) changeOf(name, path string, f File) Change {
 
 // installs reports whether an Op puts its Blob in place.
 func installs(o node.Op) bool {
-	kinds := []node.OpKind{node.OpPut, node.OpSwap, node.OpUnswap, node.OpConfirm, node.OpShare, node.OpPublish}
+	kinds := []node.OpKind{op.KindPutFile, op.KindSwapFile, op.KindTakeBackFile, op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf}
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -65,7 +66,7 @@ type shellJournal struct{ remote.Shell }
 
 func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []string) (Files, error) {
 	args := append([]string{"show_files", operation}, paths...)
-	out, err := j.RunScript(ctx, ssh.Command{Script: script.Change("foreign.sh"), Args: args, Timeout: node.TimeLimit()})
+	out, err := j.RunScript(ctx, ssh.Command{Script: script.Change("foreign.sh"), Args: args, Timeout: op.TimeLimit()})
 	if err != nil {
 		return nil, fmt.Errorf("read the files of the operation: %w", err)
 	}
@@ -84,7 +85,7 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 }
 
 func (j shellJournal) Amend(ctx context.Context, operation string, blobs map[string][]byte, accepted []Accepted) error {
-	c := ssh.Command{Script: script.Change("foreign.sh"), Args: []string{"amend", operation}, Timeout: node.TimeLimit()}
+	c := ssh.Command{Script: script.Change("foreign.sh"), Args: []string{"amend", operation}, Timeout: op.TimeLimit()}
 	for _, hash := range slices.Sorted(maps.Keys(blobs)) {
 		c.Args, c.Stdin = append(c.Args, "blob", hash, strconv.Itoa(len(blobs[hash]))), append(c.Stdin, blobs[hash])
 	}

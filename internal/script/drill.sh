@@ -10,7 +10,7 @@ op_block() { # $name has words of the form PROTOCOL,ADDRESS,PORT
   nft=$(PATH=$PATH:/usr/sbin:/sbin command -v nft) || fail 'a drill needs nft: install the package nftables' || return
   print_drill_rules >"$rules" || return
   "$nft" --check -f "$rules" || return
-  # The journal is put away before the rules apply, so the unit gets them as an argument. It waits for opkind.DrillLead.
+  # The journal is put away before the rules apply, so the unit gets them as an argument. It waits for op.DrillLead.
   systemd-run -q --collect --unit=clusterctl-drill -p ExecStopPost="-$nft delete table inet clusterctl_drill" \
     /bin/sh -c "sleep 3 && $nft '$(<"$rules")' && sleep $n" || return
   : >"$rules.begun"

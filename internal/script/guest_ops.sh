@@ -1,4 +1,4 @@
-# The Ops for Proxmox VE's guests outside HA; internal/opkind/guests.go says what they do.
+# The Ops for Proxmox VE's guests outside HA; internal/op/guests.go says what they do.
 # Needs: guests.sh ha.sh pmxcfs.sh units.sh
 
 MIGRATION_UNIT=clusterctl-migrate

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 func clientIn(w *clustertest.World) *cluster.Client {
@@ -118,8 +119,8 @@ func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 func TestASecondApplyContinuesAfterTheFailedPlan(t *testing.T) {
 	const file = "cluster: prod\nnodes: {n4: }\nconf: {totem.join: 60}"
 	w := clustertest.Running(t, 3, 4, nil)
-	w.Machine("n2").Fail = func(n cluster.Note, op cluster.Op) error {
-		if n.Phase == cluster.Doing && op.Kind == node.OpSwap && strings.Contains(w.Machine("n2").File(cluster.ConfPath+".new"), "join") {
+	w.Machine("n2").Fail = func(n cluster.Note, o cluster.Op) error {
+		if n.Phase == cluster.Doing && o.Kind == op.KindSwapFile && strings.Contains(w.Machine("n2").File(cluster.ConfPath+".new"), "join") {
 			return errors.New("it broke")
 		}
 		return nil

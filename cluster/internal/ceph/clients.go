@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -51,7 +52,7 @@ func findClients(ctx context.Context, nodes map[string]node.Node) clients {
 // look runs an entry point of script/ceph_look.sh.
 func (c client) look(ctx context.Context, entry string, daemons ...string) (map[string]node.Section, error) {
 	out, err := c.shell.RunScript(ctx, ssh.Command{
-		Script: script.Named("ceph-look"), Args: append([]string{entry}, daemons...), Timeout: node.TimeLimit(),
+		Script: script.Named("ceph-look"), Args: append([]string{entry}, daemons...), Timeout: op.TimeLimit(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("ask Ceph: %w", err)

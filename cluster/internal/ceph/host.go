@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // Host is what a node has of Ceph on its own disks. Reading it asks Ceph nothing, so a Ceph that hangs does not delay it.
@@ -35,7 +35,7 @@ func ParseHost(sec map[string]node.Section) Host {
 func parseDaemons(out []byte) []string {
 	var daemons []string
 	for line := range strings.Lines(string(out)) {
-		if name := strings.TrimSpace(line); opkind.IsCephDaemon(name) && !slices.Contains(daemons, name) {
+		if name := strings.TrimSpace(line); op.IsCephDaemon(name) && !slices.Contains(daemons, name) {
 			daemons = append(daemons, name)
 		}
 	}

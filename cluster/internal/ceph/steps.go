@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // Turn is the turn of one node in a rolling run.
@@ -24,7 +24,7 @@ type Turn struct {
 type Steps struct {
 	Ask          []node.Step // before the drain
 	BeforeReboot []node.Step
-	RebootOps    []node.Op   // before OpReboot, in its step
+	RebootOps    []node.Op   // before op.Reboot, in its step
 	Back         []node.Step // before the node gets its work back
 }
 
@@ -34,24 +34,20 @@ func (t Turn) Steps() Steps {
 	if !atRisk.HasDaemons() {
 		return Steps{Back: t.warnOfOldVersion()}
 	}
-	spare := opFor(opkind.CephSpare, atRisk.Daemons)
+	spare := op.AwaitCephOKToStop(atRisk.Daemons)
 	s := Steps{Ask: []node.Step{t.step("ceph", node.ClassPrepare, t.asker(), "ask Ceph whether "+t.Node+" may stop", spare)}}
 	set, unset := t.nooutSteps()
 	s.BeforeReboot = set
-	if t.MayReboot && t.asker() != t.Node { // otherwise OpReboot asks
+	if t.MayReboot && t.asker() != t.Node { // otherwise op.Reboot asks
 		again := t.step("ceph-again", node.ClassPrepare, t.asker(), "ask Ceph whether "+t.Node+" may reboot", spare)
-		s.BeforeReboot, s.RebootOps = append(set, again), []node.Op{{Kind: opkind.CephAsked}}
+		s.BeforeReboot, s.RebootOps = append(set, again), []node.Op{op.SkipCephCheck()}
 	}
 	s.Back = slices.Concat(t.awaitDaemons(), unset, t.awaitGroups(), t.warnOfOldVersion())
 	return s
 }
 
-func (t Turn) step(id, class, on, what string, op node.Op) node.Step {
-	return node.Step{ID: id + "-" + t.ID, What: what, Class: class, Do: node.ActOn([]string{on}, op)}
-}
-
-func opFor(kind node.OpKind, daemons []string) node.Op {
-	return node.Op{Kind: kind, Name: strings.Join(daemons, " ")}
+func (t Turn) step(id, class, on, what string, o node.Op) node.Step {
+	return node.Step{ID: id + "-" + t.ID, What: what, Class: class, Do: node.ActOn([]string{on}, o)}
 }
 
 func (t Turn) asker() string {
@@ -77,8 +73,8 @@ func (t Turn) nooutSteps() (set, unset []node.Step) {
 	if i := slices.IndexFunc(t.State.Askers, func(name string) bool { return name != t.Node }); i >= 0 {
 		on = t.State.Askers[i]
 	}
-	first := t.step("noout", node.ClassPrepare, on, "set noout for the OSDs of "+t.Node, opFor(opkind.Noout, osds))
-	last := t.step("clear-noout", node.ClassStart, on, "clear noout for the OSDs of "+t.Node, node.Op{Kind: opkind.ClearNoout})
+	first := t.step("noout", node.ClassPrepare, on, "set noout for the OSDs of "+t.Node, op.SetNoout(osds))
+	last := t.step("clear-noout", node.ClassStart, on, "clear noout for the OSDs of "+t.Node, op.ClearNoout())
 	first.Undo = []node.Act{{Nodes: last.Do.Nodes, Ops: last.Do.Ops, Soft: true}}
 	return []node.Step{first}, []node.Step{last}
 }
@@ -88,9 +84,8 @@ func (t Turn) awaitDaemons() []node.Step {
 	if len(daemons) == 0 {
 		return nil
 	}
-	op := opFor(opkind.CephBack, daemons)
-	op.N = t.BootSeconds
-	return []node.Step{t.step("ceph-back", node.ClassStart, t.asker(), "wait for "+describe(daemons)+" of "+t.Node, op)}
+	wait := op.AwaitCephDaemons(daemons, t.BootSeconds)
+	return []node.Step{t.step("ceph-back", node.ClassStart, t.asker(), "wait for "+describe(daemons)+" of "+t.Node, wait)}
 }
 
 // describe returns words such as "the 4 OSDs and the monitor".
@@ -112,7 +107,7 @@ func (t Turn) awaitGroups() []node.Step {
 	if t.State.Degraded > 0 {
 		what += fmt.Sprintf(", except for %d as before the run", t.State.Degraded)
 	}
-	return []node.Step{t.step("ceph-clean", node.ClassStart, t.asker(), what, node.Op{Kind: opkind.CephClean, N: t.State.Degraded})}
+	return []node.Step{t.step("ceph-clean", node.ClassStart, t.asker(), what, op.AwaitCephClean(t.State.Degraded))}
 }
 
 func (t Turn) warnOfOldVersion() []node.Step {
@@ -120,5 +115,5 @@ func (t Turn) warnOfOldVersion() []node.Step {
 		return nil
 	}
 	what := "check which version Ceph's daemons run on " + t.Node
-	return []node.Step{t.step("ceph-version", node.ClassPrepare, t.Node, what, node.Op{Kind: opkind.CephOld})}
+	return []node.Step{t.step("ceph-version", node.ClassPrepare, t.Node, what, op.WarnOfOldCeph())}
 }

@@ -16,6 +16,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/dev/plantest"
 	"clusterctl/internal/dev/sim"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -336,8 +337,8 @@ func (w *World) OnLink1(m *sim.Machine) bool {
 func CountStops(p *cluster.Plan) int {
 	n := 0
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Kind == cluster.OpStop {
+		for _, o := range s.Do.Ops {
+			if o.Kind == op.KindStopUnit {
 				n++
 			}
 		}

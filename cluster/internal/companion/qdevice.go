@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // QdeviceUnit is the systemd unit of the quorum device's daemon on a node. The daemon asks the device for its
@@ -40,9 +41,9 @@ func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.St
 	if !j.Members.HasDevice() {
 		return nil
 	}
-	start := view.UnitStep("qdevice-"+id, node.OpStart, QdeviceUnit, nodes)
+	start := view.StartStep("qdevice-"+id, QdeviceUnit, nodes)
 	start.Do.Ops = append(start.Do.Ops, j.BootOp(QdeviceUnit))
-	start.Undo = []node.Act{pve.LeaveIfVacantAct(j, nodes, node.ResetUnit(QdeviceUnit))}
+	start.Undo = []node.Act{pve.LeaveIfVacantAct(j, nodes, op.ResetUnit(QdeviceUnit))}
 	added := slices.DeleteFunc(slices.Clone(j.Added), func(m node.Member) bool { return !slices.Contains(nodes, m.Name) })
 	start.Do.Want = WantDevice(added, !j.Members.HasDeviceVotes())
 	return []node.Step{start}
@@ -54,7 +55,7 @@ func deviceLockOutOps(v *view.View) (off, undo []node.Op) {
 	if !v.HasDevice() {
 		return nil, nil
 	}
-	return []node.Op{UnregisterDevice(), node.MoveAside(node.CertificatePath)}, []node.Op{node.RestoreFile(node.CertificatePath)}
+	return []node.Op{UnregisterDevice(), op.MoveAside(node.CertificatePath)}, []node.Op{op.RestoreFile(node.CertificatePath)}
 }
 
 // checkDeviceJoin checks that new nodes can use the quorum device of the cluster.
@@ -126,8 +127,8 @@ func RecertifyDevice(v *view.View, nodes []string, name string) []node.Step {
 func CertifyStep(nodes []string, clusterName string) node.Step {
 	return node.Step{
 		ID: "certify", What: "install keys and certificates for the quorum device on " + problem.AndList(nodes), Class: node.ClassPrepare,
-		Do:   node.ActOn(nodes, node.Op{Kind: node.OpCertify, Path: node.CertificatePath, Name: clusterName}),
-		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.CertificatePath))},
+		Do:   node.ActOn(nodes, op.InstallCertificate(node.CertificatePath, clusterName)),
+		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.CertificatePath))},
 	}
 }
 
@@ -137,7 +138,7 @@ func CertifyStep(nodes []string, clusterName string) node.Step {
 const DeviceTime = 60 * time.Second
 
 // UnregisterDevice stops the daemon of the quorum device for good.
-func UnregisterDevice() node.Op { return node.Op{Kind: node.OpUnregister, Unit: QdeviceUnit} }
+func UnregisterDevice() node.Op { return op.UnregisterDevice(QdeviceUnit) }
 
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {

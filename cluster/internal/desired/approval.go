@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // Outline is what an admin approves of a plan: the change, the nodes, and how disruptive it is.
@@ -32,7 +33,7 @@ func OutlineOf(p *node.Plan, v *view.View) Outline {
 		return o
 	}
 	o.before = v.Conf
-	stopsCorosync := func(op node.Op) bool { return op.Kind == node.OpStop && op.Unit == "corosync" }
+	stopsCorosync := func(do node.Op) bool { return do.Kind == op.KindStopUnit && do.Unit == "corosync" }
 	for _, m := range v.RunningMembers(nil) {
 		isStopped := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
 			return slices.Contains(s.Do.Nodes, m.Name) && slices.ContainsFunc(s.Do.OpsFor(m.Name), stopsCorosync)

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -96,7 +97,7 @@ func (c *Cause) Fixable() bool { return c.fix.verb != fixNothing }
 
 // Operation returns the open operation that must be ended to fix the cause, and whether to
 // undo or to resume it. It is nil if a plan fixes the cause.
-func (c *Cause) Operation() (op *operation.Operation, undo bool) {
+func (c *Cause) Operation() (o *operation.Operation, undo bool) {
 	return c.fix.op, c.fix.verb == fixUndo
 }
 
@@ -151,8 +152,8 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 		nodes := with[hash]
 		p.Steps = append(p.Steps, node.Step{
 			ID: fmt.Sprintf("keymode-%d", i+1), What: "let only root read the key on " + problem.AndList(nodes), Class: node.ClassPrepare,
-			Do:   node.ActOn(nodes, node.ProtectKey(hash)),
-			Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.KeyPath))},
+			Do:   node.ActOn(nodes, op.ProtectKey(hash)),
+			Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.KeyPath))},
 		})
 	}
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
@@ -211,8 +212,8 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	p.Steps = append(p.Steps, node.Step{
 		ID: "conf", What: fmt.Sprintf("put the last good corosync.conf, as version %d, on %s", good.ConfigVersion(), problem.AndList(names)),
 		Class:  node.ClassSwitch,
-		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0), file.Test(), file.Put()),
-		Undo:   []node.Act{node.ActOn(names, node.RestoreFile(node.ConfPath))},
+		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0, 0), file.Test(), file.Put()),
+		Undo:   []node.Act{node.ActOn(names, op.RestoreFile(node.ConfPath))},
 		Stands: "all have a corosync.conf that corosync takes",
 	})
 	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}

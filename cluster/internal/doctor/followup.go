@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // followUp has the answers to what doctor asks only after it has seen a symptom, or Pacemaker.
@@ -44,7 +45,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 func findChangeTo(ctx context.Context, n node.Node, version uint64) *node.Entry {
 	past, _ := n.Past(ctx) // it is only evidence
 	activates := func(s node.Step) bool {
-		return s.Do.Want != nil && s.Do.Want.Version == version && s.Do.HasOp(node.OpReload)
+		return s.Do.Want != nil && s.Do.Want.Version == version && s.Do.HasOp(op.KindReloadConf)
 	}
 	for _, p := range past {
 		if p.Entry.Plan != nil && slices.ContainsFunc(p.Entry.Plan.Steps, activates) {

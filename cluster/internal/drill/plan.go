@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/internal/whatif"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // Drill is a failure that a healthy cluster is forecast to survive, and the plan that begins it.
@@ -52,8 +52,7 @@ func New(
 	view.NoteLowest(d.Plan, d.Votes)
 	block := node.Act{Nodes: slices.Sorted(maps.Keys(r.Blocked))}
 	for _, name := range block.Nodes {
-		traffic := strings.Join(r.Blocked[name], " ")
-		block.Ops = append(block.Ops, node.Op{Kind: opkind.Block, Node: name, Name: traffic, N: uint32(lasts.Seconds())})
+		block.Ops = append(block.Ops, op.BlockTraffic(r.Blocked[name], lasts).On(name))
 	}
 	d.Plan.Steps = []node.Step{{
 		ID: "block", What: d.describe(), Class: node.ClassStop, Do: block, Undo: []node.Act{unblock(block.Nodes)},
@@ -83,11 +82,11 @@ func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]n
 	return err
 }
 
-func unblock(nodes []string) node.Act { return node.ActOn(nodes, node.Op{Kind: opkind.Unblock}) }
+func unblock(nodes []string) node.Act { return node.ActOn(nodes, op.UnblockTraffic()) }
 
 // PlanEnd returns the plan that ends the fault early on those of its nodes that are connected.
 func (d *Drill) PlanEnd(nodes map[string]node.Node) *node.Plan {
-	p := &node.Plan{Cluster: d.Plan.Cluster, Command: opkind.EndDrill}
+	p := &node.Plan{Cluster: d.Plan.Cluster, Command: op.EndDrill}
 	p.Nodes = slices.DeleteFunc(slices.Clone(d.Plan.Nodes), func(n node.PlanNode) bool { return nodes[n.Name] == nil })
 	p.Steps = []node.Step{{ID: "unblock", What: "end the drill", Class: node.ClassStart, Do: unblock(p.NodeNames())}}
 	return p

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 var (
@@ -15,17 +15,17 @@ var (
 )
 
 // faultEnd returns until when the fault of a drill lasts, or false for another operation. The operation only begins the fault.
-func (a *analysis) faultEnd(op *finding) (time.Time, bool) {
+func (a *analysis) faultEnd(o *finding) (time.Time, bool) {
 	lasts := time.Minute
-	if found := drillTime.FindStringSubmatch(op.what); found != nil {
+	if found := drillTime.FindStringSubmatch(o.what); found != nil {
 		lasts, _ = time.ParseDuration(found[1])
 	}
-	if !drillCommand.MatchString(op.what) {
+	if !drillCommand.MatchString(o.what) {
 		return time.Time{}, false
 	}
-	end := op.end.Add(opkind.DrillLead + min(lasts, opkind.LongestDrill))
+	end := o.end.Add(op.DrillLead + min(lasts, op.LongestDrill))
 	for _, other := range a.ops {
-		if other.start.After(op.start) && strings.HasSuffix(other.what, "`"+opkind.EndDrill+"`") {
+		if other.start.After(o.start) && strings.HasSuffix(other.what, "`"+op.EndDrill+"`") {
 			end = earlier(end, other.end)
 		}
 	}
@@ -34,15 +34,15 @@ func (a *analysis) faultEnd(op *finding) (time.Time, bool) {
 
 // withDrills puts the failures that a drill can cause down to the drill during which they began.
 func (a *analysis) withDrills(all []*finding) []*finding {
-	for _, op := range slices.Backward(a.ops) { // a reboot may have ended an earlier drill before its time
-		end, isDrill := a.faultEnd(op)
-		if !isDrill || len(op.effects) > 0 { // it was rolled back, or not finished
+	for _, o := range slices.Backward(a.ops) { // a reboot may have ended an earlier drill before its time
+		end, isDrill := a.faultEnd(o)
+		if !isDrill || len(o.effects) > 0 { // it was rolled back, or not finished
 			continue
 		}
-		drill, count := new(*op), len(all)
+		drill, count := new(*o), len(all)
 		all = slices.DeleteFunc(all, func(f *finding) bool {
 			isOfDrill := f.isFenced || slices.Contains([]Cause{LinkDown, Network, Fenced, Watchdog, Arbiter}, f.cause)
-			if !isOfDrill || f.cause == Operation || f.start.Before(op.start) || f.start.After(end) {
+			if !isOfDrill || f.cause == Operation || f.start.Before(o.start) || f.start.After(end) {
 				return false
 			}
 			drill.addEffect(f.sentence())

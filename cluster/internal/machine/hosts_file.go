@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -54,10 +55,10 @@ func (files HostsFiles) PlanEdit(p *node.Plan, id, what string, edit func(nodeNa
 			continue
 		}
 		p.Diff += corosyncconf.UnifiedDiff(name+":"+hosts.Path, name+":"+hosts.Path, old, text)
-		blob := p.AddBlob(text)
+		file := op.NewFile(hosts.Path, "0644", p.AddBlob(text))
 		do.Nodes = append(do.Nodes, name)
-		do.Ops = append(do.Ops, node.Op{Kind: node.OpPut, Path: hosts.Path, Blob: blob, Base: node.Hash(old), Mode: "0644", Node: name})
-		undo.Ops = append(undo.Ops, node.Op{Kind: node.OpUnswap, Path: hosts.Path, Base: blob, Node: name})
+		do.Ops = append(do.Ops, file.Replace(node.Hash(old)).On(name))
+		undo.Ops = append(undo.Ops, file.TakeBack("").On(name))
 	}
 	if undo.Nodes = do.Nodes; len(do.Nodes) == 0 {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // IPv6Path is the file that turns IPv6 off when a node starts.
@@ -60,7 +61,7 @@ func PlanIPv6(s IPv6Change, v *view.View, networks []Host) (*node.Plan, error) {
 	var ps problem.Problems
 	p := v.NewPlan()
 	forgetFloatingAddresses(p, v, networks)
-	var trials []nodeTrial
+	var trials []op.Trial
 	for _, c := range chooseNetworks(v, &ps, task{command: "net ipv6", nodes: s.Nodes}, networks) {
 		text, err := c.editIPv6(s.Off)
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
-	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 func TestPacemakerStopsWhereTheOnlyLinkIsChanged(t *testing.T) {
@@ -38,8 +38,8 @@ func TestPacemakerStopsWhereTheOnlyLinkIsChanged(t *testing.T) {
 		}
 		var got []string
 		for _, s := range p.Steps {
-			if op := s.Do.Ops[0]; op.Unit == "pacemaker" || op.Kind == node.OpTry {
-				got = append(got, fmt.Sprint(op.Kind, s.Do.Nodes))
+			if o := s.Do.Ops[0]; o.Unit == "pacemaker" || o.Kind == op.KindTryNetwork {
+				got = append(got, fmt.Sprint(o.Kind, s.Do.Nodes))
 			}
 		}
 		if strings.Join(got, " ") != tt.want {

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/search"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 var (
@@ -160,9 +161,9 @@ func (r *renumbering) withoutRewritten(file search.File) search.File {
 // plannedReferences returns the references that a node's file has in the end, or nil if the plan does not write it.
 func (r *renumbering) plannedReferences(name, file string) map[string]bool {
 	for _, s := range slices.Backward(r.plan.Steps) {
-		for _, op := range s.Do.OpsFor(name) {
-			text, isNew := r.plan.Blobs[op.Blob]
-			if !isNew || op.Path != file || op.Kind == node.OpTest {
+		for _, o := range s.Do.OpsFor(name) {
+			text, isNew := r.plan.Blobs[o.Blob]
+			if !isNew || o.Path != file || o.Kind == op.KindTestConf {
 				continue
 			}
 			words := map[string]bool{}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/internal/machine"
@@ -17,6 +16,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/accept"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 )
 
 // renumbering is a Renumbering while it is being planned.
@@ -129,22 +129,23 @@ func (r *renumbering) planAdding() (steps []node.Step) {
 		switch {
 		case n.byHand == nil:
 			p.Diff += corosyncconf.UnifiedDiff(n.Node+":"+InterfacesPath, n.Node+":"+InterfacesPath, n.File.Bytes(), n.file.Bytes())
-			var added, gateways, texts []string
+			var added, gateways []op.AddressChange
+			var texts []string
 			for _, m := range n.moves {
-				added = append(added, m.device+"="+m.new.String())
-				gateways = append(gateways, strings.Fields(m.describeGateway("gateway:"+m.gateway.String()+"=%s"))...)
+				added = append(added, op.AddAddress(m.device, m.new))
+				if m.newGateway != m.gateway {
+					gateways = append(gateways, op.SwitchGateway(m.gateway, m.newGateway))
+				}
 				texts = append(texts, fmt.Sprintf("%s beside %s", m.new, m.old.Addr())+m.describeGateway(", with the gateway %s"))
 			}
 			t := r.newAddressTrial(n, n.File.Bytes(), n.both, slices.Concat(added, gateways), n.describeNeighbours(earlier))
-			if n.movesTo.IsValid() {
-				t.try.Kind = node.OpLaunch
-			}
-			try, keep := trialSteps(r.v, i+1, []nodeTrial{t}, r.confirm)
+			t.MovesSSH = n.movesTo.IsValid()
+			try, keep := trialSteps(r.v, i+1, []op.Trial{t}, r.confirm)
 			turn = view.InPhase(fmt.Sprintf("give %s %s", n.Node, problem.AndList(texts)), try, keep)
 		case n.movesTo.IsValid():
 			turn = []node.Step{{
 				ID: fmt.Sprintf("follow-%d", i+1), What: fmt.Sprintf("reconnect to %s at %s", n.Node, n.movesTo), Class: node.ClassPrepare,
-				Do: node.ActOn([]string{n.Node}, node.ReachAddresses([]string{n.movesTo.String()})),
+				Do: node.ActOn([]string{n.Node}, op.ReachAddresses([]string{n.movesTo.String()})),
 			}}
 		}
 		steps, earlier = append(steps, turn...), append(earlier, n.nodeChange)
@@ -158,16 +159,19 @@ func (r *renumbering) planRemoving() (steps []node.Step) {
 		if n.byHand != nil {
 			continue
 		}
-		var removed, texts []string
+		var removed []op.AddressChange
+		var gone []op.Condition
+		var texts []string
 		for _, m := range n.moves {
-			removed, texts = append(removed, m.device+"~"+m.old.String()), append(texts, m.old.Addr().String())
+			removed, gone = append(removed, op.RemoveAddress(m.device, m.old)), append(gone, op.LacksAddress(m.device, m.old))
+			texts = append(texts, m.old.Addr().String())
 		}
-		t := r.newAddressTrial(n, n.both, n.file.Bytes(), removed, removed)
-		try, keep := trialSteps(r.v, len(r.nodes)+i+1, []nodeTrial{t}, r.confirm)
+		t := r.newAddressTrial(n, n.both, n.file.Bytes(), removed, gone)
+		try, keep := trialSteps(r.v, len(r.nodes)+i+1, []op.Trial{t}, r.confirm)
 		if unit := "corosync-qdevice"; n.view.Facts.Units[unit].Running() {
 			// Its connection to the arbiter would hang, and the arbiter refuses a second one until that has timed out.
-			try.Do.Ops = []node.Op{node.StopUnit(unit), t.try, node.StartUnit(unit)}
-			try.Undo[0].Ops = append(try.Undo[0].Ops, node.ReviveUnit(unit))
+			try.Do.Ops = []node.Op{op.StopUnit(unit), t.Try(), op.StartUnit(unit)}
+			try.Undo[0].Ops = append(try.Undo[0].Ops, op.StartUnitIfItRan(unit))
 			r.checkDeviceRestart(n)
 		}
 		steps = append(steps, view.InPhase(fmt.Sprintf("remove %s from %s", problem.AndList(texts), n.Node), try, keep)...)
@@ -187,21 +191,20 @@ func (r *renumbering) checkDeviceRestart(n *renumberedNode) {
 	}
 }
 
-// newAddressTrial returns the trial that changes only addresses. changes are the words of script/keeper_addresses.sh.
-// The node must then have its new addresses and its gateways, and what checks lists: see describePlanned.
-func (r *renumbering) newAddressTrial(n *renumberedNode, from, to []byte, changes, checks []string) nodeTrial {
+// newAddressTrial returns the trial that changes only addresses.
+// The node must then have its new addresses and its gateways, and what checks lists.
+func (r *renumbering) newAddressTrial(n *renumberedNode, from, to []byte, changes []op.AddressChange, checks []op.Condition) op.Trial {
 	diff := r.plan.Diff // the admin is not shown the file in between
 	t := newTrial(r.plan, n.Node, InterfacesPath, node.Hash(from), from, to, r.confirm)
 	r.plan.Diff = diff
-	t.try.Name, t.back.Name = strings.Join(changes, " "), strings.Join(changes, " ")
-	var words []string
+	t.Changes = changes
 	for _, m := range n.moves {
-		words = append(words, m.device+"="+m.new.String())
+		t.Conditions = append(t.Conditions, op.HasAddress(m.device, m.new))
 		if m.newGateway.IsValid() {
-			words = append(words, "gateway:"+m.device+"="+m.newGateway.String())
+			t.Conditions = append(t.Conditions, op.HasGateway(m.device, m.newGateway))
 		}
 	}
-	t.keep.Name = strings.Join(append(words, checks...), " ")
+	t.Conditions = append(t.Conditions, checks...)
 	return t
 }
 

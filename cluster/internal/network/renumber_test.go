@@ -20,6 +20,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 )
 
 const (
@@ -93,9 +94,9 @@ func (c renumberCase) mustPlan(t *testing.T) *node.Plan {
 func filesOf(p *node.Plan, name, path string) []string {
 	var texts []string
 	for _, s := range p.Steps {
-		for _, op := range s.Do.OpsFor(name) {
-			if op.Path == path && (op.Kind == node.OpConfirm || op.Kind == node.OpPut) {
-				texts = append(texts, string(p.Blobs[op.Blob]))
+		for _, o := range s.Do.OpsFor(name) {
+			if o.Path == path && (o.Kind == op.KindKeepNetwork || o.Kind == op.KindPutFile) {
+				texts = append(texts, string(p.Blobs[o.Blob]))
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // planStage returns the step that leaves the new files for net apply, or for Proxmox VE's GUI.
@@ -20,7 +21,7 @@ func planStage(p *node.Plan, changes []*nodeChange) []node.Step {
 	}
 	return []node.Step{{
 		ID: "stage", Class: node.ClassPrepare, What: fmt.Sprintf("write %s on %s", PendingPath, problem.NamesOrCount(do.Nodes)),
-		Do: do, Undo: []node.Act{node.ActOn(do.Nodes, node.RestoreFile(InterfacesPath))},
+		Do: do, Undo: []node.Act{node.ActOn(do.Nodes, op.RestoreFile(InterfacesPath))},
 	}}
 }
 
@@ -37,8 +38,8 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 	return []node.Step{{
 		ID: "unstage", Class: node.ClassPrepare,
 		What: fmt.Sprintf("remove %s, which changes nothing, on %s", PendingPath, problem.NamesOrCount(nodes)),
-		Do:   node.ActOn(nodes, append(guards, node.Op{Kind: node.OpUnstage, Path: InterfacesPath})...),
-		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(InterfacesPath))},
+		Do:   node.ActOn(nodes, append(guards, op.UnstageFile(InterfacesPath))...),
+		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(InterfacesPath))},
 	}}
 }
 
@@ -47,17 +48,15 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 func (c *nodeChange) planStaging(p *node.Plan) node.Op {
 	path := c.Node + ":" + PendingPath
 	p.Diff += corosyncconf.UnifiedDiff(c.Node+":"+InterfacesPath, path, c.File.Bytes(), c.file.Bytes())
-	op := p.InterfacesFile(c.file.Bytes()).Write(node.Hash(c.File.Bytes()))
-	op.Node = c.Node
-	return op
+	return p.InterfacesFile(c.file.Bytes()).Write(node.Hash(c.File.Bytes())).On(c.Node)
 }
 
 // guardPending returns the operation that refuses if the file at PendingPath was changed since the
 // plan was made, as by Proxmox VE's GUI. planned is the hash that the plan gives it.
 func (c *nodeChange) guardPending(planned string) node.Op {
-	op := node.Op{Kind: node.OpPending, Path: InterfacesPath, Blob: planned, Base: node.Absent, Node: c.Node}
+	seen := node.Absent
 	if c.Pending != nil {
-		op.Base = node.Hash(c.Pending.Bytes())
+		seen = node.Hash(c.Pending.Bytes())
 	}
-	return op
+	return op.CheckPendingFile(InterfacesPath, seen, planned).On(c.Node)
 }

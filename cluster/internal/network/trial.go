@@ -20,6 +20,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/interfaces"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // planTrials returns the steps in which the nodes try their new networks and keep them.
@@ -29,7 +30,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 	steps, startHA := outofservice.HAAround(v, atRisk)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
-		var trials []nodeTrial
+		var trials []op.Trial
 		for _, c := range group {
 			trials = append(trials, c.planTrial(p, confirm, earlier))
 			earlier = append(earlier, c)
@@ -167,28 +168,19 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 	return atRisk
 }
 
-// nodeTrial has the operations with which a node tries a new file, keeps it, and returns to the
-// old one.
-type nodeTrial struct{ try, keep, back node.Op }
-
 // newTrial adds a node's new file to the plan. base is the hash of the old one, or Absent.
-func newTrial(p *node.Plan, nodeName, path, base string, old, text []byte, confirm time.Duration) nodeTrial {
+func newTrial(p *node.Plan, nodeName, path, base string, old, text []byte, confirm time.Duration) op.Trial {
 	p.Diff += corosyncconf.UnifiedDiff(nodeName+":"+path, nodeName+":"+path, old, text)
-	op := node.Op{Path: path, Blob: p.AddBlob(text), Base: base, Node: nodeName}
-	t := nodeTrial{op, op, op}
-	t.try.Kind, t.keep.Kind, t.back.Kind = node.OpTry, node.OpConfirm, node.OpReturn
-	t.try.N = uint32(confirm / time.Second)
-	t.back.N = t.try.N
-	return t
+	return op.Trial{Node: nodeName, Path: path, Old: base, New: p.AddBlob(text), Timeout: confirm}
 }
 
 // trialSteps returns the two steps of nodes that try their networks at the same time. checks come before the trial.
-func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Duration, checks ...node.Op) (tryStep, keepStep node.Step) {
+func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Duration, checks ...node.Op) (tryStep, keepStep node.Step) {
 	var nodes []string
 	var try, keep, back []node.Op
 	for _, t := range trials {
-		nodes = append(nodes, t.try.Node)
-		try, keep, back = append(try, t.try), append(keep, t.keep), append(back, t.back)
+		nodes = append(nodes, t.Node)
+		try, keep, back = append(try, t.Try()), append(keep, t.Keep()), append(back, t.Revert())
 	}
 	members := v.RunningMembers(nil)
 	want := &node.Want{
@@ -208,31 +200,28 @@ func trialSteps(v *view.View, number int, trials []nodeTrial, confirm time.Durat
 
 // planTrial adds the node's new interfaces file to the plan. earlier are the nodes that have their
 // new networks when this one keeps its own.
-func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*nodeChange) nodeTrial {
+func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*nodeChange) op.Trial {
 	t := newTrial(p, c.Node, InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
 	// An alias is only another address of its NIC, and an alternative name may be too long for a plan.
 	hasOddName := slices.ContainsFunc(c.changed, func(name string) bool { return interfaces.CheckName(name) != nil })
 	switch {
 	case c.Programs[0] == interfaces.Ifupdown:
-		t.try.Name = strings.Join(c.switchedInterfaces(), " ")
-		t.back.Name = t.try.Name
+		t.Interfaces = c.switchedInterfaces()
+		t.RevertInterfaces = t.Interfaces
 	case len(c.touched) == 0 && !c.hasRemoval && !hasOddName:
-		t.try.Name = strings.Join(c.changed, " ") // the others need not be set up again
+		t.Interfaces = c.changed // the others need not be set up again
 	}
 	if c.movesTo.IsValid() {
-		t.try.Kind = node.OpLaunch
+		t.MovesSSH = true
 		p.Nodes[slices.Index(p.NodeNames(), c.Node)].MovesTo = c.movesTo
 	}
-	words := slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs())
-	t.keep.Name = strings.Join(words, " ")
+	t.Conditions = slices.Concat(c.describePlanned(), c.describeDropped(), c.describeNeighbours(earlier), c.describeVLANs())
 	return t
 }
 
-// describePlanned returns what the node must have before the new network is kept, as has_planned
-// in script/keeper_checks.sh reads it: DEVICE=ADDRESS, PORT@BRIDGE, DEVICE#MTU,
-// mac:DEVICE=MAC and gateway:DEVICE=ADDRESS. Devices have the names that /sys/class/net knows.
-func (c *nodeChange) describePlanned() []string {
-	var words []string
+// describePlanned returns what the node must have before the new network is kept.
+func (c *nodeChange) describePlanned() []op.Condition {
+	var conditions []op.Condition
 	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range c.changed {
 		i := is.Interface(name)
@@ -241,24 +230,24 @@ func (c *nodeChange) describePlanned() []string {
 		}
 		device := c.deviceName(name)
 		for _, p := range globalAddresses(i) {
-			words = append(words, device+"="+p.String())
+			conditions = append(conditions, op.HasAddress(device, p))
 		}
 		for _, port := range i.Ports {
 			if c.FindDevice(port) != nil || is.Interface(port) != nil { // else it is a pattern
-				words = append(words, c.deviceName(port)+"@"+device)
+				conditions = append(conditions, op.HasPort(device, c.deviceName(port)))
 			}
 		}
 		if i.MTU() > 0 {
-			words = append(words, fmt.Sprintf("%s#%d", device, i.MTU()))
+			conditions = append(conditions, op.HasMTU(device, i.MTU()))
 		}
 		if mac := fixedMAC(i); mac != "" && mac != fixedMAC(was.Interface(name)) {
-			words = append(words, "mac:"+device+"="+mac)
+			conditions = append(conditions, op.HasMAC(device, mac))
 		}
 		for _, g := range i.Gateways {
-			words = append(words, "gateway:"+device+"="+g.String())
+			conditions = append(conditions, op.HasGateway(device, g))
 		}
 	}
-	return words
+	return conditions
 }
 
 // fixedMAC returns the MAC address that the file gives an interface, as Linux prints it; "" if there is none.
@@ -273,10 +262,9 @@ func fixedMAC(i *interfaces.Interface) string {
 // vlanNumber matches the names that say which VLAN an interface is: eno1.5 and vlan5.
 var vlanNumber = regexp.MustCompile(`(?:\.|^vlan)(\d+)$`)
 
-// describeVLANs returns vlan:DEVICE=ID for each VLAN that the node begins to use. The node does not
-// check these. The executor names them if the node is cut off.
-func (c *nodeChange) describeVLANs() []string {
-	var words []string
+// describeVLANs returns a condition for each VLAN that the node begins to use.
+func (c *nodeChange) describeVLANs() []op.Condition {
+	var conditions []op.Condition
 	was, is := c.read(c.File), c.read(c.file)
 	for _, changed := range c.changed {
 		i, old := is.Interface(changed), was.Interface(changed)
@@ -291,19 +279,19 @@ func (c *nodeChange) describeVLANs() []string {
 			if vlan := is.Interface(name); vlan != nil {
 				id = cmp.Or(vlan.Value("vlan-id"), id)
 			}
-			word := "vlan:" + name + "=" + id
+			uses := op.UsesVLAN(op.VLAN{Device: name, ID: id})
 			_, err := strconv.ParseUint(id, 10, 12)
-			if err == nil && interfaces.CheckName(name) == nil && !slices.Contains(words, word) {
-				words = append(words, word)
+			if err == nil && interfaces.CheckName(name) == nil && !slices.Contains(conditions, uses) {
+				conditions = append(conditions, uses)
 			}
 		}
 	}
-	return words
+	return conditions
 }
 
-// describeDropped returns DEVICE~ADDRESS for each address that an interface must no longer have.
-func (c *nodeChange) describeDropped() []string {
-	var words []string
+// describeDropped returns a condition for each address that an interface must no longer have.
+func (c *nodeChange) describeDropped() []op.Condition {
+	var conditions []op.Condition
 	planned := map[deviceAddress]bool{}
 	for _, i := range c.read(c.file).Interfaces() {
 		for _, p := range i.Addresses {
@@ -313,24 +301,24 @@ func (c *nodeChange) describeDropped() []string {
 	for _, old := range c.read(c.File).Interfaces() {
 		for _, p := range old.Addresses {
 			if device := c.deviceName(old.Name); !planned[deviceAddress{p, device}] {
-				words = append(words, device+"~"+p.String())
+				conditions = append(conditions, op.LacksAddress(device, p))
 			}
 		}
 	}
-	return words
+	return conditions
 }
 
-// describeNeighbours returns DEVICE>ADDRESS for each new network of the node that an earlier node
-// has got too. The address is that node's, and must answer.
-func (c *nodeChange) describeNeighbours(earlier []*nodeChange) []string {
-	var words []string
+// describeNeighbours returns a condition for each new network of the node that an earlier node
+// has got too. That node's address must answer.
+func (c *nodeChange) describeNeighbours(earlier []*nodeChange) []op.Condition {
+	var conditions []op.Condition
 	for _, own := range c.gained {
 		for _, other := range slices.Backward(earlier) {
 			if i := slices.IndexFunc(other.gained, func(a deviceAddress) bool { return a.Masked() == own.Masked() }); i >= 0 {
-				words = append(words, own.device+">"+other.gained[i].Addr().String())
+				conditions = append(conditions, op.ReachesNeighbour(own.device, other.gained[i].Addr()))
 				break
 			}
 		}
 	}
-	return words
+	return conditions
 }

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // drain moves the work of one node after the other to the other nodes. HA moves its guests beside the others.
@@ -36,8 +36,8 @@ func (b builder) markDrained() []node.Step {
 	if b.Purpose != downtime.Drain || b.v.Node(b.Nodes[0]).Facts.IsDrainedByHand {
 		return nil
 	}
-	mark := b.step("mark", node.ClassPrepare, "note that %s is drained", node.Op{Kind: opkind.MarkDrained, Name: "on"})
-	mark.Undo = []node.Act{node.ActOn(b.Nodes, node.Op{Kind: opkind.MarkDrained, Name: "off"})}
+	mark := b.step("mark", node.ClassPrepare, "note that %s is drained", op.MarkDrained(true))
+	mark.Undo = []node.Act{node.ActOn(b.Nodes, op.MarkDrained(false))}
 	return []node.Step{mark}
 }
 
@@ -47,17 +47,17 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 	var wait []node.Op
 	switch {
 	case b.usesHA(n):
-		mode, work, wait = "maintenance mode", "HA guests", []node.Op{{Kind: node.OpSettle}}
+		mode, work, wait = "maintenance mode", "HA guests", []node.Op{op.AwaitHASettled()}
 	case pacemaker.Runs(n.Facts):
-		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), {Kind: node.OpEmpty}}
+		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
 		if b.Updates {
-			wait = append(wait, node.Op{Kind: opkind.Inventory})
+			wait = append(wait, op.NoteResourceUnits())
 		}
 	default:
 		return nil, nil
 	}
-	first := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), node.Op{Kind: node.OpDrain})...))
-	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(node.Op{Kind: node.OpUndrain}))
+	first := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), op.Drain())...))
+	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(op.Undrain(op.ByThisOperation)))
 	last := b.step("drained", node.ClassPrepare, "wait until the "+work+" have left %s", wait...)
 	phase := first.What + ", and move its " + work + " away"
 	return view.InPhase(phase, first), view.InPhase(phase, last)
@@ -65,8 +65,8 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 
 // memberAct is a part of a drain's undo that needs quorum. A node that has missed the rollback of its votes is no member
 // by then, so the undo continues, and start ends the drain.
-func (b builder) memberAct(op node.Op) node.Act {
-	return node.Act{Nodes: b.Nodes, Ops: []node.Op{op}, Soft: b.GivesUpVotes()}
+func (b builder) memberAct(o node.Op) node.Act {
+	return node.Act{Nodes: b.Nodes, Ops: []node.Op{o}, Soft: b.GivesUpVotes()}
 }
 
 // reviveAct begins the undo of a drain on Proxmox VE, which needs corosync. No other step of the plan would start it.
@@ -98,7 +98,7 @@ func (b builder) stopMasterOps() []node.Op {
 	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
 		return nil
 	}
-	return []node.Op{{Kind: node.OpQuiet, Unit: pve.CrmUnit}}
+	return []node.Op{op.StopHAService(pve.CrmUnit)}
 }
 
 // pacemakerNodes returns the nodes on which Pacemaker stops. In maintenance mode it fences nobody, so it may be disconnected.
@@ -120,11 +120,11 @@ func (b builder) stopPacemaker() []node.Step {
 	}
 	stop := node.Step{
 		ID: id, What: "stop pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
-		Do:   node.ActOn(nodes, node.StopUnit(pacemaker.Unit)),
+		Do:   node.ActOn(nodes, op.StopUnit(pacemaker.Unit)),
 		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, view.Without(nodes, b.outdated()), b.ID != "")...),
 	}
 	if b.holdsPacemakerAtBoot() {
-		stop.Do.Ops = append(stop.Do.Ops, node.DisableUnit(pacemaker.Unit))
+		stop.Do.Ops = append(stop.Do.Ops, op.DisableUnit(pacemaker.Unit))
 	}
 	if b.pauses() {
 		return []node.Step{b.guarded(stop)} // the drain has waited for the resources
@@ -163,34 +163,34 @@ func (b builder) stopCorosync() []node.Step {
 // stopCorosyncOps check first that nothing would reset the node. Where the plan may be resumed after a reboot, they
 // also stop once more what has to stop before corosync.
 func (b builder) stopCorosyncOps() []node.Op {
-	forGood := []node.Op{node.StopAndDisableWith("corosync", companion.Units(b.v))}
+	forGood := []node.Op{op.StopAndDisableWith("corosync", companion.Units(b.v))}
 	switch {
 	case b.Purpose == downtime.Park:
 		return b.parkOps()
 	case b.Purpose == downtime.Leave && b.IsWholeCluster:
 		return append(pve.WatchdogCheckOps(b.v), forGood...)
 	case b.Purpose == downtime.Leave:
-		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, node.StopUnit), forGood)
+		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
-		return []node.Op{node.StopUnit(pacemaker.Unit), node.StopUnit("corosync")}
+		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
 	}
-	return append(pve.WatchdogCheckOps(b.v), node.StopUnit("corosync"))
+	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
 }
 
 // reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
 func (b builder) reviveCorosyncActs() []node.Act {
 	// In a turn, a corosync that does not start is only a warning: nothing else has to be undone.
-	revive := node.Act{Nodes: view.Without(b.Nodes, b.outdated()), Ops: []node.Op{node.ReviveUnit("corosync")}, Want: b.Undone, Soft: b.IsTurn}
+	revive := node.Act{Nodes: view.Without(b.Nodes, b.outdated()), Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Want: b.Undone, Soft: b.IsTurn}
 	if !b.GivesUpVotes() {
 		return append([]node.Act{revive}, b.AfterUndo...)
 	}
 	if b.v.HasDevice() {
-		revive.Ops = append(revive.Ops, node.ReviveUnit(companion.QdeviceUnit))
+		revive.Ops = append(revive.Ops, op.StartUnitIfItRan(companion.QdeviceUnit))
 	}
 	if b.Purpose == downtime.Park {
 		return b.unparkActs(revive)
 	}
-	return []node.Act{node.ActOn(b.Nodes, append(companion.OnUnits(b.v, node.ResetBoot), node.ResetBoot("corosync"))...), revive}
+	return []node.Act{node.ActOn(b.Nodes, append(companion.OnUnits(b.v, op.ResetBoot), op.ResetBoot("corosync"))...), revive}
 }
 
 // outdated returns the nodes that a rollback must not start: they have another corosync.conf, and are outside the main partition.
@@ -232,14 +232,12 @@ func (b builder) guarded(s node.Step) node.Step {
 
 // UpdateStep returns the step that installs packages on the node of a request with Maintain. It follows Steps.Down.
 func UpdateStep(v *view.View, r Request, format string) node.Step {
-	b, update := builder{v: v, Request: r}, node.Op{Kind: node.OpUpdate}
-	if refused, _ := v.RefusedByNextCorosync(v.EffectiveConfig()); refused != "" {
-		update.N = 1
-	}
+	b := builder{v: v, Request: r}
+	refused, _ := v.RefusedByNextCorosync(v.EffectiveConfig())
+	update := op.InstallUpdates(op.Update{HoldsServices: !b.keepsCorosync(), RefusesNextCorosync: refused != ""})
 	if b.keepsCorosync() {
 		return b.guarded(b.step("update", node.ClassStop, format, append(b.stopMasterOps(), update)...))
 	}
-	update.Name = "alone"
 	return b.guarded(b.step("update", node.ClassStop, format, append(b.stopCorosyncOps(), update)...))
 }
 
@@ -249,7 +247,7 @@ func StraySteps(v *view.View, r Request) []node.Step {
 	if !b.Updates || len(b.pacemakerNodes()) == 0 {
 		return nil
 	}
-	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resource runs on %s", node.Op{Kind: opkind.Strays})}
+	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resource runs on %s", op.StopStrayResources())}
 }
 
 // GuestSteps wait for the tasks of Proxmox VE's guests, and fail for a guest that has arrived since the drain. They come
@@ -276,7 +274,7 @@ func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
 	first := pve.StopAgainOps(v, nodes)
 	last := node.ActOn(nodes, slices.Concat(first, pve.WatchdogCheckOps(v), ops)...)
 	if len(pacemaker.RunningOn(v, nodes)) > 0 {
-		first = append(slices.Clone(first), node.StopUnit(pacemaker.Unit))
+		first = append(slices.Clone(first), op.StopUnit(pacemaker.Unit))
 	}
 	if len(first) == 0 {
 		return []node.Act{last}
@@ -286,5 +284,5 @@ func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
 
 // StopUnitsOps stop corosync and its companions at once, without any check. They are for nodes that carry no work yet.
 func StopUnitsOps(v *view.View) []node.Op {
-	return append(companion.OnUnits(v, node.StopUnit), node.StopUnit("corosync"))
+	return append(companion.OnUnits(v, op.StopUnit), op.StopUnit("corosync"))
 }

@@ -5,14 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // This file has the steps for Proxmox VE's guests outside HA. Each builder in it is for one node.
@@ -28,23 +27,18 @@ func (b builder) guestsWhere(is func(downtime.Guest) bool) []downtime.Guest {
 
 func isShutDown(g downtime.Guest) bool { return g.Effect == downtime.ShutDown }
 
-func guestOp(kind node.OpKind, guests []downtime.Guest) node.Op {
+func guestIDs(guests []downtime.Guest) []string {
 	var ids []string
 	for _, g := range guests {
 		ids = append(ids, g.ID)
 	}
-	return node.Op{Kind: kind, Name: strings.Join(ids, " ")}
-}
-
-// migrateOp moves guests. Each word of moves is GUEST=NODE or an option.
-func (b builder) migrateOp(moves ...string) node.Op {
-	return node.Op{Kind: opkind.Migrate, Name: strings.Join(moves, " "), N: uint32(cmp.Or(b.Parallel, 1))}
+	return ids
 }
 
 // awaitTasks takes all members, because only the source of a migration knows of it.
 func (b builder) awaitTasks(name string) node.Step {
 	step := b.step(name, node.ClassPrepare, "wait for backups and migrations that involve %s",
-		node.Op{Kind: opkind.AwaitTasks, Name: b.Nodes[0]})
+		op.AwaitTasks(b.Nodes[0]))
 	step.Do.Nodes = node.MemberNames(b.v.RunningMembers(nil))
 	return step
 }
@@ -55,7 +49,7 @@ func (b builder) noteGuests() []node.Step {
 		return nil
 	}
 	visitors := b.guestsWhere(func(g downtime.Guest) bool { return g.IsMigrated() && pve.IsDisplacedFromOther(b.v, g.From, g.ID) })
-	note := b.guarded(b.step("guests", node.ClassPrepare, "note which guests run on %s", guestOp(opkind.NoteGuests, visitors)))
+	note := b.guarded(b.step("guests", node.ClassPrepare, "note which guests run on %s", op.NoteGuests(guestIDs(visitors))))
 	note.Undo = b.ownUndo(append([]node.Act{b.reviveAct()}, b.returnActs()...)...)
 	return view.InPhase(note.What, b.awaitTasks("tasks"), note)
 }
@@ -66,17 +60,14 @@ func (b builder) migrateAway() []node.Step {
 	if len(guests) == 0 {
 		return nil
 	}
-	var moves []string
+	m := op.Migration{Parallel: b.Parallel, WithDisks: b.WithLocalDisks}
 	for _, g := range guests {
-		moves = append(moves, g.ID+"="+g.To)
+		m.Moves = append(m.Moves, op.Move{Guest: g.ID, To: g.To})
 	}
-	if b.WithLocalDisks {
-		moves = append(moves, opkind.WithDisks)
-	}
-	away := b.step("migrate", node.ClassPrepare, "migrate "+problem.CountOf(len(guests), "guest")+" away from %s", b.migrateOp(moves...))
+	away := b.step("migrate", node.ClassPrepare, "migrate "+problem.CountOf(len(guests), "guest")+" away from %s", op.MigrateGuests(m))
 	away.Undo = b.ownUndo(b.haltActs()...)
 	arrived := b.step("arrived", node.ClassPrepare, "check that the guests of %s run on their targets",
-		guestOp(opkind.RunGuests, b.guestsWhere(func(g downtime.Guest) bool { return g.IsMigrated() && !g.IsPaused })))
+		op.RunGuests(guestIDs(b.guestsWhere(func(g downtime.Guest) bool { return g.IsMigrated() && !g.IsPaused }))))
 	arrived.Do.Nodes = b.targets()
 	return view.InPhase(away.What, away, arrived)
 }
@@ -90,7 +81,7 @@ func (b builder) shutDownGuests() []node.Step {
 		return nil
 	}
 	return []node.Step{b.step("shutdown", node.ClassStop, "shut down "+problem.CountOf(len(guests), "guest")+" on %s",
-		guestOp(opkind.StopGuests, guests))}
+		op.StopGuests(guestIDs(guests)))}
 }
 
 // checkGuestsGone ends a drain by hand. Otherwise it comes directly before the machine goes down, which may be much later.
@@ -99,7 +90,7 @@ func (b builder) checkGuestsGone() []node.Step {
 		return nil
 	}
 	only := b.step("only", node.ClassPrepare, "check that no other guests than planned run on %s",
-		guestOp(opkind.OnlyGuests, b.guestsWhere(isShutDown)))
+		op.CheckNoOtherGuests(guestIDs(b.guestsWhere(isShutDown))))
 	return view.InPhase(only.What, b.awaitTasks("last-tasks"), only)
 }
 
@@ -108,13 +99,13 @@ func (b builder) migrateBack() []node.Step {
 	if !b.tendsGuests() {
 		return nil
 	}
-	stayed := guestOp(opkind.RunGuests, b.guestsWhere(func(g downtime.Guest) bool { return isShutDown(g) && !g.IsPaused }))
-	return b.returnSteps(stayed, b.migratedByTarget(), node.Op{Kind: opkind.ReviveGuests}, opkind.WithDisks, opkind.AlsoStopped)
+	stayed := guestIDs(b.guestsWhere(func(g downtime.Guest) bool { return isShutDown(g) && !g.IsPaused }))
+	return b.returnSteps(stayed, b.migratedByTarget(), op.RunNotedGuests(), true)
 }
 
 // returnSteps start the guests that have stayed on the node, migrate the others back, and check that all of them run.
 // One node sends at a time, so that Parallel holds.
-func (b builder) returnSteps(stayed node.Op, away map[string][]string, revive node.Op, options ...string) []node.Step {
+func (b builder) returnSteps(stayed []string, away map[string][]string, revive node.Op, alsoStopped bool) []node.Step {
 	last := b.step("revive", node.ClassStart, "make sure that the guests of %s run again", revive)
 	if len(away) == 0 {
 		return []node.Step{last}
@@ -123,23 +114,23 @@ func (b builder) returnSteps(stayed node.Op, away map[string][]string, revive no
 	count := 0
 	for _, source := range slices.Sorted(maps.Keys(away)) {
 		what := "migrate " + problem.CountOf(len(away[source]), "guest") + " from " + source + " back to %s"
-		step := b.step("return-"+strconv.Itoa(len(steps)+1), node.ClassStart, what, b.returnOp(away[source], options...))
+		step := b.step("return-"+strconv.Itoa(len(steps)+1), node.ClassStart, what, b.returnOp(away[source], alsoStopped))
 		step.Do.Nodes = []string{source}
 		steps, count = append(steps, step), count+len(away[source])
 	}
 	steps = view.InPhase("migrate "+problem.CountOf(count, "guest")+" back to "+b.Nodes[0], append(steps, last)...)
-	if stayed.Name == "" {
+	if len(stayed) == 0 {
 		return steps
 	}
-	return append([]node.Step{b.step("stayed", node.ClassStart, "start the guests that have stayed on %s", stayed)}, steps...)
+	return append([]node.Step{b.step("stayed", node.ClassStart, "start the guests that have stayed on %s", op.RunGuests(stayed))}, steps...)
 }
 
-func (b builder) returnOp(ids []string, options ...string) node.Op {
-	var words []string
+func (b builder) returnOp(ids []string, alsoStopped bool) node.Op {
+	back := op.Migration{Parallel: b.Parallel, WithDisks: true, AlsoStopped: alsoStopped}
 	for _, id := range ids {
-		words = append(words, id+"="+b.Nodes[0])
+		back.Moves = append(back.Moves, op.Move{Guest: id, To: b.Nodes[0]})
 	}
-	return b.migrateOp(append(words, options...)...)
+	return op.MigrateGuests(back)
 }
 
 func (b builder) migratedByTarget() map[string][]string {
@@ -155,7 +146,7 @@ func (b builder) haltActs() []node.Act {
 	if len(b.targets()) == 0 {
 		return nil
 	}
-	return []node.Act{node.ActOn(b.Nodes, b.migrateOp())}
+	return []node.Act{node.ActOn(b.Nodes, op.MigrateGuests(op.Migration{Parallel: b.Parallel}))}
 }
 
 // returnActs are migrateBack for a rollback, after haltActs. They go on if a guest cannot return: undrain can try again.
@@ -166,10 +157,10 @@ func (b builder) returnActs() []node.Act {
 	var acts []node.Act
 	away := b.migratedByTarget()
 	for _, source := range b.targets() {
-		back := b.returnOp(away[source], opkind.WithDisks, opkind.AlsoStopped)
+		back := b.returnOp(away[source], true)
 		acts = append(acts, node.Act{Nodes: []string{source}, Ops: []node.Op{back}, Soft: true})
 	}
-	return append(acts, b.memberAct(node.Op{Kind: opkind.ReviveGuests}))
+	return append(acts, b.memberAct(op.RunNotedGuests()))
 }
 
 // returnDisplaced brings back the guests that an earlier operation has moved away or shut down. One that the admin has
@@ -179,7 +170,7 @@ func (b builder) returnDisplaced() []node.Step {
 	if n.Facts.PVE == nil || len(n.Facts.PVE.Displaced) == 0 {
 		return nil
 	}
-	away, stayed, later := pve.Displaced(b.v, n), n.Facts.PVE.Displaced, []string{"any"}
+	away, stayed, later := pve.Displaced(b.v, n), n.Facts.PVE.Displaced, []string{}
 	for _, name := range slices.Sorted(maps.Keys(away)) {
 		stayed = view.Without(stayed, away[name])
 		if b.v.FindNode(name) < 0 || b.v.Node(name).Facts == nil {
@@ -188,10 +179,9 @@ func (b builder) returnDisplaced() []node.Step {
 		}
 	}
 	b.Parallel = cmp.Or(b.Parallel, pve.NewSite(b.v, nil).MaxWorkers())
-	steps := b.returnSteps(node.Op{Kind: opkind.RunGuests, Name: strings.Join(stayed, " ")}, away,
-		node.Op{Kind: opkind.ReviveGuests, Name: strings.Join(later, " ")}, opkind.WithDisks)
+	steps := b.returnSteps(stayed, away, op.RunDisplacedGuests(later), false)
 	if len(away) == 0 {
 		return steps
 	}
-	return append([]node.Step{b.step("writable", node.ClassStart, "wait for /etc/pve on %s", node.Op{Kind: node.OpWritable})}, steps...)
+	return append([]node.Step{b.step("writable", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable())}, steps...)
 }

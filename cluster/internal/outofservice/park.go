@@ -2,7 +2,6 @@ package outofservice
 
 import (
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/internal/companion"
 	"clusterctl/cluster/internal/pacemaker"
@@ -10,7 +9,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // The units that do not start on a parked node: those that come with corosync, and those that bring work.
@@ -24,19 +23,19 @@ func HoldOp(v *view.View, names []string) node.Op {
 	units := slices.DeleteFunc(slices.Concat(membershipUnits, workUnits), func(unit string) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return v.Node(name).Facts.Units[unit].Loaded })
 	})
-	return node.Op{Kind: opkind.Park, Name: strings.Join(units, " ")}
+	return op.HoldUnits(units)
 }
 
 // ReleaseOp returns the operation that undoes HoldOp.
-func ReleaseOp() node.Op { return node.Op{Kind: opkind.Unpark} }
+func ReleaseOp() node.Op { return op.ReleaseAllUnits() }
 
 // ReleaseCorosyncStep returns the step that lets corosync start on parked nodes. Pacemaker and HA still cannot, so they
 // give the nodes no work while their return may be rolled back, even after a reboot. Guests with onboot start with quorum.
 func ReleaseCorosyncStep(v *view.View, id string, names []string) node.Step {
 	return node.Step{
 		ID: id, What: "let corosync start again on " + problem.AndList(names), Class: node.ClassPrepare,
-		Do:   node.ActOn(names, node.Op{Kind: opkind.Unpark, Name: strings.Join(membershipUnits, " ")}),
-		Undo: []node.Act{node.ActOn(names, HoldOp(v, names), node.StopUnit("corosync"))},
+		Do:   node.ActOn(names, op.ReleaseUnits(membershipUnits)),
+		Undo: []node.Act{node.ActOn(names, HoldOp(v, names), op.StopUnit("corosync"))},
 	}
 }
 
@@ -44,7 +43,7 @@ func ReleaseCorosyncStep(v *view.View, id string, names []string) node.Step {
 func ReleaseStep(names, witnesses []string) node.Step {
 	release := node.ActOn(append(view.Without(witnesses, names), names...))
 	for _, name := range names {
-		release.Ops = append(release.Ops, node.Op{Kind: opkind.Unpark, Node: name})
+		release.Ops = append(release.Ops, op.ReleaseAllUnits().On(name))
 	}
 	return node.Step{
 		ID: "unpark", What: "let all services of the cluster start again on " + problem.AndList(names), Class: node.ClassPrepare, Do: release,

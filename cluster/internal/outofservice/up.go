@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // corosyncNodes returns the nodes on which corosync starts.
@@ -35,12 +35,12 @@ func (b builder) startCorosync() []node.Step {
 	case b.pauses():
 		start.What += ", and wait for all links"
 		if len(b.deviceNodes()) > 0 { // Back has its vote
-			start.Do.Ops = append(start.Do.Ops, node.StartUnit(companion.QdeviceUnit))
+			start.Do.Ops = append(start.Do.Ops, op.StartUnit(companion.QdeviceUnit))
 		}
 	case b.Purpose == downtime.Rejoin:
 		start.Undo = []node.Act{node.ActOn(nodes, StopUnitsOps(b.v)...)}
 	case b.IsWholeCluster && !b.IsTurn:
-		start.Undo = StopAgainActs(b.v, nodes, node.StopUnit("corosync"))
+		start.Undo = StopAgainActs(b.v, nodes, op.StopUnit("corosync"))
 	}
 	start.Do.Want = b.Back
 	if b.awaitsLinksLast() {
@@ -59,7 +59,7 @@ func (b builder) awaitsLinksLast() bool {
 // unitStep returns the step that starts a unit. It has an undo only if the unit did not run before the plan:
 // otherwise the undo of its stop brings it back.
 func (b builder) unitStep(name, unit string, nodes []string) node.Step {
-	step := view.UnitStep(b.stepID(name), node.OpStart, unit, nodes)
+	step := view.StartStep(b.stepID(name), unit, nodes)
 	step.Do.Soft, step.Stands = b.Stands != "", b.Stands
 	if b.Purpose != downtime.Start {
 		step.Undo = nil
@@ -115,11 +115,11 @@ func (b builder) startPacemaker() []node.Step {
 	case downtime.Start:
 		return []node.Step{start}
 	case downtime.Maintain: // the node stays drained until undrain
-		start.Do.Ops = slices.Concat([]node.Op{node.StartUnit("corosync")}, start.Do.Ops, []node.Op{{Kind: node.OpOnline}},
+		start.Do.Ops = slices.Concat([]node.Op{op.StartUnit("corosync")}, start.Do.Ops, []node.Op{op.AwaitPacemaker()},
 			pacemaker.StandbyOps(b.v.Node(nodes[0]), true), b.resetBootOps())
 		return []node.Step{start}
 	case downtime.Disconnect: // a rollback disconnects the node again
-		start.Undo = []node.Act{node.ActOn(nodes, node.StopUnit(pacemaker.Unit))}
+		start.Undo = []node.Act{node.ActOn(nodes, op.StopUnit(pacemaker.Unit))}
 	}
 	return view.InPhase(start.What, append([]node.Step{start}, pacemaker.RejoinedSteps(b.v, b.stepID("joined"), nodes)...)...)
 }
@@ -128,7 +128,7 @@ func (b builder) resetBootOps() []node.Op {
 	if !b.holdsPacemakerAtBoot() {
 		return nil
 	}
-	return []node.Op{node.ResetBoot(pacemaker.Unit)}
+	return []node.Op{op.ResetBoot(pacemaker.Unit)}
 }
 
 // checkAllStarted fails for the nodes that a start with Stands has gone on without, and for a lack of quorum.
@@ -143,7 +143,7 @@ func (b builder) checkAllStarted() []node.Step {
 		all.Quorate, all.Deadline = true, 10*time.Second
 		first = []node.Step{{
 			ID: "rest", What: "check that the started nodes have joined", Class: node.ClassStart,
-			Do: node.Act{Nodes: nodes, Ops: []node.Op{node.StartUnit("corosync")}, Want: &all},
+			Do: node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("corosync")}, Want: &all},
 		}}
 	}
 	return append(first, checkUnitRuns(pacemaker.Unit, pacemaker.NodesToStart(b.v, b.Nodes))...)
@@ -156,7 +156,7 @@ func checkUnitRuns(unit string, nodes []string) []node.Step {
 	}
 	return []node.Step{{
 		ID: "rest-" + unit, What: "check that " + unit + " runs on " + problem.AndList(nodes), Class: node.ClassStart,
-		Do: node.ActOn(nodes, node.StartUnit(unit)),
+		Do: node.ActOn(nodes, op.StartUnit(unit)),
 	}}
 }
 
@@ -164,7 +164,7 @@ func checkUnitRuns(unit string, nodes []string) []node.Step {
 func (b builder) awaitPmxcfs() []node.Step {
 	switch {
 	case b.pauses() && b.v.IsPVE():
-		return []node.Step{b.step("pmxcfs", node.ClassStart, "wait for /etc/pve on %s", node.Op{Kind: node.OpWritable})}
+		return []node.Step{b.step("pmxcfs", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable())}
 	case b.Back == nil || !b.Back.Quorate || b.IsWholeCluster && !b.IsTurn:
 		return nil
 	}
@@ -203,7 +203,7 @@ func (b builder) endOwnDrain(n *view.Node) []node.Step {
 	case b.usesHA(n):
 		format = "take %s out of maintenance mode"
 	}
-	return []node.Step{b.step("undrain", node.ClassStart, format, append(b.reviveOps(), node.Op{Kind: node.OpUndrain})...)}
+	return []node.Step{b.step("undrain", node.ClassStart, format, append(b.reviveOps(), op.Undrain(op.ByThisOperation))...)}
 }
 
 // endEarlierDrain ends the drain that another operation has left on the nodes, unless the admin has asked for it. That takes quorum.
@@ -213,17 +213,17 @@ func (b builder) endEarlierDrain() []node.Step {
 	}
 	b.Nodes = b.nodesWhere(func(n *view.Node) bool { return !n.Facts.IsDrainedByHand })
 	isDrained := func(n *view.Node) bool { return n.Facts.IsDrained }
-	return append(b.endDrainOf(b.nodesWhere(isDrained), "any"), b.eachNode(builder.returnDisplaced)...)
+	return append(b.endDrainOf(b.nodesWhere(isDrained), op.ByAnyOperation), b.eachNode(builder.returnDisplaced)...)
 }
 
-// endDrainOf ends standby or maintenance mode. whose is the Name of OpUndrain.
-func (b builder) endDrainOf(nodes []string, whose string) []node.Step {
+// endDrainOf ends standby or maintenance mode.
+func (b builder) endDrainOf(nodes []string, whose op.Drainer) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	mode, ops := "standby", []node.Op{{Kind: node.OpUndrain, Name: whose}}
+	mode, ops := "standby", []node.Op{op.Undrain(whose)}
 	if b.v.IsPVE() {
-		mode, ops = "maintenance mode", append([]node.Op{{Kind: node.OpWritable}}, ops...)
+		mode, ops = "maintenance mode", append([]node.Op{op.AwaitWritable()}, ops...)
 	}
 	return []node.Step{{
 		ID: b.stepID("undrain"), What: "take " + problem.AndList(nodes) + " out of " + mode, Class: node.ClassStart,
@@ -236,16 +236,16 @@ func (b builder) endAnyDrain() []node.Step {
 	n := b.v.Node(b.Nodes[0])
 	var steps, wait []node.Step
 	if n.Facts.IsDrained || pacemaker.IsInStandby(n) || pve.ReadHA(b.v).IsInMaintenance(n.Name) {
-		steps = b.endDrainOf(b.Nodes, "always")
+		steps = b.endDrainOf(b.Nodes, op.ByAnybody)
 	}
 	switch {
 	case len(steps) > 0 && b.usesHA(n):
-		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until the HA guests have returned to %s", node.Op{Kind: node.OpSettle})}
+		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until the HA guests have returned to %s", op.AwaitHASettled())}
 	case len(steps) > 0 && pacemaker.Runs(n.Facts):
 		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until pacemaker is idle with %s", pacemaker.IdleOp(b.v, b.Nodes))}
 	}
 	if n.Facts.IsDrainedByHand {
-		steps = append(steps, b.step("mark", node.ClassPrepare, "note that %s is in service", node.Op{Kind: opkind.MarkDrained, Name: "off"}))
+		steps = append(steps, b.step("mark", node.ClassPrepare, "note that %s is in service", op.MarkDrained(false)))
 	}
 	steps = slices.Concat(steps, b.returnDisplaced(), wait)
 	for i := range steps {
@@ -260,7 +260,7 @@ func (b builder) reviveOps() []node.Op {
 	var ops []node.Op
 	for _, unit := range []string{"corosync", companion.QdeviceUnit, pacemaker.Unit, pve.CrmUnit, pve.LrmUnit} {
 		if b.v.Node(b.Nodes[0]).Facts.Units[unit].Running() {
-			ops = append(ops, node.ReviveUnit(unit))
+			ops = append(ops, op.StartUnitIfItRan(unit))
 		}
 	}
 	return ops
@@ -272,12 +272,12 @@ func (b builder) rollback() []node.Act {
 	switch {
 	case b.pauses():
 		return slices.Concat([]node.Act{
-			node.ActOn(b.Nodes, node.Op{Kind: node.OpUpdated}),
+			node.ActOn(b.Nodes, op.AwaitUpdates()),
 			{Nodes: b.Nodes, Ops: append(b.resetBootOps(), b.reviveOps()...), Soft: true},
-			node.ActOn(b.Nodes, node.Op{Kind: node.OpUndrain}),
+			node.ActOn(b.Nodes, op.Undrain(op.ByThisOperation)),
 		}, b.haltActs(), b.returnActs())
 	case b.UndoRestarts:
-		ops := append(pve.StopAgainOps(b.v, b.Nodes), node.RestartAfter(b.stepID("stop"), "corosync"))
+		ops := append(pve.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
 		restart := node.Act{Nodes: b.Nodes, Ops: ops, Want: b.Undone, Leave: b.ids()}
 		return append([]node.Act{restart}, pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true)...)
 	}
@@ -294,7 +294,7 @@ func SteadySteps(v *view.View, r Request, healthyFor time.Duration) []node.Step 
 	steps := []node.Step{steady}
 	if v.IsPVE() {
 		steps = append(steps, b.step("settled", node.ClassPrepare, "check that /etc/pve is writable on %s, and that HA is at rest",
-			node.Op{Kind: node.OpWritable}, node.Op{Kind: node.OpSettle}))
+			op.AwaitWritable(), op.AwaitHASettled()))
 	} else if len(b.pacemakerNodes()) > 0 {
 		steps = append(steps, b.step("settled", node.ClassPrepare, "wait until pacemaker is idle with %s", pacemaker.IdleOp(v, r.Nodes)))
 	}
@@ -311,7 +311,7 @@ func CompareSteps(v *view.View) []node.Step {
 	case on != nil && pacemaker.HasJoined(on):
 		step.Do = node.Act{Nodes: pacemaker.RunningOn(v, members), One: true, Ops: []node.Op{pacemaker.IdleOp(v, nil)}}
 	case len(guests) > 0:
-		step.Do, step.Compares.Guests = node.Act{Nodes: members, One: true, Ops: []node.Op{{Kind: node.OpWritable}}}, guests
+		step.Do, step.Compares.Guests = node.Act{Nodes: members, One: true, Ops: []node.Op{op.AwaitWritable()}}, guests
 	default:
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 func withStoppedPacemaker(f *node.Facts) {
@@ -15,12 +16,12 @@ func withStoppedPacemaker(f *node.Facts) {
 }
 
 func TestANewPacemakerClusterStartsItAndWaits(t *testing.T) {
-	for noEnable, boot := range map[bool]node.OpKind{false: node.OpEnable, true: node.OpDisable} {
+	for noEnable, boot := range map[bool]node.OpKind{false: op.KindEnableUnit, true: op.KindDisableUnit} {
 		s := clustertest.Request("n1", "n2")
 		s.Pacemaker, s.NoEnable = true, noEnable
 		p := clustertest.PlanOf(t, s, []*node.Facts{clustertest.Machine(1, withStoppedPacemaker), clustertest.Machine(2, withStoppedPacemaker)})
 		start, wait := p.Steps[len(p.Steps)-2], p.Steps[len(p.Steps)-1]
-		if start.ID != "pacemaker" || len(start.Do.Nodes) != 2 || !start.Do.HasOp(node.OpStart) || !start.Do.HasOp(boot) || wait.ID != "joined" {
+		if start.ID != "pacemaker" || len(start.Do.Nodes) != 2 || !start.Do.HasOp(op.KindStartUnit) || !start.Do.HasOp(boot) || wait.ID != "joined" {
 			t.Errorf("--no-enable %t: the plan ends with %+v and %+v", noEnable, start, wait)
 		}
 	}

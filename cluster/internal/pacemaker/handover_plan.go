@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -27,7 +28,7 @@ type nodeFiles struct {
 	uidgid  map[string][]byte // by name
 	sbdPath string            // where its settings of sbd are; "": it gets none
 	sbd     []byte
-	sbdBoot node.OpKind // OpEnable or OpDisable; "": sbd is left alone
+	sbdBoot node.OpKind // op.KindEnableUnit or op.KindDisableUnit; "": sbd is left alone
 
 	hasIdleSBD bool // sbd is enabled there, and does not run: see FirstSteps
 }
@@ -150,12 +151,10 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 	var do, undo node.Act
 	var whats []string
 	for _, name := range nodes {
-		add := func(what string, op node.Op, back ...node.Op) {
-			op.Node = name
-			do.Ops = append(do.Ops, op)
+		add := func(what string, o node.Op, back ...node.Op) {
+			do.Ops = append(do.Ops, o.On(name))
 			for _, b := range back {
-				b.Node = name
-				undo.Ops = slices.Insert(undo.Ops, 0, b)
+				undo.Ops = slices.Insert(undo.Ops, 0, b.On(name))
 			}
 			if !slices.Contains(do.Nodes, name) {
 				do.Nodes = append(do.Nodes, name)
@@ -165,7 +164,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 			}
 		}
 		put := func(what, path, mode string, content []byte) {
-			add(what, node.Op{Kind: node.OpPut, Path: path, Blob: p.AddBlob(content), Mode: mode}, node.RestoreFile(path))
+			add(what, op.NewFile(path, mode, p.AddBlob(content)).Put(), op.RestoreFile(path))
 		}
 		g := files[name]
 		if g.key != nil {
@@ -175,16 +174,18 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 			put("copy uidgid.d", uidgidDir+"/"+file, "0644", g.uidgid[file])
 		}
 		if len(g.uidgid) > 0 {
-			add("copy uidgid.d", node.Op{Kind: node.OpTest, Path: node.ConfPath})
+			add("copy uidgid.d", op.TestInstalledConf())
 		}
 		if g.sbdPath != "" {
 			put("copy sbd's settings", g.sbdPath, "0644", g.sbd)
 		}
 		switch {
-		case g.hasIdleSBD && g.sbdBoot == node.OpEnable:
-			add("enable sbd", node.EnableUnit("sbd"), node.DisableUnit("sbd"))
-		case !g.hasIdleSBD && g.sbdBoot != "":
-			add(string(g.sbdBoot)+" sbd", node.Op{Kind: g.sbdBoot, Unit: "sbd"}, node.ResetBoot("sbd"))
+		case g.hasIdleSBD && g.sbdBoot == op.KindEnableUnit:
+			add("enable sbd", op.EnableUnit("sbd"), op.DisableUnit("sbd"))
+		case !g.hasIdleSBD && g.sbdBoot == op.KindEnableUnit:
+			add("enable sbd", op.EnableUnit("sbd"), op.ResetBoot("sbd"))
+		case !g.hasIdleSBD && g.sbdBoot == op.KindDisableUnit:
+			add("disable sbd", op.DisableUnit("sbd"), op.ResetBoot("sbd"))
 		}
 	}
 	if len(do.Nodes) == 0 {
@@ -200,10 +201,10 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 func LockOutOps(v *view.View) (off, undo []node.Op) {
 	facts := v.ReachedFacts()
 	if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Units["pacemaker"].Loaded }) {
-		off, undo = append(off, node.MoveAside(pacemakerKeyPath)), append(undo, node.RestoreFile(pacemakerKeyPath))
+		off, undo = append(off, op.MoveAside(pacemakerKeyPath)), append(undo, op.RestoreFile(pacemakerKeyPath))
 	}
 	if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Units["sbd"].Enabled }) {
-		off, undo = append(off, node.DisableUnit("sbd")), append(undo, node.ResetBoot("sbd"))
+		off, undo = append(off, op.DisableUnit("sbd")), append(undo, op.ResetBoot("sbd"))
 	}
 	return off, undo
 }

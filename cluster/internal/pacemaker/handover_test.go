@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -78,7 +79,7 @@ func planHandover(t *testing.T, w *clustertest.World, members [3]host, n4 host, 
 // plannedFile returns what a plan puts at a path, or "".
 func plannedFile(p *node.Plan, path string) string {
 	for _, s := range p.Steps {
-		if i := slices.IndexFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpPut && o.Path == path }); i >= 0 {
+		if i := slices.IndexFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindPutFile && o.Path == path }); i >= 0 {
 			return string(p.Blobs[s.Do.Ops[i].Blob])
 		}
 	}
@@ -232,13 +233,13 @@ func checkFailedHandover(t *testing.T, wasEnabled bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n4.Fail = func(_ cluster.Note, op cluster.Op) error {
+	n4.Fail = func(_ cluster.Note, o cluster.Op) error {
 		isSetUp := n4.Enabled("sbd") && n4.File("/etc/default/sbd") == "A=b\n" && n4.File(pacemakerKey) == secret
 		switch {
-		case op == node.StartUnit("corosync") && isSetUp:
+		case o == op.StartUnit("corosync") && isSetUp:
 			return errors.New("it broke")
-		case op.Kind == node.OpReset && n4.Enabled("sbd"):
-			t.Errorf("the old %s starts with sbd", op.Unit)
+		case o.Kind == op.KindResetUnit && n4.Enabled("sbd"):
+			t.Errorf("the old %s starts with sbd", o.Unit)
 		}
 		return nil
 	}

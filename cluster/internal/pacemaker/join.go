@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
@@ -41,8 +42,8 @@ func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
 	}
 	return []node.Step{{
 		ID: "cib", What: "set pacemaker's configuration on " + problem.AndList(nodes) + " aside", Class: node.ClassSwitch,
-		Do:   node.ActOn(nodes, node.MoveAside(node.CIBPath)),
-		Undo: []node.Act{node.ActOn(nodes, node.RestoreFile(node.CIBPath))},
+		Do:   node.ActOn(nodes, op.MoveAside(node.CIBPath)),
+		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.CIBPath))},
 	}}
 }
 
@@ -52,7 +53,7 @@ func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
 	for _, name := range nodes {
 		if f := j.All.Node(name).Facts; f.Units["pacemaker"].Loaded && !bringsCIB(f) {
-			stop, restore := node.StopUnit("pacemaker"), node.RestoreFile(node.CIBPath) // a reboot may have started it
+			stop, restore := op.StopUnit("pacemaker"), op.RestoreFile(node.CIBPath) // a reboot may have started it
 			stop.Node, restore.Node = name, name
 			ops = append(ops, stop, restore)
 		}
@@ -85,11 +86,11 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	start := view.UnitStep("pacemaker", node.OpStart, "pacemaker", nodes)
-	start.Undo = []node.Act{node.ActOn(nodes, node.StopUnit("pacemaker"))}
+	start := view.StartStep("pacemaker", "pacemaker", nodes)
+	start.Undo = []node.Act{node.ActOn(nodes, op.StopUnit("pacemaker"))}
 	if !isNew || j.Wait && j.Enable || slices.Contains(j.OffAtBoot, "pacemaker") { // the packages of RHEL and SUSE leave it disabled
 		start.Do.Ops = slices.Insert(start.Do.Ops, 0, j.BootOp("pacemaker"))
-		start.Undo[0].Ops = append(start.Undo[0].Ops, node.ResetBoot("pacemaker"))
+		start.Undo[0].Ops = append(start.Undo[0].Ops, op.ResetBoot("pacemaker"))
 	}
 	if !isNew {
 		start.Phase = start.What + ": resources may move there"
@@ -97,7 +98,7 @@ func StartOnNewNodes(ps *problem.Problems, j *view.Joining) []node.Step {
 	if !j.Wait {
 		return []node.Step{start}
 	}
-	start.Do.Ops = append(start.Do.Ops, node.Op{Kind: node.OpOnline})
+	start.Do.Ops = append(start.Do.Ops, op.AwaitPacemaker())
 	if isNew {
 		return []node.Step{start, JoinStep(j.All, "joined", nodes)}
 	}
@@ -122,7 +123,7 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 // is done: see AddSpec.Wait.
 func StillJoining(p *node.Plan) []string {
 	for _, s := range p.Steps {
-		if s.ID == "pacemaker" && !s.Do.HasOp(node.OpOnline) {
+		if s.ID == "pacemaker" && !s.Do.HasOp(op.KindAwaitPacemaker) {
 			return s.Do.Nodes
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // KeptResources are the steps around a restart during which resources keep running.
@@ -42,20 +43,20 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	if state.Maintenance {
 		return KeptResources{}, nil
 	}
-	maintain := func(mode string, first ...node.Op) node.Act {
-		return node.Act{Nodes: members, One: true, Ops: append(first, node.Op{Kind: node.OpMaintain, Name: mode})}
+	maintain := func(isOn bool, first ...node.Op) node.Act {
+		return node.Act{Nodes: members, One: true, Ops: append(first, op.SetMaintenance(isOn))}
 	}
-	rejoined := node.AwaitIdle(crm.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
+	rejoined := op.AwaitIdle(crm.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
 	// All members note the step, so that a rollback knows of the mode if the node that has set it is lost.
-	set := node.ActOn(members, node.Op{Kind: node.OpMaintain, Name: "on", Node: members[0]})
+	set := node.ActOn(members, op.SetMaintenance(true).On(members[0]))
 	on := node.Step{
 		ID: "maintain", What: "put pacemaker into maintenance mode, so that resources keep running", Class: node.ClassPrepare,
-		Do: set, Undo: []node.Act{maintain("off", rejoined)},
+		Do: set, Undo: []node.Act{maintain(false, rejoined)},
 	}
 	off := node.Step{
 		ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Stands: "the nodes are restarted",
-		Do:   maintain("off", rejoined),
-		Undo: []node.Act{maintain("on")}, // a rollback that restarts nodes needs the mode again
+		Do:   maintain(false, rejoined),
+		Undo: []node.Act{maintain(true)}, // a rollback that restarts nodes needs the mode again
 	}
 	const idle = "wait until pacemaker is idle"
 	joined := JoinStep(v, "maintained", members) // a node that is cut off has set the mode only for itself

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // runDLMClone has pacemaker run dlm on every node.
@@ -44,7 +45,7 @@ func TestDLMStopsBeforeCorosync(t *testing.T) {
 				}
 			}
 			for _, n := range s.Do.Nodes {
-				runsDLM[n] = runsDLM[n] && !stopsUnit(s.Do, "pacemaker") || slices.Contains(s.Do.Ops, node.StartUnit("pacemaker"))
+				runsDLM[n] = runsDLM[n] && !stopsUnit(s.Do, "pacemaker") || slices.Contains(s.Do.Ops, op.StartUnit("pacemaker"))
 			}
 		}
 		if stops == 0 {
@@ -54,7 +55,7 @@ func TestDLMStopsBeforeCorosync(t *testing.T) {
 }
 
 func stopsUnit(a node.Act, unit string) bool {
-	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == node.OpStop && o.Unit == unit })
+	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
 }
 
 // warnsOf reports whether a plan has a warning with the text.
@@ -137,9 +138,9 @@ func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
 		}
 		s.Wait = wait
 		steps := clustertest.PlanOf(t, s, facts).Steps
-		starts := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.StartUnit("pacemaker")) })
-		enables := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.EnableUnit("pacemaker")) })
-		if waits := steps[len(steps)-1].Do.HasOp(node.OpIdle); starts != wait || waits != wait || enables != wait {
+		starts := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, op.StartUnit("pacemaker")) })
+		enables := slices.ContainsFunc(steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, op.EnableUnit("pacemaker")) })
+		if waits := steps[len(steps)-1].Do.HasOp(op.KindAwaitIdle); starts != wait || waits != wait || enables != wait {
 			t.Errorf("with --wait %t, it starts pacemaker: %t, enables it: %t, and waits: %t", wait, starts, enables, waits)
 		}
 	}
@@ -155,7 +156,7 @@ func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
 	if err != nil || !slices.Equal(wait.Nodes, []uint32{1, 2, 3}) || !wait.IgnoresIncidents || last.Soft {
 		t.Errorf("it waits for %+v: %v", wait, err)
 	}
-	if last.Ops[1] != (node.Op{Kind: node.OpMaintain, Name: "off"}) {
+	if last.Ops[1] != (node.Op{Kind: op.KindSetMaintenance, Name: "off"}) {
 		t.Errorf("it ends with %+v", last)
 	}
 }
@@ -175,8 +176,8 @@ func TestARollbackWaitsForThePacemakerThatItStarts(t *testing.T) {
 			for _, a := range s.Undo {
 				for _, n := range a.Nodes {
 					ops := a.OpsFor(n)
-					isAwaited := len(ops) > 0 && ops[0].Kind == node.OpIdle
-					isJoining[n] = isJoining[n] && !isAwaited || slices.Contains(ops, node.ReviveUnit("pacemaker"))
+					isAwaited := len(ops) > 0 && ops[0].Kind == op.KindAwaitIdle
+					isJoining[n] = isJoining[n] && !isAwaited || slices.Contains(ops, op.StartUnitIfItRan("pacemaker"))
 				}
 			}
 		}
@@ -195,7 +196,7 @@ func TestNoPlanStartsPacemakerBeforeTheNodeIsAMember(t *testing.T) {
 		for _, s := range p.Steps {
 			for _, a := range append([]node.Act{s.Do}, s.Undo...) {
 				starts := func(unit string) bool {
-					return slices.Contains(a.Ops, node.StartUnit(unit)) || slices.Contains(a.Ops, node.ReviveUnit(unit))
+					return slices.Contains(a.Ops, op.StartUnit(unit)) || slices.Contains(a.Ops, op.StartUnitIfItRan(unit))
 				}
 				if starts("corosync") && starts("pacemaker") {
 					t.Errorf("%s: step %s starts both at once: %+v", name, s.ID, a)
@@ -232,7 +233,7 @@ func TestPacemakerStartsOnANewNodeWhenThatHasItsVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := slices.IndexFunc(p.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpStart && o.Unit == "pacemaker" })
+		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStartUnit && o.Unit == "pacemaker" })
 	})
 	if start < 0 || slices.ContainsFunc(p.Steps[start:], func(s node.Step) bool { return s.Class == node.ClassReload }) {
 		t.Errorf("pacemaker starts in step %d of %+v", start, p.Steps)

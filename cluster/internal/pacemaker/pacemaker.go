@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // Runs reports whether Pacemaker runs on a machine.
@@ -52,7 +53,7 @@ func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
 	}
 	forget := node.Act{Nodes: with, Soft: true}
 	for _, n := range gone {
-		forget.Ops = append(forget.Ops, node.ForgetNode(n.Label(), n.ID))
+		forget.Ops = append(forget.Ops, op.ForgetNode(n.Label(), n.ID))
 	}
 	return []node.Step{{
 		ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)",

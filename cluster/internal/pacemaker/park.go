@@ -7,7 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // After a start of the whole cluster, Pacemaker fences the nodes of its CIB that it has not seen, and runs no resource until that has
@@ -42,19 +42,19 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	}
 }
 
-// SetTypeAct returns the act in which a member gives nodes a type in the CIB, "remote" or "member". The nodes in
+// SetTypeAct returns the act in which a member gives nodes a type in the CIB. The nodes in
 // except do not carry it out. The act has no nodes if Pacemaker runs on no other member.
-func SetTypeAct(v *view.View, cibType string, ids []node.ID, except []string) node.Act {
+func SetTypeAct(v *view.View, cibType op.NodeType, ids []node.ID, except []string) node.Act {
 	act := node.Act{Nodes: joinedMembers(v, except), One: true}
 	for _, id := range ids {
-		act.Ops = append(act.Ops, node.Op{Kind: opkind.CIBType, N: id, Name: cibType})
+		act.Ops = append(act.Ops, op.SetNodeType(id, cibType))
 	}
 	return act
 }
 
 // RestoreTypeAct is SetTypeAct for a rollback. The member that carries it out may have rebooted, and be without Pacemaker.
-func RestoreTypeAct(v *view.View, cibType string, ids []node.ID, except []string) node.Act {
+func RestoreTypeAct(v *view.View, cibType op.NodeType, ids []node.ID, except []string) node.Act {
 	act := SetTypeAct(v, cibType, ids, except)
-	act.Ops = slices.Insert(act.Ops, 0, node.ReviveUnit(Unit), node.Op{Kind: node.OpOnline})
+	act.Ops = slices.Insert(act.Ops, 0, op.StartUnitIfItRan(Unit), op.AwaitPacemaker())
 	return act
 }

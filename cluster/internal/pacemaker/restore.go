@@ -14,7 +14,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/backupfile"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -119,18 +119,18 @@ func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members 
 	}
 	names := node.MemberNames(members)
 	noteAfterRestore(&p.Notes, a, names)
-	stop := node.StopUnit(Unit)
+	stop := op.StopUnit(Unit)
 	return []node.Step{{
 		ID: "load-cib", What: "restore Pacemaker's CIB, with maintenance-mode=true", Class: node.ClassSwitch,
-		Do:   node.ActOn(names, node.Op{Kind: opkind.LoadCIB, Path: node.CIBPath, Blob: p.AddBlob(a.CIB.InMaintenance(leftOut))}),
-		Undo: []node.Act{node.ActOn(names, stop, node.RestoreFile(node.CIBPath))},
+		Do:   node.ActOn(names, op.LoadCIB(node.CIBPath, p.AddBlob(a.CIB.InMaintenance(leftOut)))),
+		Undo: []node.Act{node.ActOn(names, stop, op.RestoreFile(node.CIBPath))},
 	}, {
 		ID: "pacemaker", What: "start pacemaker", Class: node.ClassStart, Phase: "start pacemaker",
-		Do:   node.ActOn(names, j.BootOp(Unit), node.StartUnit(Unit)),
-		Undo: []node.Act{node.ActOn(names, stop, node.ResetBoot(Unit))},
+		Do:   node.ActOn(names, j.BootOp(Unit), op.StartUnit(Unit)),
+		Undo: []node.Act{node.ActOn(names, stop, op.ResetBoot(Unit))},
 	}, {
 		ID: "joined", What: "wait until pacemaker has joined and is idle", Class: node.ClassPrepare, Phase: "start pacemaker",
-		Do: node.ActOn(names, node.AwaitIdle(wait)),
+		Do: node.ActOn(names, op.AwaitIdle(wait)),
 	}}
 }
 

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // usesSBD reports whether sbd runs on a node, or will when corosync starts next.
@@ -58,7 +59,7 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 			return
 		}
 		if sbd.Enabled { // it would have the only armed watchdog
-			g.sbdBoot = node.OpDisable
+			g.sbdBoot = op.KindDisableUnit
 		}
 		if idle := activeMembersWith(members, usesSBD); len(idle) > 0 {
 			ps.Warn(problem.CodeLeftToDo, f.Node,
@@ -71,7 +72,7 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 			"the members run sbd, which is not installed there: %s", withoutSBD)
 	case model != nil:
 		own := h.newNodes[f.Node]
-		g.sbdPath, g.sbdBoot = "/etc/sysconfig/sbd", node.OpEnable
+		g.sbdPath, g.sbdBoot = "/etc/sysconfig/sbd", op.KindEnableUnit
 		if own.isDebian {
 			g.sbdPath = "/etc/default/sbd"
 		}
@@ -196,8 +197,8 @@ func (files HandoverFiles) FirstSteps() []node.Step {
 	}
 	return []node.Step{{
 		ID: "disable-sbd", What: "disable sbd on " + problem.AndList(nodes) + ", where it does not run", Class: node.ClassPrepare,
-		Do:   node.ActOn(nodes, node.DisableUnit("sbd")),
-		Undo: []node.Act{node.ActOn(nodes, node.ResetBoot("sbd"))},
+		Do:   node.ActOn(nodes, op.DisableUnit("sbd")),
+		Undo: []node.Act{node.ActOn(nodes, op.ResetBoot("sbd"))},
 	}}
 }
 

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // withResources is a cluster of three with fencing, whose DC is n1, and with app on n3. edit changes
@@ -57,8 +58,8 @@ func TestARollingRestartWaitsAndTakesTheDCLast(t *testing.T) {
 	}
 	var got []string
 	for _, s := range p.Steps {
-		if op := s.Do.Ops[0]; op.Kind == node.OpIdle && !s.Do.One || op == node.StopUnit("pacemaker") {
-			got = append(got, fmt.Sprint(op.Kind, s.Do.Nodes))
+		if o := s.Do.Ops[0]; o.Kind == op.KindAwaitIdle && !s.Do.One || o == op.StopUnit("pacemaker") {
+			got = append(got, fmt.Sprint(o.Kind, s.Do.Nodes))
 		}
 	}
 	if want := "stop[n2] idle[n2] stop[n3] idle[n3] stop[n1] idle[n1]"; strings.Join(got, " ") != want {
@@ -122,7 +123,7 @@ func TestARollbackRestoresTheLastNodeFirst(t *testing.T) {
 	got := ""
 	for _, s := range p.Steps {
 		for _, a := range s.Undo {
-			if a.HasOp(node.OpAgain) || a.HasOp(node.OpRevive) || a.HasOp(node.OpIdle) {
+			if a.HasOp(op.KindRestartUnit) || a.HasOp(op.KindStartUnitIfItRan) || a.HasOp(op.KindAwaitIdle) {
 				got += fmt.Sprint(a.Ops[0].Kind, a.Nodes)
 			}
 		}
@@ -139,7 +140,7 @@ func TestMaintenanceModeThatWasOnStaysOn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if switches := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpMaintain) }); switches == wasOn {
+		if switches := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) }); switches == wasOn {
 			t.Errorf("maintenance mode was on: %t; the plan switches it: %t", wasOn, switches)
 		}
 	}
@@ -150,7 +151,7 @@ func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
 	cut := downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{"n3"}}
 	steps := outofservice.For(v, outofservice.Request{Stop: cut, ID: "1"})
 	before, after := steps.Down(), steps.Up()
-	if stop := node.StopUnit("pacemaker"); before[0].Do.Ops[0] != stop || after[0].Undo[0].Ops[0] != stop {
+	if stop := op.StopUnit("pacemaker"); before[0].Do.Ops[0] != stop || after[0].Undo[0].Ops[0] != stop {
 		t.Errorf("before %+v, after %+v", before, after)
 	}
 	for _, isAllAtRisk := range []bool{false, true} {

@@ -6,7 +6,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // Unit is Pacemaker's systemd unit.
@@ -36,11 +36,7 @@ func StandbyOps(n *view.Node, isStandby bool) []node.Op {
 	if !HasJoined(n) {
 		return nil
 	}
-	op := node.Op{Kind: opkind.Standby, Name: "off", Node: n.Name}
-	if isStandby {
-		op.Name = "on"
-	}
-	return []node.Op{op}
+	return []node.Op{op.RestoreStandby(isStandby).On(n.Name)}
 }
 
 // ReviveActs returns the acts with which a rollback starts Pacemaker again. The executor does so only on a node that has
@@ -49,13 +45,12 @@ func ReviveActs(v *view.View, nodes []string, isSoft bool) []node.Act {
 	if len(nodes) == 0 {
 		return nil
 	}
-	acts := []node.Act{{Nodes: nodes, Ops: []node.Op{node.ReviveUnit(Unit)}, Soft: isSoft}}
+	acts := []node.Act{{Nodes: nodes, Ops: []node.Op{op.StartUnitIfItRan(Unit)}, Soft: isSoft}}
 	joined := node.Act{Soft: true}
 	for _, name := range nodes {
 		if n := v.Node(name); n.Facts.Pacemaker != nil {
-			op := node.AwaitIdle(crm.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true})
-			op.Node = name
-			joined.Nodes, joined.Ops = append(joined.Nodes, name), slices.Concat(joined.Ops, []node.Op{op}, StandbyOps(n, IsInStandby(n)))
+			o := op.AwaitIdle(crm.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true}).On(name)
+			joined.Nodes, joined.Ops = append(joined.Nodes, name), slices.Concat(joined.Ops, []node.Op{o}, StandbyOps(n, IsInStandby(n)))
 		}
 	}
 	if len(joined.Nodes) == 0 {

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // Contact returns the node whose Facts.Pacemaker counts for the cluster: one in the main
@@ -60,7 +61,7 @@ func newWait(v *view.View, joining []string) crm.Wait {
 }
 
 // IdleOp returns the operation that waits until pacemaker has joined on nodes, and is idle. It must be the first of its act.
-func IdleOp(v *view.View, nodes []string) node.Op { return node.AwaitIdle(newWait(v, nodes)) }
+func IdleOp(v *view.View, nodes []string) node.Op { return op.AwaitIdle(newWait(v, nodes)) }
 
 // JoinStep returns the step that waits until pacemaker has joined on nodes, and is idle. It fails
 // if a resource has newly failed, or a node was fenced. The operations in then follow the wait.
@@ -85,7 +86,7 @@ func IdleSteps(v *view.View, id, what string, gone []string) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	wait := node.Act{Nodes: nodes, One: true, Ops: []node.Op{node.AwaitIdle(newWait(v, nil))}}
+	wait := node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.AwaitIdle(newWait(v, nil))}}
 	return []node.Step{{ID: id, What: what, Class: node.ClassPrepare, Do: wait}}
 }
 

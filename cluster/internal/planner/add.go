@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // AddSpec is everything that add, or join, was asked for.
@@ -481,7 +482,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	start := node.Step{
 		ID: a.roll.stepID("start"), What: "start corosync on " + problem.AndList(names), Class: node.ClassStart,
 		// corosync looks for the others while systemd enables the unit
-		Do:   node.ActOn(names, node.StartUnit("corosync"), a.join.BootOp("corosync")),
+		Do:   node.ActOn(names, op.StartUnit("corosync"), a.join.BootOp("corosync")),
 		Undo: undo,
 	}
 	start.Phase = start.What

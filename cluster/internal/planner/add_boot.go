@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // isOffAtBoot reports whether most of the members that have a unit do not start it at boot. Admins
@@ -77,23 +78,23 @@ func (a *adding) startCompanions() error {
 // planIdlePacemaker plans that Pacemaker starts at boot as on the members, which do not run it now.
 func (a *adding) planIdlePacemaker() {
 	members := a.v.ReachedFacts()
-	op, what := node.EnableUnit("pacemaker"), "start pacemaker at boot, as on the members"
+	o, what := op.EnableUnit("pacemaker"), "start pacemaker at boot, as on the members"
 	switch {
 	case stayOutAtBoot(members) || isOffAtBoot(members, "pacemaker"): // it would also start corosync
-		op, what = node.DisableUnit("pacemaker"), "do not "+what
+		o, what = op.DisableUnit("pacemaker"), "do not "+what
 	case !slices.ContainsFunc(members, func(f *node.Facts) bool { return f.Units["pacemaker"].Enabled }):
 		return
 	}
 	var names []string
 	for _, f := range a.facts {
-		if u := f.Units["pacemaker"]; u.Loaded && u.Enabled != (op.Kind == node.OpEnable) {
+		if u := f.Units["pacemaker"]; u.Loaded && u.Enabled != (o.Kind == op.KindEnableUnit) {
 			names = append(names, f.Node)
 		}
 	}
 	if len(names) > 0 {
 		a.roll.addSteps(node.Step{
 			ID: "boot", What: what, Class: node.ClassStart,
-			Do: node.ActOn(names, op), Undo: []node.Act{node.ActOn(names, node.ResetBoot("pacemaker"))},
+			Do: node.ActOn(names, o), Undo: []node.Act{node.ActOn(names, op.ResetBoot("pacemaker"))},
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // handoverSteps returns the steps that give nodes what Pacemaker and sbd need. They follow filesStep.
@@ -28,7 +29,7 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	undo := slices.Concat(
 		pve.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
 		pacemaker.DropReceivedCIB(a.join, names),
-		[]node.Op{node.RestoreFile(node.KeyPath), node.RestoreFile(node.ConfPath), node.ResetUnit("corosync")},
+		[]node.Op{op.RestoreFile(node.KeyPath), op.RestoreFile(node.ConfPath), op.ResetUnit("corosync")},
 	)
 	step := node.Step{ID: a.roll.stepID("prepare"),
 		What: "give " + problem.AndList(names) + " the cluster's files and test them", Class: node.ClassPrepare,
@@ -39,7 +40,7 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	if a.key != nil {
 		step.Do.Ops = append(step.Do.Ops, a.plan.KeyFile(a.key).Put())
 	} else { // a key on the node belongs to another cluster
-		step.Do.Ops = append(step.Do.Ops, node.MoveAside(node.KeyPath))
+		step.Do.Ops = append(step.Do.Ops, op.MoveAside(node.KeyPath))
 	}
 	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
 	return step

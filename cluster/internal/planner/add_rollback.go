@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // stopActs returns the acts that undo the start of nodes that are no members yet. They wait until the
@@ -23,7 +24,7 @@ func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 // members that have stopped, and waits while quorum needs the votes of the new nodes. Lowering the
 // expected votes instead could give quorum to both sides of a split.
 func (a *adding) guardedStop(nodes []corosyncconf.Node, stop []node.Act) []node.Act {
-	acts := []node.Act{node.ActOn(node.MemberNames(a.roll.before), node.StartUnit("corosync"))}
+	acts := []node.Act{node.ActOn(node.MemberNames(a.roll.before), op.StartUnit("corosync"))}
 	for _, act := range stop {
 		act.Leave = idsOf(nodes)
 		acts = append(acts, act)
@@ -39,7 +40,7 @@ func (a *adding) unlistBeforeStop(c confChange, nodes []corosyncconf.Node, stop 
 	c.reloadBack.Want.Gone = idsOf(nodes)
 	// Reload from the last member. That delays the exchange of expected votes until the new nodes have left.
 	slices.Reverse(c.reloadBack.Nodes)
-	expect := node.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())
+	expect := op.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())
 	c.undoAfterReload = []node.Act{{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []node.Op{expect}}}
 	c.undoLast = stop
 	return c

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // needsFirstKey reports whether a change switches encryption on in a cluster that has no
@@ -22,6 +23,6 @@ func planFirstKey(p *node.Plan, key []byte) {
 	p.Steps = append(p.Steps, node.Step{
 		ID: "key", What: "give all nodes a new authkey", Class: node.ClassSwitch,
 		Do:   node.ActOn(p.NodeNames(), p.KeyFile(key).Put()),
-		Undo: []node.Act{node.ActOn(p.NodeNames(), node.RestoreFile(node.KeyPath))},
+		Undo: []node.Act{node.ActOn(p.NodeNames(), op.RestoreFile(node.KeyPath))},
 	})
 }

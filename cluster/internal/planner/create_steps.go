@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // founding is the state of Create, or of Restore, while it plans.
@@ -44,7 +45,7 @@ func planDefaultStop(nodes []string) []node.Step {
 	return []node.Step{{
 		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)", Class: node.ClassStop,
 		Do:   node.ActOn(nodes, outofservice.StopUnitsOps(none)...),
-		Undo: []node.Act{node.ActOn(nodes, append([]node.Op{node.ResetUnit("corosync")}, companion.OnUnits(none, node.ResetUnit)...)...)},
+		Undo: []node.Act{node.ActOn(nodes, append([]node.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
 	}}
 }
 
@@ -54,19 +55,18 @@ func (f founding) writeFiles(key []byte) []node.Step {
 	var putKey, restoreKey []node.Op
 	if f.spec.isEncrypted() {
 		phase, what = phase+" and a new authkey", "install a new authkey, "+what
-		putKey, restoreKey = []node.Op{f.plan.KeyFile(key).Put()}, []node.Op{node.RestoreFile(node.KeyPath)}
+		putKey, restoreKey = []node.Op{f.plan.KeyFile(key).Put()}, []node.Op{op.RestoreFile(node.KeyPath)}
 	}
-	file, used := f.plan.ConfFile(f.conf), view.NoteUsedIDs(f.conf, 0)
-	used.N = max(used.N, f.highestID)
+	file, used := f.plan.ConfFile(f.conf), view.NoteUsedIDs(f.conf, f.highestID, 0)
 	return view.InPhase(phase, node.Step{
 		ID: "stage", What: what, Class: node.ClassPrepare,
 		Do:   node.ActOn(f.names, append(putKey, file.Stage(""))...),
-		Undo: []node.Act{node.ActOn(f.names, append(restoreKey, node.RestoreFile(node.ConfPath))...)},
+		Undo: []node.Act{node.ActOn(f.names, append(restoreKey, op.RestoreFile(node.ConfPath))...)},
 	}, node.Step{
 		ID: "swap", What: "put corosync.conf in place", Class: node.ClassSwitch,
 		Do: node.ActOn(f.names, file.Swap(""), used),
 		// Proxmox VE starts corosync at boot if there is a configuration
-		Undo: []node.Act{node.ActOn(f.names, node.StopUnit("corosync"), node.RestoreFile(node.ConfPath))},
+		Undo: []node.Act{node.ActOn(f.names, op.StopUnit("corosync"), op.RestoreFile(node.ConfPath))},
 	})
 }
 
@@ -74,16 +74,16 @@ func (f founding) writeFiles(key []byte) []node.Step {
 func (f founding) startCorosync() []node.Step {
 	boot := node.Step{
 		ID: "enable", What: "start corosync at boot", Class: node.ClassPrepare,
-		Do:   node.ActOn(f.names, node.EnableUnit("corosync")),
-		Undo: []node.Act{node.ActOn(f.names, node.ResetBoot("corosync"), node.StopUnit("corosync"))}, // a reboot may have started it
+		Do:   node.ActOn(f.names, op.EnableUnit("corosync")),
+		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"), op.StopUnit("corosync"))}, // a reboot may have started it
 	}
 	formed := &node.Want{
 		Members: f.members, Exactly: true, Quorate: true, Links: view.MonitoredLinks(f.conf.Config()), Deadline: view.FormTime(len(f.names)),
 	}
 	start := node.Step{
 		ID: "start", What: "start corosync and wait until the nodes form one cluster", Class: node.ClassStart, Phase: "start corosync",
-		Do:   node.Act{Nodes: f.names, Ops: []node.Op{node.StartUnit("corosync")}, Want: formed},
-		Undo: []node.Act{node.ActOn(f.names, node.StopUnit("corosync"))},
+		Do:   node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Want: formed},
+		Undo: []node.Act{node.ActOn(f.names, op.StopUnit("corosync"))},
 	}
 	switch {
 	case f.spec.NoStart && f.spec.NoEnable:

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // DeleteSpec is what delnode was asked for.
@@ -294,8 +295,8 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 func (d *deleting) withKeyNote(c confChange) confChange {
 	if d.key.isOwed && !d.roll.dropsTwoNode(c.conf.Config()) {
 		key := cmp.Or(view.MarkOfOtherKey(d.v.Conf), d.roll.keyHash())
-		c.stageOps = []node.Op{node.NoteOldKey(key, view.NamesOf(d.leaving()))}
-		c.stageUndo = []node.Op{node.RestoreFile(node.OwedPath)}
+		c.stageOps = []node.Op{op.NoteOldKey(key, view.NamesOf(d.leaving()))}
+		c.stageUndo = []node.Op{op.RestoreFile(node.OwedPath)}
 	}
 	return c
 }
@@ -410,7 +411,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	if d.separates {
 		what = "configuration, key and state"
 		for _, path := range statePaths(nodes[0]) {
-			stateAside, stateBack = append(stateAside, node.MoveAside(path)), append(stateBack, node.RestoreFile(path))
+			stateAside, stateBack = append(stateAside, op.MoveAside(path)), append(stateBack, op.RestoreFile(path))
 		}
 	}
 	step := node.Step{
@@ -423,7 +424,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	// If this is undone, a node that ran corosync gets the configuration that
 	// the rollouts left. Any other node gets its own back.
 	for _, n := range nodes {
-		conf := node.RestoreFile(node.ConfPath)
+		conf := op.RestoreFile(node.ConfPath)
 		if view.IsActive(n) {
 			conf = node.PlannedFile{Path: node.ConfPath, Hash: node.Absent}.TakeBack(d.plan.ConfFile(d.roll.conf).Hash)
 		}

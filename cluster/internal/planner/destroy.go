@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // DestroySpec is what destroy was asked for.
@@ -138,12 +139,12 @@ func planLastStop(v *view.View, stop downtime.Stop) []node.Step {
 // setAllAside returns the step that makes each node a machine of its own.
 func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 	// With the file in the journal, a rollback can tell whether nodes that it has lost may have quorum.
-	confBack := node.RestoreFile(node.ConfPath)
+	confBack := op.RestoreFile(node.ConfPath)
 	confBack.Blob = p.ConfFile(v.Conf).Hash
 	do, undo := lockOutOps(v), undoLockOutOps(v, confBack)
 	for _, name := range names {
 		for _, path := range statePaths(v.Node(name)) {
-			aside, back := node.MoveAside(path), node.RestoreFile(path)
+			aside, back := op.MoveAside(path), op.RestoreFile(path)
 			aside.Node, back.Node = name, name
 			do, undo = append(do, aside), append(undo, back)
 		}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // DeviceSpec is what qdevice add was asked for.
@@ -129,9 +130,9 @@ func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[st
 		p.Steps = append(p.Steps, companion.CertifyStep(lack, v.Conf.Config().Totem.ClusterName))
 	}
 	if len(off) > 0 {
-		start := view.UnitStep("qdevice", node.OpStart, companion.QdeviceUnit, off)
+		start := view.StartStep("qdevice", companion.QdeviceUnit, off)
 		// it reads its certificate when it starts
-		start.Do.Ops = []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
+		start.Do.Ops = []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
 		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, off)...)
 		start.Do.Want = companion.WantDevice(v.AsMembers(off), false)
 		p.Steps = append(p.Steps, start)
@@ -160,9 +161,9 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	members := node.MemberNames(r.members)
 	// An undo takes the device out of corosync.conf first. The other way round, the last
 	// node that is left would lose quorum in between.
-	c.undoLast = []node.Act{node.ActOn(members, companion.UnregisterDevice(), node.ResetBoot(companion.QdeviceUnit))}
+	c.undoLast = []node.Act{node.ActOn(members, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	r.planChange(c)
-	start := append([]node.Op{node.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
+	start := append([]node.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
 	p.Steps = append(p.Steps, node.Step{
 		ID: "device", What: "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote", Class: node.ClassStart,
 		Do: node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
@@ -188,16 +189,14 @@ func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.
 	for _, name := range nodes {
 		switch f := v.Node(name).Facts; {
 		case startsCorosyncAtBoot(f):
-			op := node.EnableUnit(companion.QdeviceUnit)
-			op.Node = name
-			ops = append(ops, op)
+			ops = append(ops, op.EnableUnit(companion.QdeviceUnit).On(name))
 		case !f.Units[companion.QdeviceUnit].Enabled:
 			disabled = append(disabled, name)
 		}
 	}
 	warnOfDisabledDevice(notes, disabled)
 	if len(ops) == len(nodes) {
-		return []node.Op{node.EnableUnit(companion.QdeviceUnit)}
+		return []node.Op{op.EnableUnit(companion.QdeviceUnit)}
 	}
 	return ops
 }

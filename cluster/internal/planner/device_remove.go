@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // RemoveDevice plans that a running cluster loses its quorum device. The host of the device
@@ -67,9 +68,9 @@ func (r *rollout) planNoDevice() error {
 	if err != nil {
 		return err
 	}
-	off := node.ActOn(r.nodes, node.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), node.MoveAside(node.CertificatePath))
+	off := node.ActOn(r.nodes, op.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), op.MoveAside(node.CertificatePath))
 	// Members that were apart may expect the votes of offline nodes again.
-	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.TryExpectVotes(present)}}}
+	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.TryExpectVotes(present)}}}
 	c.undoLast = []node.Act{off}
 	r.planChange(c)
 	r.noRollback = ""
@@ -79,7 +80,7 @@ func (r *rollout) planNoDevice() error {
 		r.addSteps(node.Step{
 			ID: "expect", What: "let " + problem.AndList(node.MemberNames(r.members)) + " have quorum without the others", Class: node.ClassReload,
 			// this ends wait_for_all
-			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{node.ExpectVotes(conf.ExpectedVotes())}, Want: want},
+			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.ExpectVotes(conf.ExpectedVotes())}, Want: want},
 		})
 	}
 	r.addCommitPoint(removed)
@@ -140,7 +141,7 @@ func (r *rollout) planExpected(votes int) {
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
 		What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
-		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want},
+		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // checkDeviceChange refuses to edit what makes a quorum device another one. That takes other
@@ -43,14 +44,14 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	}
 	all := node.MemberNames(r.members)
 	change.undoLast = []node.Act{{
-		Nodes: all, Ops: []node.Op{node.StopUnit(companion.QdeviceUnit), node.ReviveUnit(companion.QdeviceUnit)}, Soft: true,
+		Nodes: all, Ops: []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)}, Soft: true,
 	}}
 	r.planChange(change)
-	again := []node.Op{node.StopUnit(companion.QdeviceUnit), node.StartUnit(companion.QdeviceUnit)}
+	again := []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
 	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
 		r.addSteps(node.Step{
 			ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop,
-			Do: node.ActOn(all, node.StopUnit(companion.QdeviceUnit)),
+			Do: node.ActOn(all, op.StopUnit(companion.QdeviceUnit)),
 		})
 		r.addSteps(node.Step{
 			ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart,

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // Expected plans that a partition expects another number of votes. It is
@@ -78,8 +79,8 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	p.Steps = []node.Step{{
 		ID: "expect", What: fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")),
 		Class: node.ClassReload,
-		Do:    node.Act{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
-		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{node.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
+		Do:    node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
+		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
 	}}
 	return p, nil
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // rejoinTime is how long a member may take to return that was lost when the key
@@ -84,8 +85,8 @@ func (r *rollout) planRekey(key []byte) error {
 		return err
 	}
 	if len(r.members) > 0 {
-		c.reload = r.asReread(c.reload, file.Hash, node.RereadFirst)
-		c.reloadBack = r.asReread(c.reloadBack, old, "")
+		c.reload = r.asReread(c.reload, file.Hash, op.SwitchKey)
+		c.reloadBack = r.asReread(c.reloadBack, old, op.SwitchAndProveKey)
 	}
 	if hasPeers {
 		c.reload.Want = nil // the second reload shows it
@@ -96,7 +97,7 @@ func (r *rollout) planRekey(key []byte) error {
 	swap := r.swapStep(c)
 	swap.What = "put the new key and corosync.conf in place"
 	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
-	swap.Undo = r.undoSwap(c, node.RestoreFile(node.KeyPath))
+	swap.Undo = r.undoSwap(c, op.RestoreFile(node.KeyPath))
 	reload := r.reloadSteps(c, "reload: make all members use the new key")
 	if !hasPeers {
 		r.addSteps(swap)
@@ -109,10 +110,10 @@ func (r *rollout) planRekey(key []byte) error {
 		return err
 	}
 	reset.phase = c.phase
-	reset.reload = r.asReread(reset.reload, file.Hash, node.RereadAgain)
+	reset.reload = r.asReread(reset.reload, file.Hash, op.ProveKey)
 	reset.reload.Want.Deadline = rejoinTime
 	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip
-	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{{Kind: node.OpHasten}}, stageReset.Do.Ops)
+	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{op.RetransmitAtOnce()}, stageReset.Do.Ops)
 	swap.Undo = append(stageReset.Undo, swap.Undo...)
 	r.addSteps(swap)
 	r.addSteps(reload...)
@@ -129,7 +130,7 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 	c.stageUndo = []node.Op{key.Unstage()}
 	var first []node.Op
 	if len(r.members) > 0 {
-		first = []node.Op{{Kind: node.OpRekey}}
+		first = []node.Op{op.CheckKeyReload()}
 		// An absent member would miss the reload, and one whose last reload has failed may fail again.
 		c.stageWant = r.wantAfter(c.old)
 		if r.count > 1 { // an earlier reload of this plan has shown that reloads work
@@ -144,9 +145,9 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 
 // asReread returns a reload in which each member takes part, because the key has changed or changes
 // with it. The reload is not guarded: if members have fallen out, it brings them back. key is
-// the hash of the key, and how is Op.Name.
-func (r *rollout) asReread(reload node.Act, key, how string) node.Act {
-	reload.One, reload.Conf, reload.Ops = false, "", []node.Op{node.RereadKey(key, r.members[0].ID, how)}
+// the hash of the key.
+func (r *rollout) asReread(reload node.Act, key string, round op.Round) node.Act {
+	reload.One, reload.Conf, reload.Ops = false, "", []node.Op{op.RereadKey(key, r.members[0].ID, round)}
 	return reload
 }
 

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // LinkChange is the request of link add, link remove and link set.
@@ -399,7 +400,7 @@ func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
 		ID:    fmt.Sprintf("reach-%d", link),
 		What:  "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link),
 		Class: node.ClassPrepare,
-		Do:    node.ActOn(r.nodes, node.ReachAddresses(list)),
+		Do:    node.ActOn(r.nodes, op.ReachAddresses(list)),
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/outofservice"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // lockOutOps returns the operations after which a node cannot return to the cluster on its own.
@@ -14,15 +15,15 @@ import (
 func lockOutOps(v *view.View) []node.Op {
 	stop, off, _ := companion.LeaveOps(v)
 	return slices.Concat(
-		companion.OnUnits(v, node.DisableUnit), []node.Op{node.DisableUnit("corosync")},
+		companion.OnUnits(v, op.DisableUnit), []node.Op{op.DisableUnit("corosync")},
 		stop, outofservice.StopUnitsOps(v),
-		[]node.Op{node.MoveAside(node.ConfPath), node.MoveAside(node.KeyPath)}, off)
+		[]node.Op{op.MoveAside(node.ConfPath), op.MoveAside(node.KeyPath)}, off)
 }
 
 // undoLockOutOps undoes lockOutOps, but does not start corosync. confBack gives the node its corosync.conf.
 func undoLockOutOps(v *view.View, confBack node.Op) []node.Op {
 	_, _, undo := companion.LeaveOps(v)
 	return slices.Concat(
-		[]node.Op{node.ResetBoot("corosync")}, companion.OnUnits(v, node.ResetBoot),
-		[]node.Op{node.RestoreFile(node.KeyPath), confBack}, undo)
+		[]node.Op{op.ResetBoot("corosync")}, companion.OnUnits(v, op.ResetBoot),
+		[]node.Op{op.RestoreFile(node.KeyPath), confBack}, undo)
 }

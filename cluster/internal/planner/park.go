@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // ParkSpec is what park was asked for.
@@ -151,7 +152,7 @@ type parking struct {
 func (p *parking) request(id string, nodes []*view.Node) outofservice.Request {
 	r := outofservice.Request{Stop: p.stop, ID: id}
 	r.Nodes = view.NamesOf(nodes)
-	back := pacemaker.RestoreTypeAct(p.v, "member", idsOfNodes(nodes), p.stop.Nodes)
+	back := pacemaker.RestoreTypeAct(p.v, op.MemberNode, idsOfNodes(nodes), p.stop.Nodes)
 	if len(back.Nodes) > 0 { // after the start of corosync, or Pacemaker may not have seen them
 		r.AfterUndo = []node.Act{back}
 	}
@@ -194,14 +195,14 @@ func (p *parking) finish() error {
 	p.roll.addSteps(node.Step{
 		ID: "parked", What: "give " + names + " the new corosync.conf", Class: node.ClassSwitch,
 		Do:   node.ActOn(p.stop.Nodes, p.plan.ConfFile(p.roll.conf).Put()),
-		Undo: []node.Act{node.ActOn(p.stop.Nodes, node.RestoreFile(node.ConfPath))},
+		Undo: []node.Act{node.ActOn(p.stop.Nodes, op.RestoreFile(node.ConfPath))},
 	})
-	if spare := pacemaker.SetTypeAct(p.v, "remote", idsOfNodes(p.leaving()), p.stop.Nodes); len(spare.Nodes) > 0 {
+	if spare := pacemaker.SetTypeAct(p.v, op.RemoteNode, idsOfNodes(p.leaving()), p.stop.Nodes); len(spare.Nodes) > 0 {
 		p.roll.addSteps(node.Step{ID: "spare", What: "tell pacemaker not to fence " + names, Class: node.ClassPrepare, Do: spare})
 	}
 	if p.powersOff {
 		p.roll.addCommitPoint(p.whatIsReached())
-		off := outofservice.MachineStep(p.v, p.request("", p.leaving()), "power off %s", node.Op{Kind: node.OpPoweroff})
+		off := outofservice.MachineStep(p.v, p.request("", p.leaving()), "power off %s", op.PowerOff())
 		p.roll.addSteps(view.ThenCommit("the machines power off", off)...)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // mayReturn reports whether a listed node seems to be missing because its
@@ -92,8 +93,8 @@ func (a *adding) planReturning(nodes []corosyncconf.Node) {
 		return
 	}
 	prepare := a.filesStep(nodes)
-	remember := view.NoteUsedIDs(a.roll.conf, a.v.HighestVersion())
-	remember.N = a.v.UsedIDs().Highest
+	totem := a.roll.conf.Config().Totem
+	remember := op.NoteUsedIDs(totem.ClusterName, a.v.UsedIDs().Highest, max(a.v.HighestVersion(), totem.ConfigVersion))
 	prepare.Do.Ops = append(prepare.Do.Ops, remember)
 	a.roll.addSteps(prepare)
 	a.roll.addSteps(a.handoverSteps(nodes)...)

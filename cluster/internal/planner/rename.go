@@ -21,7 +21,7 @@ import (
 	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
 	"clusterctl/internal/hosts"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 const hostnamePath = "/etc/hostname"
@@ -224,9 +224,9 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	drop = r.survey.Hosts.PlanEdit(r.plan, "unhost", "remove "+r.from+" from /etc/hosts",
 		func(name string, _ []byte) []byte { return final[name] })
 	for i := range drop {
-		for j, op := range drop[i].Do.Ops {
-			drop[i].Do.Ops[j].Base = node.Hash(both[op.Node])
-			drop[i].Undo[0].Ops[j].Blob = r.plan.AddBlob(both[op.Node])
+		for j, o := range drop[i].Do.Ops {
+			drop[i].Do.Ops[j].Base = node.Hash(both[o.Node])
+			drop[i].Undo[0].Ops[j].Blob = r.plan.AddBlob(both[o.Node])
 		}
 	}
 	return add, drop
@@ -293,13 +293,13 @@ func (r *renaming) hostnameStep(first ...node.Op) node.Step {
 	files[hostnamePath] = []byte(name + "\n")
 	do, back := slices.Clone(first), slices.Clone(first)
 	for _, path := range slices.Sorted(maps.Keys(files)) {
-		do = append(do, node.Op{Kind: node.OpPut, Path: path, Blob: r.plan.AddBlob(files[path]), Mode: "0644"})
-		back = append(back, node.RestoreFile(path))
+		do = append(do, op.NewFile(path, "0644", r.plan.AddBlob(files[path])).Put())
+		back = append(back, op.RestoreFile(path))
 	}
 	return node.Step{
 		ID: "hostname", What: what, Class: node.ClassSwitch,
-		Do:   node.ActOn(on, append(do, node.Op{Kind: opkind.Hostname, Name: name})...),
-		Undo: []node.Act{node.ActOn(on, append(back, node.Op{Kind: opkind.Hostname, Name: r.n.Facts.Hostname})...)},
+		Do:   node.ActOn(on, append(do, op.SetHostname(name))...),
+		Undo: []node.Act{node.ActOn(on, append(back, op.SetHostname(r.n.Facts.Hostname))...)},
 	}
 }
 
@@ -331,7 +331,7 @@ func (r *renaming) planPVE() []node.Step {
 	}
 	certify := node.Step{
 		ID: "certificate", What: "make a certificate for " + r.to, Class: node.ClassPrepare,
-		Do: node.ActOn(on, node.Op{Kind: node.OpWritable}, node.Op{Kind: opkind.NodeCert}),
+		Do: node.ActOn(on, op.AwaitWritable(), op.RenewNodeCertificate()),
 	}
 	stopHA, startHA := outofservice.HAAround(v, node.MemberNames(v.RunningMembers(nil)))
 	r.cleanup = moved.Purge
@@ -382,19 +382,19 @@ func (r *renaming) planPacemaker() []node.Step {
 		ps.Add(problem.CodePacemaker, n.Name, remedy, "pacemaker must run there, and on another member")
 		return nil
 	}
-	do := node.Op{Kind: opkind.EditCIB, Blob: p.AddBlob(edits.Script(false))}
-	undo := node.Op{Kind: opkind.EditCIB, Blob: p.AddBlob(edits.Script(true))}
+	var stale, staleAfterUndo string
 	if pacemaker.NameOf(v, n) != r.to {
-		do.Name, undo.Name = r.from, r.to
+		stale, staleAfterUndo = r.from, r.to
 	}
+	do, undo := op.EditCIB(p.AddBlob(edits.Script(false)), stale), op.EditCIB(p.AddBlob(edits.Script(true)), staleAfterUndo)
 	// A rollback leaves an act for one node to the others if it is late, and a single editor has no others.
-	back := node.ActOn(editors, node.ReviveUnit("corosync"), node.ReviveUnit(pacemaker.Unit), node.Op{Kind: node.OpOnline}, undo)
+	back := node.ActOn(editors, op.StartUnitIfItRan("corosync"), op.StartUnitIfItRan(pacemaker.Unit), op.AwaitPacemaker(), undo)
 	back.One = len(editors) > 1
 	edit := node.Step{
 		ID: "cib", What: "call the node " + r.to + " in pacemaker's configuration", Class: node.ClassSwitch,
 		Do: node.Act{Nodes: editors, One: true, Ops: []node.Op{do}},
 	}
-	if do.Name == "" && len(r.reload)+len(r.planHostname()) == 0 {
+	if stale == "" && len(r.reload)+len(r.planHostname()) == 0 {
 		if edit.Undo = []node.Act{back}; len(edits) == 0 {
 			return nil
 		}
@@ -403,16 +403,16 @@ func (r *renaming) planPacemaker() []node.Step {
 	}
 	request := r.planTurn()
 	s, hostname := outofservice.For(v, request), r.hostnameStep()
-	stop := node.ActOn(request.Nodes, node.StopUnit(pacemaker.Unit))
+	stop := node.ActOn(request.Nodes, op.StopUnit(pacemaker.Unit))
 	restart := node.Act{
-		Nodes: request.Nodes, Ops: []node.Op{node.RestartAfter(hostname.ID, "corosync")}, Want: request.Back, Leave: []node.ID{n.Conf.ID},
+		Nodes: request.Nodes, Ops: []node.Op{op.RestartAfter(hostname.ID, "corosync")}, Want: request.Back, Leave: []node.ID{n.Conf.ID},
 	}
 	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have rebooted by then.
 	hostname.Undo = slices.Concat([]node.Act{stop}, hostname.Undo, []node.Act{back, restart})
 	if len(editors) == 1 { // if the editor was down for a while, the node's own CIB is the newer one, and wins when it joins
 		hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: back.Ops, Soft: true})
 	}
-	idle := node.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
+	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
 	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
 	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
 	joined.Do.Want, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
@@ -445,13 +445,10 @@ func (r *renaming) planTurn() outofservice.Request {
 // planDrop returns the steps that remove the old name from each node. Every rename has them: see RenameOf.
 // They come right after the commit point, so that all nodes note it. Otherwise the others would roll back if the renamed node died.
 func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
-	op := node.Op{Kind: opkind.DropName, Name: r.from + " " + r.to}
-	if r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from) {
-		op.N = 1
-	}
+	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
 	drop := node.Step{
 		ID: "drop", What: "rename the node in the files of pcs and Proxmox VE", Class: node.ClassSwitch,
-		Do: node.ActOn(r.plan.NodeNames(), op),
+		Do: node.ActOn(r.plan.NodeNames(), op.DropOldName(r.from, r.to, changesHostname)),
 	}
 	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)
 }
@@ -459,8 +456,9 @@ func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 // RenameOf returns the old and the new name of the node, if the plan is that of Rename.
 func RenameOf(p *node.Plan) (from, to string, isRename bool) {
 	for _, s := range p.Steps {
-		if s.Do.HasOp(opkind.DropName) {
-			return strings.Cut(s.Do.Ops[0].Name, " ")
+		if s.Do.HasOp(op.KindDropOldName) {
+			from, to = op.NamesOf(s.Do.Ops[0])
+			return from, to, true
 		}
 	}
 	return "", "", false

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // onN2 returns a survey in which n2 has given one answer.
@@ -75,9 +75,9 @@ func TestRenameKeepsTheDomainAndBothNamesResolveMeanwhile(t *testing.T) {
 	}
 	var written []string
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Kind == node.OpPut {
-				written = append(written, string(p.Blobs[op.Blob]))
+		for _, o := range s.Do.Ops {
+			if o.Kind == op.KindPutFile {
+				written = append(written, string(p.Blobs[o.Blob]))
 			}
 		}
 	}
@@ -125,9 +125,9 @@ func TestSBDGetsTheNewNameAndLosesItInARollback(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, step := "", p.Steps[0]
-		for _, op := range step.Do.Ops {
-			if op.Path == path && slices.Contains(step.Undo[0].Ops, node.RestoreFile(path)) {
-				got = string(p.Blobs[op.Blob])
+		for _, o := range step.Do.Ops {
+			if o.Path == path && slices.Contains(step.Undo[0].Ops, op.RestoreFile(path)) {
+				got = string(p.Blobs[o.Blob])
 			}
 		}
 		if got != c.want || strings.Contains(p.Diff, "+SBD_OPTS") != (got != "") {
@@ -147,7 +147,7 @@ func TestRenameFinishesOnlyWhatIsLeft(t *testing.T) {
 	}
 	w.Machine("n1").SetShared("storage.cfg", "dir: fast\n\tnodes old\n")
 	p := plan()
-	if slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(opkind.Hostname) || s.Do.HasOp(node.OpQuiet) }) {
+	if slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetHostname) || s.Do.HasOp(op.KindStopHAService) }) {
 		t.Errorf("the edit of a file restarts something: %+v", p.Steps)
 	}
 	w.MustRun(t, p, nil)

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // Restart plans a restart of corosync on one node after the other, and of
@@ -112,9 +113,9 @@ func restartPhase(n *view.Node) string {
 // nothing has to change.
 func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
 	var ps problem.Problems
-	verb, kind, class := "enable", node.OpEnable, node.ClassPrepare
+	verb, setBoot, class := "enable", op.EnableUnit, node.ClassPrepare
 	if !enable {
-		verb, kind = "disable", node.OpDisable
+		verb, setBoot = "disable", op.DisableUnit
 	}
 	units, byUnit := append([]string{"corosync"}, companion.Units(v)...), map[string][]string{}
 	for _, n := range ChooseNodes(s, &ps, v, verb) {
@@ -140,8 +141,8 @@ func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
 		if nodes := byUnit[unit]; len(nodes) > 0 {
 			p.Steps = append(p.Steps, node.Step{
 				ID: verb + "-" + unit, What: fmt.Sprintf("%s %s on %s", verb, unit, problem.AndList(nodes)), Class: class,
-				Do:   node.Act{Nodes: nodes, Ops: []node.Op{{Kind: kind, Unit: unit}}},
-				Undo: []node.Act{node.ActOn(nodes, node.ResetBoot(unit))},
+				Do:   node.ActOn(nodes, setBoot(unit)),
+				Undo: []node.Act{node.ActOn(nodes, op.ResetBoot(unit))},
 			})
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/op"
 )
 
 // Restoring is what restore plans from, besides the facts of the machines.
@@ -190,7 +191,7 @@ func (f founding) disableCorosync() []node.Step {
 	}
 	return []node.Step{{
 		ID: "disable", What: "do not start corosync at boot, as in the old cluster", Class: node.ClassPrepare,
-		Do: node.ActOn(f.names, node.DisableUnit("corosync")), Undo: []node.Act{node.ActOn(f.names, node.ResetBoot("corosync"))},
+		Do: node.ActOn(f.names, op.DisableUnit("corosync")), Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"))},
 	}}
 }
 
@@ -205,9 +206,9 @@ func (r *Restoring) planDevice(f founding, v *view.View) (certify, start []node.
 	s := DeviceSpec{Host: p.Arbiter, Address: device.Host, TLS: device.TLS}
 	s.checkArbiter(&p.Notes, v, r.Arbiter)
 	s.checkMembers(&p.Notes, v, r.Arbiter, nil)
-	step := view.UnitStep("device", node.OpStart, companion.QdeviceUnit, f.names)
+	step := view.StartStep("device", companion.QdeviceUnit, f.names)
 	step.Do.Ops, step.Do.Want = append(step.Do.Ops, f.join.BootOp(companion.QdeviceUnit)), companion.WantDevice(f.members, false)
-	step.Undo = []node.Act{node.ActOn(f.names, companion.UnregisterDevice(), node.ResetBoot(companion.QdeviceUnit))}
+	step.Undo = []node.Act{node.ActOn(f.names, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	return companion.RecertifyDevice(v, f.names, p.Cluster), []node.Step{step}
 }
 

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // confChange is one new configuration of a rollout. Its steps are: stage (write and test the
@@ -137,7 +138,7 @@ func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
 	// After the swap a node that restarts runs the new version, before any reload. So the rollback
 	// needs a higher version.
 	return slices.Concat(
-		[]node.Act{node.ActOn(r.nodes, append(restore, c.back.Put())...), node.ActOn(c.stayed, node.StartUnit("corosync"))},
+		[]node.Act{node.ActOn(r.nodes, append(restore, c.back.Put())...), node.ActOn(c.stayed, op.StartUnit("corosync"))},
 		c.undoBeforeReload,
 		[]node.Act{c.reloadBack},
 		c.undoAfterReload,
@@ -208,7 +209,7 @@ func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.Fi
 // hash conf. The operations in first come before the reload.
 func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
-	reloads := []node.Op{{Kind: node.OpReload}}
+	reloads := []node.Op{op.ReloadConf()}
 	if r.reloadsTwice {
 		reloads = slices.Repeat(reloads, 2)
 	}
@@ -234,7 +235,7 @@ func regainOps(from, to corosyncconf.Config) []node.Op {
 	for _, n := range to.Nodes {
 		for _, old := range from.Nodes {
 			if old.ID == n.ID && n.Votes > old.Votes {
-				ops = append(ops, node.GiveVotes(n.ID, n.Votes))
+				ops = append(ops, op.GiveVotes(n.ID, n.Votes))
 			}
 		}
 	}
@@ -249,5 +250,5 @@ func expectFewer(from, to corosyncconf.Config) []node.Op {
 	if to.DeviceVotes() == 0 || to.DeviceVotes() >= from.DeviceVotes() {
 		return nil
 	}
-	return []node.Op{node.TryExpectVotes(to.ExpectedVotes())}
+	return []node.Op{op.TryExpectVotes(to.ExpectedVotes())}
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // SyncSpec is what conf sync was asked for.
@@ -289,7 +290,7 @@ func (sy *syncing) planKey(p *node.Plan, key []byte) {
 		p.Steps = append(p.Steps, node.Step{
 			ID: "key", What: "put the cluster's key on " + problem.AndList(sy.keys), Class: node.ClassSwitch,
 			Do:   node.ActOn(sy.keys, p.KeyFile(key).Put()),
-			Undo: []node.Act{node.ActOn(sy.keys, node.RestoreUnlessUsed(node.KeyPath, "corosync"))},
+			Undo: []node.Act{node.ActOn(sy.keys, op.RestoreUnlessUsed(node.KeyPath, "corosync"))},
 		})
 	}
 }
@@ -309,7 +310,7 @@ func (sy *syncing) planFiles(p *node.Plan, truth *corosyncconf.File) {
 			ID: "conf", What: fmt.Sprintf("put corosync.conf, version %d, on %s", truth.ConfigVersion(), problem.AndList(sy.confs)),
 			Class: node.ClassSwitch,
 			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(truth, 0)),
-			Undo:  []node.Act{node.ActOn(sy.confs, node.RestoreUnlessUsed(node.ConfPath, "corosync"))},
+			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
 	pve.SyncConf(sy.view, p, truth)
@@ -363,7 +364,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 		Do: do,
 		Undo: append([]node.Act{
 			node.ActOn(sy.nodes, back.Put()),
-			node.ActOn(node.MemberNames(r.members), node.StartUnit("corosync")),
+			node.ActOn(node.MemberNames(r.members), op.StartUnit("corosync")),
 			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
 		}, r.publishActs(back.Hash)...),
 	}

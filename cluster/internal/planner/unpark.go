@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // UnparkKey reads the key that parked nodes get. It is nil if clusterctl does not manage the cluster's key.
@@ -160,8 +161,8 @@ func (a *adding) expectInPacemaker(nodes []corosyncconf.Node) []node.Step {
 	return []node.Step{{
 		ID: a.roll.stepID("member"), Class: node.ClassPrepare,
 		What: "tell pacemaker to expect " + problem.AndList(view.LabelsOf(nodes)) + " again",
-		Do:   pacemaker.SetTypeAct(a.v, "member", idsOf(nodes), nil),
-		Undo: []node.Act{pacemaker.RestoreTypeAct(a.v, "remote", idsOf(nodes), nil)},
+		Do:   pacemaker.SetTypeAct(a.v, op.MemberNode, idsOf(nodes), nil),
+		Undo: []node.Act{pacemaker.RestoreTypeAct(a.v, op.RemoteNode, idsOf(nodes), nil)},
 	}}
 }
 
@@ -175,7 +176,7 @@ func (a *adding) putBackIntoService(s ServiceSpec) error {
 		if f.Units[companion.QdeviceUnit].Enabled && !v.HasDevice() { // the device was removed meanwhile
 			a.roll.addSteps(node.Step{
 				ID: "no-qdevice-" + fmt.Sprint(a.nodes[i].ID), What: "disable corosync-qdevice on " + names[i], Class: node.ClassPrepare,
-				Do: node.ActOn(names[i:i+1], node.DisableUnit(companion.QdeviceUnit)),
+				Do: node.ActOn(names[i:i+1], op.DisableUnit(companion.QdeviceUnit)),
 			})
 		}
 		started := *f

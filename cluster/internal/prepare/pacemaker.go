@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/op"
 )
 
 // FollowMembers makes the machines need Pacemaker and sbd too, if the members of v run them. v is
@@ -108,9 +109,9 @@ func (m *bareMachine) installExtras(family string) []change {
 	if len(lacks) == 0 || m.equipment.Distribution == nil {
 		return nil
 	}
-	ops := m.packageOps(node.OpInstall, lacks)
+	ops := m.packageOps(op.InstallPackages, lacks)
 	if len(m.download()) == 0 { // only a download updates the package lists
-		ops = append(m.packageOps(node.OpDownload, lacks), ops...)
+		ops = append(m.packageOps(op.DownloadPackages, lacks), ops...)
 	}
 	return []change{{what: "try to install " + problem.AndList(lacks), ops: ops, mayFail: true}}
 }
@@ -129,7 +130,7 @@ func (m *bareMachine) disableSBD() []change {
 	if !m.wouldStartSBD() {
 		return nil
 	}
-	return []change{{what: "disable sbd, so that the packages do not arm the watchdog", ops: []node.Op{node.DisableUnit("sbd")}}}
+	return []change{{what: "disable sbd, so that the packages do not arm the watchdog", ops: []node.Op{op.DisableUnit("sbd")}}}
 }
 
 // forecast returns the facts as they will be when the machine is prepared.

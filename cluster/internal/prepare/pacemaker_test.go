@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 )
 
 func TestAMachineGetsTheMembersPacemakerPackages(t *testing.T) {
@@ -74,7 +75,7 @@ func TestAnIdleSBDIsDisabledBeforeThePackagesCanStartIt(t *testing.T) {
 		{Loaded: true}: false, {Loaded: true, Enabled: true}: true, {Loaded: true, Enabled: true, Active: "active"}: false,
 	} {
 		m, steps := planBesidePacemaker(t, sbd)
-		disables := steps[1].Do.HasOp(node.OpDisable) && steps[1].Undo[0].HasOp(node.OpBoot) && steps[2].ID == "install"
+		disables := steps[1].Do.HasOp(op.KindDisableUnit) && steps[1].Undo[0].HasOp(op.KindResetBoot) && steps[2].ID == "install"
 		if disables != want || m.forecast().Units["sbd"].Enabled != (sbd.Enabled && !want) {
 			t.Errorf("%+v: got %+v, and then %+v", sbd, steps, m.forecast().Units)
 		}

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // Preparation is what has to be done on machines before they can be nodes or arbiters.
@@ -67,7 +68,7 @@ func (m *bareMachine) download() []change {
 		return nil
 	}
 	what := "download " + problem.AndList(lacks) + " with " + m.equipment.Distribution.Program()
-	return []change{{what: what, ops: m.packageOps(node.OpDownload, lacks)}}
+	return []change{{what: what, ops: m.packageOps(op.DownloadPackages, lacks)}}
 }
 
 func (m *bareMachine) install() []change {
@@ -80,18 +81,18 @@ func (m *bareMachine) install() []change {
 	if m.wouldStartSBD() {
 		stands += ", and sbd disabled"
 	}
-	return []change{{what: "install " + list, ops: m.packageOps(node.OpInstall, lacks), stands: stands}}
+	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), stands: stands}}
 }
 
-func (m *bareMachine) packageOps(kind node.OpKind, packages []string) []node.Op {
-	return []node.Op{{Kind: kind, Name: m.equipment.Distribution.Program() + " " + strings.Join(packages, " ")}}
+func (m *bareMachine) packageOps(newOp func(manager string, packages []string) node.Op, packages []string) []node.Op {
+	return []node.Op{newOp(m.equipment.Distribution.Program(), packages)}
 }
 
 func (m *bareMachine) relabel() []change {
 	if len(m.equipment.Mislabeled) == 0 {
 		return nil
 	}
-	return []change{{what: "restore the SELinux context of corosync's files", ops: []node.Op{{Kind: node.OpRelabel}}}}
+	return []change{{what: "restore the SELinux context of corosync's files", ops: []node.Op{op.RelabelFiles()}}}
 }
 
 func (m *bareMachine) openPorts() []change {
@@ -116,9 +117,8 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 		}
 		for _, c := range changes {
 			step.Do.Soft = c.mayFail
-			for _, op := range c.ops {
-				op.Node = name
-				step.Do.Ops = append(step.Do.Ops, op)
+			for _, o := range c.ops {
+				step.Do.Ops = append(step.Do.Ops, o.On(name))
 			}
 			if !slices.Contains(whats, c.what) {
 				whats = append(whats, c.what)
@@ -142,11 +142,13 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 // undoingOps returns the operations that remove the firewall rules which ops add, and enable the
 // units which they disable.
 func undoingOps(ops []node.Op) []node.Op {
-	inverses := map[node.OpKind]node.OpKind{node.OpOpen: node.OpClose, node.OpDisable: node.OpBoot}
 	var undoing []node.Op
-	for _, op := range slices.Backward(ops) {
-		if op.Kind = inverses[op.Kind]; op.Kind != "" {
-			undoing = append(undoing, op)
+	for _, o := range slices.Backward(ops) {
+		switch o.Kind {
+		case op.KindOpenPorts:
+			undoing = append(undoing, op.ClosePorts(o))
+		case op.KindDisableUnit:
+			undoing = append(undoing, op.ResetBoot(o.Unit).On(o.Node))
 		}
 	}
 	return undoing

@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/hosts"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // PlanAddresses returns the steps that give nodes new management addresses, one node at a time. They follow the edit of
@@ -48,7 +48,7 @@ func PlanAddresses(
 // readdressAct stops HA first, which runs again if the node has rebooted meanwhile.
 func readdressAct(v *view.View, name string, address netip.Addr) node.Act {
 	nodes := []string{name}
-	readdress := node.Op{Kind: opkind.Readdress, Name: address.String()}
+	readdress := op.SetPVEAddress(address)
 	return node.ActOn(nodes, slices.Concat(StopAgainOps(v, nodes), WatchdogCheckOps(v), []node.Op{readdress})...)
 }
 

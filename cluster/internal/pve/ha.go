@@ -2,11 +2,11 @@ package pve
 
 import (
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // The daemons of Proxmox VE's HA. While pve-ha-lrm manages guests, it holds the
@@ -35,7 +35,7 @@ func WatchdogCheckOps(v *view.View) []node.Op {
 	if !v.IsPVE() {
 		return nil
 	}
-	return []node.Op{{Kind: node.OpDisarmed}}
+	return []node.Op{op.CheckWatchdogReleased()}
 }
 
 // StartHAWhereOff starts HA where it is off.
@@ -46,7 +46,7 @@ func StartHAWhereOff(v *view.View, nodes []string) []node.Step {
 	}
 	start := node.Step{
 		ID: "ha", What: "start HA on " + problem.AndList(nodes), Class: node.ClassStart,
-		Do: node.ActOn(nodes, node.StartUnit(CrmUnit), node.StartUnit(LrmUnit)),
+		Do: node.ActOn(nodes, op.StartUnit(CrmUnit), op.StartUnit(LrmUnit)),
 	}
 	start.Do.Soft = true
 	return []node.Step{start}
@@ -131,9 +131,9 @@ func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
 	for _, name := range nodesToStopHAOn(j) {
-		for _, op := range stopHAOps() {
-			if op.Node = name; slices.Contains(nodes, name) {
-				ops = append(ops, op)
+		for _, o := range stopHAOps() {
+			if slices.Contains(nodes, name) {
+				ops = append(ops, o.On(name))
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
 }
 
 func vacantExcept(guests []Guest) node.Op {
-	return node.Op{Kind: node.OpVacant, Name: strings.Join(GuestIDs(guests), " ")}
+	return op.CheckNoHAGuests(GuestIDs(guests))
 }
 
 // enableHALikeMembers has HA run on new nodes as it does on the members. It may be off since the node
@@ -160,26 +160,26 @@ func enableHALikeMembers(j *view.Joining) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	start := node.ActOn(nodes, node.EnableUnit(CrmUnit), node.EnableUnit(LrmUnit),
-		node.StartUnit(CrmUnit), node.StartUnit(LrmUnit))
+	start := node.ActOn(nodes, op.EnableUnit(CrmUnit), op.EnableUnit(LrmUnit),
+		op.StartUnit(CrmUnit), op.StartUnit(LrmUnit))
 	start.Soft = true
 	return []node.Step{{
 		ID: "ha", What: "start HA on " + problem.AndList(nodes) + ", and at boot", Class: node.ClassStart, Do: start,
 		Undo: []node.Act{node.ActOn(nodes,
-			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []node.Op{node.ResetUnit(CrmUnit), node.ResetUnit(LrmUnit)})...)},
+			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []node.Op{op.ResetUnit(CrmUnit), op.ResetUnit(LrmUnit)})...)},
 	}}
 }
 
 // stopHAOps returns the operations that stop HA on a node, in the order that
 // releases its watchdog.
 func stopHAOps() []node.Op {
-	return []node.Op{{Kind: node.OpQuiet, Unit: LrmUnit}, {Kind: node.OpQuiet, Unit: CrmUnit}}
+	return []node.Op{op.StopHAService(LrmUnit), op.StopHAService(CrmUnit)}
 }
 
 // startHAOps returns the operations that start HA on a node again if it ran when
 // the operation began.
 func startHAOps() []node.Op {
-	return []node.Op{{Kind: node.OpRouse, Unit: CrmUnit}, {Kind: node.OpRouse, Unit: LrmUnit}}
+	return []node.Op{op.StartHAService(CrmUnit), op.StartHAService(LrmUnit)}
 }
 
 // nodesRunning returns those of the nodes on which a unit of HA runs, and has to stop before corosync.
@@ -207,10 +207,10 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 		if nodes = view.Without(nodes, stayOff); len(nodes) == 0 {
 			return nil
 		}
-		return []node.Act{{Nodes: nodes, Ops: []node.Op{{Kind: node.OpRouse, Unit: unit}}, Soft: true}}
+		return []node.Act{{Nodes: nodes, Ops: []node.Op{op.StartHAService(unit)}, Soft: true}}
 	}
 	var steps []node.Step
-	settle := node.Op{Kind: node.OpSettle}
+	settle := op.AwaitHASettled()
 	phase := "stop HA on " + problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)) + ": guests keep running, and nobody is fenced"
 	if len(lrms) > 0 {
 		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
@@ -221,7 +221,7 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 				": HA freezes its guests, which keep running, and fences nobody",
 			Class: node.ClassPrepare, Phase: phase,
 			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
-			Do:   node.ActOn(lrms, settle, node.Op{Kind: node.OpQuiet, Unit: LrmUnit}, settle),
+			Do:   node.ActOn(lrms, settle, op.StopHAService(LrmUnit), settle),
 			Undo: undo(LrmUnit, lrms),
 		})
 	}
@@ -247,7 +247,7 @@ func RestartHA(v *view.View, nodes []string, check ...node.Op) []node.Step {
 	}}
 }
 
-// describeHAWait says what OpSettle will wait for on nodes, or "" if HA is at rest there.
+// describeHAWait says what op.AwaitHASettled will wait for on nodes, or "" if HA is at rest there.
 func describeHAWait(ha HAState, nodes []string) string {
 	var moves []string
 	for _, g := range ha.Guests {
@@ -292,5 +292,5 @@ func ReleaseWatchdogOps(v *view.View) []node.Op {
 	if !v.IsPVE() {
 		return nil
 	}
-	return append(stopHAOps(), node.Op{Kind: node.OpDisarmed})
+	return append(stopHAOps(), op.CheckWatchdogReleased())
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // manager_status as pve-ha-manager 5.2.0 wrote it.
@@ -168,8 +169,8 @@ func TestTheRollbackOfAddAllowsTheGuestsOfAReinstalledNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	join := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpPmxcfs) })]
-	if got := join.Undo[0].Ops[0]; got != (node.Op{Kind: node.OpVacant, Name: "vm:102"}) {
+	join := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSwitchPmxcfs) })]
+	if got := join.Undo[0].Ops[0]; got != (node.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"}) {
 		t.Errorf("the rollback begins with %+v", got)
 	}
 }
@@ -183,7 +184,9 @@ func TestDelnodeAllowsGuestsThatOnlyAnOldCopyOfPVEHas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	allows := func(s node.Step) bool { return slices.Contains(s.Do.Ops, node.Op{Kind: node.OpVacant, Name: "vm:102"}) }
+	allows := func(s node.Step) bool {
+		return slices.Contains(s.Do.Ops, node.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"})
+	}
 	if !slices.ContainsFunc(p.Steps, allows) {
 		t.Error("no step allows vm:102")
 	}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // Migration describes how Proxmox VE moves guests from node to node.
@@ -400,8 +401,8 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 	nodes, after := v.WritableMembers(), p.AddBlob(text)
 	p.Steps = []node.Step{{
 		ID: "migration", What: "write the migration settings to " + node.PVEDatacenterPath, Class: node.ClassSwitch,
-		Do:   node.Act{Nodes: nodes, One: true, Ops: []node.Op{node.ShareFile(node.PVEDatacenterPath, before, after)}},
-		Undo: []node.Act{{Nodes: nodes, One: true, Ops: []node.Op{node.UndoShareFile(node.PVEDatacenterPath, before, after)}}},
+		Do:   node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.ShareFile(node.PVEDatacenterPath, before, after)}},
+		Undo: []node.Act{{Nodes: nodes, One: true, Ops: []node.Op{op.UndoShareFile(node.PVEDatacenterPath, before, after)}}},
 	}}
 	return p, now, nil
 }

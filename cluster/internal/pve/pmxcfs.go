@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // PublishStep returns the step that puts a configuration into /etc/pve. By then
@@ -18,7 +19,7 @@ import (
 func PublishStep(id, blob, base string, nodes []string) node.Step {
 	return node.Step{
 		ID: id, What: "put corosync.conf into /etc/pve", Class: node.ClassSwitch,
-		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{{Kind: node.OpPublish, Blob: blob, Base: base}}},
+		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.PublishConf(blob, base)}},
 	}
 }
 
@@ -144,11 +145,11 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 }
 
 // ExplainRefusedLogin changes the remedy for a login that a node has refused, if the plan stops pmxcfs there.
-// That happens if sshd does not read the copy of the keys that OpPmxcfs makes. The unit of pmxcfs must not
+// That happens if sshd does not read the copy of the keys that op.SwitchPmxcfs makes. The unit of pmxcfs must not
 // be started: with corosync running, an old database could replace that of the cluster.
 func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 	stopsPmxcfs := func(s node.Step) bool {
-		return (s.Do.HasOp(node.OpPmxcfs) || s.Do.HasOp(node.OpUnmount)) && slices.Contains(s.Do.Nodes, p.Node)
+		return (s.Do.HasOp(op.KindSwitchPmxcfs) || s.Do.HasOp(op.KindBeginPmxcfsStop)) && slices.Contains(s.Do.Nodes, p.Node)
 	}
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
 		p.Remedy = "the operation may have left pmxcfs off there, and root's authorized_keys is in /etc/pve: " +
@@ -235,7 +236,7 @@ func StopOldDatabases(j *view.Joining) []node.Step {
 	}
 	return []node.Step{{
 		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
-		Do:   node.ActOn(nodes, restartPmxcfs("off", "")),
+		Do:   node.ActOn(nodes, op.SwitchPmxcfs(op.PmxcfsStopped)),
 		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, RestartActs(j, nodes)...),
 	}}
 }
@@ -270,9 +271,9 @@ func HowToLeaveByHand(v *view.View) string {
 // its database becomes the cluster's. The databases of the others are set
 // aside, as pvecm does, and restored by an undo.
 func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) node.Step {
-	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", "fresh"
+	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", op.JoinWithoutDatabase
 	if keeps {
-		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", "keep"
+		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", op.JoinWithDatabase
 	}
 	var undo []node.Act
 	leave := func(nodes []string, ops ...node.Op) {
@@ -282,15 +283,15 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	}
 	fresh := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return j.Members != nil && HasOldDatabase(j, name) })
 	leave(fresh, restorePmxcfsOps()...)
-	leave(view.Without(nodes, fresh), restartPmxcfs("off", "")) // their own databases come back when corosync no longer runs
-	do := node.ActOn(nodes, append(stopHAInUseOps(j, nodes), restartPmxcfs(how, blob))...)
+	leave(view.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
+	do := node.ActOn(nodes, append(stopHAInUseOps(j, nodes), op.JoinPmxcfs(how, blob))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 
 // restorePmxcfsOps makes pmxcfs of a new node run with its database from before. The operation
 // may have stopped pmxcfs without having copied the database.
 func restorePmxcfsOps() []node.Op {
-	return []node.Op{restartPmxcfs("back", ""), restartPmxcfs("stay", "")}
+	return []node.Op{op.SwitchPmxcfs(op.PmxcfsAsBefore), op.SwitchPmxcfs(op.PmxcfsRunning)}
 }
 
 // AwaitWritable returns the step that waits until /etc/pve can be written on nodes
@@ -306,11 +307,6 @@ func AwaitWritable(v *view.View, id string, names []string) []node.Step {
 	}
 	return []node.Step{{
 		ID: id, What: "check that /etc/pve can be written on " + problem.AndList(names), Class: node.ClassStart,
-		Do: node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpWritable}}, Soft: true},
+		Do: node.Act{Nodes: names, Ops: []node.Op{op.AwaitWritable()}, Soft: true},
 	}}
-}
-
-// restartPmxcfs restarts pmxcfs as OpPmxcfs describes. conf is the hash of corosync.conf.
-func restartPmxcfs(how, conf string) node.Op {
-	return node.Op{Kind: node.OpPmxcfs, Name: how, Blob: conf}
 }

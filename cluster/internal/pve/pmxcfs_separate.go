@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -90,6 +91,6 @@ func LockOutOps(v *view.View) (off, undo []node.Op) {
 	if !v.IsPVE() {
 		return nil, nil
 	}
-	return []node.Op{node.DisableUnit(LrmUnit), node.DisableUnit(CrmUnit), restartPmxcfs("alone", "")},
-		[]node.Op{node.ResetBoot(LrmUnit), node.ResetBoot(CrmUnit), restartPmxcfs("back", "")}
+	return []node.Op{op.DisableUnit(LrmUnit), op.DisableUnit(CrmUnit), op.SwitchPmxcfs(op.PmxcfsAlone)},
+		[]node.Op{op.ResetBoot(LrmUnit), op.ResetBoot(CrmUnit), op.SwitchPmxcfs(op.PmxcfsAsBefore)}
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -367,12 +368,12 @@ func (l *Leftovers) purgeWords(dirs bool) []string {
 func (l *Leftovers) purgeOps(p *node.Plan) (files, dirs []node.Op) {
 	for _, file := range slices.Sorted(maps.Keys(l.files)) {
 		if was, is := l.pve.Files[file], l.files[file]; was != is {
-			files = append(files, node.ShareFile("/etc/pve/"+file, node.Hash([]byte(was)), p.AddBlob([]byte(is))))
+			files = append(files, op.ShareFile("/etc/pve/"+file, node.Hash([]byte(was)), p.AddBlob([]byte(is))))
 		}
 	}
 	for _, name := range l.names {
 		if guests, is := l.pve.Homes[name]; is && len(guests) == 0 {
-			dirs = append(dirs, node.Op{Kind: node.OpPurge, Name: name})
+			dirs = append(dirs, op.PurgeNodeDirectory(name))
 		}
 	}
 	return files, dirs
@@ -388,7 +389,7 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 	if len(files) > 0 {
 		back := node.Act{Nodes: on}
 		for _, o := range slices.Backward(files) {
-			back.Ops = append(back.Ops, node.UndoShareFile(o.Path, p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), o.Blob))
+			back.Ops = append(back.Ops, op.UndoShareFile(o.Path, p.AddBlob([]byte(l.pve.Files[strings.TrimPrefix(o.Path, "/etc/pve/")])), o.Blob))
 		}
 		steps = append(steps, node.Step{
 			ID: "purge", What: fmt.Sprintf("take %s out of /etc/pve: %s (each file is kept beside as .bak)",
@@ -397,7 +398,7 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 		})
 	}
 	for i, o := range dirs {
-		dir := "/etc/pve/nodes/" + o.Name
+		dir := "/etc/pve/nodes/" + op.NodeNameOf(o)
 		steps = append(steps, node.Step{
 			ID:   fmt.Sprintf("purge-%d", i+1),
 			What: fmt.Sprintf("remove %s (cannot be undone; it is kept on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,

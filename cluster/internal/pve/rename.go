@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 var (
@@ -73,21 +73,21 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 	onOne := func(ops ...node.Op) node.Act { return node.Act{Nodes: members, One: true, Ops: ops} }
 	if _, hasHome := homes[from]; hasHome {
 		staying := guestFiles(v.PVEMember().PVE, to)
-		back := onOne(node.Op{Kind: opkind.Rehome, Name: strings.Join(append([]string{to, from}, staying...), " ")})
+		back := onOne(op.MoveNodeDirectory(to, from, staying))
 		move := node.Step{
 			ID: "home", What: "move the guests' configuration to /etc/pve/nodes/" + to + "; they keep running", Class: node.ClassSwitch,
-			Do: onOne(node.Op{Kind: opkind.Rehome, Name: from + " " + to}), Undo: []node.Act{back},
+			Do: onOne(op.MoveNodeDirectory(from, to, nil)), Undo: []node.Act{back},
 		}
 		if stop := StopAgainOps(v, members); len(stop) > 0 { // HA runs again on a node that has rebooted
 			move.Undo = []node.Act{node.ActOn(members, stop...), back}
 		}
-		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []node.Op{{Kind: node.OpPurge, Name: from}}}
+		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []node.Op{op.PurgeNodeDirectory(from)}}
 		r.Move, r.Purge = []node.Step{move}, []node.Step{{
 			ID: "purge", What: "remove /etc/pve/nodes/" + from + " (a copy stays in " + PurgedDir + ")", Class: node.ClassPrepare,
 			Do: purge,
 		}}
 		if _, existed := homes[to]; !existed {
-			purge.Ops = []node.Op{{Kind: node.OpPurge, Name: to}}
+			purge.Ops = []node.Op{op.PurgeNodeDirectory(to)}
 			r.Move[0].Undo = append(move.Undo, purge)
 		}
 	}
@@ -98,7 +98,7 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		if text := []byte(renameInFile(file, files[file], from, to)); !slices.Equal(text, old) {
 			before, after := p.AddBlob(old), p.AddBlob(text)
 			edited = append(edited, file)
-			do, undo = append(do, node.ShareFile(path, before, after)), append(undo, node.UndoShareFile(path, before, after))
+			do, undo = append(do, op.ShareFile(path, before, after)), append(undo, op.UndoShareFile(path, before, after))
 			if !strings.HasPrefix(file, "priv/") && file != "user.cfg" { // a plan is no place for keys and accounts
 				p.Diff += corosyncconf.UnifiedDiff(path, path, old, text)
 			}

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 var (
@@ -65,7 +65,7 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 	first := []string{machines[0].Node}
 	return node.Step{
 		ID: "load-pve", What: "restore /etc/pve on " + first[0], Class: node.ClassSwitch,
-		Do:   node.ActOn(first, node.Op{Kind: opkind.LoadPVE, Blob: p.AddBlob(blob.Bytes())}),
+		Do:   node.ActOn(first, op.LoadPVE(p.AddBlob(blob.Bytes()))),
 		Undo: []node.Act{node.ActOn(first, restorePmxcfsOps()...)},
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
 
@@ -228,7 +229,7 @@ func TestNodeACorosyncThatWouldNotJoinIsRefusedByThePlanAndOnTheNode(t *testing.
 		if err != nil {
 			t.Fatal(err)
 		}
-		ops := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(node.OpUpdate) })].Do.Ops
+		ops := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindInstallUpdates) })].Do.Ops
 		update := ops[len(ops)-1]
 		if !a.installs(update.N) {
 			t.Error("the node refuses corosync 3.1.10")

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 )
@@ -122,7 +123,7 @@ func LastResort(v *view.View, chosen []*view.Node, refusal error) *node.Plan {
 	plan.Quorum.Lowest.Votes, plan.Quorum.After.Votes = 0, 0
 	plan.Steps = []node.Step{{
 		ID: "poweroff", What: "let " + problem.AndList(names) + " stop their workloads and power off", Class: node.ClassStop,
-		Do: node.ActOn(names, node.Op{Kind: node.OpPoweroff}),
+		Do: node.ActOn(names, op.PowerOff()),
 	}}
 	return plan
 }

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
 
@@ -56,12 +57,12 @@ func TestTheHAMasterRestsDuringTheUpdate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	has := func(op node.Op) func(node.Step) bool {
-		return func(s node.Step) bool { return slices.Contains(s.Do.Ops, op) }
+	has := func(o node.Op) func(node.Step) bool {
+		return func(s node.Step) bool { return slices.Contains(s.Do.Ops, o) }
 	}
-	update := slices.IndexFunc(p.Steps, has(node.Op{Kind: node.OpUpdate}))
-	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: node.OpQuiet, Unit: pve.CrmUnit})) ||
-		!slices.ContainsFunc(p.Steps[update:], has(node.ReviveUnit(pve.CrmUnit))) {
+	update := slices.IndexFunc(p.Steps, has(node.Op{Kind: op.KindInstallUpdates}))
+	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: op.KindStopHAService, Unit: pve.CrmUnit})) ||
+		!slices.ContainsFunc(p.Steps[update:], has(op.StartUnitIfItRan(pve.CrmUnit))) {
 		t.Errorf("steps: %+v", p.Steps)
 	}
 }
@@ -74,8 +75,8 @@ func TestTheWaitForHAIsSentAgainWhileItIsPending(t *testing.T) {
 			t.Fatal(err)
 		}
 		answers := []error{node.ErrPending, node.ErrPending, errors.New("HA has failed twice to move vm:100 away")}
-		w.Machine("n2").Fail = func(_ node.Note, op node.Op) (answer error) {
-			if op.Kind == node.OpSettle && len(answers) > 0 {
+		w.Machine("n2").Fail = func(_ node.Note, o node.Op) (answer error) {
+			if o.Kind == op.KindAwaitHASettled && len(answers) > 0 {
 				answer, answers = answers[0], answers[1:]
 			}
 			return answer
@@ -190,8 +191,8 @@ func TestAPowerOffThatFailsStaysOpen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n3").Fail = func(_ node.Note, op node.Op) error {
-			if op.Kind == node.OpPoweroff {
+		w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+			if o.Kind == op.KindPowerOff {
 				return errors.New("systemd does not answer")
 			}
 			return nil

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // PowerOff plans to switch the chosen nodes off. Their work moves away first. With s.All there is
@@ -30,7 +31,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	}
 	lastChecks := outofservice.GuestSteps(v, request)
 	request.Nodes = names
-	off := outofservice.MachineStep(v, request, "power off %s", node.Op{Kind: node.OpPoweroff})
+	off := outofservice.MachineStep(v, request, "power off %s", op.PowerOff())
 	plan.Steps = append(down.Down(), lastChecks...)
 	if s.All && v.IsPVE() {
 		plan.Steps = slices.Concat(
@@ -49,7 +50,7 @@ func shutDownGuests(names []string, surveys Surveys) []node.Step {
 	}
 	return []node.Step{{
 		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(hosts), Class: node.ClassStop,
-		Do:     node.Act{Nodes: hosts, Ops: []node.Op{{Kind: node.OpStopAll}}, Soft: true},
+		Do:     node.Act{Nodes: hosts, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
 		Stands: "guests that were shut down stay off",
 	}}
 }
@@ -71,7 +72,7 @@ func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node
 	return []node.Step{{
 		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
 		// HA runs again if the nodes have booted before an op resume.
-		Do:     node.Act{Nodes: names, Ops: []node.Op{{Kind: node.OpDisarmed}, {Kind: node.OpStopHA}}, Soft: true},
+		Do:     node.Act{Nodes: names, Ops: []node.Op{op.CheckWatchdogReleased(), op.StopFrozenGuests()}, Soft: true},
 		Stands: "HA is stopped, and its guests stay off until it is started again",
 	}}
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
 
@@ -38,9 +39,9 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 	p := powerOffAll(t, "")
 	var order []string
 	for _, step := range p.Steps {
-		for _, op := range step.Do.Ops {
-			if slices.Contains([]node.OpKind{node.OpStopAll, node.OpStopHA, node.OpQuiet, node.OpStop, node.OpDrain, node.OpPoweroff}, op.Kind) {
-				order = append(order, strings.TrimSpace(string(op.Kind)+" "+op.Unit+op.Name)+" on "+strings.Join(step.Do.Nodes, ","))
+		for _, o := range step.Do.Ops {
+			if slices.Contains([]node.OpKind{op.KindStopAllGuests, op.KindStopFrozenGuests, op.KindStopHAService, op.KindStopUnit, op.KindDrain, op.KindPowerOff}, o.Kind) {
+				order = append(order, strings.TrimSpace(string(o.Kind)+" "+o.Unit+o.Name)+" on "+strings.Join(step.Do.Nodes, ","))
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // Spec is what upgrade or reboot was asked for.
@@ -176,7 +177,7 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 	if turns[0].request.Updates {
 		plan.Steps = []node.Step{{
 			ID: "fetch", What: "download the packages on " + problem.NamesOrCount(view.NamesOf(due)), Class: node.ClassPrepare,
-			Do: node.ActOn(view.NamesOf(due), node.Op{Kind: node.OpFetch}),
+			Do: node.ActOn(view.NamesOf(due), op.DownloadUpdates()),
 		}}
 	}
 	for i, t := range turns {

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
 
@@ -51,7 +51,7 @@ func TestThisMachineGoesLastAndNodesWithoutUpdatesAreSkipped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := nodesWith(p, node.OpUpdate); !slices.Equal(got, []string{"n3", "n1"}) || p.Check() != nil {
+	if got := nodesWith(p, op.KindInstallUpdates); !slices.Equal(got, []string{"n3", "n1"}) || p.Check() != nil {
 		t.Errorf("updates %v: %v", got, p.Check())
 	}
 	if !strings.Contains(p.Notes.Error(), "op resume") {
@@ -95,7 +95,7 @@ func TestOnProxmoxVECorosyncRunsUntilTheGuestsAreDown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(nodesWith(p, node.OpStop)) > 0 || len(nodesWith(p, opkind.CephBack)) != 1 {
+	if len(nodesWith(p, op.KindStopUnit)) > 0 || len(nodesWith(p, op.KindAwaitCephDaemons)) != 1 {
 		t.Errorf("steps %+v, warnings %v", p.Steps, p.Notes)
 	}
 }

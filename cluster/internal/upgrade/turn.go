@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // turn is what an upgrade or a reboot does to one node.
@@ -119,14 +119,14 @@ func (t turn) update() []node.Step {
 }
 
 func (t turn) reboot(first []node.Op) []node.Step {
-	format := "reboot %s"
+	format, newOp := "reboot %s", op.Reboot
 	switch t.forecast.Reboot {
 	case never:
 		return nil
 	case auto:
-		format += " if it needs that"
+		format, newOp = format+" if it needs that", op.RebootIfNeeded
 	}
-	ops := append(first, node.Op{Kind: node.OpReboot, Name: t.forecast.Reboot, N: t.bootSeconds()})
+	ops := append(first, newOp(t.bootSeconds()))
 	reboot := outofservice.MachineStep(t.v, t.request, format, ops...)
 	return view.InPhase(reboot.What, append([]node.Step{reboot}, t.checkHostname()...)...)
 }
@@ -138,5 +138,5 @@ func (t turn) checkHostname() []node.Step {
 	if !machine.IsNodeName(name) || n.Conf.Name != "" && !node.SameLabel(name, n.Conf.Name) {
 		return nil
 	}
-	return []node.Step{t.step("name", node.ClassPrepare, "check that %s has kept its host name", node.Op{Kind: opkind.KeptName, Name: name})}
+	return []node.Step{t.step("name", node.ClassPrepare, "check that %s has kept its host name", op.CheckHostname(name))}
 }

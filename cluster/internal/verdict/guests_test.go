@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/downtime"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // newGuestSite has one guest on n2. line is in its file.
@@ -59,7 +59,7 @@ func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
 		t.Fatal(err)
 	}
 	mentions(t, "reboot", p.Notes, "vm:100", "--migrate")
-	if stepWith(p, opkind.Migrate) >= 0 || stepWith(p, opkind.ReviveGuests) < stepWith(p, node.OpReboot) {
+	if stepWith(p, op.KindMigrateGuests) >= 0 || stepWith(p, op.KindRunNotedGuests) < stepWith(p, op.KindReboot) {
 		t.Errorf("steps: %+v", p.Steps)
 	}
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
@@ -67,7 +67,7 @@ func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
 		}
-		if i := stepWith(p, opkind.Migrate); i < 0 || p.Steps[i].Do.Ops[0].Name != "vm:100=n1" || p.Check() != nil {
+		if i := stepWith(p, op.KindMigrateGuests); i < 0 || p.Steps[i].Do.Ops[0].Name != "vm:100=n1" || p.Check() != nil {
 			t.Errorf("%s: steps: %+v", command, p.Steps)
 		}
 	}
@@ -82,7 +82,7 @@ func TestWhatCannotMoveIsAnOutage(t *testing.T) {
 			t.Fatalf("%s: %v", command, err)
 		}
 		mentions(t, command, p.Notes, want)
-		if stepWith(p, opkind.OnlyGuests) < 0 {
+		if stepWith(p, op.KindCheckNoOtherGuests) < 0 {
 			t.Errorf("%s does not notice a guest that has arrived since: %+v", command, p.Steps)
 		}
 		_, err = s.plan(t, command, "n2", downtime.Options{Migrate: true, NoOutage: true})
@@ -98,12 +98,12 @@ func TestAMachineGoesDownOnlyAfterItsTasks(t *testing.T) {
 	s.sections["n2"]["tasks"] = "vzdump - -\nqmigrate 100 n3"
 	mentions(t, "the backup", s.okToStop(t, "n2"), "the task vzdump is running")
 	mentions(t, "the migration", s.okToStop(t, "n3"), "the task qmigrate 100 is running")
-	for command, last := range map[string]node.OpKind{"stop --poweroff": node.OpPoweroff, "reboot": node.OpReboot} {
+	for command, last := range map[string]node.OpKind{"stop --poweroff": op.KindPowerOff, "reboot": op.KindReboot} {
 		p, err := s.plan(t, command, "n2", asUsual)
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
 		}
-		if wait := p.Steps[stepWith(p, last)-2]; !wait.Do.HasOp(opkind.AwaitTasks) || len(wait.Do.Nodes) != 3 {
+		if wait := p.Steps[stepWith(p, last)-2]; !wait.Do.HasOp(op.KindAwaitTasks) || len(wait.Do.Nodes) != 3 {
 			t.Errorf("%s: %+v", command, wait)
 		}
 	}
@@ -112,7 +112,7 @@ func TestAMachineGoesDownOnlyAfterItsTasks(t *testing.T) {
 func TestADrainNeedsNoSpareVoteButASuccessor(t *testing.T) {
 	s := newSite(t, 2, "quorum.two_node=0").withPacemaker(t, resource{id: "db", isPromotable: true})
 	p, err := s.plan(t, "drain", "n1", asUsual)
-	if err != nil || stepWith(p, node.OpDrain) < 0 || stepWith(p, node.OpStop) >= 0 {
+	if err != nil || stepWith(p, op.KindDrain) < 0 || stepWith(p, op.KindStopUnit) >= 0 {
 		t.Fatalf("got %+v, %v", p, err)
 	}
 	s.resources[0].scores = map[string]string{"n2": "-1000"}

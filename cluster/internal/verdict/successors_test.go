@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // database is promoted on n1.
@@ -95,8 +96,8 @@ func TestARollbackWaitsForASuccessorToo(t *testing.T) {
 			}
 			return nil
 		}
-		s.Machine("n2").Fail = func(note node.Note, op node.Op) error {
-			if note.Phase == node.Undoing && op == node.StopUnit("pacemaker") && time.Now().Before(caughtUpAt) {
+		s.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+			if note.Phase == node.Undoing && o == op.StopUnit("pacemaker") && time.Now().Before(caughtUpAt) {
 				t.Error("the new primary is stopped while the old one is behind")
 			}
 			return nil

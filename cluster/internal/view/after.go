@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -42,9 +42,9 @@ func After(v *View, p *node.Plan, joining []*node.Facts) *View {
 // PlannedConf returns the last corosync.conf that a plan puts in place, or nil.
 func PlannedConf(p *node.Plan) *corosyncconf.File {
 	for _, s := range slices.Backward(p.Steps) {
-		for _, op := range slices.Backward(s.Do.Ops) {
-			if installs(op, node.ConfPath) {
-				conf, _ := corosyncconf.Parse(node.ConfPath, p.Blobs[op.Blob]) // the planner has parsed it
+		for _, o := range slices.Backward(s.Do.Ops) {
+			if installs(o, node.ConfPath) {
+				conf, _ := corosyncconf.Parse(node.ConfPath, p.Blobs[o.Blob]) // the planner has parsed it
 				return conf
 			}
 		}
@@ -52,8 +52,8 @@ func PlannedConf(p *node.Plan) *corosyncconf.File {
 	return nil
 }
 
-func installs(op node.Op, path string) bool {
-	return op.Path == path && (op.Kind == node.OpPut || op.Kind == node.OpSwap)
+func installs(o node.Op, path string) bool {
+	return o.Path == path && (o.Kind == op.KindPutFile || o.Kind == op.KindSwapFile)
 }
 
 // nodeBefore returns the node that has an entry of the new nodelist.
@@ -77,48 +77,48 @@ func factsAfter(before *node.Facts, p *node.Plan, conf node.ConfFile) *node.Fact
 		if !slices.Contains(s.Do.Nodes, f.Node) {
 			continue
 		}
-		for _, op := range s.Do.OpsFor(f.Node) {
-			forecastFiles(&f, op, conf)
-			forecastUnit(&f, op)
+		for _, o := range s.Do.OpsFor(f.Node) {
+			forecastFiles(&f, o, conf)
+			forecastUnit(&f, o)
 		}
 	}
 	return &f
 }
 
-func forecastFiles(f *node.Facts, op node.Op, conf node.ConfFile) {
-	switch isAside := op.Kind == node.OpAside; {
-	case installs(op, node.ConfPath):
+func forecastFiles(f *node.Facts, o node.Op, conf node.ConfFile) {
+	switch isAside := o.Kind == op.KindMoveAside; {
+	case installs(o, node.ConfPath):
 		f.Conf, f.KeyUnloaded = conf, false
-	case installs(op, node.KeyPath):
-		f.Key = node.FileState{Exists: true, Hash: op.Blob}
-	case isAside && op.Path == node.KeyPath:
+	case installs(o, node.KeyPath):
+		f.Key = node.FileState{Exists: true, Hash: o.Blob}
+	case isAside && o.Path == node.KeyPath:
 		f.Key = node.FileState{Hash: node.Absent}
-	case op.Path == node.CertificatePath:
+	case o.Path == node.CertificatePath:
 		f.Certified = !isAside
-	case op.Kind == node.OpOwe:
-		f.Owed = node.KeyOwed{Hash: op.Blob, Nodes: strings.Fields(op.Name)}
-	case op.Kind == node.OpIDs:
-		if f.IDs.Cluster != op.Name {
-			f.IDs = node.UsedIDs{Cluster: op.Name}
+	case o.Kind == op.KindNoteOldKey:
+		f.Owed = node.KeyOwed{Hash: o.Blob, Nodes: op.KeyHoldersOf(o)}
+	case o.Kind == op.KindNoteUsedIDs:
+		if f.IDs.Cluster != op.ClusterOf(o) {
+			f.IDs = node.UsedIDs{Cluster: op.ClusterOf(o)}
 		}
-		f.IDs.RaiseTo(node.UsedIDs{Highest: op.N, Version: op.Version})
+		f.IDs.RaiseTo(node.UsedIDs{Highest: o.N, Version: o.Version})
 	}
 }
 
-func forecastUnit(f *node.Facts, op node.Op) {
-	unit, exists := f.Units[op.Unit]
+func forecastUnit(f *node.Facts, o node.Op) {
+	unit, exists := f.Units[o.Unit]
 	if !exists {
 		return
 	}
-	switch op.Kind {
-	case node.OpStart, node.OpRouse, node.OpRevive:
+	switch o.Kind {
+	case op.KindStartUnit, op.KindStartHAService, op.KindStartUnitIfItRan:
 		unit.Active = "active"
-	case node.OpStop, node.OpQuiet, node.OpUnregister:
-		unit.Active, unit.Enabled = "inactive", unit.Enabled && op.Name == ""
-	case node.OpEnable, node.OpDisable:
-		unit.Enabled = op.Kind == node.OpEnable
+	case op.KindStopUnit, op.KindStopHAService, op.KindUnregisterDevice:
+		unit.Active, unit.Enabled = "inactive", unit.Enabled && len(op.UnitsDisabledBy(o)) == 0
+	case op.KindEnableUnit, op.KindDisableUnit:
+		unit.Enabled = o.Kind == op.KindEnableUnit
 	}
-	f.Units[op.Unit] = unit
+	f.Units[o.Unit] = unit
 }
 
 // forecastRuntimes gives the nodes on which corosync runs what it will report: they are one

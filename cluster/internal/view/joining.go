@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // Joining describes nodes that join a cluster.
@@ -37,7 +38,7 @@ func NewJoining(members *View, facts []*node.Facts) *Joining {
 // Debian enables corosync and pacemaker when it installs them, so it is not enough to leave them alone.
 func (j *Joining) BootOp(unit string) node.Op {
 	if slices.Contains(j.OffAtBoot, unit) {
-		return node.DisableUnit(unit)
+		return op.DisableUnit(unit)
 	}
-	return node.EnableUnit(unit)
+	return op.EnableUnit(unit)
 }

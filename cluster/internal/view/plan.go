@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // NewPlan begins a plan for a cluster that exists. Every node that was reached
@@ -27,16 +28,12 @@ func (v *View) NewPlan() *node.Plan {
 	return p
 }
 
-// UnitStep returns the step that starts or stops a unit on nodes.
-func UnitStep(id string, kind node.OpKind, unit string, nodes []string) node.Step {
-	class, undo := node.ClassStart, node.OpReset
-	if kind == node.OpStop {
-		class, undo = node.ClassStop, node.OpRevive
-	}
+// StartStep returns the step that starts a unit on nodes.
+func StartStep(id, unit string, nodes []string) node.Step {
 	return node.Step{
-		ID: id, What: fmt.Sprintf("%s %s on %s", kind, unit, problem.AndList(nodes)), Class: class,
-		Do:   node.Act{Nodes: nodes, Ops: []node.Op{{Kind: kind, Unit: unit}}},
-		Undo: []node.Act{{Nodes: nodes, Ops: []node.Op{{Kind: undo, Unit: unit}}}},
+		ID: id, What: fmt.Sprintf("start %s on %s", unit, problem.AndList(nodes)), Class: node.ClassStart,
+		Do:   node.ActOn(nodes, op.StartUnit(unit)),
+		Undo: []node.Act{node.ActOn(nodes, op.ResetUnit(unit))},
 	}
 }
 
@@ -79,21 +76,18 @@ func (v *View) UsedIDs() node.UsedIDs {
 // has used once f is in place. It adds to the function of that name: the
 // highest id is kept even if f gives the cluster another name.
 func (v *View) RememberIDs(f *corosyncconf.File, version uint64) node.Op {
-	op := NoteUsedIDs(f, version)
-	op.N = max(op.N, v.UsedIDs().Highest)
-	return op
+	return NoteUsedIDs(f, v.UsedIDs().Highest, version)
 }
 
 // NoteUsedIDs returns the operation that makes nodes remember two numbers. One
-// is the highest node id of f, so that the id of a node that has left is not
+// is the highest node id, highest or that of f, so that the id of a node that has left is not
 // given to another. The other is the highest config_version that is used or
 // planned: version, or that of f if it is higher. One version must not stand for
 // two contents, because an offline node could come back with the other one.
-func NoteUsedIDs(f *corosyncconf.File, version uint64) node.Op {
+func NoteUsedIDs(f *corosyncconf.File, highest node.ID, version uint64) node.Op {
 	conf := f.Config()
-	op := node.Op{Kind: node.OpIDs, Name: conf.Totem.ClusterName, Version: max(version, conf.Totem.ConfigVersion)}
 	for _, n := range conf.Nodes {
-		op.N = max(op.N, n.ID)
+		highest = max(highest, n.ID)
 	}
-	return op
+	return op.NoteUsedIDs(conf.Totem.ClusterName, highest, max(version, conf.Totem.ConfigVersion))
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
 )
 
 // CheckAsked refuses to change a cluster that was found only through a machine
@@ -46,7 +47,7 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 // (corosync-cfgtool(8)).
 func (v *View) WarnMixedVersions(p *node.Plan) {
 	reloads := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == node.OpReload || o.Kind == node.OpReread })
+		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindReloadConf || o.Kind == op.KindRereadKey })
 	})
 	if !reloads {
 		return

@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // planDrill returns the plan of a drill, which it declines.
@@ -43,8 +43,8 @@ func TestADrillBlocksOnlyTheClustersTraffic(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := p.Steps[0].What
-		for _, op := range p.Steps[0].Do.Ops {
-			got += "; " + op.Node + " " + op.Name
+		for _, o := range p.Steps[0].Do.Ops {
+			got += "; " + o.Node + " " + o.Name
 		}
 		if got != want {
 			t.Errorf("%s:\ngot  %s\nwant %s", words, got, want)
@@ -129,12 +129,12 @@ func TestResumingADrillBlocksNothing(t *testing.T) {
 	}
 	clustertest.KillAtStep(t, s.World, p, "n1", "block")
 	var sent []node.OpKind
-	s.Machine("n1").Fail = func(_ node.Note, op node.Op) error {
-		sent = append(sent, op.Kind)
+	s.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+		sent = append(sent, o.Kind)
 		return nil
 	}
 	task, err := s.client().Resume(t.Context(), seeds, "")
-	if err != nil || len(s.Open()) > 0 || !slices.Equal(sent, []node.OpKind{opkind.Unblock}) {
+	if err != nil || len(s.Open()) > 0 || !slices.Equal(sent, []node.OpKind{op.KindUnblockTraffic}) {
 		t.Fatalf("%v; n1 got %v; open on %v", err, sent, s.Open())
 	}
 	mentions(t, task.Plan.Steps[0].What, "end the drill")
@@ -212,7 +212,7 @@ func TestOnlyAddressesAndPortsGetIntoTheRules(t *testing.T) {
 		"":                                   false, "udp,10.0.0.1": false, "icmp,10.0.0.1,1": false, "udp,n1,5405": false,
 		"udp,fe80::1%a'b,5405": false, "udp,10.0.0.1,5405,x": false, "udp,10.0.0.1,70000": false,
 	} {
-		if err := opkind.CheckTraffic(words); (err == nil) != isValid {
+		if err := op.CheckTraffic(words); (err == nil) != isValid {
 			t.Errorf("%q: %v", words, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
 
@@ -17,10 +17,10 @@ import (
 // others and from the arbiter.
 type Rehearsal struct {
 	Outcome
-	LeftOff []string            // the fenced nodes that stay switched off
-	Votes   quorum.Tally        // of the side that keeps quorum
-	Takes   time.Duration       // until the cluster has dealt with the failure, even if the membership stays
-	Blocked map[string][]string // by node, the traffic that it has to drop: see opkind.Traffic
+	LeftOff []string                // the fenced nodes that stay switched off
+	Votes   quorum.Tally            // of the side that keeps quorum
+	Takes   time.Duration           // until the cluster has dealt with the failure, even if the membership stays
+	Blocked map[string][]op.Traffic // by node, the traffic that it has to drop
 }
 
 // Rehearse forecasts a drill on a cluster whose nodes have all answered.
@@ -35,7 +35,7 @@ func Rehearse(ctx context.Context, v *view.View, nodes map[string]node.Node, opt
 		return nil, err
 	}
 	var ps problem.Problems
-	r := &Rehearsal{Outcome: outcomes[0], LeftOff: outcomes[0].leftOff, Blocked: map[string][]string{}}
+	r := &Rehearsal{Outcome: outcomes[0], LeftOff: outcomes[0].leftOff, Blocked: map[string][]op.Traffic{}}
 	staying := slices.DeleteFunc(slices.Clone(c.members), func(n *view.Node) bool { return !slices.Contains(r.Quorate, n.Name) })
 	r.Votes = c.tally(staying, slices.DeleteFunc(slices.Clone(staying), func(n *view.Node) bool {
 		return !c.hasDeviceVote(n) || c.cutsArbiter(r.Failure, n)
@@ -65,7 +65,7 @@ func (o Outcome) linksToBlock(n, peer *view.Node) linkSet {
 }
 
 // trafficOf returns what a node has to drop.
-func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traffic []string) {
+func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traffic []op.Traffic) {
 	for _, peer := range c.members {
 		cut := o.linksToBlock(n, peer)
 		for _, link := range c.conf.Links() {
@@ -76,7 +76,7 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 			if !isKnown {
 				ps.Add(problem.CodeBadOption, n.Name, "", "the address of %s on link %d does not resolve there", peer.Name, link)
 			}
-			traffic = append(traffic, opkind.Traffic("udp", netip.AddrPortFrom(address, uint16(c.conf.Port(link, c.v.Release())))))
+			traffic = append(traffic, op.Traffic{Protocol: "udp", Peer: netip.AddrPortFrom(address, uint16(c.conf.Port(link, c.v.Release())))})
 		}
 	}
 	if c.v.HasDevice() && c.cutsArbiter(o.Failure, n) {
@@ -84,7 +84,7 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 		if !hasRoute {
 			ps.Add(problem.CodeBadOption, n.Name, "make sure that ss works there", "its connection to the arbiter was not found")
 		}
-		traffic = append(traffic, opkind.Traffic("tcp", r.arbiter))
+		traffic = append(traffic, op.Traffic{Protocol: "tcp", Peer: r.arbiter})
 	}
 	return traffic
 }

@@ -216,8 +216,8 @@ func (c *conn) LookAtMember(ctx context.Context, _ string, _ int) (*cluster.Devi
 	return m, err
 }
 
-// opCertify is `op_certify`: here the database is a file, with the request and its certificate.
-func (sh *shell) opCertify(o cluster.Op) error {
+// opInstallCertificate is `op_certify`: here the database is a file, with the request and its certificate.
+func (sh *shell) opInstallCertificate(o cluster.Op) error {
 	lines, err := sh.readBlob(o.Blob)
 	if err != nil {
 		return err
@@ -235,7 +235,7 @@ func (sh *shell) opCertify(o cluster.Op) error {
 		if err := runAll(
 			func() error { return sh.writeFile(o.Path+".tmp", text+"\nand its certificate\n", 0o600) },
 			func() error { return sh.syncFile(o.Path + ".tmp") },
-			func() error { return sh.opAside(o) },
+			func() error { return sh.opMoveAside(o) },
 			func() error { return sh.renameFile(o.Path+".tmp", o.Path) },
 			func() error { return sh.syncDir("/etc/corosync/qdevice/net") },
 		); err != nil {

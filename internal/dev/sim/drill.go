@@ -1,32 +1,30 @@
 package sim
 
 import (
-	"net/netip"
-	"strings"
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
-// opBlock is op_block for a drill that blocks whole links of a machine. It knows neither splits nor the arbiter.
-func (sh *shell) opBlock(o cluster.Op) error {
+// opBlockTraffic is op_block for a drill that blocks whole links of a machine. It knows neither splits nor the arbiter.
+func (sh *shell) opBlockTraffic(o cluster.Op) error {
 	if err := sh.takeQuickStep(); err != nil || sh.m.blocked != nil {
 		return err
 	}
 	m, nets := sh.m, new([]int)
-	for word := range strings.FieldsSeq(o.Name) {
-		if address, err := netip.ParseAddr(strings.Split(word, ",")[1]); err == nil && netOf(address.String()) >= 0 {
-			*nets = append(*nets, netOf(address.String()))
+	for _, traffic := range op.TrafficOf(o) {
+		if net := netOf(traffic.Peer.Addr().String()); net >= 0 {
+			*nets = append(*nets, net)
 		}
 	}
 	m.blocked = nets
-	sh.w.runAfter(opkind.DrillLead, func() {
+	sh.w.runAfter(op.DrillLead, func() {
 		if m.blocked == nets {
 			m.Plug(false, *nets...)
 		}
 	})
-	sh.w.runAfter(opkind.DrillLead+time.Duration(o.N)*time.Second, func() {
+	sh.w.runAfter(op.DrillLead+time.Duration(o.N)*time.Second, func() {
 		if m.blocked == nets {
 			m.unblock()
 		}
@@ -34,7 +32,7 @@ func (sh *shell) opBlock(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opUnblock(cluster.Op) error {
+func (sh *shell) opUnblockTraffic(cluster.Op) error {
 	sh.m.unblock()
 	return sh.takeQuickStep()
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/op"
 )
 
 // The fault NoStart: a resource passes every check, and then fails to start on the node to which it moves.
@@ -45,7 +46,7 @@ func (sh *shell) opConfineFailure(o cluster.Op) error {
 		return err
 	}
 	p := sh.w.pacemaker
-	id, name, _ := strings.Cut(o.Name, " ")
+	id, name := op.FailureOf(o)
 	i := slices.IndexFunc(p.resources[:], func(r resource) bool { return r.id == id })
 	for _, c := range p.peersOf(p.controllers[sh.m]) {
 		c.status.failedStarts[i] &^= setOf(sh.w.Machine(name))

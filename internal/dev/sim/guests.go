@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 // Proxmox VE's guests outside HA, and the operations of script/guest_ops.sh.
@@ -29,7 +29,7 @@ type plainGuest struct {
 
 // migrationUnit is the unit clusterctl-migrate of a machine, which moves one guest at a time.
 type migrationUnit struct {
-	moves     []string // GUEST=NODE; the first is under way
+	moves     []op.Move // the first is under way
 	boot      int
 	isStopped bool
 }
@@ -53,8 +53,6 @@ func (h *haManager) plainGuestsOn(m *Machine) []*plainGuest {
 }
 
 func (g *plainGuest) file() string { return "qemu-server/" + strings.TrimPrefix(g.id, "vm:") + ".conf" }
-
-func (g *plainGuest) isIn(list string) bool { return slices.Contains(strings.Fields(list), g.id) }
 
 // endPlainGuests ends the guests of a machine that goes down.
 func (h *haManager) endPlainGuests(m *Machine) {
@@ -99,7 +97,7 @@ func (sh *shell) opNoteGuests(o cluster.Op) error {
 	add := func(file, guests string) func() error {
 		return func() error { return sh.replaceFile(file, withoutWords(sh.m.File(file), guests)+guests) }
 	}
-	return runAll(add(sh.guestRecord(), running), add(displacedPath, withoutWords(running, o.Name)))
+	return runAll(add(sh.guestRecord(), running), add(displacedPath, withoutWords(running, strings.Join(op.GuestsOf(o), " "))))
 }
 
 func withoutWords(lines, words string) string {
@@ -112,9 +110,9 @@ func withoutWords(lines, words string) string {
 	return left
 }
 
-func (sh *shell) opOnlyGuests(o cluster.Op) error {
+func (sh *shell) opCheckNoOtherGuests(o cluster.Op) error {
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if g.isRunning && !g.isIn(o.Name) {
+		if g.isRunning && !slices.Contains(op.GuestsOf(o), g.id) {
 			return fmt.Errorf("the plan did not say that %s is shut down", g.id)
 		}
 	}
@@ -123,25 +121,25 @@ func (sh *shell) opOnlyGuests(o cluster.Op) error {
 
 func (sh *shell) opStopGuests(o cluster.Op) error {
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		g.isRunning = g.isRunning && !g.isIn(o.Name)
+		g.isRunning = g.isRunning && !slices.Contains(op.GuestsOf(o), g.id)
 	}
 	return sh.takeStep(time.Second, 3*time.Second)
 }
 
-func (sh *shell) opMigrate(o cluster.Op) error {
+func (sh *shell) opMigrateGuests(o cluster.Op) error {
 	h, m := sh.w.ha, sh.m
 	isIdle := func() bool { u := h.units[m]; return u == nil || u.boot != m.boots || len(u.moves) == 0 }
 	if !isIdle() {
 		h.units[m].isStopped = true
 	}
 	sh.waitUntil(30*time.Minute, isIdle)
-	dueMoves := func() (due []string) {
-		for move := range strings.FieldsSeq(o.Name) {
-			id, to, _ := strings.Cut(move, "=")
+	migration := op.MigrationOf(o)
+	dueMoves := func() (due []op.Move) {
+		for _, move := range migration.Moves {
 			isDue := func(g *plainGuest) bool {
-				return g.id == id && (g.isRunning || strings.Contains(o.Name, opkind.AlsoStopped))
+				return g.id == move.Guest && (g.isRunning || migration.AlsoStopped)
 			}
-			if slices.ContainsFunc(h.plainGuestsOn(m), isDue) && (!sh.isUndoing() || sh.w.machines[to].up) {
+			if slices.ContainsFunc(h.plainGuestsOn(m), isDue) && (!sh.isUndoing() || sh.w.machines[move.To].up) {
 				due = append(due, move)
 			}
 		}
@@ -154,7 +152,7 @@ func (sh *shell) opMigrate(o cluster.Op) error {
 	h.migrateNext(m, h.units[m])
 	sh.waitUntil(30*time.Minute, isIdle)
 	if left := dueMoves(); len(left) > 0 {
-		return fmt.Errorf("%s has not migrated", left[0])
+		return fmt.Errorf("%s has not migrated", left[0].Guest)
 	}
 	return nil
 }
@@ -167,7 +165,7 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 		return
 	}
 	h.w.runAfter(4*time.Second, func() {
-		id, name, _ := strings.Cut(u.moves[0], "=")
+		id, name := u.moves[0].Guest, u.moves[0].To
 		for _, g := range h.plainGuestsOn(m) {
 			if to := h.w.machines[name]; g.id == id && u.boot == m.boots && h.isOnline(m) && h.isOnline(to) {
 				g.node = to
@@ -182,10 +180,10 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 
 func (sh *shell) opRunGuests(o cluster.Op) error {
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if !g.isIn(o.Name) {
+		if !slices.Contains(op.GuestsOf(o), g.id) {
 			continue
 		}
-		if err := sh.opWritable(o); err != nil {
+		if err := sh.opAwaitWritable(o); err != nil {
 			return err
 		}
 		g.isRunning = true
@@ -193,17 +191,17 @@ func (sh *shell) opRunGuests(o cluster.Op) error {
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opReviveGuests(o cluster.Op) error {
+func (sh *shell) opRunNotedGuests(o cluster.Op) error {
 	guests := sh.m.File(sh.guestRecord())
-	isAny := strings.HasPrefix(o.Name, "any")
+	isAny := op.RunsDisplacedGuests(o)
 	if isAny {
 		guests = sh.m.File(displacedPath)
 	}
-	if err := sh.opRunGuests(cluster.Op{Name: guests}); err != nil || guests == "" {
+	if err := sh.opRunGuests(op.RunGuests(strings.Fields(guests))); err != nil || guests == "" {
 		return err
 	}
 	for _, g := range sh.w.ha.others {
-		if g.node != sh.m && (!isAny || g.isIn(o.Name)) {
+		if g.node != sh.m && (!isAny || slices.Contains(op.GuestsOf(o), g.id)) {
 			guests = withoutWords(guests, g.id)
 		}
 	}
@@ -214,7 +212,7 @@ func (sh *shell) opReviveGuests(o cluster.Op) error {
 }
 
 func (sh *shell) opMarkDrained(o cluster.Op) error {
-	if o.Name == "on" {
+	if op.SwitchesOn(o) {
 		return sh.replaceFile(byHandPath, sh.entry.id)
 	}
 	return runAll(func() error { return sh.removeFile(byHandPath) }, func() error { return sh.syncDir(cluster.JournalDir) })

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/op"
 )
 
 // The operations of script/ha.sh. Without a haManager, no guest moves and HA stops at once.
@@ -22,7 +22,7 @@ func (sh *shell) waitUntil(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-func (sh *shell) opSettle(cluster.Op) error {
+func (sh *shell) opAwaitHASettled(cluster.Op) error {
 	h, m := sh.w.ha, sh.m
 	if h == nil {
 		return nil
@@ -44,18 +44,18 @@ func (sh *shell) opSettle(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opVacant(o cluster.Op) error {
+func (sh *shell) opCheckNoHAGuests(o cluster.Op) error {
 	h := sh.w.ha
 	if h == nil || !sh.m.Active("pve-cluster") || !sh.m.pve.joined {
 		return nil
 	}
 	if h.isOnline(sh.m) {
-		if err := sh.opSettle(o); err != nil {
+		if err := sh.opAwaitHASettled(o); err != nil {
 			return err
 		}
 	}
 	for _, id := range h.guestsIn(sh.m, guestStarted, guestMigrating, guestFrozen) {
-		if !slices.Contains(strings.Fields(o.Name), id) {
+		if !slices.Contains(op.GuestsOf(o), id) {
 			if sh.m == h.newcomer { // the admin does what the message says
 				h.commands = append(h.commands, "migrate "+id+" "+h.w.all[0].name)
 			}
@@ -65,11 +65,11 @@ func (sh *shell) opVacant(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opDismiss(o cluster.Op) error {
+func (sh *shell) opBeginHAServiceStop(o cluster.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
-		return sh.opQuiet(o)
+		return sh.stopHAUnit(o)
 	case !m.Active(o.Unit):
 		return nil
 	}
@@ -86,18 +86,18 @@ func (sh *shell) opDismiss(o cluster.Op) error {
 	return nil
 }
 
-// opStopHA is `op_quiet`.
-func (sh *shell) opStopHA(o cluster.Op) error {
+// opStopHAService is `op_quiet`.
+func (sh *shell) opStopHAService(o cluster.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
-		return sh.opQuiet(o)
+		return sh.stopHAUnit(o)
 	case o.Unit == lrmUnit && h.disarm == "ignore" && h.hasActiveGuests(m):
 		return nil
 	case o.Unit == crmUnit: // systemd stops it after pve-ha-lrm
 		sh.waitUntil(5*time.Minute, sh.hasLRMStoppedIfAsked)
 	}
-	if err := sh.opDismiss(o); err != nil {
+	if err := sh.opBeginHAServiceStop(o); err != nil {
 		return err
 	}
 	if !sh.waitUntil(5*time.Minute, sh.hasLRMStoppedIfAsked) {

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/interfaces"
+	"clusterctl/internal/op"
 )
 
 // A machine whose interfaces file has this line is cut off from all admins.
@@ -29,7 +30,7 @@ func (m *Machine) isSevered() bool {
 	return strings.HasSuffix(text, severingLine)
 }
 
-func (sh *shell) opTry(o cluster.Op) error {
+func (sh *shell) opTryNetwork(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob || sh.m.trial != nil {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (sh *shell) opTry(o cluster.Op) error {
 			sh.w.endUnheard(m)
 		}
 	})
-	if o.Name != "" { // only free interfaces are set up
+	if !op.SetsUpAllInterfaces(o) { // only free interfaces are set up
 		return nil
 	}
 	if err := sh.interruptLink(); err != nil {
@@ -64,25 +65,25 @@ func (sh *shell) opTry(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opAwait(o cluster.Op) error {
+func (sh *shell) opAwaitNetwork(o cluster.Op) error {
 	if sh.m.trial == nil && sh.fileHash(o.Path) != o.Blob {
 		return errors.New("the node has returned to its old network")
 	}
 	return nil
 }
 
-func (sh *shell) opPending(o cluster.Op) error {
+func (sh *shell) opCheckPendingFile(o cluster.Op) error {
 	if sh.fileHash(o.Path+".new") == o.Blob {
 		return nil
 	}
 	return sh.checkUnchanged(o.Path+".new", o.Base)
 }
 
-func (sh *shell) opConfirm(o cluster.Op) error {
+func (sh *shell) opKeepNetwork(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.dropPending(o)
 	}
-	err := runAll(func() error { return sh.opAwait(o) }, func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.keepFile(o.Path) },
+	err := runAll(func() error { return sh.opAwaitNetwork(o) }, func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.keepFile(o.Path) },
 		func() error { return sh.installFile(o.Blob, o.Path, "0644") }, func() error { return sh.dropPending(o) })
 	if err == nil {
 		sh.m.trial = nil
@@ -97,7 +98,7 @@ func (sh *shell) dropPending(o cluster.Op) error {
 	return runAll(func() error { return sh.removeFile(o.Path + ".new") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opReturn(o cluster.Op) error {
+func (sh *shell) opRevertNetwork(o cluster.Op) error {
 	if err := sh.takeStep(300*time.Millisecond, 2*time.Second); err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (sh *shell) opReturn(o cluster.Op) error {
 		sh.m.trial = nil
 		return err
 	}
-	if strings.ContainsAny(o.Name, "=~") {
+	if op.ChangesOnlyAddresses(o) {
 		return sh.returnAddresses(o)
 	}
 	isKept := sh.fileHash(o.Path) == o.Blob
@@ -193,9 +194,9 @@ func ChangeNetworks(change networkPlanner, severed string) Command {
 		}
 		for _, s := range p.Steps {
 			for _, act := range append([]cluster.Act{s.Do}, s.Undo...) {
-				for i, op := range act.Ops {
-					if op.Node == severed {
-						act.Ops[i].Blob = p.AddBlob([]byte(strings.TrimSuffix(string(p.Blobs[op.Blob]), severingLine) + severingLine))
+				for i, o := range act.Ops {
+					if o.Node == severed {
+						act.Ops[i].Blob = p.AddBlob([]byte(strings.TrimSuffix(string(p.Blobs[o.Blob]), severingLine) + severingLine))
 					}
 				}
 			}

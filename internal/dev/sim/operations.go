@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
-	"clusterctl/internal/opkind"
+	"clusterctl/internal/op"
 )
 
 func (sh *shell) fileHash(name string) string {
@@ -116,140 +115,140 @@ func (sh *shell) checkConfig(name string) error {
 
 // operations has the function op_... of internal/script for each kind of operation.
 var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
-	cluster.OpPut:     (*shell).opPut,
-	cluster.OpStage:   (*shell).opStage,
-	cluster.OpWrite:   (*shell).opWrite,
-	cluster.OpOwe:     (*shell).opOwe,
-	cluster.OpTest:    (*shell).opTest,
-	cluster.OpUnstage: (*shell).opUnstage,
-	cluster.OpAside:   (*shell).opAside,
-	cluster.OpSwap:    (*shell).opSwap,
-	cluster.OpUnswap:  (*shell).opUnswap,
-	cluster.OpRestore: (*shell).opRestore,
+	op.KindPutFile:      (*shell).opPutFile,
+	op.KindStageFile:    (*shell).opStageFile,
+	op.KindWriteFile:    (*shell).opWriteFile,
+	op.KindNoteOldKey:   (*shell).opNoteOldKey,
+	op.KindTestConf:     (*shell).opTestConf,
+	op.KindUnstageFile:  (*shell).opUnstageFile,
+	op.KindMoveAside:    (*shell).opMoveAside,
+	op.KindSwapFile:     (*shell).opSwapFile,
+	op.KindTakeBackFile: (*shell).opTakeBackFile,
+	op.KindRestoreFile:  (*shell).opRestoreFile,
 
-	opkind.Block:   (*shell).opBlock,
-	opkind.Unblock: (*shell).opUnblock,
+	op.KindBlockTraffic:   (*shell).opBlockTraffic,
+	op.KindUnblockTraffic: (*shell).opUnblockTraffic,
 
-	cluster.OpStart:   (*shell).opStart,
-	cluster.OpStop:    (*shell).opStop,
-	cluster.OpEnable:  func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, true) },
-	cluster.OpDisable: func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, false) },
-	cluster.OpBoot:    (*shell).opBoot,
-	cluster.OpReset:   (*shell).opReset,
-	cluster.OpAgain:   (*shell).opAgain,
-	cluster.OpRevive:  (*shell).opRevive,
-	cluster.OpQuiet:   (*shell).opStopHA,
-	cluster.OpRouse:   (*shell).opRouse,
+	op.KindStartUnit:        (*shell).opStartUnit,
+	op.KindStopUnit:         (*shell).opStopUnit,
+	op.KindEnableUnit:       func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, true) },
+	op.KindDisableUnit:      func(sh *shell, o cluster.Op) error { return sh.enableUnit(o.Unit, false) },
+	op.KindResetBoot:        (*shell).opResetBoot,
+	op.KindResetUnit:        (*shell).opResetUnit,
+	op.KindRestartUnit:      (*shell).opRestartUnit,
+	op.KindStartUnitIfItRan: (*shell).opStartUnitIfItRan,
+	op.KindStopHAService:    (*shell).opStopHAService,
+	op.KindStartHAService:   (*shell).opStartHAService,
 
-	cluster.OpReload: func(sh *shell, _ cluster.Op) error { return sh.reloadCorosync() },
-	cluster.OpReread: (*shell).opReread,
-	cluster.OpVotes:  (*shell).opVotes,
-	cluster.OpExpect: (*shell).opExpect,
-	cluster.OpIDs:    (*shell).opIDs,
-	cluster.OpReach:  (*shell).opReach,
-	cluster.OpRekey:  (*shell).opNothing,
-	cluster.OpHasten: (*shell).opNothing,
+	op.KindReloadConf:       func(sh *shell, _ cluster.Op) error { return sh.reloadCorosync() },
+	op.KindRereadKey:        (*shell).opRereadKey,
+	op.KindGiveVotes:        (*shell).opGiveVotes,
+	op.KindExpectVotes:      (*shell).opExpectVotes,
+	op.KindNoteUsedIDs:      (*shell).opNoteUsedIDs,
+	op.KindReachAddresses:   (*shell).opReachAddresses,
+	op.KindCheckKeyReload:   (*shell).opNothing,
+	op.KindRetransmitAtOnce: (*shell).opNothing,
 
-	cluster.OpCertify:    (*shell).opCertify,
-	cluster.OpUnregister: func(sh *shell, o cluster.Op) error { return sh.stopUnit(o.Unit) },
+	op.KindInstallCertificate: (*shell).opInstallCertificate,
+	op.KindUnregisterDevice:   func(sh *shell, o cluster.Op) error { return sh.stopUnit(o.Unit) },
 
-	cluster.OpTry:     (*shell).opTry,
-	cluster.OpLaunch:  (*shell).opTry,
-	cluster.OpAwait:   (*shell).opAwait,
-	cluster.OpPending: (*shell).opPending,
-	cluster.OpConfirm: (*shell).opConfirm,
-	cluster.OpReturn:  (*shell).opReturn,
-	opkind.Readdress:  (*shell).opReaddress,
+	op.KindTryNetwork:         (*shell).opTryNetwork,
+	op.KindTryNetworkDetached: (*shell).opTryNetwork,
+	op.KindAwaitNetwork:       (*shell).opAwaitNetwork,
+	op.KindCheckPendingFile:   (*shell).opCheckPendingFile,
+	op.KindKeepNetwork:        (*shell).opKeepNetwork,
+	op.KindRevertNetwork:      (*shell).opRevertNetwork,
+	op.KindSetPVEAddress:      (*shell).opSetPVEAddress,
 
-	opkind.NoteResources:    (*shell).opNothing,
-	opkind.MonitorResources: (*shell).opNothing,
-	opkind.WatchResources:   (*shell).opNothing,
-	opkind.RetryResources:   (*shell).opNothing,
+	op.KindNoteResources:    (*shell).opNothing,
+	op.KindMonitorResources: (*shell).opNothing,
+	op.KindWatchResources:   (*shell).opNothing,
+	op.KindRetryResources:   (*shell).opNothing,
 
-	cluster.OpForget:   (*shell).opForget,
-	cluster.OpOnline:   withPacemaker((*shell).opOnline),
-	node.OpIdle:        (*shell).opNothing,
-	opkind.Standby:     withPacemaker((*shell).opStandby),
-	node.OpMaintain:    withPacemaker((*shell).opMaintain),
-	cluster.OpPublish:  (*shell).opPublish,
-	cluster.OpShare:    (*shell).opShare,
-	cluster.OpPmxcfs:   (*shell).opPmxcfs,
-	node.OpUnmount:     (*shell).opPmxcfs,
-	cluster.OpWritable: (*shell).opWritable,
-	cluster.OpDisarmed: (*shell).opDisarmed,
-	cluster.OpPurge:    (*shell).opPurge,
-	node.OpSettle:      (*shell).opSettle,
-	node.OpVacant:      (*shell).opVacant,
-	node.OpDismiss:     (*shell).opDismiss,
+	op.KindForgetNode:            (*shell).opForgetNode,
+	op.KindAwaitPacemaker:        withPacemaker((*shell).opAwaitPacemaker),
+	op.KindAwaitIdle:             (*shell).opNothing,
+	op.KindRestoreStandby:        withPacemaker((*shell).opRestoreStandby),
+	op.KindSetMaintenance:        withPacemaker((*shell).opSetMaintenance),
+	op.KindPublishConf:           (*shell).opPublishConf,
+	op.KindShareFile:             (*shell).opShareFile,
+	op.KindSwitchPmxcfs:          (*shell).opSwitchPmxcfs,
+	op.KindBeginPmxcfsStop:       (*shell).opSwitchPmxcfs,
+	op.KindAwaitWritable:         (*shell).opAwaitWritable,
+	op.KindCheckWatchdogReleased: (*shell).opCheckWatchdogReleased,
+	op.KindPurgeNodeDirectory:    (*shell).opPurgeNodeDirectory,
+	op.KindAwaitHASettled:        (*shell).opAwaitHASettled,
+	op.KindCheckNoHAGuests:       (*shell).opCheckNoHAGuests,
+	op.KindBeginHAServiceStop:    (*shell).opBeginHAServiceStop,
 
-	opkind.KeptName: (*shell).opKeptName,
-	opkind.Hostname: (*shell).opHostname,
-	opkind.EditCIB:  (*shell).opEditCIB,
-	opkind.Rehome:   (*shell).opRehome,
-	opkind.NodeCert: (*shell).opWritable,
-	opkind.DropName: (*shell).opNothing,
+	op.KindCheckHostname:        (*shell).opCheckHostname,
+	op.KindSetHostname:          (*shell).opSetHostname,
+	op.KindEditCIB:              (*shell).opEditCIB,
+	op.KindMoveNodeDirectory:    (*shell).opMoveNodeDirectory,
+	op.KindRenewNodeCertificate: (*shell).opAwaitWritable,
+	op.KindDropOldName:          (*shell).opNothing,
 
-	node.OpDownload: (*shell).opNothing,
-	node.OpInstall:  (*shell).opNothing,
-	node.OpRelabel:  (*shell).opNothing,
-	node.OpOpen:     (*shell).opNothing,
-	node.OpClose:    (*shell).opNothing,
+	op.KindDownloadPackages: (*shell).opNothing,
+	op.KindInstallPackages:  (*shell).opNothing,
+	op.KindRelabelFiles:     (*shell).opNothing,
+	op.KindOpenPorts:        (*shell).opNothing,
+	op.KindClosePorts:       (*shell).opNothing,
 
-	node.OpFetch:    (*shell).opNothing,
-	node.OpUpdate:   (*shell).opUpdate,
-	node.OpUpdated:  (*shell).opStrays,
-	node.OpReboot:   (*shell).opReboot,
-	node.OpPoweroff: (*shell).opNothing,
-	node.OpStopAll:  (*shell).opNothing,
-	node.OpStopHA:   (*shell).opNothing,
-	node.OpDrain:    withWorkload((*shell).beginMaintenance, (*shell).opDrain),
-	node.OpUndrain:  withWorkload((*shell).endMaintenance, (*shell).opUndrain),
-	node.OpEmpty:    withPacemaker((*shell).opEmpty),
+	op.KindDownloadUpdates:  (*shell).opNothing,
+	op.KindInstallUpdates:   (*shell).opInstallUpdates,
+	op.KindAwaitUpdates:     (*shell).opStopStrayResources,
+	op.KindReboot:           (*shell).opReboot,
+	op.KindPowerOff:         (*shell).opNothing,
+	op.KindStopAllGuests:    (*shell).opNothing,
+	op.KindStopFrozenGuests: (*shell).opNothing,
+	op.KindDrain:            withWorkload((*shell).beginMaintenance, (*shell).opDrain),
+	op.KindUndrain:          withWorkload((*shell).endMaintenance, (*shell).opUndrain),
+	op.KindCheckNoResources: withPacemaker((*shell).opCheckNoResources),
 
-	node.OpCeph:       (*shell).opNothing,
-	opkind.CephSpare:  (*shell).opNothing,
-	opkind.CephAsked:  (*shell).opNothing,
-	opkind.Noout:      (*shell).opNothing,
-	opkind.ClearNoout: (*shell).opNothing,
-	opkind.CephBack:   (*shell).opNothing,
-	opkind.CephClean:  (*shell).opNothing,
-	opkind.CephOld:    (*shell).opNothing,
+	op.KindAwaitCeph:         (*shell).opNothing,
+	op.KindAwaitCephOKToStop: (*shell).opNothing,
+	op.KindSkipCephCheck:     (*shell).opNothing,
+	op.KindSetNoout:          (*shell).opNothing,
+	op.KindClearNoout:        (*shell).opNothing,
+	op.KindAwaitCephDaemons:  (*shell).opNothing,
+	op.KindAwaitCephClean:    (*shell).opNothing,
+	op.KindWarnOfOldCeph:     (*shell).opNothing,
 
-	opkind.AwaitTasks:   (*shell).opNothing,
-	opkind.NoteGuests:   (*shell).opNoteGuests,
-	opkind.OnlyGuests:   (*shell).opOnlyGuests,
-	opkind.StopGuests:   (*shell).opStopGuests,
-	opkind.Migrate:      (*shell).opMigrate,
-	opkind.RunGuests:    (*shell).opRunGuests,
-	opkind.ReviveGuests: (*shell).opReviveGuests,
-	opkind.MarkDrained:  (*shell).opMarkDrained,
+	op.KindAwaitTasks:         (*shell).opNothing,
+	op.KindNoteGuests:         (*shell).opNoteGuests,
+	op.KindCheckNoOtherGuests: (*shell).opCheckNoOtherGuests,
+	op.KindStopGuests:         (*shell).opStopGuests,
+	op.KindMigrateGuests:      (*shell).opMigrateGuests,
+	op.KindRunGuests:          (*shell).opRunGuests,
+	op.KindRunNotedGuests:     (*shell).opRunNotedGuests,
+	op.KindMarkDrained:        (*shell).opMarkDrained,
 
-	opkind.ConfineFailure: withPacemaker((*shell).opConfineFailure),
-	opkind.ReclaimGuest:   (*shell).opNothing, // no simulated guest fails to start
+	op.KindConfineFailure: withPacemaker((*shell).opConfineFailure),
+	op.KindReclaimGuest:   (*shell).opNothing, // no simulated guest fails to start
 
-	opkind.LoadCIB: (*shell).opLoadCIB,
-	opkind.LoadPVE: (*shell).opLoadPVE,
+	op.KindLoadCIB: (*shell).opLoadCIB,
+	op.KindLoadPVE: (*shell).opLoadPVE,
 
-	opkind.Park:    (*shell).opPark,
-	opkind.Unpark:  (*shell).opUnpark,
-	opkind.CIBType: withPacemaker((*shell).opCIBType),
+	op.KindHoldUnits:    (*shell).opHoldUnits,
+	op.KindReleaseUnits: (*shell).opReleaseUnits,
+	op.KindSetNodeType:  withPacemaker((*shell).opSetNodeType),
 
-	opkind.Inventory: (*shell).opInventory,
-	opkind.Strays:    (*shell).opStrays,
+	op.KindNoteResourceUnits:  (*shell).opNoteResourceUnits,
+	op.KindStopStrayResources: (*shell).opStopStrayResources,
 }
 
 func (sh *shell) runOp(o cluster.Op) error {
-	op := operations[o.Kind]
-	if op == nil {
+	run := operations[o.Kind]
+	if run == nil {
 		return fmt.Errorf("op_%s: command not found", o.Kind)
 	}
-	return op(sh, o)
+	return run(sh, o)
 }
 
 // opNothing succeeds: the operation is about something that is not simulated.
 func (sh *shell) opNothing(cluster.Op) error { return sh.takeQuickStep() }
 
-func (sh *shell) opPut(o cluster.Op) error {
+func (sh *shell) opPutFile(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return runAll(func() error { return sh.changeMode(o.Path, parseMode(o.Mode)) }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 	}
@@ -257,26 +256,26 @@ func (sh *shell) opPut(o cluster.Op) error {
 		func() error { return sh.installFile(o.Blob, o.Path, o.Mode) })
 }
 
-func (sh *shell) opWrite(o cluster.Op) error {
+func (sh *shell) opWriteFile(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.installFile(o.Blob, o.Path+".new", o.Mode) })
 }
 
-func (sh *shell) opStage(o cluster.Op) error {
+func (sh *shell) opStageFile(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
-	return runAll(func() error { return sh.opWrite(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
+	return runAll(func() error { return sh.opWriteFile(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
 }
 
-func (sh *shell) opOwe(o cluster.Op) error {
+func (sh *shell) opNoteOldKey(o cluster.Op) error {
 	var nodes []string
 	if hash, names, _ := strings.Cut(sh.m.File(o.Path), "\n"); hash == o.Blob {
 		nodes = strings.Fields(names)
 	}
-	for name := range strings.FieldsSeq(o.Name) {
+	for _, name := range op.KeyHoldersOf(o) {
 		if !slices.Contains(nodes, name) {
 			nodes = append(nodes, name)
 		}
@@ -284,7 +283,7 @@ func (sh *shell) opOwe(o cluster.Op) error {
 	return sh.replaceFile(o.Path, o.Blob+"\n"+strings.Join(nodes, " ")+"\n")
 }
 
-func (sh *shell) opTest(o cluster.Op) error {
+func (sh *shell) opTestConf(o cluster.Op) error {
 	if o.Blob == "" {
 		return sh.checkConfig(o.Path)
 	}
@@ -292,7 +291,7 @@ func (sh *shell) opTest(o cluster.Op) error {
 		func() error { return sh.removeFile(o.Path + ".new") })
 }
 
-func (sh *shell) opAside(o cluster.Op) error {
+func (sh *shell) opMoveAside(o cluster.Op) error {
 	file := sh.m.disk.files[o.Path]
 	if file == nil {
 		return nil
@@ -304,7 +303,7 @@ func (sh *shell) opAside(o cluster.Op) error {
 	return runAll(func() error { return sh.renameFile(o.Path, o.Path+".bak") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opSwap(o cluster.Op) error {
+func (sh *shell) opSwapFile(o cluster.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.syncDir(path.Dir(o.Path))
 	}
@@ -318,18 +317,18 @@ func (sh *shell) opSwap(o cluster.Op) error {
 		func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opUnstage(o cluster.Op) error {
+func (sh *shell) opUnstageFile(o cluster.Op) error {
 	if !sh.isKnown(o.Path + ".new") {
 		return nil
 	}
 	return sh.removeFile(o.Path + ".new")
 }
 
-func (sh *shell) opUnswap(o cluster.Op) error {
+func (sh *shell) opTakeBackFile(o cluster.Op) error {
 	if err := sh.checkUnchanged(o.Path, ""); err != nil {
 		return err
 	}
-	if err := sh.opUnstage(o); err != nil || sh.fileHash(o.Path) != o.Base {
+	if err := sh.opUnstageFile(o); err != nil || sh.fileHash(o.Path) != o.Base {
 		return err
 	}
 	if was := sh.entry.before[o.Path]; o.Blob == "" || was != nil && cluster.Hash([]byte(was.data)) == o.Blob {
@@ -338,35 +337,33 @@ func (sh *shell) opUnswap(o cluster.Op) error {
 	return sh.installFile(o.Blob, o.Path, "0644")
 }
 
-func (sh *shell) opRestore(o cluster.Op) error {
+func (sh *shell) opRestoreFile(o cluster.Op) error {
 	if o.Unit != "" && sh.entry.units[o.Unit].active != "active" && sh.m.Active(o.Unit) {
 		return nil
 	}
-	if o.Name == "pending" {
+	if op.RestoresOnlyPending(o) {
 		return sh.restoreFiles(o.Path + ".new")
 	}
 	return sh.restoreFile(o.Path)
 }
 
-func (sh *shell) opStart(o cluster.Op) error {
-	if o.Name == "member" {
+func (sh *shell) opStartUnit(o cluster.Op) error {
+	if op.IsSkippedStart(o) {
 		return nil
 	}
 	return sh.startUnit(o.Unit)
 }
 
-func (sh *shell) opStop(o cluster.Op) error {
-	if how, others, _ := strings.Cut(o.Name, " "); how == "off" || how == "leave" {
-		for unit := range strings.FieldsSeq(o.Unit + " " + others) {
-			if err := sh.enableUnit(unit, false); err != nil {
-				return err
-			}
+func (sh *shell) opStopUnit(o cluster.Op) error {
+	for _, unit := range op.UnitsDisabledBy(o) {
+		if err := sh.enableUnit(unit, false); err != nil {
+			return err
 		}
 	}
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opBoot(o cluster.Op) error {
+func (sh *shell) opResetBoot(o cluster.Op) error {
 	was, ok := sh.entry.units[o.Unit]
 	if !ok {
 		return nil
@@ -374,8 +371,8 @@ func (sh *shell) opBoot(o cluster.Op) error {
 	return sh.enableUnit(o.Unit, was.enabled)
 }
 
-func (sh *shell) opReset(o cluster.Op) error {
-	if err := sh.opBoot(o); err != nil {
+func (sh *shell) opResetUnit(o cluster.Op) error {
+	if err := sh.opResetBoot(o); err != nil {
 		return err
 	}
 	switch was, ok := sh.entry.units[o.Unit]; {
@@ -389,8 +386,9 @@ func (sh *shell) opReset(o cluster.Op) error {
 	return sh.startUnit(o.Unit)
 }
 
-func (sh *shell) opAgain(o cluster.Op) error {
-	if o.Name != "" && !slices.Contains(sh.entry.readNotes(), cluster.Note{Phase: cluster.Doing, Step: o.Name}) {
+func (sh *shell) opRestartUnit(o cluster.Op) error {
+	step := op.RequiredStepOf(o)
+	if step != "" && !slices.Contains(sh.entry.readNotes(), cluster.Note{Phase: cluster.Doing, Step: step}) {
 		return nil
 	}
 	if sh.m.Active(pacemakerUnit) {
@@ -401,15 +399,15 @@ func (sh *shell) opAgain(o cluster.Op) error {
 	return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
 }
 
-func (sh *shell) opRevive(o cluster.Op) error {
+func (sh *shell) opStartUnitIfItRan(o cluster.Op) error {
 	if sh.entry.units[o.Unit].active != "active" || sh.m.units[o.Unit].active == "active" {
 		return nil
 	}
 	return sh.startUnit(o.Unit)
 }
 
-// opQuiet stops a unit of HA, which lets its watchdog go only with quorum.
-func (sh *shell) opQuiet(o cluster.Op) error {
+// stopHAUnit stops a unit of HA, which lets its watchdog go only with quorum.
+func (sh *shell) stopHAUnit(o cluster.Op) error {
 	m := sh.m
 	for waited := time.Duration(0); o.Unit == "pve-ha-lrm" && m.Armed() && !m.canWritePVE(); waited += time.Second {
 		if waited == time.Minute { // the watchdog does not wait for five
@@ -421,33 +419,33 @@ func (sh *shell) opQuiet(o cluster.Op) error {
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opVotes(o cluster.Op) error {
-	votes, _ := strconv.Atoi(o.Name)
+func (sh *shell) opGiveVotes(o cluster.Op) error {
+	member, votes := op.VotesOf(o)
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
 	}
 	if sh.m.corosync != nil {
-		sh.m.corosync.setVotes(o.N, votes)
+		sh.m.corosync.setVotes(member, votes)
 	}
 	return nil
 }
 
-func (sh *shell) opExpect(o cluster.Op) error {
+func (sh *shell) opExpectVotes(o cluster.Op) error {
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
 	}
 	if sh.m.corosync == nil {
 		return errors.New("corosync-quorumtool -e: Cannot initialize QUORUM service")
 	}
-	if err := sh.m.corosync.setExpected(int(o.N)); o.Name != "try" {
+	if err := sh.m.corosync.setExpected(int(o.N)); !op.MayBeRefused(o) {
 		return err
 	}
 	return nil
 }
 
-// opReach finds a machine by its number, which is in all of its addresses.
-func (sh *shell) opReach(o cluster.Op) error {
-	for addr := range strings.FieldsSeq(o.Name) {
+// opReachAddresses finds a machine by its number, which is in all of its addresses.
+func (sh *shell) opReachAddresses(o cluster.Op) error {
+	for _, addr := range op.AddressesOf(o) {
 		for _, m := range sh.w.all {
 			if strings.HasSuffix(addr, fmt.Sprintf(".%d", m.number)) && (!sh.w.areLinked(sh.m, m) || isCut(addr, false, sh.m, m)) {
 				return fmt.Errorf("no answer from %s", addr)
@@ -592,14 +590,14 @@ func (sh *shell) reloadCorosync() error {
 	return nil
 }
 
-// opReread makes corosync run its file. The machine with the node id asks for a reload. If
+// opRereadKey makes corosync run its file. The machine with the node id asks for a reload. If
 // that does not reach this machine, it asks for one itself. Then it waits for the token.
-func (sh *shell) opReread(o cluster.Op) error {
+func (sh *shell) opRereadKey(o cluster.Op) error {
 	c := sh.m.corosync
 	if c == nil {
 		return nil
 	}
-	mustReload := o.Name == node.RereadFirst && c.id == o.N
+	mustReload := op.RoundOf(o) == op.SwitchKey && c.id == o.N
 	for late, end := sh.w.now+2*time.Second, sh.w.now+time.Minute; ; mustReload = false {
 		text, _ := sh.m.disk.readFile(cluster.ConfPath)
 		if !c.isAlive() {
@@ -621,7 +619,7 @@ func (sh *shell) opReread(o cluster.Op) error {
 	if sh.fileHash(o.Path) != o.Blob {
 		return fmt.Errorf("%s was changed by someone else meanwhile", o.Path)
 	}
-	if o.Name == node.RereadFirst { // the next reload shows it
+	if op.RoundOf(o) == op.SwitchKey { // the next reload shows it
 		return nil
 	}
 	for _, other := range c.members {
@@ -632,16 +630,16 @@ func (sh *shell) opReread(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opIDs(o cluster.Op) error {
+func (sh *shell) opNoteUsedIDs(o cluster.Op) error {
 	used := sh.m.usedIDs()
-	if used.Cluster != o.Name {
-		used = cluster.UsedIDs{Cluster: o.Name}
+	if used.Cluster != op.ClusterOf(o) {
+		used = cluster.UsedIDs{Cluster: op.ClusterOf(o)}
 	}
 	highest, version := max(o.N, used.Highest), max(o.Version, used.Version)
 	if highest == used.Highest && version == used.Version {
 		return nil
 	}
-	return sh.replaceFile(idsPath, fmt.Sprintf("%s\n%d\n%d\n", o.Name, highest, version))
+	return sh.replaceFile(idsPath, fmt.Sprintf("%s\n%d\n%d\n", op.ClusterOf(o), highest, version))
 }
 
 func (m *Machine) usedIDs() cluster.UsedIDs {

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 )
 
@@ -55,9 +56,9 @@ func TestFileOpsAgreeWithTheScriptAndCanBeRepeated(t *testing.T) {
 				want = c.before
 			}
 			script, simulator := beginInScript(t, c, blobs), beginInSimulator(t, c, blobs)
-			for _, op := range c.earlier {
-				script(op)
-				simulator(op)
+			for _, o := range c.earlier {
+				script(o)
+				simulator(o)
 			}
 			for _, run := range []string{"first", "second"} {
 				got, status := script(c.op)
@@ -96,11 +97,13 @@ func fileCases() ([]fileCase, map[string][]byte) {
 	change := func(kind node.OpKind, to testFile) node.Op {
 		return node.Op{Kind: kind, Path: conf, Blob: hash(to), Base: hash(v1), Mode: "0644"}
 	}
-	put, write, stage, swap := change(node.OpPut, v2), change(node.OpWrite, v2), change(node.OpStage, v2), change(node.OpSwap, v2)
-	putKey := node.Op{Kind: node.OpPut, Path: key, Blob: hash(newKey), Mode: "0400"}
-	unswap := func(blob string) node.Op { return node.Op{Kind: node.OpUnswap, Path: conf, Blob: blob, Base: hash(v2)} }
+	put, write, stage, swap := change(op.KindPutFile, v2), change(op.KindWriteFile, v2), change(op.KindStageFile, v2), change(op.KindSwapFile, v2)
+	putKey := node.Op{Kind: op.KindPutFile, Path: key, Blob: hash(newKey), Mode: "0400"}
+	unswap := func(blob string) node.Op {
+		return node.Op{Kind: op.KindTakeBackFile, Path: conf, Blob: blob, Base: hash(v2)}
+	}
 	ids := func(cluster string, id uint32, version uint64) node.Op {
-		return node.Op{Kind: node.OpIDs, Name: cluster, N: id, Version: version}
+		return node.Op{Kind: op.KindNoteUsedIDs, Name: cluster, N: id, Version: version}
 	}
 	old, changed := testFiles{conf: v1}, testFiles{conf: v3}
 	staged, replaced := testFiles{conf: v1, conf + ".new": v2}, testFiles{conf: v2, conf + ".bak": v1}
@@ -109,49 +112,49 @@ func fileCases() ([]fileCase, map[string][]byte) {
 	usedIDs, owedKey := testFiles{idsPath: private("a\n3\n7\n")}, testFiles{owed: private("aa\nn2 n3\n")}
 
 	return []fileCase{
-		{name: "put replaces a file", before: old, op: put, after: replaced},
-		{name: "put creates a file", op: putKey, after: testFiles{key: newKey}},
-		{name: "put refuses a changed file", before: changed, op: put, status: 77},
-		{name: "put corrects a mode", before: testFiles{key: {newKey.Text, 0o644}}, op: putKey, after: testFiles{key: newKey}},
-		{name: "put protects the old key", before: testFiles{key: openKey}, op: putKey,
+		{name: "put replaces a file", before: old, o: put, after: replaced},
+		{name: "put creates a file", o: putKey, after: testFiles{key: newKey}},
+		{name: "put refuses a changed file", before: changed, o: put, status: 77},
+		{name: "put corrects a mode", before: testFiles{key: {newKey.Text, 0o644}}, o: putKey, after: testFiles{key: newKey}},
+		{name: "put protects the old key", before: testFiles{key: openKey}, o: putKey,
 			after: testFiles{key: newKey, key + ".bak": private(openKey.Text)}},
 
-		{name: "write", before: old, op: write, after: staged},
-		{name: "write skips what is in place", before: replaced, op: write},
-		{name: "write refuses a changed file", before: changed, op: write, status: 77},
-		{name: "stage", before: old, op: stage, after: staged},
-		{name: "stage skips what is in place", before: replaced, op: stage},
-		{name: "stage refuses a changed file", before: changed, op: stage, status: 77},
-		{name: "stage refuses an invalid file", before: old, op: change(node.OpStage, invalid), status: 1,
+		{name: "write", before: old, o: write, after: staged},
+		{name: "write skips what is in place", before: replaced, o: write},
+		{name: "write refuses a changed file", before: changed, o: write, status: 77},
+		{name: "stage", before: old, o: stage, after: staged},
+		{name: "stage skips what is in place", before: replaced, o: stage},
+		{name: "stage refuses a changed file", before: changed, o: stage, status: 77},
+		{name: "stage refuses an invalid file", before: old, o: change(op.KindStageFile, invalid), status: 1,
 			after: testFiles{conf: v1, conf + ".new": invalid}},
-		{name: "test of a blob", before: old, op: change(node.OpTest, v2)},
-		{name: "test of an invalid file", before: testFiles{conf: invalid}, op: node.Op{Kind: node.OpTest, Path: conf}, status: 1},
-		{name: "pending accepts its own file", before: staged, op: change(node.OpPending, v2)},
-		{name: "pending refuses another file", before: withCopies, op: change(node.OpPending, v2), status: 77},
-		{name: "unstage", before: staged, op: node.Op{Kind: node.OpUnstage, Path: conf}, after: old},
+		{name: "test of a blob", before: old, o: change(op.KindTestConf, v2)},
+		{name: "test of an invalid file", before: testFiles{conf: invalid}, o: node.Op{Kind: op.KindTestConf, Path: conf}, status: 1},
+		{name: "pending accepts its own file", before: staged, o: change(op.KindCheckPendingFile, v2)},
+		{name: "pending refuses another file", before: withCopies, o: change(op.KindCheckPendingFile, v2), status: 77},
+		{name: "unstage", before: staged, o: node.Op{Kind: op.KindUnstageFile, Path: conf}, after: old},
 
-		{name: "swap", before: staged, op: swap, after: replaced},
-		{name: "swap refuses a changed file", before: testFiles{conf: v3, conf + ".new": v2}, op: swap, status: 77},
-		{name: "swap refuses what was not staged", before: withCopies, op: swap, status: 77},
-		{name: "unswap restores the backup", before: withBackup, earlier: []node.Op{stage, swap}, op: unswap("")},
-		{name: "unswap to the old content", before: withBackup, earlier: []node.Op{stage, swap}, op: unswap(hash(v1))},
-		{name: "unswap to a newer version", before: old, earlier: []node.Op{stage, swap}, op: unswap(hash(v3)),
+		{name: "swap", before: staged, o: swap, after: replaced},
+		{name: "swap refuses a changed file", before: testFiles{conf: v3, conf + ".new": v2}, o: swap, status: 77},
+		{name: "swap refuses what was not staged", before: withCopies, o: swap, status: 77},
+		{name: "unswap restores the backup", before: withBackup, earlier: []node.Op{stage, swap}, o: unswap("")},
+		{name: "unswap to the old content", before: withBackup, earlier: []node.Op{stage, swap}, o: unswap(hash(v1))},
+		{name: "unswap to a newer version", before: old, earlier: []node.Op{stage, swap}, o: unswap(hash(v3)),
 			after: testFiles{conf: v3, conf + ".bak": v1}},
-		{name: "unswap before the swap", before: old, earlier: []node.Op{stage}, op: unswap("")},
+		{name: "unswap before the swap", before: old, earlier: []node.Op{stage}, o: unswap("")},
 
-		{name: "aside", before: old, op: node.MoveAside(conf), after: testFiles{conf + ".bak": v1}},
-		{name: "aside protects a key", before: testFiles{key: openKey}, op: node.MoveAside(key),
+		{name: "aside", before: old, o: op.MoveAside(conf), after: testFiles{conf + ".bak": v1}},
+		{name: "aside protects a key", before: testFiles{key: openKey}, o: op.MoveAside(key),
 			after: testFiles{key + ".bak": private(openKey.Text)}},
-		{name: "restore after put", before: withCopies, earlier: []node.Op{put}, op: node.RestoreFile(conf)},
-		{name: "restore after aside", before: testFiles{key: openKey}, earlier: []node.Op{node.MoveAside(key)}, op: node.RestoreFile(key)},
-		{name: "restore removes a new file", before: old, earlier: []node.Op{putKey}, op: node.RestoreFile(key)},
+		{name: "restore after put", before: withCopies, earlier: []node.Op{put}, o: op.RestoreFile(conf)},
+		{name: "restore after aside", before: testFiles{key: openKey}, earlier: []node.Op{op.MoveAside(key)}, o: op.RestoreFile(key)},
+		{name: "restore removes a new file", before: old, earlier: []node.Op{putKey}, o: op.RestoreFile(key)},
 
-		{name: "ids of a new cluster", op: ids("a", 3, 7), after: usedIDs},
-		{name: "ids only grow", before: usedIDs, op: ids("a", 2, 9), after: testFiles{idsPath: private("a\n3\n9\n")}},
-		{name: "ids of another cluster", before: usedIDs, op: ids("b", 1, 1), after: testFiles{idsPath: private("b\n1\n1\n")}},
-		{name: "owe adds nodes", before: owedKey, op: node.NoteOldKey("aa", []string{"n3", "n4"}),
+		{name: "ids of a new cluster", o: ids("a", 3, 7), after: usedIDs},
+		{name: "ids only grow", before: usedIDs, o: ids("a", 2, 9), after: testFiles{idsPath: private("a\n3\n9\n")}},
+		{name: "ids of another cluster", before: usedIDs, o: ids("b", 1, 1), after: testFiles{idsPath: private("b\n1\n1\n")}},
+		{name: "owe adds nodes", before: owedKey, o: op.NoteOldKey("aa", []string{"n3", "n4"}),
 			after: testFiles{owed: private("aa\nn2 n3 n4\n")}},
-		{name: "owe forgets an older key", before: owedKey, op: node.NoteOldKey("bb", []string{"n4"}),
+		{name: "owe forgets an older key", before: owedKey, o: op.NoteOldKey("bb", []string{"n4"}),
 			after: testFiles{owed: private("bb\nn4\n")}},
 	}, blobs
 }
@@ -170,9 +173,9 @@ func beginInSimulator(t *testing.T, c fileCase, blobs map[string][]byte) func(no
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(op node.Op) stepResult {
+	return func(o node.Op) stepResult {
 		result := stepResult{Files: testFiles{}}
-		if err := n.Do(t.Context(), testOperation, node.Note{Phase: node.Doing, Step: "s"}, []node.Op{op}, 0); err != nil {
+		if err := n.Do(t.Context(), testOperation, node.Note{Phase: node.Doing, Step: "s"}, []node.Op{o}, 0); err != nil {
 			result.Message = err.Error()
 		}
 		for name, i := range disk.files {
@@ -222,9 +225,9 @@ printf '|%s' $?`
 	if message, status := call(append(args, "2", root+node.ConfPath, root+node.KeyPath, "0")...); status != 0 {
 		t.Fatalf("begin: %s", message)
 	}
-	return func(op node.Op) (stepResult, int) {
-		message, status := call("step", testOperation, "do", "did", "s", string(op.Kind), inRoot.Replace(op.Path), op.Blob,
-			op.Base, op.Mode, op.Unit, op.Name, strconv.Itoa(int(op.N)), strconv.FormatUint(op.Version, 10))
+	return func(o node.Op) (stepResult, int) {
+		message, status := call("step", testOperation, "do", "did", "s", string(o.Kind), inRoot.Replace(o.Path), o.Blob,
+			o.Base, o.Mode, o.Unit, o.Name, strconv.Itoa(int(o.N)), strconv.FormatUint(o.Version, 10))
 		if status == 0 { // clusterctl reads the output only after a failure
 			message = ""
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/op"
 )
 
 // What of pacemaker matters to whoever changes its cluster: it needs corosync,
@@ -64,8 +65,8 @@ func (m *Machine) learnNodes() {
 	}
 }
 
-// opForget is crm_node -R.
-func (sh *shell) opForget(o cluster.Op) error {
+// opForgetNode is crm_node -R.
+func (sh *shell) opForgetNode(o cluster.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (sh *shell) opForget(o cluster.Op) error {
 		return errors.New("crm_node: Could not connect to controller")
 	}
 	if sh.w.pacemaker != nil {
-		return sh.forgetInCIB(sh.w.machines[o.Name])
+		return sh.forgetInCIB(sh.w.machines[op.NodeNameOf(o)])
 	}
 	delete(sh.m.peers, o.N)
 	sh.m.learnNodes()

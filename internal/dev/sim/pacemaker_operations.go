@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
 )
 
 // What script/pacemaker.sh, facts_pacemaker.sh and upgrade.sh do with a pacemakerCluster.
@@ -19,12 +20,12 @@ const drainedPath = cluster.JournalDir + "/drained"
 var errNoController = errors.New("could not connect to the CIB: Transport endpoint is not connected")
 
 // withPacemaker returns an operation that does nothing in a world without a pacemakerCluster.
-func withPacemaker(op func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
+func withPacemaker(run func(*shell, cluster.Op) error) func(*shell, cluster.Op) error {
 	return func(sh *shell, o cluster.Op) error {
 		if err := sh.takeQuickStep(); err != nil || sh.w.pacemaker == nil {
 			return err
 		}
-		return op(sh, o)
+		return run(sh, o)
 	}
 }
 
@@ -69,7 +70,7 @@ func (sh *shell) changeCIB(change func(*cibConfig)) error {
 	return nil
 }
 
-func (sh *shell) opOnline(cluster.Op) error {
+func (sh *shell) opAwaitPacemaker(cluster.Op) error {
 	hasJoined := func() bool {
 		c := sh.w.pacemaker.controllers[sh.m]
 		return c != nil && c.hasJoined()
@@ -80,16 +81,16 @@ func (sh *shell) opOnline(cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opMaintain(o cluster.Op) error {
-	return sh.changeCIB(func(config *cibConfig) { config.maintenance = o.Name == "on" })
+func (sh *shell) opSetMaintenance(o cluster.Op) error {
+	return sh.changeCIB(func(config *cibConfig) { config.maintenance = op.SwitchesOn(o) })
 }
 
-func (sh *shell) opStandby(o cluster.Op) error {
+func (sh *shell) opRestoreStandby(o cluster.Op) error {
 	if p := sh.w.pacemaker; !p.setup.startsInStandby || p.controllers[sh.m] == nil {
 		return nil
 	}
 	return sh.changeCIB(func(config *cibConfig) {
-		if config.standby &^= setOf(sh.m); o.Name == "on" {
+		if config.standby &^= setOf(sh.m); op.SwitchesOn(o) {
 			config.standby |= setOf(sh.m)
 		}
 	})
@@ -108,7 +109,7 @@ func (sh *shell) forgetInCIB(gone *Machine) error {
 }
 
 func (sh *shell) opDrain(o cluster.Op) error {
-	if err := sh.opOnline(o); err != nil || sh.w.pacemaker.configs[sh.m].standby.has(sh.m) {
+	if err := sh.opAwaitPacemaker(o); err != nil || sh.w.pacemaker.configs[sh.m].standby.has(sh.m) {
 		return err
 	}
 	if err := sh.replaceFile(drainedPath, sh.entry.id); err != nil {
@@ -123,7 +124,7 @@ func (sh *shell) opUndrain(o cluster.Op) error {
 		return nil
 	}
 	return runAll(
-		func() error { return sh.opOnline(o) },
+		func() error { return sh.opAwaitPacemaker(o) },
 		func() error { return sh.changeCIB(func(config *cibConfig) { config.standby &^= setOf(sh.m) }) },
 		sh.removeDrainMark,
 	)
@@ -132,14 +133,14 @@ func (sh *shell) opUndrain(o cluster.Op) error {
 // mayUndrain reports whether this operation has drained the machine, or any other if that is enough.
 func (sh *shell) mayUndrain(o cluster.Op) bool {
 	by := sh.m.File(drainedPath)
-	return by == sh.entry.id || by != "" && o.Name == "any" || o.Name == "always"
+	return by == sh.entry.id || by != "" && op.DrainerOf(o) == op.ByAnyOperation || op.DrainerOf(o) == op.ByAnybody
 }
 
 func (sh *shell) removeDrainMark() error {
 	return runAll(func() error { return sh.removeFile(drainedPath) }, func() error { return sh.syncDir(cluster.JournalDir) })
 }
 
-func (sh *shell) opEmpty(cluster.Op) error {
+func (sh *shell) opCheckNoResources(cluster.Op) error {
 	c := sh.w.pacemaker.controllers[sh.m]
 	if c == nil {
 		return errNoController

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // pacemakerSetup says how Pacemaker runs when the command of a scenario begins. Fencing is on, and
@@ -132,7 +132,7 @@ func (w *World) spoilForPacemaker(act *cluster.Act) {
 		return
 	}
 	act.Ops = slices.DeleteFunc(slices.Clone(act.Ops), func(o cluster.Op) bool {
-		return w.Broken[NoStopOrder] && o == node.StopUnit(pacemakerUnit) ||
-			w.Broken[NoMaintenance] && o.Kind == node.OpMaintain || w.Broken[NoUndrain] && o.Kind == node.OpUndrain
+		return w.Broken[NoStopOrder] && o == op.StopUnit(pacemakerUnit) ||
+			w.Broken[NoMaintenance] && o.Kind == op.KindSetMaintenance || w.Broken[NoUndrain] && o.Kind == op.KindUndrain
 	})
 }

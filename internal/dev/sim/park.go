@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/op"
 )
 
 // Park parks machines.
@@ -62,8 +63,8 @@ func (m *Machine) heldUnits() []string {
 	return slices.DeleteFunc(sortedKeys(m.units), func(unit string) bool { return !m.isHeld(unit) })
 }
 
-func (sh *shell) opPark(o cluster.Op) error {
-	for unit := range strings.FieldsSeq(o.Name) {
+func (sh *shell) opHoldUnits(o cluster.Op) error {
+	for _, unit := range op.HeldUnitsOf(o) {
 		if err := sh.replaceFile(holdPath(unit), "[Unit]"); err != nil {
 			return err
 		}
@@ -71,9 +72,9 @@ func (sh *shell) opPark(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opUnpark(o cluster.Op) error {
+func (sh *shell) opReleaseUnits(o cluster.Op) error {
 	for _, unit := range sh.m.heldUnits() {
-		if o.Name != "" && !slices.Contains(strings.Fields(o.Name), unit) {
+		if only := op.HeldUnitsOf(o); len(only) > 0 && !slices.Contains(only, unit) {
 			continue
 		}
 		if err := sh.removeFile(holdPath(unit)); err != nil {
@@ -86,10 +87,10 @@ func (sh *shell) opUnpark(o cluster.Op) error {
 	return sh.takeQuickStep()
 }
 
-// opCIBType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
-func (sh *shell) opCIBType(o cluster.Op) error {
+// opSetNodeType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
+func (sh *shell) opSetNodeType(o cluster.Op) error {
 	p, m := sh.w.pacemaker, sh.w.all[o.N-1]
-	if o.Name == "remote" {
+	if op.NodeTypeOf(o) == op.RemoteNode {
 		return sh.changeCIB(func(config *cibConfig) { config.remote |= setOf(m) })
 	}
 	for waited := 0; waited < 30 && p.configs[sh.m].remote.has(m); waited++ {

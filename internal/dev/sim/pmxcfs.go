@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 )
 
 // pmxcfs is Proxmox VE's cluster file system on a machine, as far as it concerns
@@ -59,8 +59,8 @@ func (m *Machine) disarmWatchdog() {
 	}
 }
 
-// opRouse starts a unit of HA again if it ran before.
-func (sh *shell) opRouse(o cluster.Op) error {
+// opStartHAService starts a unit of HA again if it ran before.
+func (sh *shell) opStartHAService(o cluster.Op) error {
 	name := o.Unit
 	if sh.entry.units[name].active != "active" || sh.m.Active(name) {
 		return nil
@@ -135,9 +135,9 @@ func (m *Machine) Purged(name string) string {
 	return ""
 }
 
-// opPurge removes what /etc/pve has of a node, except guests.
-func (sh *shell) opPurge(o cluster.Op) error {
-	name := o.Name
+// opPurgeNodeDirectory removes what /etc/pve has of a node, except guests.
+func (sh *shell) opPurgeNodeDirectory(o cluster.Op) error {
+	name := op.NodeNameOf(o)
 	dir := "nodes/" + name + "/"
 	if err := sh.takeStep(time.Millisecond, 50*time.Millisecond); err != nil {
 		return err
@@ -275,7 +275,7 @@ func (w *World) replicateDatabase(group []*corosync) {
 	}
 }
 
-func (sh *shell) opPublish(o cluster.Op) error {
+func (sh *shell) opPublishConf(o cluster.Op) error {
 	m := sh.m
 	if sh.fileHash(cluster.ConfPath) != o.Blob {
 		if o.Base != "" {
@@ -286,7 +286,7 @@ func (sh *shell) opPublish(o cluster.Op) error {
 	return sh.intoPVE(cluster.PVEConfPath, o, m.Published, m.publishConf)
 }
 
-func (sh *shell) opShare(o cluster.Op) error {
+func (sh *shell) opShareFile(o cluster.Op) error {
 	name := strings.TrimPrefix(o.Path, "/etc/pve/")
 	return sh.intoPVE(o.Path, o, func() string { return sh.m.Shared(name) }, func(text string) {
 		if was := sh.m.Shared(name); was != "" {
@@ -307,7 +307,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 		}
 		switch {
 		case !sh.m.Active("pve-cluster"):
-		case is == o.Blob, o.Name == "back" && is != o.Base:
+		case is == o.Blob, op.UndoesShare(o) && is != o.Base:
 			return nil
 		case !sh.m.canWritePVE():
 		case o.Base != "" && is != o.Base:
@@ -327,7 +327,7 @@ func (sh *shell) intoPVE(path string, o cluster.Op, get func() string, set func(
 	return fmt.Errorf("%s cannot be written: pmxcfs has no quorum, or does not run", path)
 }
 
-func (sh *shell) opWritable(cluster.Op) error {
+func (sh *shell) opAwaitWritable(cluster.Op) error {
 	for range 30 {
 		if sh.m.canWritePVE() {
 			return nil
@@ -339,14 +339,14 @@ func (sh *shell) opWritable(cluster.Op) error {
 	return errors.New("/etc/pve cannot be written after half a minute")
 }
 
-func (sh *shell) opDisarmed(cluster.Op) error {
+func (sh *shell) opCheckWatchdogReleased(cluster.Op) error {
 	if sh.m.Armed() {
 		return errors.New("its watchdog is held, and would reset it")
 	}
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opPmxcfs(o cluster.Op) error {
+func (sh *shell) opSwitchPmxcfs(o cluster.Op) error {
 	m := sh.m
 	stop := func() error {
 		if err := sh.takeStep(50*time.Millisecond, 400*time.Millisecond); err != nil {
@@ -368,28 +368,30 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 		m.startPmxcfs()
 		return nil
 	}
+	mode := op.PmxcfsModeOf(o)
 	was, begun := m.pve.saved[sh.entry.id]
 	hasJoined := func() bool { return m.canWritePVE() && cluster.Hash([]byte(m.Published())) == o.Blob }
 	switch {
-	case o.Name == "back" && !begun, o.Name == "stay" && m.Active("pve-cluster"), o.Name == "fresh" && begun && hasJoined():
+	case mode == op.PmxcfsAsBefore && !begun, mode == op.PmxcfsRunning && m.Active("pve-cluster"),
+		mode == op.JoinWithoutDatabase && begun && hasJoined():
 		return nil
-	case o.Kind == node.OpUnmount:
+	case o.Kind == op.KindBeginPmxcfsStop:
 		return stop()
-	case o.Name == "stay":
+	case mode == op.PmxcfsRunning:
 		return start()
-	case o.Name == "off":
+	case mode == op.PmxcfsStopped:
 		return runAll(stop, save)
 	}
 	err := runAll(stop, save, func() error {
-		switch o.Name {
-		case "back":
+		switch mode {
+		case op.PmxcfsAsBefore:
 			m.pve.db, m.pve.files, m.pve.writes = was.db, was.files, was.writes
-		case "fresh":
+		case op.JoinWithoutDatabase:
 			m.pve.db, m.pve.files, m.pve.writes = "", nil, 0
-		case "alone":
+		case op.PmxcfsAlone:
 			m.pve.db = ""
 			m.pve.writes++
-		case "keep":
+		case op.JoinWithDatabase:
 			text, err := sh.readBlob(o.Blob)
 			if err != nil {
 				return err
@@ -399,7 +401,7 @@ func (sh *shell) opPmxcfs(o cluster.Op) error {
 		}
 		return sh.takeQuickStep()
 	}, start)
-	if err != nil || o.Name == "alone" || o.Name == "back" {
+	if err != nil || mode == op.PmxcfsAlone || mode == op.PmxcfsAsBefore {
 		return err
 	}
 	for range 60 {

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -132,12 +133,12 @@ func (m *Machine) homeIn(other *Machine) string {
 	return m.nameIf(other.Shared("nodes/"+m.name+renamedSuffix+guestFile) != "")
 }
 
-func (sh *shell) opHostname(o cluster.Op) error {
+func (sh *shell) opSetHostname(o cluster.Op) error {
 	m := sh.m
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}
-	if m.hostname = o.Name; m.pve == nil || m.Active("pve-cluster") && cmp.Or(m.pve.nodeName, m.name) == o.Name {
+	if m.hostname = op.NodeNameOf(o); m.pve == nil || m.Active("pve-cluster") && cmp.Or(m.pve.nodeName, m.name) == op.NodeNameOf(o) {
 		return nil
 	}
 	m.units["pve-cluster"].active = "inactive"
@@ -148,8 +149,8 @@ func (sh *shell) opHostname(o cluster.Op) error {
 	return nil
 }
 
-func (sh *shell) opKeptName(o cluster.Op) error {
-	if sh.m.uname() != o.Name {
+func (sh *shell) opCheckHostname(o cluster.Op) error {
+	if sh.m.uname() != op.NodeNameOf(o) {
 		return errors.New("it has come back with the host name " + sh.m.uname())
 	}
 	return nil
@@ -157,10 +158,10 @@ func (sh *shell) opKeptName(o cluster.Op) error {
 
 func (sh *shell) opEditCIB(o cluster.Op) error {
 	script, err := sh.readBlob(o.Blob)
-	if err != nil || o.Name == "" {
+	if err != nil || op.NodeNameOf(o) == "" {
 		return err
 	}
-	p, subject := sh.w.pacemaker, sh.w.machines[machineName(o.Name)]
+	p, subject := sh.w.pacemaker, sh.w.machines[machineName(op.NodeNameOf(o))]
 	err = sh.changeCIB(func(config *cibConfig) {
 		if config.renamed &^= setOf(subject); strings.Contains(script, `uname="`+subject.name+renamedSuffix) {
 			config.renamed |= setOf(subject)
@@ -169,21 +170,24 @@ func (sh *shell) opEditCIB(o cluster.Op) error {
 	if err != nil {
 		return err
 	}
-	isActive := func(c *controller) bool { return c.m == subject && subject.nameIn(subject.Running()) == o.Name }
+	isActive := func(c *controller) bool {
+		return c.m == subject && subject.nameIn(subject.Running()) == op.NodeNameOf(o)
+	}
 	if c := p.controllers[sh.m]; c != nil && slices.ContainsFunc(p.peersOf(c), isActive) {
-		return errors.New("pacemaker still knows the name " + o.Name)
+		return errors.New("pacemaker still knows the name " + op.NodeNameOf(o))
 	}
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opRehome(o cluster.Op) error {
-	m, h, names := sh.m, sh.w.ha, strings.Fields(o.Name)
+func (sh *shell) opMoveNodeDirectory(o cluster.Op) error {
+	m, h := sh.m, sh.w.ha
+	from, to := op.NamesOf(o)
 	hasLock := func() bool {
 		return m.canWritePVE() && (h == nil || h.master == nil || !h.master.Active(crmUnit) || !h.isOnline(h.master))
 	}
 	for _, file := range sortedKeys(m.pve.files) {
-		rest, isInHome := strings.CutPrefix(file, "nodes/"+names[0]+"/")
-		if !isInHome || slices.Contains(names[2:], rest) {
+		rest, isInHome := strings.CutPrefix(file, "nodes/"+from+"/")
+		if !isInHome || slices.Contains(op.StayingFilesOf(o), rest) {
 			continue
 		}
 		if err := sh.takeQuickStep(); err != nil {
@@ -193,7 +197,7 @@ func (sh *shell) opRehome(o cluster.Op) error {
 			return errors.New("/etc/pve cannot be written, or HA's master holds its lock")
 		}
 		if text := m.Shared(file); text != "" {
-			m.SetShared("nodes/"+names[1]+"/"+rest, text)
+			m.SetShared("nodes/"+to+"/"+rest, text)
 		}
 		if strings.HasPrefix(rest, "qemu-server/") {
 			m.SetShared(file, "")

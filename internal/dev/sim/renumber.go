@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -179,26 +179,26 @@ func (m *Machine) resolveOwnName() netip.Addr {
 	return netip.Addr{}
 }
 
-func (sh *shell) opReaddress(o cluster.Op) error {
+func (sh *shell) opSetPVEAddress(o cluster.Op) error {
 	m := sh.m
-	if m.pveAddress.String() != o.Name || !m.Active("pve-cluster") {
+	if m.pveAddress != op.PVEAddressOf(o) || !m.Active("pve-cluster") {
 		if m.Armed() {
 			sh.w.Trouble("pmxcfs stops on " + m.name + " while HA holds its watchdog")
 		}
 		m.units["pve-cluster"].active = "inactive"
-		if err := sh.opPmxcfs(cluster.Op{Kind: node.OpPmxcfs, Name: "stay"}); err != nil {
+		if err := sh.opSwitchPmxcfs(op.SwitchPmxcfs(op.PmxcfsRunning)); err != nil {
 			return err
 		}
 	}
-	if err := sh.opWritable(o); err != nil {
-		if m.certifiedAddress.String() == o.Name {
+	if err := sh.opAwaitWritable(o); err != nil {
+		if m.certifiedAddress == op.PVEAddressOf(o) {
 			return nil
 		}
 		m.isToldToCertify = true
-		return fmt.Errorf("its certificate cannot get the address %s: %w", o.Name, err)
+		return fmt.Errorf("its certificate cannot get the address %s: %w", op.PVEAddressOf(o), err)
 	}
-	if m.pveAddress.String() != o.Name {
-		return fmt.Errorf("pmxcfs has not taken the address %s", o.Name)
+	if m.pveAddress != op.PVEAddressOf(o) {
+		return fmt.Errorf("pmxcfs has not taken the address %s", op.PVEAddressOf(o))
 	}
 	if err := sh.takeStep(time.Second, 3*time.Second); err != nil {
 		return err

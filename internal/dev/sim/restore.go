@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/op"
 )
 
 // backupSetup describes the cluster of a backup. Its nodes were in 10.0.9.0/24, in which no machine is.
@@ -116,7 +117,7 @@ func (p *player) judgeRestore() {
 // opLoadCIB is `op_loadcib`. The directory is a file here.
 func (sh *shell) opLoadCIB(o cluster.Op) error {
 	return runAll(
-		func() error { return sh.opStop(cluster.Op{Kind: cluster.OpStop, Unit: pacemakerUnit}) },
+		func() error { return sh.opStopUnit(op.StopUnit(pacemakerUnit)) },
 		func() error { return sh.installFile(o.Blob, o.Path+".tmp", "0600") },
 		func() error { return sh.removeFile(o.Path) },
 		func() error { return sh.renameFile(o.Path+".tmp", o.Path) },
@@ -128,7 +129,7 @@ func (sh *shell) opLoadCIB(o cluster.Op) error {
 func (sh *shell) opLoadPVE(o cluster.Op) error {
 	blob, err := sh.readBlob(o.Blob)
 	if err == nil {
-		err = sh.opPmxcfs(cluster.Op{Kind: cluster.OpPmxcfs, Name: "off"})
+		err = sh.opSwitchPmxcfs(op.SwitchPmxcfs(op.PmxcfsStopped))
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // Scenario is a cluster, and a command that changes it.
@@ -248,9 +249,9 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 func finalConf(p *cluster.Plan) []byte {
 	var last []byte
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if (op.Kind == cluster.OpSwap || op.Kind == cluster.OpPut) && op.Path == cluster.ConfPath {
-				last = p.Blobs[op.Blob]
+		for _, o := range s.Do.Ops {
+			if (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) && o.Path == cluster.ConfPath {
+				last = p.Blobs[o.Blob]
 			}
 		}
 	}
@@ -261,9 +262,9 @@ func finalConf(p *cluster.Plan) []byte {
 // not change it.
 func finalDatacenter(p *cluster.Plan) string {
 	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Kind == cluster.OpShare && op.Path == cluster.PVEDatacenterPath {
-				return string(p.Blobs[op.Blob])
+		for _, o := range s.Do.Ops {
+			if o.Kind == op.KindShareFile && o.Path == cluster.PVEDatacenterPath {
+				return string(p.Blobs[o.Blob])
 			}
 		}
 	}

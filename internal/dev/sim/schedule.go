@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
 )
 
 // Schedule is one run of a scenario: what goes wrong when, and how whoever finds
@@ -542,7 +543,7 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 				act.Conf = ""
 			}
 			if p.Broken[NoRevive] && act != &s.Do {
-				act.Ops = slices.DeleteFunc(act.Ops, func(o cluster.Op) bool { return o.Kind == cluster.OpRevive || o.Kind == cluster.OpStart })
+				act.Ops = slices.DeleteFunc(act.Ops, func(o cluster.Op) bool { return o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindStartUnit })
 			}
 		}
 	}
@@ -578,31 +579,31 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		p.logEvent("op list from %s: none", from)
 		return p.openOperations() == ""
 	}
-	op := ops[0]
+	o := ops[0]
 	verb := p.s.Verb
 	switch {
-	case op.State == cluster.StateDone:
+	case o.State == cluster.StateDone:
 		verb = "resume"
-	case op.State == cluster.StateUndoing || op.State == cluster.StateBegun || round >= 4:
+	case o.State == cluster.StateUndoing || o.State == cluster.StateBegun || round >= 4:
 		verb = "undo"
 	}
 	x := a.newExecutor(conn)
 	x.Overwrite = p.wasShownConflict("")
 	if verb == "undo" {
 		p.done = false
-		err = x.Undo(ctx, op, nodes)
+		err = x.Undo(ctx, o, nodes)
 	} else {
-		err = x.Resume(ctx, op, nodes)
-		if op.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
+		err = x.Resume(ctx, o, nodes)
+		if o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
 			p.done = false // no node had noted the end, and the last step has failed now
 		}
 	}
 	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
-		_, planner, _ := op.By()
-		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), op.Stood()))
+		_, planner, _ := o.By()
+		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), o.Stood()))
 	}
 	p.noteReported(err)
 	p.judgeServiceBack(err)
-	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, op.State, op.Step, from, err)
+	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)
 	return false
 }

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -68,12 +69,12 @@ func (p packageManager) RunScript(context.Context, ssh.Command) ([]byte, error) 
 	return []byte(answer.String()), nil
 }
 
-// opUpdate takes a while. The package would restart corosync.
-func (sh *shell) opUpdate(o cluster.Op) error {
-	if o.Name == "alone" && sh.m.corosync != nil {
+// opInstallUpdates takes a while. The package would restart corosync.
+func (sh *shell) opInstallUpdates(o cluster.Op) error {
+	if op.UpdateOf(o).HoldsServices && sh.m.corosync != nil {
 		sh.w.reportTrouble("packages are installed on %s while corosync runs", sh.m.name)
 	}
-	if o.Name == "alone" && sh.m.inventoryFor == sh.entry.id {
+	if op.UpdateOf(o).HoldsServices && sh.m.inventoryFor == sh.entry.id {
 		sh.m.isBlocked = true
 	}
 	if sh.m.hasBadUpdate {
@@ -83,13 +84,13 @@ func (sh *shell) opUpdate(o cluster.Op) error {
 	return sh.takeStep(time.Second, 3*time.Second)
 }
 
-func (sh *shell) opInventory(cluster.Op) error {
+func (sh *shell) opNoteResourceUnits(cluster.Op) error {
 	sh.m.inventoryFor = sh.entry.id
 	return sh.takeQuickStep()
 }
 
-// opStrays finds no resource, and ends the block of their units.
-func (sh *shell) opStrays(cluster.Op) error {
+// opStopStrayResources finds no resource, and ends the block of their units.
+func (sh *shell) opStopStrayResources(cluster.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}

@@ -1,8 +1,9 @@
-// Package opkind has the words in which the table of Ops (cluster/node/op_kinds.go) tells the executor
-// what it must know about an Op. They are internal, so that they can change with the executor.
-package opkind
+package op
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Flag is a set of properties of an Op.
 type Flag uint64
@@ -24,7 +25,7 @@ const (
 	NeedsMembership // its answer is out of date on a node that the others have taken off the nodelist
 
 	NeedsPacemaker    // it fails unless Pacemaker runs on the node
-	WaitsForPacemaker // the executor waits for Pacemaker, as Op.Name says, before it sends the Op
+	WaitsForPacemaker // the executor waits for Pacemaker, as WaitOf says, before it sends the Op
 
 	RunsPackageManager // it must not be interrupted, and its output tells the remedy
 	PreparesMachine    // it is sent only to the machines that need it
@@ -56,17 +57,40 @@ type Traits struct {
 // Has reports whether one of the flags is set.
 func (t Traits) Has(flags Flag) bool { return t.Flags&flags != 0 }
 
-// Standby is the kind of Op that switches standby "on" or "off", as its Name says, if PCMK_node_start_state
-// has overridden it at Pacemaker's start.
-const Standby = "standby"
+// TraitsOf returns what the executor must know about the operations, taken together.
+func TraitsOf(ops ...Op) Traits {
+	var all Traits
+	for _, o := range ops {
+		kind := kinds[o.Kind]
+		all.Flags |= o.flags()
+		if kind.isPendingForN {
+			kind.pendingLimit = time.Duration(o.N) * time.Second
+		}
+		all.PendingLimit = max(all.PendingLimit, kind.pendingLimit)
+		all.Remedy, all.Kept = cmp.Or(all.Remedy, kind.remedy), cmp.Or(all.Kept, kind.kept)
+	}
+	return all
+}
 
-// The kinds of Op that keep resources from running twice during an update.
-const (
-	Inventory = "inventory" // note Pacemaker's resources and their units, while it runs on the drained node
-	Strays    = "strays"    // stop those of them that run there outside Pacemaker, and fail if there were any
-)
-
-// WarningError reports that a node has carried out all operations of a step, and has something to tell the admin.
-type WarningError struct{ Text string }
-
-func (e WarningError) Error() string { return e.Text }
+// flags returns the flags of the operation's kind, and those that follow from its other fields.
+func (o Op) flags() Flag {
+	flags := kinds[o.Kind].flags
+	if IsSkippedStart(o) {
+		return 0
+	}
+	switch {
+	case o.Unit == "pacemaker" && flags&StartsUnit != 0:
+		flags |= StartsPacemaker
+	case o.Unit == "pacemaker" && flags&StopsUnit != 0:
+		flags |= StopsPacemaker | StopsManager
+	case o.Unit == "corosync" && flags&StopsUnit != 0:
+		flags |= StopsCorosync
+	case o.Unit == "corosync-qdevice" && o.Kind == KindStopUnit:
+		flags |= StopsDevice
+	case o.Path == ConfPath && flags&InstallsFile != 0:
+		flags |= InstallsConf
+	case o.Path == ConfPath && flags&RestoresFile != 0:
+		flags |= RestoresConf
+	}
+	return flags
+}

@@ -1,0 +1,43 @@
+package op
+
+import "clusterctl/internal/crm"
+
+// The kinds of Op for Pacemaker.
+const (
+	KindForgetNode     Kind = "forget"
+	KindAwaitPacemaker Kind = "online"
+	KindAwaitIdle      Kind = "idle"
+	KindSetMaintenance Kind = "maintain"
+	KindRestoreStandby Kind = "standby"
+)
+
+var pacemakerKinds = table{
+	KindForgetNode:     {file: "pacemaker.sh", isIrreversible: true, kept: "the nodes are out of the cluster"},
+	KindAwaitPacemaker: {file: "pacemaker.sh", flags: NeedsPacemaker},
+	KindAwaitIdle:      {file: "pacemaker.sh", limit: moveLimit, checkName: checkWait, flags: WaitsForPacemaker},
+	KindSetMaintenance: {file: "pacemaker.sh"},
+	KindRestoreStandby: {file: "pacemaker.sh", flags: NeedsPacemaker},
+}
+
+// ForgetNode makes pacemaker forget a node.
+func ForgetNode(name string, id uint32) Op { return Op{Kind: KindForgetNode, Name: name, N: id} }
+
+// AwaitPacemaker waits until Pacemaker has joined the other nodes.
+func AwaitPacemaker() Op { return Op{Kind: KindAwaitPacemaker} }
+
+// AwaitIdle waits until pacemaker has joined and is idle. It must be the first operation of its act.
+func AwaitIdle(w crm.Wait) Op { return Op{Kind: KindAwaitIdle, Name: w.String()} }
+
+// WaitOf returns the argument of AwaitIdle.
+func WaitOf(o Op) (crm.Wait, error) { return crm.ParseWait(o.Name) }
+
+func checkWait(words string) error {
+	_, err := crm.ParseWait(words)
+	return err
+}
+
+// SetMaintenance switches Pacemaker's maintenance mode on or off.
+func SetMaintenance(isOn bool) Op { return Op{Kind: KindSetMaintenance, Name: onOrOff(isOn)} }
+
+// RestoreStandby switches standby on or off, if PCMK_node_start_state has overridden it at Pacemaker's start.
+func RestoreStandby(isOn bool) Op { return Op{Kind: KindRestoreStandby, Name: onOrOff(isOn)} }

@@ -1,0 +1,101 @@
+package op
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// The kinds of Op for Proxmox VE's /etc/pve.
+const (
+	KindPublishConf        Kind = "publish"
+	KindShareFile          Kind = "share"
+	KindSwitchPmxcfs       Kind = "pmxcfs"
+	KindBeginPmxcfsStop    Kind = "unmount" // does not wait for the end
+	KindAwaitWritable      Kind = "writable"
+	KindPurgeNodeDirectory Kind = "purge"
+	KindSetPVEAddress      Kind = "readdress"
+)
+
+var pmxcfsKinds = table{
+	KindPublishConf:        {file: "pmxcfs.sh", limit: pveLimit, flags: SpreadsConf | NeedsQuorum},
+	KindShareFile:          {file: "pmxcfs.sh", limit: pveLimit},
+	KindSwitchPmxcfs:       {file: "pmxcfs.sh", limit: pveLimit},
+	KindBeginPmxcfsStop:    {file: "pmxcfs.sh", isRetired: true},
+	KindAwaitWritable:      {file: "pmxcfs.sh"},
+	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
+	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum},
+}
+
+// PublishConf puts the node's own corosync.conf, which has this hash, into /etc/pve. It refuses if the file there is not old.
+func PublishConf(hash, old string) Op { return Op{Kind: KindPublishConf, Blob: hash, Base: old} }
+
+// ShareFile replaces a file in /etc/pve. before and after are hashes, or Absent.
+func ShareFile(path, before, after string) Op {
+	return Op{Kind: KindShareFile, Path: path, Blob: after, Base: before}
+}
+
+// UndoShareFile undoes ShareFile, unless someone has changed the file since.
+func UndoShareFile(path, before, after string) Op {
+	return Op{Kind: KindShareFile, Path: path, Blob: before, Base: after, Name: "back"}
+}
+
+// UndoesShare reports whether UndoShareFile has made the Op.
+func UndoesShare(o Op) bool { return o.Kind == KindShareFile && o.Name == "back" }
+
+// PmxcfsMode says how pmxcfs goes on.
+type PmxcfsMode string
+
+// The modes of SwitchPmxcfs.
+const (
+	JoinWithDatabase    PmxcfsMode = "keep"
+	JoinWithoutDatabase PmxcfsMode = "fresh"
+	PmxcfsAlone         PmxcfsMode = "alone" // outside the cluster
+	PmxcfsAsBefore      PmxcfsMode = "back"
+	PmxcfsStopped       PmxcfsMode = "off"
+	PmxcfsRunning       PmxcfsMode = "stay" // it is only started, if it does not run
+)
+
+// SwitchPmxcfs restarts, stops or starts pmxcfs.
+func SwitchPmxcfs(mode PmxcfsMode) Op { return Op{Kind: KindSwitchPmxcfs, Name: string(mode)} }
+
+// JoinPmxcfs is SwitchPmxcfs for the modes that join. It waits until /etc/pve/corosync.conf has the hash conf.
+func JoinPmxcfs(mode PmxcfsMode, conf string) Op {
+	return Op{Kind: KindSwitchPmxcfs, Name: string(mode), Blob: conf}
+}
+
+// PmxcfsModeOf returns the mode of SwitchPmxcfs or JoinPmxcfs.
+func PmxcfsModeOf(o Op) PmxcfsMode { return PmxcfsMode(o.Name) }
+
+// AwaitWritable waits until /etc/pve can be written.
+func AwaitWritable() Op { return Op{Kind: KindAwaitWritable} }
+
+// PurgeNodeDirectory copies /etc/pve/nodes/NAME to purged/ in JournalDir, and removes it. It refuses if that has guests.
+func PurgeNodeDirectory(name string) Op { return Op{Kind: KindPurgeNodeDirectory, Name: name} }
+
+// SetPVEAddress gives pmxcfs and the node's certificate a management address. The node's name must resolve to it.
+func SetPVEAddress(address netip.Addr) Op {
+	return Op{Kind: KindSetPVEAddress, Name: address.String()}
+}
+
+// PVEAddressOf returns the address of SetPVEAddress.
+func PVEAddressOf(o Op) netip.Addr {
+	address, _ := netip.ParseAddr(o.Name) // Check refuses anything else
+	return address
+}
+
+// checkNodeDirectory refuses a name that would lead out of /etc/pve/nodes.
+func checkNodeDirectory(name string) error {
+	if name == "" || strings.ContainsAny(name, "/.") {
+		return fmt.Errorf("%q is no node", name)
+	}
+	return nil
+}
+
+// checkAddress refuses all but an IP address.
+func checkAddress(text string) error {
+	if a, err := netip.ParseAddr(text); err != nil || a.Zone() != "" {
+		return fmt.Errorf("%q is no IP address", text)
+	}
+	return nil
+}

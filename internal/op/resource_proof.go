@@ -1,0 +1,59 @@
+package op
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+)
+
+// The kinds of Op for proving that Pacemaker's resources work after a change of addresses or names.
+const (
+	KindNoteResources    Kind = "noteresources"
+	KindMonitorResources Kind = "monitorresources"
+	KindWatchResources   Kind = "watchresources"
+	KindRetryResources   Kind = "retryresources"
+)
+
+var proofKinds = table{
+	KindNoteResources: {file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit},
+	KindMonitorResources: {
+		file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit, remedy: proofRemedy,
+	},
+	KindWatchResources: {file: "resource_proof.sh", limit: 2 * time.Minute, remedy: proofRemedy},
+	KindRetryResources: {file: "resource_proof.sh", checkName: CheckResourceWords, limit: moveLimit},
+}
+
+const proofRemedy = "find out what ties that resource to the old address or name and change it, or stop the resource meanwhile"
+
+// Monitor names a resource whose monitor is run.
+type Monitor string
+
+// ResourceMonitor is the monitor of a resource that is no fence device.
+func ResourceMonitor(id string) Monitor { return Monitor(id) }
+
+// FenceMonitor is the monitor of a fence device.
+func FenceMonitor(id string) Monitor { return Monitor("fence:" + id) }
+
+// NoteResources notes in the journal which of the monitors pass, and all fail counts.
+func NoteResources(monitors []Monitor) Op { return Op{Kind: KindNoteResources, Name: join(monitors)} }
+
+// MonitorResources runs the monitors that have passed, and fails if one no longer does.
+func MonitorResources(monitors []Monitor) Op {
+	return Op{Kind: KindMonitorResources, Name: join(monitors)}
+}
+
+// WatchResources waits for a round of Pacemaker's own monitors, and fails at a new fail count.
+func WatchResources() Op { return Op{Kind: KindWatchResources} }
+
+// RetryResources clears the node's new failures that keep one of the resources from running.
+func RetryResources(ids []string) Op { return Op{Kind: KindRetryResources, Name: join(ids)} }
+
+var resourceWords = regexp.MustCompile(`^([\pL_][\pL\pN_.:-]*( |$))*$`)
+
+// CheckResourceWords checks the Name of these Ops.
+func CheckResourceWords(text string) error {
+	if !resourceWords.MatchString(text) {
+		return fmt.Errorf("%q is no list of resources", text)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package op
+
+import "strings"
+
+// The kinds of Op for systemd units.
+const (
+	KindStartUnit        Kind = "start"
+	KindStopUnit         Kind = "stop"
+	KindEnableUnit       Kind = "enable"
+	KindDisableUnit      Kind = "disable"
+	KindResetUnit        Kind = "reset"
+	KindResetBoot        Kind = "boot"
+	KindStartUnitIfItRan Kind = "revive"
+	KindRestartUnit      Kind = "again"
+)
+
+var unitKinds = table{
+	KindStartUnit:        {file: "units.sh", flags: StartsUnit},
+	KindStopUnit:         {file: "units.sh", flags: StopsUnit}, // pacemaker takes longer: see TimeLimit
+	KindEnableUnit:       {file: "units.sh"},
+	KindDisableUnit:      {file: "units.sh"},
+	KindResetUnit:        {file: "units.sh", flags: StartsUnit | OnlyIfItRan | ResetsUnit},
+	KindResetBoot:        {file: "units.sh"},
+	KindStartUnitIfItRan: {file: "units.sh", flags: StartsUnit | OnlyIfItRan},
+	KindRestartUnit:      {file: "units.sh", limit: moveLimit, flags: RestartsUnit},
+}
+
+// StartUnit starts the unit.
+func StartUnit(unit string) Op { return Op{Kind: KindStartUnit, Unit: unit} }
+
+// IsSkippedStart reports whether the Op is a start of older journals that does nothing. They start the unit in a later step.
+func IsSkippedStart(o Op) bool { return o.Kind == KindStartUnit && o.Name == "member" }
+
+// StopUnit stops the unit.
+func StopUnit(unit string) Op { return Op{Kind: KindStopUnit, Unit: unit} }
+
+// StopAndDisable stops the unit, and disables its start at boot.
+func StopAndDisable(unit string) Op { return StopAndDisableWith(unit, nil) }
+
+// StopAndDisableWith is StopAndDisable that also disables other units at boot, while the unit stops.
+func StopAndDisableWith(unit string, others []string) Op {
+	return Op{Kind: KindStopUnit, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
+}
+
+// UnitsDisabledBy returns the units whose start at boot a stop disables.
+func UnitsDisabledBy(o Op) []string {
+	how, others, _ := strings.Cut(o.Name, " ")
+	if how != "off" && how != "leave" { // older journals have the latter
+		return nil
+	}
+	return append([]string{o.Unit}, strings.Fields(others)...)
+}
+
+// EnableUnit enables the start of the unit at boot.
+func EnableUnit(unit string) Op { return Op{Kind: KindEnableUnit, Unit: unit} }
+
+// DisableUnit disables the start of the unit at boot.
+func DisableUnit(unit string) Op { return Op{Kind: KindDisableUnit, Unit: unit} }
+
+// ResetUnit makes the unit run, and start at boot, as when the operation began.
+func ResetUnit(unit string) Op { return Op{Kind: KindResetUnit, Unit: unit} }
+
+// ResetBoot makes the unit start at boot as when the operation began.
+func ResetBoot(unit string) Op { return Op{Kind: KindResetBoot, Unit: unit} }
+
+// StartUnitIfItRan starts the unit if it ran when the operation began.
+func StartUnitIfItRan(unit string) Op { return Op{Kind: KindStartUnitIfItRan, Unit: unit} }
+
+// RestartUnit stops Pacemaker, and restarts the unit.
+func RestartUnit(unit string) Op { return Op{Kind: KindRestartUnit, Unit: unit} }
+
+// RestartAfter is RestartUnit, but only if the node has begun the step with that ID.
+func RestartAfter(step, unit string) Op { return Op{Kind: KindRestartUnit, Unit: unit, Name: step} }
+
+// RequiredStepOf returns the step of RestartAfter; "" for RestartUnit.
+func RequiredStepOf(o Op) string { return o.Name }
