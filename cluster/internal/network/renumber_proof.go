@@ -13,7 +13,7 @@ import (
 // afterwards. If a check fails, the run rolls back.
 func (r *renumbering) withProof(moving, removing []node.Step) []node.Step {
 	const withNew, withoutOld = "check that the workloads run with the new addresses", "check that they run without the old ones"
-	first, last := r.compareSteps("compare-new"), r.compareSteps("compare")
+	first, last := outofservice.ProofSteps(r.v, "compare-new", false), outofservice.ProofSteps(r.v, "compare", false)
 	if p := pacemaker.NewProof(r.v); p.HasResources() && len(moving) > 0 {
 		note := p.NoteStep()
 		first = slices.Concat(first, []node.Step{p.MonitorStep("monitor-new")})
@@ -36,12 +36,4 @@ func (r *renumbering) changesGateway() bool {
 	return slices.ContainsFunc(r.nodes, func(n *renumberedNode) bool {
 		return n.byHand == nil && slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.gateway != m.newGateway })
 	})
-}
-
-func (r *renumbering) compareSteps(id string) []node.Step {
-	steps := outofservice.CompareSteps(r.v)
-	for i := range steps {
-		steps[i].ID, steps[i].Compares.RollsBack = id, true
-	}
-	return steps
 }

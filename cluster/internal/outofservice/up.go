@@ -317,3 +317,12 @@ func CompareSteps(v *view.View) []node.Step {
 	}
 	return []node.Step{step}
 }
+
+// ProofSteps are CompareSteps whose failure rolls the operation back. With areUnfrozen, a frozen HA guest does not count as running.
+func ProofSteps(v *view.View, id string, areUnfrozen bool) []node.Step {
+	steps := CompareSteps(v)
+	for i, step := range steps {
+		steps[i].ID, step.Compares.RollsBack, step.Compares.AreUnfrozen = id, true, areUnfrozen
+	}
+	return steps
+}

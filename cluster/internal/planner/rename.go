@@ -340,11 +340,7 @@ func (r *renaming) planPVE() []node.Step {
 
 // planProof returns the step that rolls the rename back unless the workloads run as before.
 func (r *renaming) planProof(id string) []node.Step {
-	steps := outofservice.CompareSteps(r.v)
-	for i, step := range steps {
-		steps[i].ID, step.Compares.RollsBack, step.Compares.AreUnfrozen = id, true, r.v.IsPVE()
-	}
-	return steps
+	return outofservice.ProofSteps(r.v, id, r.v.IsPVE())
 }
 
 // withProofOfResources returns the steps before and after the commit point. A resource on any node may look up the old name
