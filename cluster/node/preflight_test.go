@@ -32,7 +32,7 @@ func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
 	conf, key := node.Op{Kind: op.KindSwapFile, Path: node.ConfPath}, node.Op{Kind: op.KindPutFile, Path: node.KeyPath}
 	for _, c := range []struct {
 		obstacle string
-		o        node.Op
+		op       node.Op
 		want     string
 	}{
 		{"mount /etc/corosync/corosync.conf", conf, "umount /etc/corosync/corosync.conf"},
