@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/search"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -40,7 +39,7 @@ func (c *Client) listLeftovers(ctx context.Context, p *node.Plan, nodes map[stri
 		}
 		return nil
 	})
-	from, to, isRename := planner.RenameOf(p)
+	from, to, isRename := p.RenamedNode()
 	if n := reached[from]; isRename && n != nil {
 		delete(reached, from)
 		reached[to] = n

@@ -28,7 +28,7 @@ func (c *Client) Rename(ctx context.Context, seeds []node.PlanNode, s RenameSpec
 // NoteRenamed renames a node in the file of its cluster, if the finished plan is that of Rename. The node keeps its
 // address and its host key there.
 func (b AddressBook) NoteRenamed(ctx context.Context, p *node.Plan) problem.Problems {
-	from, to, isRename := planner.RenameOf(p)
+	from, to, isRename := p.RenamedNode()
 	if !isRename {
 		return nil
 	}

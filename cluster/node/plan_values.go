@@ -179,3 +179,14 @@ func (p *Plan) ChangedNodes() []string {
 	}
 	return names
 }
+
+// RenamedNode returns the old and the new name of the node that the plan renames.
+func (p *Plan) RenamedNode() (from, to string, isRename bool) {
+	for _, s := range p.Steps {
+		if s.Do.HasOp(op.KindDropOldName) {
+			from, to = op.NamesOf(s.Do.Ops[0])
+			return from, to, true
+		}
+	}
+	return "", "", false
+}

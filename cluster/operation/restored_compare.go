@@ -189,12 +189,8 @@ func (c *comparison) newestConfOn() string {
 
 // nameNow returns a node's name for a command. It is not the plan's if the rollback has kept a rename.
 func (c *comparison) nameNow(name string) string {
-	for _, step := range c.plan.Steps {
-		if c.hasCommitPoint && step.Do.HasOp(op.KindDropOldName) {
-			if from, to := op.NamesOf(step.Do.Ops[0]); from == name {
-				return to
-			}
-		}
+	if from, to, _ := c.plan.RenamedNode(); c.hasCommitPoint && from == name {
+		return to
 	}
 	return name
 }

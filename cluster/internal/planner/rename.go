@@ -438,7 +438,7 @@ func (r *renaming) planTurn() outofservice.Request {
 	}
 }
 
-// planDrop returns the steps that remove the old name from each node. Every rename has them: see RenameOf.
+// planDrop returns the steps that remove the old name from each node. Every rename has them: see Plan.RenamedNode.
 // They come right after the commit point, so that all nodes note it. Otherwise the others would roll back if the renamed node died.
 func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
@@ -447,17 +447,6 @@ func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 		Do: node.ActOn(r.plan.NodeNames(), op.DropOldName(r.from, r.to, changesHostname)),
 	}
 	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)
-}
-
-// RenameOf returns the old and the new name of the node, if the plan is that of Rename.
-func RenameOf(p *node.Plan) (from, to string, isRename bool) {
-	for _, s := range p.Steps {
-		if s.Do.HasOp(op.KindDropOldName) {
-			from, to = op.NamesOf(s.Do.Ops[0])
-			return from, to, true
-		}
-	}
-	return "", "", false
 }
 
 // warnOfNewNames warns of an edit that renames a node in corosync.conf alone, where others keep the name too.

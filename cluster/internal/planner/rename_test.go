@@ -85,7 +85,7 @@ func TestRenameKeepsTheDomainAndBothNamesResolveMeanwhile(t *testing.T) {
 		"10.0.0.1 n1\n10.0.0.2 n2.example.com n2\n10.0.0.2 db2.example.com db2\n", "db2.example.com\n",
 		"10.0.0.1 n1\n10.0.0.2 db2.example.com db2",
 	}
-	if from, to, _ := planner.RenameOf(p); !slices.Equal(written, want) || from != "n2" || to != "db2" {
+	if from, to, _ := p.RenamedNode(); !slices.Equal(written, want) || from != "n2" || to != "db2" {
 		t.Errorf("%s becomes %s, with the files %q", from, to, written)
 	}
 }
