@@ -104,14 +104,14 @@ func (s *site) awaitNoTraceOfADrill() {
 }
 
 // signalDrill sends a signal to a drill as soon as a script on n1 prints a trace of it.
-func (s *site) signalDrill(signal os.Signal, script string, args ...string) {
+func (s *site) signalDrill(signal os.Signal, code string, args ...string) {
 	s.t.Helper()
 	cmd := s.command(s.t.Context(), append([]string{"drill", "--yes"}, args...)...)
 	var printed strings.Builder
 	cmd.Stderr = &printed
 	try(s, cmd.Start())
 	defer func() { s.t.Logf("drill %v, %v:\n%s", args, signal, &printed) }()
-	s.await("the drill shows", func() bool { return strings.Contains(s.on("n1", script), "drill") })
+	s.await("the drill shows", func() bool { return strings.Contains(s.on("n1", code), "drill") })
 	try(s, cmd.Process.Signal(signal))
 	if cmd.Wait() == nil || signal == syscall.SIGTERM && !strings.Contains(printed.String(), "the fault was ended early") {
 		s.t.Error("the drill has exited with 0, or does not say what it has left")

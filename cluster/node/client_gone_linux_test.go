@@ -27,7 +27,7 @@ was_active() { true; }
 read_ha() { ha_node=n2 ha_commands='migrate vm:102 n3'; }
 DIR=$1 ENTRY=$1 name='' phase=undo
 eval "$2"`
-	script := strings.TrimSuffix(script.Change("upgrade.sh", "power.sh"), script.Named("call.sh")) + imitations
+	code := strings.TrimSuffix(script.Change("upgrade.sh", "power.sh"), script.Named("call.sh")) + imitations
 	for _, op := range []string{
 		"op_settle", "op_updated", "op_online", "set_maintenance disable online", "unit=pve-ha-lrm op_quiet", "unit=pve-ha-lrm op_rouse",
 		"unit=pacemaker op_stop",
@@ -53,7 +53,7 @@ eval "$2"`
 			if _, err := shell.Run(t.Context(), ssh.Command{Script: `exec 9>"$1"; flock 9`, Args: []string{lock}, InShell: true}); err != nil {
 				t.Fatal(err)
 			}
-			go shell.Run(context.WithoutCancel(t.Context()), ssh.Command{Script: script, Args: []string{dir, op}})
+			go shell.Run(context.WithoutCancel(t.Context()), ssh.Command{Script: code, Args: []string{dir, op}})
 			if _, err := os.ReadFile(fifo); err != nil {
 				t.Fatal(err)
 			}

@@ -24,7 +24,7 @@ done`,
 }
 
 func TestMaintenanceModeEndsAsItWasSet(t *testing.T) {
-	script := node.ChangeScript + `
+	code := node.ChangeScript + `
 echo "$1" >"$ASKED"
 for name in $2; do op_maintain; done
 cat "$ASKED"`
@@ -36,7 +36,7 @@ cat "$ASKED"`
 		{"own false", "on", "own true"},
 		{"own false", "on off on off", "own false"},
 	} {
-		if got := strings.TrimSpace(string(nodetest.RunScript(t, script, cibTools, tt.before, tt.switches))); got != tt.want {
+		if got := strings.TrimSpace(string(nodetest.RunScript(t, code, cibTools, tt.before, tt.switches))); got != tt.want {
 			t.Errorf("%q, then %s: got %q, want %q", tt.before, tt.switches, got, tt.want)
 		}
 	}

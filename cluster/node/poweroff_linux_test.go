@@ -12,9 +12,9 @@ import (
 // runPowerOff runs shell code with the functions of poweroff.sh. dir takes the place of /etc/pve and of the journal.
 func runPowerOff(t *testing.T, dir, code string) string {
 	t.Helper()
-	script := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir).Replace(script.Change("poweroff.sh"))
+	source := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir).Replace(script.Change("poweroff.sh"))
 	stubs := map[string]string{"systemctl": "exit 1", "systemd-run": "exit 1", "poweroff": "exit 1", "sync": ""}
-	return string(nodetest.RunScript(t, script, stubs, "eval", "cd "+dir+"\n"+code))
+	return string(nodetest.RunScript(t, source, stubs, "eval", "cd "+dir+"\n"+code))
 }
 
 func TestOtherNodesStayUntilHAAndTheGuestsHaveStopped(t *testing.T) {

@@ -17,15 +17,15 @@ func TestDropNameKeepsWhatTheNodeStillNeeds(t *testing.T) {
 			"etc/ssh/ssh_host_rsa_key.pub": "host root@n2\n", "root/.ssh/id_rsa.pub": "user root@n2\n",
 			"var/lib/rrdcached/db/pve2-node/n2": "",
 		})
-		script := script.Named("rename.sh") + `
+		code := script.Named("rename.sh") + `
 is_pve() { true; }
 mkdir -p /etc/pve/priv/lock/ha_agent_n2_lock
 name=$1 n=0 op_dropname
 ls /etc/pve/priv/lock
 ls /var/lib/rrdcached/db/pve2-node
 cat /etc/ssh/*.pub /root/.ssh/*.pub`
-		script = strings.NewReplacer("/etc/", root+"/etc/", "/var/", root+"/var/", "/root/", root+"/root/").Replace(script)
-		if got := strings.Join(strings.Fields(string(nodetest.RunScript(t, script, nil, names))), " "); got != want {
+		code = strings.NewReplacer("/etc/", root+"/etc/", "/var/", root+"/var/", "/root/", root+"/root/").Replace(code)
+		if got := strings.Join(strings.Fields(string(nodetest.RunScript(t, code, nil, names))), " "); got != want {
 			t.Errorf("%s: got %q, want %q", names, got, want)
 		}
 	}

@@ -45,8 +45,8 @@ func (n *shellNode) Address() string { return n.address }
 func (n *shellNode) Close() error    { return n.shell.Close() }
 
 // StartProgram starts a script that takes input while it runs. It does not use the shell.
-func (n *shellNode) StartProgram(ctx context.Context, script string, args ...string) (*ssh.Program, error) {
-	return n.host.Program(ctx, script, args...)
+func (n *shellNode) StartProgram(ctx context.Context, code string, args ...string) (*ssh.Program, error) {
+	return n.host.Program(ctx, code, args...)
 }
 
 // RunScript runs a script. It fails if the script does.
@@ -122,16 +122,16 @@ func (n *shellNode) Relied(ctx context.Context) (*Facts, error) {
 }
 
 // runFacts reads facts. If a tool times out, it tries once more: load comes and goes.
-func (n *shellNode) runFacts(ctx context.Context, script string, names []string) (*Facts, error) {
-	f, err := n.runFactsOnce(ctx, script, names)
+func (n *shellNode) runFacts(ctx context.Context, code string, names []string) (*Facts, error) {
+	f, err := n.runFactsOnce(ctx, code, names)
 	if _, timedOut := errors.AsType[noAnswerError](err); timedOut || err == nil && f.isLate {
-		return n.runFactsOnce(ctx, script, names)
+		return n.runFactsOnce(ctx, code, names)
 	}
 	return f, err
 }
 
-func (n *shellNode) runFactsOnce(ctx context.Context, script string, names []string) (f *Facts, err error) {
-	c := ssh.Command{Script: script, Args: factsArgs(names)}
+func (n *shellNode) runFactsOnce(ctx context.Context, code string, names []string) (f *Facts, err error) {
+	c := ssh.Command{Script: code, Args: factsArgs(names)}
 	err = n.runLong(ctx, c, func(out []byte, sent, received time.Time) error {
 		f, err = parseFacts(n.answers, n.name, out, sent, received)
 		return err

@@ -28,14 +28,14 @@ type restart struct {
 	conf       []byte
 	hasNewKey  bool // the plan has given it a key by then
 	hasNewAddr bool // the plan has changed its network by then
-	onNode     func(script string) string
+	onNode     func(code string) string
 	faults     problem.Problems
 }
 
 // CheckRestart returns what would keep corosync from starting again on a node, if the plan
 // stops and starts it there. Only then is the node asked. onNode makes a remedy of a shell
 // command.
-func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(script string) string) problem.Problems {
+func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(code string) string) problem.Problems {
 	r := p.restartOf(f)
 	if r == nil {
 		return nil

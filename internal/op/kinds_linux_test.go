@@ -55,18 +55,18 @@ func TestAStepHasTheTimeOfItsSlowestOperation(t *testing.T) {
 
 // Exit status 78 would mean that another clusterctl has ended the operation.
 func TestAFailedInstallationIsAnOrdinaryFailure(t *testing.T) {
-	script := op.ScriptFor([]op.Op{{Kind: op.KindInstallPackages}})
+	code := op.ScriptFor([]op.Op{{Kind: op.KindInstallPackages}})
 	zypper := map[string]string{"zypper": `echo "no ${*: -1}"; exit 78`}
-	out := nodetest.RunScript(t, script, zypper, "eval", `name='zypper corosync-qnetd'; op_install 2>&1; echo $?`)
+	out := nodetest.RunScript(t, code, zypper, "eval", `name='zypper corosync-qnetd'; op_install 2>&1; echo $?`)
 	if want := "no corosync-qnetd\n1\n"; string(out) != want {
 		t.Errorf("got %q, want %q", out, want)
 	}
 }
 
 func TestSBDIsDisabledAlsoIfItsInstallationFails(t *testing.T) {
-	script := op.ScriptFor([]op.Op{{Kind: op.KindInstallPackages}})
+	code := op.ScriptFor([]op.Op{{Kind: op.KindInstallPackages}})
 	commands := map[string]string{"apt-get": "exit 100", "systemctl": `echo "$*" >"$ASKED"`}
-	out := nodetest.RunScript(t, script, commands, "eval", `name='apt-get sbd'; op_install; echo $?; cat "$ASKED"`)
+	out := nodetest.RunScript(t, code, commands, "eval", `name='apt-get sbd'; op_install; echo $?; cat "$ASKED"`)
 	if want := "1\n-q disable sbd\n"; string(out) != want {
 		t.Errorf("got %q, want %q", out, want)
 	}

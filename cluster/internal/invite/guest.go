@@ -35,9 +35,9 @@ func (i *Invitation) line(host login, key ssh.KeyPair) string {
 
 // oneLine joins the lines of a script, without its comments. It knows only the syntax that
 // script/guest.sh uses.
-func oneLine(script string) string {
+func oneLine(code string) string {
 	var joined strings.Builder
-	for line := range strings.Lines(script) {
+	for line := range strings.Lines(code) {
 		words := strings.Fields(line)
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue

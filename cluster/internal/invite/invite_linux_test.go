@@ -40,11 +40,11 @@ func TestInviteReadsTheSettingsOfEverySshd(t *testing.T) {
 
 // The pasted line tries the host's addresses in turn, gives the host a bash, and leaves no key behind.
 func TestTheGuestScriptWorksAsOneLine(t *testing.T) {
-	script := invite.OneLine(script.Named("guest.sh"))
-	if strings.ContainsAny(script, "\n'") {
-		t.Fatalf("it does not fit between single quotes in one line: %s", script)
+	code := invite.OneLine(script.Named("guest.sh"))
+	if strings.ContainsAny(code, "\n'") {
+		t.Fatalf("it does not fit between single quotes in one line: %s", code)
 	}
-	script = strings.Replace(script, `"$UID"`, "0", 1)
+	code = strings.Replace(code, `"$UID"`, "0", 1)
 	const fakeSSH = `[[ $* == *"-p 2222 "*root@up ]] || exit 255
 printf '%s\n' 'a greeting' the-id 'grep -h -e SECRET -e member key known | xargs'
 read -r reply
@@ -55,7 +55,7 @@ exit 3`
 		"down":    "no member lets this machine in: the line works once, and for a limited time\nstatus 4\n",
 	} {
 		tmp := t.TempDir()
-		line := "echo SECRET | " + ssh.Quote("bash", "-c", script, "join", "the-id", "2222", "ssh-ed25519 AAAA") + " " + addresses
+		line := "echo SECRET | " + ssh.Quote("bash", "-c", code, "join", "the-id", "2222", "ssh-ed25519 AAAA") + " " + addresses
 		run := `export TMPDIR=$1; : >"$ASKED"; ` + line + ` 2>&1; echo "status $?"; cat "$ASKED"; ls -A "$1"`
 		if got := nodetest.RunScript(t, run, map[string]string{"ssh": fakeSSH}, tmp); string(got) != want {
 			t.Errorf("%s: got %q, want %q", addresses, got, want)

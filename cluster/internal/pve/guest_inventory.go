@@ -76,14 +76,14 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 		return nil, nil
 	}
 	var mu sync.Mutex
-	inventory, script := Inventory{}, script.Named("guests-look")
+	inventory, code := Inventory{}, script.Named("guests-look")
 	err := node.Each(v.Names(), func(name string) error {
 		shell, isShell := nodes[name].(remote.Shell)
 		f := v.Node(name).Facts
 		if !isShell || f == nil || f.PVE == nil {
 			return nil
 		}
-		out, err := shell.RunScript(ctx, ssh.Command{Script: script, Args: []string{"look_at_guests"}, Timeout: inventoryLimit})
+		out, err := shell.RunScript(ctx, ssh.Command{Script: code, Args: []string{"look_at_guests"}, Timeout: inventoryLimit})
 		var sec map[string]node.Section
 		if err == nil {
 			sec, err = node.ParseSections(out)

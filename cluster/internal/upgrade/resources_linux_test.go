@@ -44,9 +44,9 @@ func TestResourcesAreBlockedUntilTheNodeGoesBackIntoService(t *testing.T) {
 		"there are no resources": {`rm "$ENTRY"/update.{resources,units}; update true; ls "$ENTRY"/run/systemd/system/corosync.service.d`, ""},
 	} {
 		dir := t.TempDir()
-		script := strings.ReplaceAll(script.Change("upgrade.sh", "power.sh"), "/run/", dir+"/run/")
+		source := strings.ReplaceAll(script.Change("upgrade.sh", "power.sh"), "/run/", dir+"/run/")
 		systemd := map[string]string{"systemctl": `[ "$1" != is-active ] || echo inactive`}
-		out := nodetest.RunScript(t, script, systemd, "eval", "set -- '"+dir+"'\n"+drainedNode+c.code)
+		out := nodetest.RunScript(t, source, systemd, "eval", "set -- '"+dir+"'\n"+drainedNode+c.code)
 		if got := strings.Join(strings.Fields(string(out)), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -55,13 +55,13 @@ func TestFileOpsAgreeWithTheScriptAndCanBeRepeated(t *testing.T) {
 			if want == nil {
 				want = c.before
 			}
-			script, simulator := beginInScript(t, c, blobs), beginInSimulator(t, c, blobs)
+			inScript, simulator := beginInScript(t, c, blobs), beginInSimulator(t, c, blobs)
 			for _, o := range c.earlier {
-				script(o)
+				inScript(o)
 				simulator(o)
 			}
 			for _, run := range []string{"first", "second"} {
-				got, status := script(c.op)
+				got, status := inScript(c.op)
 				if status != c.status {
 					t.Errorf("%s run: the script exits with %d, want %d: %s", run, status, c.status, got.Message)
 				}
@@ -197,7 +197,7 @@ func beginInScript(t *testing.T, c fileCase, blobs map[string][]byte) func(node.
 		t.Fatal(err)
 	}
 	inRoot := strings.NewReplacer("/etc/", root+"/etc/", "/var/", root+"/var/")
-	script := inRoot.Replace(script.Functions("file_ops.sh")) + `
+	code := inRoot.Replace(script.Functions("file_ops.sh")) + `
 exec <"$1"
 shift
 ("$@") 2>&1
@@ -206,7 +206,7 @@ printf '|%s' $?`
 		"corosync": `[ "$1" = -v ] || grep -q 'name: n1' "$3" || { echo No valid name found for local host; exit 8; }`,
 	}
 	call := func(args ...string) (string, int) {
-		out := nodetest.RunScript(t, script, commands, append([]string{root + "/input"}, args...)...)
+		out := nodetest.RunScript(t, code, commands, append([]string{root + "/input"}, args...)...)
 		message, number, _ := strings.Cut(string(out), "|")
 		status, err := strconv.Atoi(number)
 		if err != nil {
