@@ -72,7 +72,7 @@ func TestNodePacemaker(t *testing.T) {
 		s.must(cli.ExitOK, "doctor")
 		s.on("n1", `crm_resource -r fence -p pcmk_host_list -v "n1 n2" && crm_resource --ban -r app -N n1 && crm_resource --wait`)
 		r := s.must(cli.ExitBad, "doctor")
-		s.mentions(r, "n3: no fence device can fence n3", "cli-ban-app-on-n1", "crm_resource --clear --resource app --node n1")
+		s.mentions(r, "n3 cannot be fenced", "cli-ban-app-on-n1", "crm_resource --clear --resource app --node n1")
 		if strings.Count(r.out, "[cannot-fence]") != 1 {
 			s.t.Errorf("only n3 cannot be fenced: %v", r)
 		}

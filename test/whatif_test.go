@@ -66,7 +66,9 @@ func (c trialCluster) options() lab.Options {
 }
 
 // start makes the cluster in a lab. Everything starts at boot.
-func (c trialCluster) start(ctx context.Context, l *lab.Lab) error {
+func (c trialCluster) start(ctx context.Context, l *lab.Lab) error { return c.startWith(ctx, l, c.cib()) }
+
+func (c trialCluster) startWith(ctx context.Context, l *lab.Lab, cib string) error {
 	var err error
 	run := func(args ...string) {
 		if err != nil {
@@ -91,7 +93,7 @@ func (c trialCluster) start(ctx context.Context, l *lab.Lab) error {
 	if c.device != "" {
 		run("qdevice", "add", "q1", "--algorithm", c.device)
 	}
-	onEach("cd /var/lib/pacemaker/cib && echo '" + c.cib() + "' >cib.xml && chown hacluster:haclient cib.xml && systemctl -q enable pacemaker")
+	onEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml && systemctl -q enable pacemaker")
 	run("start", "--all", "--wait")
 	return err
 }

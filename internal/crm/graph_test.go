@@ -43,32 +43,3 @@ func TestATransitionIsAppliedToAState(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
-
-const someDelays = `<nvpair id="a" name="stonith-watchdog-timeout" value="1min"/>
-<primitive id="fixed" class="stonith">
-<nvpair id="b" name="pcmk_delay_base" value="n1:5s;n2:0"/>
-<nvpair id="c" name="delay" value="1"/>
-<primitive class="stonith" id="random">
-<nvpair value="3" name="pcmk_delay_base" id="d"/>
-<nvpair id="e" name="pcmk_delay_max" value="10sec"/>`
-
-func TestFenceDelays(t *testing.T) {
-	d := crm.ParseFenceDelays(someDelays)
-	got := fmt.Sprint(d.Property("stonith-watchdog-timeout"))
-	for _, query := range [][2]string{{"fixed", "n1"}, {"fixed", "n3"}, {"random", "n1"}, {"other", "n1"}} {
-		least, most := d.Before(query[0], query[1])
-		got += fmt.Sprint(" ", least, "-", most)
-	}
-	if want := "1m0s 6s-6s 1s-1s 3s-10s 0s-0s"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-func FuzzParseFenceDelays(f *testing.F) {
-	f.Add(someDelays)
-	f.Fuzz(func(t *testing.T, lines string) {
-		if least, most := crm.ParseFenceDelays(lines).Before("random", "n1"); most-least < 0 {
-			t.Errorf("at least %v, and at most %v", least, most)
-		}
-	})
-}

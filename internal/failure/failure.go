@@ -16,6 +16,8 @@ type Side struct {
 	Nodes     []string
 	IsQuorate bool
 	Unpowered []string // the lost nodes that have no power, so that their BMCs do not answer
+
+	CutAddresses []string // the addresses of its nodes on the links that have failed
 }
 
 // Has reports whether a node is on this side.

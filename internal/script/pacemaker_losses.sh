@@ -17,10 +17,4 @@ put_losses() {
     number=$((number + 1))
   done
   run constraints sed -n '/<constraints>/,/<\/constraints>/p; /<\/configuration>/q' "$cib"
-  run delays grep -E '<primitive |<nvpair .*name="(pcmk_delay_base|pcmk_delay_max|delay|(stonith|fencing)-watchdog-timeout)"' "$cib"
-}
-
-# put_sbd_header DISK: records the timeouts of sbd's shared disk.
-put_sbd_header() {
-  run header timeout "${tool_limit:-5}" sbd -d "$1" dump
 }

@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/crm"
 	"clusterctl/ssh"
 )
 
@@ -22,7 +21,6 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 	} else {
 		diagnoseNoNode(ps, on)
 	}
-	e.diagnoseFenceDevices(ps, on)
 	e.diagnoseSuccessors(ps)
 	e.diagnoseMoves(ps, on)
 	e.diagnoseFormerNames(ps, on)
@@ -36,35 +34,6 @@ func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.
 		remedy += "; to keep it from coming back, remove that setting from " + e.standbyBy[names[0]]
 	}
 	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
-}
-
-// watchdogDevice is the name under which a fencer lists the watchdog of its own node.
-const watchdogDevice = "watchdog"
-
-// needsFenceDevices reports whether each node needs a fence device. With watchdog fencing none does, unless a
-// fence_watchdog device limits that to some nodes. If no device works at all, status says so already.
-func needsFenceDevices(on *view.Node) bool {
-	s := on.Facts.Pacemaker
-	limitsWatchdog := func(r crm.Resource) bool { return r.Agent == "stonith:fence_watchdog" }
-	if runsSBD(on.Facts) && !on.Facts.NoWatchdogFencing && !slices.ContainsFunc(s.Resources, limitsWatchdog) {
-		return false
-	}
-	return s.Fencing && hasFenceDevice(s)
-}
-
-func (e Examination) diagnoseFenceDevices(ps *problem.Problems, on *view.Node) {
-	for _, name := range slices.Sorted(maps.Keys(e.fenceable)) {
-		query := "stonith_admin --list " + ssh.Quote(name)
-		switch e.fenceable[name] {
-		case hasNoDevice:
-			ps.Add(problem.CodeCannotFence, name, "add it to pcmk_host_list or pcmk_host_map of a fence device that another node may run, "+
-				"with pcs stonith or crm configure; fence_kdump does not count; to check, run on such a node: "+query,
-				"no fence device can fence %s: if it fails, its resources are not recovered", name)
-		case mayHaveDevice:
-			ps.Warn(problem.CodeCannotFence, name, "see whether the fence devices answer: "+view.CommandOnNode(on, query),
-				"it is not known whether %s can be fenced: stonith_admin has failed or timed out on a node, and no other has a device for it", name)
-		}
-	}
 }
 
 func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {

@@ -34,13 +34,8 @@ func (n stubbedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error)
 	return nodetest.RunScript(n.t, "tool_limit=1\n"+script, n.commands, c.Args...), nil
 }
 
-// stubs say what the tools print. In fencer, $here is the node that is asked and $2 the target.
-type stubs struct{ fencer, constraints, options string }
-
-const (
-	oneDevice = `printf '%s\n' fence '1 fence device found'`
-	noDevices = `echo 0 fence devices found`
-)
+// stubs say what the tools print.
+type stubs struct{ constraints, options string }
 
 func investigate(t *testing.T, s stubs, edit func(*cluster.Facts)) []doctor.Cause {
 	t.Helper()
@@ -48,13 +43,10 @@ func investigate(t *testing.T, s stubs, edit func(*cluster.Facts)) []doctor.Caus
 	if err := os.WriteFile(options, []byte(s.options), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.fencer == "" {
-		s.fencer = oneDevice
-	}
 	v, nodes := (*view.View)(withResources(t, edit)), map[string]node.Node{}
 	for _, name := range v.Names() {
 		nodes[name] = stubbedNode{t: t, options: options, commands: map[string]string{
-			"stonith_admin": "here=" + name + "\n" + s.fencer, "cibadmin": "echo '<constraints>" + s.constraints + "</constraints>'",
+			"cibadmin": "[[ $3 != fencing-topology ]] && echo '<constraints>" + s.constraints + "</constraints>'",
 		}}
 	}
 	return doctor.Investigate(t.Context(), v, nodes, nil)
@@ -70,38 +62,10 @@ func summarize(causes []doctor.Cause) string {
 
 func unchanged(*cluster.Facts) {}
 
-func TestDoctorFindsEachNodeThatCannotBeFenced(t *testing.T) {
-	onlyIf := func(test string) string {
-		return "if [[ " + test + " ]]; then " + oneDevice + "; else " + noDevices + "; fi"
-	}
-	unusedSBD := func(f *cluster.Facts) { runSBD(f); f.NoWatchdogFencing = true }
-	hangs := "[[ $2 != n3 || $here != n1 ]] || exec tail -f /dev/null\n" + onlyIf("$2 != n3")
-	limitedWatchdog := func(f *cluster.Facts) {
-		runSBD(f)
-		f.Pacemaker.Resources[1].Agent = "stonith:fence_watchdog"
-	}
-	for name, tt := range map[string]struct {
-		fencer string
-		edit   func(*cluster.Facts)
-		want   string
-	}{
-		"all have a device":             {oneDevice, unchanged, ""},
-		"the host list lacks one":       {onlyIf("$2 != n3"), unchanged, "error cannot-fence n3"},
-		"the host list lacks two":       {onlyIf("$2 == n1"), unchanged, "error cannot-fence n2, error cannot-fence n3"},
-		"only one node may use it":      {onlyIf("$2 != n1 || $here == n3"), unchanged, ""},
-		"only the target may use it":    {onlyIf("$2 != n1 || $here == n1"), unchanged, "error cannot-fence n1"},
-		"fencing is disabled":           {noDevices, func(f *cluster.Facts) { f.Pacemaker.Fencing = false }, ""},
-		"watchdog fencing":              {noDevices, runSBD, ""},
-		"sbd without watchdog fencing":  {onlyIf("$2 != n3"), unusedSBD, "error cannot-fence n3"},
-		"watchdog fencing for two":      {"[[ $2 != $here || $2 == n3 ]] || echo ' watchdog'", limitedWatchdog, "error cannot-fence n3"},
-		"no device at all is said once": {noDevices, func(f *cluster.Facts) { f.Pacemaker.Resources[1].Disabled = true }, "error cannot-fence"},
-		"one fencer fails":              {"[[ $here != n2 ]] && " + oneDevice, unchanged, ""},
-		"a query fails":                 {"[[ $2 != n3 ]] && " + oneDevice, unchanged, "warning cannot-fence n3"},
-		"a query times out":             {hangs, unchanged, "warning cannot-fence n3"},
-	} {
-		if causes := investigate(t, stubs{fencer: tt.fencer}, tt.edit); summarize(causes) != tt.want {
-			t.Errorf("%s: want %q, got\n%s", name, tt.want, clustertest.Describe(causes))
-		}
+func TestDoctorSaysOnceThatThereIsNoFenceDevice(t *testing.T) {
+	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Resources[1].Disabled = true })
+	if summarize(causes) != "error cannot-fence" {
+		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 }
 

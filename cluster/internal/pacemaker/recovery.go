@@ -2,19 +2,15 @@ package pacemaker
 
 import (
 	"cmp"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/fencing"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/failure"
 )
-
-// fenceTime is assumed for a fence agent. Nothing short of fencing a node would tell the real time.
-const fenceTime = 2 * time.Second
 
 const howToEnableFencing = "enable fencing (STONITH) for all nodes"
 
@@ -23,6 +19,7 @@ type takeover struct {
 	failure.Side
 	transition  crm.Transition
 	targets     []string      // those that it fences
+	leftOff     []string      // those of them that it does not switch on again
 	least, most time.Duration // until they are fenced
 	obstacle    string        // why it starts nothing; "": it does
 }
@@ -53,6 +50,7 @@ func (l *Losses) AddRecovery(e *failure.Effects, sides []failure.Side) {
 		for _, name := range t.targets {
 			e.AddFenced(name)
 		}
+		e.LeftOff = append(e.LeftOff, t.leftOff...)
 		e.Delay, e.NeedsNoQuorum = max(e.Delay, (t.least+t.most)/2), !t.IsQuorate
 	}
 	l.addMoves(e, takeovers, l.stateAfter(e.Fenced, takeovers, others))
@@ -126,51 +124,24 @@ func (l *Losses) planTakeover(e *failure.Effects, s failure.Side) takeover {
 	for _, n := range lost {
 		target := nameIn(state, n)
 		planned := slices.IndexFunc(transition.Fencings, func(f crm.PlannedFencing) bool { return f.Node == target })
-		switch least, most, err := l.timeToFence(own, n); {
-		case !state.Fencing || err != nil && planned < 0 && !hasWork:
-		case errors.Is(err, errNoAnswer):
-			e.AddUnknown(howToAddDevice(n.Name), "it is unknown whether %s can be fenced: %v", n.Name, err)
-		case err != nil:
+		if !state.Fencing || planned < 0 && !hasWork {
+			continue
+		}
+		result := l.fencing.Forecast(e, fencing.Loss{
+			Target: target, ListedName: n.Name, Survivors: l.namesOf(own),
+			IsUnpowered: slices.Contains(s.Unpowered, n.Name), CutAddresses: s.CutAddresses,
+		})
+		if !result.IsFenced {
 			t.obstacle = n.Name + " cannot be fenced"
-			e.AddHarm(howToAddDevice(n.Name), "%s: %v. Pacemaker starts no resource until it is", t.obstacle, err)
-		case planned >= 0:
+		} else if planned >= 0 {
 			delay := transition.Fencings[planned].Delay
-			t.targets, t.least, t.most = append(t.targets, n.Name), max(t.least, least+delay), max(t.most, most+delay)
+			t.targets, t.least, t.most = append(t.targets, n.Name), max(t.least, result.Least+delay), max(t.most, result.Most+delay)
+			if result.StaysOff {
+				t.leftOff = append(t.leftOff, n.Name)
+			}
 		}
 	}
 	return t
-}
-
-func howToAddDevice(name string) string {
-	return "set up a fence device for " + name + " that the other nodes may run, with pcs stonith or crm configure"
-}
-
-// timeToFence returns how long some nodes take to fence another, at least and at most. A device goes before the watchdog.
-func (l *Losses) timeToFence(nodes []*view.Node, n *view.Node) (least, most time.Duration, err error) {
-	on, target := l.x.on.Facts, nameIn(l.state(), n)
-	device, err := l.findDevice(nodes, target)
-	if err == nil {
-		takes := fenceTime
-		if slices.ContainsFunc(l.state().Resources, func(r crm.Resource) bool { return r.ID == device && strings.HasSuffix(r.Agent, "sbd") }) {
-			takes += l.messageWait
-		}
-		least, most = l.delays.Before(device, target)
-		return least + takes, most + takes, nil
-	}
-	if !l.hasWatchdogFencing(n) {
-		return 0, 0, err
-	}
-	takes := cmp.Or(l.delays.Property(l.state().WatchdogProperty), 2*on.SBDSettings.WatchdogTimeout)
-	return takes, takes, nil
-}
-
-// hasWatchdogFencing reports whether Pacemaker relies on sbd to reset a node. A fence_watchdog device limits that to some nodes.
-func (l *Losses) hasWatchdogFencing(n *view.Node) bool {
-	if on := l.x.on.Facts; !runsSBD(on) || on.NoWatchdogFencing {
-		return false
-	}
-	own := l.x.devices[fenceQuery{n.Name, nameIn(l.state(), n)}]
-	return !needsFenceDevices(l.x.on) || slices.Contains(own.devices, watchdogDevice)
 }
 
 // decideRace returns the sides that are left if several fence each other. Only a head start decides that.
@@ -181,7 +152,7 @@ func decideRace(e *failure.Effects, all []takeover) (left []takeover, isDecided 
 	}
 	slices.SortFunc(fencers, func(a, b takeover) int { return cmp.Compare(a.most, b.most) })
 	first := fencers[0]
-	if slices.ContainsFunc(fencers[1:], func(t takeover) bool { return t.least < first.most+fenceTime }) {
+	if slices.ContainsFunc(fencers[1:], func(t takeover) bool { return t.least < first.most+fencing.AgentTime }) {
 		e.AddUnknown(AddDevice+"; or let one node win: set pcmk_delay_base on the device that fences it",
 			"the partitions fence each other: a race decides which one survives, if any does")
 		return nil, false

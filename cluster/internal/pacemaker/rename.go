@@ -73,14 +73,18 @@ func RenameInSBD(settings, name, hostname string) string {
 	return replaceOption(settings, "-n", name)
 }
 
-// diagnoseFormerNames finds constraints for nodes that Pacemaker does not have. They have no effect.
+// diagnoseFormerNames finds constraints and fencing levels for nodes that Pacemaker does not have. They have no effect.
 func (e Examination) diagnoseFormerNames(ps *problem.Problems, on *view.Node) {
-	s := on.Facts.Pacemaker
-	for _, name := range e.pinned {
+	warnOfFormerNames(ps, on.Facts.Pacemaker, "location constraints", e.pinned)
+	warnOfFormerNames(ps, on.Facts.Pacemaker, "fencing levels", e.withLevels)
+}
+
+func warnOfFormerNames(ps *problem.Problems, s *crm.State, where string, names []string) {
+	for _, name := range names {
 		isNode := slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
 		if !isNode {
 			ps.Warn(problem.CodeLeftover, "", "if a node had that name: "+problem.ToolCommand("rename", name, "NAME")+"; else remove them",
-				"location constraints name %s, which is no node of the cluster", name)
+				"%s name %s, which is no node of the cluster", where, name)
 		}
 	}
 }

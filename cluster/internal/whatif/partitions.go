@@ -117,6 +117,14 @@ func (c *cluster) sides(e *failure.Effects, f Failure, isArbiterLost bool) []fai
 		if f.Kind == Power {
 			side.Unpowered = f.Nodes
 		}
+		for _, n := range group {
+			for link := range n.Conf.Addrs {
+				if n.Facts != nil && f.cutAt(n)&(1<<link) != 0 {
+					address, _ := view.AddressOnLink(n, link)
+					side.CutAddresses = append(side.CutAddresses, address.String())
+				}
+			}
+		}
 		sides = append(sides, side)
 	}
 	return sides

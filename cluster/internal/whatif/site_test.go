@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -23,7 +24,8 @@ import (
 type site struct {
 	*clustertest.World
 	state      *crm.State
-	devices    func(on, target string) string      // nil: every node can fence with the device "power"
+	parameters []string                            // of the fence device "power", as NAME=VALUE
+	users      []string                            // the nodes that may use it; nil: all
 	records    map[string]string                   // further answers of all scripts; "" removes one
 	ownRecords func(name string) map[string]string // those of one node; may be nil
 	edit       func(*node.Facts)                   // may be nil
@@ -59,7 +61,7 @@ func (s *site) withDevice(t *testing.T, algorithm string) *site {
 func (s *site) withPacemaker(t *testing.T) *site {
 	t.Helper()
 	s.state = &crm.State{DC: "n1", Fencing: true, Version: "2.1.5", NoQuorumPolicy: "stop", Resources: []crm.Resource{
-		{ID: "power", Agent: "stonith:fence_ipmilan", Role: "Started", Nodes: []string{"n1"}, Managed: true},
+		{ID: "power", Agent: "stonith:fence_switch", Role: "Started", Nodes: []string{"n1"}, Managed: true},
 		{ID: "app", Role: "Started", Nodes: []string{"n2"}, Managed: true},
 	}}
 	for i, m := range s.Machines() {
@@ -121,10 +123,8 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 		switch arg := c.Args[i]; {
 		case c.Args[0] == "put_losses":
 			records["graph:"+strconv.Itoa(i-1)] = n.s.graph(strings.Fields(arg))
-		case n.s.devices != nil:
-			records["devices:"+arg] = n.s.devices(n.Name(), arg)
-		default:
-			records["devices:"+arg] = "power"
+		case c.Args[0] == "put_fence_answers" && i == 1:
+			maps.Copy(records, n.fenceAnswers(c.Args[1:]))
 		}
 	}
 	for name, text := range n.s.records {
@@ -140,6 +140,17 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
 	}
 	return []byte(answer.String()), nil
+}
+
+func (n siteNode) fenceAnswers(questions []string) map[string]string {
+	config, registered := "", ""
+	if agent, isDevice := strings.CutPrefix(n.s.state.Resources[0].Agent, "stonith:"); isDevice {
+		config = nodetest.FenceDevice("power", agent, n.s.parameters...)
+	}
+	if n.s.users == nil || slices.Contains(n.s.users, n.Name()) {
+		registered = "power"
+	}
+	return nodetest.FenceAnswers(questions, config, registered)
 }
 
 func (s *site) client() *cluster.Client {

@@ -67,7 +67,7 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 	noDevice := func(s *site) { s.state.Resources = s.state.Resources[1:] }
 	delays := func(name, value string) func(*site) {
 		return func(s *site) {
-			s.records["delays"] = fmt.Sprintf("<primitive id=\"power\">\n<nvpair id=\"a\" name=%q value=%q/>", name, value)
+			s.parameters = []string{name + "=" + value}
 		}
 	}
 	policy := func(name string) func(*site) {
@@ -84,23 +84,23 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 		want    []string
 	}{
 		{"a node without a fence device", 3, "", func(s *site) {
-			s.devices = func(_, target string) string { return map[bool]string{true: "power"}[target != "n2"] }
+			s.parameters = []string{"pcmk_host_list=n1 n3"}
 		}, []string{"node n1 or n3: yes", "node n2: no, quorum the others, fenced none, moves [], stops [app]", "set up a fence device for n2"}},
 		{"a device that runs only on its own target", 3, "", func(s *site) {
-			s.devices = func(on, target string) string { return map[bool]string{true: "power"}[target != "n3" || on == "n3"] }
+			s.users = []string{"n3"}
 		}, []string{"node n1: yes", "node n3: no", "n3 cannot be fenced"}},
 		{"the only node with the device fails too", 5, "node n1 n2", func(s *site) {
-			s.devices = func(on, target string) string { return map[bool]string{true: "power"}[target != "n2" || on == "n1"] }
+			s.users = []string{"n1"}
 		}, []string{": no", "n2 cannot be fenced"}},
 		{"only the last survivor has the device", 5, "node n1 n2", func(s *site) {
-			s.devices = func(on, _ string) string { return map[bool]string{true: "power"}[on == "n5" || on == "n2"] }
+			s.users = []string{"n2", "n5"}
 		}, []string{": yes, quorum n3, n4, n5, fenced n1, n2, moves [app: n2 -> n3]"}},
 		{"a device that has failed", 3, "node n2", func(s *site) { s.state.Resources[0].Failed = true }, []string{": no", "cannot be fenced"}},
 		{"a device that waits for a crash dump", 3, "node n2", func(s *site) { s.state.Resources[0].Agent = "stonith:fence_kdump" },
 			[]string{": no", "cannot be fenced"}},
 		{"a node that is cut off without fencing", 3, "split n2", func(s *site) { s.state.Fencing = false },
 			[]string{": no", "may start before", "enable fencing"}},
-		{"a fencer that does not answer", 3, "node n2", func(s *site) { s.records["devices:n2"] = "" }, []string{": unknown", "stonith_admin"}},
+		{"a fencer that does not answer", 3, "node n2", func(s *site) { s.records["answer:0"] = "" }, []string{": unknown", "read the CIB"}},
 		{"a scheduler that fails", 3, "node n1", func(s *site) { s.records["graph:0"] = "" }, []string{": unknown", "crm_simulate"}},
 		{"a resource that is bound to one node", 3, "", bindApp, []string{"node n2: no", "app stops: the constraint pin keeps it off n1 and n3"}},
 		{"a primary with a successor", 3, "node n2", addDatabase("5"), []string{": yes", "db (promoted): n2 -> n1"}},
@@ -122,7 +122,7 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 		{"it resets the survivor of two", 2, "node n2", func(s *site) { noDevice(s); s.edit = withSBD(false) },
 			[]string{": no, quorum none, fenced the other", "qdevice add"}},
 		{"a disk waits for msgwait", 2, "node n2", func(s *site) {
-			s.state.Resources[0].Agent, s.edit, s.records["header"] = "stonith:fence_sbd", withSBD(true), "Timeout (msgwait)  : 60"
+			s.state.Resources[0].Agent, s.edit, s.parameters = "stonith:fence_sbd", withSBD(true), []string{"pcmk_reboot_timeout=90"}
 		}, []string{": yes", "69 s"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -35,10 +37,8 @@ func (c forecastConn) RunScript(_ context.Context, command ssh.Command) ([]byte,
 	switch {
 	case command.Script == script.Named("arbiter-route"):
 		records["connection"] = "0 0 192.0.2.1:40000 192.0.2.9:5403" // on a network of its own
-	case command.Args[0] == "put_fence_devices":
-		for _, target := range command.Args[1:] {
-			records["devices:"+target] = "power"
-		}
+	case command.Args[0] == "put_fence_answers":
+		maps.Copy(records, nodetest.FenceAnswers(command.Args[1:], nodetest.FenceDevice("power", "fence_switch"), "power"))
 	case command.Args[0] == "put_losses":
 		for i, loss := range command.Args[1:] {
 			records["graph:"+strconv.Itoa(i)] = c.w.pacemaker.planLoss(c.w.machines[c.Name()], strings.Fields(loss))

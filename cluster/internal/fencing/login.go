@@ -1,0 +1,214 @@
+package fencing
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/internal/crm"
+)
+
+const (
+	// A login may take so many seconds, unless --tool-timeout is given. A cloud is slow to list its machines.
+	bmcLimit, otherLimit = 10, 20
+	// freshMonitor is the longest interval of a monitor that counts as evidence.
+	freshMonitor = 5 * time.Minute
+)
+
+// login is one run of an agent with a harmless action.
+type login struct {
+	member, action string
+	question       question
+	result         loginResult
+	list           string
+}
+
+type loginResult int
+
+const (
+	wasNotRun loginResult = iota
+	succeeded
+	foundOff // it has succeeded, and the plug is off
+	wasRefused
+	timedOut
+)
+
+func (l *login) hasList() bool { return l.result == succeeded && strings.HasPrefix(l.action, "list") }
+
+// LogIn lets each device for the targets log in once, all in parallel. It runs the agents itself: the fencer would repeat a
+// failed login, and would hold up real fencing behind one that hangs.
+func (s *Survey) LogIn(ctx context.Context, targets []string) {
+	s.testsLogins = true
+	if s.checkIdle().outcome != works {
+		return
+	}
+	questions := map[string][]question{}
+	var logins []*login
+	for _, d := range s.devices {
+		byAddress := map[string][]string{}
+		for _, target := range d.targets {
+			byAddress[d.addressFor(target)] = append(byAddress[d.addressFor(target)], target)
+		}
+		for _, served := range byAddress {
+			if l := s.planLogin(d, served, targets); l != nil {
+				logins, questions[l.member] = append(logins, l), append(questions[l.member], l.question)
+				for _, target := range served {
+					d.logins[target] = l
+				}
+			}
+		}
+	}
+	s.collect(ctx, questions)
+	for _, l := range logins {
+		s.readResult(l)
+	}
+}
+
+func (s *Survey) readResult(l *login) {
+	answer, hasAnswered := s.answers[l.member][l.question]
+	list, err := answer.Text()
+	switch {
+	case err == nil:
+		l.result, l.list = succeeded, list
+	case !hasAnswered, exitedWith(answer, 125):
+		l.result = wasNotRun
+	case exitedWith(answer, 124, 137):
+		l.result = timedOut
+	case exitedWith(answer, 2) && l.action == "status":
+		l.result = foundOff
+	default:
+		l.result = wasRefused
+	}
+}
+
+// checkIdle finds a fencing that is pending. A login might then take the only session of a device.
+func (s *Survey) checkIdle() finding {
+	const remedy = "ask again when it is over; stonith_admin --history '*' on a node shows it"
+	answer, wasAsked := s.answers[s.cluster.Contact]["pending"]
+	pending, err := answer.Text()
+	switch {
+	case pending != "", slices.ContainsFunc(s.state.FenceEvents, func(e crm.FenceEvent) bool { return e.Status == "pending" }),
+		slices.ContainsFunc(s.state.Nodes, func(n crm.Node) bool { return n.Unclean }):
+		return found(isUnknown, remedy, "a fencing is pending, so the fence devices were not tested")
+	case wasAsked && err != nil:
+		return found(isUnknown, remedy, "a fencing may be pending: stonith_admin on %s: %v", s.cluster.Contact, err)
+	}
+	return finding{}
+}
+
+// planLogin returns nil if a login for the served nodes is needless or impossible.
+func (s *Survey) planLogin(d *device, served, asked []string) *login {
+	isAsked := func(name string) bool { return slices.Contains(asked, name) }
+	users := slices.DeleteFunc(slices.Clone(d.users), func(user string) bool {
+		return slices.Equal(served, []string{user}) || s.checkUser(d, user, served[0], nil).outcome != works
+	})
+	action := d.harmlessAction(len(served))
+	if action == "" || len(users) == 0 || !slices.ContainsFunc(served, isAsked) || s.hasFailed(d) {
+		return nil
+	}
+	monitors := func(user string) bool { return s.isMonitoredOn(d, user) }
+	if d.kind == bmc && slices.ContainsFunc(users, monitors) {
+		return nil
+	}
+	// The best member survives the failure, and has not logged in to start the device.
+	rank := func(user string) (rank int) {
+		if isAsked(user) {
+			rank += 2
+		}
+		if slices.ContainsFunc(s.instancesOf(d), func(r crm.Resource) bool { return r.RunsOn(user) }) {
+			rank++
+		}
+		return rank
+	}
+	member := slices.MinFunc(users, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	if action == "monitor" && monitors(member) {
+		return nil
+	}
+	return &login{member: member, action: action, question: d.loginQuestion(action, served[0])}
+}
+
+// harmlessAction returns the action that proves the most in one login, or "". The device's own pcmk_*_action is never used.
+func (d *device) harmlessAction(targets int) string {
+	choices := []string{"monitor"}
+	needsList := d.hostCheck() == dynamicList && len(d.pluginHosts()) == 0
+	switch {
+	case d.kind == crashDump, d.kind == heuristic, d.kind == unreliable:
+		return ""
+	case d.kind == reservation, d.isPlugin() && !needsList && d.kind != poisonPill:
+	case d.kind == bmc, targets == 1 && !needsList && (d.takes("port") || d.takes("plug")):
+		choices = []string{"status", "list", "monitor"}
+	default:
+		choices = []string{"list-status", "list", "monitor"}
+	}
+	if i := slices.IndexFunc(choices, d.can); i >= 0 {
+		return choices[i]
+	}
+	return ""
+}
+
+var plainName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
+
+// isPassedOn reports whether a login gets a parameter. Old agents take option and operation for the action.
+func isPassedOn(name string) bool {
+	withheld := strings.Fields("action option operation delay separator nodename " + logParameters)
+	return plainName.MatchString(name) && !strings.HasPrefix(name, "pcmk_") && !containsFold(withheld, strings.ReplaceAll(name, "-", "_"))
+}
+
+func (d *device) loginQuestion(action, target string) question {
+	limit, agent, tool := otherLimit, d.Agent, ""
+	var input []string
+	if d.kind == bmc {
+		limit = bmcLimit
+	}
+	if d.isPlugin() {
+		agent, input = "fence_legacy", []string{"plugin=" + d.Agent}
+	} else if d.tool == ipmitool {
+		tool = d.toolPath()
+	}
+	for _, p := range d.Parameters {
+		if isPassedOn(p.Name) {
+			input = append(input, p.Name+"@"+p.ID)
+		}
+	}
+	if d.Agent == "external/ipmi" && !d.has("passwd_method") { // by default, it puts the password on a command line
+		input = append(input, "passwd_method=env")
+	}
+	if action == "status" {
+		input = append(input, "nodename="+target)
+		if name := d.plugParameter(); name != "none" && isPassedOn(name) && d.fixedPlug() == "" {
+			input = append(input, name+"="+d.plugOf(target))
+		}
+	}
+	return ask(append([]string{"login", strconv.Itoa(limit), action, agent, d.ID, tool}, input...)...)
+}
+
+func (s *Survey) instancesOf(d *device) []crm.Resource {
+	var all []crm.Resource
+	for _, r := range s.state.Resources {
+		if id, _, _ := strings.Cut(r.ID, ":"); id == d.ID {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// hasFailed reports whether the device has failed, and works on no node. One more login might lock its account.
+func (s *Survey) hasFailed(d *device) bool {
+	instances := s.instancesOf(d)
+	hasFailure := slices.ContainsFunc(s.state.Failures, func(f crm.Failure) bool { return f.Resource == d.ID }) ||
+		slices.ContainsFunc(instances, func(r crm.Resource) bool { return r.Failed })
+	return hasFailure && !slices.ContainsFunc(instances, func(r crm.Resource) bool { return r.IsActive() && !r.Failed })
+}
+
+// isMonitoredOn reports whether a recurring monitor has logged in from a member in the last few minutes.
+func (s *Survey) isMonitoredOn(d *device, member string) bool {
+	logsIn := slices.Contains([]string{"", "monitor", "status", "list"}, d.get("pcmk_monitor_action"))
+	isHealthy := func(r crm.Resource) bool { return r.RunsOn(member) && r.Managed && !r.Failed && r.Role == "Started" }
+	hasFailed := func(f crm.Failure) bool { return f.Resource == d.ID && f.Node == member }
+	return logsIn && d.Monitor > 0 && d.Monitor <= freshMonitor &&
+		slices.ContainsFunc(s.instancesOf(d), isHealthy) && !slices.ContainsFunc(s.state.Failures, hasFailed)
+}

@@ -1,0 +1,168 @@
+package fencing
+
+import (
+	"cmp"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// route is a member's way to a device. The zero value means that nothing is known.
+type route struct {
+	destination, source string
+	isMissing           bool
+	isLocal             bool // the address is the member's own, and no loopback address
+}
+
+func (s *Survey) routeTo(d *device, member, target string) route {
+	address := d.addressFor(target)
+	answer := s.answers[member][ask("route", address)]
+	text, err := answer.Text()
+	if err != nil { // other agents may go through a proxy, or take a URL or an alias of ssh
+		_, parseErr := netip.ParseAddr(address)
+		return route{isMissing: exitedWith(answer, 1) && (parseErr == nil || d.tool == ipmitool || d.kind == pdu)}
+	}
+	return parseRoute(text)
+}
+
+var routeLine = regexp.MustCompile(`^(local )?(\S+) .*\bsrc (\S+)`)
+
+// parseRoute reads the output of ip route get.
+func parseRoute(text string) route {
+	match := routeLine.FindStringSubmatch(text)
+	if match == nil {
+		return route{}
+	}
+	address, err := netip.ParseAddr(match[2])
+	return route{destination: match[2], source: match[3], isLocal: match[1] != "" && err == nil && !address.IsLoopback()}
+}
+
+// hostOf returns the address of a device, resolved if possible.
+func (s *Survey) hostOf(d *device, target string) string {
+	return cmp.Or(s.routeTo(d, s.cluster.Contact, target).destination, d.addressFor(target))
+}
+
+// endpointOf is the same for all devices that talk to one piece of hardware.
+func (s *Survey) endpointOf(d *device, target string) [4]string {
+	return [4]string{cmp.Or(s.hostOf(d, target), d.ID), d.get("ipport"), d.get("target"), d.get("systems_uri", "systems-uri")}
+}
+
+// checkWiring finds a device that would switch another member.
+func (t trial) checkWiring(d *device) finding {
+	if d.kind != bmc && d.kind != pdu && d.kind != other {
+		return finding{}
+	}
+	remedy := "correct the address, pcmk_host_list or pcmk_host_map of " + d.ID
+	if owner := t.findOwner(d); owner == t.Target {
+		return finding{}
+	} else if owner != "" {
+		return found(misfires, remedy, "%s would switch %s instead", d.ID, owner)
+	}
+	endpoint, plugs := t.endpointOf(d, t.Target), d.plugsOf(t.Target)
+	isOwn := func(plug string) bool { return slices.Contains(plugs, plug) }
+	for _, twin := range t.devices {
+		for _, member := range twin.targets {
+			if member != t.Target && slices.ContainsFunc(twin.plugsOf(member), isOwn) && t.endpointOf(twin, member) == endpoint {
+				return found(misfires, remedy, "%s switches the same machine for %s as %s does for %s", d.ID, t.Target, twin.ID, member)
+			}
+		}
+	}
+	return finding{}
+}
+
+// findOwner returns the member whose BMC has the device's address, or whose name the plug has. It is "" if there is none.
+func (t trial) findOwner(d *device) string {
+	host := t.hostOf(d, t.Target)
+	for _, member := range slices.Concat([]string{t.Target}, t.members) {
+		own, err := t.answers[member]["bmc"].Text()
+		if d.kind == bmc && err == nil && own != "" && own == host || containsFold(d.plugsOf(t.Target), member) {
+			return member
+		}
+	}
+	return ""
+}
+
+// checkPowerCords finds a PDU of the node that keeps it running while these devices switch another.
+func (t trial) checkPowerCords(ids []string) finding {
+	var switched [][4]string
+	for _, id := range ids {
+		d := t.device(id)
+		if d == nil || d.kind != pdu {
+			return finding{}
+		}
+		switched = append(switched, t.endpointOf(d, t.Target))
+	}
+	for _, d := range t.devices {
+		isSecond := d.kind == pdu && d.hostCheck() == staticList && d.isFor(t.Target) && len(d.users) > 0
+		if isSecond && !slices.Contains(switched, t.endpointOf(d, t.Target)) {
+			return found(misfires, "put all PDUs of "+t.Target+" into one fencing level", "%s keeps it powered while %s is off", d.ID, ids[0])
+		}
+	}
+	return finding{}
+}
+
+// outlet is a line of an agent's list: a plug of a PDU, a virtual machine, or a slot of sbd.
+type outlet struct {
+	names []string // its id, and perhaps a label
+	isOff bool
+}
+
+// parseOutlets reads the output of list or list-status. Agents without a real list print a notice.
+func parseOutlets(list string) []outlet {
+	var all []outlet
+	for line := range strings.Lines(list) {
+		names := strings.Split(strings.TrimSpace(line), ",")
+		if len(names) == 1 { // as fence_xvm and the plugins print it
+			names = strings.Fields(line)
+		}
+		if len(names) > 0 && names[0] != "N/A" && names[0] != "NOTICE:" {
+			all = append(all, outlet{names, len(names) > 2 && strings.EqualFold(names[len(names)-1], "off")})
+		}
+	}
+	return all
+}
+
+// unlistedPlug matches what agents accept although their lists have another name for it: a UUID, a path, or SWITCH:PORT.
+var unlistedPlug = regexp.MustCompile(`^[[:xdigit:]-]{36}$|[/:]`)
+
+// checkPlugs compares the target's plugs with what the login has shown. The target runs, so they must be on.
+func (t trial) checkPlugs(d *device) finding {
+	const phrase = "fence plugs"
+	l, remedy := d.logins[t.Target], "correct the address or pcmk_host_map of "+d.ID
+	isOff := found(misfires, remedy, "%s says that %s is off, so it is wired to something else", d.ID, t.Target)
+	switch {
+	case l != nil && l.result == foundOff:
+		return isOff
+	case d.kind == bmc, d.kind == heuristic:
+		return finding{}
+	case l != nil && l.result == succeeded && l.action == "status":
+		t.basis.AddChecked(phrase)
+		return finding{}
+	case l == nil, !l.hasList():
+		t.basis.AddUntested(phrase)
+		return finding{}
+	}
+	outlets := parseOutlets(l.list)
+	for _, plug := range d.plugsOf(t.Target) {
+		i := slices.IndexFunc(outlets, func(o outlet) bool { return slices.Contains(o.names, plug) })
+		if i < 0 && (d.kind != other || d.isPlugin()) { // to hypervisors and clouds, case matters
+			i = slices.IndexFunc(outlets, func(o outlet) bool { return containsFold(o.names, plug) })
+		}
+		switch {
+		case i < 0 && (len(outlets) == 0 || unlistedPlug.MatchString(plug) || d.Agent == "fence_gce"): // that lists one zone
+			t.basis.AddUntested(phrase)
+		case i < 0:
+			return found(fails, remedy, "%s has no plug %s", d.ID, plug)
+		case outlets[i].isOff:
+			return isOff
+		default:
+			isLabel := func(member string) bool { return containsFold(outlets[i].names, member) }
+			if owner := slices.IndexFunc(t.members, isLabel); owner >= 0 && !isLabel(t.Target) {
+				return found(misfires, remedy+", or the label", "the plug %s of %s is labelled %s", plug, d.ID, t.members[owner])
+			}
+			t.basis.AddChecked(phrase)
+		}
+	}
+	return finding{}
+}
