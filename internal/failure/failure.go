@@ -57,6 +57,7 @@ type Effects struct {
 	Unknown  []string
 	Remedies []string
 	Risks    []Risk // the causes of Stops, Harms and Unknown
+	Flaws    []Risk // faults that do not change the outcome, such as one broken fence device of two
 
 	// Checked is what a yes rests on, and Untested what it takes for granted. Both are short phrases without names of nodes.
 	Checked, Untested []string

@@ -153,14 +153,16 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case l != nil && (l.result == succeeded || l.result == foundOff), slices.ContainsFunc(members, monitors):
 		t.basis.AddChecked(checked)
 		if l != nil && !slices.Contains(members, l.member) && !slices.ContainsFunc(members, monitors) {
-			t.basis.AddUntested("fence logins from every node")
+			t.basis.AddUntested(checked + " from every node")
 		}
 	case !t.testsLogins:
 		t.basis.AddUntested(checked)
+	case t.checkIdle().outcome != works:
+		return t.checkIdle()
 	case l == nil && slices.ContainsFunc(d.users, monitors):
-		t.basis.AddUntested("fence logins from every node")
+		t.basis.AddUntested(checked + " from every node")
 	case l == nil:
-		return cmp.Or(t.checkIdle(), found(isUnknown, "test it with a drill", "the agent %s declares no action that tests its login", d.Agent))
+		return found(isUnknown, "give "+d.ID+" a recurring monitor of a minute or so", "clusterctl cannot test the login of %s", d.ID)
 	case l.result == wasNotRun:
 		return found(isUnknown, "make sure that cibadmin --query works there", "the login of %s could not be tried on %s", d.ID, l.member)
 	default:

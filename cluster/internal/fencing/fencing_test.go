@@ -58,6 +58,9 @@ func (s *site) run(_ context.Context, _ string, args map[string][]string) map[st
 				s.logins, words = append(s.logins, member+" "+words[2]+" "+words[4]), []string{"login", words[4]}
 			}
 			r, asked := reply{0, sound[name]}, strings.Join(words, " ")
+			if words[0] == "login" {
+				r.text = "NOTICE: List option is not working on this device yet"
+			}
 			for key, other := range s.replies {
 				if strings.HasPrefix(asked, strings.TrimPrefix(key, member+" ")) {
 					r = other
@@ -84,7 +87,7 @@ func (s *site) forecast(ctx context.Context) string {
 		answer = fmt.Sprint(kind[[3]bool{r.IsFault, r.IsUnknown, result.IsFenced}], " ", r.Code, ": ", r.Message)
 	}
 	slices.Sort(s.logins)
-	return fmt.Sprintf("%s; %+v; logins %v; %s", answer, result, s.logins, e.Basis())
+	return fmt.Sprintf("%s; %+v; logins %v; %s; %v", answer, result, s.logins, e.Basis(), e.Flaws)
 }
 
 var device = nodetest.FenceDevice
@@ -183,6 +186,8 @@ func TestForecast(t *testing.T) {
 		{"no power", bmc("3"), unpowered, "no power-loss", "its BMC"},
 		{"no power, and a wrong password", bmc("3"), both(unpowered, refused), fault, "cannot log in"},
 		{"no power, and a PDU", bmc("3") + pdu("a") + levels(n3, "bmc3", "a"), unpowered, yes, ""},
+		{"no power, and a broken PDU", bmc("3") + pdu("a"), both(unpowered, answers("login a", 1, "")), "no cannot-fence", "a cannot log in"},
+		{"a PDU steps in", bmc("3") + pdu("a") + levels(n3, "bmc3", "a"), refused, yes, "one way to fence n3 is broken"},
 		{"no power, and a watchdog level", bmc("3") + levels(n3, "bmc3", "watchdog"), both(unpowered, sbd()), yes, ""},
 		{"no power, and a watchdog outside the levels", bmc("3") + levels(n3, "bmc3"), both(unpowered, sbd()), "no power-loss", ""},
 		{"no power, and a watchdog without levels", bmc("3"), both(unpowered, sbd()), "unknown power-loss", ""},
@@ -199,6 +204,7 @@ func TestForecast(t *testing.T) {
 		{"two PDUs in turn", pdu("a") + pdu("b"), nil, fault, "keeps it powered"},
 
 		{"a listed plug", pdu("a"), lists("2,n2,ON\n3,Outlet 3,ON"), yes, "fence plugs; not tested"},
+		{"an empty list", pdu("a"), lists(""), unknown, "lists no plugs"},
 		{"a missing plug", pdu("a"), lists("1,,ON\n2,,ON"), fault, "no plug 3"},
 		{"a plug that is off", pdu("a"), lists("3,,OFF"), fault, "is off"},
 		{"another node's label", pdu("a"), lists("3,n2,ON"), fault, "labelled n2"},

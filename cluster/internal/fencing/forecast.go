@@ -75,17 +75,20 @@ func (s *Survey) Forecast(e *failure.Effects, loss Loss) Result {
 		s.addUnread(e, loss.Target)
 	}
 	e.AddUntested("real fencing")
+	others := slices.DeleteFunc(slices.Clone(s.members), func(member string) bool { return member == loss.Target })
+	crash := trial{s, Loss{Target: loss.Target, ListedName: loss.ListedName, Survivors: others}, &failure.Effects{}}
+	broken := crash.findBrokenDevices()
 	if a.outcome == works {
+		e.Flaws = append(e.Flaws, broken...)
 		return result
 	}
 	risk := failure.Risk{Code: problem.CodeCannotFence, Subject: loss.ListedName, Node: loss.ListedName}
-	crash := Loss{Target: loss.Target, Survivors: slices.DeleteFunc(slices.Clone(s.members), func(m string) bool { return m == loss.Target })}
-	if plain := (trial{s, crash, &failure.Effects{}}).fence(); plain.outcome >= a.outcome {
+	powered := trial{s, loss, crash.basis}
+	powered.IsUnpowered = false
+	if plain := crash.fence(); plain.outcome >= a.outcome { // a crash of this node alone ends no better, so that is the cause
 		a, risk.IsFault = plain, plain.outcome >= fails
-	} else if loss.IsUnpowered {
-		if loss.IsUnpowered = false; (trial{s, loss, &failure.Effects{}}).fence().outcome < a.outcome {
-			risk.Code = problem.CodePowerLoss
-		}
+	} else if len(broken) == 0 && powered.fence().outcome < a.outcome {
+		risk.Code = problem.CodePowerLoss
 	}
 	risk.Message, risk.Remedy = loss.ListedName+" cannot be fenced: "+a.reason, a.remedy
 	if risk.IsUnknown = a.outcome == isUnknown; risk.IsUnknown {
@@ -93,6 +96,22 @@ func (s *Survey) Forecast(e *failure.Effects, loss Loss) Result {
 	}
 	e.AddRisk(risk)
 	return result
+}
+
+// findBrokenDevices returns the target's devices that cannot be used, whether or not another one steps in.
+func (t trial) findBrokenDevices() []failure.Risk {
+	var risks []failure.Risk
+	devices := t.devicesFor(t.Target)
+	for _, d := range devices {
+		isOtherHost := func(twin *device) bool { return twin != d && twin.Agent == d.Agent && d.kind == other } // only one has the VM
+		if f := t.checkAccess(d); f.outcome == fails && !slices.ContainsFunc(devices, isOtherHost) {
+			risks = append(risks, failure.Risk{
+				Code: problem.CodeCannotFence, Subject: t.ListedName, Node: t.ListedName, IsFault: true,
+				Message: "one way to fence " + t.ListedName + " is broken: " + f.reason, Remedy: f.remedy,
+			})
+		}
+	}
+	return risks
 }
 
 func (s *Survey) addUnread(e *failure.Effects, target string) {

@@ -147,6 +147,9 @@ func (d *device) harmlessAction(targets int) string {
 	if i := slices.IndexFunc(choices, d.can); i >= 0 {
 		return choices[i]
 	}
+	if !d.has("pcmk_monitor_action") { // Pacemaker runs it at each start, declared or not
+		return "monitor"
+	}
 	return ""
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // visibleNames matches the settings whose values leave the node. None of them is a password.
-const visibleNames = `pcmk_[a-z_]*|(stonith|fencing)-[a-z-]*|provides|requires|action|delay|power_wait|timeout|privlvl|type|` +
+const visibleNames = `pcmk_[a-z_]*|(stonith|fencing)-[a-z-]*|provides|requires|action|delay|power_wait|timeout|privlvl|type|mode|` +
 	`ip|ipaddr|ipport|target|systems.uri|plug|port|plug_separator|hostname|hostlist|devices|sbd_device|` +
 	`[a-z_]*_path|identity_file|key_file|serviceaccount`
 
@@ -34,7 +34,7 @@ var parameters = failure.Settings{
 	Modelled: strings.Fields(`pcmk_host_list pcmk_host_map pcmk_host_check pcmk_host_argument pcmk_delay_base pcmk_delay_max
 		pcmk_reboot_action pcmk_off_action pcmk_monitor_action pcmk_reboot_timeout pcmk_off_timeout pcmk_list_action pcmk_status_action
 		action delay power_wait timeout privlvl ip ipaddr ipport target systems?uri plug port port_as_ip plug_separator
-		hostname hostlist devices sbd_device ipmitool_path identity_file key_file serviceaccount passw*d?script provides`),
+		hostname hostlist devices sbd_device ipmitool_path identity_file key_file serviceaccount passw*d?script provides mode`),
 	Harmless: byName(map[string]string{
 		"pcmk_*_retries": "a yes needs only the first attempt",
 		"pcmk_on_action pcmk_on_timeout retry_on": "a node counts as fenced once it is off",
@@ -87,6 +87,10 @@ func unreadProperties(config crm.FenceConfig) []failure.Risk {
 func (d *device) unread() []failure.Risk {
 	var risks []failure.Risk
 	for _, p := range d.Parameters {
+		isUnused := d.hostCheck() == staticList && (p.Name == "pcmk_list_action" || p.Name == "pcmk_status_action")
+		if isUnused {
+			continue
+		}
 		if p.HasRule || !d.takes(p.Name) || hasUnreadValue(p) {
 			risks = append(risks, unreadPair(parameters, "the fence device "+d.ID, p)...)
 		}
@@ -118,8 +122,8 @@ func hasUnreadValue(p crm.Pair) bool {
 		return !slices.Contains(cuttingActions, value) && !slices.Contains(idleActions, value)
 	case "pcmk_list_action", "pcmk_status_action":
 		return p.Name != "pcmk_"+value+"_action"
-	case "type": // of fence_dummy
-		return value == "fail"
+	case "type", "mode": // of the two agents that are called fence_dummy
+		return value == "fail" || value == "random"
 	}
 	return isIdleSwitch(p.Name)
 }

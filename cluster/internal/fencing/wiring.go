@@ -142,6 +142,8 @@ func (t trial) checkPlugs(d *device) finding {
 	case l == nil, !l.hasList():
 		t.basis.AddUntested(phrase)
 		return finding{}
+	case strings.TrimSpace(l.list) == "": // a cloud's agent succeeds in the wrong region, and without rights
+		return found(isUnknown, "check the account's rights, and the region or filter of "+d.ID, "%s lists no plugs or machines", d.ID)
 	}
 	outlets := parseOutlets(l.list)
 	for _, plug := range d.plugsOf(t.Target) {

@@ -141,7 +141,19 @@ func (l *Losses) planTakeover(e *failure.Effects, s failure.Side) takeover {
 			}
 		}
 	}
+	l.fenceRemoteNodes(e, &t, l.namesOf(own))
 	return t
+}
+
+// fenceRemoteNodes checks the fencing of the remote nodes whose connection no survivor can take over.
+func (l *Losses) fenceRemoteNodes(e *failure.Effects, t *takeover, survivors []string) {
+	remotes := l.state().IDsWhere(func(r crm.Resource) bool { return r.Agent == "ocf:pacemaker:remote" && !r.IsInBundle })
+	for _, f := range t.transition.Fencings {
+		loss := fencing.Loss{Target: f.Node, ListedName: f.Node, Survivors: survivors, CutAddresses: t.CutAddresses}
+		if l.fencing != nil && slices.Contains(remotes, f.Node) && !l.fencing.Forecast(e, loss).IsFenced {
+			t.obstacle = f.Node + " cannot be fenced"
+		}
+	}
 }
 
 // decideRace returns the sides that are left if several fence each other. Only a head start decides that.

@@ -40,6 +40,7 @@ type Outcome struct {
 
 	members []string // before the failure
 	risks   []failure.Risk
+	flaws   []failure.Risk
 	leftOff []string // the fenced nodes that stay switched off
 }
 
@@ -219,7 +220,7 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	if !o.Survived && len(e.Remedies) == 0 {
 		e.AddRemedy("add a node that can take over: " + problem.ToolCommand("add", "NODE"))
 	}
-	o.Remedy = strings.Join(e.Remedies, "; ")
+	o.Remedy, o.flaws = strings.Join(e.Remedies, "; "), e.Flaws
 	o.Checked, o.Untested, o.risks, o.leftOff = orEmpty(e.Checked), orEmpty(e.Untested), e.Risks, e.LeftOff
 	return o
 }

@@ -52,7 +52,7 @@ func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
 		if len(risks) == 0 && !o.Survived {
 			risks = []failure.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
 		}
-		for _, r := range risks {
+		for _, r := range slices.Concat(risks, o.flaws) {
 			if areCovered(accepted, []failure.Risk{r}) {
 				continue
 			}
