@@ -71,10 +71,9 @@ func (a *AnswerCache) sameConf(s Section) ConfFile {
 	if s.status != 0 {
 		return ParseConf(s)
 	}
-	hash := Hash(s.Out)
+	hash := Hash(s.uncheckedBytes()) // the status is 0
 	return a.confs.keptOrMade(func(c ConfFile) bool { return c.Hash == hash }, func() ConfFile {
-		s.Out = slices.Clone(s.Out) // so that the rest of the answer can be freed
-		return ParseConf(s)
+		return ParseConf(s.cloned())
 	})
 }
 

@@ -24,6 +24,7 @@ type BondFault struct {
 // FindBondFaults reads the sections of BondsScript, and returns the faults in the order of the bonds.
 // With the sections of script/doctor.sh, it also finds the ports of the interfaces file that a bond lacks.
 func FindBondFaults(sec map[string]Section) []BondFault {
+	// Unchecked: these are files of the kernel. Reading fails only for a bond that is gone, or a port that the bond calls down.
 	var faults []BondFault
 	configured := configuredBondPorts(sec)
 	for _, section := range slices.Sorted(maps.Keys(sec)) {
@@ -31,10 +32,10 @@ func FindBondFaults(sec map[string]Section) []BondFault {
 		if !isBond {
 			continue
 		}
-		b := parseBond(name, string(sec[section].Out))
+		b := parseBond(name, sec[section].Unchecked())
 		b.configured = configured[name]
 		for i, port := range b.ports {
-			if strings.TrimSpace(string(sec["carrier:"+port.name].Out)) == "0" {
+			if strings.TrimSpace(sec["carrier:"+port.name].Unchecked()) == "0" {
 				b.ports[i].isUp = false
 			}
 		}
@@ -45,11 +46,12 @@ func FindBondFaults(sec map[string]Section) []BondFault {
 
 // configuredBondPorts returns the ports of each bond that the interfaces file brings up.
 func configuredBondPorts(sec map[string]Section) map[string][]string {
+	// Unchecked: a node without ifupdown or its file has no configured ports.
 	program := interfaces.Ifupdown
-	if len(sec["ifreload"].Out) > 0 {
+	if sec["ifreload"].Unchecked() != "" {
 		program = interfaces.Ifupdown2
 	}
-	all := interfaces.Parse(sec["interfacesfile"].Out).Read(program).Interfaces()
+	all := interfaces.Parse(sec["interfacesfile"].uncheckedBytes()).Read(program).Interfaces()
 	isUsed := map[string]bool{}
 	for _, i := range all {
 		for _, lower := range append(i.NamedPorts(), i.Parent) {

@@ -120,21 +120,23 @@ func (n deviceShell) LookAtMember(ctx context.Context, host string, port int) (*
 const QnetdPort = op.QnetdPort
 
 func parseDeviceMember(sec map[string]Section) *DeviceMember {
+	// Unchecked: the tools fail if there is no daemon or no certificate, and callers report either as a fault. sed runs only on
+	// a file that is readable.
 	m := &DeviceMember{
-		Authority: strings.TrimSpace(string(sec["authority"].Out)), Valid: strings.Contains(string(sec["valid"].Out), "certificate is valid"),
+		Authority: strings.TrimSpace(sec["authority"].Unchecked()), Valid: strings.Contains(sec["valid"].Unchecked(), "certificate is valid"),
 	}
 	if reach, asked := sec["reach"]; asked {
 		m.Reached = reach.status == 0
 	}
-	if text := string(sec["daemon"].Out); strings.Contains(text, ":") {
+	if text := sec["daemon"].Unchecked(); strings.Contains(text, ":") {
 		m.Daemon = parseLabels(text)
 	}
-	for line := range strings.Lines(string(sec["certificate"].Out)) {
+	for line := range strings.Lines(sec["certificate"].Unchecked()) {
 		if subject, ok := strings.CutPrefix(strings.TrimSpace(line), "Subject: "); ok {
 			m.Certificate = strings.TrimPrefix(strings.Trim(subject, `"`), "CN=")
 		}
 	}
-	if sbd := parseSettings(string(sec["sbd"].Out)); len(sbd) > 0 && sbd["SBD_DEVICE"] == "" {
+	if sbd := parseSettings(sec["sbd"].Unchecked()); len(sbd) > 0 && sbd["SBD_DEVICE"] == "" {
 		m.Watchdog = 5 // sbd's own default
 		if seconds, err := strconv.Atoi(sbd["SBD_WATCHDOG_TIMEOUT"]); err == nil {
 			m.Watchdog = seconds

@@ -72,14 +72,16 @@ func (n prepareShell) RunCommands(ctx context.Context, commands [][]string, limi
 
 // ParseEquipment reads what script/equipment.sh prints.
 func ParseEquipment(out []byte) (*Equipment, error) {
+	// Unchecked: a timeout is an error below. A tool that fails otherwise belongs to a service that the machine does not use. If
+	// a firewall is overlooked that way, Plan.Knock finds it.
 	sec, err := ParseSections(out)
 	if err != nil {
 		return nil, fmt.Errorf("look at its packages and its firewall: %w", err)
 	}
-	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
+	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
 	for _, name := range strings.Fields("repositories synchronized labels zone zones lasting ufw ufwrules filter") {
 		isFirewalld := name == "zone" || name == "zones" || name == "lasting" // these come without an exit status
-		if s, asked := sec[name]; s.status == 124 || asked && isFirewalld && len(s.Out) == 0 {
+		if s, asked := sec[name]; s.status == 124 || asked && isFirewalld && s.Unchecked() == "" {
 			return nil, fmt.Errorf("look at its packages and its firewall: a tool did not answer in time (%s)", name)
 		}
 	}
@@ -106,10 +108,10 @@ func ParseEquipment(out []byte) (*Equipment, error) {
 		e.hasRepository = d.repository == nothing || d.repository == haExtension && sec["extension"].status == 0 ||
 			strings.Contains(strings.ToLower(text("repositories")), haRepository)
 		file, runs := sec["nftables"]
-		e.filterRuns, e.filterFile = runs && d.filterFile != "", string(file.Out)
+		e.filterRuns, e.filterFile = runs && d.filterFile != "", file.Unchecked()
 	}
 	if zone := text("zone"); zone != "" {
-		e.firewalld = &firewalld{zone, parseZones(string(sec["zones"].Out)), parseZones(string(sec["lasting"].Out))}
+		e.firewalld = &firewalld{zone, parseZones(sec["zones"].Unchecked()), parseZones(sec["lasting"].Unchecked())}
 	}
 	return e, nil
 }

@@ -171,6 +171,9 @@ func ParseFacts(node string, answer []byte, sent, received time.Time) (*Facts, e
 // parseFacts makes Facts from the output of the facts scripts. The scripts ran
 // between sent and received, on the clock of this machine.
 func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Time) (*Facts, error) {
+	// Unchecked: most sections are files that need not exist, and Relied asks for only a few. Without output from corosync -v,
+	// ip, getent or sha256sum, the node lacks the program, address or hash, which the checks refuse. Without df, a full disk
+	// shows when the journal is begun, before any change. The script itself reports a silent systemd.
 	if len(out) > maxFacts {
 		return nil, fmt.Errorf("%s: it sends %d bytes, more than %d", node, len(out), maxFacts)
 	}
@@ -181,7 +184,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if s, isLate := sec["late:systemd"]; isLate {
 		return nil, systemdError(node, s)
 	}
-	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
+	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
 	f := &Facts{Node: node, Hostname: text("hostname"), Machine: text("machine"), Systemd: sec["systemd"].status == 0, PVE: parsePVE(sec)}
 	if _, read := sec["pvehomes"]; read && f.PVE != nil && f.PVE.Homes == nil { // there is no /etc/pve/nodes yet
 		f.PVE.Homes = map[string][]string{}
@@ -219,7 +222,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.Resolved = map[string][]netip.Addr{}
 	for name, s := range sec {
 		if host, ok := strings.CutPrefix(name, "resolve:"); ok {
-			f.Resolved[host] = ParseHosts(string(s.Out))
+			f.Resolved[host] = ParseHosts(s.Unchecked())
 		}
 	}
 	f.FreeKB = parseFree(text("disk"))
@@ -230,7 +233,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 			f.Ended[id] = Phase(phase)
 		}
 	}
-	f.IDs = parseUsedIDs(string(sec["ids"].Out))
+	f.IDs = parseUsedIDs(sec["ids"].Unchecked())
 	if hash, names, ok := strings.Cut(text("keyowed"), "\n"); ok {
 		f.Owed = KeyOwed{hash, strings.Fields(names)}
 	}
@@ -243,7 +246,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.Certified = asked && certified.status == 0
 	f.SBDSettings = ParseSBDSettings(text("sbd"))
 	f.SBDDisk = len(f.SBDSettings.Disks) > 0
-	f.Holder = parseHolder(sec["holder"].Out)
+	f.Holder = parseHolder(sec["holder"].uncheckedBytes())
 	f.Signs = parseSigns(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)
@@ -286,11 +289,12 @@ func parseFeatures(out string) []string {
 
 // ParseConf reads the section with corosync.conf.
 func ParseConf(s Section) ConfFile {
+	// Unchecked: only a section with the status 0 is read.
 	if s.status != 0 {
 		return ConfFile{FileState: FileState{Hash: Absent}}
 	}
-	c := ConfFile{FileState: FileState{Exists: true, Hash: Hash(s.Out)}, Bytes: s.Out}
-	c.File, c.Err = corosyncconf.Parse(ConfPath, s.Out)
+	c := ConfFile{FileState: FileState{Exists: true, Hash: Hash(s.uncheckedBytes())}, Bytes: s.uncheckedBytes()}
+	c.File, c.Err = corosyncconf.Parse(ConfPath, s.uncheckedBytes())
 	config := c.File.Config()
 	c.config = &config
 	return c
@@ -377,6 +381,7 @@ func parseFree(out string) map[string]int64 {
 }
 
 func parseOps(sec map[string]Section) []Entry {
+	// Unchecked: an entry that cannot be read still counts as an operation. systemctl fails for a keeper that has ended.
 	var all []Entry
 	for name, s := range sec {
 		id, ok := strings.CutPrefix(name, "op:")
@@ -384,11 +389,11 @@ func parseOps(sec map[string]Section) []Entry {
 			continue
 		}
 		var e Entry
-		if err := json.Unmarshal(s.Out, &e); err != nil {
+		if err := json.Unmarshal(s.uncheckedBytes(), &e); err != nil {
 			e = Entry{ID: id}
 		}
-		e.Log = parseLog(string(sec["log:"+id].Out))
-		e.Trial = describeTrial(string(sec["trial:"+id].Out), string(sec["keeper:"+id].Out))
+		e.Log = parseLog(sec["log:"+id].Unchecked())
+		e.Trial = describeTrial(sec["trial:"+id].Unchecked(), sec["keeper:"+id].Unchecked())
 		all = append(all, e)
 	}
 	sortEntries(all)

@@ -38,6 +38,7 @@ var _ knocker = (*shellNode)(nil)
 
 // SendKnocks sends the packets, and returns by AnswerKey what became of each.
 func (n *shellNode) SendKnocks(ctx context.Context, ks []Knock) (map[string]string, error) {
+	// Unchecked: the script puts the outcome of each knock into words, also that of a failure.
 	var args []string
 	for _, k := range ks {
 		args = append(args, k.AnswerKey(), k.Address, strconv.Itoa(k.Port), strconv.Itoa(k.OtherPort))
@@ -52,7 +53,7 @@ func (n *shellNode) SendKnocks(ctx context.Context, ks []Knock) (map[string]stri
 	}
 	answers := map[string]string{}
 	for key, s := range sec {
-		answers[key] = string(s.Out)
+		answers[key] = s.Unchecked()
 	}
 	return answers, nil
 }

@@ -100,18 +100,20 @@ func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, args 
 }
 
 func (n *shellNode) LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error) {
+	// Unchecked: without output, pacemaker is neither active nor idle.
 	sec, err := n.askPacemaker(ctx, op.TimeLimit(), "watch_pacemaker", dc)
 	if err != nil {
 		return PacemakerLook{}, fmt.Errorf("ask pacemaker: %w", err)
 	}
-	state, _ := crm.Parse(sec["pacemaker"].Out) // it does not answer while it starts
+	state, _ := crm.Parse(sec["pacemaker"].uncheckedBytes()) // it does not answer while it starts
 	return PacemakerLook{
-		Unit: Unit{Active: string(sec["unit"].Out)}, Log: string(sec["pacemakerlog"].Out),
-		IsIdle: strings.Contains(string(sec["controller"].Out), "S_IDLE"), State: state,
+		Unit: Unit{Active: sec["unit"].Unchecked()}, Log: sec["pacemakerlog"].Unchecked(),
+		IsIdle: strings.Contains(sec["controller"].Unchecked(), "S_IDLE"), State: state,
 	}, nil
 }
 
 func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error) {
+	// Unchecked: the script fails with crm_simulate, and the parsers refuse XML that is missing or cut short.
 	args := []string{"simulate_pacemaker"}
 	for _, p := range phases {
 		words := "stop"
@@ -129,15 +131,15 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 	sec, err := n.askPacemaker(ctx, time.Duration(1+len(phases))*time.Minute, args...)
 	states := make([]*crm.State, 1+len(phases))
 	for i := 0; err == nil && i < len(states); i++ {
-		states[i], err = crm.Parse(sec["state:"+strconv.Itoa(i)].Out)
+		states[i], err = crm.Parse(sec["state:"+strconv.Itoa(i)].uncheckedBytes())
 		if err == nil && i > 0 {
-			states[i].Stops, err = crm.ParseStops(sec["graph:"+strconv.Itoa(i)].Out)
+			states[i].Stops, err = crm.ParseStops(sec["graph:"+strconv.Itoa(i)].uncheckedBytes())
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("crm_simulate: %w", err)
 	}
 	// They only explain the forecast, which holds without them.
-	states[0].Constraints, _ = crm.ParseConstraints(sec["constraints"].Out, string(sec["shutdown-lock"].Out))
+	states[0].Constraints, _ = crm.ParseConstraints(sec["constraints"].uncheckedBytes(), sec["shutdown-lock"].Unchecked())
 	return states, nil
 }

@@ -66,32 +66,34 @@ const killed = 137
 // parsePVE reads what script/facts.sh reports about pmxcfs. It returns nil if
 // the node has no Proxmox VE.
 func parsePVE(sec map[string]Section) *PVE {
+	// Unchecked: none of these files has to exist. After a timeout the remaining tools count as killed, so that Mounted is
+	// false.
 	if sec["pve"].status != 0 {
 		return nil
 	}
 	p := &PVE{Conf: FileState{Hash: Absent}}
-	mode, err := strconv.ParseUint(strings.TrimSpace(string(sec["pvelocal"].Out)), 8, 32)
-	p.Mounted = string(sec["pve"].Out) == "mounted" && err == nil && sec["pveguests"].status != killed && sec["pvedatacenter"].status != killed
+	mode, err := strconv.ParseUint(strings.TrimSpace(sec["pvelocal"].Unchecked()), 8, 32)
+	p.Mounted = sec["pve"].Unchecked() == "mounted" && err == nil && sec["pveguests"].status != killed && sec["pvedatacenter"].status != killed
 	p.Writable = p.Mounted && mode&0o200 != 0 // the tools of Proxmox VE test the same (Cluster.pm, check_cfs_quorum)
-	if hash, _, ok := strings.Cut(string(sec["pvehash"].Out), " "); ok && sec["pvehash"].status == 0 {
+	if hash, _, ok := strings.Cut(sec["pvehash"].Unchecked(), " "); ok && sec["pvehash"].status == 0 {
 		p.Conf = FileState{Exists: true, Hash: hash}
-		if f, err := corosyncconf.Parse(PVEConfPath, sec["pveconf"].Out); err == nil {
+		if f, err := corosyncconf.Parse(PVEConfPath, sec["pveconf"].uncheckedBytes()); err == nil {
 			p.Version = f.ConfigVersion()
 		}
 	}
 	if s, ok := sec["pvedatacenter"]; ok && s.status == 0 {
-		p.Datacenter = s.Out
+		p.Datacenter = s.uncheckedBytes()
 	}
-	for line := range strings.Lines(string(sec["pveguests"].Out)) {
+	for line := range strings.Lines(sec["pveguests"].Unchecked()) {
 		if id, ok := strings.CutSuffix(path.Base(strings.TrimSpace(line)), ".conf"); ok {
 			p.Guests = append(p.Guests, id)
 		}
 	}
 	if displaced, ok := sec["displaced"]; ok {
-		p.Displaced = strings.Fields(string(displaced.Out))
+		p.Displaced = strings.Fields(displaced.Unchecked())
 	}
 	var lrm struct{ State, Mode string }
-	if json.Unmarshal(sec["pvelrm"].Out, &lrm) == nil {
+	if json.Unmarshal(sec["pvelrm"].uncheckedBytes(), &lrm) == nil {
 		p.LRM, p.LRMMode = lrm.State, lrm.Mode
 	}
 	watchdog, asked := sec["watchdog"]
@@ -102,7 +104,7 @@ func parsePVE(sec map[string]Section) *PVE {
 			IP     string
 		}
 	}
-	if json.Unmarshal(sec["pvemembers"].Out, &members) == nil {
+	if json.Unmarshal(sec["pvemembers"].uncheckedBytes(), &members) == nil {
 		for name, n := range members.Nodelist {
 			p.Peers = append(p.Peers, PVEPeer{name, n.Online == 1})
 			p.noteAddress(name, n.IP)
@@ -111,10 +113,10 @@ func parsePVE(sec map[string]Section) *PVE {
 	lent, asked := sec["pvelent"]
 	p.HasKeyCopy = asked && lent.status == 0
 	p.parseTree(sec)
-	if ca := sec["pveca"].Out; len(ca) > 0 {
+	if ca := sec["pveca"].uncheckedBytes(); len(ca) > 0 {
 		p.CA = Hash(ca)
 	}
-	if key := strings.Fields(string(sec["pvekey"].Out)); len(key) > 1 {
+	if key := strings.Fields(sec["pvekey"].Unchecked()); len(key) > 1 {
 		p.Key = key[1]
 	}
 	slices.SortFunc(p.Peers, func(a, b PVEPeer) int { return strings.Compare(a.Name, b.Name) })
@@ -134,15 +136,16 @@ func (p *PVE) noteAddress(name, address string) {
 
 // parseTree reads the files and directories in /etc/pve that may name a node.
 func (p *PVE) parseTree(sec map[string]Section) {
+	// Unchecked: if the tree cannot be read, Homes stays nil, which callers take for unknown.
 	for name, s := range sec {
 		if file, ok := strings.CutPrefix(name, "pve:"); ok && s.status == 0 {
 			if p.Files == nil {
 				p.Files = map[string]string{}
 			}
-			p.Files[file] = string(s.Out)
+			p.Files[file] = s.Unchecked()
 		}
 	}
-	for line := range strings.Lines(string(sec["pvehomes"].Out)) {
+	for line := range strings.Lines(sec["pvehomes"].Unchecked()) {
 		name, file, _ := strings.Cut(strings.TrimSpace(line), "/")
 		if p.Homes == nil {
 			p.Homes = map[string][]string{}

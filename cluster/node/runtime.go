@@ -61,6 +61,8 @@ func (r *Runtime) memberVersions() map[ID]uint64 {
 // parseRuntime makes a Runtime from the sections quorum, links, cmap and stats. The
 // section stats exists only with corosync 3.0.
 func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
+	// Unchecked: corosync's tools also exit with an error for a lost quorum or link, so their output decides. Without stats, the
+	// links are as corosync-cfgtool has them.
 	r := &Runtime{Err: parseTimeout(sec)}
 	if r.Err != nil {
 		return r
@@ -68,21 +70,21 @@ func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
 	for _, tool := range []struct{ section, command string }{
 		{"quorum", "corosync-quorumtool -s"}, {"links", "corosync-cfgtool -s"}, {"cmap", "corosync-cmapctl"},
 	} {
-		if len(sec[tool.section].Out) == 0 { // the tool has failed
+		if sec[tool.section].Unchecked() == "" { // the tool has failed
 			r.Err = fmt.Errorf("%s prints nothing", tool.command)
 			return r
 		}
 	}
 	var err error
-	if r.Quorum, err = quorum.ParseStatus(sec["quorum"].Out); err != nil {
+	if r.Quorum, err = quorum.ParseStatus(sec["quorum"].uncheckedBytes()); err != nil {
 		r.Err = fmt.Errorf("corosync-quorumtool -s: %w", err)
 		return r
 	}
-	if r.Links, err = quorum.ParseLinks(sec["links"].Out); err != nil {
+	if r.Links, err = quorum.ParseLinks(sec["links"].uncheckedBytes()); err != nil {
 		r.Err = fmt.Errorf("corosync-cfgtool -s: %w", err)
 		return r
 	}
-	if r.Cmap, r.common, err = a.splitCmap(sec["cmap"].Out); err != nil {
+	if r.Cmap, r.common, err = a.splitCmap(sec["cmap"].uncheckedBytes()); err != nil {
 		r.Err = fmt.Errorf("corosync-cmapctl: %w", err)
 		return r
 	}
@@ -90,7 +92,7 @@ func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
 		r.Err = errors.New("corosync-cmapctl: the answer breaks off")
 		return r
 	}
-	stats, err := quorum.ParseCmap(sec["stats"].Out)
+	stats, err := quorum.ParseCmap(sec["stats"].uncheckedBytes())
 	if err != nil {
 		r.Err = fmt.Errorf("corosync-cmapctl -m stats: %w", err)
 	}

@@ -35,6 +35,12 @@ func (s Section) Text(harmless ...int) (string, error) {
 // It is for callers to whom a failure rightly means the same as no output.
 func (s Section) Unchecked() string { return string(s.Out) }
 
+// uncheckedBytes is Unchecked without a copy, for the facts of large clusters.
+func (s Section) uncheckedBytes() []byte { return s.Out }
+
+// cloned returns a copy, so that the rest of the answer can be freed.
+func (s Section) cloned() Section { return Section{s.status, slices.Clone(s.Out)} }
+
 // ParseSections reads records of the form `name status length\n<bytes>\n`.
 func ParseSections(out []byte) (map[string]Section, error) {
 	all := map[string]Section{}

@@ -242,6 +242,7 @@ func (n *shellNode) Retire(ctx context.Context, operation string) error {
 }
 
 func (n *shellNode) Journal(ctx context.Context, operation string) (*Entry, error) {
+	// Unchecked: an entry that cannot be read is no JSON. Its log can be read like the entry, if there is one.
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Change("journal_look.sh"), Args: []string{"journal", operation}})
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
@@ -250,18 +251,19 @@ func (n *shellNode) Journal(ctx context.Context, operation string) (*Entry, erro
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
 	}
-	if string(sec["where"].Out) == "none" {
+	if sec["where"].Unchecked() == "none" {
 		return nil, nil
 	}
 	e := &Entry{ID: operation}
-	if err := json.Unmarshal(sec["op"].Out, e); err != nil {
+	if err := json.Unmarshal(sec["op"].uncheckedBytes(), e); err != nil {
 		return nil, fmt.Errorf("read the journal: entry %s: %w", operation, err)
 	}
-	e.Log = parseLog(string(sec["log"].Out))
+	e.Log = parseLog(sec["log"].Unchecked())
 	return e, nil
 }
 
 func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]byte, error) {
+	// Unchecked: the hash shows whether a blob is whole.
 	out, err := n.runChange(ctx, nil, "blobs", operation)
 	if err != nil {
 		return nil, fmt.Errorf("read the journal: %w", err)
@@ -275,10 +277,10 @@ func (n *shellNode) Blobs(ctx context.Context, operation string) (map[string][]b
 		if name == "end" {
 			continue
 		}
-		if Hash(s.Out) != name {
+		if Hash(s.uncheckedBytes()) != name {
 			return nil, fmt.Errorf("read the journal: content of %s is damaged", name)
 		}
-		blobs[name] = s.Out
+		blobs[name] = s.uncheckedBytes()
 	}
 	return blobs, nil
 }
@@ -296,6 +298,7 @@ func (n *shellNode) LinkStats(ctx context.Context) ([]LinkStat, error) {
 }
 
 func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
+	// Unchecked: a node may have had no corosync.conf before an operation.
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("history")})
 	if err != nil {
 		return nil, fmt.Errorf("read the history: %w", err)
@@ -306,7 +309,7 @@ func (n *shellNode) Past(ctx context.Context) ([]Past, error) {
 	}
 	var all []Past
 	for _, e := range parseOps(sec) {
-		all = append(all, Past{e, sec["conf:"+e.ID].Out})
+		all = append(all, Past{e, sec["conf:"+e.ID].uncheckedBytes()})
 	}
 	return all, nil
 }

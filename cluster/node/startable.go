@@ -117,8 +117,9 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 
 // checkUnit finds why systemd would not start corosync.
 func (r *restart) checkUnit(sec map[string]Section) {
+	// Unchecked: askNode has made sure that systemd answers. The other sections are derived from its answer.
 	show := "see its unit: " + r.onNode("systemctl cat corosync")
-	unit := parseSettings(string(sec["unit"].Out))
+	unit := parseSettings(sec["unit"].Unchecked())
 	switch state := unit["LoadState"]; {
 	case state == "masked":
 		r.refuse(r.onNode("systemctl unmask corosync"), "its unit is masked")
@@ -127,15 +128,15 @@ func (r *restart) checkUnit(sec map[string]Section) {
 	case unit["RefuseManualStart"] == "yes":
 		r.refuse(show, "its unit has RefuseManualStart=yes")
 	}
-	for block := range strings.SplitSeq(string(sec["required"].Out), "\n\n") {
+	for block := range strings.SplitSeq(sec["required"].Unchecked(), "\n\n") {
 		if needed := parseSettings(block); needed["LoadState"] == "masked" || needed["LoadState"] == "not-found" {
 			r.refuse(show, "its unit requires %s, which is %s", needed["Id"], needed["LoadState"])
 		}
 	}
-	for name := range strings.Lines(string(sec["missing"].Out)) {
+	for name := range strings.Lines(sec["missing"].Unchecked()) {
 		r.refuse("install it again, or "+show, "its unit needs %s, which is missing or not executable", strings.TrimSpace(name))
 	}
-	for condition := range strings.Lines(string(sec["conditions"].Out)) {
+	for condition := range strings.Lines(sec["conditions"].Unchecked()) {
 		if strings.Contains(condition, "=!nocluster") {
 			r.refuse("reboot the node without that parameter", "the kernel was booted with nocluster")
 		} else {
@@ -146,8 +147,9 @@ func (r *restart) checkUnit(sec map[string]Section) {
 
 // checkSpace finds files that corosync could not write.
 func (r *restart) checkSpace(sec map[string]Section) {
+	// Unchecked: df fails for a directory that does not exist, which is not full. bash itself finds the read-only files.
 	for _, dir := range slices.Sorted(maps.Keys(neededKB)) {
-		_, row, _ := strings.Cut(string(sec["free:"+dir].Out), "\n")
+		_, row, _ := strings.Cut(sec["free:"+dir].Unchecked(), "\n")
 		if fields := strings.Fields(row); len(fields) >= 4 {
 			if free, err := strconv.ParseInt(fields[3], 10, 64); err == nil && free < neededKB[dir] {
 				r.refuse("make room there; see what takes it: "+r.onNode("du -ak "+dir+" | sort -n | tail"),
@@ -155,7 +157,7 @@ func (r *restart) checkSpace(sec map[string]Section) {
 			}
 		}
 	}
-	for name := range strings.Lines(string(sec["readonly"].Out)) {
+	for name := range strings.Lines(sec["readonly"].Unchecked()) {
 		r.refuse("make it writable: it is immutable, or on a read-only file system", "it cannot write to %s", strings.TrimSpace(name))
 	}
 }

@@ -54,7 +54,8 @@ func (e noAnswerError) remedy() string {
 // systemdError reads the section that script/facts.sh writes if systemd has not answered. It
 // has no time if systemctl failed by itself.
 func systemdError(node string, s Section) error {
-	seconds, err := strconv.Atoi(string(s.Out))
+	// Unchecked: no tool is involved.
+	seconds, err := strconv.Atoi(s.Unchecked())
 	if err != nil {
 		return fmt.Errorf("%s: systemd does not answer, so it is unknown what runs there", node)
 	}
@@ -68,11 +69,12 @@ func systemdError(node string, s Section) error {
 // parseTimeout reads the section that script/runtime.sh writes if a tool took too long. It
 // returns nil if there is none.
 func parseTimeout(sec map[string]Section) error {
+	// Unchecked: no tool is involved.
 	s, isLate := sec["late:corosync"]
 	if !isLate {
 		return nil
 	}
-	seconds, _ := strconv.Atoi(string(s.Out))
+	seconds, _ := strconv.Atoi(s.Unchecked())
 	return noAnswerError{"corosync", seconds}
 }
 

@@ -65,6 +65,7 @@ func JournalOf(n node.Node) Journal {
 type shellJournal struct{ remote.Shell }
 
 func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []string) (Files, error) {
+	// Unchecked: the script fails if it cannot hash a file. A key has no content here, and an absent file no mode either.
 	args := append([]string{"show_files", operation}, paths...)
 	out, err := j.RunScript(ctx, ssh.Command{Script: script.Change("foreign.sh"), Args: args, Timeout: op.TimeLimit()})
 	if err != nil {
@@ -74,11 +75,13 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 	if _, isOpen := sections["open"]; err != nil || !isOpen {
 		return nil, err
 	}
-	content := func(name string) Content { return Content{string(sections["digest:"+name].Out), sections[name].Out} }
+	content := func(name string) Content {
+		return Content{sections["digest:"+name].Unchecked(), []byte(sections[name].Unchecked())}
+	}
 	files := Files{}
 	for _, path := range paths {
 		if now := content("now:" + path); now.Hash != "" {
-			files[path] = File{Now: now, Before: content("before:" + path), Mode: string(sections["mode:"+path].Out)}
+			files[path] = File{Now: now, Before: content("before:" + path), Mode: sections["mode:"+path].Unchecked()}
 		}
 	}
 	return files, nil

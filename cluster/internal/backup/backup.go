@@ -113,6 +113,7 @@ func runScript(ctx context.Context, n node.Node, args ...string) ([]byte, error)
 
 // readFiles reads the node's own files, and its CIB. Its errors quote nothing of them.
 func (s *source) readFiles(ctx context.Context, n node.Node, keyFile string) error {
+	// Unchecked: the script fails if it cannot read a file, and the parser refuses a CIB that is empty or cut short.
 	out, err := runScript(ctx, n, "put_files", keyFile)
 	if err != nil {
 		return fmt.Errorf("read its files: %w", err)
@@ -125,11 +126,11 @@ func (s *source) readFiles(ctx context.Context, n node.Node, keyFile string) err
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
 		switch section := sections[name]; {
 		case name == "cib" && s.Facts.Units[pacemaker.Unit].Loaded:
-			s.cib, err = crm.ParseCIB(section.Out)
+			s.cib, err = crm.ParseCIB([]byte(section.Unchecked()))
 		case strings.HasPrefix(name, "unusual:"):
-			s.notes.Warn(problem.CodeLeftToDo, s.Name, "rename it", "%s is not saved: its name has special characters", section.Out)
+			s.notes.Warn(problem.CodeLeftToDo, s.Name, "rename it", "%s is not saved: its name has special characters", section.Unchecked())
 		case path.IsAbs(name):
-			s.files[backupfile.Node{Name: s.Name}.Dir()+path.Clean(name)[1:]], err = base64.StdEncoding.DecodeString(string(section.Out))
+			s.files[backupfile.Node{Name: s.Name}.Dir()+path.Clean(name)[1:]], err = base64.StdEncoding.DecodeString(section.Unchecked())
 		}
 		if err != nil {
 			return fmt.Errorf("read %s: %w", name, err)

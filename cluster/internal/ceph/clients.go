@@ -60,7 +60,10 @@ func (c client) look(ctx context.Context, entry string, daemons ...string) (map[
 	return node.ParseSections(out)
 }
 
-func textOf(s node.Section) string { return strings.TrimSpace(string(s.Out)) }
+func textOf(s node.Section) string {
+	// Unchecked: the script records a failure as the section "no" or "unknown".
+	return strings.TrimSpace(s.Unchecked())
+}
 
 // askers returns the nodes that can ask about the daemons of a node, that node first. A client of another Ceph cluster
 // cannot: it would answer for other daemons with the same names.

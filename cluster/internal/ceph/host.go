@@ -26,9 +26,10 @@ var fsidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 
 // ParseHost reads Ceph's part of the answer of look_at_work.
 func ParseHost(sec map[string]node.Section) Host {
-	fsids := fsidPattern.FindAllString(strings.ToLower(string(sec["ceph-fsids"].Out)), -1)
+	// Unchecked: bash itself lists the daemons. grep fails if it finds no fsid, and then the node's own client is asked for it.
+	fsids := fsidPattern.FindAllString(strings.ToLower(sec["ceph-fsids"].Unchecked()), -1)
 	slices.Sort(fsids)
-	return Host{Daemons: parseDaemons(sec["ceph-daemons"].Out), FSIDs: slices.Compact(fsids)}
+	return Host{Daemons: parseDaemons([]byte(sec["ceph-daemons"].Unchecked())), FSIDs: slices.Compact(fsids)}
 }
 
 // parseDaemons leaves out lines that name no daemon, because the names are passed on to other nodes.

@@ -20,6 +20,7 @@ type State struct {
 
 // ReadStates asks Ceph about the nodes that have daemons. If it gets no answer, AskToStop reports that.
 func ReadStates(ctx context.Context, hosts Hosts, nodes map[string]node.Node) (map[string]State, error) {
+	// Unchecked: these are what a run does not wait for. Without an answer it waits for every daemon and placement group.
 	names := hosts.withDaemons()
 	if len(names) == 0 {
 		return nil, nil
@@ -36,7 +37,7 @@ func ReadStates(ctx context.Context, hosts Hosts, nodes map[string]node.Node) (m
 		if err != nil {
 			return node.WrapError(s.Askers[0], err)
 		}
-		s.Down = slices.Concat(parseDaemons(sec["down-osds"].Out), parseDaemons(sec["down-monitors"].Out))
+		s.Down = slices.Concat(parseDaemons([]byte(sec["down-osds"].Unchecked())), parseDaemons([]byte(sec["down-monitors"].Unchecked())))
 		s.Degraded = countGroups(textOf(sec["degraded"]))
 		mu.Lock()
 		defer mu.Unlock()

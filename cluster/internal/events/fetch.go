@@ -68,18 +68,19 @@ type fetcher struct {
 
 // read reads the journal, and the log files if the journal lacks something.
 func (f *fetcher) read(ctx context.Context) error {
+	// Unchecked: a failure of journalctl has a section of its own, and checkJournal reports a journal without boots.
 	answer, err := f.run(ctx, append([]string{"read_journal", f.onNode(f.Start), f.onNode(f.End.Add(time.Second)),
 		strconv.Itoa(f.limit + 1), f.filter.texts, f.filter.floods}, f.filter.matches...))
 	if err != nil {
 		return err
 	}
-	text := string(answer["journal"].Out)
-	boots, journalBegins := parseBoots(string(answer["boots"].Out))
+	text := answer["journal"].Unchecked()
+	boots, journalBegins := parseBoots(answer["boots"].Unchecked())
 	if !journalBegins.IsZero() {
 		journalBegins = journalBegins.Add(-f.skew)
 		f.add(parseJournal(text))
 		if status, hasFailed := answer["journal-failed"]; hasFailed {
-			f.addFailureGap(string(status.Out))
+			f.addFailureGap(status.Unchecked())
 		}
 	}
 	unlogged, remedy := f.checkLogging()
@@ -98,7 +99,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	if unlogged != "" && (files.corosync.IsZero() || files.corosync.After(f.Start)) {
 		f.addGap(earlier(files.corosync, f.End), unlogged+", and has no log file with timestamps for this time", remedy)
 	}
-	return f.checkJournal(journalBegins, files, string(answer["persistent"].Out) != "")
+	return f.checkJournal(journalBegins, files, answer["persistent"].Unchecked() != "")
 }
 
 // checkLogging says why the journal lacks corosync's lines about members and links, or returns "".
@@ -144,6 +145,7 @@ func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersi
 }
 
 func (f *fetcher) addOperations(answer map[string]node.Section) {
+	// Unchecked: there may be no earlier files. A removed node is then shown by its id.
 	for _, record := range numbered(answer, "op") {
 		for _, l := range parseOperation(record) {
 			if l.time = l.time.Add(-f.skew); !l.time.After(f.End) { // a rolling upgrade may have begun hours before
@@ -151,7 +153,7 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 			}
 		}
 	}
-	for text := range strings.Lines(string(answer["names"].Out)) {
+	for text := range strings.Lines(answer["names"].Unchecked()) {
 		if words := strings.Fields(text); len(words) == 2 {
 			f.names[words[0]] = clean(words[1])
 		}
@@ -160,13 +162,14 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 
 // numbered returns the records name:0, name:1 and so on.
 func numbered(answer map[string]node.Section, name string) []string {
+	// Unchecked: the script writes these records itself. A log file that it cannot read covers no time, which leaves a gap.
 	var records []string
 	for {
 		s, ok := answer[fmt.Sprintf("%s:%d", name, len(records))]
 		if !ok {
 			return records
 		}
-		records = append(records, string(s.Out))
+		records = append(records, s.Unchecked())
 	}
 }
 

@@ -23,6 +23,7 @@ type fileCover struct{ corosync, syslog time.Time }
 
 // readFiles adds what the node's log files have and its journal has not. journalBegins is zero if there is no journal.
 func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover fileCover, err error) {
+	// Unchecked: a machine need not have /etc/localtime, and the offset stands in for it.
 	own := corosyncPaths
 	if path := f.setting("logging.logfile"); strings.HasPrefix(path, "/") {
 		own = []string{path}
@@ -36,7 +37,7 @@ func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover
 	if err != nil {
 		return cover, err
 	}
-	c := newCollection(parseZone(string(answer["zone"].Out), string(answer["offset"].Out)), Span{f.Start.Add(f.skew), f.End.Add(f.skew)})
+	c := newCollection(parseZone(answer["zone"].Unchecked(), answer["offset"].Unchecked()), Span{f.Start.Add(f.skew), f.End.Add(f.skew)})
 	var sources []*source
 	limitEnds := never
 	for _, record := range numbered(answer, "file") {

@@ -272,9 +272,10 @@ func (r *renaming) hostname() string {
 
 // sbdFiles returns the node's settings of sbd that have to change, by their paths.
 func (r *renaming) sbdFiles() map[string][]byte {
+	// Unchecked: a node has at most one of these files.
 	files := map[string][]byte{}
 	for _, path := range []string{"/etc/default/sbd", "/etc/sysconfig/sbd"} {
-		old := string(r.survey.Nodes[r.n.Name][path].Out)
+		old := r.survey.Nodes[r.n.Name][path].Unchecked()
 		if edited := pacemaker.RenameInSBD(old, r.to, r.hostname()); edited != old {
 			files[path] = []byte(edited)
 		}

@@ -37,10 +37,11 @@ func (r *renaming) changesHostname() bool { return r.n.Facts.Hostname != r.hostn
 
 // checkVolumeGroups refuses to hide a volume group that belongs to the host name: see lvmsystemid(7).
 func (r *renaming) checkVolumeGroups() {
+	// Unchecked: if lvmconfig says nothing, the host name counts as the only system ID, which is the strict case.
 	answer, hasLVM := r.survey.Subject["volume-groups"]
-	old, source := r.n.Facts.Hostname, string(r.survey.Subject["lvm-settings"].Out)
+	old, source := r.n.Facts.Hostname, r.survey.Subject["lvm-settings"].Unchecked()
 	usesHostname := strings.Contains(cmp.Or(source, "uname"), "uname")
-	staysOwner := strings.Contains(string(r.survey.Subject["lvm-extra-ids"].Out), `"`+old+`"`)
+	staysOwner := strings.Contains(r.survey.Subject["lvm-extra-ids"].Unchecked(), `"`+old+`"`)
 	if !hasLVM || !r.changesHostname() || !usesHostname || staysOwner {
 		return
 	}

@@ -116,7 +116,7 @@ func searchNode(ctx context.Context, q Query, name string, shell remote.Shell) (
 		return a, err
 	}
 	for i := range sources {
-		sources[i].files = strings.Split(string(sections[fmt.Sprint("source:", i)].Out), "\n")
+		sources[i].files = strings.Split(sections[fmt.Sprint("source:", i)].Unchecked(), "\n") // "lines" has the status
 	}
 	const nothingFound = 1
 	text, err := sections["lines"].Text(nothingFound)

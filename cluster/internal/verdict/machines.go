@@ -30,7 +30,8 @@ type Machines map[string]Machine
 
 // ParseMachine reads the answer of look_at_work.
 func ParseMachine(sec map[string]node.Section) Machine {
-	return Machine{Guests: strings.Fields(string(sec["guests"].Out)), Ceph: ceph.ParseHost(sec)}
+	// Unchecked: bash lists the guests without a tool.
+	return Machine{Guests: strings.Fields(sec["guests"].Unchecked()), Ceph: ceph.ParseHost(sec)}
 }
 
 // isAboutMachines reports whether the verdict on a stop covers what goes down with the machines. A stop of the cluster's

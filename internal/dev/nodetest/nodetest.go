@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -40,3 +41,19 @@ func RunScript(t *testing.T, script string, commands map[string]string, args ...
 	}
 	return out
 }
+
+// EmptySections returns the sections of tools that have succeeded without output. A later section of the same name replaces one.
+func EmptySections(names string) string {
+	text := ""
+	for name := range strings.FieldsSeq(names) {
+		text += Section(name, 0, "")
+	}
+	return text
+}
+
+// The sections without which an answer is incomplete.
+const (
+	GuestSections   = "guests vm-states tasks processes configurations qemu cpu interfaces memory"
+	SurveySections  = "addrs links storage filter"
+	NetworkSections = SurveySections + " routes routes6 ipv6used"
+)

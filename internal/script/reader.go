@@ -1,0 +1,53 @@
+package script
+
+import "fmt"
+
+// Section is one record of a script's answer. It stands for node.Section, whose package imports this one.
+type Section interface {
+	Text(harmless ...int) (string, error)
+}
+
+// Reader reads several sections of an answer, and keeps their errors for one check at the end.
+type Reader[S Section] struct {
+	sections map[string]S
+	Failures []error
+}
+
+// NewReader returns a Reader for the result of node.ParseSections.
+func NewReader[S Section](sections map[string]S) *Reader[S] { return &Reader[S]{sections: sections} }
+
+// Text returns a section that the script always writes. If its tool has failed, it notes that and returns "".
+// source names the tool or file for the admin, and harmless lists the exit statuses that are no failure.
+func (r *Reader[S]) Text(name, source string, harmless ...int) string {
+	text, err := r.sections[name].Text(harmless...)
+	if err != nil {
+		r.Failures = append(r.Failures, fmt.Errorf("%s: %w", source, err))
+		return ""
+	}
+	return text
+}
+
+// Optional is Text for a section that the script leaves out where it does not apply.
+func (r *Reader[S]) Optional(name, source string, harmless ...int) string {
+	if !r.Has(name) {
+		return ""
+	}
+	return r.Text(name, source, harmless...)
+}
+
+// Has reports whether the answer has a section.
+func (r *Reader[S]) Has(name string) bool {
+	_, exists := r.sections[name]
+	return exists
+}
+
+// Err returns the first failure, or nil.
+func (r *Reader[S]) Err() error {
+	if len(r.Failures) == 0 {
+		return nil
+	}
+	return r.Failures[0]
+}
+
+// NoPacketFilter has the exit statuses of nft and iptables where the kernel or the login has no access to a packet filter.
+var NoPacketFilter = []int{1, 3, 4}
