@@ -253,7 +253,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	}
 	_, f.KeyUnloaded = sec["keyunloaded"]
 	f.obstacles = parseObstacles(text("obstacles"))
-	f.isLate = text("late:corosync") != "" || text("late:pacemaker") != ""
+	f.isLate = text("late:corosync") != "" || text("late:pacemaker") != "" || sec["sbdfencing"].hasTimedOut()
 	return f, nil
 }
 

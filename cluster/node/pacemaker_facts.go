@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,18 +29,23 @@ const (
 )
 
 const (
-	statusNoProgram    = 127 // the exit status of a command that is not installed
-	statusNoSuchObject = 105 // that of cibadmin if a query finds nothing
+	statusNoProgram      = 127 // the exit status of a command that is not installed
+	statusNoSuchObject   = 105 // that of cibadmin if a query finds nothing
+	statusNoSuchObjectV1 = 6   // the same before Pacemaker 2
 )
 
 // parsePacemaker reads what crm_mon printed. It was asked only if pacemaker runs.
 func (f *Facts) parsePacemaker(sec map[string]Section) {
-	f.PacemakerLog = string(sec["pacemakerlog"].Out)
+	// Unchecked: the parser refuses a state that is missing or cut short. The log and the features only explain a finding.
+	f.PacemakerLog = sec["pacemakerlog"].Unchecked()
 	answer, runs := sec["pacemaker"]
 	if !runs {
 		return
 	}
-	state, err := crm.Parse(answer.Out)
+	state, err := crm.Parse(answer.uncheckedBytes())
+	r := script.NewReader(sec)
+	watchdog := r.Optional("sbdfencing", "cibadmin", statusNoSuchObject, statusNoSuchObjectV1)
+	err = cmp.Or(err, r.Err())
 	if err != nil {
 		f.Fencing = FencingUnknown
 		if answer.status != statusNoProgram && f.UID == 0 {
@@ -47,14 +53,14 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
-	_, supported, _ := strings.Cut(string(sec["pacemakerfeatures"].Out), "Supporting v")
+	_, supported, _ := strings.Cut(sec["pacemakerfeatures"].Unchecked(), "Supporting v")
 	state.InstalledFeatureSet, _, _ = strings.Cut(supported, ":")
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn
 	}
-	if answer, asked := sec["sbdfencing"]; asked && (answer.status == 0 || answer.status == statusNoSuchObject) {
-		f.parseWatchdogProperty(string(answer.Out))
+	if r.Has("sbdfencing") {
+		f.parseWatchdogProperty(watchdog)
 	}
 }
 

@@ -21,7 +21,7 @@ func (s Section) Text(harmless ...int) (string, error) {
 	case s.Out == nil:
 		err = errors.New("the tool was not run")
 	case s.status == 0 || slices.Contains(harmless, s.status):
-	case s.status == 124 || s.status == 137: // of timeout(1)
+	case s.hasTimedOut():
 		err = errors.New("the tool timed out")
 	case s.status == 127:
 		err = errors.New("the tool is not installed")
@@ -30,6 +30,9 @@ func (s Section) Text(harmless ...int) (string, error) {
 	}
 	return string(s.Out), err
 }
+
+// hasTimedOut goes by the exit statuses of timeout(1).
+func (s Section) hasTimedOut() bool { return s.status == 124 || s.status == killed }
 
 // Unchecked returns the output even if the tool has failed, and "" if there is no such section.
 // It is for callers to whom a failure rightly means the same as no output.

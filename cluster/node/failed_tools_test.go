@@ -1,0 +1,31 @@
+package node
+
+import (
+	"testing"
+
+	"clusterctl/internal/script"
+)
+
+func exited(status int, out string) Section { return Section{status, []byte(out)} }
+
+func TestAReaderKeepsEachFailure(t *testing.T) {
+	r := script.NewReader(map[string]Section{"found": exited(1, "a"), "late": exited(124, "half")})
+	if got := r.Text("found", "grep", 1) + r.Optional("absent", "ss"); got != "a" || r.Err() != nil {
+		t.Fatalf("got %q, %v", got, r.Err())
+	}
+	got := r.Optional("late", "ip", 1) + r.Text("absent", "ss")
+	if got != "" || len(r.Failures) != 2 || r.Err().Error() != "ip: the tool timed out" {
+		t.Errorf("got %q, %v", got, r.Failures)
+	}
+}
+
+func TestAnUnreadWatchdogTimeoutIsNoWatchdogFencing(t *testing.T) {
+	const state = `<crm_mon><summary><current_dc present="true"/><cluster_options stonith-enabled="true"/></summary></crm_mon>`
+	for status, want := range map[int]Fencing{0: FencingOn, 6: FencingOn, 105: FencingOn, 102: FencingUnknown, 124: FencingUnknown} {
+		var f Facts
+		f.parsePacemaker(map[string]Section{"pacemaker": exited(0, state), "sbdfencing": exited(status, "")})
+		if f.Fencing != want || (f.PacemakerErr != nil) != (want == FencingUnknown) {
+			t.Errorf("status %d: fencing %v, %v", status, f.Fencing, f.PacemakerErr)
+		}
+	}
+}
