@@ -168,18 +168,33 @@ func (n deviceShell) LookAtArbiter(ctx context.Context) (*Arbiter, error) {
 	}
 	q := parseArbiter(sec)
 	q.Facts = facts
+	if err := checkClientsListed(sec); err != nil {
+		return nil, err
+	}
 	return q, nil
 }
 
+// checkClientsListed fails if corosync-qnetd runs and has not listed its clients. It may then serve any cluster.
+func checkClientsListed(sec map[string]Section) error {
+	_, summaryErr := sec["summary"].Text()
+	_, err := sec["clusters"].Text()
+	if err != nil && (summaryErr == nil || sec["clusters"].hasTimedOut()) {
+		return fmt.Errorf("list the clients of corosync-qnetd: %w", err)
+	}
+	return nil
+}
+
 func parseArbiter(sec map[string]Section) *Arbiter {
+	// Unchecked: the tools fail where corosync-qnetd is not installed, does not run or has no database. See also
+	// checkClientsListed.
 	q := &Arbiter{
 		Installed: sec["installed"].status == 0, Active: sec["active"].status == 0,
-		Authority: strings.TrimSpace(string(sec["authority"].Out)), Clusters: ParseClients(string(sec["clusters"].Out)),
+		Authority: strings.TrimSpace(sec["authority"].Unchecked()), Clusters: ParseClients(sec["clusters"].Unchecked()),
 	}
-	q.TLS, _, _ = strings.Cut(parseLabels(string(sec["summary"].Out))["TLS"], " ")
+	q.TLS, _, _ = strings.Cut(parseLabels(sec["summary"].Unchecked())["TLS"], " ")
 	q.Active = q.Active || q.TLS != "" // it answers
-	q.NoUnit = q.Installed && strings.TrimSpace(string(sec["unit"].Out)) != "loaded"
-	if fields := strings.Fields(string(sec["version"].Out)); len(fields) > 0 { // "Corosync Qdevice Network Daemon, version '3.0.3'"
+	q.NoUnit = q.Installed && strings.TrimSpace(sec["unit"].Unchecked()) != "loaded"
+	if fields := strings.Fields(sec["version"].Unchecked()); len(fields) > 0 { // "Corosync Qdevice Network Daemon, version '3.0.3'"
 		for i, word := range fields[:len(fields)-1] {
 			if word == "version" {
 				q.Version = strings.Trim(fields[i+1], `'"`)

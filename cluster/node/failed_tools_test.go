@@ -29,3 +29,12 @@ func TestAnUnreadWatchdogTimeoutIsNoWatchdogFencing(t *testing.T) {
 		}
 	}
 }
+
+func TestAnArbiterThatRunsMustListItsClients(t *testing.T) {
+	for statuses, isError := range map[[2]int]bool{{0, 0}: false, {3, 3}: false, {127, 127}: false, {0, 3}: true, {124, 124}: true} {
+		err := checkClientsListed(map[string]Section{"summary": exited(statuses[0], ""), "clusters": exited(statuses[1], "")})
+		if (err != nil) != isError {
+			t.Errorf("%v: %v", statuses, err)
+		}
+	}
+}
