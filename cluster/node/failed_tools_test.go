@@ -38,3 +38,11 @@ func TestAnArbiterThatRunsMustListItsClients(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkStatisticsThatTimeOutAreAnError(t *testing.T) {
+	for status, isError := range map[int]bool{0: false, 1: false, 124: true, 127: true} {
+		if _, err := parseLinkStats(map[string]Section{"peers": exited(0, ""), "stats": exited(status, "")}); (err != nil) != isError {
+			t.Errorf("status %d: %v", status, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/internal/script"
 	"clusterctl/quorum"
 )
 
@@ -37,9 +38,10 @@ func parseLinkStats(sec map[string]Section) ([]LinkStat, error) {
 		}
 		return found[k]
 	}
-	if sec["peers"].status == 0 && len(sec["peers"].Out) > 0 { // before 3.1.1 corosync-cfgtool has no -n, and only some versions call that an error
+	// Before 3.1.1 corosync-cfgtool has no -n, and only some versions call that an error.
+	if text, err := sec["peers"].Text(); err == nil && text != "" {
 		// The shell removed the empty line at the end, which the parser needs.
-		peers, err := quorum.ParsePeers(append(sec["peers"].Out, "\n\n"...))
+		peers, err := quorum.ParsePeers([]byte(text + "\n\n"))
 		if err != nil {
 			return nil, err
 		}
@@ -49,7 +51,12 @@ func parseLinkStats(sec map[string]Section) ([]LinkStat, error) {
 			}
 		}
 	}
-	cmap, err := quorum.ParseCmap(sec["stats"].Out)
+	r := script.NewReader(sec)
+	stats := r.Optional("stats", "corosync-cmapctl -m stats", 1) // corosync 2 has no -m
+	if r.Err() != nil {
+		return nil, r.Err()
+	}
+	cmap, err := quorum.ParseCmap([]byte(stats))
 	if err != nil {
 		return nil, fmt.Errorf("corosync-cmapctl -m stats: %w", err)
 	}
