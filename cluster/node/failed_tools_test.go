@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
 	"testing"
 
+	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
+	"clusterctl/ssh"
 )
 
 func exited(status int, out string) Section { return Section{status, []byte(out)} }
@@ -43,6 +46,27 @@ func TestLinkStatisticsThatTimeOutAreAnError(t *testing.T) {
 	for status, isError := range map[int]bool{0: false, 1: false, 124: true, 127: true} {
 		if _, err := parseLinkStats(map[string]Section{"peers": exited(0, ""), "stats": exited(status, "")}); (err != nil) != isError {
 			t.Errorf("status %d: %v", status, err)
+		}
+	}
+}
+
+// fixedAnswer answers every script alike.
+type fixedAnswer struct {
+	remote.Shell
+	text string
+}
+
+func (a fixedAnswer) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return []byte(a.text), nil
+}
+
+func TestNoRestartIfTheRequiredUnitsAreUnknown(t *testing.T) {
+	for status, want := range map[string]int{"0": 0, "124": 1} {
+		r := restart{facts: &Facts{Node: "n1"}, onNode: func(command string) string { return command }}
+		answer := fixedAnswer{text: "unit 0 16\nLoadState=loaded\nrequired " + status + " 0\n\nend 0 0\n\n"}
+		err := r.askNode(t.Context(), answer, ParseConf(exited(0, "totem {\n}\n")).File)
+		if err != nil || len(r.faults) != want {
+			t.Errorf("status %s: %v, %v", status, r.faults, err)
 		}
 	}
 }

@@ -89,6 +89,7 @@ func (r *restart) refuse(remedy, format string, args ...any) {
 
 // askNode runs script/startable.sh.
 func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosyncconf.File) error {
+	// Unchecked: the output of the test ends with its exit status, and bash itself finds the missing files.
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	out, err := n.RunScript(ctx, ssh.Command{
 		Script: script.Named("startable"), Args: []string{cmp.Or(stateDir, "/var/lib/corosync")}, Stdin: [][]byte{r.conf},
@@ -100,8 +101,8 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 	if err != nil {
 		return err
 	}
-	test := strings.TrimSpace(string(sec["test"].Out))
-	if _, isLate := sec["late"]; isLate || strings.HasSuffix(test, "exit status 124") {
+	test := strings.TrimSpace(sec["test"].Unchecked())
+	if _, isLate := sec["late"]; isLate || sec["required"].hasTimedOut() || strings.HasSuffix(test, "exit status 124") {
 		r.faults.Add(problem.CodeNoAnswer, r.facts.Node,
 			"the node may be overloaded: run the command again with a longer --tool-timeout",
 			"systemd or corosync -t did not answer in time, so it is unknown whether corosync could start again")
@@ -109,7 +110,7 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 	}
 	r.checkUnit(sec)
 	r.checkSpace(sec)
-	if len(sec["missing"].Out) == 0 && (r.facts.Key.Exists || !r.hasNewKey) {
+	if sec["missing"].Unchecked() == "" && (r.facts.Key.Exists || !r.hasNewKey) {
 		r.checkTest(test, file)
 	}
 	return nil
