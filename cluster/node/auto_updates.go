@@ -5,19 +5,20 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/script"
 )
 
 // parseAutoUpdater reads the sections of script/auto_updates.sh. It returns the program that
 // would update corosync unattended, or "".
-func parseAutoUpdater(sec map[string]Section) string {
-	if apt, isAsked := sec["updates:apt"]; isAsked && isAptUpdatingCorosync(string(apt.Out), string(sec["updates:held"].Out)) {
+func parseAutoUpdater(r *script.Reader[Section]) string {
+	if r.Has("updates:apt") && isAptUpdatingCorosync(r.Text("updates:apt", "apt-config"), r.Text("updates:held", "apt-mark")) {
 		return "unattended-upgrades"
 	}
-	_, alwaysInstalls := sec["updates:dnf-installs"]
-	if dnf, isAsked := sec["updates:dnf"]; isAsked && isDnfUpdatingCorosync(string(dnf.Out), alwaysInstalls) {
+	if r.Has("updates:dnf") && isDnfUpdatingCorosync(r.Text("updates:dnf", "dnf.conf"), r.Has("updates:dnf-installs")) {
 		return "dnf-automatic"
 	}
-	if locks, isAsked := sec["updates:zypper"]; isAsked && !hasCorosyncPattern(string(locks.Out)) {
+	if r.Has("updates:zypper") && !hasCorosyncPattern(r.Text("updates:zypper", "zypper's locks")) {
 		return "os-update"
 	}
 	return ""

@@ -1,6 +1,10 @@
 package node
 
-import "testing"
+import (
+	"testing"
+
+	"clusterctl/internal/script"
+)
 
 func TestAutomaticUpdatesOfCorosyncAreFound(t *testing.T) {
 	const aptOn = "APT::Periodic \"\";\nAPT::Periodic::Unattended-Upgrade \"1\";\nUnattended-Upgrade::Package-Blacklist \"\";\n"
@@ -26,7 +30,7 @@ func TestAutomaticUpdatesOfCorosyncAreFound(t *testing.T) {
 		for section, text := range tt.sections {
 			sections["updates:"+section] = Section{Out: []byte(text)}
 		}
-		if got := parseAutoUpdater(sections); got != tt.want {
+		if got := parseAutoUpdater(script.NewReader(sections)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusterctl/internal/script"
 )
 
 // Signs are signs of trouble on a node. doctor reads them in the same round trip as the
@@ -30,7 +32,8 @@ type Signs struct {
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
 	BondFaults []BondFault
 
-	AutoUpdater string // the program that would update corosync unattended; "": there is none
+	FailedTools []string // why some signs are missing, such as "df: the tool timed out"
+	AutoUpdater string   // the program that would update corosync unattended; "": there is none
 
 	FileSystems    []FileSystem // those that corosync and clusterctl write to
 	InterfacesFile []byte       // the content of InterfacesPath; nil: neither ifupdown nor ifupdown2 reads one
@@ -87,14 +90,17 @@ type Interface struct {
 
 // parseSigns reads the sections of script/doctor.sh; nil if the script did not run.
 func parseSigns(sec map[string]Section) *Signs {
+	// Unchecked: the test's output has its exit status. The files need not exist. The unit and the process only explain a fault
+	// that the facts show.
 	if _, ok := sec["service"]; !ok {
 		return nil
 	}
-	s := &Signs{Filter: ParseFilter(string(sec["filter"].Out)), Test: parseTest(string(sec["test"].Out))}
+	r := script.NewReader(sec)
+	s := &Signs{Filter: ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...)), Test: parseTest(sec["test"].Unchecked())}
 	if _, asked := sec["daemon"]; asked {
 		s.Device = parseDeviceMember(sec)
 	}
-	service := parseSettings(string(sec["service"].Out))
+	service := parseSettings(sec["service"].Unchecked())
 	s.Result = service["Result"]
 	switch service["ExecMainCode"] { // CLD_EXITED, CLD_KILLED and CLD_DUMPED
 	case "1":
@@ -102,35 +108,39 @@ func parseSigns(sec map[string]Section) *Signs {
 	case "2", "3":
 		s.Exit = "signal " + service["ExecMainStatus"]
 	}
-	for line := range strings.Lines(string(sec["process"].Out)) {
+	for line := range strings.Lines(sec["process"].Unchecked()) {
 		s.Stopped = s.Stopped || strings.HasPrefix(line, "State:\tT")
 	}
-	age, err := strconv.Atoi(strings.TrimSpace(string(sec["age"].Out)))
-	if now, cerr := strconv.ParseFloat(strings.TrimSpace(string(sec["clock"].Out)), 64); err == nil && cerr == nil {
+	age, err := strconv.Atoi(strings.TrimSpace(sec["age"].Unchecked()))
+	if now, cerr := strconv.ParseFloat(strings.TrimSpace(sec["clock"].Unchecked()), 64); err == nil && cerr == nil {
 		s.Started = time.Unix(int64(now)-int64(age), 0)
 	}
-	s.Log = parseUnitLog(string(sec["log"].Out))
-	s.PVELog = parseUnitLog(string(sec["pvelog"].Out))
+	s.Log = parseUnitLog(r.Text("log", "journalctl", 1)) // 1: there is no journal that this login may read
+	s.PVELog = parseUnitLog(r.Optional("pvelog", "journalctl -u pve-cluster", 1))
 	s.BondFaults = FindBondFaults(sec)
-	s.AutoUpdater = parseAutoUpdater(sec)
-	s.Interfaces = parseInterfaces(string(sec["ifaces"].Out), string(sec["ifaddrs"].Out))
-	if f := strings.Fields(string(sec["keystat"].Out)); len(f) == 4 {
+	s.AutoUpdater = parseAutoUpdater(r)
+	s.Interfaces = parseInterfaces(r.Text("ifaces", "ip link"), r.Text("ifaddrs", "ip addr"))
+	if f := strings.Fields(sec["keystat"].Unchecked()); len(f) == 4 {
 		s.KeyMode, s.KeyOwner = f[0], f[1]
 		s.KeySize, _ = strconv.Atoi(f[2])
 		changed, _ := strconv.ParseInt(f[3], 10, 64)
 		s.KeyTime = time.Unix(changed, 0)
 	}
-	for i := 0; len(sec[fmt.Sprintf("space:%d", i)].Out) > 0; i++ {
-		if fs, ok := parseFileSystem(string(sec[fmt.Sprintf("space:%d", i)].Out)); ok {
+	for i := 0; r.Has(fmt.Sprintf("space:%d", i)); i++ {
+		if fs, ok := parseFileSystem(r.Text(fmt.Sprintf("space:%d", i), "df")); ok {
 			s.FileSystems = append(s.FileSystems, fs)
 		}
 	}
-	s.InterfacesFile, s.HasIfupdown2 = slices.Clone(sec["interfacesfile"].Out), len(sec["ifreload"].Out) > 0
+	s.InterfacesFile, s.HasIfupdown2 = slices.Clone(sec["interfacesfile"].uncheckedBytes()), sec["ifreload"].Unchecked() != ""
 	for i := range 6 {
 		if k, ok := sec[fmt.Sprintf("kept:%d", i)]; ok && k.status == 0 {
-			s.Kept = append(s.Kept, slices.Clone(k.Out)) // the copy lets go of the rest of the answer in memory
+			s.Kept = append(s.Kept, slices.Clone(k.uncheckedBytes())) // the copy lets go of the rest of the answer in memory
 		}
 	}
+	for _, err := range r.Failures {
+		s.FailedTools = append(s.FailedTools, err.Error())
+	}
+	s.FailedTools = slices.Compact(s.FailedTools)
 	return s
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"clusterctl/internal/remote"
@@ -68,5 +69,16 @@ func TestNoRestartIfTheRequiredUnitsAreUnknown(t *testing.T) {
 		if err != nil || len(r.faults) != want {
 			t.Errorf("status %s: %v, %v", status, r.faults, err)
 		}
+	}
+}
+
+func TestSignsNameTheToolsThatFailed(t *testing.T) {
+	got := parseSigns(map[string]Section{
+		"service": exited(0, ""), "filter": exited(124, ""), "log": exited(1, ""), "ifaces": exited(0, ""), "keystat": exited(1, ""),
+		"space:0": exited(127, ""), "space:1": exited(127, ""),
+	}).FailedTools
+	want := []string{"nft or iptables: the tool timed out", "ip addr: the tool was not run", "df: the tool is not installed"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
 	}
 }

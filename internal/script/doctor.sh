@@ -32,7 +32,7 @@ file_system() {
     access=read-only
   fi
   usage=$(timeout 5 df -k --output=avail,itotal,iavail,target "$ancestor/" 2>/dev/null </dev/null)
-  put "space:$number" 0 "$purpose"$'\n'"$directory"$'\n'"$access"$'\n'"$usage"
+  put "space:$number" $? "$purpose"$'\n'"$directory"$'\n'"$access"$'\n'"$usage"
 }
 
 put_file_systems() {

@@ -91,6 +91,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findLogFaults,
 		(*diagnosis).findVoteRisks,
 		(*diagnosis).findBondFaults,
+		(*diagnosis).findFailedTools,
 		(*diagnosis).findSharedNICs,
 		(*diagnosis).findUpdateRisks,
 	} {
