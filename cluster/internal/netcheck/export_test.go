@@ -5,8 +5,11 @@ import (
 	"io"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/probe"
 )
+
+var nothingFound = nodetest.EmptySections(nodetest.SurveySections + " end")
 
 // MeasuredNode is a Node that a check can measure on: Start returns what the agent
 // there prints and reads, when it runs. Says is what survey.sh prints there.
@@ -17,10 +20,7 @@ type MeasuredNode struct {
 }
 
 func (n *MeasuredNode) survey(context.Context, []string) (*Survey, error) {
-	if n.Says == "" {
-		return ParseSurvey(nil), nil
-	}
-	sec, err := node.ParseSections([]byte(n.Says))
+	sec, err := node.ParseSections([]byte(nothingFound + n.Says))
 	return ParseSurvey(sec), err
 }
 
@@ -34,7 +34,7 @@ func (n *MeasuredNode) agent(context.Context, *Program) (*agent, error) { //noli
 func Measured(s Spec, facts []*node.Facts, surveys map[string]string, paths []Path) *Check {
 	c := OfNodes(s, facts, nil)
 	for name, out := range surveys {
-		sec, err := node.ParseSections([]byte(out))
+		sec, err := node.ParseSections([]byte(nothingFound + out))
 		if err != nil {
 			panic(err)
 		}

@@ -156,6 +156,9 @@ func (c *Check) findDevices(ps *problem.Problems) {
 		if s == nil {
 			continue
 		}
+		for _, err := range s.failedTools {
+			ps.Warn(problem.CodeNoAnswer, name, "run that tool there to see why", "it was checked only in part: %v", err)
+		}
 		for _, f := range s.bondFaults {
 			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
 		}

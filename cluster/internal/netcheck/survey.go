@@ -50,6 +50,7 @@ type Survey struct {
 	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
 	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
 	WithSources *interfaces.Reading   // that file together with those that it names
+	failedTools []error
 	bondFaults  []node.BondFault
 	firstNames  map[string]string // of interfaces, by their alternative names
 }
@@ -65,7 +66,9 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
 		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},
 		Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}, stack: nic.Stack{}}
-	text := func(name string) string { return string(sec[name].Out) }
+	r := script.NewReader(sec)
+	// bash reads these without a tool, except for the names: one that is not resolved is a finding.
+	text := func(name string) string { return sec[name].Unchecked() }
 	for name := range sec {
 		if host, ok := strings.CutPrefix(name, "resolve:"); ok {
 			s.resolved[host] = node.ParseHosts(text(name))
@@ -79,7 +82,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 		}
 		s.devices[f[0]], s.stack[f[0]] = d, f[3:]
 	}
-	for f := range RowsOf(text("addrs"), 2) {
+	for f := range RowsOf(r.Text("addrs", "ip addr"), 2) {
 		for _, p := range node.ParseAddrs(strings.Join(f, " ")) {
 			if s.on[p.Addr()] == "" { // a NIC comes before a bridge for guests that has its address too
 				s.on[p.Addr()], _, _ = strings.Cut(f[1], "@")
@@ -87,7 +90,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 			s.temporary[p.Addr()] = slices.Contains(f, "temporary")
 		}
 	}
-	for f := range RowsOf(text("packages"), 3) {
+	for f := range RowsOf(r.Optional("packages", "the package manager", 1, 2), 3) { // one library is missing, or both
 		for _, lib := range []string{"libqb", "libknet"} {
 			if f[2] == "installed" && isLibrary(f[0], lib) {
 				s.libraries[lib] = f[1]
@@ -99,15 +102,17 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 			s.availableKB, _ = strconv.ParseInt(f[1], 10, 64)
 		}
 	}
-	for f := range RowsOf(text("storage"), 4) {
+	for f := range RowsOf(r.Text("storage", "ss"), 4) {
 		if a, err := netip.ParseAddrPort(f[2]); err == nil {
 			s.Storage[a.Addr().Unmap().WithZone("")] = true
 		}
 	}
-	s.Migration, _ = netip.ParsePrefix(pve.ParseDatacenter(sec["datacenter"].Out).ReadMigration().Network)
-	s.filter = node.ParseFilter(text("filter"))
-	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(text("links"))
-	s.parseInterfaces(sec["interfaces"].Out)
+	datacenter := r.Optional("datacenter", "read datacenter.cfg", 1) // it need not exist
+	s.Migration, _ = netip.ParsePrefix(pve.ParseDatacenter([]byte(datacenter)).ReadMigration().Network)
+	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...))
+	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(r.Text("links", "ip link"))
+	s.parseInterfaces([]byte(text("interfaces")))
+	s.failedTools = r.Failures
 	return s
 }
 
