@@ -6,11 +6,12 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/network"
+	"clusterctl/internal/dev/nodetest"
 )
 
 // NetworkAnswer returns what script/network.sh prints on a node.
 func NetworkAnswer(parts ...string) []byte {
-	out := ""
+	out := nodetest.EmptySections(nodetest.NetworkSections)
 	for i := 0; i < len(parts); i += 2 {
 		out += fmt.Sprintf("%s 0 %d\n%s\n", parts[i], len(parts[i+1]), parts[i+1])
 	}

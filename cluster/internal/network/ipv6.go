@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
+	"clusterctl/internal/script"
 )
 
 // IPv6Path is the file that turns IPv6 off when a node starts.
@@ -28,11 +29,13 @@ type IPv6State struct {
 }
 
 // parseIPv6 reads a part of the output of script/network.sh.
-func parseIPv6(sec map[string]node.Section) IPv6State {
-	file, hasFile := sec["ipv6file"]
-	setting := strings.TrimSpace(string(sec["ipv6off"].Out))
-	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: hasFile, File: string(file.Out)}
-	for words := range netcheck.RowsOf(string(sec["ipv6used"].Out), 4) {
+func parseIPv6(r *script.Reader[node.Section]) IPv6State {
+	setting := strings.TrimSpace(r.Optional("ipv6off", "read disable_ipv6", 1)) // a kernel without IPv6 has no such file
+	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: r.Has("ipv6file"), File: r.Optional("ipv6file", "read "+IPv6Path)}
+	if s.IsMissing {
+		return s
+	}
+	for words := range netcheck.RowsOf(r.Text("ipv6used", "ss -6"), 4) {
 		if a, err := netip.ParseAddr(node.HostOf(words[3])); err == nil && !a.Is4In6() && !a.IsLoopback() {
 			s.Peers = append(s.Peers, words[3])
 		}

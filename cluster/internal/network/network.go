@@ -103,39 +103,47 @@ func readNetwork(ctx context.Context, name string, f *node.Facts, n remote.Shell
 
 // Parse reads the output of script/network.sh.
 func Parse(out []byte) (Host, error) {
+	// Unchecked: a node need not have ifupdown, hooks or another manager, and a local run has no SSH connection.
 	var n Host
 	sec, err := node.ParseSections(out)
 	if err != nil {
 		return n, err
 	}
-	switch version := strings.TrimSpace(string(sec["version"].Out)); {
+	switch version := strings.TrimSpace(sec["version"].Unchecked()); {
 	case version == "ifupdown":
 		n.Programs = []interfaces.Program{interfaces.Ifupdown}
 	case version != "":
 		n.Programs = []interfaces.Program{interfaces.Ifupdown2}
 		n.Version = strings.TrimPrefix(version, "ifupdown2:")
 	}
-	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(sec)
-	for words := range netcheck.RowsOf(string(sec["login"].Out), 4) {
+	r := script.NewReader(sec)
+	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(r)
+	r.Text("storage", "ss") // the survey does without it, but a change must not take an address from under a mount
+	for words := range netcheck.RowsOf(sec["login"].Unchecked(), 4) {
 		n.Client, _ = netip.ParseAddr(words[0])
 		n.Login, _ = netip.ParseAddr(words[2])
 	}
-	n.Manager = string(sec["manager"].Out)
-	n.Hooks = strings.Fields(string(sec["hooks"].Out))
-	if text, ok := sec["main"]; ok {
-		n.File = interfaces.Parse(text.Out)
+	n.Manager = sec["manager"].Unchecked()
+	n.Hooks = strings.Fields(sec["hooks"].Unchecked())
+	if r.Has("main") {
+		n.File = interfaces.Parse([]byte(r.Text("main", "read "+node.InterfacesPath)))
 	}
-	if text, ok := sec["pending"]; ok {
-		n.Pending = interfaces.Parse(text.Out)
+	if r.Has("pending") {
+		n.Pending = interfaces.Parse([]byte(r.Text("pending", "read "+node.InterfacesPath+".new")))
 	}
-	if n.Devices, err = parseDevices(sec["kernel"].Out); err != nil {
+	const noTable = 2 // some versions of ip fail for a routing table that is empty
+	kernel, tables := r.Text("kernel", "ip addr"), []string{r.Text("routes", "ip route", noTable), r.Text("routes6", "ip -6 route", noTable)}
+	if r.Err() != nil {
+		return n, r.Err()
+	}
+	if n.Devices, err = parseDevices([]byte(kernel)); err != nil {
 		return n, fmt.Errorf("ip addr: %w", err)
 	}
-	for _, name := range []string{"routes", "routes6"} {
+	for _, table := range tables {
 		var routes []struct {
 			Gateway, Dev string
 		}
-		if len(sec[name].Out) > 0 && json.Unmarshal(sec[name].Out, &routes) != nil {
+		if table != "" && json.Unmarshal([]byte(table), &routes) != nil {
 			return n, fmt.Errorf("ip route prints no JSON")
 		}
 		for _, r := range routes {

@@ -75,7 +75,8 @@ func (r networkReader) RunScript(ctx context.Context, c ssh.Command) ([]byte, er
 			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(cluster.InterfacesPath)},
 			{"login", "10.0.0.99 1 " + r.address.String() + " 22"},
 			{"kernel", `[{"ifname":"eno1","addr_info":` + string(list) + `}]`}, {"cib", "<configuration/>"},
-			{"lines"}, {"monitors"}, {"listeners"}, {"groups"}, {"connections"}, {"mounts"}, {"routes"}, {"cluster.fw"}, {"host.fw"}, {"end"},
+			{"lines"}, {"monitors"}, {"listeners"}, {"groups"}, {"connections"}, {"mounts"}, {"routes"}, {"cluster.fw"}, {"host.fw"},
+			{"storage"}, {"routes6"}, {"end"},
 		} {
 			fmt.Fprintf(&answer, "%s 0 %d\n%s\n", section[0], len(section[1]), section[1])
 		}
