@@ -69,7 +69,8 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	}
 	addName, dropName := r.planHosts()
 	for path, edited := range r.sbdFiles() { // a node has one of them
-		p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+path, n.Name+":"+path, survey.Nodes[n.Name][path].Out, edited)
+		old := survey.Nodes[n.Name][path].Unchecked() // only a file that was read has been edited
+		p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+path, n.Name+":"+path, []byte(old), edited)
 	}
 	var steps []node.Step
 	switch {
@@ -136,7 +137,7 @@ func (r *renaming) check() {
 			"the machine calls itself %s", own)
 	}
 	if v.IsPVE() && ps.Err() == nil {
-		pve.CheckRename(ps, v, n, strings.TrimSpace(string(r.survey.Shared["busy"].Out)), r.to)
+		pve.CheckRename(ps, v, n, strings.TrimSpace(r.survey.sharedText("busy")), r.to)
 	}
 	r.survey.check(ps, v, n, r.from, r.to)
 }
@@ -320,7 +321,7 @@ func (r *renaming) planPVE() []node.Step {
 	var moved pve.Renaming
 	if r.from != r.to {
 		moved = pve.PlanRename(v, r.plan, r.survey.pveFiles(v), r.from, r.to)
-		pve.WarnOfNewHome(&r.problems, v, r.n, r.from, r.to, len(r.survey.Shared["firewall"].Out) > 0)
+		pve.WarnOfNewHome(&r.problems, v, r.n, r.from, r.to, r.survey.sharedText("firewall") != "")
 	}
 	if len(r.reload)+len(moved.Purge)+len(r.planHostname()) == 0 {
 		return moved.Move
@@ -365,7 +366,7 @@ func (r *renaming) withProofOfResources(steps, dropName []node.Step) (before, af
 // restarts there: the controllers that have dropped the node from their caches learn of it only from a new membership.
 func (r *renaming) planPacemaker() []node.Step {
 	v, n, p, ps := r.v, r.n, r.plan, &r.problems
-	cib := pacemaker.EditsForRename(ps, v, n, r.survey.Shared["cib"].Out, r.from, r.to)
+	cib := pacemaker.EditsForRename(ps, v, n, []byte(r.survey.sharedText("cib")), r.from, r.to)
 	r.checkResources(cib)
 	edits := cib.Edits
 	before, after := edits.Describe()

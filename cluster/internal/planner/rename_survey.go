@@ -91,10 +91,14 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 			return nil, nil
 		}
 		out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("rename-look"), Args: args})
+		var sections map[string]node.Section
+		if err == nil {
+			sections, err = parseNameAnswer(out)
+		}
 		if err != nil {
 			return nil, node.WrapError(name, fmt.Errorf("look for the name %s: %w", from, err))
 		}
-		return node.ParseSections(out)
+		return sections, nil
 	}
 	var mu sync.Mutex
 	err = node.Each(v.Names(), func(name string) error {
@@ -120,6 +124,24 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 	return survey, err
 }
 
+// parseNameAnswer fails if something that a rename has to change could not be read.
+func parseNameAnswer(out []byte) (map[string]node.Section, error) {
+	sections, err := node.ParseSections(out)
+	if err != nil {
+		return nil, err
+	}
+	const noMatch, noFile = 1, 2
+	r := script.NewReader(sections)
+	r.Optional("cib", "cibadmin")
+	r.Optional("pcs", "grep", noMatch, noFile)
+	r.Optional("firewall", "grep", noMatch, noFile)
+	r.Optional("busy", "list the locked guests")
+	for _, file := range pve.FilesWithNames() {
+		r.Optional("pve:"+file, "read /etc/pve/"+file)
+	}
+	return sections, r.Err()
+}
+
 // query returns the names to search for. If only the domain changes, Pacemaker's resources still see another name.
 func (r *renaming) query() search.Query {
 	names := r.formerNames()
@@ -141,15 +163,20 @@ func (s NameSurvey) agentsWithName() []string {
 }
 
 func (s NameSurvey) text(name, section string) string {
-	return strings.TrimSpace(string(s.Nodes[name][section].Out))
+	// Unchecked: a node need not have /etc/hostname or a manager of Ceph. parseNameAnswer has checked the rest.
+	return strings.TrimSpace(s.Nodes[name][section].Unchecked())
+}
+
+func (s NameSurvey) sharedText(section string) string {
+	return s.Shared[section].Unchecked() // parseNameAnswer has checked it
 }
 
 // pveFiles returns the files of /etc/pve that may name a node.
 func (s NameSurvey) pveFiles(v *view.View) map[string]string {
 	files := maps.Clone(v.PVEMember().PVE.Files)
-	for name, section := range s.Shared {
+	for name := range s.Shared {
 		if file, ok := strings.CutPrefix(name, "pve:"); ok {
-			files[file] = string(section.Out)
+			files[file] = s.sharedText(name)
 		}
 	}
 	return files
