@@ -63,11 +63,20 @@ func readVersions(ctx context.Context, n node.Node) (Records, error) {
 	if err != nil {
 		return Records{}, fmt.Errorf("read the versions: %w", err)
 	}
-	r := Records{Kernel: strings.TrimSpace(string(sections["kernel"].Out))}
-	for line := range strings.Lines(string(sections["packages"].Out)) {
+	return parseVersions(sections)
+}
+
+func parseVersions(sections map[string]node.Section) (Records, error) {
+	var someAreMissing []int // rpm exits with their number, and dpkg-query with 1
+	for i := range packageNames {
+		someAreMissing = append(someAreMissing, i+1)
+	}
+	answer := script.NewReader(sections)
+	r := Records{Kernel: strings.TrimSpace(answer.Text("kernel", "read the version of the kernel"))}
+	for line := range strings.Lines(answer.Optional("packages", "list the packages", someAreMissing...)) {
 		if words := strings.Fields(line); len(words) == 3 && words[0] == "installed" {
 			r.Packages = append(r.Packages, Package{words[1], words[2]})
 		}
 	}
-	return r, nil
+	return r, answer.Err()
 }
