@@ -68,8 +68,9 @@ list_resource_units() {
 # list_enabled_resources: prints the units that start the daemon of a resource at boot. It names the OCF agents, because
 # others need the unit of their name, as docker and iscsi do.
 list_enabled_resources() {
-  local class type kind unit
-  list_resources | while read -r _ class type kind; do
+  local resources class type kind unit
+  resources=$(list_resources) || return
+  while read -r _ class type kind; do
     [ "$kind" = single ] || continue
     case $class:${type,,} in
     ocf:pgsql | ocf:mysql | ocf:mariadb | ocf:redis | ocf:rabbitmq-* | ocf:nfsserver | ocf:dhcpd | ocf:named | ocf:slapd | \
@@ -81,7 +82,7 @@ list_enabled_resources() {
     ocf:*) ;;
     *) [ "$(systemctl is-enabled -- "$type")" != enabled ] || echo "$type" ;;
     esac
-  done | sed 's/\.service$//' | sort -u
+  done <<<"$resources" | sed 's/\.service$//' | sort -u
 }
 
 starts_daemon_at_boot() { # UNIT: Debian's postgresql.service only groups the units of the instances

@@ -128,8 +128,12 @@ func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 }
 
 // warnOfEnabledUnits is for a node that may reboot.
-func warnOfEnabledUnits(ps *problem.Problems, name string, units []string) {
-	for _, unit := range units {
+func warnOfEnabledUnits(ps *problem.Problems, name string, s Survey) {
+	if s.EnabledErr != nil {
+		ps.Warn(problem.CodeNoAnswer, name, "see whether cibadmin --query works there",
+			"it is unknown whether a resource of pacemaker also starts at boot: %v", s.EnabledErr)
+	}
+	for _, unit := range s.EnabledUnits {
 		ps.Warn(problem.CodeLeftToDo, name, "there: "+ssh.Quote("systemctl", "disable", unit),
 			"%s is a resource of pacemaker and also starts at boot, so it would run twice after a reboot", unit)
 	}

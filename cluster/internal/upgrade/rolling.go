@@ -102,7 +102,7 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 			f.Reboot = always
 		}
 		if f.Reboot != never {
-			warnOfEnabledUnits(&ps, n.Name, survey.EnabledUnits)
+			warnOfEnabledUnits(&ps, n.Name, survey)
 		}
 		f.Withheld = append([]Withheld{}, survey.Withheld...)
 		forecasts = append(forecasts, f)
@@ -116,7 +116,7 @@ func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.P
 	var ps problem.Problems
 	var forecasts []Forecast
 	for _, n := range chosen {
-		warnOfEnabledUnits(&ps, n.Name, surveys[n.Name].EnabledUnits)
+		warnOfEnabledUnits(&ps, n.Name, surveys[n.Name])
 		forecasts = append(forecasts, newForecast(v, n, always))
 	}
 	plan, err := planTurns(s, v, ps, forecasts, surveys)

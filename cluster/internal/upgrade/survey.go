@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/script"
 )
 
 // Survey is what a node reports before it goes down, beyond its facts.
@@ -18,6 +19,7 @@ type Survey struct {
 	CephState    ceph.State // set by AskCeph
 	Host         *pve.Host  // set by AskGuests, also for nodes that are not chosen
 	EnabledUnits []string   // resources of Pacemaker that also start at boot; not read for a stop
+	EnabledErr   error      // why they are not known
 
 	// The rest is read only for an upgrade.
 	Updates      []Package
@@ -90,8 +92,12 @@ func (all Surveys) inventory() pve.Inventory {
 }
 
 func parseSurvey(sec map[string]node.Section) Survey {
-	text := func(name string) string { return strings.TrimSpace(string(sec[name].Out)) }
-	s := Survey{Machine: verdict.ParseMachine(sec), EnabledUnits: strings.Fields(text("enabled"))}
+	// Unchecked: a refresh or a list of updates that fails has a section of its own. The other lists only say what is withheld,
+	// and why. dnf ends them with an error status as a rule.
+	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
+	r := script.NewReader(sec)
+	s := Survey{Machine: verdict.ParseMachine(sec), EnabledUnits: strings.Fields(r.Optional("enabled", "crm_node or cibadmin"))}
+	s.EnabledErr = r.Err()
 	if _, isAsked := sec["manager"]; !isAsked {
 		return s
 	}
