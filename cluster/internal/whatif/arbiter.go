@@ -43,7 +43,12 @@ func (c *cluster) readRoutes(ctx context.Context, nodes map[string]node.Node) {
 		}
 		out, _ := shell.RunScript(ctx, command)
 		sec, err := node.ParseSections(out)
-		if r, isFound := parseRoute(string(sec["connection"].Out), string(sec["neighbours"].Out)); isFound {
+		answer := script.NewReader(sec)
+		connection, neighbours := answer.Text("connection", "ss"), ""
+		if c.v.IsPVE() { // the arbiter may be a guest
+			neighbours = answer.Text("neighbours", "ip neigh")
+		}
+		if r, isFound := parseRoute(connection, neighbours); isFound && answer.Err() == nil {
 			mu.Lock()
 			defer mu.Unlock()
 			c.routes[name] = r
@@ -126,6 +131,9 @@ func (c *cluster) findDeviceVoters(e *failure.Effects, f Failure, groups [][]*vi
 	device := c.conf.Quorum.Device
 	if device == nil {
 		return nil
+	}
+	if f.Kind == Node && len(c.routes) == 0 && slices.ContainsFunc(c.members, c.hasDeviceVote) {
+		e.AddUnknown("make sure that ss and ip work on the nodes", "it is unknown whether the arbiter runs on the node that fails")
 	}
 	isLMS := strings.HasSuffix(device.Algorithm, "lms")
 	var voters []*view.Node
