@@ -8,17 +8,19 @@ import (
 	"clusterctl/internal/dev/nodetest"
 )
 
-// Parts of manager_status as pve-ha-manager 5.2.0 wrote it.
+// States of HA, as decode_ha_status prints them.
 const (
-	haStarted   = `{"service_status":{"vm:102":{"state":"started","node":"n2","uid":"aBR/Vyr2ncw89Q+4f5iVDg"}}}`
-	haMigrating = `{"service_status":{"vm:102":{"node":"n2","state":"migrate","target":"n3","uid":"UisH71eEpvJp0UpixAEthg"}}}`
-	haDrained   = `{"node_status":{"n3":"maintenance"},"node_request":{"n3":{"maintenance":1}},` +
-		`"service_status":{"vm:102":{"state":"started","node":"n2","running":1,"maintenance_node":"n3"}}}`
-	haDisarmed = `{"disarm":{"state":"disarmed","mode":"ignore"},"service_status":{"vm:102":{"state":"started","node":"n2"}}}`
+	haStarted   = "guest vm:102 started n2 -"
+	haMigrating = "guest vm:102 migrate n2 n3"
+	haDrained   = "node n3 maintenance\nmaintenance n3\n" + haStarted
+	haDisarmed  = "disarm disarmed ignore\n" + haStarted
 )
 
+// alreadyDecoded lets these tests run on a machine without Perl. The decoders have their test in internal/script.
+const alreadyDecoded = "\njson_rows() { cat; }\n"
+
 func TestOpsFollowTheFilesOfHA(t *testing.T) {
-	const imitations = `
+	const imitations = alreadyDecoded + `
 host=$1 unit=pve-ha-lrm name=
 uname() { echo "$host.example.com"; }
 is_pve_writable() { [ "$host" != cut-off ]; }
@@ -57,7 +59,7 @@ true`
 }
 
 func TestANodeIsVacantOnlyIfThatIsKnown(t *testing.T) {
-	const imitations = `
+	const imitations = alreadyDecoded + `
 uname() { echo n2; }
 is_pve_writable() { timeout 5 true; }
 sleep() { SECONDS=$((SECONDS + 1000)); }

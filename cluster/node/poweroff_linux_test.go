@@ -14,7 +14,7 @@ func runPowerOff(t *testing.T, dir, code string) string {
 	t.Helper()
 	source := strings.NewReplacer("/etc/pve", dir, node.JournalDir, dir).Replace(script.Change("poweroff.sh"))
 	stubs := map[string]string{"systemctl": "exit 1", "systemd-run": "exit 1", "poweroff": "exit 1", "sync": ""}
-	return string(nodetest.RunScript(t, source, stubs, "eval", "cd "+dir+"\n"+code))
+	return string(nodetest.RunScript(t, source, stubs, "eval", "cd "+dir+alreadyDecoded+code))
 }
 
 func TestOtherNodesStayUntilHAAndTheGuestsHaveStopped(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 // settleSteps sends op_settle until it is no longer pending, as the executor does, and prints each answer. HA
 // tries to move vm:102 every 10 s. The first $1 attempts fail, and the one after them succeeds.
-const settleSteps = `
+const settleSteps = alreadyDecoded + `
 ENTRY=/etc/pve phase=do failing=$1 attempt=0
 uname() { echo n2; }
 is_pve_writable() { true; }
@@ -18,9 +18,9 @@ journalctl() { echo 'VM is locked (backup)'; }
 sleep() {
   SECONDS=$((SECONDS + 10)) attempt=$((attempt + 1))
   if [ "$attempt" -gt "$failing" ]; then
-    echo '{}' >/etc/pve/ha/manager_status
+    echo 'master n1' >/etc/pve/ha/manager_status
   else
-    echo "{\"results\":{\"u/$attempt+\":{\"exit_code\":1,\"sid\":\"vm:102\",\"state\":\"migrate\"}}}" >/etc/pve/nodes/n2/lrm_status
+    echo "u/$attempt+ vm:102 migrate 1" >/etc/pve/nodes/n2/lrm_status
   fi
 }
 status=79
@@ -32,7 +32,7 @@ done`
 
 func TestTheWaitForHAEndsAtTheSecondFailedMigration(t *testing.T) {
 	const (
-		earlierFailure = `{"results":{"old":{"sid":"vm:102","state":"migrate","exit_code":1}},"mode":"maintenance"}`
+		earlierFailure = "old vm:102 migrate 1"
 		task           = "tasks/A/UPID:n2:00001F00:0000BEEF:6B2F000A:qmigrate:102:root@pam:"
 		otherTask      = "tasks/B/UPID:n2:00001F01:0000BEF0:6B2F000B:qmigrate:1020:root@pam:"
 		log            = "can't migrate local disk 'local:iso/a.iso': local cdrom image\nTASK ERROR: migration aborted\n"

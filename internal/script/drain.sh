@@ -56,8 +56,7 @@ begin_standby() {
 # shellcheck disable=SC2154 # read_ha sets the variables
 begin_maintenance() {
   read_ha
-  if [[ $ha_status == *"\"$ha_node\":{\"maintenance\":1}"* ]] ||
-    grep -qxF "enable-node-maintenance $ha_node" <<<"$ha_commands"; then
+  if ha_shows maintenance "$ha_node" || grep -qxF "enable-node-maintenance $ha_node" <<<"$ha_commands"; then
     while_connected await_ha_state maintenance
     return
   fi
@@ -73,7 +72,7 @@ set_maintenance() { # enable|disable STATE
 
 await_ha_state() { # STATE: HA needs two minutes to replace a master that has died
   local deadline=$((SECONDS + 180))
-  until read_ha && [[ -z $ha_commands && $ha_status == *"\"$ha_node\":\"$1\""* ]]; do
+  until read_ha && [ -z "$ha_commands" ] && ha_shows node "$ha_node" "$1"; do
     if [ "$SECONDS" -ge "$deadline" ]; then
       fail "HA does not show the node as $1 after three minutes (ha-manager status)"
       return

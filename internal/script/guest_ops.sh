@@ -1,5 +1,5 @@
 # The Ops for Proxmox VE's guests outside HA; internal/op/guests.go says what they do.
-# Needs: guests.sh ha.sh pmxcfs.sh units.sh
+# Needs: guests.sh ha.sh json.sh pmxcfs.sh units.sh
 
 MIGRATION_UNIT=clusterctl-migrate
 MIGRATIONS=/run/clusterctl-migrate      # the state of that unit
@@ -17,6 +17,10 @@ list_own_guests() { # those whose configuration is on this node
   files=$(timeout -s KILL 10 find /etc/pve/local/ -name '[0-9]*.conf') || fail "/etc/pve cannot be read (systemctl status pve-cluster)" ||
     return
   sed -n 's|.*/qemu-server/\([0-9]*\)\.conf$|vm:\1|p; s|.*/lxc/\([0-9]*\)\.conf$|ct:\1|p' <<<"$files"
+}
+
+list_paused_vms() { # qm list calls them running. A VM that does not answer counts as running
+  ask_vm_states | decode_vm_states | awk '$2 ~ /^(paused|postmigrate|prelaunch)$/ { print $1 }'
 }
 
 print_lock() { # GUEST: the sections of snapshots do not count
@@ -151,7 +155,7 @@ list_due_moves() { # prints the words GUEST=NODE of $name whose guest is still h
   [[ $name == *=* ]] || return 0
   own=$(list_own_guests) || return
   is_listed stopped "$name" || own=$(keep_listed "$own" "$(list_running_guests)")
-  running=$(timeout -s KILL 10 sed -n 's/^ *"\([^"]*\)": {.*"online": 1.*/\1/p' /etc/pve/.members)
+  running=$(timeout -s KILL 10 cat /etc/pve/.members | decode_pve_members | awk '$2 == 1 { print $1 }')
   for move in $name; do
     # A rollback goes on without a node that is down. That node remembers its guests.
     [[ $phase == 'do' ]] || is_listed "${move#*=}" "$running" || continue

@@ -17,20 +17,23 @@ list_running_guests() { # paused ones too
   done
 }
 
-# list_paused_vms: qm list calls them running. A VM that does not answer counts as running.
-# shellcheck disable=SC2016
-list_paused_vms() {
+# ask_vm_states: prints the JSON with which each VM answers query-status. QEMU repeats the id of the request, which is the
+# guest's. A VM that does not answer is left out.
+# shellcheck disable=SC2016 # Perl, not shell
+ask_vm_states() {
   perl -MIO::Socket::UNIX -e '
     $SIG{PIPE} = "IGNORE";
     $SIG{ALRM} = sub { die };
     for my $socket (@ARGV) {
+      my ($number) = $socket =~ /(\d+)\.qmp$/ or next;
+      my $id = qq("vm:$number");
       eval {
         alarm 3;
         my $qmp = IO::Socket::UNIX->new($socket) or die;
-        print $qmp q({"execute":"qmp_capabilities"}{"execute":"query-status"}), "\n";
+        print $qmp qq({"execute":"qmp_capabilities"}{"execute":"query-status","id":$id}\n);
         while (my $line = <$qmp>) {
-          my ($status) = $line =~ /"return".*"status": *"([a-z-]+)"/ or next;
-          print "vm:$1\n" if $status =~ /^(paused|postmigrate|prelaunch)$/ && $socket =~ /(\d+)\.qmp$/;
+          next if index($line, $id) < 0;
+          print $line;
           last;
         }
       };

@@ -7,13 +7,13 @@ print_guest_configurations() { # each line begins with its file. Descriptions an
   return 0
 }
 
-# list_vm_processes: prints for each VM its number, the KiB that it uses, and the version of its machine type. Without
+# list_vm_processes: prints as JSON each VM's id, the KiB that it uses, and the version of its machine type. Without
 # a version of its own, a VM has that of the QEMU which started it. The dash stands for the installed one.
 list_vm_processes() {
   local file pid key value used version
   for file in /run/qemu-server/*.pid; do
     { read -r pid <"$file"; } 2>/dev/null
-    [[ $pid =~ ^[0-9]+$ && -d /proc/$pid ]] || continue
+    [[ $file =~ /[0-9]+\.pid$ && $pid =~ ^[0-9]+$ && -d /proc/$pid ]] || continue
     used=0 version=-
     while read -r key value _; do
       [[ $key != VmRSS: && $key != VmSwap: ]] || used=$((used + value))
@@ -25,13 +25,13 @@ list_vm_processes() {
       version=${BASH_REMATCH[1]}
     fi
     file=${file##*/}
-    echo "${file%.pid} $used $version"
+    printf '{"id":"vm:%d","kib":%d,"machine":"%s"}\n' "${file%.pid}" "$used" "$version"
   done
 }
 
 look_at_guests() {
   run guests list_running_guests
-  run paused list_paused_vms
+  run vm-states ask_vm_states
   run tasks list_guest_tasks
   run processes list_vm_processes
   run configurations timeout -s KILL 30 bash -c "$(declare -f print_guest_configurations); print_guest_configurations"

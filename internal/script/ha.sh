@@ -1,18 +1,19 @@
 # The Ops for Proxmox VE's HA.
-# Needs: pve.sh units.sh
+# Needs: json.sh pve.sh units.sh
 
 # States of guests. pve-ha-lrm does not exit while it has an active one.
 HA_MOVING='migrate|relocate|request_start_balance'
 HA_ACTIVE="$HA_MOVING|started|request_stop|fence|recovery"
 
-# read_ha: sets ha_node, ha_commands and ha_status. It fails if a file exists and cannot be read. A command moves from the
-# queue into the status, so the queue is read first.
+# read_ha: sets ha_node, ha_commands and ha_status, which has the lines of decode_ha_status. It fails if a file exists
+# and cannot be read. A command moves from the queue into the status, so the queue is read first.
 read_ha() {
   local status=0
   ha_node=$(uname -n)
   ha_node=${ha_node%%.*}
   ha_commands=$(print_ha_file /etc/pve/ha/crm_commands) || status=1
   ha_status=$(print_ha_file /etc/pve/ha/manager_status) || status=1
+  [ -z "$ha_status" ] || ha_status=$(decode_ha_status <<<"$ha_status") || status=1
   return "$status"
 }
 
@@ -26,23 +27,28 @@ print_ha_file() { # FILE: a missing file is empty
 }
 
 list_ha_guests() { # STATES: prints the guests in these states that are on this node, or on their way to it
-  grep -oE '"[a-z]+:[0-9]+":\{[^{}]*\}' <<<"$ha_status" |
-    grep -F -e "\"node\":\"$ha_node\"" -e "\"target\":\"$ha_node\"" |
-    grep -E "\"state\":\"($1)\"" |
-    cut -d '"' -f 2 |
+  awk -v node="$ha_node" -v states="^($1)\$" '$1 == "guest" && $3 ~ states && ($4 == node || $5 == node) { print $2 }' <<<"$ha_status" |
     paste -s -d ' '
+}
+
+ha_shows() { # WORD...: reports whether a line of ha_status begins with these words
+  [[ $'\n'$ha_status$'\n' == *$'\n'"$*"[[:space:]]* ]]
+}
+
+is_ha_ignoring() {
+  ha_shows disarm disarming ignore || ha_shows disarm disarmed ignore
 }
 
 describe_ha_change() { # prints what HA is about to do that may move a guest from or to this node
   local guests
-  if [ -n "$ha_commands" ] || [[ $ha_status == *'"state":"disarming"'* ]]; then
+  if [ -n "$ha_commands" ] || ha_shows disarm disarming; then
     echo "HA has not carried out its queued commands"
-  elif [[ $ha_status == *'"state":"disarmed"'* ]]; then
+  elif ha_shows disarm disarmed; then
     return 0
-  elif [[ $ha_status == *"\"$ha_node\":{\"maintenance\":1}"* ]]; then
+  elif ha_shows maintenance "$ha_node"; then
     guests=$(list_ha_guests "$HA_ACTIVE")
     [ -z "$guests" ] || echo "the node is in maintenance mode, and HA has not moved $guests away"
-  elif [[ $ha_status == *"\"$ha_node\":\"maintenance\""* ]]; then
+  elif ha_shows node "$ha_node" maintenance; then
     echo "the node has not left maintenance mode, after which its guests move back"
   fi
 }
@@ -119,10 +125,8 @@ check_migrations() {
 
 list_failed_migrations() { # prints the id and the guest of each such result of this node's pve-ha-lrm
   print_ha_file "/etc/pve/nodes/$ha_node/lrm_status" |
-    grep -oE '"[^"]+":\{[^{}]*\}' |
-    grep -E '"state":"(migrate|relocate)"' |
-    grep -E '"exit_code":"?[1-9]' |
-    sed -E 's/^"([^"]+)".*"sid":"([^"]+)".*/\1 \2/'
+    decode_lrm_results |
+    awk '$3 ~ /^(migrate|relocate)$/ && $4 ~ /^[1-9]/ { print $1, $2 }'
 }
 
 # print_migration_error GUEST: the last line of a task says only "migration aborted". Some errors, such as a lock, come
@@ -170,7 +174,7 @@ op_dismiss() {
 op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog running, which then resets the node
   is_unit_up "$unit" || return 0
   read_ha
-  if [[ $unit == pve-ha-lrm && $ha_status == *'"mode":"ignore"'* && -n $(list_ha_guests "$HA_ACTIVE") ]]; then
+  if [[ $unit == pve-ha-lrm && -n $(list_ha_guests "$HA_ACTIVE") ]] && is_ha_ignoring; then
     return 0 # HA is disarmed: pve-ha-lrm would take the watchdog, and never exit
   fi
   if ! while_connected timeout 300 systemctl stop "$unit"; then

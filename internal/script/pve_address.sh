@@ -1,5 +1,5 @@
 # The Op that gives a node of Proxmox VE another management address.
-# Needs: pmxcfs.sh
+# Needs: json.sh pmxcfs.sh
 
 op_readdress() { # pmxcfs resolves the node's name only when it starts
   local deadline
@@ -31,7 +31,7 @@ op_readdress() { # pmxcfs resolves the node's name only when it starts
 has_pmxcfs_address() {
   local host
   host=$(uname -n)
-  timeout -s KILL 5 grep -sF "\"${host%%.*}\": {" /etc/pve/.members | grep -qF "\"ip\": \"$name\""
+  timeout -s KILL 5 cat /etc/pve/.members 2>/dev/null | decode_pve_members | cut -d ' ' -f 1,3 | grep -qxF "${host%%.*} $name"
 }
 
 has_certificate_address() {

@@ -29,7 +29,7 @@ replace_failed_start() { # RESOURCE NODE
 op_reclaimguest() { # HA leaves the state error only for a guest that is disabled
   local status
   read_ha || return 1
-  if has_ha_fields '"state":"error"'; then
+  if ha_shows guest "$name" error; then
     : >"$ENTRY/disabled-$name"
     ha-manager set "$name" --state disabled >&2 </dev/null || return 1
   fi
@@ -40,27 +40,18 @@ op_reclaimguest() { # HA leaves the state error only for a guest that is disable
     fail "$name is still disabled; run: ha-manager set $name --state started" || return
   rm -f "$ENTRY/disabled-$name"
   [ "$status" = 0 ] || return 1
-  await_ha_fields '"state":"started"'
+  await_ha_guest started
 }
 
 fetch_disabled_guest() {
-  await_ha_fields '"state":"stopped"' || return
-  has_ha_fields "\"node\":\"$ha_node\"" || ha-manager relocate "$name" "$ha_node" >&2 </dev/null || return
-  await_ha_fields '"state":"stopped"' "\"node\":\"$ha_node\""
+  await_ha_guest stopped || return
+  ha_shows guest "$name" stopped "$ha_node" || ha-manager relocate "$name" "$ha_node" >&2 </dev/null || return
+  await_ha_guest stopped "$ha_node"
 }
 
-# shellcheck disable=SC2154
-has_ha_fields() { # FIELD...: reports whether HA's status of the guest $name has all of them
-  local field record
-  record=$(grep -oE "\"$name\":\{[^{}]*\}" <<<"$ha_status")
-  for field; do
-    [[ $record == *"$field"* ]] || return 1
-  done
-}
-
-await_ha_fields() { # FIELD...: local disks may have to be copied
+await_ha_guest() { # STATE [NODE]: local disks may have to be copied
   local deadline=$((SECONDS + 540))
-  until read_ha && has_ha_fields "$@"; do
+  until read_ha && ha_shows guest "$name" "$@"; do
     [ "$SECONDS" -lt "$deadline" ] || fail "HA has not brought $name back (ha-manager status)" || return
     sleep 1
   done

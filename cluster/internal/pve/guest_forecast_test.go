@@ -28,7 +28,8 @@ func hostOf(name string, own texts) *Host {
 	for key, text := range all {
 		sections[key] = node.Section{Out: []byte(text)}
 	}
-	return parseHost(sections, name, nil)
+	host, _ := parseHost(sections, name, nil) // the fuzzer also plans with what is left of a bad answer
+	return host
 }
 
 // running returns the sections of a node on which guests run. Each file begins with its guest and a line end.
@@ -104,10 +105,10 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 		{file: "vm:1\nscsi0: few:vm-1-disk-0", want: "shutdown n2 lacks the storage few"},
 		{file: "vm:1\nnet0: e1000,bridge=vmbr1", want: "shutdown n2 lacks the bridge vmbr1"},
 		{file: "vm:1\nmemory: current=8193", want: "shutdown no node that could run it has 8193 MiB of memory left"},
-		{file: "vm:1\nmemory: 16384", n1: texts{"processes": "1 4194304 -"}, want: "live n2"},
-		{file: "vm:1\nmemory: 16384\nhugepages: 2", n1: texts{"processes": "1 4096 -"}, want: "shutdown no node that could run it has 16384 MiB of memory left"},
+		{file: "vm:1\nmemory: 16384", n1: texts{"processes": `{"id":"vm:1","kib":4194304,"machine":"-"}`}, want: "live n2"},
+		{file: "vm:1\nmemory: 16384\nhugepages: 2", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"-"}`}, want: "shutdown no node that could run it has 16384 MiB of memory left"},
 		{file: "vm:1\n", n2: texts{"qemu": "version 9.2.0"}, want: "shutdown n2 has QEMU 9.2, and it needs 10.0"},
-		{file: "vm:1\n", n1: texts{"processes": "1 4096 9.2"}, n2: texts{"qemu": "version 9.2.0"}, want: "live n2"},
+		{file: "vm:1\n", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"9.2"}`}, n2: texts{"qemu": "version 9.2.0"}, want: "live n2"},
 		{file: "vm:1\ncpu: host,flags=+aes", want: "live n2"},
 		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": "AuthenticAMD 25 1"}, want: "shutdown n2 has another processor, and it has cpu: host"},
 		{file: "ct:1\nrootfs: local:1/a.raw\ndev0: /dev/net/tun", n2: texts{"qemu": ""}, want: "restart n2"},

@@ -3,7 +3,10 @@ package pve
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -88,10 +91,13 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 		if err == nil {
 			sec, err = node.ParseSections(out)
 		}
+		var host *Host
+		if err == nil {
+			host, err = parseHost(sec, name, homesOf(f.PVE))
+		}
 		if err != nil {
 			return node.WrapError(name, fmt.Errorf("look at its guests: %w", err))
 		}
-		host := parseHost(sec, name, homesOf(f.PVE))
 		mu.Lock()
 		defer mu.Unlock()
 		inventory[name] = host
@@ -113,8 +119,46 @@ func homesOf(p *node.PVE) map[string]string {
 	return homes
 }
 
+// vmState is QEMU's answer to query-status. A VM that has not answered counts as running.
+type vmState struct {
+	ID     string
+	Return struct{ Status string }
+}
+
+func (s vmState) guest() string { return s.ID }
+
+// isPaused agrees with list_paused_vms in script/guest_ops.sh.
+func (s vmState) isPaused() bool {
+	return slices.Contains([]string{"paused", "postmigrate", "prelaunch"}, s.Return.Status)
+}
+
+// vmProcess is a line of list_vm_processes.
+type vmProcess struct {
+	ID      string
+	KiB     uint64
+	Machine string
+}
+
+func (p vmProcess) guest() string { return p.ID }
+
+// decodeByGuest reads a series of JSON objects.
+func decodeByGuest[T interface{ guest() string }](text string) (map[string]T, error) {
+	all, decoder := map[string]T{}, json.NewDecoder(strings.NewReader(text))
+	for {
+		var one T
+		err := decoder.Decode(&one)
+		if errors.Is(err, io.EOF) {
+			return all, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("decode the state of a VM: %w", err)
+		}
+		all[one.guest()] = one
+	}
+}
+
 // parseHost reads the answer of look_at_guests. It leaves out a guest that is only arriving from another node.
-func parseHost(sec map[string]node.Section, name string, homes map[string]string) *Host {
+func parseHost(sec map[string]node.Section, name string, homes map[string]string) (*Host, error) {
 	text := func(section string) string { return string(sec[section].Out) }
 	h := &Host{
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
@@ -126,30 +170,27 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		}
 	}
 	for _, f := range linesOfThree(text("tasks")) {
-		h.Tasks = append(h.Tasks, Task{f[0], strings.TrimPrefix(f[1], "-"), strings.TrimPrefix(f[2], "-")})
+		h.Tasks = append(h.Tasks, Task{Kind: f[0], Number: strings.TrimPrefix(f[1], "-"), Target: strings.TrimPrefix(f[2], "-")})
 	}
-	processes := map[string][]string{}
-	for _, f := range linesOfThree(text("processes")) {
-		processes["vm:"+f[0]] = f
-	}
-	configs, paused := parseGuestConfigs(text("configurations")), strings.Fields(text("paused"))
+	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
+	states, statesErr := decodeByGuest[vmState](text("vm-states"))
+	configs := parseGuestConfigs(text("configurations"))
 	for id := range strings.FieldsSeq(text("guests")) {
-		g := RunningGuest{GuestConfig: GuestConfig{ID: id}, IsPaused: slices.Contains(paused, id), Machine: h.QEMU}
+		g := RunningGuest{GuestConfig: GuestConfig{ID: id}, IsPaused: states[id].isPaused()}
 		if c := configs[id]; c != nil {
 			g.GuestConfig, g.IsKnown, g.Needs = *c, true, c.Memory
 		} else if !guestID.MatchString(id) || cmp.Or(homes[id], name) != name {
 			continue
 		}
-		if f := processes[id]; f != nil {
-			g.Machine = cmp.Or(parseQEMUVersion(f[2]), h.QEMU)
-			if kib, err := strconv.ParseUint(f[1], 10, 40); err == nil && kib > 0 && !g.HasHugePages {
-				g.Needs = int(kib >> 10)
-			}
+		process := processes[id]
+		g.Machine = cmp.Or(parseQEMUVersion(process.Machine), h.QEMU)
+		if process.KiB > 0 && process.KiB < 1<<40 && !g.HasHugePages {
+			g.Needs = int(process.KiB >> 10)
 		}
 		h.Guests = append(h.Guests, g)
 	}
 	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return compareGuestIDs(a.ID, b.ID) })
-	return h
+	return h, cmp.Or(processesErr, statesErr)
 }
 
 // compareGuestIDs orders guests by their numbers, as Proxmox VE lists them.

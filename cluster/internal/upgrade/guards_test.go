@@ -116,7 +116,7 @@ func TestANodeThatCarriesWorkAgainIsNeitherUpdatedNorRebooted(t *testing.T) {
 systemctl() { echo inactive; }; crm_node() { echo n2; }
 `
 		pacemaker = `is_unit_up() { [ "$1" = pacemaker ]; }; crm_mon() { echo '<node name="n2" resources_running="%s"/>'; }`
-		ha        = `is_pve() { true; }; read_ha() { ha_node=n2 ha_status='{"vm:102":{"state":"started","node":"%s"}}'; }`
+		ha        = `is_pve() { true; }; read_ha() { ha_node=n2 ha_status='guest vm:102 started %s -'; }`
 	)
 	for _, c := range []struct{ state, value, remedy string }{
 		{pacemaker, "0", ""}, {pacemaker, "1", "crm_standby --node n2 --update on"},

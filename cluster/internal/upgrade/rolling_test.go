@@ -123,8 +123,8 @@ func TestExitCodesThatAreNoFailure(t *testing.T) {
 
 func TestOnlyANodeThatWasNotInMaintenanceModeIsMarked(t *testing.T) {
 	const (
-		online      = `{"node_status":{"n1":"maintenance","n2":"online"},"node_request":{"n1":{"maintenance":1},"n2":{}}}`
-		maintenance = `{"node_status":{"n1":"online","n2":"maintenance"},"node_request":{"n2":{"maintenance":1}}}`
+		online      = "node n1 maintenance\nnode n2 online\nmaintenance n1"
+		maintenance = "node n1 online\nnode n2 maintenance\nmaintenance n2"
 	)
 	manager := map[string]string{"ha-manager": `echo "$*" >>"$ASKED.log"
 if [ "$3" = enable ]; then echo '` + maintenance + `'; else echo '` + online + `'; fi >"$ASKED"`}
