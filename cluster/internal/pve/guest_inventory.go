@@ -159,12 +159,22 @@ func decodeByGuest[T interface{ guest() string }](text string) (map[string]T, er
 
 // parseHost reads the answer of look_at_guests. It leaves out a guest that is only arriving from another node.
 func parseHost(sec map[string]node.Section, name string, homes map[string]string) (*Host, error) {
-	text := func(section string) string { return string(sec[section].Out) }
+	r := script.NewReader(sec)
+	text := func(section string) string { return r.Text(section, "read "+section) }
+	qemu := sec["qemu"].Unchecked() // a node without a working QEMU takes no VM
+	if strings.Contains(text("guests"), "vm:") {
+		qemu = r.Text("qemu", "kvm --version")
+	}
+	mappings := sec["pci"].Unchecked() // without this file, no device can migrate
+	files, err := sec["configurations"].Text()
+	if err != nil {
+		files = "" // the last file may lack lines. No guest is known then
+	}
 	h := &Host{
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
-		QEMU: parseQEMUVersion(text("qemu")), CPU: strings.Join(strings.Fields(text("cpu")), " "), Interfaces: strings.Fields(text("interfaces")),
+		QEMU: parseQEMUVersion(qemu), CPU: strings.Join(strings.Fields(text("cpu")), " "), Interfaces: strings.Fields(text("interfaces")),
 	}
-	for _, e := range strings.Split("\n"+strings.ReplaceAll(text("pci"), "\n\t", "\t"), "\n") {
+	for _, e := range strings.Split("\n"+strings.ReplaceAll(mappings, "\n\t", "\t"), "\n") {
 		if mapping, _, _ := strings.Cut(e, "\t"); strings.Contains(e, "\tlive-migration-capable 1") {
 			h.livePCI = append(h.livePCI, mapping)
 		}
@@ -174,7 +184,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 	}
 	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
 	states, statesErr := decodeByGuest[vmState](text("vm-states"))
-	configs := parseGuestConfigs(text("configurations"))
+	configs := parseGuestConfigs(files)
 	for id := range strings.FieldsSeq(text("guests")) {
 		g := RunningGuest{GuestConfig: GuestConfig{ID: id}, IsPaused: states[id].isPaused()}
 		if c := configs[id]; c != nil {
@@ -190,7 +200,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		h.Guests = append(h.Guests, g)
 	}
 	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return compareGuestIDs(a.ID, b.ID) })
-	return h, cmp.Or(processesErr, statesErr)
+	return h, cmp.Or(r.Err(), processesErr, statesErr)
 }
 
 // compareGuestIDs orders guests by their numbers, as Proxmox VE lists them.

@@ -45,3 +45,18 @@ func FuzzVMStates(f *testing.F) {
 		}
 	})
 }
+
+func TestGuestsThatWereReadInPart(t *testing.T) {
+	guest := nodetest.Section("guests", 0, "vm:100")
+	for section, isError := range map[string]bool{"pci": false, "vm-states": true, "tasks": true, "qemu": true, "cpu": true} {
+		if _, err := parseAnswer(t, guest+nodetest.Section(section, 1, "")); (err != nil) != isError {
+			t.Errorf("%s: %v", section, err)
+		}
+	}
+	for status, isKnown := range map[int]bool{0: true, 137: false} {
+		h, err := parseAnswer(t, guest+nodetest.Section("configurations", status, "qemu-server/100.conf:cores: 1"))
+		if err != nil || h.Guests[0].IsKnown != isKnown {
+			t.Errorf("status %d: %+v, %v", status, h, err)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/downtime"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -187,6 +188,7 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 		}
 	}
 	var answer strings.Builder
+	answer.WriteString(nodetest.EmptySections(nodetest.GuestSections))
 	for name, text := range records {
 		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
 	}

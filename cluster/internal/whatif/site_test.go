@@ -136,6 +136,7 @@ func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 		maps.Copy(records, n.s.ownRecords(n.Name()))
 	}
 	var answer strings.Builder
+	answer.WriteString(nodetest.EmptySections(nodetest.GuestSections))
 	for name, text := range records {
 		fmt.Fprintf(&answer, "%s 0 %d\n%s\n", name, len(text), text)
 	}

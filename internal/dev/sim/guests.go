@@ -70,6 +70,9 @@ func (h *haManager) endPlainGuests(m *Machine) {
 
 // describeGuests adds the answer of look_at_guests to the sections. h may be nil.
 func (h *haManager) describeGuests(m *Machine, sections map[string]string) {
+	for _, name := range []string{"guests", "vm-states", "tasks", "processes", "configurations", "cpu", "interfaces"} {
+		sections[name] = ""
+	}
 	sections["memory"], sections["qemu"] = "MemTotal: 9000000 kB\nMemAvailable: 8000000 kB", "10.0"
 	for _, g := range h.plainGuestsOn(m) {
 		sections["configurations"] += g.file() + ":memory: 512\n"
