@@ -16,6 +16,18 @@ import (
 // resourceSite starts three nodes with fencing and these resources. The script prepare runs on each node before Pacemaker does.
 func resourceSite(t *testing.T, o lab.Options, prepare, resources string) *site {
 	t.Helper()
+	s, fencing := fencingSite(t, o, prepare, resources, "")
+	t.Cleanup(func() {
+		if len(fencing.Fenced()) > 0 {
+			t.Errorf("fenced: %v", fencing.Fenced())
+		}
+	})
+	return s
+}
+
+// fencingSite is resourceSite for a test in which nodes are fenced.
+func fencingSite(t *testing.T, o lab.Options, prepare, resources, constraints string) (*site, *lab.Fencing) {
+	t.Helper()
 	o.Links, o.Packages = 1, append(o.Packages, "pacemaker", "pacemaker-cli-utils", "resource-agents")
 	s := newSite(t, o)
 	s.onEach("systemctl kill -s KILL pacemaker; systemctl stop pacemaker corosync; rm -f /var/lib/pacemaker/cib/*\n" + prepare)
@@ -25,18 +37,13 @@ func resourceSite(t *testing.T, o lab.Options, prepare, resources string) *site 
 <crm_config><cluster_property_set id="options"><nvpair id="deadtime" name="dc-deadtime" value="5s"/></cluster_property_set></crm_config>
 <nodes/><resources><primitive id="fence" class="stonith" type="fence_lab">
 <instance_attributes id="plugs"><nvpair id="hosts" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
-` + resources + `</resources><constraints/></configuration><status/></cib>
+` + resources + `</resources><constraints>` + constraints + `</constraints></configuration><status/></cib>
 END`)
 	fencing, err := s.StartFencing(t.Context())
 	try(s, err)
-	t.Cleanup(func() {
-		fencing.Stop()
-		if len(fencing.Fenced()) > 0 {
-			t.Errorf("fenced: %v", fencing.Fenced())
-		}
-	})
+	t.Cleanup(fencing.Stop)
 	s.must(cli.ExitOK, "start", "--all", "--wait")
-	return s
+	return s, fencing
 }
 
 // takeSteps runs the commands that a refusal shows, in their order.

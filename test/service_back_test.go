@@ -96,11 +96,11 @@ func (s *site) cleanUp() {
 func TestNodeAFailedDrainGivesTheWorkBack(t *testing.T) {
 	t.Parallel()
 	s := greeterSite(t)
-	s.on("n2", "rm /etc/systemd/system/greeter.service; systemctl daemon-reload")
+	s.on("n2", "touch /run/fail-greeter") // no forecast can see that
 	s.bringsBack(cli.ExitPartial, "reboot", "n1", "--no-outage", "--healthy-for", "1s")
 
 	t.Log("when the cause is fixed, op resume drains the node again")
-	s.on("n2", greeterUnit)
+	s.on("n2", "rm /run/fail-greeter")
 	s.cleanUp()
 	s.says(s.must(cli.ExitOK, "op", "resume"), "put n1 into standby")
 	if got := s.askGreeter(); got != "n2" {

@@ -97,8 +97,8 @@ type PacemakerReader interface {
 
 var _ PacemakerReader = (*shellNode)(nil)
 
-func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, args ...string) (map[string]Section, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("pacemaker"), Args: args, Timeout: limit})
+func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, input [][]byte, args ...string) (map[string]Section, error) {
+	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("pacemaker"), Args: args, Stdin: input, Timeout: limit})
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, args 
 
 func (n *shellNode) LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error) {
 	// Unchecked: without output, pacemaker is neither active nor idle.
-	sec, err := n.askPacemaker(ctx, op.TimeLimit(), "watch_pacemaker", dc)
+	sec, err := n.askPacemaker(ctx, op.TimeLimit(), nil, "watch_pacemaker", dc)
 	if err != nil {
 		return PacemakerLook{}, fmt.Errorf("ask pacemaker: %w", err)
 	}
@@ -134,7 +134,11 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 		}
 		args = append(args, words)
 	}
-	sec, err := n.askPacemaker(ctx, time.Duration(1+len(phases))*time.Minute, args...)
+	var bans [][]byte
+	if len(phases) > 0 && len(phases[0].Bans) > 0 {
+		bans = append(bans, crm.BansAsXML(phases[0].Bans))
+	}
+	sec, err := n.askPacemaker(ctx, time.Duration(1+len(phases))*time.Minute, bans, args...)
 	states := make([]*crm.State, 1+len(phases))
 	for i := 0; err == nil && i < len(states); i++ {
 		states[i], err = crm.Parse(sec["state:"+strconv.Itoa(i)].uncheckedBytes())

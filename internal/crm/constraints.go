@@ -3,8 +3,6 @@ package crm
 import (
 	"encoding/xml"
 	"fmt"
-	"slices"
-	"strings"
 )
 
 // Constraints are the parts of the CIB that keep a resource from moving, and that crm_mon does not show.
@@ -19,7 +17,7 @@ type Relation struct{ ID, Resource, Other string }
 // ParseConstraints reads the section constraints of the CIB, and the value of the property shutdown-lock.
 // It leaves out constraints with resource sets.
 func ParseConstraints(text []byte, shutdownLock string) (Constraints, error) {
-	c := Constraints{HasShutdownLock: slices.Contains([]string{"true", "on", "yes", "y", "1"}, strings.ToLower(shutdownLock))}
+	c := Constraints{HasShutdownLock: IsTrue(shutdownLock)}
 	if len(text) > MaxSize {
 		return c, fmt.Errorf("the constraints have %d bytes, more than %d", len(text), MaxSize)
 	}

@@ -104,4 +104,5 @@ type Phase struct {
 	IsStandby bool     // the nodes go into standby, or leave it, and Pacemaker keeps running
 	Nodes     []string // as Pacemaker names them
 	IDs       []uint32 // corosync's ids of the Nodes
+	Bans      []Ban    // where resources cannot start. Those of the first phase hold for all
 }

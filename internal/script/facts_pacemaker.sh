@@ -70,6 +70,7 @@ simulate_pacemaker() {
   put state:0 0 "$(print_pacemaker 30)"
   put constraints 0 "$(timeout 30 cibadmin --query --scope constraints 2>/dev/null)"
   put shutdown-lock 0 "$(sed -n '/<nvpair [^>]*name="shutdown-lock"/{s/.* value="\([^"]*\)".*/\1/p;q}' "$CIB_file")"
+  add_bans "$CIB_file" || exit
   for phase; do
     simulate_phase "$phase" >/dev/null </dev/null || exit
     number=$((number + 1))

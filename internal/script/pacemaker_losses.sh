@@ -8,6 +8,7 @@ put_losses() {
   trap 'rm -rf "$private_directory"' EXIT
   cib=$private_directory/cib
   timeout 30 cibadmin --query >"$cib" </dev/null || exit
+  add_bans "$cib" || exit
   for loss; do
     read -r -a names <<<"$loss"
     if timeout 120 crm_simulate --xml-file="$cib" --run --quiet "${names[@]/#/--node-fail=}" \

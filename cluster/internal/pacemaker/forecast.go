@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/failover"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -21,6 +22,8 @@ type Forecast struct {
 	Down, Back []crm.Move // when the nodes go out of service, and when they return
 	Stranded   []Stranded
 	Risks      []failure.Risk   // what the scheduler takes for granted, and is false or not known
+	Fragile    []failure.Risk   // with Park and Leave: what survives the failure of a node now, and would not afterwards
+	Flaws      []failure.Risk   // the starts that fail on the way to a node that can run the resource
 	Hangs      problem.Problems // where Pacemaker could not stop
 
 	Unconfirmed []crm.Candidate // the successors that have only just started, so that their scores may be outdated
@@ -38,6 +41,11 @@ type Stranded struct {
 
 // ForecastStops asks the scheduler about stops that follow each other, and returns a forecast for each.
 func ForecastStops(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[string]node.Node) []Forecast {
+	return forecastStops(ctx, v, stops, nodes, newExaminer(v, nodes))
+}
+
+// forecastStops leaves out the risks if x is nil.
+func forecastStops(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[string]node.Node, x *examiner) []Forecast {
 	forecasts := make([]Forecast, len(stops))
 	on := Contact(v)
 	if on == nil || on.Facts.Maintenance || !slices.ContainsFunc(on.Facts.Pacemaker.Resources, crm.Resource.IsActive) {
@@ -53,26 +61,71 @@ func ForecastStops(ctx context.Context, v *view.View, stops []downtime.Stop, nod
 	if len(phases) == 0 {
 		return forecasts
 	}
-	states, err := simulate(ctx, nodes[on.Name], phases)
+	s, err := simulateStops(ctx, on, nodes[on.Name], phases)
+	if err == nil && x != nil && slices.ContainsFunc(stops, func(stop downtime.Stop) bool { return !stop.IsWholeCluster }) {
+		s.checkTargets(ctx, x)
+	}
 	for i, at := range first {
 		if err != nil {
 			forecasts[i].Err = err
 			continue
 		}
-		forecasts[i] = forecastDown(on, stops[i], phases[at], states[0], states[at], states[at+1])
+		forecasts[i] = s.forecastDown(stops[i], at)
 		if stops[i].ComesBack() && !stops[i].IsWholeCluster {
-			forecasts[i].Back = movesIn(phases[at+1], states[at+1], states[at+2])
+			forecasts[i].Back = movesIn(phases[at+1], s.states[at+1], s.states[at+2])
 		}
 	}
 	return forecasts
 }
 
-func simulate(ctx context.Context, n node.Node, phases []crm.Phase) ([]*crm.State, error) {
+// simulation has the present state, and then that after each phase.
+type simulation struct {
+	on     *view.Node
+	reader node.PacemakerReader
+	phases []crm.Phase
+	states []*crm.State
+
+	site    *failover.Site // nil: the targets were not checked
+	planned [][]crm.Move   // by phase, the moves that the scheduler tries first
+}
+
+func simulateStops(ctx context.Context, on *view.Node, n node.Node, phases []crm.Phase) (*simulation, error) {
 	reader, canSimulate := n.(node.PacemakerReader)
 	if !canSimulate {
 		return nil, errors.New("the connection cannot run crm_simulate")
 	}
-	return reader.SimulatePacemaker(ctx, phases)
+	states, err := reader.SimulatePacemaker(ctx, phases)
+	return &simulation{on: on, reader: reader, phases: phases, states: states}, err
+}
+
+// checkTargets asks the scheduler again if one of its starts would fail. Without a second answer, that resource stays down.
+func (s *simulation) checkTargets(ctx context.Context, x *examiner) {
+	s.site = x.readSite(ctx)
+	for i := range s.phases {
+		s.planned = append(s.planned, crm.Moves(s.states[i], s.states[i+1]))
+	}
+	if !slices.ContainsFunc(s.planned, s.site.Blocks) {
+		return
+	}
+	s.phases[0].Bans = s.site.Bans()
+	if states, err := s.reader.SimulatePacemaker(ctx, s.phases); err == nil {
+		s.states = states
+	}
+}
+
+// addRisks adds what the scheduler does not see in the stop that begins with a phase.
+func (s *simulation) addRisks(f *Forecast, stop downtime.Stop, at int) {
+	if s.site == nil || stop.IsWholeCluster {
+		return
+	}
+	change := failover.Change{Before: s.states[at], After: s.states[at+1], Planned: s.planned[at]}
+	if stop.Purpose == downtime.Shutdown || stop.Drains() && stop.Purpose != downtime.Drain && !stop.SparesMachine {
+		change.Off = s.phases[at].Nodes
+	}
+	if stop.GivesUpVotes() {
+		f.Fragile = s.site.Fragile(change, s.phases[at].Nodes)
+	}
+	f.Risks, f.Flaws = s.site.Risks(change)
 }
 
 // phasesOf returns the phase in which the nodes of a stop lose their resources, and that in which they
@@ -101,15 +154,21 @@ func phasesOf(v *view.View, stop downtime.Stop, s *crm.State) []crm.Phase {
 	return []crm.Phase{down}
 }
 
-// forecastDown compares the states before and after a phase. now is the state before all phases.
-func forecastDown(on *view.Node, stop downtime.Stop, phase crm.Phase, now, before, after *crm.State) Forecast {
-	f := Forecast{Down: movesIn(phase, before, after)}
+// forecastDown compares the states before and after the first phase of a stop.
+func (s *simulation) forecastDown(stop downtime.Stop, at int) Forecast {
+	phase, now, after := s.phases[at], s.states[0], s.states[at+1]
+	f := Forecast{Down: movesIn(phase, s.states[at], after)}
+	s.addRisks(&f, stop, at)
 	for i := range f.Down {
 		m := &f.Down[i]
 		if m.Stranded = m.Stranded && !stop.IsWholeCluster; !m.Stranded {
 			continue
 		}
-		why := explainStranded(on, *m, phase, now.Constraints, after)
+		if risk := failover.StaysDown(f.Risks, m.Resource); risk != nil && m.Role != crm.Promoted {
+			m.Reason = risk.Message
+			continue
+		}
+		why := explainStranded(s.on, s.site, *m, phase, now.Constraints, after)
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
 		f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted, why.lagging})
 	}

@@ -22,6 +22,7 @@ type Losses struct {
 
 	transitions map[string]crm.Transition // by lossOf; those for which crm_simulate has failed are missing
 	constraints crm.Constraints
+	targets     targets
 	fencing     *fencing.Survey // nil: no side fences
 }
 
@@ -33,7 +34,10 @@ func AskAboutLosses(ctx context.Context, v *view.View, sides []failure.Side, nod
 	}
 	sides = slices.DeleteFunc(slices.Clone(sides), func(s failure.Side) bool { return !l.takesOver(s) || l.lossOf(s) == "" })
 	var wg sync.WaitGroup
-	wg.Go(func() { l.simulate(ctx, sides) })
+	wg.Go(func() {
+		l.simulate(ctx, sides)
+		l.checkTargets(ctx, sides)
+	})
 	if l.state().Fencing && len(sides) > 0 {
 		l.surveyFencing(ctx, sides, testsFencing)
 	}

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/failover"
 	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/failure"
 )
@@ -14,14 +16,18 @@ import (
 func (l *Losses) addMoves(e *failure.Effects, takeovers []takeover, after *crm.State) {
 	now := l.state()
 	devices := now.IDsWhere(crm.Resource.IsFenceDevice)
+	risks, flaws := l.findRisks(takeovers, after)
+	e.Flaws = append(e.Flaws, flaws...)
+	for _, r := range risks {
+		e.AddRisk(r)
+	}
 	var twice []string
 	for _, m := range crm.Moves(now, after) {
 		switch {
-		case slices.Contains(devices, m.Resource):
+		case slices.Contains(devices, m.Resource), failover.StaysDown(risks, m.Resource) != nil:
 		case m.Stranded:
 			if !slices.ContainsFunc(e.Stops, func(s failure.Stop) bool { return s.ID == m.Resource }) {
-				reason, remedy := l.explainStop(m, takeovers, after)
-				e.AddStop(m.Resource, reason, remedy)
+				l.addStop(e, m, takeovers, after)
 			}
 		case len(m.To) > len(m.From) && len(m.Stays) > 0:
 			twice = append(twice, m.Resource)
@@ -32,6 +38,20 @@ func (l *Losses) addMoves(e *failure.Effects, takeovers []takeover, after *crm.S
 	if len(twice) > 0 {
 		e.AddHarm(howToEnableFencing, "split brain: both partitions run %s", resourceList(slices.Compact(twice)))
 	}
+	if l.targets.site != nil {
+		l.targets.site.AddEvidence(e)
+	}
+}
+
+// findRisks returns what goes wrong on the side that takes over, although the scheduler sees no problem.
+func (l *Losses) findRisks(takeovers []takeover, after *crm.State) (risks, flaws []failure.Risk) {
+	if len(takeovers) != 1 || takeovers[0].obstacle != "" || l.targets.site == nil {
+		return nil, nil
+	}
+	_, lost := l.membersOf(takeovers[0].Side)
+	return l.targets.site.Risks(failover.Change{
+		Before: l.state(), After: after, Planned: l.targets.planned[l.lossOf(takeovers[0].Side)], Off: l.namesOf(lost), IsCrash: true,
+	})
 }
 
 // pairMoves returns a move for each instance that starts again. An instance of a clone that only stops has none.
@@ -53,23 +73,34 @@ func listedName(v *view.View, name string) string {
 	return name
 }
 
-func (l *Losses) explainStop(m crm.Move, takeovers []takeover, after *crm.State) (reason, remedy string) {
+// addStop adds a resource for which the scheduler has no node.
+func (l *Losses) addStop(e *failure.Effects, m crm.Move, takeovers []takeover, after *crm.State) {
 	isUnmanaged := slices.ContainsFunc(l.state().Resources, func(r crm.Resource) bool { return r.ID == m.Resource && !r.Managed })
 	switch {
 	case len(takeovers) == 0:
-		return "no node is left that may run it", ""
+		e.AddConsequence(m.Resource, "no node is left that may run it")
 	case takeovers[0].obstacle != "":
-		return takeovers[0].obstacle, ""
+		e.AddConsequence(m.Resource, takeovers[0].obstacle)
 	case l.state().Maintenance:
-		return howToManage(l.x.on)
+		reason, remedy := howToManage(l.x.on)
+		e.AddStop(m.Resource, reason, remedy)
 	case isUnmanaged:
-		return "it is unmanaged or in maintenance mode", "let pacemaker manage " + m.Resource + " again"
+		e.AddStop(m.Resource, "it is unmanaged or in maintenance mode", "let pacemaker manage "+m.Resource+" again")
+	default:
+		e.AddRisk(l.explainStop(m, takeovers[0].Side, after))
 	}
-	_, lost := l.membersOf(takeovers[0].Side)
-	why := explainStranded(l.x.on, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, after)
-	reason = strings.Join(why.reasons, "; ")
+}
+
+func (l *Losses) explainStop(m crm.Move, side failure.Side, after *crm.State) failure.Risk {
+	_, lost := l.membersOf(side)
+	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, after)
+	r := failure.Risk{
+		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
+		Message: strings.Join(why.reasons, "; "),
+		Remedy:  cmp.Or(strings.Join(why.remedies, "; or "), "change the constraints, so that another node may run it"),
+	}
 	if m.Role == crm.Promoted {
-		reason = "no other node can take the promoted role: " + reason
+		r.Message = "no other node can take the promoted role: " + r.Message
 	}
-	return reason, cmp.Or(strings.Join(why.remedies, "; or "), "change the constraints, so that another node may run it")
+	return r
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/failover"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
@@ -16,9 +17,11 @@ import (
 type explanation struct {
 	reasons, remedies []string
 	isLocked          bool
+	isFault           bool // a failure keeps it off a node
 	lagging           []crm.Candidate
 
-	on    *view.Node // where the remedies run
+	on    *view.Node     // where the remedies run
+	site  *failover.Site // may be nil
 	move  crm.Move
 	after *crm.State // the simulated state without the nodes
 	names []string   // those that constraints may have for the resource
@@ -30,8 +33,8 @@ type explanation struct {
 const mostReasons = 6
 
 // explainStranded looks for the reason on each of the nodes that stay. The scheduler itself gives none.
-func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, after *crm.State) explanation {
-	e := explanation{on: on, move: m, after: after, names: familyOf(after, m.Resource), banned: map[string][]string{}}
+func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase, c crm.Constraints, after *crm.State) explanation {
+	e := explanation{on: on, site: site, move: m, after: after, names: familyOf(after, m.Resource), banned: map[string][]string{}}
 	var unexplained []string
 	for _, n := range after.Nodes {
 		if !slices.Contains(p.Nodes, n.Name) && n.Type != "remote" && !e.explainNode(n, c) {
@@ -44,11 +47,11 @@ func explainStranded(on *view.Node, m crm.Move, p crm.Phase, c crm.Constraints, 
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
 	case c.HasShutdownLock && !p.IsStandby && m.Role != crm.Promoted: // Pacemaker never locks that role
-		e.reasons, e.remedies, e.isLocked = nil, nil, true
+		e.reasons, e.remedies, e.isFault, e.isLocked = nil, nil, false, true
 		e.add("reboot and stop --poweroff move it first, and so does standby",
 			"the property shutdown-lock keeps it on %s", problem.AndList(m.From))
 	case needed >= 0:
-		e.reasons, e.remedies = nil, nil
+		e.reasons, e.remedies, e.isFault = nil, nil, false
 		e.add("", "the constraint %s makes it depend on %s, which stops", c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.explainScores(unexplained)
@@ -102,7 +105,13 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 	avoided := slices.IndexFunc(c.Avoids, func(r crm.Relation) bool {
 		return slices.Contains(e.names, r.Resource) && e.runsWhere(r.Other, func(other crm.Resource) bool { return other.RunsOn(n.Name) })
 	})
+	exhausted := slices.IndexFunc(e.names, func(id string) bool { return e.site.HasReachedThreshold(id, n.Name) })
+	howToCleanUp := func(id string) string {
+		return "fix the cause, then: " + run("crm_resource", "--cleanup", "--resource", id, "--node", n.Name)
+	}
 	switch {
+	case ban >= 0 && e.after.Bans[ban].IsFailedStart():
+		e.add("", "%s cannot start on %s", e.after.Bans[ban].Resource, n.Name)
 	case ban >= 0 && strings.HasPrefix(e.after.Bans[ban].ID, "cli-"):
 		b := e.after.Bans[ban]
 		e.add("clear it: "+run("crm_resource", "--clear", "--resource", b.Resource, "--node", n.Name),
@@ -119,7 +128,11 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 	case avoided >= 0:
 		e.add("", "the constraint %s keeps it away from %s on %s", c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
 	case failure >= 0 && !e.isCandidate(n.Name): // an instance that runs has recovered from it
-		e.add("fix the cause, then: "+run("crm_resource", "--cleanup"), "%s", e.after.Failures[failure])
+		e.isFault = true
+		e.add(howToCleanUp(e.after.Failures[failure].Resource), "%s", e.after.Failures[failure])
+	case exhausted >= 0:
+		e.isFault = true
+		e.add(howToCleanUp(e.names[exhausted]), "the fail count of %s on %s has reached migration-threshold", e.names[exhausted], n.Name)
 	default:
 		return false
 	}

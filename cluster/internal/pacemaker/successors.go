@@ -153,7 +153,7 @@ func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, node
 			continue
 		}
 		stop := downtime.Stop{Purpose: downtime.PowerOff, Nodes: []string{n.Name}}
-		stranded := ForecastStops(ctx, v, []downtime.Stop{stop}, nodes)[0].Stranded
+		stranded := forecastStops(ctx, v, []downtime.Stop{stop}, nodes, nil)[0].Stranded
 		lost = append(lost, slices.DeleteFunc(stranded, func(s Stranded) bool { return !s.LacksSuccessor })...)
 	}
 	return lost

@@ -20,6 +20,9 @@ func (j *judge) judgeRisks() {
 		p := problem.New(problem.Error, cmp.Or(r.Code, problem.CodeResource), "", r.Remedy, "%s", r.Message)
 		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
+	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
+		j.Warnings.Warn(r.Code, "", r.Remedy, "%s", r.Message)
+	}
 }
 
 // subjects returns what --accept has to cover for an outage. There are none if it cannot be accepted.

@@ -196,7 +196,7 @@ func (p *pacemakerCluster) describeCIB(config cibConfig, s *cibStatus) *crm.Stat
 		return state
 	}
 	for i, r := range p.resources {
-		shown := crm.Resource{ID: r.id, Agent: "ocf:pacemaker:Dummy", Role: "Stopped", Managed: !config.maintenance}
+		shown := crm.Resource{ID: r.id, Role: "Stopped", Managed: !config.maintenance}
 		for _, m := range p.w.machinesIn(s.active[i]) {
 			shown.Role, shown.Nodes = "Started", append(shown.Nodes, named(m))
 			if c := p.controllers[m]; c != nil && c.actions[i] != "" {

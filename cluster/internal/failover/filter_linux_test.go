@@ -1,0 +1,67 @@
+package failover_test
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/internal/failover"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/script"
+)
+
+func filter(t *testing.T, function, input string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", script.Named("failover"), "bash", function, os.DevNull)
+	cmd.Stdin = strings.NewReader(input)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", function, err, out)
+	}
+	return string(out)
+}
+
+func TestSecretsStayOnTheNode(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "a.conf")
+	if err := os.WriteFile(file, []byte("password = /hush\nhush\nlogin /hush\nssl_key /etc/kept;\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cib := "<cib><!-- hush --><crm_config>" + attributes("a=hush") + "</crm_config><resources>" +
+		primitive("power", "stonith:fence_ipmilan", "user=hush") +
+		primitive("a", "b", "passwd=/hush", "a=hush", "options=user=a,password=hush", "server=a://b:hush@c/", "args=-p /hush -c /etc/kept") +
+		`</resources><alerts><recipient value="hush"/></alerts><lrm_rsc_op operation_key="a_monitor_0" rc-code="5" exit-reason="hush"/></cib>`
+	for function, input := range map[string]string{
+		"filter_cib":   strings.ReplaceAll(cib, "><", ">\n<"),
+		"filter_units": "ExecStart={ path=/bin/a ; argv[]=/bin/a hush --token=/hush /etc/kept ; ignore_errors=no }\nEnvironment=A=hush\n",
+		"filter_agent": `<parameter name="a"><content default="hush"/><parameter name="b"><content default="/etc/kept"/>`,
+		"put_things":   "path " + file + "\n",
+	} {
+		if got := filter(t, function, input); strings.Contains(got, "hush") || !strings.Contains(got, "/etc/kept") {
+			t.Errorf("%s:\n%s", function, got)
+		}
+	}
+}
+
+var cibs = flag.String("cibs", "../../../test/testdata/pacemaker", "a folder of CIBs, such as cts/scheduler/xml of Pacemaker's source")
+
+func TestNineOfTenCIBsHaveNoUnreadSetting(t *testing.T) {
+	files, _ := filepath.Glob(*cibs + "/*.xml")
+	unread := 0
+	for _, file := range files {
+		text, _ := os.ReadFile(file)
+		layout, err := crm.ParseLayout(text)
+		if err != nil {
+			t.Log(file, err)
+			unread++
+		} else if risks := failover.Unread(layout); len(risks) > 0 {
+			t.Log(file, risks[0].Message)
+			unread++
+		}
+	}
+	if t.Logf("%d of %d", unread, len(files)); len(files) == 0 || 10*unread > len(files) {
+		t.Fail()
+	}
+}
