@@ -131,6 +131,7 @@ func (s *site) playApply(path string) bool {
 }
 
 //suite:containers 50s
+//suite:runs apply, destroy
 func TestNodeApply(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 3, Arbiter: true})

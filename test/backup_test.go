@@ -18,6 +18,7 @@ import (
 // A cluster with a quorum device comes back in another network, although its arbiter was wiped too.
 //
 //suite:containers 50s
+//suite:runs backup, restore
 func TestNodeBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2, Arbiter: true})

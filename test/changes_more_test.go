@@ -23,6 +23,7 @@ import (
 // More of what is done to a cluster while it runs, on the next Debian release.
 //
 //suite:containers 100s
+//suite:runs conf unset, conf restore, conf edit, separate
 func TestNodeMoreChanges(t *testing.T) {
 	t.Parallel()
 	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"}), []namedChange{

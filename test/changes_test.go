@@ -13,6 +13,7 @@ import (
 // What is done to a cluster while it runs, one after the other on the same nodes.
 //
 //suite:containers 70s short
+//suite:runs conf set, conf sync, op resume, op undo, key rotate, link add, link remove
 func TestNodeChanges(t *testing.T) {
 	t.Parallel()
 	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2}), []namedChange{

@@ -146,6 +146,7 @@ type growth struct {
 // each step every node agrees, and no member was without quorum at any time.
 //
 //suite:containers 30s short
+//suite:runs add, delnode
 func TestNodeGrowAndShrink(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2})

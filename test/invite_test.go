@@ -23,6 +23,7 @@ find /var/lib/clusterctl /etc/systemd /var/lib/systemd -name '*invit*'; systemct
 // and afterwards nothing of it is there.
 //
 //suite:containers 90s
+//suite:runs invite
 func TestNodeInvitation(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
@@ -44,7 +45,7 @@ func TestNodeInvitation(t *testing.T) {
 
 	invite := func(args ...string) (line string) {
 		t.Helper()
-		cmd := s.Command(t.Context(), tool, append([]string{"-H", "n1", "invite"}, args...)...)
+		cmd := s.command(t.Context(), append([]string{"-H", "n1", "invite"}, args...)...)
 		var errs bytes.Buffer
 		cmd.Stderr = &errs
 		out, err := cmd.Output()

@@ -40,6 +40,7 @@ func (s *site) guestReaches(node, name, address string) {
 // The examples of docs/network.md work on a cluster that runs. The admin's machine is the gateway.
 //
 //suite:containers 50s
+//suite:runs net ipv6
 func TestNodeNetworkExamples(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
@@ -121,6 +122,7 @@ func TestNodeNetworkOfTheAdminMoves(t *testing.T) {
 // on one node is undone on all.
 //
 //suite:containers 35s
+//suite:runs net add, net apply, net set, net remove
 func TestNodeNetworks(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
@@ -137,6 +139,10 @@ func TestNodeNetworks(t *testing.T) {
 	}
 	s.must(cli.ExitOK, "net", "check")
 	s.failsAndReturns("link 0 of corosync uses", "net", "set", "vmbr0", "10.99.78.0/24")
+	s.must(cli.ExitOK, "net", "set", "link2", "10.99.78.0/24")
+	s.onEach("ip -o -4 addr show dev link2 | grep -F 10.99.78.")
+	s.must(cli.ExitOK, "net", "remove", "link2")
+	s.onEach("! ip addr | grep -F 10.99.78. && ! grep -F 10.99.78. " + cluster.InterfacesPath)
 	for _, w := range watchers {
 		w.unbroken(t)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/suite"
 )
 
 const examples = "../examples/"
@@ -20,6 +21,7 @@ const examples = "../examples/"
 // again, it changes nothing. It gets no HOME, as from cloud-init.
 //
 //suite:containers 15s short
+//suite:runs join
 func TestNodeOnboardingScript(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
@@ -55,6 +57,7 @@ func TestNodeOnboardingScript(t *testing.T) {
 		t.Error("the first run says that it changed nothing")
 	}
 	s.healthy()
+	try(s, suite.Record("join", "n1")) // the script has run it on the node
 	before, version := now(), s.status().Cluster.ConfigVersion
 	if join() {
 		t.Error("the second run says that it changed something")

@@ -39,6 +39,7 @@ func (s *site) checkDependents(node, want string) {
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
 //
 //suite:containers 150s short
+//suite:runs restart, drain, undrain
 func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
@@ -57,6 +58,12 @@ func TestNodePacemaker(t *testing.T) {
 		s.on("n3", "touch /run/slow-db")
 		s.mentions(s.must(cli.ExitOK, "start", "n3", "--wait"), "db (starting on n3)")
 		s.on("n3", "rm /run/slow-db /run/note-db && touch /run/note-db") // fails unless db has started
+	})
+	run("drain and undrain", func(s *site) {
+		s.must(cli.ExitOK, "drain", "n3", "--yes")
+		s.on("n3", "test ! -e /run/note-app && test ! -e /run/note-db")
+		s.must(cli.ExitOK, "undrain", "n3")
+		s.on("n3", "crm_resource --wait && test -e /run/note-db")
 	})
 	run("restart", func(s *site) {
 		dc := s.status().Pacemaker.DC

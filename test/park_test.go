@@ -15,6 +15,7 @@ import (
 // Later, a quorum device comes and goes while it is parked.
 //
 //suite:containers 50s
+//suite:runs park, link set, qdevice add, qdevice remove
 func TestNodePark(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 3, Arbiter: true})

@@ -37,6 +37,7 @@ func (s *site) prepared() map[string]string {
 // Machines that have only sshd, behind a packet filter, become a cluster.
 //
 //suite:containers 20s short
+//suite:runs prepare
 func TestNodePrepareBareMachines(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})
@@ -58,6 +59,8 @@ func TestNodePrepareBareMachines(t *testing.T) {
 		t.Errorf("--dry-run has changed something (-before +after):\n%s", diff)
 	}
 
+	s.must(cli.ExitOK, "prepare", "n3", "--link", s.Net(0).String())
+	s.on("n3", "command -v corosync")
 	s.must(cli.ExitOK, append(s.create(), "--prepare")...)
 	s.healthy()
 	done := s.prepared()

@@ -12,6 +12,7 @@ import (
 )
 
 //suite:containers 45s
+//suite:runs rename
 func TestNodeRenameWithoutARestart(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})

@@ -29,6 +29,7 @@ ip link set link0 master vmbr0 && ip addr add %s/24 dev vmbr0`, n.Addr(0)))
 }
 
 //suite:pve
+//suite:runs pve migration set
 func TestNodePVERenumber(t *testing.T) {
 	s := newBridgedSite(t)
 	s.on("n1", fmt.Sprintf("pvesm add dir %s --path %s --shared 1 --content images", sharedStorage, lab.SharedDir))

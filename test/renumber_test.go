@@ -70,6 +70,7 @@ func (s *site) hasAddresses(before map[string]string, replacements ...string) {
 }
 
 //suite:containers 60s
+//suite:runs renumber
 func TestNodeRenumberAClusterWithOneNIC(t *testing.T) {
 	t.Parallel()
 	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})

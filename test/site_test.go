@@ -26,6 +26,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/suite"
 	"clusterctl/quorum"
 )
 
@@ -63,9 +64,19 @@ func (r result) String() string {
 	return fmt.Sprintf("exit code %d\nstdout:\n%s\nstderr:\n%s", r.code, r.out, r.err)
 }
 
+// command prepares a run of clusterctl. If it succeeds, it counts for the test's line //suite:runs.
 func (s *site) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := s.Command(ctx, tool, args...)
 	cmd.Env = append(cmd.Env, "HOME="+s.home)
+	t := s.t
+	t.Cleanup(func() {
+		if cmd.ProcessState == nil || !cmd.ProcessState.Success() {
+			return
+		}
+		if err := suite.Record(args...); err != nil {
+			t.Error(err)
+		}
+	})
 	return cmd
 }
 
@@ -341,6 +352,7 @@ func (s *site) agrees(n cluster.StatusNode, st cluster.Status, own ownView) {
 // stopped, started and cut apart.
 //
 //suite:containers 35s short
+//suite:runs create, stop, start
 func TestNodeCreateAndStatus(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
