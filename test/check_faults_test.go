@@ -15,16 +15,6 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
-// Faults of single paths and of a cluster are found, too.
-//
-//suite:containers 50s
-func TestNodeCheckFindsMore(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
-	s.checksMore([]string{"n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String()})
-	s.checksCluster()
-}
-
 // Linux repeats a request for a hardware address only after a second. One lost answer must not
 // look like a second of lost packets, or like a broken cable.
 //
@@ -183,4 +173,7 @@ func TestNodeCheck(t *testing.T) {
 	if diff := s.state(); fmt.Sprint(diff) != fmt.Sprint(before) {
 		t.Errorf("changed: %v", diff)
 	}
+
+	s.checksMore(nodes)
+	s.checksCluster()
 }

@@ -35,16 +35,6 @@ func TestNodeExamplePacemaker(t *testing.T) {
 	manual.Check(t, "docs/pacemaker.md", "clusterctl status", status)
 }
 
-//suite:containers 50s
-func TestNodeExampleTwoNodes(t *testing.T) {
-	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})
-	s.typed(cli.ExitOK, "create prod n1 n2 --link 10.99.10.0/24")
-	added, status := s.typed(cli.ExitOK, "qdevice add q1 --prepare"), s.typed(cli.ExitOK, "qdevice status")
-	manual.Check(t, "docs/two-nodes.md", "clusterctl qdevice add q1 --prepare", added)
-	manual.Check(t, "docs/two-nodes.md", "clusterctl qdevice status", status)
-}
-
 // A firewall lets ping through, but not corosync's packets on the new link.
 //
 //suite:containers 50s

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/dev/manual"
 )
 
 // keepQuorum does something, and checks that the nodes are quorate all the time. In the end,
@@ -221,7 +222,8 @@ func TestNodeQuorumDevice(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})
 	s.must(cli.ExitOK, s.create()...)
 	watchers := s.watch("n1", "n2")
-	s.must(cli.ExitOK, "qdevice", "add", "q1")
+	manual.Check(t, "docs/two-nodes.md", "clusterctl qdevice add q1 --prepare", s.typed(cli.ExitOK, "qdevice add q1 --prepare"))
+	manual.Check(t, "docs/two-nodes.md", "clusterctl qdevice status", s.typed(cli.ExitOK, "qdevice status"))
 	s.voting("n1", "n2")
 	if r := s.must(cli.ExitOK, "qdevice", "add", "q1", "--if-missing"); !strings.Contains(r.out, "nothing to change") {
 		t.Error(r)

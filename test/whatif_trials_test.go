@@ -19,31 +19,49 @@ import (
 	"clusterctl/internal/script"
 )
 
-// In each cluster, a failure that is hard to recover from comes last.
-//
-//suite:containers 600s
-func TestNodeWhatIfPairs(t *testing.T) {
-	for _, tt := range []struct {
-		name     string
-		cluster  trialCluster
-		failures string
-	}{
+// clusterFailures is a cluster and what happens to it. A failure that is hard to recover from comes last.
+type clusterFailures struct {
+	name     string
+	cluster  trialCluster
+	failures string
+}
+
+//suite:containers 200s
+func TestNodeWhatIfPairsOfQuorum(t *testing.T) {
+	failAsForecast(t, []clusterFailures{
 		{"two", trialCluster{nodes: 2, links: 2}, "node n2; link 0; split n1"},
 		{"three-lms", trialCluster{nodes: 3, links: 1, device: "lms"}, "split n1; node n1 n2; arbiter"},
 		{"four-tie-breaker", trialCluster{nodes: 4, links: 1, quorum: "auto_tie_breaker"}, "node n1; split n3,n4; node n3 n4; node n1 n2"},
 		{"four-ffsplit", trialCluster{nodes: 4, links: 1, device: "ffsplit"}, "split n1,n4; node n1 n2; link 0"},
-		{"three-unfenced", trialCluster{nodes: 3, links: 1, pacemaker: true}, "node n3; split n1; link 0"},
+	})
+}
+
+//suite:containers 200s
+func TestNodeWhatIfPairsOfTwoNodes(t *testing.T) {
+	failAsForecast(t, []clusterFailures{
 		{"two-delay", trialCluster{nodes: 2, links: 1, pacemaker: true, fence: attribute("pcmk_delay_base", "n2:5s")}, "split n1; node n2"},
 		{
 			"two-ffsplit", trialCluster{nodes: 2, links: 2, device: "ffsplit", pacemaker: true, fence: fenceAll},
 			"node n1; split n1; link 0; arbiter",
 		},
+	})
+}
+
+//suite:containers 300s
+func TestNodeWhatIfPairsOfMoreNodes(t *testing.T) {
+	failAsForecast(t, []clusterFailures{
+		{"three-unfenced", trialCluster{nodes: 3, links: 1, pacemaker: true}, "node n3; split n1; link 0"},
 		{"three", trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll}, "node n3; split n1; link 1; split n1,n3; node n1 n2"},
 		{
 			"five", trialCluster{nodes: 5, links: 1, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3 n4")},
 			"node n2 n4; split n1,n2; node n5",
 		},
-	} {
+	})
+}
+
+// failAsForecast also compares times, so its tests run alone.
+func failAsForecast(t *testing.T, clusters []clusterFailures) {
+	for _, tt := range clusters {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newTrialSite(t, tt.cluster)
 			for failure := range strings.SplitSeq(tt.failures, "; ") {
@@ -70,6 +88,7 @@ func (s trialSite) finds(plant, remove, node, words string) {
 
 //suite:containers 50s
 func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
+	t.Parallel()
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3")})
 	s.mend()
 	const setHosts, removeRule = "crm_resource -r fence -p pcmk_host_list -v ", `cibadmin -D -X '<rsc_location id="%s-place"/>'`
@@ -82,6 +101,7 @@ func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
 
 //suite:containers 50s
 func TestNodeWhatIfFindsASharedNIC(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
 	args := []string{"create", "prod", "--token", "1000"}
 	for i, n := range s.Nodes() {
