@@ -19,12 +19,9 @@ func Section(name string, status int, out string) string {
 }
 
 // RunScript runs a script of a node on this machine and returns what it prints. Some of the
-// machine's commands are replaced by commands. The test is skipped if there is no bash.
+// machine's commands are replaced by commands.
 func RunScript(t *testing.T, script string, commands map[string]string, args ...string) []byte {
 	t.Helper()
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip(err)
-	}
 	dir := t.TempDir()
 	for name, text := range commands {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/bash\n"+text), 0o700); err != nil {
