@@ -130,7 +130,7 @@ func (s *site) playApply(path string) bool {
 	return !strings.Contains(string(out), "changed=0")
 }
 
-//suite:containers 50s
+//suite:containers 110s
 //suite:runs apply, destroy
 func TestNodeApply(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 
 // A cluster with a quorum device comes back in another network, although its arbiter was wiped too.
 //
-//suite:containers 50s
+//suite:containers 25s
 //suite:runs backup, restore
 func TestNodeBackupAndRestore(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func withoutVersionLine(conf string) string {
 
 // A cluster that pcs has made is wiped. Its restore fails once and is rolled back; then it is killed and resumed.
 //
-//suite:containers 50s
+//suite:containers 180s
 func TestNodeRestorePacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})

@@ -18,7 +18,7 @@ import (
 // Linux repeats a request for a hardware address only after a second. One lost answer must not
 // look like a second of lost packets, or like a broken cable.
 //
-//suite:containers 50s
+//suite:containers 20s
 func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
@@ -96,7 +96,7 @@ func (s *site) checksCluster() {
 
 // What is wrong with a network or a node is found where it is, and nothing else.
 //
-//suite:containers 30s
+//suite:containers 60s
 func TestNodeCheck(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

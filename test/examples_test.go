@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
-//suite:containers 50s
+//suite:containers 100s
 func TestNodeExamplePacemaker(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true, DiskMiB: 512, Stock: []string{"pacemaker", "pacemaker-cli-utils"}})
@@ -37,7 +37,7 @@ func TestNodeExamplePacemaker(t *testing.T) {
 
 // A firewall lets ping through, but not corosync's packets on the new link.
 //
-//suite:containers 50s
+//suite:containers 55s
 func TestNodeExampleRollback(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -32,10 +32,10 @@ func onHost(t *testing.T, name string, args ...string) {
 }
 
 // Each way to install clusterctl gives a program that works on machines with nothing but sshd.
+// It compiles for minutes, so no other test runs beside it.
 //
-//suite:containers 50s
+//suite:containers 240s
 func TestNodeInstall(t *testing.T) {
-	t.Parallel()
 	clone := builtClone(t)
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Bare: true, DiskMiB: 256})
 	version := strings.Fields(s.ctl("version").out)[1]

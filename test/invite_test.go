@@ -22,7 +22,7 @@ find /var/lib/clusterctl /etc/systemd /var/lib/systemd -name '*invit*'; systemct
 // The line of an invitation joins one machine while its time lasts. A copy of it gives no other access to the members,
 // and afterwards nothing of it is there.
 //
-//suite:containers 90s
+//suite:containers 110s
 //suite:runs invite
 func TestNodeInvitation(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 
 // Where ssh has a connection to each node open, clusterctl uses it and asks nothing.
 //
-//suite:containers 10s
+//suite:containers 15s
 func TestNodeOpenConnectionsOfSSH(t *testing.T) {
 	t.Parallel()
 	s := newLoginSite(t)

@@ -39,7 +39,7 @@ func (s *site) guestReaches(node, name, address string) {
 
 // The examples of docs/network.md work on a cluster that runs. The admin's machine is the gateway.
 //
-//suite:containers 50s
+//suite:containers 120s
 //suite:runs net ipv6
 func TestNodeNetworkExamples(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestNodeNetworkOfTheAdminMoves(t *testing.T) {
 // Networks are changed while the cluster runs, and it keeps its quorum. A change that does not work
 // on one node is undone on all.
 //
-//suite:containers 35s
+//suite:containers 60s
 //suite:runs net add, net apply, net set, net remove
 func TestNodeNetworks(t *testing.T) {
 	t.Parallel()

@@ -71,7 +71,7 @@ func surviveFaults(t *testing.T, faults []networkFault) {
 	}
 }
 
-//suite:containers 50s
+//suite:containers 220s
 func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 	t.Parallel()
 	surviveFaults(t, []networkFault{
@@ -131,7 +131,7 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 	})
 }
 
-//suite:containers 50s
+//suite:containers 220s
 func TestNodeNetworkDoesNotWork(t *testing.T) {
 	t.Parallel()
 	surviveFaults(t, []networkFault{
@@ -193,7 +193,7 @@ func (s *site) cutPower() {
 
 // After a power cut a node has its old network, or the new one if that was confirmed.
 //
-//suite:containers 50s
+//suite:containers 80s
 func TestNodeNetworkAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)

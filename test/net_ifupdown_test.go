@@ -29,7 +29,7 @@ func (s *site) hasSetUp(device, address string) {
 
 // Classic ifupdown changes what nobody uses. Afterwards its own commands work as before.
 //
-//suite:containers 50s
+//suite:containers 120s
 func TestNodeNetworksOfIfupdown(t *testing.T) {
 	t.Parallel()
 	s := newNetSiteWith(t, "for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")

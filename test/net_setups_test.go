@@ -35,7 +35,7 @@ cat /sys/class/net/$b/address && ip link del veth-low`
 	}
 }
 
-//suite:containers 50s
+//suite:containers 80s
 func TestNodeNetworkForceAndMAC(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
@@ -63,7 +63,7 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 
 // The file calls the NICs by alternative names. ifupdown sets those up, as Proxmox VE 9 does.
 //
-//suite:containers 50s
+//suite:containers 30s
 func TestNodeNetworkWithAlternativeNames(t *testing.T) {
 	t.Parallel()
 	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+cluster.InterfacesPath+

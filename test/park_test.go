@@ -118,7 +118,7 @@ func (s *site) resumeAfterKillOnN3(step string, args ...string) {
 
 // Pacemaker does not fence a parked node, even after a start of the whole cluster, and keeps its attributes.
 //
-//suite:containers 50s
+//suite:containers 145s
 func TestNodeParkWithPacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -15,7 +15,7 @@ import (
 // Machines behind firewalld and behind ufw become a cluster, get a quorum device, and are
 // together again after a reboot. Ports are closed again if the cluster is not made.
 //
-//suite:containers 50s
+//suite:containers 120s
 func TestNodePrepareBehindFirewalls(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Arbiter: true, Bare: true, Packages: []string{"firewalld", "ufw"}})
@@ -63,7 +63,7 @@ func TestNodePrepareBehindFirewalls(t *testing.T) {
 // A machine on which nothing can be installed is named, with what its package manager says.
 // The others stay as they are.
 //
-//suite:containers 50s
+//suite:containers 70s
 func TestNodePrepareFailures(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})

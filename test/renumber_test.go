@@ -134,7 +134,7 @@ func TestNodeRenumberIsKilled(t *testing.T) {
 	}
 }
 
-//suite:containers 50s
+//suite:containers 150s
 func TestNodeRenumberToAWrongNetwork(t *testing.T) {
 	t.Parallel()
 	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})

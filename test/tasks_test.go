@@ -31,7 +31,7 @@ var notTried = map[string]string{
 // Every command of the tasks page works on nodes that are in the state that the page describes. Everyday commands lead to those states.
 // Their networks are replaced by those of the lab, and all questions are answered with yes.
 //
-//suite:containers 50s
+//suite:containers 150s
 func TestNodeTasksPage(t *testing.T) {
 	t.Parallel()
 	page := codeBlock.ReplaceAllString(readFile(t, "../docs/tasks.md"), "")

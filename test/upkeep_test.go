@@ -12,7 +12,7 @@ import (
 
 // The ordinary case of commands whose other tests take too long for every CI run.
 //
-//suite:containers 70s
+//suite:containers 80s
 //suite:runs key generate, disable, enable, drill, upgrade, reboot, expected, doctor --fix
 func TestNodeUpkeep(t *testing.T) {
 	t.Parallel()

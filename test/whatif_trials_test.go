@@ -26,7 +26,7 @@ type clusterFailures struct {
 	failures string
 }
 
-//suite:containers 200s
+//suite:containers 260s
 func TestNodeWhatIfPairsOfQuorum(t *testing.T) {
 	failAsForecast(t, []clusterFailures{
 		{"two", trialCluster{nodes: 2, links: 2}, "node n2; link 0; split n1"},
@@ -36,7 +36,7 @@ func TestNodeWhatIfPairsOfQuorum(t *testing.T) {
 	})
 }
 
-//suite:containers 200s
+//suite:containers 160s
 func TestNodeWhatIfPairsOfTwoNodes(t *testing.T) {
 	failAsForecast(t, []clusterFailures{
 		{"two-delay", trialCluster{nodes: 2, links: 1, pacemaker: true, fence: attribute("pcmk_delay_base", "n2:5s")}, "split n1; node n2"},
@@ -47,7 +47,7 @@ func TestNodeWhatIfPairsOfTwoNodes(t *testing.T) {
 	})
 }
 
-//suite:containers 300s
+//suite:containers 330s
 func TestNodeWhatIfPairsOfMoreNodes(t *testing.T) {
 	failAsForecast(t, []clusterFailures{
 		{"three-unfenced", trialCluster{nodes: 3, links: 1, pacemaker: true}, "node n3; split n1; link 0"},
@@ -86,7 +86,7 @@ func (s trialSite) finds(plant, remove, node, words string) {
 	s.on("n1", remove+" && crm_resource --wait")
 }
 
-//suite:containers 50s
+//suite:containers 80s
 func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
 	t.Parallel()
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: attribute("pcmk_host_list", "n1 n2 n3")})
@@ -99,7 +99,7 @@ func TestNodeWhatIfFindsWeaknesses(t *testing.T) {
 	s.must(cli.ExitOK, "whatif")
 }
 
-//suite:containers 50s
+//suite:containers 15s
 func TestNodeWhatIfFindsASharedNIC(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
@@ -156,7 +156,7 @@ func (s trialSite) drillAndBoot(fenced string, args ...string) result {
 	return r
 }
 
-//suite:containers 50s
+//suite:containers 85s
 func TestNodeDrill(t *testing.T) {
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll})
 	s.mend()
@@ -186,7 +186,7 @@ func TestNodeDrill(t *testing.T) {
 	}
 }
 
-//suite:containers 50s
+//suite:containers 110s
 func TestNodeDrillWithAnArbiter(t *testing.T) {
 	s := newTrialSite(t, trialCluster{nodes: 2, links: 2, device: "ffsplit", pacemaker: true, fence: fenceAll})
 	s.mend()
