@@ -278,6 +278,7 @@ func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]nod
 func (c *Client) executor() *operation.Executor {
 	x := NewExecutor(c.Connector, c.Report)
 	x.Complete, x.Hook, x.Overwrite = c.Complete, c.Hook, c.Overwrite
+	x.Recheck = (&verdict.Rechecker{Accept: c.Accept, Warn: c.warn}).Recheck
 	return x
 }
 

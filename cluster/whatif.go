@@ -40,7 +40,7 @@ type FailureRow = whatif.Row
 type FailureForecast struct {
 	Outcomes []FailureOutcome
 	Rows     []FailureRow // equal outcomes share one
-	Basis    string       // what the outcomes that are survived rest on, and what was not tested
+	Basis    string       // what the outcomes rest on, and what was not tested
 }
 
 // WhatIf forecasts what failures do to a cluster that has quorum. It changes nothing.

@@ -18,6 +18,7 @@ type okToStopDocument struct {
 	OK       bool             `json:"ok"`
 	Nodes    []string         `json:"nodes"`
 	Problems problem.Problems `json:"problems"`
+	Basis    string           `json:"basis"`
 	Schema   schemaVersion    `json:"schema"`
 }
 
@@ -60,7 +61,7 @@ func (a *app) okToStop(ctx context.Context, s cluster.ServiceSpec) error {
 	reasons := append(problem.Problems{}, answer.Reasons.WithCommands(a.complete)...)
 	switch list := cli.Clean(strings.Join(s.Nodes, ", ")); {
 	case a.json():
-		err = cli.JSON(a.env.Out, okToStopDocument{OK: len(reasons) == 0, Nodes: s.Nodes, Problems: reasons})
+		err = cli.JSON(a.env.Out, okToStopDocument{OK: len(reasons) == 0, Nodes: s.Nodes, Problems: reasons, Basis: answer.Basis})
 	case len(reasons) == 0:
 		_, err = fmt.Fprint(a.messages(), "ok to stop: "+list+"\n"+a.streams.Paragraph("", answer.Basis))
 	default:

@@ -47,14 +47,15 @@ possible, the difference is shown, and nothing is done.`
 		&cobra.Command{Use: "show [ID]", Short: "Show the steps of an open operation, and how far each node is", Args: args(cobra.MaximumNArgs(1)),
 			Example: "  # the only open operation\n  clusterctl op show",
 			RunE:    func(c *cobra.Command, list []string) error { return a.opShow(c.Context(), list) }},
-		hooks.addTo(withForce(&cobra.Command{Use: "resume [ID]", Short: "Finish an open operation", Args: args(cobra.MaximumNArgs(1)),
+		a.withAcceptFlag(hooks.addTo(withForce(&cobra.Command{Use: "resume [ID]", Short: "Finish an open operation",
+			Args: args(cobra.MaximumNArgs(1)),
 			Long: `Finish an open operation: the steps that are left are carried out. On a terminal
 they are shown first, and you are asked. Without ID it is the only open
 operation.`,
 			Example: "  # see what is left to do\n  clusterctl op resume --dry-run\n  # do it\n  clusterctl op resume",
 			RunE: func(c *cobra.Command, list []string) error {
 				return a.resumeOrUndo(c.Context(), list, "resume", &hooks, force)
-			}})),
+			}}))),
 		withForce(&cobra.Command{Use: "undo [ID]", Short: "Undo an open operation", Args: args(cobra.MaximumNArgs(1)),
 			Long: `Undo an open operation: its files and services become what they were before it.
 It asks for confirmation, and needs --yes in a script. Without ID it is the only

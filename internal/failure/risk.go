@@ -18,3 +18,18 @@ type Risk struct {
 	// IsFault is set for what nobody sets up on purpose. doctor reports that as a cause, and all else as a note.
 	IsFault bool
 }
+
+// AcceptCode returns the code under which --accept covers the risk, or "". Faults have codes of their own. So the word for
+// a pinned resource does not hide its fail count later, nor that for a device that cannot be tested a changed password.
+func (r Risk) AcceptCode() problem.Code {
+	isCodeOfFaults := r.Code == problem.CodeCannotFence || r.Code == problem.CodeCannotFailOver
+	switch {
+	case r.IsFault && r.Code == problem.CodeResource:
+		return problem.CodeCannotFailOver
+	case r.IsFault || !isCodeOfFaults:
+		return r.Code
+	case r.IsUnknown:
+		return problem.CodeNotKnown
+	}
+	return problem.CodeNotSurvived
+}

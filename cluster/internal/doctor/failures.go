@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/internal/whatif"
@@ -28,6 +29,9 @@ const forecastLimit = 2 * time.Minute
 func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause, options whatif.Options) Outlook {
 	var o Outlook
 	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
+		if v.IsQuorate() && pacemaker.Contact(v) != nil {
+			o.Notes.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
+		}
 		return o
 	}
 	ctx, cancel := context.WithTimeout(ctx, forecastLimit)
@@ -45,13 +49,10 @@ func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, ca
 		case w.IsFault:
 			o.Faults = append(o.Faults, Cause{
 				Code: code, Severity: problem.Error, Node: w.Node, Message: w.Describe(), Remedy: problem.PlainText(remedy),
-				Evidence: []string{"whatif: not survived: " + rows}, remedy: remedy, rank: rankRisk,
+				Evidence: []string{"it shows in whatif: " + rows}, remedy: remedy, rank: rankRisk,
 			})
 		default:
-			if w.Code != "" {
-				remedy = accept.Offer(remedy, accept.Word(w.Code, w.Subject))
-			}
-			o.Notes.Warn(code, "", remedy, "%s (whatif: %s)", w.Describe(), rows)
+			o.Notes.Warn(code, "", accept.Offer(remedy, w.Accept...), "%s (whatif: %s)", w.Describe(), rows)
 		}
 	}
 	return o

@@ -112,8 +112,11 @@ func checkCluster(v *view.View) (ps problem.Problems) {
 }
 
 func (d *Drill) checkForecast() (ps problem.Problems) {
-	if !d.Survived && !d.Accepted {
+	if !d.Survived && !d.Accepted || d.IsTooDangerous() {
 		row := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
+		if d.IsTooDangerous() {
+			row.Remedy = d.Remedy // without the offer of --accept
+		}
 		ps.Add(problem.CodeNotSurvived, "", row.Remedy, "the cluster may not survive %s: %s", d.Failure, strings.Join(row.Reasons, "; "))
 		return ps
 	}

@@ -27,6 +27,8 @@ type Forecast struct {
 	Hangs      problem.Problems // where Pacemaker could not stop
 
 	Unconfirmed []crm.Candidate // the successors that have only just started, so that their scores may be outdated
+
+	Checked, Untested []string // as in failure.Effects
 }
 
 // Stranded is a resource, or its promoted role, for which there is no other node.
@@ -126,6 +128,14 @@ func (s *simulation) addRisks(f *Forecast, stop downtime.Stop, at int) {
 		f.Fragile = s.site.Fragile(change, s.phases[at].Nodes)
 	}
 	f.Risks, f.Flaws = s.site.Risks(change)
+	var basis failure.Effects
+	for _, m := range f.Down {
+		for _, to := range m.To {
+			basis.Moves = append(basis.Moves, failure.Move{ID: m.Resource, To: to, Role: m.Role})
+		}
+	}
+	s.site.AddEvidence(&basis)
+	f.Checked, f.Untested = basis.Checked, basis.Untested
 }
 
 // phasesOf returns the phase in which the nodes of a stop lose their resources, and that in which they

@@ -73,6 +73,10 @@ func (r *recovery) addStoppedGuest(id, reason, remedy string) {
 	r.AddRisk(failure.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
+func (r *recovery) addGuestDoubt(id, remedy, format string, args ...any) {
+	r.AddRisk(failure.Risk{Code: problem.CodeNotKnown, Subject: id, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy})
+}
+
 func (r *recovery) addDoubts() {
 	if r.HA.Err != nil {
 		r.AddUnknown("see ha-manager status", "the state of HA is unknown: %v", r.HA.Err)
@@ -134,17 +138,22 @@ func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
 	}
 	for _, other := range choices {
 		if reason, remedy := r.whatKeepsDown(g, other); reason != "" {
-			r.AddUnknown(remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
+			r.addGuestDoubt(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
-		r.AddUnknown("see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
+		r.addGuestDoubt(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
-		r.AddHarm(howToFreeOfDevice, "%s loses %s of its node", g.ID, g.Devices[i].Key)
+		r.AddRisk(failure.Risk{
+			Code: problem.CodeGuests, Subject: g.ID, Message: g.ID + " loses " + g.Devices[i].Key + " of its node", Remedy: howToFreeOfDevice,
+		})
 	}
 	if r.free[to] -= g.Needs; r.free[to] < 0 {
-		r.AddHarm("add memory, or run fewer guests: HA does not check that", "%s has too little memory for the guests that it gets", to)
+		r.AddRisk(failure.Risk{
+			Code: problem.CodeGuests, Subject: to, Message: to + " has too little memory for the guests that it gets",
+			Remedy: "add memory, or run fewer guests: HA does not check that",
+		})
 	}
 	r.Moves, r.Delay = append(r.Moves, failure.Move{ID: g.ID, From: from, To: to}), recoveryTime
 }

@@ -74,7 +74,7 @@ func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]n
 // Answer is that of ok-to-stop.
 type Answer struct {
 	Reasons  problem.Problems // why the cluster, or what it runs, cannot do without the machines now; none means yes
-	Warnings problem.Problems // the outages that are accepted, and the words of --accept that cover nothing
+	Warnings problem.Problems // what is no reason to stay, such as an outage that is accepted
 	Basis    string           // what a yes rests on, and what was not tested
 }
 
@@ -97,7 +97,7 @@ func AskToStop(
 	d := Of(v, stop, evidence[0])
 	addNew(&reasons, d.Reasons())
 	addNew(&reasons, findOperations(v))
-	answer := &Answer{Reasons: reasons, Warnings: accepted.Unused(), Basis: basisOf(v, evidence[0])}
+	answer := &Answer{Reasons: reasons, Warnings: append(d.Warnings, accepted.Unused()...), Basis: basisOf(v, evidence[0])}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
 			answer.Warnings.Report(true, outage.Problem)

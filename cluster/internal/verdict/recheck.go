@@ -20,12 +20,25 @@ import (
 // Recheck is what the executor calls during a rolling run. It reads the cluster again, over the connections of the run.
 // It returns why the step must not begin (Step.Asks), or what no longer runs (Step.Compares).
 func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
+	return (&Rechecker{Warn: func(problem.Problem) {}}).Recheck(ctx, p, s, nodes)
+}
+
+// Rechecker is Recheck for a command with an admin.
+type Rechecker struct {
+	Accept []string              // the words of this command; those of the plan count too
+	Warn   func(problem.Problem) // gets each doubt that has arisen since the plan was made, once
+
+	warned problem.Problems
+}
+
+// Recheck is the function of that name.
+func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
 	v, err := lookAgain(ctx, p, nodes)
 	switch {
 	case err != nil:
 		return err
 	case s.Asks != nil:
-		return askAgain(ctx, v, p, *s.Asks, nodes)
+		return r.askAgain(ctx, v, p, *s.Asks, nodes)
 	}
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)
@@ -38,7 +51,7 @@ func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]no
 
 // askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
 // A move that is under way is only a warning. Nodes that stay down are no turn of a rolling run, and need only their successors.
-func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
+func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
 	var ps problem.Problems
 	for _, name := range s.Nodes {
 		if v.Node(name) == nil {
@@ -50,7 +63,8 @@ func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, 
 	if err != nil {
 		return err
 	}
-	evidence[0].IsDuringRun, evidence[0].Announced, evidence[0].Accepted = true, p.Outages, accept.New(p.Accepted...)
+	evidence[0].IsDuringRun, evidence[0].Announced = true, p.Outages
+	evidence[0].Accepted = accept.New(slices.Concat(p.Accepted, r.Accept)...)
 	if s.ComesBack() {
 		evidence[0].Before = p.Pacemaker
 	}
@@ -61,9 +75,18 @@ func askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, 
 	}
 	ps = d.Refusals
 	for _, o := range d.Outages {
-		if s.NoOutage && !o.isAccepted || !isAnnounced(p.Outages, o) {
+		isSame := func(note problem.Problem) bool { return note.Message == o.Message }
+		switch {
+		case o.isAccepted && o.risk != nil:
+		case s.NoOutage && !o.isAccepted || !isAnnounced(p.Outages, o):
 			o.Message += " (the plan did not say so)"
+			if o.risk != nil {
+				o.SetRemedy(accept.Offer(o.Advice(), o.acceptWords()...))
+			}
 			ps = append(ps, o.Problem)
+		case o.risk != nil && !slices.ContainsFunc(slices.Concat(p.Notes, r.warned), isSame):
+			r.warned = append(r.warned, o.Problem)
+			r.Warn(o.Problem)
 		}
 	}
 	if len(d.Awaited) > 0 && len(d.Awaited) == len(d.Refusals) { // outages may be those of what depends on the promoted role

@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/accept"
-	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
 	"clusterctl/internal/failure"
 )
@@ -17,7 +16,7 @@ import (
 // judgeRisks makes an outage of what the scheduler takes for granted, and is false or not known.
 func (j *judge) judgeRisks() {
 	for _, r := range j.evidence.Resources.Risks {
-		p := problem.New(problem.Error, cmp.Or(r.Code, problem.CodeResource), "", r.Remedy, "%s", r.Message)
+		p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
 		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
 	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
@@ -88,10 +87,7 @@ func basisOf(v *view.View, e Evidence) string {
 	if pacemaker.Contact(v) != nil {
 		basis.AddChecked("Pacemaker's scheduler")
 	}
-	if slices.ContainsFunc(e.Resources.Down, func(m crm.Move) bool { return len(m.To) > 0 }) {
-		basis.AddChecked("what the resources need on the other nodes")
-		basis.AddUntested("a real start there")
-	}
+	basis.Checked, basis.Untested = append(basis.Checked, e.Resources.Checked...), slices.Clone(e.Resources.Untested)
 	if e.Guests != nil {
 		basis.AddChecked("the guests' settings")
 		basis.AddUntested("a real migration")

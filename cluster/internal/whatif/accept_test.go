@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/failure"
 )
 
 // warnings is a reporter that keeps them.
@@ -66,6 +67,33 @@ func TestDoctorNotesAPinnedResourceUntilItIsAccepted(t *testing.T) {
 	if d := diagnose("resource:app"); len(d.Notes) > 0 {
 		t.Errorf("accepted, and still noted: %v", d.Notes)
 	}
+}
+
+func TestTheWordForAPinDoesNotHideAFault(t *testing.T) {
+	pin := failure.Risk{Code: problem.CodeResource}
+	untestable := failure.Risk{Code: problem.CodeCannotFence, IsUnknown: true}
+	for _, harmless := range []failure.Risk{pin, untestable} {
+		if fault := (failure.Risk{Code: harmless.Code, IsFault: true}); fault.AcceptCode() == harmless.AcceptCode() {
+			t.Errorf("one word covers %+v and %+v", harmless, fault)
+		}
+	}
+}
+
+func TestADrillMayStopAnAcceptedResourceButNeedsFencing(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t)
+	bindApp(s)
+	var announced warnings
+	c := s.client()
+	c.Accept, c.Report = []string{"resource:app", "cannot-fence"}, &announced
+	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
+	spec := cluster.DrillSpec{Failure: []string{"node", "n2"}}
+	if _, err := c.Drill(t.Context(), seeds, spec); err != nil {
+		t.Fatal(err)
+	}
+	mentions(t, announced, "app stops")
+	s.state.Resources = s.state.Resources[1:] // without the fence device
+	_, err := c.Drill(t.Context(), seeds, spec)
+	mentions(t, err, "may not survive", "n2 cannot be fenced")
 }
 
 func TestWithLMSANamedTieBreakerWinsAlone(t *testing.T) {

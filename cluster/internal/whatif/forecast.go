@@ -37,6 +37,7 @@ type Outcome struct {
 	Accepted bool     `json:"accepted"` // it is not survived, and the admin has given those words
 	Checked  []string `json:"checked"`  // what the forecast rests on
 	Untested []string `json:"untested"` // what it takes for granted
+	Warnings []string `json:"warnings"` // faults that do not change the outcome; doctor has their remedies
 
 	members []string // before the failure
 	risks   []failure.Risk
@@ -152,6 +153,12 @@ func (c *cluster) forecastAll(ctx context.Context, nodes map[string]node.Node, o
 	for _, f := range failures {
 		o := c.forecast(f, known)
 		o.Accept, o.Accepted = acceptWords(o.risks), areCovered(options.Accepted, o.risks)
+		o.Warnings = []string{}
+		for _, flaw := range o.flaws {
+			if !areCovered(options.Accepted, []failure.Risk{flaw}) {
+				o.Warnings = append(o.Warnings, flaw.Message)
+			}
+		}
 		outcomes = append(outcomes, o)
 	}
 	return outcomes, nil
@@ -204,7 +211,10 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 		return !s.IsQuorate || len(view.Without(s.Nodes, e.Fenced)) == 0
 	})
 	if isArbiterLost && len(quorate) == 0 {
-		e.AddHarm("run the arbiter on a machine outside this cluster", "no partition keeps quorum: %s, and fails with it", known.arbiter)
+		e.AddRisk(failure.Risk{
+			Message: "no partition keeps quorum: " + known.arbiter.String() + ", and fails with it",
+			Remedy:  "run the arbiter on a machine outside this cluster", IsFault: true,
+		})
 	} else {
 		c.judgeQuorum(&e, f, sides, quorate)
 	}

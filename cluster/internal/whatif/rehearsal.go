@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/failure"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
@@ -47,6 +48,14 @@ func Rehearse(ctx context.Context, v *view.View, nodes map[string]node.Node, opt
 		}
 	}
 	return r, ps.Err()
+}
+
+// IsTooDangerous reports whether fencing is known to fail, or a service to lose its own quorum. The end of the drill would
+// repair neither, and Pacemaker would still try to fence.
+func (r *Rehearsal) IsTooDangerous() bool {
+	return slices.ContainsFunc(r.risks, func(risk failure.Risk) bool {
+		return !risk.IsUnknown && (risk.Code == problem.CodeCannotFence || risk.Code == problem.CodeOwnQuorum)
+	})
 }
 
 // linksToBlock returns the links on which a node drops the traffic of a peer. A node that is fenced boots without its rules.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/internal/accept"
 	"clusterctl/internal/failure"
 )
@@ -19,7 +20,7 @@ func acceptWords(risks []failure.Risk) []string {
 		if r.Code == "" {
 			return []string{}
 		}
-		words = append(words, accept.Word(r.Code, r.Subject))
+		words = append(words, accept.Word(r.AcceptCode(), r.Subject))
 	}
 	slices.Sort(words)
 	return orEmpty(slices.Compact(words))
@@ -29,7 +30,7 @@ func acceptWords(risks []failure.Risk) []string {
 func areCovered(accepted *accept.List, risks []failure.Risk) bool {
 	covered := 0
 	for _, r := range risks { // to the end, so that each word that covers something counts as used
-		if r.Code != "" && accepted.Covers(r.Code, r.Subject) {
+		if r.Code != "" && accepted.Covers(r.AcceptCode(), r.Subject) {
 			covered++
 		}
 	}
@@ -40,9 +41,10 @@ func areCovered(accepted *accept.List, risks []failure.Risk) bool {
 type Weakness struct {
 	failure.Risk
 	Failures []string
+	Accept   []string // the words that cover it
 }
 
-// Weaknesses returns the risks of all outcomes. Those with the same message are one, whose Subject is "" if theirs differ.
+// Weaknesses returns the risks of all outcomes. Those with the same message are one.
 // Each outcome that is neither survived nor accepted has at least one.
 func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
 	var all []Weakness
@@ -69,9 +71,7 @@ func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
 }
 
 func (w *Weakness) add(r failure.Risk, f Failure) {
-	if r.Subject != w.Subject {
-		w.Subject = ""
-	}
+	w.Accept = append(w.Accept, view.Without(acceptWords([]failure.Risk{r}), w.Accept)...)
 	w.Resources = append(w.Resources, r.Resources...)
 	if !slices.Contains(w.Failures, f.String()) {
 		w.Failures = append(w.Failures, f.String())
@@ -86,7 +86,7 @@ func (w Weakness) Describe() string {
 	return phrase.ShortList(slices.Compact(slices.Sorted(slices.Values(w.Resources)))) + " would stay down: " + w.Message
 }
 
-// Basis says in one line what the outcomes that are survived rest on, and what was not tested. It is "" if there are none.
+// Basis says in one line what the outcomes rest on, and what was not tested. It is "" if there are none.
 func Basis(outcomes []Outcome) string {
 	var all failure.Effects
 	for _, o := range outcomes {
@@ -97,7 +97,7 @@ func Basis(outcomes []Outcome) string {
 			all.AddUntested(text)
 		}
 	}
-	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Survived }) {
+	if len(outcomes) == 0 {
 		return ""
 	}
 	return all.Basis()

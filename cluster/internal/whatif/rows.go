@@ -85,6 +85,7 @@ func (o Outcome) row() Row {
 		ids := stopped[reason]
 		row.Reasons = append(row.Reasons, problem.AndList(ids)+phrase.SingularOrPlural(len(ids), " stops: ", " stop: ")+reason)
 	}
+	row.Reasons = append(row.Reasons, o.Warnings...)
 	if o.Kind == NIC && o.Seconds > 0 {
 		row.Reasons = append(row.Reasons, "the node's links fail together")
 	}
