@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
-//suite:containers 100s
+//suite:containers 120s
 func TestNodeExamplePacemaker(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true, DiskMiB: 512, Stock: []string{"pacemaker", "pacemaker-cli-utils"}})

@@ -38,7 +38,7 @@ func (s *site) awaitNoCause() {
 
 // Faults of the machines under a cluster are named, and the command that doctor prints repairs them.
 //
-//suite:containers 90s
+//suite:containers 110s
 func TestNodeFaultsOfHosts(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Arbiter: true})

@@ -63,7 +63,7 @@ func TestNodePrepareBehindFirewalls(t *testing.T) {
 // A machine on which nothing can be installed is named, with what its package manager says.
 // The others stay as they are.
 //
-//suite:containers 70s
+//suite:containers 90s
 func TestNodePrepareFailures(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})

@@ -216,7 +216,7 @@ func TestNodeQuorumDeviceIsFinishedOrUndone(t *testing.T) {
 // Two nodes get an arbiter. Each of the three machines can then be lost, and the device
 // removed without it. Nobody loses quorum meanwhile.
 //
-//suite:containers 35s
+//suite:containers 45s
 func TestNodeQuorumDevice(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})

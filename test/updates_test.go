@@ -16,7 +16,7 @@ mkdir -p /etc/systemd/system/timers.target.wants
 ln -sf /lib/systemd/system/apt-daily-upgrade.timer /etc/systemd/system/timers.target.wants/
 echo 'APT::Periodic::Unattended-Upgrade "1";' >/etc/apt/apt.conf.d/20auto-upgrades`
 
-//suite:containers 50s
+//suite:containers 30s
 func TestNodeDoctorPreparesForUpdates(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})
