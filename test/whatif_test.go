@@ -66,7 +66,9 @@ func (c trialCluster) options() lab.Options {
 }
 
 // start makes the cluster in a lab. Everything starts at boot.
-func (c trialCluster) start(ctx context.Context, l *lab.Lab) error { return c.startWith(ctx, l, c.cib()) }
+func (c trialCluster) start(ctx context.Context, l *lab.Lab) error {
+	return c.startWith(ctx, l, c.cib())
+}
 
 func (c trialCluster) startWith(ctx context.Context, l *lab.Lab, cib string) error {
 	var err error
