@@ -91,7 +91,7 @@ func TestADrillMayStopAnAcceptedResourceButNeedsFencing(t *testing.T) {
 		t.Fatal(err)
 	}
 	mentions(t, announced, "app stops")
-	s.state.Resources = s.state.Resources[1:] // without the fence device
+	s.parameters = []string{"pcmk_host_list=n1 n3"}
 	_, err := c.Drill(t.Context(), seeds, spec)
 	mentions(t, err, "may not survive", "n2 cannot be fenced")
 }
