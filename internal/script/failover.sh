@@ -43,7 +43,8 @@ print_units() {
   local text name line words due=("$@") properties=Id,Names,LoadState,ActiveState,FragmentPath,DropInPaths,Requires,Requisite,BindsTo
   local -A seen=()
   properties+=,ExecCondition,ExecStartPre,ExecStart,ExecStartPost,Environment,EnvironmentFiles,User,Group,SupplementaryGroups
-  properties+=,DynamicUser,WorkingDirectory,RootDirectory,ReadWritePaths,StateDirectory,LogsDirectory,What,Where
+  properties+=,DynamicUser,WorkingDirectory,RootDirectory,ReadWritePaths,What,Where
+  properties+=,StateDirectory,LogsDirectory,RuntimeDirectory,CacheDirectory,ConfigurationDirectory
   while ((${#due[@]})); do
     text=$(limited systemctl show --property "$properties" -- "${due[@]}" | filter_units) || return
     printf '%s\n\n' "$text"
@@ -77,18 +78,21 @@ print_owners() {
   (($? <= 2)) # a process may have exited
 }
 
-# put_things OWN_NAMES: reads lines of the form "KIND NAME", and records what the node has of each.
+# put_things OWN_NAMES: reads lines of the form "KIND NAME", and records what the node has of each. Below a path of
+# the kind "shared", nothing is touched: that could hang, or trigger an automount.
 put_things() {
-  local kind name paths=() hosts=()
+  local kind name paths=() hosts=() shared=()
   export OWN_NAMES="$1 $HOSTNAME"
   while read -r kind name; do
     case $kind in
-    path) paths+=("$name") ;;
+    shared) shared+=("$name") ;;
+    path) is_shared "$name" || paths+=("$name") ;;
     host) hosts+=("$name") ;;
     program) put_status "$kind:$name" has_file_in_path "$name" ;;
     user) run "$kind:$name" limited id -- "$name" ;;
     group) run "$kind:$name" has_group "$name" ;;
     condition) run "$kind:$name" limited systemd-analyze condition -- "$name" ;;
+    podman-image | docker-image) run "$kind:$name" "has_${kind/-/_}" "$name" ;;
     volume-group) run "$kind:$name" limited vgs --readonly --foreign --noheadings -o vg_name -- "$name" ;;
     esac
   done
@@ -115,6 +119,22 @@ has_file_in_path() {
   type -P -- "$1" >/dev/null && [ -x "$(type -P -- "$1")" ]
 }
 
+is_shared() { # PATH
+  local top
+  for top in "${shared[@]}"; do
+    [[ $1/ != "$top"/* ]] || return 0
+  done
+  return 1
+}
+
+has_podman_image() { # podman would create its storage
+  [ -d /var/lib/containers/storage ] && limited podman image exists -- "$1"
+}
+
+has_docker_image() { # a request would start the daemon
+  systemctl -q is-active docker && limited docker image inspect -- "$1" >/dev/null
+}
+
 has_group() {
   limited getent group -- "$1" >/dev/null
 }
@@ -127,6 +147,7 @@ print_paths() {
     texts=() fresh=()
     for path in "${due[@]}"; do
       [[ -n $path && -z ${seen[$path]} ]] || continue
+      ! is_shared "$path" || continue
       seen[$path]=1
       fresh+=("$path")
       ! is_worth_reading "$path" || texts+=("$path")
@@ -148,7 +169,7 @@ print_paths() {
         ;;
       *\** | /proc/* | /sys/*) continue ;;
       /*)
-        [[ $path =~ ^/[^/]+ && -d ${BASH_REMATCH[0]} ]] || continue # a part of a URL, or a password
+        is_shared "$path" || [[ $path =~ ^/[^/]+ && -d ${BASH_REMATCH[0]} ]] || continue # a part of a URL, or a password
         due+=("${path%/}" "${path%/*}")
         ;;
       esac

@@ -14,7 +14,7 @@ function is_secret(label) {
 function is_output(label) {
   return label ~ /pid|log|lock|sock|stat[eu]|te?mp([^l]|$)|cache|output|htmlfile|dump|lease|>/ && label !~ /conf|bin|block|login|catalog/
 }
-function words(text,    count, parts, i, word, label, found, creates) {
+function words(text,    count, parts, i, word, label, found, command, creates) {
   gsub(/:\/\/[^ ]*@/, "://", text)
   gsub(/>+/, " > ", text)
   gsub(/[;|&]+/, " ; ", text)
@@ -23,8 +23,11 @@ function words(text,    count, parts, i, word, label, found, creates) {
     word = parts[i]
     label = parts[i - 1] ~ /^\// ? "" : tolower(parts[i - 1])
     if (word ~ /^\// && word !~ /^\/dev\//) sub(/:.*/, "", word)
-    if (is_secret(label) && word !~ /^\/(etc|usr|opt|srv|var|run|home|root|mnt)\// && !(creates && label == "-p")) continue
-    if (word == ";" || word ~ /(^|bin\/)(mkdir|touch|install|rm|tee|ln|cp|mount|mknod|losetup)$/) creates = word != ";"
+    if (is_secret(label) && word !~ /^\/(etc|usr|opt|srv|var|run|home|root|mnt)\// && !(command && label == "-p")) continue
+    if (word == "-d" && command ~ /install$/) command = "mkdir"
+    creates = command ~ /(install|ln|cp|mount)$/ ? parts[i + 1] ~ /^[;>2]?$/ : command != ""
+    if (word == ";") command = ""
+    else if (word ~ /(^|bin\/)(mkdir|touch|install|rm|tee|ln|cp|mount|mknod)$/) command = word
     else if (word ~ /^\/[A-Za-z0-9_.][-A-Za-z0-9_.@+:*\/]*$/) found = found " " (creates ? "+" : is_output(label) ? ">" : "") word
     else if (label ~ /^-*(bridge|interface|iface)$/ && word ~ /^[a-z][-a-z0-9_.]*$/) found = found " @" word
     else if (word !~ /[0-9]\/[0-9]+$/ && match(word, /[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+/)) found = found " " substr(word, RSTART, RLENGTH)
@@ -37,7 +40,7 @@ function value(name, text) {
     return name == "device" && text ~ /^\/\/[-A-Za-z0-9_.\/]*$/ ? text : words(name "=" text)
   }
   if (name ~ /(user|group|owner|dba|nic|iface|interface|device|port|portal|host|server|binary|binfile)$/) return text
-  if (name ~ /^(ip|ipv6addr|cidr_netmask|name|host_list|multiplier|fstype|vgname|volgrpname|two_node_mode)$/) return text
+  if (name ~ /^(ip|ipv6addr|cidr_netmask|name|host_list|multiplier|fstype|vgname|volgrpname|two_node_mode|image|allow_pull)$/) return text
   return words(name "=" text)
 }
 function attribute(line, name) {
@@ -48,12 +51,13 @@ function checksum(sum, text,    i) {
   for (i = length(text); i > 0; i--) sum = (sum * 131 + codes[substr(text, i, 1)]) % 65521
   return sum
 }
-function add_to_sums(text,    word) {
+function add_to_sums(text,    word, labels) {
   while (match(text, /[A-Za-z0-9][-A-Za-z0-9.]*|[^ \t]/)) {
     word = substr(text, RSTART, RLENGTH)
     text = substr(text, RSTART + RLENGTH)
     exact = checksum(exact, word)
-    neutral = checksum(neutral, word in own ? "self" : word)
+    split(word, labels, ".")
+    neutral = checksum(neutral, (word in own) || (labels[1] in own) ? "self" : word)
   }
 }
 BEGIN {

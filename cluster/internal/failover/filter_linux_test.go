@@ -45,6 +45,19 @@ func TestSecretsStayOnTheNode(t *testing.T) {
 	}
 }
 
+func TestInputsAreToldFromOutputs(t *testing.T) {
+	for command, want := range map[string]string{
+		"/bin/cp -p /etc/a /run/b":                               "/etc/a +/run/b",
+		"sh -c mkdir -p /a /b && c /d >>/e":                      "+/a +/b /d >/e",
+		"a --pid-file=/b --interface eth0 --listen 192.0.2.1:80": ">/b @eth0 192.0.2.1",
+	} {
+		got := filter(t, "filter_units", "ExecStart={ path=/bin/a ; argv[]="+command+" ; ignore_errors=no ; pid=0 }\n")
+		if !strings.Contains(got, "Program=/bin/a\nArguments="+want+"\n") {
+			t.Errorf("%s: want %q:\n%s", command, want, got)
+		}
+	}
+}
+
 var cibs = flag.String("cibs", "../../../test/testdata/pacemaker", "a folder of CIBs, such as cts/scheduler/xml of Pacemaker's source")
 
 func TestNineOfTenCIBsHaveNoUnreadSetting(t *testing.T) {

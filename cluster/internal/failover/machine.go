@@ -24,6 +24,7 @@ type machine struct {
 	units         map[string]unit  // by each of their names
 	isUp          map[string]bool  // by interface
 	addresses     map[netip.Addr]string
+	firstAddress  map[string]netip.Addr // by interface
 	routes        []route
 	mounts        map[string]mount
 	listeners     []listener
@@ -131,9 +132,10 @@ func (m *machine) readMachine(sections map[string]node.Section) {
 			}
 		}
 	}
+	m.firstAddress = map[string]netip.Addr{}
 	for _, words := range rows(m.text(sections, "addresses"), 4) {
 		if a := parseAddress(words[3]); a.IsValid() && words[1] != "lo" {
-			m.addresses[a] = words[1]
+			m.addresses[a], m.firstAddress[words[1]] = words[1], cmp.Or(m.firstAddress[words[1]], a)
 		}
 	}
 	for _, words := range rows(m.text(sections, "mounts"), 2) {

@@ -39,6 +39,8 @@ const (
 	aGroup       kind = "group"
 	aHost        kind = "host"
 	aVolumeGroup kind = "volume-group"
+	aPodmanImage kind = "podman-image"
+	aDockerImage kind = "docker-image"
 	aCondition   kind = "condition"
 	anInterface  kind = "interface"
 	aUnit        kind = "unit"
@@ -134,6 +136,9 @@ func (s *Site) listNeeds(r *resource, m *machine) []need {
 	for _, name := range slices.Concat(a.programs, unnamedNeeds[r.Type]) {
 		needs = append(needs, programOrPath(name, named))
 	}
+	if k := kind(r.Type + "-image"); (k == aPodmanImage || k == aDockerImage) && parameters["image"] != "" && !crm.IsTrue(parameters["allow_pull"]) {
+		needs = append(needs, need{kind: k, name: parameters["image"], weight: named})
+	}
 	return append(needs, usualNeeds(r, needs)...)
 }
 
@@ -170,7 +175,7 @@ func parameterNeeds(parameter, value string, w weight) []need {
 	var needs []need
 	for word := range strings.FieldsSeq(deviceByName.Replace(value)) {
 		n := wordNeed(word, w)
-		if found := serverPart.FindStringSubmatch(word); found != nil {
+		if found := serverPart.FindStringSubmatch(word); found != nil && parameter != "image" {
 			n.kind, n.name = aHost, found[1]+found[2]
 		} else if parameter == "fstype" {
 			n.kind, n.name = aProgram, "mount."+word
@@ -255,6 +260,10 @@ func (u unit) pathNeeds() []need {
 	add(required, "", slices.Concat(u["WorkingDirectory"], u.words("ReadWritePaths"))...) // an optional one has a sign before it
 	add(created, "/var/lib/", u.words("StateDirectory")...)
 	add(created, "/var/log/", u.words("LogsDirectory")...)
+	add(created, "/var/cache/", u.words("CacheDirectory")...)
+	add(created, "/etc/", u.words("ConfigurationDirectory")...)
+	add(created, "/run/", u.words("RuntimeDirectory")...)
+	add(created, "/var/run/", u.words("RuntimeDirectory")...)
 	add(created, "", u["Where"]...)
 	add(created, "", slices.DeleteFunc(u.words("Optional"), func(word string) bool { return word[0] != '+' })...)
 	for _, word := range u.words("Arguments") {

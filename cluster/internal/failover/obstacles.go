@@ -145,7 +145,7 @@ func (c *comparison) checkNeed(n need) {
 	case aUser:
 		c.checkThing(n)
 		c.checkUserID(n)
-	case aProgram, aGroup:
+	case aProgram, aGroup, aPodmanImage, aDockerImage:
 		c.checkThing(n)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	configSuffix = regexp.MustCompile(`\.(conf|cfg|cnf|ini|env|ya?ml|toml|xml|pem|crt|key|sh|py|pl|jar|qcow2|img|raw|iso)$`)
+	configSuffix = regexp.MustCompile(`\.(conf|cfg|cnf|ini|env|ya?ml|toml|xml|pem|crt|key|sh|py|pl|rb|js|php|jar|war|qcow2|img|raw|iso)$`)
 	outputPath   = regexp.MustCompile(`\.(pid|log|lock|sock|state)$|^/var/log/.`)
 	volatilePath = regexp.MustCompile(`^(/var)?/(run|tmp|lock|cache)(/|$)|^/(proc|sys|dev/(shm|std...?|fd|tty))(/|$)`)
 	statePath    = regexp.MustCompile(`^/(var/(lib|spool|log)|root|home)(/|$)`)
@@ -38,15 +38,16 @@ func (s *Site) providersOf(m *machine, name string) []string {
 // isProvided reports whether a path will be there when the resource starts.
 func (c *comparison) isProvided(name string) bool {
 	point, mounted := c.here.mountOf(name)
+	_, mountedThere := c.there.mountOf(name)
 	switch made := findAbove(c.made, name); {
-	case c.providersOf(c.there, name) != nil:
+	case c.providersOf(c.there, name) != nil || mountedThere.kind == "autofs":
 		return true
 	case strings.HasPrefix(name, "/dev/") && c.follows(storageAgents):
 		return true
 	case mounted.kind == "rpc_pipefs" || mounted.kind == "zfs" && c.follows(storageAgents):
 		return true
 	case made != "":
-		return made == name || made == point || !isConfiguration(name) && !c.here.files[name].isProgram()
+		return made == name || made == point || volatilePath.MatchString(name) || !isConfiguration(name) && !c.here.files[name].isProgram()
 	}
 	return c.providersOf(c.here, name) != nil && slices.ContainsFunc(c.earlier, func(r *resource) bool { return r.Type == "drbdlinks" })
 }
@@ -65,7 +66,7 @@ func isOutput(n need, here file) bool {
 	case outputPath.MatchString(n.name):
 		return here.kind != "d"
 	}
-	return n.weight == guessed && !isInput && statePath.MatchString(n.name) && (here.kind == "f" || isDefault)
+	return n.weight == guessed && !isInput && statePath.MatchString(n.name) && strings.HasPrefix(n.name, "/var/") && (here.kind == "f" || isDefault)
 }
 
 func (c *comparison) checkPath(n need) {

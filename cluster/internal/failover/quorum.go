@@ -120,6 +120,9 @@ func (j *judge) judgeQuorum(r *resource) {
 	case j.mentions(r, "weights"):
 		j.addDoubt(problem.CodeOwnQuorum, r.ID, "check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options",
 			"it is unknown whether %s keeps Galera's quorum on %s: its options change how votes count", r.ID, problem.AndList(j.is[r.ID]))
+	case 2*len(left) == len(before) && len(before) == j.countConfigured(r):
+		j.addDoubt(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
+			"%s loses Galera's own quorum on %s, unless an arbitrator runs outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) <= len(before):
 		j.add(r.ID, failure.Risk{Code: problem.CodeOwnQuorum, Remedy: howToAddMembers(r), Message: fmt.Sprintf(
 			"%s loses Galera's own quorum on %s: %d of %d members is no majority", r.ID, problem.AndList(j.is[r.ID]), len(left), len(before))})

@@ -92,12 +92,18 @@ func StaysDown(risks []failure.Risk, id string) *failure.Risk {
 
 // AddEvidence says what a yes to the moves in e rests on.
 func (s *Site) AddEvidence(e *failure.Effects) {
+	for _, r := range s.resources {
+		if len(r.nodes) > 1 && !r.IsPromotable && len(s.ports[r.ID]) > 0 && s.votingOf(r) == noVoting {
+			e.AddUntested("quorums of unknown services")
+		}
+	}
 	for _, m := range e.Moves {
 		if s.byID[primitiveID(m.ID)] == nil {
 			continue
 		}
 		e.AddUntested("real starts")
-		if slices.ContainsFunc(s.now.Nodes, func(n crm.Node) bool { return n.Name == m.To && n.Type == "remote" }) {
+		isRemote := slices.ContainsFunc(s.now.Nodes, func(n crm.Node) bool { return n.Name == m.To && n.Type == "remote" })
+		if isRemote || s.byID[primitiveID(m.ID)].isImplicit {
 			e.AddUntested("containers and remote nodes")
 		} else if m.Role == "" {
 			e.AddChecked("what resources need")
@@ -150,7 +156,7 @@ func describe(id, node string, found []obstacle) failure.Risk {
 	case unchecked, differs:
 		r.Code, r.IsUnknown, r.Message = problem.CodeNotKnown, true, "it is unknown whether "+id+" can start on "
 	case mayFail:
-		r.IsUnknown, r.IsFault, r.Message = true, true, id+" may not work on "
+		r.IsUnknown, r.Message = true, id+" may not work on "
 	default:
 		r.IsFault, r.Message = true, id+" cannot start on "
 	}

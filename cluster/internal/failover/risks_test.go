@@ -54,6 +54,10 @@ func TestRisks(t *testing.T) {
 		"a provided disk":          {scene{resources: in("group", primitive("r0", "drbd"), mount), n1: disk}, ""},
 		"a library": {scene{resources: primitive("web", "server", "binary=/bin/a"), all: paths("file /bin/a f 755"),
 			n2: records{"libraries": "/bin/a libb.so"}}, "library libb.so"},
+		"a script in a home":  {scene{resources: web, all: records{"units": "Arguments=/home/a/b"}, n1: paths("file /home/a/b f 644")}, "/home/a/b is missing"},
+		"a runtime directory": {scene{resources: web, all: records{"units": "RuntimeDirectory=a\nWorkingDirectory=/run/a"}}, ""},
+		"a local image": {scene{resources: primitive("web", "podman", "image=a:1"), n1: records{"podman-image:a:1": ""},
+			n2: records{"podman-image:a:1": "-"}}, "image a:1 is missing"},
 		"a pid file":        {scene{resources: primitive("web", "server", "pid=>/run/a/p"), n1: paths("file /run/a/p f", "file /run/a d")}, ""},
 		"a log's directory": {scene{resources: primitive("web", "server", "log=>/srv/a/l"), n1: paths("file /srv/a/l f", "file /srv/a d")}, "directory /srv/a"},
 		"a certificate": {scene{resources: apache, all: paths("file /srv/web/a.conf f 644", "mention /srv/web/a.conf /etc/a.pem"),
@@ -69,6 +73,7 @@ func TestRisks(t *testing.T) {
 
 		"no network":          {scene{resources: address()}, "no cannot-fail-over [ip]"},
 		"a network":           {scene{resources: address(), all: records{"routes": "198.51.100.0/24 dev eth0"}}, ""},
+		"a cloud's address":   {scene{resources: primitive("ip", "aws-vpc-move-ip", "ip=198.51.100.9"), n1: records{"addresses": "2: eth0 inet 198.51.100.9/32"}}, ""},
 		"its own network":     {scene{resources: address("nic=eth0", "cidr_netmask=24")}, ""},
 		"a missing interface": {scene{resources: address("nic=eth1", "cidr_netmask=24"), n1: records{"links": "3: eth1: <LOWER_UP>"}}, "eth1 is missing"},
 		"a port is taken":     {scene{resources: web, n1: listens("*:80", "web.service"), n2: listens("0.0.0.0:80", "a.service")}, "holds its tcp port 80"},

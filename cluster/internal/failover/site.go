@@ -72,7 +72,7 @@ func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[s
 	}
 	s.findProviders()
 	things := s.listThings()
-	s.each(func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", things)) })
+	s.each(func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", s.listShared(m)+things)) })
 	s.compareNodes()
 	return s
 }
@@ -92,8 +92,10 @@ func (s *Site) each(work func(*machine)) {
 
 func (m *machine) ask(ctx context.Context, shells map[string]remote.Shell, function, input string, args ...string) map[string]node.Section {
 	own := []string{m.name}
-	for _, p := range m.node.Facts.Addrs {
-		own = append(own, p.Addr().String())
+	for i, p := range m.node.Facts.Addrs { // a second address in a network is a floating one
+		if !slices.ContainsFunc(m.node.Facts.Addrs[:i], p.Overlaps) {
+			own = append(own, p.Addr().String())
+		}
 	}
 	command := ssh.Command{Script: script.Named("failover"), Args: append([]string{function, strings.Join(own, " ")}, args...)}
 	if input != "" {
@@ -186,6 +188,25 @@ func (s *Site) findProviders() {
 			s.floating[a] = r.ID
 		}
 	}
+	for _, r := range s.resources { // other agents add an address too, such as those for clouds
+		here := s.home(r)
+		parameters := s.layout.Parameters(r.Primitive, here.name)
+		a := parseAddress(cmp.Or(parameters["ip"], parameters["address"], parameters["vip"]))
+		if device := here.addresses[a]; device != "" && here.firstAddress[device] != a && s.floating[a] == "" {
+			s.floating[a] = r.ID
+		}
+	}
+}
+
+// listShared returns the lines for put_things with the mounts that a node must not touch.
+func (s *Site) listShared(m *machine) string {
+	var lines strings.Builder
+	for point, mounted := range m.mounts {
+		if mounted.kind == "autofs" || s.providers[point] != nil {
+			lines.WriteString("shared " + point + "\n")
+		}
+	}
+	return lines.String()
 }
 
 // listThings returns the input of put_things. It keeps the nodes from touching the files on shared storage.

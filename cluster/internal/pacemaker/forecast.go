@@ -22,7 +22,7 @@ type Forecast struct {
 	Down, Back []crm.Move // when the nodes go out of service, and when they return
 	Stranded   []Stranded
 	Risks      []failure.Risk   // what the scheduler takes for granted, and is false or not known
-	Fragile    []failure.Risk   // with Park and Leave: what survives the failure of a node now, and would not afterwards
+	Fragile    []failure.Risk   // what survives the failure of a node now, and would not afterwards
 	Flaws      []failure.Risk   // the starts that fail on the way to a node that can run the resource
 	Hangs      problem.Problems // where Pacemaker could not stop
 
@@ -126,6 +126,8 @@ func (s *simulation) addRisks(f *Forecast, stop downtime.Stop, at int) {
 	}
 	if stop.GivesUpVotes() {
 		f.Fragile = s.site.Fragile(change, s.phases[at].Nodes)
+	} else if !stop.ComesBack() { // the services lose their members now, and not when a park follows
+		f.Fragile = s.site.Fragile(change, nil)
 	}
 	f.Risks, f.Flaws = s.site.Risks(change)
 	var basis failure.Effects
