@@ -55,9 +55,7 @@ func newBMCSite(t *testing.T) bmcSite {
 }
 
 func (s bmcSite) step(name string, test func(bmcSite)) {
-	if !s.t.Run(name, func(t *testing.T) { test(bmcSite{&site{s.Lab, t, s.home}, s.bmcs}) }) {
-		s.t.FailNow() // the next step needs a sound cluster
-	}
+	s.t.Run(name, func(t *testing.T) { test(bmcSite{&site{s.Lab, t, s.home}, s.bmcs}) })
 }
 
 // servesShop reports whether a client gets an answer from one of the nodes.

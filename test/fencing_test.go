@@ -100,7 +100,7 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 		s.on("n1", "crm_resource -r bmc-n3 -p action -v off")
 		s.awaitServices()
 		s.onEach(recordCommandLines)
-		for _, line := range []string{"-v whatif", "-v doctor", "report -o json"} {
+		for _, line := range []string{"-v whatif", "-v doctor", "report -"} {
 			logs(s, once, line)
 			logs(s, never, line+" --no-fence-test")
 		}
