@@ -98,6 +98,8 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 	}
 	s.step("one login, no power command and no password", func(s bmcSite) {
 		s.on("n1", "crm_resource -r bmc-n3 -p action -v off")
+		s.onEach("echo " + lab.BMCPassword + " >/etc/bmc")
+		s.on("n1", "crm_resource -r bmc-n2 -p password_script -v '/bin/cat /etc/bmc' && crm_resource -r bmc-n2 -d password")
 		s.awaitServices()
 		s.onEach(recordCommandLines)
 		for _, line := range []string{"-v whatif", "-v doctor", "report -"} {

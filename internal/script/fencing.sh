@@ -103,14 +103,21 @@ answer_pending() {
 # one. A parameter is NAME=VALUE, or NAME@ID for the value of an nvpair. IPMITOOL is "" unless the agent uses it.
 # The agent's messages may quote a password, so they are dropped. The status is 125 if the agent was not run.
 answer_login() {
-  local limit=${tool_limit:-$1} action=$2 agent=$3 device=$4 ipmitool=$5 input='' password='' list status
+  local limit=${tool_limit:-$1} action=$2 agent=$3 device=$4 ipmitool=$5
+  local input='' password='' password_script='' pending list status
   case $action in
     status | monitor | list | list-status) ;;
     *) return 125 ;;
   esac
   read_agent_input "$device" "${@:6}" || return 125
+  if [ -n "$password_script" ]; then
+    password=$(timeout -k 1 "$limit" sh < <(printf '%s\n' "$password_script") | sed 's/[[:space:]]*$//')
+  fi
   if [ -n "$ipmitool" ] && [ -n "$password" ]; then
-    hide_ipmi_password "$ipmitool"
+    hide_ipmi_password "$ipmitool" || return 125
+  fi
+  if ! pending=$(answer_pending) || [ -n "$pending" ]; then
+    return 125
   fi
   # The fencer's agents have the environment of its unit, with the proxy for a cloud's API.
   list=$(export_fencer_environment && printf 'action=%s\n%s' "$action" "$input" | timeout -k 1 "$limit" "$agent_directory/$agent")
@@ -123,6 +130,7 @@ answer_login() {
 
 export_fencer_environment() {
   local path name value
+  export PCMK_service=pacemaker-fenced # the agents then have no timeouts of their own
   for path in /etc/default/pacemaker /etc/sysconfig/pacemaker /etc/default/sbd /etc/sysconfig/sbd; do
     [ -r "$path" ] || continue
     while IFS='=' read -r name value; do
@@ -134,7 +142,8 @@ export_fencer_environment() {
   done
 }
 
-# read_agent_input DEVICE PARAMETER...: sets input and password. No value has a line break, so none can add an action.
+# read_agent_input DEVICE PARAMETER...: sets input, password and password_script.
+# No value has a line break, so none can add an action.
 read_agent_input() {
   local device=$1 pairs parameter name value pair attribute=' value="([^"]*)"'
   pairs=$(edit_configuration -e '/<nvpair /!d') || return
@@ -155,6 +164,9 @@ read_agent_input() {
     [[ $value != *[$'\r\n']* ]] || return
     if [[ $name == password || $name == passwd ]]; then
       password=$value
+    elif [[ -n $ipmitool && $name == passw*d?script ]]; then
+      password_script=$value
+      continue
     fi
     input+=$name=$value$'\n'
   done
@@ -180,4 +192,5 @@ hide_ipmi_password() {
       return
     fi
   done
+  return 1
 }

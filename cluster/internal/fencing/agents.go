@@ -61,6 +61,9 @@ func familyOf(agent string) family {
 	return family{}
 }
 
+// isQuick reports whether the device speaks IPMI or SNMP. These answer at once or never.
+func (f family) isQuick() bool { return f.tool == ipmitool || f.tool == "snmpset" }
+
 // metadata has the names of an agent's actions and parameters.
 type metadata struct{ actions, parameters []string }
 

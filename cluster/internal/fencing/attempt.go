@@ -148,8 +148,12 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	switch {
 	case d.kind == heuristic:
 		t.basis.AddUntested("fence heuristics")
-	case l != nil && l.result == wasRefused: // this is newer than any monitor
+	case l != nil && l.result == wasRefused && l.action != "status" && slices.ContainsFunc(members, monitors):
+		return found(isUnknown, howToRepair(d), "the action %s of %s fails on %s, though its last monitor succeeded", l.action, d.ID, l.member)
+	case l != nil && l.result == wasRefused:
 		return found(fails, howToRepair(d), "the fence device %s cannot log in from %s%s", d.ID, l.member, t.orMissesPlug(d, l))
+	case d.kind == reservation: // its monitor does not read the disks
+		t.basis.AddUntested("SCSI keys")
 	case l != nil && (l.result == succeeded || l.result == foundOff), slices.ContainsFunc(members, monitors):
 		t.basis.AddChecked(checked)
 		if l != nil && !slices.Contains(members, l.member) && !slices.ContainsFunc(members, monitors) {
@@ -164,11 +168,11 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case l == nil:
 		return found(isUnknown, "give "+d.ID+" a recurring monitor of a minute or so", "clusterctl cannot test the login of %s", d.ID)
 	case l.result == wasNotRun:
-		return found(isUnknown, "make sure that cibadmin --query works there", "the login of %s could not be tried on %s", d.ID, l.member)
+		return found(isUnknown, "ask again when no fencing is pending; cibadmin --query must work there", "the login of %s could not be tried on %s", d.ID, l.member)
 	default:
 		f := found(isUnknown, howToRepair(d)+"; if it is only slow, raise --tool-timeout",
 			"the fence device %s cannot log in from %s: it does not answer", d.ID, l.member)
-		if d.kind == bmc || d.kind == pdu {
+		if d.isQuick() {
 			f.outcome = fails
 		}
 		return f

@@ -87,7 +87,7 @@ func (s *site) forecast(ctx context.Context) string {
 		answer = fmt.Sprint(kind[[3]bool{r.IsFault, r.IsUnknown, result.IsFenced}], " ", r.Code, ": ", r.Message)
 	}
 	slices.Sort(s.logins)
-	return fmt.Sprintf("%s; %+v; logins %v; %s; %v", answer, result, s.logins, e.Basis(), e.Flaws)
+	return fmt.Sprintf("%s; %+v; logins %v; %s; %v %v", answer, result, s.logins, e.Basis(), e.Flaws, e.Harms)
 }
 
 var device = nodetest.FenceDevice
@@ -201,13 +201,17 @@ func TestForecast(t *testing.T) {
 		{"kdump in the same level", kdump + bmc("3") + levels(n3, "b,bmc3"), nil, fault, "crash dump"},
 		{"two PDUs", pdu("a") + pdu("b") + levels(n3, "a,b"), nil, yes, "StaysOff:false"},
 		{"two PDUs, one broken", pdu("a") + pdu("b") + levels(n3, "a,b"), answers("login b", 1, ""), fault, "b cannot log in"},
-		{"two PDUs in turn", pdu("a") + pdu("b"), nil, fault, "keeps it powered"},
+		{"two PDUs in turn", pdu("a") + pdu("b"), nil, unknown, "keep it powered"},
 
 		{"a listed plug", pdu("a"), lists("2,n2,ON\n3,Outlet 3,ON"), yes, "fence plugs; not tested"},
 		{"an empty list", pdu("a"), lists(""), unknown, "lists no plugs"},
+		{"a name tag", device("a", "fence_aws", "pcmk_host_list=n2 n3"), lists("i-0abc,n3,ON"), unknown, "only as a label"},
+		{"a failed list beside a monitor", pdu("a"), both(answers("login", 1, ""), monitored("a", "n1", "60s")), unknown, "its last monitor"},
+		{"one dead PDU in two devices", pdu("a") + pdu("b", "ip=pdu-a"), answers("login", 124, ""), fault, "logins [n1 list-status a]"},
+		{"a false success", bmc("3", "action=on"), nil, fault, "split brain"},
 		{"a missing plug", pdu("a"), lists("1,,ON\n2,,ON"), fault, "no plug 3"},
 		{"a plug that is off", pdu("a"), lists("3,,OFF"), fault, "is off"},
-		{"another node's label", pdu("a"), lists("3,n2,ON"), fault, "labelled n2"},
+		{"another node's label", pdu("a"), lists("3,n2,ON"), unknown, "labelled n2"},
 		{"one plug for two", pdu("a", "pcmk_host_map=n2:2;n3:2"), nil, fault, "the same machine"},
 		{"commas in the map", pdu("a", "pcmk_host_map=n2:2,n3:3"), nil, fault, "no surviving node has"},
 		{"machines with the nodes' names", device("a", "fence_virsh"), lists("n3,,ON"), yes, ""},

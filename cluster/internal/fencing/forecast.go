@@ -33,8 +33,9 @@ type Result struct {
 type outcome int
 
 const (
-	works outcome = iota
-	isUnknown
+	works     outcome = iota
+	isUnknown         // it may fail
+	mayMisfire
 	fails    // the fencer tries the next device or level
 	misfires // the fencer reports success, though the node may still run
 )
@@ -91,10 +92,13 @@ func (s *Survey) Forecast(e *failure.Effects, loss Loss) Result {
 		risk.Code = problem.CodePowerLoss
 	}
 	risk.Message, risk.Remedy = loss.ListedName+" cannot be fenced: "+a.reason, a.remedy
-	if risk.IsUnknown = a.outcome == isUnknown; risk.IsUnknown {
+	if risk.IsUnknown = a.outcome < fails; risk.IsUnknown {
 		risk.Message = "it is unknown whether " + loss.ListedName + " can be fenced: " + a.reason
 	}
 	e.AddRisk(risk)
+	if a.outcome == misfires {
+		e.AddHarm(a.remedy, "split brain: the fencer may report success while %s still runs", loss.ListedName)
+	}
 	return result
 }
 
@@ -194,7 +198,7 @@ func inTurn(attempts []attempt) attempt {
 		least, most = least+a.least, most+a.most
 		a.least, a.most = least, most
 		switch a.outcome {
-		case works, misfires:
+		case works, mayMisfire, misfires:
 			return a
 		case isUnknown:
 			doubtful = cmp.Or(doubtful, &a)
@@ -210,7 +214,7 @@ func (t trial) tryAnyDevice() attempt {
 	var attempts []attempt
 	for _, d := range t.devicesFor(t.Target) {
 		a := t.tryTogether([]string{d.ID})
-		if a.outcome == misfires {
+		if a.outcome == misfires || a.outcome == mayMisfire {
 			return a
 		}
 		attempts = append(attempts, a)

@@ -14,7 +14,7 @@ import (
 
 const (
 	// A login may take so many seconds, unless --tool-timeout is given. A cloud is slow to list its machines.
-	bmcLimit, otherLimit = 10, 20
+	quickLimit, otherLimit = 10, 20
 	// freshMonitor is the longest interval of a monitor that counts as evidence.
 	freshMonitor = 5 * time.Minute
 )
@@ -46,8 +46,7 @@ func (s *Survey) LogIn(ctx context.Context, targets []string) {
 	if s.checkIdle().outcome != works {
 		return
 	}
-	questions := map[string][]question{}
-	var logins []*login
+	queues := map[[4]string][]*login{}
 	for _, d := range s.devices {
 		byAddress := map[string][]string{}
 		for _, target := range d.targets {
@@ -55,16 +54,40 @@ func (s *Survey) LogIn(ctx context.Context, targets []string) {
 		}
 		for _, served := range byAddress {
 			if l := s.planLogin(d, served, targets); l != nil {
-				logins, questions[l.member] = append(logins, l), append(questions[l.member], l.question)
+				queue := [4]string{d.ID}
+				if d.kind == pdu || d.kind == bmc { // it may have only one session
+					queue = s.endpointOf(d, served[0])
+				}
+				queues[queue] = append(queues[queue], l)
 				for _, target := range served {
 					d.logins[target] = l
 				}
 			}
 		}
 	}
+	for len(queues) > 0 {
+		s.runFirstLogins(ctx, queues)
+	}
+}
+
+// runFirstLogins takes one login from each queue. A timeout counts for the whole queue.
+func (s *Survey) runFirstLogins(ctx context.Context, queues map[[4]string][]*login) {
+	questions := map[string][]question{}
+	for _, queue := range queues {
+		questions[queue[0].member] = append(questions[queue[0].member], queue[0].question)
+	}
 	s.collect(ctx, questions)
-	for _, l := range logins {
-		s.readResult(l)
+	for key, queue := range queues {
+		first, rest := queue[0], queue[1:]
+		if s.readResult(first); first.result == timedOut {
+			for _, l := range rest {
+				l.member, l.result = first.member, timedOut
+			}
+			rest = nil
+		}
+		if queues[key] = rest; len(rest) == 0 {
+			delete(queues, key)
+		}
 	}
 }
 
@@ -139,6 +162,8 @@ func (d *device) harmlessAction(targets int) string {
 	case d.kind == crashDump, d.kind == heuristic, d.kind == unreliable:
 		return ""
 	case d.kind == reservation, d.isPlugin() && !needsList && d.kind != poisonPill:
+	case d.kind == poisonPill: // the other actions fail if one of three disks is gone
+		choices = []string{"list"}
 	case d.kind == bmc, targets == 1 && !needsList && (d.takes("port") || d.takes("plug")):
 		choices = []string{"status", "list", "monitor"}
 	default:
@@ -164,8 +189,8 @@ func isPassedOn(name string) bool {
 func (d *device) loginQuestion(action, target string) question {
 	limit, agent, tool := otherLimit, d.Agent, ""
 	var input []string
-	if d.kind == bmc {
-		limit = bmcLimit
+	if d.isQuick() {
+		limit = quickLimit
 	}
 	if d.isPlugin() {
 		agent, input = "fence_legacy", []string{"plugin=" + d.Agent}
@@ -177,7 +202,7 @@ func (d *device) loginQuestion(action, target string) question {
 			input = append(input, p.Name+"@"+p.ID)
 		}
 	}
-	if d.Agent == "external/ipmi" && !d.has("passwd_method") { // by default, it puts the password on a command line
+	if d.Agent == "external/ipmi" && cmp.Or(d.get("passwd_method"), "param") == "param" { // that puts the password on a command line
 		input = append(input, "passwd_method=env")
 	}
 	if action == "status" {

@@ -96,7 +96,7 @@ func (t trial) checkPowerCords(ids []string) finding {
 	for _, d := range t.devices {
 		isSecond := d.kind == pdu && d.hostCheck() == staticList && d.isFor(t.Target) && len(d.users) > 0
 		if isSecond && !slices.Contains(switched, t.endpointOf(d, t.Target)) {
-			return found(misfires, "put all PDUs of "+t.Target+" into one fencing level", "%s keeps it powered while %s is off", d.ID, ids[0])
+			return found(mayMisfire, "put all PDUs of "+t.Target+" into one fencing level", "%s may keep it powered while %s is off", d.ID, ids[0])
 		}
 	}
 	return finding{}
@@ -123,6 +123,23 @@ func parseOutlets(list string) []outlet {
 	return all
 }
 
+// findOutlet returns the index of the outlet with that id, or else with that label, or -1.
+func (d *device) findOutlet(outlets []outlet, plug string) int {
+	if i := slices.IndexFunc(outlets, func(o outlet) bool { return o.names[0] == plug }); i >= 0 {
+		return i
+	}
+	ignoresCase := d.kind != other || d.isPlugin() // hypervisors and clouds do not
+	return slices.IndexFunc(outlets, func(o outlet) bool {
+		return slices.Contains(o.names, plug) || ignoresCase && containsFold(o.names, plug)
+	})
+}
+
+// takesLabels reports whether the agent finds a plug by its label too.
+func (d *device) takesLabels() bool {
+	agents := strings.Fields("apc apc_snmp eaton_snmp tripplite_snmp ipdu wti ifmib vbox docker")
+	return d.isPlugin() || slices.Contains(agents, strings.TrimPrefix(d.Agent, "fence_"))
+}
+
 // unlistedPlug matches what agents accept although their lists have another name for it: a UUID, a path, or SWITCH:PORT.
 var unlistedPlug = regexp.MustCompile(`^[[:xdigit:]-]{36}$|[/:]`)
 
@@ -134,7 +151,7 @@ func (t trial) checkPlugs(d *device) finding {
 	switch {
 	case l != nil && l.result == foundOff:
 		return isOff
-	case d.kind == bmc, d.kind == heuristic:
+	case d.kind == bmc, d.kind == heuristic, d.kind == reservation:
 		return finding{}
 	case l != nil && l.result == succeeded && l.action == "status":
 		t.basis.AddChecked(phrase)
@@ -147,21 +164,19 @@ func (t trial) checkPlugs(d *device) finding {
 	}
 	outlets := parseOutlets(l.list)
 	for _, plug := range d.plugsOf(t.Target) {
-		i := slices.IndexFunc(outlets, func(o outlet) bool { return slices.Contains(o.names, plug) })
-		if i < 0 && (d.kind != other || d.isPlugin()) { // to hypervisors and clouds, case matters
-			i = slices.IndexFunc(outlets, func(o outlet) bool { return containsFold(o.names, plug) })
-		}
-		switch {
+		switch i := d.findOutlet(outlets, plug); {
 		case i < 0 && (len(outlets) == 0 || unlistedPlug.MatchString(plug) || d.Agent == "fence_gce"): // that lists one zone
 			t.basis.AddUntested(phrase)
 		case i < 0:
 			return found(fails, remedy, "%s has no plug %s", d.ID, plug)
 		case outlets[i].isOff:
 			return isOff
+		case !strings.EqualFold(outlets[i].names[0], plug) && !d.takesLabels() && !unlistedPlug.MatchString(plug):
+			return found(isUnknown, "map "+t.Target+" to the id in pcmk_host_map of "+d.ID, "%s lists %s only as a label, not as an id", d.ID, plug)
 		default:
 			isLabel := func(member string) bool { return containsFold(outlets[i].names, member) }
 			if owner := slices.IndexFunc(t.members, isLabel); owner >= 0 && !isLabel(t.Target) {
-				return found(misfires, remedy+", or the label", "the plug %s of %s is labelled %s", plug, d.ID, t.members[owner])
+				return found(mayMisfire, remedy+", or the label", "the plug %s of %s is labelled %s", plug, d.ID, t.members[owner])
 			}
 			t.basis.AddChecked(phrase)
 		}

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/failure"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -24,7 +25,8 @@ type Examination struct {
 	standbyBy  map[string]string // by node, the file in which PCMK_node_start_state is standby
 	lostRoles  []Stranded        // the promoted roles that have no successor
 
-	constraintsErr error // why moves and pinned are not known
+	unfenceable    []failure.Risk // of the nodes that are down
+	constraintsErr error          // why moves and pinned are not known
 }
 
 // moveConstraint is a location constraint that crm_resource has made for a move or a ban.
@@ -44,6 +46,7 @@ func Examine(ctx context.Context, v *view.View, nodes map[string]node.Node) Exam
 	var wg sync.WaitGroup
 	wg.Go(func() { x.readPlacement(ctx) })
 	wg.Go(func() { x.lostRoles = findLostRoles(ctx, v, x.members, nodes) })
+	x.unfenceable = x.findUnfenceable(ctx, v)
 	wg.Wait()
 	return x.Examination
 }

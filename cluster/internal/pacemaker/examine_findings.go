@@ -21,6 +21,9 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 	} else {
 		diagnoseNoNode(ps, on)
 	}
+	for _, r := range e.unfenceable {
+		ps.Add(r.Code, r.Node, r.Remedy, "%s", r.Message)
+	}
 	e.diagnoseSuccessors(ps)
 	e.diagnoseMoves(ps, on)
 	e.diagnoseFormerNames(ps, on)

@@ -46,7 +46,8 @@ func investigate(t *testing.T, s stubs, edit func(*cluster.Facts)) []doctor.Caus
 	v, nodes := (*view.View)(withResources(t, edit)), map[string]node.Node{}
 	for _, name := range v.Names() {
 		nodes[name] = stubbedNode{t: t, options: options, commands: map[string]string{
-			"cibadmin": "[[ $3 != fencing-topology ]] && echo '<constraints>" + s.constraints + "</constraints>'",
+			"cibadmin": "[[ $3 != configuration ]] || exec echo '<configuration/>'\n" +
+				"[[ $3 != fencing-topology ]] && echo '<constraints>" + s.constraints + "</constraints>'",
 		}}
 	}
 	return doctor.Investigate(t.Context(), v, nodes, nil)
@@ -67,6 +68,11 @@ func TestDoctorSaysOnceThatThereIsNoFenceDevice(t *testing.T) {
 	if summarize(causes) != "error cannot-fence" {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
+}
+
+func TestDoctorFindsANodeThatIsDownAndHasNoFenceDevice(t *testing.T) {
+	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Nodes[2].Online = false })
+	clustertest.WantCause(t, causes, problem.CodeCannotFence, "n3", "no surviving node has a fence device")
 }
 
 func standby(names ...string) func(*cluster.Facts) {

@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/failure"
-	"clusterctl/internal/remote"
 )
 
 // Losses is what the scheduler and the fencers say about partitions that have lost the other nodes.
@@ -103,18 +102,11 @@ func (l *Losses) simulate(ctx context.Context, sides []failure.Side) {
 
 // surveyFencing reads how the nodes that the sides have lost are fenced.
 func (l *Losses) surveyFencing(ctx context.Context, sides []failure.Side, logsIn bool) {
-	c := fencing.Cluster{Contact: nameIn(l.state(), l.x.on), Members: map[string]*node.Facts{}}
-	renamed := &examiner{shells: map[string]remote.Shell{}} // with Pacemaker's names
-	for _, n := range l.x.members {
-		name := nameIn(l.state(), n)
-		c.Members[name], renamed.shells[name] = n.Facts, l.x.shells[n.Name]
-	}
-	c.Run = renamed.ask
 	var targets []string
 	for _, s := range sides {
 		targets = append(targets, strings.Fields(l.lossOf(s))...)
 	}
-	if l.fencing = fencing.Read(ctx, c); logsIn {
+	if l.fencing = l.x.readFencing(ctx); logsIn {
 		l.fencing.LogIn(ctx, targets)
 	}
 }

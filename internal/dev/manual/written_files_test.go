@@ -12,7 +12,7 @@ import (
 
 // notWritten are the paths in the code that clusterctl only reads on a node, or names in a message. A directory covers its files.
 var notWritten = strings.Fields(`
-	/etc/apt /etc/booth /etc/ceph /etc/debian_version /etc/dnf /etc/localtime /etc/machine-id /etc/modules-load.d
+	/etc/apt /etc/booth /etc/ceph /etc/cluster /etc/debian_version /etc/dnf /etc/localtime /etc/machine-id /etc/modules-load.d
 	/etc/netplan /etc/network/if-pre-up.d /etc/nftables.conf /etc/os-release /etc/products.d /etc/sysconfig/nftables.conf
 	/etc/systemd/journald.conf /etc/systemd/network /etc/systemd/system/sbd.service.d /etc/zypp
 	/etc/default/pacemaker /etc/sysconfig/pacemaker /var/lib/pacemaker/lrm/secrets
