@@ -18,14 +18,19 @@ func (s bmcSite) staysDownUntil(fail func(context.Context) error, remedy func())
 	s.await("n3 serves the shop", func() bool { return s.servesShop("n3") })
 	s.on("n1", "stonith_admin --history '*' --cleanup")
 	try(s.site, fail(s.t.Context()))
-	s.await("the fencing fails", func() bool {
-		return strings.Contains(s.on("n1", "stonith_admin --history n3 --output-as=xml"), `status="failed"`)
-	})
+	s.awaitFencing("failed")
 	if s.servesShop(s.names()...) {
 		s.t.Fatal("the shop answers, against the forecast")
 	}
 	remedy()
 	s.await("the shop answers again", func() bool { return s.servesShop(s.names()...) })
+}
+
+func (s bmcSite) awaitFencing(status string) {
+	s.t.Helper()
+	s.await("a fencing of n3 with the status "+status, func() bool {
+		return strings.Contains(s.on("n1", "stonith_admin --history n3 --verbose --output-as=xml"), `status="`+status+`"`)
+	})
 }
 
 func (s bmcSite) awaitYes(failure ...string) {
@@ -138,9 +143,7 @@ func TestNodeFenceTestIsHarmless(t *testing.T) {
 	})
 	s.step("no login while a fencing is pending", func(s bmcSite) {
 		s.on("n1", "systemd-run -q stonith_admin --reboot n3 --delay 600")
-		s.await("it is pending", func() bool {
-			return strings.Contains(s.on("n1", "stonith_admin --history n3 --output-as=xml"), "pending")
-		})
+		s.awaitFencing("pending")
 		s.mentions(logs(s, never, "whatif node n2"), "a fencing is pending")
 	})
 }

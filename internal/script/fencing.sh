@@ -94,7 +94,7 @@ answer_header() { # DISK, of sbd
 
 # answer_pending: prints the fencings that are pending. Before Pacemaker 2.0.2 there is no XML.
 answer_pending() {
-  local history ask=(timeout "${tool_limit:-5}" stonith_admin --history '*')
+  local history ask=(timeout "${tool_limit:-5}" stonith_admin --history '*' --verbose)
   history=$("${ask[@]}" --output-as=xml || "${ask[@]}") || return
   grep -E 'status="pending"| wishes to ' <<<"$history" || true
 }

@@ -110,7 +110,7 @@ func (s *Survey) readResult(l *login) {
 
 // checkIdle finds a fencing that is pending. A login might then take the only session of a device.
 func (s *Survey) checkIdle() finding {
-	const remedy = "ask again when it is over; stonith_admin --history '*' on a node shows it"
+	const remedy = "ask again when it is over; stonith_admin --history '*' --verbose on a node shows it"
 	answer, wasAsked := s.answers[s.cluster.Contact]["pending"]
 	pending, err := answer.Text()
 	switch {

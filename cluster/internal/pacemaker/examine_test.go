@@ -72,7 +72,7 @@ func TestDoctorSaysOnceThatThereIsNoFenceDevice(t *testing.T) {
 
 func TestDoctorFindsANodeThatIsDownAndHasNoFenceDevice(t *testing.T) {
 	causes := investigate(t, stubs{}, func(f *cluster.Facts) { f.Pacemaker.Nodes[2].Online = false })
-	clustertest.WantCause(t, causes, problem.CodeCannotFence, "n3", "no surviving node has a fence device")
+	clustertest.WantCause(t, causes, problem.CodeCannotFence, "", "n3 cannot be fenced: no surviving node has a fence device")
 }
 
 func standby(names ...string) func(*cluster.Facts) {
