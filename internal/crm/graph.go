@@ -91,15 +91,15 @@ func (s *State) After(t Transition, isKept func(node string) bool) *State {
 		}
 		return before
 	}
+	isGone := s.findGoneNodes(t, isKept)
 	after, known := *s, map[string]Resource{}
 	after.Resources, after.Stops = nil, map[string][]string{}
 	for _, r := range s.Resources {
 		known[r.ID] = r
 		for _, node := range r.Nodes {
-			isFenced := slices.ContainsFunc(t.Fencings, func(f PlannedFencing) bool { return f.Node == node })
 			switch {
 			case !isKept(node):
-			case isFenced || does[Action{"stop", r.ID, node}]:
+			case isGone[node] || does[Action{"stop", r.ID, node}]:
 				after.Stops[r.ID] = append(after.Stops[r.ID], node)
 			default:
 				after.Resources = append(after.Resources, r.on(node, roleOf(r.ID, node, r.Role)))
@@ -113,6 +113,27 @@ func (s *State) After(t Transition, isKept func(node string) bool) *State {
 		}
 	}
 	return &after
+}
+
+// findGoneNodes returns the nodes whose resources end without a stop action: those that are fenced, and the remote nodes that
+// go down with a lost node. Only with fencing does the scheduler take over what runs behind a connection that it recovers.
+func (s *State) findGoneNodes(t Transition, isKept func(node string) bool) map[string]bool {
+	isGone, hosts := map[string]bool{}, s.placement()
+	for _, f := range t.Fencings {
+		isGone[f.Node] = true
+	}
+	isLost := func(id string) bool {
+		return slices.ContainsFunc(hosts[placed{id, ""}], func(host string) bool { return isGone[host] || !isKept(host) })
+	}
+	for range 2 { // a container may run on a remote node
+		for _, n := range s.Nodes {
+			reconnects := func(a Action) bool { return s.Fencing && a.Operation == "start" && a.Resource == n.Name }
+			if n.Type == "remote" && (isLost(n.Container) || isLost(n.Name) && !slices.ContainsFunc(t.Actions, reconnects)) {
+				isGone[n.Name] = true
+			}
+		}
+	}
+	return isGone
 }
 
 // on returns an instance of the resource.

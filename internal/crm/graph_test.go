@@ -43,3 +43,27 @@ func TestATransitionIsAppliedToAState(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestARemoteNodeGoesDownWithWhatCarriesIt(t *testing.T) {
+	on := func(id, node string) crm.Resource {
+		return crm.Resource{ID: id, Role: "Started", Nodes: []string{node}}
+	}
+	reconnect := []crm.Action{{Operation: "start", Resource: "far", Node: "n2"}}
+	for _, tt := range []struct {
+		fences  bool
+		actions []crm.Action
+		want    string
+	}{{true, reconnect, "[box boxed far]"}, {false, reconnect, "[far]"}, {true, nil, "[]"}} {
+		before := &crm.State{
+			Fencing: tt.fences,
+			Nodes: []crm.Node{
+				{Name: "guest", Type: "remote", Container: "vm"}, {Name: "nested", Type: "remote", Container: "box"}, {Name: "far", Type: "remote"},
+			},
+			Resources: []crm.Resource{on("vm", "n1"), on("web", "guest"), on("far", "n1"), on("box", "far"), on("boxed", "nested")},
+		}
+		after := before.After(crm.Transition{Actions: tt.actions}, func(node string) bool { return node != "n1" })
+		if got := fmt.Sprint(after.IDsWhere(crm.Resource.IsActive)); got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}

@@ -65,7 +65,8 @@ type Node struct {
 	Unclean     bool   `json:"unclean" xml:"unclean,attr"` // it has to be fenced
 	Shutdown    bool   `json:"shutdown" xml:"shutdown,attr"`
 
-	FeatureSet string `json:"-" xml:"feature_set,attr"` // such as 3.16.1; "" if it is offline, or before Pacemaker 2.1.5
+	FeatureSet string `json:"-" xml:"feature_set,attr"`    // such as 3.16.1; "" if it is offline, or before Pacemaker 2.1.5
+	Container  string `json:"-" xml:"id_as_resource,attr"` // the resource in which a guest node runs
 }
 
 // Ban is a location constraint with a negative score, as it applies to one node.
