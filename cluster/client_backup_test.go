@@ -30,7 +30,7 @@ func (n scriptedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error
 	if c.Args[0] == "print_pve" {
 		return []byte(n.answers[c.Args[0]]), nil
 	}
-	return []byte(n.answers[c.Args[0]] + nodetest.Section("end", 0, "")), nil
+	return []byte(nodetest.EmptySections("packages") + n.answers[c.Args[0]] + nodetest.Section("end", 0, "")), nil
 }
 
 func scriptedClient(w *clustertest.World, answers func(name string) map[string]string) *cluster.Client {
