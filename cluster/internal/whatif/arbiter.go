@@ -132,7 +132,7 @@ func (c *cluster) findDeviceVoters(e *failure.Effects, f Failure, groups [][]*vi
 	if device == nil {
 		return nil
 	}
-	if f.Kind == Node && len(c.routes) == 0 && slices.ContainsFunc(c.members, c.hasDeviceVote) {
+	if f.losesNodes() && len(c.routes) == 0 && slices.ContainsFunc(c.members, c.hasDeviceVote) {
 		e.AddUnknown("make sure that ss and ip work on the nodes", "it is unknown whether the arbiter runs on the node that fails")
 	}
 	isLMS := strings.HasSuffix(device.Algorithm, "lms")

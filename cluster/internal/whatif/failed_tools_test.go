@@ -7,4 +7,5 @@ func TestAnArbiterThatWasNotLocatedIsNoYes(t *testing.T) {
 	mentions(t, lines(s.whatIf(t, "node n2")), ": yes")
 	s.records["connection"] = ""
 	mentions(t, lines(s.whatIf(t, "node n2")), ": unknown", "whether the arbiter runs on")
+	mentions(t, lines(s.whatIf(t, "power n2")), ": unknown", "whether the arbiter runs on")
 }
