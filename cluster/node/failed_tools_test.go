@@ -82,3 +82,12 @@ func TestSignsNameTheToolsThatFailed(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAPmxcfsThatHangsInTheLastReadDoesNotAnswer(t *testing.T) {
+	sec := map[string]Section{"pve": exited(0, "mounted"), "pvelocal": exited(0, "755")}
+	before := parsePVE(sec).Mounted
+	sec["pvefiles"] = exited(killed, "")
+	if after := parsePVE(sec).Mounted; !before || after {
+		t.Errorf("mounted: %t, and after a timeout: %t", before, after)
+	}
+}

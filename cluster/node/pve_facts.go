@@ -73,7 +73,8 @@ func parsePVE(sec map[string]Section) *PVE {
 	}
 	p := &PVE{Conf: FileState{Hash: Absent}}
 	mode, err := strconv.ParseUint(strings.TrimSpace(sec["pvelocal"].Unchecked()), 8, 32)
-	p.Mounted = sec["pve"].Unchecked() == "mounted" && err == nil && sec["pveguests"].status != killed && sec["pvedatacenter"].status != killed
+	hangs := sec["pvedatacenter"].hasTimedOut() || sec["pveguests"].hasTimedOut() || sec["pvefiles"].hasTimedOut()
+	p.Mounted = sec["pve"].Unchecked() == "mounted" && err == nil && !hangs
 	p.Writable = p.Mounted && mode&0o200 != 0 // the tools of Proxmox VE test the same (Cluster.pm, check_cfs_quorum)
 	if hash, _, ok := strings.Cut(sec["pvehash"].Unchecked(), " "); ok && sec["pvehash"].status == 0 {
 		p.Conf = FileState{Exists: true, Hash: hash}
@@ -136,7 +137,7 @@ func (p *PVE) noteAddress(name, address string) {
 
 // parseTree reads the files and directories in /etc/pve that may name a node.
 func (p *PVE) parseTree(sec map[string]Section) {
-	// Unchecked: if the tree cannot be read, Homes stays nil, which callers take for unknown.
+	// Unchecked: if the tree cannot be read, Homes stays nil. After a timeout, Mounted is false too.
 	for name, s := range sec {
 		if file, ok := strings.CutPrefix(name, "pve:"); ok && s.status == 0 {
 			if p.Files == nil {

@@ -53,6 +53,8 @@ put_pmxcfs() {
   run_on_pmxcfs pveguests ls "$home/qemu-server" "$home/lxc"
   if ask_pmxcfs bash -c "$(declare -f put file put_pve_files); put_pve_files"; then
     printf '%s' "$pmxcfs_output"
+  else
+    put pvefiles "$pmxcfs_status" ''
   fi
   file pvekey /root/.ssh/id_rsa.pub
   if [ -s /root/.ssh/authorized_keys2 ]; then
