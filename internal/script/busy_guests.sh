@@ -2,9 +2,10 @@
 
 # list_busy_guests DIRECTORY: prints the numbers of a node's guests that have a lock, and of all guests that migrate,
 # because they may end up in that directory. A VM that is suspended to disk keeps its lock without a task.
-list_busy_guests() {
-  {
-    grep -slP '^lock: (?!suspended$)' "$1"/{qemu-server,lxc}/*.conf
-    grep -slx 'lock: migrate' "${1%/*}"/*/{qemu-server,lxc}/*.conf
-  } | sed 's|.*/||; s/\.conf$//' | sort -nu | paste -s -d ' '
-}
+# It fails if a file cannot be read.
+list_busy_guests() (
+  shopt -s nullglob
+  locked=$(grep -lP '^lock: (?!suspended$)' /dev/null "$1"/{qemu-server,lxc}/*.conf) || [ $? = 1 ] || return
+  migrating=$(grep -lx 'lock: migrate' /dev/null "${1%/*}"/*/{qemu-server,lxc}/*.conf) || [ $? = 1 ] || return
+  printf '%s\n' "$locked" "$migrating" | sed -n 's|.*/||; s/\.conf$//p' | sort -nu | paste -s -d ' '
+)

@@ -117,9 +117,9 @@ move_home() {
   local from=$1 to=$2 busy file
   shift 2
   [ -d "$from" ] || return 0
-  if [ "${phase-}" = 'do' ] && busy=$(list_busy_guests "$from") && [ -n "$busy" ]; then
-    fail_as_changed "a task has locked these guests meanwhile: $busy"
-    return
+  if [ "${phase-}" = 'do' ]; then
+    busy=$(list_busy_guests "$from") || return 1
+    [ -z "$busy" ] || fail_as_changed "a task has locked these guests meanwhile: $busy" || return
   fi
   mkdir -p "$to"/{qemu-server,lxc,priv} || return
   while read -r file; do
