@@ -16,3 +16,10 @@ func TestAGuestThatCannotBeReadMayBeLocked(t *testing.T) {
 		}
 	}
 }
+
+func TestNoDrainWithoutTheStateOfHA(t *testing.T) {
+	const code = `read_ha() { false; }; write_lines() { true; }; set_maintenance() { true; }; begin_maintenance || echo failed`
+	if got := nodetest.RunScript(t, script.Functions("drain.sh")+code, nil); string(got) != "failed\n" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -55,7 +55,7 @@ begin_standby() {
 
 # shellcheck disable=SC2154 # read_ha sets the variables
 begin_maintenance() {
-  read_ha
+  read_ha || fail "/etc/pve/ha cannot be read (systemctl status pve-cluster)" || return
   if ha_shows maintenance "$ha_node" || grep -qxF "enable-node-maintenance $ha_node" <<<"$ha_commands"; then
     while_connected await_ha_state maintenance
     return
