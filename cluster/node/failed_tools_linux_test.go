@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"strings"
 	"testing"
 
 	"clusterctl/internal/dev/nodetest"
@@ -21,5 +22,14 @@ func TestNoDrainWithoutTheStateOfHA(t *testing.T) {
 	const code = `read_ha() { false; }; write_lines() { true; }; set_maintenance() { true; }; begin_maintenance || echo failed`
 	if got := nodetest.RunScript(t, script.Functions("drain.sh")+code, nil); string(got) != "failed\n" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestConditionsThatTimeOutDoNotHold(t *testing.T) {
+	for status, want := range map[string]string{"0": "\nconditions 0 0\n", "124": "\nconditions 124 0\n"} {
+		commands := map[string]string{"systemctl": "echo ConditionPathExists=/a", "systemd-analyze": "exit " + status, "mktemp": "false"}
+		if got := string(nodetest.RunScript(t, script.Named("startable"), commands, t.TempDir())); !strings.Contains(got, want) {
+			t.Errorf("no %q in %q", want, got)
+		}
 	}
 }

@@ -102,7 +102,8 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 		return err
 	}
 	test := strings.TrimSpace(sec["test"].Unchecked())
-	if _, isLate := sec["late"]; isLate || sec["required"].hasTimedOut() || strings.HasSuffix(test, "exit status 124") {
+	_, isLate := sec["late"]
+	if isLate || sec["required"].hasTimedOut() || sec["conditions"].hasTimedOut() || strings.HasSuffix(test, "exit status 124") {
 		r.faults.Add(problem.CodeNoAnswer, r.facts.Node,
 			"the node may be overloaded: run the command again with a longer --tool-timeout",
 			"systemd or corosync -t did not answer in time, so it is unknown whether corosync could start again")
@@ -118,7 +119,7 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 
 // checkUnit finds why systemd would not start corosync.
 func (r *restart) checkUnit(sec map[string]Section) {
-	// Unchecked: askNode has made sure that systemd answers. The other sections are derived from its answer.
+	// Unchecked: askNode has refused timeouts. What systemd cannot test, such as a condition before version 243, is left to the start.
 	show := "see its unit: " + r.onNode("systemctl cat corosync")
 	unit := parseSettings(sec["unit"].Unchecked())
 	switch state := unit["LoadState"]; {

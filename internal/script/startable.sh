@@ -20,15 +20,21 @@ missing_files() {
 
 # is_unmet CONDITION...: systemd-analyze can test conditions since systemd 243.
 is_unmet() {
+  local answer
   if [[ $1 == 'ConditionKernelCommandLine=!nocluster' && " $(</proc/cmdline) " == *' nocluster'[\ =]* ]]; then
     return 0
   fi
-  [[ $(timeout "$tool_limit" systemd-analyze condition "$@" 2>&1) == *@(Conditions|Asserts)' failed'* ]]
+  answer=$(timeout "$tool_limit" systemd-analyze condition "$@" 2>&1)
+  [ $? != 124 ] || exit 124
+  [[ $answer == *@(Conditions|Asserts)' failed'* ]]
 }
 
 # unmet_conditions: prints the unit's conditions that do not hold. systemd would skip the start and report success.
+# After a timeout it exits, so run it in a subshell.
 unmet_conditions() {
-  local line conditions=() asserts=() triggers=()
+  local text line conditions=() asserts=() triggers=()
+  text=$(timeout "$tool_limit" systemctl cat corosync.service)
+  [ $? != 124 ] || exit 124
   while read -r line; do
     case $line in
     Condition*=*%* | Assert*=*%*) ;; # only systemd can expand specifiers
@@ -41,7 +47,7 @@ unmet_conditions() {
     Assert*=[!\|]*) asserts+=("$line") ;;
     Assert*=) asserts=() ;;
     esac
-  done < <(timeout "$tool_limit" systemctl cat corosync.service)
+  done <<<"$text"
   for line in "${conditions[@]}" "${asserts[@]}"; do
     if is_unmet "$line"; then
       echo "$line"
@@ -109,7 +115,7 @@ if ! unit_properties=$(timeout "$tool_limit" systemctl show corosync.service 2>/
 fi
 put unit 0 "$unit_properties"
 put missing 0 "$(missing_files)"
-put conditions 0 "$(unmet_conditions)"
+run conditions unmet_conditions
 put_required_units
 if ! unit_makes_directory; then
   put test 0 "$(test_conf "$next_conf")"
