@@ -33,3 +33,10 @@ func TestConditionsThatTimeOutDoNotHold(t *testing.T) {
 		}
 	}
 }
+
+func TestMonitorsAreNotUpByAnAnswerOfAnotherForm(t *testing.T) {
+	ceph := map[string]string{"ceph": `echo '{"quorum_names": [], "mons": [{"name": "a"}]}'`}
+	if got := nodetest.RunScript(t, script.Named("ceph.sh")+"list_down_monitors mon.a >&2; echo $?", ceph); string(got) != "2\n" {
+		t.Errorf("status %s", got)
+	}
+}

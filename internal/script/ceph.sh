@@ -78,6 +78,10 @@ list_down_monitors() {
   local id quorum
   [[ " $*" == *' mon.'* ]] || return 0
   ask_ceph quorum_status --format json || return
+  if [[ $ceph_answer != *'"quorum_names":['* ]]; then # a node of Ceph need not have a parser for JSON
+    echo "ceph quorum_status: unexpected answer"
+    return 2
+  fi
   quorum=${ceph_answer#*'"quorum_names":['}
   for id in $(ids_of mon "$@"); do
     [[ $ceph_answer == *"\"name\":\"$id\""* ]] || continue
