@@ -19,7 +19,7 @@ const (
 	haDisarmed = `{"disarm":{"state":"disarmed","mode":"ignore"},"service_status":{"vm:102":{"state":"started","node":"n2"}}}`
 )
 
-//suite:containers 10s
+//suite:containers 10s short
 func TestNodeJSONOfProxmoxVEIsDecoded(t *testing.T) {
 	t.Parallel()
 	n := lab.Start(t, lab.Options{Nodes: 1, Links: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}}).Node("n1") // they bring Perl
