@@ -108,7 +108,7 @@ func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 		`printf '[Service]\nType=oneshot\nExecStart=/usr/local/bin/helper\n' >` + units + "helper.service\n"
 	resources := primitiveXML("address", "ocf:heartbeat:IPaddr2", "ip=10.99.50.100") +
 		`<clone id="pings">` + primitiveXML("ping", "ocf:pacemaker:ping", "host_list=n3", "dampen=0", "attempts=1", "timeout=1") + `</clone>`
-	const network = "ip address replace 10.99.50.${HOSTNAME#n}/24 dev link0\n"
+	const network = "ip address replace 10.99.50.$(uname -n | tr -d n)/24 dev link0\n"
 	faults, repairs := "ip address del 10.99.50.2/24 dev link0\n", network
 	for i, c := range services {
 		prepare, resources = prepare+greeterOn(c.id, 7000+i, c.settings), resources+primitiveXML(c.id, "systemd:"+c.id)
@@ -167,7 +167,7 @@ func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 const prepareWebServers = `systemctl -q disable --now apache2 nginx
 mkdir -p /mnt/shared/www; echo shared >/mnt/shared/www/index.html
 echo 'server { listen 10.99.0.100:81; root /var/www/html; include /etc/site.conf; }' >/etc/nginx/sites-enabled/default
-echo "server_name $HOSTNAME;" >/etc/site.conf`
+echo "server_name $(uname -n);" >/etc/site.conf`
 
 //suite:workloads
 func TestNodeWorkloadWebServersFailOver(t *testing.T) {
@@ -204,7 +204,8 @@ func TestNodeWorkloadWebServersFailOver(t *testing.T) {
 
 //suite:workloads
 func TestNodeWorkloadGaleraHasItsOwnQuorum(t *testing.T) {
-	s, _ := fencingSite(t, lab.Options{DiskMiB: 512, Packages: []string{"mariadb-server", "galera-4"}}, prepareGalera, galeraResource, "")
+	s, _ := fencingSite(t, lab.Options{DiskMiB: 512, Packages: []string{"mariadb-server", "galera-4"}},
+		prepareGalera+"\nsystemctl -q mask mariadb.service mariadb.socket mariadb-extra.socket", galeraResource, "")
 	awaitAll := func() {
 		s.await("three nodes serve", func() bool { return strings.Count(s.on("n1", "crm_resource -r db-clone --locate"), "Promoted") == 3 })
 		s.awaitServices()
