@@ -80,7 +80,7 @@ func forecastOf(o cluster.FailureOutcome, id string) string {
 	return strings.Join(said, "; ")
 }
 
-//suite:containers 120s
+//suite:containers 150s
 func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 	t.Parallel()
 	const units = "/etc/systemd/system/"

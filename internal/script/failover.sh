@@ -28,6 +28,7 @@ put_machine() {
   listeners=$(limited ss -Hltunp 2>/dev/null)
   put listeners $? "$listeners"
   run owners print_owners "$listeners"
+  run servers print_servers "$listeners"
 }
 
 print_cib() {
@@ -64,6 +65,17 @@ print_units() {
 # print_mounts: prints the mount point, the type, and the address of the server.
 print_mounts() {
   sed -E 's/^\S+ (\S+ \S+ )(\S*,addr=([^, ]+))?.*/\1\3/' /proc/mounts
+}
+
+# print_servers LISTENERS: prints the address and port of each server to which this node has a connection.
+print_servers() {
+  {
+    printf '%s\n' "$1"
+    limited ss -Htn state established
+  } | awk '
+    function port(socket) { sub(/.*:/, "", socket); return socket }
+    $1 == "tcp" { listens[port($5)] = 1 }
+    /^[0-9]/ && !(port($3) in listens) && !seen[$4]++ { print $4 }'
 }
 
 # print_owners LISTENERS: prints the control group of each process, and the resource whose agent has started it.

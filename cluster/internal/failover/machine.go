@@ -28,6 +28,7 @@ type machine struct {
 	routes        []route
 	mounts        map[string]mount
 	listeners     []listener
+	servers       []string // ADDRESS:PORT of those to which it is connected
 	bindsNonlocal bool
 	firewall      firewall
 
@@ -144,6 +145,7 @@ func (m *machine) readMachine(sections map[string]node.Section) {
 	m.units, m.routes = parseUnits(m.text(sections, "units")), parseRoutes(m.text(sections, "routes"))
 	m.listeners = parseListeners(m.text(sections, "listeners"), m.text(sections, "owners"))
 	m.firewall = parseFirewall(sections["filter"].Text(1)) // nft fails if the kernel has no nftables
+	m.servers = strings.Fields(m.text(sections, "servers"))
 	m.bindsNonlocal = strings.HasPrefix(m.text(sections, "nonlocal"), "1")
 }
 

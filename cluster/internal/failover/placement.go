@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/failure"
@@ -34,14 +35,17 @@ var attributeAgents = map[string]string{"ping": "pingd", "pingd": "pingd", "attr
 
 const scoreIsCurrent = "the score of a standby says whether it can take over, and outlasts the primary"
 
+// trustingAgents may give a score to a standby that does not replicate.
+var trustingAgents = []string{"redis", "mysql", "mariadb"}
+
 // promotionAgents has the agents whose promotion scores mean the same after a crash.
 var promotionAgents = failure.Settings{
 	Kind:     "promotable agent",
-	Modelled: []string{"galera"},
+	Modelled: append([]string{"galera"}, trustingAgents...),
 	Harmless: map[string]string{
 		"Stateful": "its scores are fixed", "conntrackd": "its scores are fixed",
-		"drbd": scoreIsCurrent, "pgsql": scoreIsCurrent, "pgsqlms": scoreIsCurrent, "mysql": scoreIsCurrent, "mariadb": scoreIsCurrent,
-		"redis": scoreIsCurrent, "db2": scoreIsCurrent, "ovndb-servers": scoreIsCurrent, "SAPHana*": scoreIsCurrent, "SAPInstance": scoreIsCurrent,
+		"drbd": scoreIsCurrent, "pgsql": scoreIsCurrent, "pgsqlms": scoreIsCurrent,
+		"db2": scoreIsCurrent, "ovndb-servers": scoreIsCurrent, "SAPHana*": scoreIsCurrent, "SAPInstance": scoreIsCurrent,
 	},
 }
 
@@ -194,13 +198,44 @@ func (j *judge) judgeServers(r *resource, node string) {
 	}
 }
 
-// judgePromotions finds a promotion after a crash that rests on the score of an unknown agent.
+// judgePromotions finds a promotion that rests on a score which proves nothing.
 func (j *judge) judgePromotions() {
 	for _, m := range j.moves {
-		if r := j.byID[primitiveID(m.Resource)]; r != nil && j.IsCrash && m.Role == crm.Promoted && len(m.To) > 0 {
+		r := j.byID[primitiveID(m.Resource)]
+		if r == nil || m.Role != crm.Promoted || len(m.To) == 0 {
+			continue
+		}
+		if j.IsCrash {
 			for _, risk := range promotionAgents.Unread(r.ID, r.Type) {
 				j.add(r.ID, risk)
 			}
 		}
+		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
+			j.addDoubt(problem.CodeNotKnown, r.ID, "repair its replication; the clone needs notify=true",
+				"%s may lack the data on %s: no connection from that standby to the primary was found", r.ID, m.To[0])
+		}
 	}
+}
+
+// isDetached reports whether a node is a standby now, and has no connection to a port of the resource on another node.
+func (s *Site) isDetached(r *resource, name string) bool {
+	m := s.machines[name]
+	isPrimary := func(i crm.Resource) bool {
+		return primitiveID(i.ID) == r.ID && i.Role == crm.Promoted && i.RunsOn(name)
+	}
+	if m == nil || slices.ContainsFunc(s.now.Resources, isPrimary) {
+		return false
+	}
+	ports := map[string]bool{}
+	for _, l := range s.ports[r.ID] {
+		ports[l.port] = true
+	}
+	for _, values := range []map[string]string{s.layout.Parameters(r.Primitive, name), m.agents[r.agentPath()].defaults} {
+		ports[values["port"]], ports[values["replication_port"]] = true, true
+	}
+	return !slices.ContainsFunc(m.servers, func(server string) bool {
+		host, port, _ := node.CutLast(server, ":")
+		owner, floating := s.ownerOf(name, host)
+		return ports[port] && (floating != "" || owner != name && slices.Contains(r.nodes, owner))
+	})
 }

@@ -79,7 +79,10 @@ func (s *Site) countConfigured(r *resource) int {
 	}
 	allowed := 0
 	for _, n := range s.now.Nodes {
-		if n.Type != "remote" && s.isAllowed(r, s.now, n.Name) {
+		// A parked node is in the CIB as a remote one, but without a connection.
+		isConnection := func(other crm.Resource) bool { return other.ID == n.Name }
+		isMember := n.Type != "remote" || !n.Online && !slices.ContainsFunc(s.now.Resources, isConnection)
+		if isMember && s.isAllowed(r, s.now, n.Name) {
 			allowed++
 		}
 	}

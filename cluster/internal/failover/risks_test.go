@@ -12,6 +12,7 @@ func TestRisks(t *testing.T) {
 	mount, galera := primitive("fs", "Filesystem", "device=/dev/drbd0", "directory=/srv/web"), in("master", primitive("db", "galera"))
 	address := func(more ...string) string { return primitive("ip", "IPaddr2", append(more, "ip=198.51.100.9")...) }
 	config, disk := paths("file /srv/web/a.conf f 644 root root"), paths("file /dev/drbd0 b 600 root root")
+	redis := in("master", primitive("db", "redis", "port=6379"))
 	noUnit := records{"units": "LoadState=not-found"}
 	listens := func(on, unit string) records {
 		return records{"listeners": "tcp LISTEN 0 1 " + on + ` *:* users:(("d",pid=7,fd=3))`, "owners": "/proc/7/cgroup:0::/system.slice/" + unit}
@@ -85,6 +86,7 @@ func TestRisks(t *testing.T) {
 
 		"Galera keeps two of three": {scene{resources: galera, before: places{"db": "n1 n2 n3"}, after: places{"db": "n2 n3"}}, ""},
 		"Galera keeps one of two":   {scene{resources: galera, before: places{"db": "n1 n2 -"}}, "no own-quorum [db]"},
+		"a parked member":           {scene{resources: galera, before: places{"db": "n1 n2 -"}, isThirdParked: true}, "no own-quorum [db]"},
 		"a member leaves in order":  {scene{resources: galera, before: places{"db": "n1 n2 -"}, isOrderly: true}, ""},
 		"an arbitrator":             {scene{resources: galera + primitive("a", "garbd"), before: places{"db": "n1 n2", "a": "n3"}, after: places{"a": "n3"}}, ""},
 		"etcd under another name": {scene{resources: in("clone", web), all: listens("*:2380", "web.service"), before: places{"web": "n1 n2 -"},
@@ -96,6 +98,8 @@ func TestRisks(t *testing.T) {
 		"a ping of both":          {pings("192.0.2.1 192.0.2.254", "2"), ""},
 		"an attribute that moves": {scene{resources: web + primitive("a", "attribute"), constraints: banBelowOne("opa-a")}, "changes when a moves"},
 		"an unknown attribute":    {scene{resources: web, constraints: banBelowOne("ok"), status: attributes("ok=1")}, "unknown unread-setting [web]"},
+		"a detached standby":      {scene{resources: redis, before: places{"db": "n1 n2-"}}, "may lack the data on n2"},
+		"a connected standby":     {scene{resources: redis, before: places{"db": "n1 n2-"}, n2: records{"servers": "192.0.2.1:6379"}}, ""},
 		"an unknown score":        {scene{resources: in("master", primitive("db", "own"))}, "promotable agent own"},
 		"the lost node's export":  {scene{resources: primitive("fs", "Filesystem", "device=192.0.2.1:/a")}, "without n1"},
 		"a filer's export":        {scene{resources: primitive("fs", "Filesystem", "device=192.0.2.99:/a")}, ""},
@@ -134,7 +138,7 @@ func FuzzAnswers(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, resources, constraints, text string) {
 		all := records{}
-		for name := range strings.FieldsSeq("units links addresses routes mounts listeners owners filter libraries paths agent:/usr/lib/ocf/resource.d/heartbeat/IPaddr2") {
+		for name := range strings.FieldsSeq("units links addresses routes mounts listeners owners servers filter libraries paths agent:/usr/lib/ocf/resource.d/heartbeat/IPaddr2") {
 			all[name] = text
 		}
 		site, change := scene{resources: resources, constraints: constraints, all: all}.read(t.Context())

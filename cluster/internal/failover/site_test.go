@@ -36,6 +36,7 @@ type scene struct {
 	// before and after have the nodes of resources, by default n1 and n2. retried has those after a failed start, by default none.
 	before, after, retried map[string]string
 	all, n1, n2            records
+	isThirdParked          bool
 	isOrderly              bool
 }
 
@@ -76,17 +77,20 @@ func (s scene) primitives() map[string]*crm.Primitive {
 	return cmp.Or(layout, &crm.Layout{}).Primitives
 }
 
-// state has the resources on the nodes in places. "-" is an instance that is stopped.
+// state has the resources on the nodes in places. "-" is an instance that is stopped, and "n2-" a standby.
 func (s scene) state(places map[string]string, usual string) *crm.State {
 	state, primitives := &crm.State{}, s.primitives()
 	for _, id := range []string{"1", "2", "3"} {
 		state.Nodes = append(state.Nodes, crm.Node{Name: "n" + id, ID: id, Type: "member", Online: true})
 	}
+	if s.isThirdParked {
+		state.Nodes[2].Type, state.Nodes[2].Online = "remote", false
+	}
 	for _, id := range slices.Sorted(maps.Keys(primitives)) {
 		p := primitives[id]
 		for name := range strings.FieldsSeq(cmp.Or(places[id], usual)) {
 			r := crm.Resource{ID: id, Agent: strings.Replace(p.Class+":"+p.Provider+":"+p.Type, "::", ":", 1), Nodes: strings.Fields(strings.Trim(name, "-"))}
-			if p.IsPromotable {
+			if p.IsPromotable && !strings.HasSuffix(name, "-") {
 				r.Role = crm.Promoted
 			}
 			state.Resources = append(state.Resources, r)
@@ -103,7 +107,7 @@ func (s scene) read(ctx context.Context) (*failover.Site, failover.Change) {
 		r := records{
 			"cib": s.cib(), "links": "2: eth0: <UP,LOWER_UP>\n", "addresses": fmt.Sprintf("2: eth0 inet 192.0.2.%d/24\n", i+1),
 			"routes": "192.0.2.0/24 dev eth0 scope link\n", "mounts": "", "listeners": "", "owners": "", "nonlocal": "", "roots": "/etc /var /srv",
-			"units": "Id=web.service\n", "paths": "", "filter": "", "libraries": "",
+			"units": "Id=web.service\n", "paths": "", "filter": "", "servers": "", "libraries": "",
 		}
 		for _, p := range s.primitives() {
 			r["paths"] += paths("file /usr/lib/ocf/resource.d/heartbeat/" + p.Type + " f 755")["paths"]
