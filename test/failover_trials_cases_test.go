@@ -167,6 +167,7 @@ var soundClusters = []failoverCase{
 		prepare: `rm /var/www/html/*`,
 		configure: `ipmi_for_all; website_from_scratch
 			pcs resource create WebFS ocf:heartbeat:Filesystem device=$SHARED directory=/var/www/html fstype=none options=bind
+			pcs constraint location WebFS prefers $ACTIVE=1000
 			pcs constraint colocation add WebSite with WebFS
 			pcs constraint order WebFS then WebSite`,
 	},
@@ -175,7 +176,7 @@ var soundClusters = []failoverCase{
 		source: "Red Hat, Moving Resources Due to Connectivity Changes",
 		configure: `ipmi_for_all
 			pcs resource create vip ocf:heartbeat:IPaddr2 ip=$VIP cidr_netmask=24 --group site
-			pcs resource create Webserver ocf:heartbeat:nginx configfile=/etc/nginx/nginx.conf --group site
+			pcs resource create Webserver ocf:heartbeat:nginx configfile=/etc/nginx/nginx.conf op monitor interval=10s --group site
 			pcs resource create ping ocf:pacemaker:ping dampen=5s multiplier=1000 host_list=$THIRD clone
 			pcs constraint location Webserver rule score=-INFINITY pingd lt 1 or not_defined pingd`,
 		ready: `cibadmin --query --scope status | grep -c 'name="pingd" value="1000"' | grep -x 2; get http://$VIP/`,

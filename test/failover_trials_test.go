@@ -164,7 +164,7 @@ func (s *failoverSite) setUp() {
 		try(s.site, s.standby.Cut(s.t.Context(), 1))
 	}
 	s.awaitScript(s.standby, s.c.ready+"\nis_idle; crm_resource --locate --resource vip | grep -w $ACTIVE")
-	try(s.site, s.run(s.third, s.c.client))
+	s.awaitScript(s.third, s.c.client)
 }
 
 // forecast reports whether whatif says a plain yes to the crash.
