@@ -60,6 +60,9 @@ func AwaitCephClean(degraded uint32) Op { return Op{Kind: KindAwaitCephClean, N:
 // WarnOfOldCeph warns of daemons on this node whose program an update has replaced.
 func WarnOfOldCeph() Op { return Op{Kind: KindWarnOfOldCeph} }
 
+// DaemonsOf returns the daemons that the constructor of an Op was given.
+func DaemonsOf(o Op) []string { return strings.Fields(o.Name) }
+
 var cephDaemon = regexp.MustCompile(`^(osd\.\d+|(mon|mds)\.\w[\w.-]*)$`)
 
 // IsCephDaemon reports whether a word names one OSD, monitor or metadata server. Ceph would take "osd.all" for all of them.

@@ -42,6 +42,9 @@ const guestRemedy = "start it with qm start or pct start, which show the reason"
 // AwaitTasks waits for backups and migrations that involve a node.
 func AwaitTasks(node string) Op { return Op{Kind: KindAwaitTasks, Name: node} }
 
+// AwaitedNodeOf returns the argument of AwaitTasks.
+func AwaitedNodeOf(o Op) string { return o.Name }
+
 // NoteGuests remembers which guests run, for RunNotedGuests. It remembers the visitors only until the operation ends.
 func NoteGuests(visitors []string) Op { return Op{Kind: KindNoteGuests, Name: join(visitors)} }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/op"
 )
 
@@ -61,7 +62,7 @@ func (h *haManager) endPlainGuests(m *Machine) {
 		case !g.isRunning:
 		case h.w.wasStruck(m) || h.nodes[m].wasReset:
 			g.hasDied = true
-		case !g.isTied:
+		case !g.isTied && !h.mayCutOffGuests(m):
 			h.w.reportTrouble("%s is shut down with %s, although it can migrate", g.id, m.name)
 		}
 		g.isRunning = false
@@ -83,6 +84,18 @@ func (h *haManager) describeGuests(m *Machine, sections map[string]string) {
 			sections["guests"] += g.id + "\n"
 		}
 	}
+}
+
+// isBackingUp reports whether a backup runs on a machine. h may be nil.
+func (h *haManager) isBackingUp(m *Machine) bool {
+	return h != nil && m == h.backupOn && m.boots == 0 && h.w.now < h.backupEnd
+}
+
+func (sh *shell) opAwaitTasks(o cluster.Op) error {
+	if op.AwaitedNodeOf(o) == sh.m.name && !sh.waitUntil(time.Minute, func() bool { return !sh.w.ha.isBackingUp(sh.m) }) {
+		return node.ErrPending
+	}
+	return sh.takeQuickStep()
 }
 
 func (sh *shell) guestRecord() string { return cluster.JournalDir + "/guests-" + sh.entry.id }
@@ -251,7 +264,7 @@ func (p *player) undrainAtTheEnd(ctx context.Context) {
 // judgePlainGuests checks that each guest runs on its own machine, unless it has died in a fault.
 func (p *player) judgePlainGuests() {
 	for _, g := range p.ha.others {
-		if (g.node != g.home || !g.isRunning) && !g.hasDied {
+		if (g.node != g.home || !g.isRunning && !p.ha.isFullPowerOff) && !g.hasDied {
 			p.Trouble(fmt.Sprintf("%s of %s is on %s; it runs: %t", g.id, g.home.name, g.node.name, g.isRunning))
 		}
 	}

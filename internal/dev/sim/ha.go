@@ -19,6 +19,7 @@ const (
 	masterRound   = 10 * time.Second
 	watchdogTime  = 60 * time.Second  // without quorum, until the node is reset
 	lockTime      = 120 * time.Second // without quorum, until others take over the node's guests, or become master
+	backupTime    = 3 * time.Minute
 	migrationTime = 15 * time.Second
 )
 
@@ -43,6 +44,10 @@ type haManager struct {
 	disarm      string   // freeze or ignore; "": HA is armed
 	rounds      int
 
+	backupOn       *Machine // a backup runs there until backupEnd; nil: none does
+	backupEnd      time.Duration
+	isFullPowerOff bool
+
 	others []*plainGuest // the guests outside HA
 	units  map[*Machine]*migrationUnit
 }
@@ -53,6 +58,7 @@ type haNode struct {
 	isRestarting  bool          // the mode in lrm_status is restart: pve-ha-lrm was told to stop
 	inMaintenance bool          // maintenance mode was asked for
 	wasReset      bool          // by its watchdog, after a fault
+	isLeftOn      bool          // a full power-off has not reached it
 	offlineFor    time.Duration // how long it has been without quorum
 	starvedFor    time.Duration // ... while it held the watchdog
 }

@@ -170,6 +170,7 @@ func (h *haManager) stopForReboot(m *Machine) bool {
 	}
 	h.stopCRM(m)
 	h.updateWatchdogs()
+	h.judgeShutdown(m)
 	h.notePowerOff(m)
 	return true
 }

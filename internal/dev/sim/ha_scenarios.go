@@ -16,6 +16,9 @@ type haSetup struct {
 	queued   string // this is queued
 	late     string // this is queued after the plan was made
 	newcomer string // vm:101 is migrated to this machine as soon as it has joined
+	backupOn string // a backup has just begun on this machine
+
+	isFullPowerOff bool // the command shuts all guests down, and those outside HA stay off
 }
 
 // haScenarios are those in which HA has guests.
@@ -79,6 +82,7 @@ func (w *World) startHA(setup *haSetup) {
 		m := w.machines[name]
 		h.guests = append(h.guests, &haGuest{id: fmt.Sprintf("vm:%d", 101+i), state: guestStarted, node: m, runsOn: m})
 	}
+	h.backupOn, h.backupEnd, h.isFullPowerOff = w.machines[setup.backupOn], w.now+backupTime, setup.isFullPowerOff
 	h.addPlainGuests(setup.othersOn)
 	h.commands = slices.Collect(strings.Lines(setup.earlier))
 	for range time.Minute / lrmRound {
@@ -93,7 +97,7 @@ func (w *World) startHA(setup *haSetup) {
 // judgeReset accepts the reset of a machine that a fault has struck, or that has lost quorum with such
 // a machine. Whether quorum had to be lost is judged in watch.go.
 func (h *haManager) judgeReset(m *Machine) {
-	if h.w.wasStruck(m) || h.w.wasStruck(nil) && m.corosync != nil {
+	if h.nodes[m].isLeftOn || h.w.wasStruck(m) || h.w.wasStruck(nil) && m.corosync != nil {
 		h.nodes[m].wasReset = true
 		return
 	}

@@ -57,6 +57,7 @@ func (p *player) judgeCluster(ctx context.Context) {
 	p.oneKey(p.parseConfig(conf))
 	p.judgeNames(conf)
 	p.oneDatacenter()
+	p.judgeNoout()
 	p.judgeNetworks()
 	p.judgeRenumbering()
 	p.mu.Unlock()

@@ -42,19 +42,22 @@ type Machine struct {
 	units    map[string]*unit
 	corosync *corosync
 	pve      *pmxcfs         // nil: no machine of Proxmox VE
+	osd      *osd            // nil: there is no Ceph
 	peers    map[uint32]bool // whom pacemaker knows
 	trial    *trial          // the new network that it tries; nil: none
 	holder   *session        // who holds the lock
 	sessions []*session
 
-	hasBadUpdate bool   // its next update cuts it off the cluster networks
-	isBlocked    bool   // an update keeps the units of Pacemaker's resources from starting
-	inventoryFor string // the operation that has noted these units
-	boots        int
-	rebootedFor  string // the operation that has rebooted it last
-	isGoingDown  bool   // systemd has been asked to reboot
-	afterUnlock  func() // what waits for the lock; nil: nothing
+	hasBadUpdate     bool   // its next update cuts it off the cluster networks
+	isBlocked        bool   // an update keeps the units of Pacemaker's resources from starting
+	inventoryFor     string // the operation that has noted these units
+	boots            int
+	bootedAt, downAt time.Duration
+	wentDownFor      string // the operation that has last rebooted it or switched it off
+	isGoingDown      bool   // systemd has been asked to reboot or to power off
+	afterUnlock      func() // what waits for the lock; nil: nothing
 
+	lacksHostsLine   bool // only pmxcfs still knows the address of its name
 	followsFile      bool // eno1 has only the addresses that its interfaces file gives it
 	parsedAddresses  map[string][]netip.Prefix
 	pveAddress       netip.Addr // what its name stood for when pmxcfs started
@@ -217,7 +220,7 @@ func (m *Machine) Crash() {
 	if !m.up {
 		return
 	}
-	m.up, m.trial = false, nil
+	m.up, m.trial, m.downAt = false, nil, m.w.now
 	m.unblock()
 	m.w.noteLoss(m)
 	m.w.pacemaker.notePowerOff(m)
@@ -253,6 +256,7 @@ func (m *Machine) Boot() {
 		return
 	}
 	m.up, m.boots, m.isGoingDown, m.afterUnlock = true, m.boots+1, false, nil
+	m.bootedAt = m.w.now
 	m.isBlocked, m.hostname = false, strings.TrimSpace(m.File(hostnamePath))
 	for _, name := range sortedKeys(m.units) {
 		u := m.units[name]
@@ -325,6 +329,9 @@ func (m *Machine) Facts() *cluster.Facts {
 	if m.pve != nil {
 		f.PVE = &cluster.PVE{Mounted: m.Active("pve-cluster"), Writable: m.canWritePVE(), Conf: cluster.FileState{Hash: cluster.Absent}}
 		f.PVE.Files, f.PVE.Homes = m.pve.sharedFiles()
+		if m.lacksHostsLine {
+			f.PVE.Addresses = map[string]string{m.name: m.addressIn(oldNetwork).String()}
+		}
 		f.PVE.Peers, f.PVE.CA = m.pvePeers(), m.pve.files["pve-root-ca.pem"]
 		f.PVE.LRM, f.PVE.LRMMode, f.PVE.Watchdog = "wait_for_agent_lock", "active", m.Armed()
 		if m.Armed() && m.Active("pve-ha-lrm") {

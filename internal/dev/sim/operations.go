@@ -146,8 +146,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindExpectVotes:      (*shell).opExpectVotes,
 	op.KindNoteUsedIDs:      (*shell).opNoteUsedIDs,
 	op.KindReachAddresses:   (*shell).opReachAddresses,
-	op.KindCheckKeyReload:   (*shell).opNothing,
-	op.KindRetransmitAtOnce: (*shell).opNothing,
+	op.KindCheckKeyReload:   (*shell).opNothing, // only checks; every simulated corosync can reload a key
+	op.KindRetransmitAtOnce: (*shell).opNothing, // changes only how soon a lost message is sent again
 
 	op.KindInstallCertificate: (*shell).opInstallCertificate,
 	op.KindUnregisterDevice:   func(sh *shell, o cluster.Op) error { return sh.stopUnit(o.Unit) },
@@ -160,14 +160,14 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindRevertNetwork:      (*shell).opRevertNetwork,
 	op.KindSetPVEAddress:      (*shell).opSetPVEAddress,
 
-	op.KindNoteResources:    (*shell).opNothing,
-	op.KindMonitorResources: (*shell).opNothing,
-	op.KindWatchResources:   (*shell).opNothing,
-	op.KindRetryResources:   (*shell).opNothing,
+	op.KindNoteResources:    (*shell).opNothing, // writes only to the journal
+	op.KindMonitorResources: (*shell).opNothing, // only checks, and Pacemaker does not learn the result
+	op.KindWatchResources:   (*shell).opNothing, // only checks
+	op.KindRetryResources:   (*shell).opNothing, // only lets Pacemaker start again what ran before
 
 	op.KindForgetNode:            (*shell).opForgetNode,
 	op.KindAwaitPacemaker:        withPacemaker((*shell).opAwaitPacemaker),
-	op.KindAwaitIdle:             (*shell).opNothing,
+	op.KindAwaitIdle:             (*shell).opNothing, // the executor has waited before it sends this
 	op.KindRestoreStandby:        withPacemaker((*shell).opRestoreStandby),
 	op.KindSetMaintenance:        withPacemaker((*shell).opSetMaintenance),
 	op.KindPublishConf:           (*shell).opPublishConf,
@@ -186,35 +186,35 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindEditCIB:              (*shell).opEditCIB,
 	op.KindMoveNodeDirectory:    (*shell).opMoveNodeDirectory,
 	op.KindRenewNodeCertificate: (*shell).opAwaitWritable,
-	op.KindDropOldName:          (*shell).opNothing,
+	op.KindDropOldName:          (*shell).opDropOldName,
 
-	op.KindDownloadPackages: (*shell).opNothing,
-	op.KindInstallPackages:  (*shell).opNothing,
-	op.KindRelabelFiles:     (*shell).opNothing,
-	op.KindOpenPorts:        (*shell).opNothing,
-	op.KindClosePorts:       (*shell).opNothing,
+	op.KindDownloadPackages: (*shell).opNothing, // fills only the cache of the package manager
+	op.KindInstallPackages:  (*shell).opNothing, // adds only missing packages, and simulated machines lack none
+	op.KindRelabelFiles:     (*shell).opNothing, // changes no content
+	op.KindOpenPorts:        (*shell).opNothing, // only lets more packets through
+	op.KindClosePorts:       (*shell).opNothing, // removes only a rule that the same operation has added
 
-	op.KindDownloadUpdates:  (*shell).opNothing,
+	op.KindDownloadUpdates:  (*shell).opNothing, // fills only the cache of the package manager
 	op.KindInstallUpdates:   (*shell).opInstallUpdates,
 	op.KindAwaitUpdates:     (*shell).opStopStrayResources,
 	op.KindReboot:           (*shell).opReboot,
-	op.KindPowerOff:         (*shell).opNothing,
-	op.KindStopAllGuests:    (*shell).opNothing,
-	op.KindStopFrozenGuests: (*shell).opNothing,
+	op.KindPowerOff:         (*shell).opPowerOff,
+	op.KindStopAllGuests:    (*shell).opStopAllGuests,
+	op.KindStopFrozenGuests: (*shell).opStopFrozenGuests,
 	op.KindDrain:            withWorkload((*shell).beginMaintenance, (*shell).opDrain),
 	op.KindUndrain:          withWorkload((*shell).endMaintenance, (*shell).opUndrain),
 	op.KindCheckNoResources: withPacemaker((*shell).opCheckNoResources),
 
-	op.KindAwaitCeph:         (*shell).opNothing,
-	op.KindAwaitCephOKToStop: (*shell).opNothing,
-	op.KindSkipCephCheck:     (*shell).opNothing,
-	op.KindSetNoout:          (*shell).opNothing,
-	op.KindClearNoout:        (*shell).opNothing,
-	op.KindAwaitCephDaemons:  (*shell).opNothing,
-	op.KindAwaitCephClean:    (*shell).opNothing,
-	op.KindWarnOfOldCeph:     (*shell).opNothing,
+	op.KindAwaitCeph:         (*shell).opNothing, // only waits, and no plan has it any more
+	op.KindAwaitCephOKToStop: withCeph((*shell).opAwaitCephOKToStop),
+	op.KindSkipCephCheck:     (*shell).opSkipCephCheck,
+	op.KindSetNoout:          withCeph((*shell).opSetNoout),
+	op.KindClearNoout:        withCeph((*shell).opClearNoout),
+	op.KindAwaitCephDaemons:  withCeph((*shell).opAwaitCephDaemons),
+	op.KindAwaitCephClean:    withCeph((*shell).opAwaitCephClean),
+	op.KindWarnOfOldCeph:     (*shell).opNothing, // only warns
 
-	op.KindAwaitTasks:         (*shell).opNothing,
+	op.KindAwaitTasks:         (*shell).opAwaitTasks,
 	op.KindNoteGuests:         (*shell).opNoteGuests,
 	op.KindCheckNoOtherGuests: (*shell).opCheckNoOtherGuests,
 	op.KindStopGuests:         (*shell).opStopGuests,
@@ -224,7 +224,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindMarkDrained:        (*shell).opMarkDrained,
 
 	op.KindConfineFailure: withPacemaker((*shell).opConfineFailure),
-	op.KindReclaimGuest:   (*shell).opNothing, // no simulated guest fails to start
+	op.KindReclaimGuest:   (*shell).opNothing, // touches only a guest that is down already, in the state error
 
 	op.KindLoadCIB: (*shell).opLoadCIB,
 	op.KindLoadPVE: (*shell).opLoadPVE,
@@ -245,7 +245,7 @@ func (sh *shell) runOp(o cluster.Op) error {
 	return run(sh, o)
 }
 
-// opNothing succeeds: the operation is about something that is not simulated.
+// opNothing succeeds unless a fault strikes. Each row that has it says why its Op can do no harm.
 func (sh *shell) opNothing(cluster.Op) error { return sh.takeQuickStep() }
 
 func (sh *shell) opPutFile(o cluster.Op) error {

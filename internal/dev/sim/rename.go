@@ -30,16 +30,19 @@ func machineName(name string) string { return strings.TrimSuffix(name, renamedSu
 func renameScenarios() []Scenario {
 	of := func(name string, members int) Scenario {
 		last := fmt.Sprint("n", members)
-		return Scenario{Name: name, Machines: members, Members: members, Plan: renameNode(last), renames: last}
+		return Scenario{Name: name, Machines: members, Members: members, Plan: renameNode(last, last+renamedSuffix), renames: last}
 	}
 	three, two := of("pacemaker-rename", 3), of("pacemaker-two-rename", 2)
 	three.resources, two.resources, two.Quorum = &pacemakerSetup{}, &pacemakerSetup{}, []string{"two_node: 1"}
 	idle, guests := of("pve-rename", 3), of("pve-guests-rename", 3)
 	idle.PVE, guests.PVE, guests.guests = true, true, &haSetup{guestsOn: "n1 n3"}
-	return []Scenario{of("rename", 3), three, two, idle, guests}
+	// The node keeps its name, and only gets its line in /etc/hosts.
+	same := Scenario{Name: "pve-guests-rename-same", Machines: 3, Members: 3, PVE: true, Plan: renameNode("n3", "n3"), unlisted: "n3"}
+	same.guests = guests.guests
+	return []Scenario{of("rename", 3), three, two, idle, guests, same}
 }
 
-func renameNode(name string) Command {
+func renameNode(name, to string) Command {
 	return func(ctx context.Context, c *cluster.Client) error {
 		connect := c.Connector.Connect
 		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
@@ -58,7 +61,7 @@ func renameNode(name string) Command {
 				return n, err
 			}
 		}
-		_, err := c.Rename(ctx, nodeTargets("n1"), cluster.RenameSpec{Node: name, Name: name + renamedSuffix})
+		_, err := c.Rename(ctx, nodeTargets("n1"), cluster.RenameSpec{Node: name, Name: to})
 		return err
 	}
 }
@@ -202,6 +205,19 @@ func (sh *shell) opMoveNodeDirectory(o cluster.Op) error {
 		if strings.HasPrefix(rest, "qemu-server/") {
 			m.SetShared(file, "")
 		}
+	}
+	return nil
+}
+
+// opDropOldName removes HA's lock of the old name. A pve-ha-lrm that holds it cannot renew it before the watchdog resets its node.
+func (sh *shell) opDropOldName(o cluster.Op) error {
+	from, to := op.NamesOf(o)
+	if err := sh.takeQuickStep(); err != nil || from == to && !sh.w.Broken[NoNameCheck] {
+		return err
+	}
+	h, owner := sh.w.ha, sh.w.machines[machineName(from)]
+	if h != nil && sh.m.canWritePVE() && h.nodes[owner].hasLock && owner.uname() == from {
+		sh.w.reportTrouble("HA's lock of %s is removed while it is in use", from)
 	}
 	return nil
 }

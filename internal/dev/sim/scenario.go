@@ -39,11 +39,13 @@ type Scenario struct {
 	Rivals   []Command // what the first, the second ... rival does; without any what Plan does
 
 	drains    bool            // the command leaves a node drained
+	unlisted  string          // the machine that lacks its own line in /etc/hosts
 	renames   string          // the machine that gets another name
 	guests    *haSetup        // HA of Proxmox VE manages guests
 	resources *pacemakerSetup // Pacemaker manages resources
 	backup    *backupSetup    // the command restores this backup
 	renumbers bool            // the machines have only the addresses that their interfaces files give them
+	cephKeys  string          // all machines have an OSD, and these can ask Ceph
 	hasParked bool            // the last machine is parked
 }
 
@@ -137,6 +139,8 @@ func Scenarios() []Scenario {
 	all = append(all, renumberScenarios()...)
 	all = append(all, haScenarios()...)
 	all = append(all, renameScenarios()...)
+	all = append(all, powerScenarios()...)
+	all = append(all, cephScenarios()...)
 	all = append(all, parkScenarios()...)
 	all = append(all, pacemakerScenarios()...)
 	for _, s := range all {

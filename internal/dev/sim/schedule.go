@@ -163,6 +163,7 @@ type player struct {
 	undone bool              // ... or taken back at once, all of it
 
 	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
+	powerOffs   map[string]node.Step        // by admin: the step that switches machines off
 
 	reported cluster.Problems // what the commands and the rollbacks have said
 	caughtUp bool             // the machines that missed a command have got its files since
@@ -212,6 +213,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	w.Secret(string(clusterKey))
 	w.Secret(string(newKey))
 	w.watch.ends = []*config{} // nobody needs be quorate before Guard
+	w.startCeph(sc.cephKeys)
 	p.writeNames()
 	p.impairMachines()
 	w.startPacemaker(sc.resources, w.all[:sc.Members])
@@ -225,6 +227,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 		w.faults = append(w.faults, &f)
 	}
 	p.missed, p.plannedFrom = map[*Machine]bool{}, map[string]map[string]truth{}
+	p.powerOffs = map[string]node.Step{}
 	w.trace = &o.Trace
 	if s.Verbose {
 		w.logCallResult = p.logCall
@@ -266,6 +269,10 @@ func (p *player) formCluster() error {
 func (p *player) impairMachines() {
 	for _, name := range p.sc.Dead {
 		p.Machine(name).Bury()
+	}
+	if p.sc.unlisted != "" {
+		p.Machine(p.sc.unlisted).lacksHostsLine = true
+		p.Machine(p.sc.unlisted).SetFile("/etc/hosts", "127.0.0.1 localhost\n")
 	}
 	if p.sc.Picky != "" {
 		p.Machine(p.sc.Picky).picky = true
@@ -428,6 +435,9 @@ func (p *player) playSchedule(ctx context.Context) {
 			break
 		}
 	}
+	if len(p.powerOffs) > 0 { // a shell that hangs delays the power-off, and so the boot
+		time.Sleep(offTime)
+	}
 	p.judgeEdits(ctx)
 	if odd := cmp.Or(p.sc.Ahead, p.sc.Down); odd != "" && p.openOperations() == "" && (!p.done || p.missed[p.Machine(odd)]) {
 		p.synced = true // also of what it is owed
@@ -491,6 +501,7 @@ func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 	for _, m := range p.all[:p.sc.Members] {
 		if !slices.Contains(plan.NodeNames(), m.name) {
 			p.missed[m] = true
+			p.ha.noteLeftOut(m)
 		}
 	}
 	p.mu.Unlock()
@@ -517,6 +528,12 @@ func shortenDeadlines(p *cluster.Plan) {
 	}
 }
 
+// leftOutBy has the defects that take all Ops of a kind out of a plan.
+var leftOutBy = map[op.Kind]Defect{
+	op.KindSetNoout: NoNoout, op.KindClearNoout: NoNooutEnd, op.KindAwaitTasks: NoTaskWait,
+	op.KindStopAllGuests: NoGuestStop, op.KindStopFrozenGuests: NoHAGuestStop,
+}
+
 // spoilPlan leaves out of a plan what a defective clusterctl would leave out.
 func (p *player) spoilPlan(plan *cluster.Plan) {
 	if p.Broken[NoLook] {
@@ -536,6 +553,7 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 		}
 		for _, act := range append([]*cluster.Act{&s.Do}, actPointers(s.Undo)...) {
 			p.spoilForPacemaker(act)
+			act.Ops = slices.DeleteFunc(slices.Clone(act.Ops), func(o cluster.Op) bool { return p.Broken[leftOutBy[o.Kind]] })
 			if p.Broken[NoVerify] {
 				act.Want = nil
 			}
@@ -564,6 +582,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.cancel(nil)
 	conn := &cluster.Connector{Connect: a.Connect}
+	if p.sc.cephKeys != "" { // a resumed run asks Ceph again
+		allowScripts(conn)
+	}
 	seeds := slices.DeleteFunc(nodeNames(p.sc.Machines), func(n string) bool { return slices.Contains(p.sc.Dead, n) })
 	from := seeds[p.rng.IntN(len(seeds))]
 	if round%2 == 0 {

@@ -35,6 +35,7 @@ type shell struct {
 	entry    *entry
 	nodes    []string // that do the same step, going forward
 
+	isCephAsked         bool // another node has asked Ceph about this one
 	hasStoppedPacemaker bool
 }
 

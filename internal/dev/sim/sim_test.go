@@ -160,6 +160,14 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoMaintenance: "pacemaker-keep-resources 1 undo",
 		sim.NoUndrain:     "pacemaker-upgrade 1 undo",
 		sim.NoFencing:     "pacemaker-stop-one 1 undo, halt n3 0.0 1s",
+
+		sim.NoCephWait:    "ceph-upgrade 1 undo",
+		sim.NoNoout:       "ceph-upgrade 1 undo",
+		sim.NoNooutEnd:    "cephadm-upgrade 1 undo",
+		sim.NoTaskWait:    "pve-guests-poweroff 1 undo",
+		sim.NoGuestStop:   "pve-guests-poweroff-all 1 undo",
+		sim.NoHAGuestStop: "pve-guests-poweroff-all 1 undo",
+		sim.NoNameCheck:   "pve-guests-rename-same 1 undo",
 	}
 	for _, d := range sim.Defects() {
 		t.Run(string(d), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/dev/plantest"
+	"clusterctl/internal/op"
 )
 
 // truth lists what holds on a machine, as sentences such as "corosync runs". It is read from the
@@ -92,6 +93,11 @@ func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
 	was := maps.Clone(a.saw)
 	maps.DeleteFunc(was, func(name string, _ truth) bool { return !slices.Contains(plan.NodeNames(), name) })
 	p.plannedFrom[a.name] = was
+	for _, step := range plan.Steps {
+		if step.Do.HasOp(op.KindPowerOff) {
+			p.powerOffs[a.name] = step
+		}
+	}
 }
 
 // judgeUndone checks a report that an operation of planner was undone, except for stood. All that
@@ -100,7 +106,11 @@ func (p *player) notePlanned(a *Admin, plan *cluster.Plan) {
 func (p *player) judgeUndone(a *Admin, planner, stood string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	stays := func(name string) bool { return !strings.Contains(stood, name) } // a commit point names the nodes that left
+	// A commit point names the nodes that left, except for that of a power-off.
+	off := p.powerOffs[planner]
+	stays := func(name string) bool {
+		return !strings.Contains(stood, name) && (stood != off.Stands || !slices.Contains(off.Do.Nodes, name))
+	}
 
 	// a member may have been dead before, and the others had not noticed
 	counts := func(name string) bool {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/node"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -22,12 +21,16 @@ func upgradeNodes(reboot string, names ...string) Command {
 // withScripts lets a command run the scripts that only read.
 func withScripts(command Command) Command {
 	return func(ctx context.Context, c *cluster.Client) error {
-		connect := c.Connector.Connect
-		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-			n, err := connect(ctx, target)
-			return withUpdate(n), err
-		}
+		allowScripts(c.Connector)
 		return command(ctx, c)
+	}
+}
+
+func allowScripts(c *cluster.Connector) {
+	connect := c.Connect
+	c.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+		n, err := connect(ctx, target)
+		return withUpdate(n), err
 	}
 }
 
@@ -52,7 +55,7 @@ func withUpdate(n cluster.Node) cluster.Node {
 type packageManager struct{ machine *Machine } // nil: it has no guests
 
 // RunScript answers the scripts that only read: there is one update, and corosync could start again.
-func (p packageManager) RunScript(context.Context, ssh.Command) ([]byte, error) {
+func (p packageManager) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 	sections := map[string]string{
 		"manager": "apt-get", "refresh": "Hit:1 file:/demo stable InRelease", "updates": "Inst demo [1] (2 demo)",
 		"unit": "LoadState=loaded", "end": "",
@@ -60,6 +63,7 @@ func (p packageManager) RunScript(context.Context, ssh.Command) ([]byte, error) 
 	if m := p.machine; m != nil {
 		m.w.mu.Lock()
 		m.w.ha.describeGuests(m, sections)
+		m.describeCeph(c.Args, sections)
 		m.w.mu.Unlock()
 	}
 	var answer strings.Builder
@@ -96,78 +100,4 @@ func (sh *shell) opStopStrayResources(cluster.Op) error {
 	}
 	sh.m.isBlocked = false
 	return nil
-}
-
-// opReboot notes the boot id, and makes the machine reboot when the lock is released.
-func (sh *shell) opReboot(cluster.Op) error {
-	m, id := sh.m, sh.entry.id
-	file, boot := cluster.JournalDir+"/boot-"+id, fmt.Sprint("boot ", m.boots)
-	if noted := m.File(file); noted == "" {
-		if err := sh.replaceFile(file, boot); err != nil {
-			return err
-		}
-	} else if noted != boot {
-		return sh.takeQuickStep()
-	}
-	asked, nodes := sh.began, sh.nodes
-	goDown := func() {
-		if m.rebootedFor == id {
-			m.w.reportTrouble("%s is rebooted twice", m.name)
-		}
-		if m.corosync != nil {
-			m.w.noteStop(m, asked, nodes)
-		}
-		m.rebootedFor = id
-		m.reboot()
-	}
-	if !m.isGoingDown {
-		m.afterUnlock = func() {
-			m.isGoingDown = true
-			m.afterWorkload(goDown)
-		}
-	}
-	return node.ErrPending
-}
-
-// afterWorkload stops Pacemaker or HA in order, and then runs a function unless the machine has gone down.
-func (m *Machine) afterWorkload(do func()) {
-	c, boot := m.w.pacemaker.controllerOn(m), m.boots
-	if c != nil {
-		m.w.pacemaker.askToStop(c)
-	} else if m.w.ha.stopForReboot(m) {
-		do()
-		return
-	}
-	m.w.runAfter(time.Second, func() {
-		if m.up && m.boots == boot {
-			m.afterWorkload(do)
-		}
-	})
-}
-
-// reboot stops everything in order, and boots after a while.
-func (m *Machine) reboot() {
-	m.w.pacemaker.notePowerOff(m)
-	for _, name := range []string{"pacemaker", qdevice, "corosync"} {
-		m.Stop(name)
-	}
-	m.up = false
-	for _, s := range m.sessions {
-		m.w.runAfter(time.Millisecond, s.conn.breakConn)
-	}
-	m.endSessions()
-	m.w.runAfter(m.w.drawTime(3*time.Second, 10*time.Second), m.Boot)
-}
-
-// releaseLock frees the machine's lock, and runs what has waited for that.
-func (m *Machine) releaseLock() {
-	m.holder = nil
-	if waiting, boot := m.afterUnlock, m.boots; waiting != nil {
-		m.afterUnlock = nil
-		m.w.runAfter(100*time.Millisecond, func() {
-			if m.up && m.boots == boot {
-				waiting()
-			}
-		})
-	}
 }

@@ -83,13 +83,22 @@ const (
 	NoMaintenance Defect = "maintenance mode is left out"
 	NoUndrain     Defect = "standby is not ended"
 	NoFencing     Defect = "the fence device only says that it has reset the node"
+
+	NoCephWait    Defect = "nobody waits until Ceph has recovered"
+	NoNoout       Defect = "noout is not set"
+	NoNooutEnd    Defect = "noout is not cleared"
+	NoTaskWait    Defect = "nobody waits for a backup"
+	NoGuestStop   Defect = "guests outside HA are not shut down before a power-off"
+	NoHAGuestStop Defect = "HA guests are not shut down before a power-off"
+	NoNameCheck   Defect = "the old name is dropped although it is also the new one"
 )
 
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
 		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep,
-		NoStopOrder, NoMaintenance, NoUndrain, NoFencing}
+		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
+		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoNameCheck}
 }
 
 // New returns a world of machines without a cluster, for plain tests.

@@ -1,0 +1,192 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+)
+
+// What script/power.sh does. The timers of poweroff.sh, with which nodes take over from a failed plan, are not simulated.
+
+// offTime is how long a machine stays off until the admin switches it on. That is long enough for HA to take its guests away.
+const offTime = lockTime + 20*time.Second
+
+// powerOff switches some machines off, or all if none is named.
+func powerOff(names ...string) Command {
+	return withScripts(throughClient((*cluster.Client).PowerOff, cluster.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}))
+}
+
+func powerScenarios() []Scenario {
+	guests := &haSetup{guestsOn: "n1 n3", othersOn: "n3 n3!", isFullPowerOff: true}
+	busy := &haSetup{guestsOn: "n1 n3", othersOn: "n3 n3!", backupOn: "n3"}
+	return []Scenario{
+		{Name: "pacemaker-poweroff", Machines: 3, Members: 3, Plan: powerOff("n3"), resources: &pacemakerSetup{}},
+		{Name: "pve-guests-poweroff", Machines: 3, Members: 3, PVE: true, Plan: powerOff("n3"), guests: busy},
+		{Name: "pve-guests-poweroff-all", Machines: 3, Members: 3, PVE: true, Stops: true, Plan: powerOff(), guests: guests},
+	}
+}
+
+// bootRecord returns the file in which an operation notes a boot, and the text for the present one.
+func (sh *shell) bootRecord() (file, boot string) {
+	return cluster.JournalDir + "/boot-" + sh.entry.id, fmt.Sprint("boot ", sh.m.boots)
+}
+
+func (sh *shell) hasBootedSinceNote() bool {
+	file, boot := sh.bootRecord()
+	return sh.m.File(file) != "" && sh.m.File(file) != boot
+}
+
+func (sh *shell) opReboot(cluster.Op) error {
+	m := sh.m
+	if sh.hasBootedSinceNote() {
+		return sh.takeQuickStep()
+	}
+	if m.isGoingDown {
+		return node.ErrPending
+	}
+	if err := sh.checkCephSparesNode(); err != nil {
+		return err
+	}
+	if m.osd != nil && !m.osd.hasNoout {
+		m.w.reportTrouble("%s is rebooted without noout", m.name)
+	}
+	return cmp.Or(sh.goDownAfterUnlock(3*time.Second, 10*time.Second), node.ErrPending)
+}
+
+func (sh *shell) opPowerOff(cluster.Op) error {
+	if sh.hasBootedSinceNote() {
+		return sh.takeQuickStep()
+	}
+	return sh.goDownAfterUnlock(offTime, offTime+time.Second)
+}
+
+// goDownAfterUnlock notes the boot, and is `after_disconnect`. The machine stays off for a time between least and most.
+func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
+	m, id, asked, nodes := sh.m, sh.entry.id, sh.began, sh.nodes
+	if file, boot := sh.bootRecord(); m.File(file) == "" {
+		if err := sh.replaceFile(file, boot); err != nil {
+			return err
+		}
+	}
+	goDown := func() {
+		if m.wentDownFor == id {
+			m.w.reportTrouble("%s is taken down twice", m.name)
+		}
+		if m.corosync != nil {
+			m.w.noteStop(m, asked, nodes)
+		}
+		m.judgeCephStop(asked)
+		m.wentDownFor = id
+		m.shutDown()
+		m.w.runAfter(m.w.drawTime(least, most), m.Boot)
+	}
+	if !m.isGoingDown {
+		m.afterUnlock = func() {
+			m.isGoingDown = true
+			m.afterWorkload(goDown)
+		}
+	}
+	return nil
+}
+
+// shutDown stops everything in order.
+func (m *Machine) shutDown() {
+	m.w.pacemaker.notePowerOff(m)
+	for _, name := range []string{"pacemaker", qdevice, "corosync"} {
+		m.Stop(name)
+	}
+	m.up, m.downAt = false, m.w.now
+	for _, s := range m.sessions {
+		m.w.runAfter(time.Millisecond, s.conn.breakConn)
+	}
+	m.endSessions()
+}
+
+// afterWorkload stops Pacemaker or HA in order, and then runs a function unless the machine has gone down.
+func (m *Machine) afterWorkload(do func()) {
+	c, boot := m.w.pacemaker.controllerOn(m), m.boots
+	if c != nil {
+		m.w.pacemaker.askToStop(c)
+	} else if m.w.ha.stopForReboot(m) {
+		do()
+		return
+	}
+	m.w.runAfter(time.Second, func() {
+		if m.up && m.boots == boot {
+			m.afterWorkload(do)
+		}
+	})
+}
+
+// releaseLock frees the machine's lock, and runs what has waited for that.
+func (m *Machine) releaseLock() {
+	m.holder = nil
+	if waiting, boot := m.afterUnlock, m.boots; waiting != nil {
+		m.afterUnlock = nil
+		m.w.runAfter(100*time.Millisecond, func() {
+			if m.up && m.boots == boot {
+				waiting()
+			}
+		})
+	}
+}
+
+// awaitGuestShutdown takes the time in which guests shut down. They cannot without quorum.
+func (sh *shell) awaitGuestShutdown() error {
+	if err := sh.takeStep(time.Second, 3*time.Second); err != nil || sh.w.ha == nil || sh.w.ha.isOnline(sh.m) {
+		return err
+	}
+	return errors.New("cluster not ready - no quorum?")
+}
+
+func (sh *shell) opStopAllGuests(cluster.Op) error {
+	if err := sh.awaitGuestShutdown(); err != nil {
+		return err
+	}
+	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
+		g.isRunning = false
+	}
+	return nil
+}
+
+func (sh *shell) opStopFrozenGuests(cluster.Op) error {
+	if err := sh.awaitGuestShutdown(); err != nil || sh.w.ha == nil {
+		return err
+	}
+	for _, g := range sh.w.ha.guests {
+		if g.runsOn == sh.m {
+			g.runsOn = nil
+		}
+	}
+	return nil
+}
+
+// judgeShutdown reports what clusterctl should have ended, or moved away, before a machine goes down.
+func (h *haManager) judgeShutdown(m *Machine) {
+	if h.isBackingUp(m) {
+		h.w.reportTrouble("%s goes down during a backup", m.name)
+	}
+	for _, g := range h.guests {
+		if g.runsOn == m && !h.mayCutOffGuests(m) {
+			h.w.reportTrouble("%s goes down with %s", m.name, g.id)
+		}
+	}
+}
+
+// mayCutOffGuests reports whether a fault may have kept guests from shutting down in a full power-off. That goes on all the
+// same, since a UPS may be running empty.
+func (h *haManager) mayCutOffGuests(m *Machine) bool {
+	return h.isFullPowerOff && (h.w.hasHadFault(m) || h.w.wasStruck(nil))
+}
+
+// noteLeftOut notes a member that a plan was made without. A full power-off goes on without it, and so takes its quorum.
+// h may be nil.
+func (h *haManager) noteLeftOut(m *Machine) {
+	if h != nil && h.isFullPowerOff && h.w.hasHadFault(m) {
+		h.nodes[m].isLeftOn = true
+	}
+}
