@@ -11,12 +11,13 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // askAgain asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
-// step, or at the one with which it is resumed.
+// step, or at the one with which it is resumed. It also asks before a power-off, whose script checks nothing.
 func (r *run) askAgain(ctx context.Context, step node.Step) error {
-	if step.Asks == nil || slices.Equal(step.Asks.Nodes, r.askedAbout) {
+	if step.Asks == nil || slices.Equal(step.Asks.Nodes, r.askedAbout) && !step.Do.HasOp(op.KindPowerOff) {
 		return nil
 	}
 	r.askedAbout = step.Asks.Nodes

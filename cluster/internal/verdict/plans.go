@@ -55,6 +55,7 @@ func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]n
 		d := Of(v, s, evidence[i])
 		addNew(&ps, d.Problems(s.Options))
 		warnOfLostReserve(&ps, v, p.Quorum, s)
+		askBeforePowerOff(p, s, evidence[i].Machines)
 		p.Resources = slices.Concat(p.Resources, evidence[i].Resources.Down, evidence[i].Resources.Back)
 		for _, o := range d.Outages {
 			p.Outages.Names = append(p.Outages.Names, o.Names...)

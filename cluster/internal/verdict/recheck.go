@@ -15,6 +15,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // Recheck is what the executor calls during a rolling run. It reads the cluster again, over the connections of the run.
@@ -37,6 +38,8 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	switch {
 	case err != nil:
 		return err
+	case s.Asks != nil && s.Asks.Purpose == downtime.Park && s.Do.HasOp(op.KindPowerOff): // the nodes have left the cluster
+		return askOnlyCeph(ctx, v, *s.Asks, nodes)
 	case s.Asks != nil:
 		return r.askAgain(ctx, v, p, *s.Asks, nodes)
 	}
@@ -51,6 +54,7 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 
 // askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
 // A move that is under way is only a warning. Nodes that stay down are no turn of a rolling run, and need only their successors.
+// A power-off also needs Ceph's consent.
 func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
 	var ps problem.Problems
 	for _, name := range s.Nodes {
@@ -70,7 +74,10 @@ func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s 
 	}
 	d := Of(v, s, evidence[0])
 	if !s.ComesBack() {
-		isOther := func(p problem.Problem) bool { return p.Code != problem.CodeNoSuccessor }
+		isOther := func(p problem.Problem) bool {
+			isCephRefusal := p.Code == problem.CodeCeph && s.Purpose == downtime.PowerOff
+			return p.Code != problem.CodeNoSuccessor && !isCephRefusal
+		}
 		d = Verdict{Refusals: slices.DeleteFunc(d.Refusals, isOther), Awaited: d.Awaited}
 	}
 	ps = d.Refusals

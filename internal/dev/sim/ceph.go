@@ -32,10 +32,12 @@ func cephScenarios() []Scenario {
 	with := func(name, keys string, command Command) Scenario {
 		return Scenario{Name: name, Machines: 3, Members: 3, Plan: command, cephKeys: keys}
 	}
+	park := withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: []string{"n3"}, PowerOff: true}))
 	return []Scenario{
 		with("ceph-upgrade", "n1 n2 n3", upgradeNodes("always", "n2", "n3")),
 		with("cephadm-upgrade", "n1", upgradeNodes("always", "n3")),
 		with("ceph-poweroff", "n1 n2 n3", powerOff("n3")),
+		with("ceph-park-poweroff", "n1 n2 n3", park),
 	}
 }
 

@@ -25,7 +25,7 @@ func powerScenarios() []Scenario {
 	busy := &haSetup{guestsOn: "n1 n3", othersOn: "n3 n3!", backupOn: "n3"}
 	return []Scenario{
 		{Name: "pacemaker-poweroff", Machines: 3, Members: 3, Plan: powerOff("n3"), resources: &pacemakerSetup{}},
-		{Name: "pve-guests-poweroff", Machines: 3, Members: 3, PVE: true, Plan: powerOff("n3"), guests: busy},
+		{Name: "pve-guests-poweroff", Machines: 3, Members: 3, PVE: true, Plan: powerOff("n3"), guests: busy, cephKeys: "n1 n2 n3"},
 		{Name: "pve-guests-poweroff-all", Machines: 3, Members: 3, PVE: true, Stops: true, Plan: powerOff(), guests: guests},
 	}
 }
