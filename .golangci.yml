@@ -122,6 +122,10 @@ linters:
             - {pkg: clusterctl/cluster$, desc: imports point down}
             - {pkg: clusterctl/cluster/internal, desc: imports point down}
             - {pkg: clusterctl/cluster/operation, desc: imports point down}
+        op:
+          files: ["**/internal/{op,script}/*.go", "!$test"]
+          deny:
+            - {pkg: clusterctl/cluster, desc: imports point down}
         problem:
           files: ["**/cluster/problem/*.go", "!$test"]
           deny:

@@ -7,17 +7,17 @@
 //   - A Want is the state of the cluster that an Act waits for.
 //   - An Entry is one operation in the journal of a node.
 //   - A Node is a connected machine. NewShellNode returns the one that clusterctl uses. It
-//     runs the scripts in script/, and parses their answers.
+//     runs the scripts of internal/script, and parses their answers.
 //
-// The scripts that read facts are facts.sh, relied.sh and runtime.sh. change.sh does the Ops,
-// and pacemaker.sh, ha.sh, pmxcfs.sh and qdevice.sh those for the services beside corosync.
+// The scripts that read facts are facts.sh, relied.sh and runtime.sh. Package internal/op has the
+// kinds of Op, and names the script of each.
 // keeper.sh runs on the node while its network changes, even if clusterctl is gone. It brings the
 // old network back if clusterctl does not confirm the new one in time.
 //
 //	facts.go *_facts.go       what is read from a node, and its parsers
 //	identity.go               which node of a cluster a machine is
 //	plan.go                   plans as data
-//	op.go op_kinds.go         the kinds of Op, and what a new one needs
+//	op.go released.go         the public names of Ops, and the deprecated ones
 //	plancheck.go managed.go   what a plan may do on a node
 //	want_missing.go           what a Want still lacks, from what corosync reports
 //	quorum_without.go         whether members may stop: the votes that are left then

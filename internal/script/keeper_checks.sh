@@ -186,7 +186,7 @@ send_arp_probes() {
 
 # --- What op_confirm checks ---
 
-has_planned() { # the words in $name are those of describePlanned in cluster/internal/network/trial.go
+has_planned() { # the words in $name are the conditions of internal/op/network.go
   local word device value
   for word in $name; do
     device=${word%%[=@#>~]*}

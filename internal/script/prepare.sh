@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Prepares a machine: installs packages and opens ports. It is sent with change.sh, which calls the functions op_KIND.
-# Their arguments are the words of $name. Plan.Check refuses other words than those of clusterctl: see op_prepare.go.
+# Their arguments are the words of $name. Plan.Check refuses other words than those of clusterctl: see internal/op.
 
 package_patience=60 # seconds to wait while another package manager works; a new machine often updates itself
 
