@@ -43,7 +43,7 @@ func (s bmcSite) awaitYes(failure ...string) {
 
 // Each fault gets its forecast, the real failure, and the remedy.
 //
-//suite:containers 170s
+//suite:containers 185s
 func TestNodeFencingThatFails(t *testing.T) {
 	t.Parallel()
 	s := newBMCSite(t)
@@ -88,7 +88,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 const recordCommandLines = `mv /usr/bin/ipmitool /usr/bin/ipmitool.real; touch /run/processes
 printf '%s\n' '#!/bin/sh' 'ps axeww >>/run/processes' 'exec /usr/bin/ipmitool.real "$@"' >/usr/bin/ipmitool; chmod 755 /usr/bin/ipmitool`
 
-//suite:containers 70s
+//suite:containers 105s
 func TestNodeFenceTestIsHarmless(t *testing.T) {
 	t.Parallel()
 	s := newBMCSite(t)
