@@ -11,10 +11,16 @@ import (
 type Transition struct {
 	Actions  []Action
 	Fencings []PlannedFencing
+	Later    []Transition // what it plans once this has succeeded, until it has nothing left to do
 }
 
 // Action is an operation of a resource on a node.
 type Action struct{ Operation, Resource, Node string }
+
+// ChangesPlacement reports whether the action changes where its resource runs, or in which role.
+func (a Action) ChangesPlacement() bool {
+	return slices.Contains([]string{"start", "stop", "promote", "demote", "migrate_from"}, a.Operation)
+}
 
 // PlannedFencing is a node that the scheduler wants fenced.
 type PlannedFencing struct {
@@ -59,6 +65,28 @@ func ParseTransition(text []byte) (Transition, error) {
 	return t, nil
 }
 
+// ReadLoss reads the graphs that put_losses has recorded for the loss with this number. section returns "" for one that is
+// missing. The later transitions count only if they come to an end: crm_simulate repeats some actions for ever.
+func ReadLoss(number int, section func(name string) string) (Transition, error) {
+	name := fmt.Sprint("graph:", number)
+	first, err := ParseTransition([]byte(section(name)))
+	if err != nil {
+		return first, err
+	}
+	var later []Transition
+	for {
+		next, err := ParseTransition([]byte(section(fmt.Sprint(name, ":", len(later)+1))))
+		if err != nil {
+			return first, nil
+		}
+		if !slices.ContainsFunc(next.Actions, Action.ChangesPlacement) {
+			first.Later = later
+			return first, nil
+		}
+		later = append(later, next)
+	}
+}
+
 // ParseStops reads a transition graph, and returns by resource the nodes on which it is stopped. Only the graph shows a
 // resource that restarts where it is.
 func ParseStops(text []byte) (map[string][]string, error) {
@@ -78,6 +106,19 @@ func ParseStops(text []byte) (map[string][]string, error) {
 // After returns the state when a transition has succeeded, with only the instances on the nodes for which isKept returns true.
 // crm_simulate can compute that too, but rewrites the whole CIB for each action, which takes minutes for a large one.
 func (s *State) After(t Transition, isKept func(node string) bool) *State {
+	known := map[string]Resource{}
+	for _, r := range s.Resources {
+		known[r.ID] = r
+	}
+	after := s.afterOne(t, known, isKept)
+	for _, next := range t.Later { // a restart in these may come from the history that crm_simulate makes up, so Stops stays
+		after.Resources = after.afterOne(next, known, isKept).Resources
+	}
+	return after
+}
+
+// afterOne applies one transition. known also has the resources that do not run.
+func (s *State) afterOne(t Transition, known map[string]Resource, isKept func(node string) bool) *State {
 	does := map[Action]bool{}
 	for _, a := range t.Actions {
 		does[a] = true
@@ -92,10 +133,9 @@ func (s *State) After(t Transition, isKept func(node string) bool) *State {
 		return before
 	}
 	isGone := s.findGoneNodes(t, isKept)
-	after, known := *s, map[string]Resource{}
+	after := *s
 	after.Resources, after.Stops = nil, map[string][]string{}
 	for _, r := range s.Resources {
-		known[r.ID] = r
 		for _, node := range r.Nodes {
 			switch {
 			case !isKept(node):

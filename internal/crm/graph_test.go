@@ -67,3 +67,18 @@ func TestARemoteNodeGoesDownWithWhatCarriesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterTransitionsCountIfTheyEnd(t *testing.T) {
+	const idle = "<transition_graph/>"
+	const start = `<transition_graph><synapse><action_set>
+<rsc_op operation="start" on_node="n2"><primitive id="ip"/></rsc_op></action_set></synapse></transition_graph>`
+	before := &crm.State{Resources: []crm.Resource{{ID: "ip", Role: "Started", Nodes: []string{"n1"}}}}
+	for last, want := range map[string]int{idle: 1, start: 0, "": 0} {
+		sections := map[string]string{"graph:4": idle, "graph:4:1": start, "graph:4:2": last}
+		transition, err := crm.ReadLoss(4, func(name string) string { return sections[name] })
+		after := before.After(transition, func(node string) bool { return node != "n1" })
+		if err != nil || len(after.Resources) != want {
+			t.Errorf("%q: %v, %v", last, after.Resources, err)
+		}
+	}
+}

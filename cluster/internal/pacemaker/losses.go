@@ -3,7 +3,6 @@ package pacemaker
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -91,8 +90,8 @@ func (l *Losses) simulate(ctx context.Context, sides []failure.Side) {
 	var settings map[string]node.Section
 	for worker, sec := range l.x.ask(ctx, "put_losses", shares) {
 		for i, loss := range shares[worker] {
-			graph := sec["graph:"+strconv.Itoa(i)].Unchecked() // the parser refuses one that is missing or cut short
-			if t, err := crm.ParseTransition([]byte(graph)); err == nil {
+			graph := func(name string) string { return sec[name].Unchecked() } // the parser refuses one that is missing or cut short
+			if t, err := crm.ReadLoss(i, graph); err == nil {
 				l.transitions[loss], settings = t, sec
 			}
 		}
