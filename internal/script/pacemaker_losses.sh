@@ -35,5 +35,6 @@ put_transitions() {
 put_graph() { # NAME SECONDS CIB OPTION...: writes CIB.next and CIB.graph
   timeout "$2" crm_simulate --xml-file="$3" --quiet "${@:4}" \
     --save-output="$3.next" --save-graph="$3.graph" >/dev/null 2>&1 </dev/null || return
-  run "$1" sed -E '/<attributes /{/CRM_meta_stonith_action=/!d}' "$3.graph" # without the resources' parameters
+  # The resources' parameters stay on the node. One whose name begins with a digit has an element of its own.
+  run "$1" sed -E '/<param |<\/attributes>/d; /<attributes /{/CRM_meta_stonith_action=/!d; s|">$|"/>|}' "$3.graph"
 }

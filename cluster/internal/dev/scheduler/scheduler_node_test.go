@@ -33,6 +33,7 @@ func TestNodeForecastEqualsTheSimulation(t *testing.T) {
 	const (
 		dummy  = ` class="ocf" provider="pacemaker" type="Dummy"`
 		bundle = `<bundle id="main"><podman image="web" replicas="1"/><network control-port="3122"/><primitive id="web"` + dummy + `/></bundle>`
+		digit  = `<primitive id="main"` + dummy + `><instance_attributes id="a"><nvpair id="b" name="1" value="c"/></instance_attributes></primitive>`
 		pinned = `<rsc_location id="pin" rsc="main" node="n2" score="-INFINITY"/>`
 
 		// The stop of main waits for that of client, which Pacemaker may not stop. Only the fencing clears the way.
@@ -48,6 +49,7 @@ func TestNodeForecastEqualsTheSimulation(t *testing.T) {
 		"a bundle moves without fencing": fmt.Sprintf(twoNodes, false, bundle, "", ""),
 		"a bundle stops":                 fmt.Sprintf(twoNodes, true, bundle, pinned, ""),
 		"a bundle stops without fencing": fmt.Sprintf(twoNodes, false, bundle, pinned, ""),
+		"a parameter named by a digit":   fmt.Sprintf(twoNodes, true, digit, "", ""),
 		"a second transition":            fmt.Sprintf(twoNodes, true, blocked, order, clientRuns),
 	} {
 		r, err := s.compare(t.Context(), cib)
