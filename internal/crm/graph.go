@@ -36,7 +36,8 @@ type graphAction struct {
 		ID string `xml:"id,attr"`
 	} `xml:"primitive"`
 	Attributes struct {
-		Delay int `xml:"CRM_meta_priority_fencing_delay,attr"`
+		Action string `xml:"CRM_meta_stonith_action,attr"`
+		Delay  int    `xml:"CRM_meta_priority_fencing_delay,attr"`
 	} `xml:"attributes"`
 }
 
@@ -58,7 +59,7 @@ func ParseTransition(text []byte) (Transition, error) {
 		t.Actions = append(t.Actions, Action{a.Operation, a.Primitive.ID, a.Node})
 	}
 	for _, a := range slices.Concat(graph.Events, graph.PseudoEvents) {
-		if a.Operation == "stonith" {
+		if a.Operation == "stonith" && a.Attributes.Action != "on" { // "on" unfences a node
 			t.Fencings = append(t.Fencings, PlannedFencing{a.Node, time.Duration(a.Attributes.Delay) * time.Second})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 // lossOfN1 has the form of a transition graph. A stop on a fenced node is a pseudo action, and triggers repeat other actions.
 const lossOfN1 = `<transition_graph>
 <synapse><action_set><crm_event operation="stonith" on_node="n1"><attributes CRM_meta_priority_fencing_delay="15"/></crm_event></action_set></synapse>
+<synapse><action_set><crm_event operation="stonith" on_node="n2"><attributes CRM_meta_stonith_action="on"/></crm_event></action_set></synapse>
 <synapse><action_set><pseudo_event operation="stonith" on_node="guest"/></action_set></synapse>
 <synapse><action_set><pseudo_event operation="stop" operation_key="ip_stop_0"/></action_set></synapse>
 <synapse><action_set><rsc_op operation="start" on_node="n2"><primitive id="ip"/></rsc_op></action_set>
