@@ -106,8 +106,8 @@ answer_login() {
   local limit=${tool_limit:-$1} action=$2 agent=$3 device=$4 ipmitool=$5
   local input='' password='' password_script='' pending list status
   case $action in
-    status | monitor | list | list-status) ;;
-    *) return 125 ;;
+  status | monitor | list | list-status) ;;
+  *) return 125 ;;
   esac
   read_agent_input "$device" "${@:6}" || return 125
   if [ -n "$password_script" ]; then
