@@ -130,7 +130,7 @@ func (s *Survey) planLogin(d *device, served, asked []string) *login {
 		return slices.Equal(served, []string{user}) || s.checkUser(d, user, served[0], nil).outcome != works
 	})
 	action := d.harmlessAction(len(served))
-	if action == "" || len(users) == 0 || !slices.ContainsFunc(served, isAsked) || s.hasFailed(d) {
+	if action == "" || len(users) == 0 || !slices.ContainsFunc(served, isAsked) || s.hasFailed(d) || d.exposesSecret() {
 		return nil
 	}
 	monitors := func(user string) bool { return s.isMonitoredOn(d, user) }
@@ -152,6 +152,12 @@ func (s *Survey) planLogin(d *device, served, asked []string) *login {
 		return nil
 	}
 	return &login{member: member, action: action, question: d.loginQuestion(action, served[0])}
+}
+
+// exposesSecret reports whether the agent would put a secret on the command line of its tool. Only a monitor is evidence then.
+func (d *device) exposesSecret() bool {
+	snmpSecrets := strings.Fields("community passwd password passwd_script password_script snmp_priv_passwd snmp_priv_passwd_script")
+	return d.has("hexadecimal_kg") || d.tool == "snmpset" && slices.ContainsFunc(snmpSecrets, d.has)
 }
 
 // harmlessAction returns the action that proves the most in one login, or "". The device's own pcmk_*_action is never used.
