@@ -299,3 +299,12 @@ func FuzzForecast(f *testing.F) {
 		}
 	})
 }
+
+func TestNoLoginPutsASecretOnACommandLine(t *testing.T) {
+	for cib, logins := range map[string]int{pdu("a"): 1, pdu("a", "community=secret"): 0, bmc("3", "hexadecimal_kg=00ff"): 0} {
+		s := newSite(cib)
+		if answer := s.forecast(t.Context()); len(s.logins) != logins || strings.HasPrefix(answer, "unknown") != (logins == 0) {
+			t.Errorf("%s: %s", cib, answer)
+		}
+	}
+}

@@ -93,13 +93,13 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 	}
 }
 
-func TestRenameListsOtherFilesAndUnusedWords(t *testing.T) {
+func TestRenameListsOtherFilesAndLeavesNeedlessWordsUnused(t *testing.T) {
 	v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
 	p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, inFile("n2", "/etc/mailname", "n2"), "name-in-use")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(p.Notes.Error(), "/etc/mailname") || !p.Notes.HasCode(problem.CodeNotNeeded, "") || !slices.Equal(p.Retires, []string{"n2"}) {
+	if !strings.Contains(p.Notes.Error(), "/etc/mailname") || len(p.Accepted) > 0 || !slices.Equal(p.Retires, []string{"n2"}) {
 		t.Errorf("it retires %v, with these notes: %v", p.Retires, p.Notes)
 	}
 }
