@@ -29,13 +29,13 @@ type IPv6State struct {
 }
 
 // parseIPv6 reads a part of the output of script/network.sh.
-func parseIPv6(r *script.Reader[node.Section]) IPv6State {
+func parseIPv6(r, sockets *script.Reader[node.Section]) IPv6State {
 	setting := strings.TrimSpace(r.Optional("ipv6off", "read disable_ipv6", 1)) // a kernel without IPv6 has no such file
 	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: r.Has("ipv6file"), File: r.Optional("ipv6file", "read "+IPv6Path)}
 	if s.IsMissing {
 		return s
 	}
-	for words := range netcheck.RowsOf(r.Text("ipv6used", "ss -6"), 4) {
+	for words := range netcheck.RowsOf(sockets.Text("ipv6used", "ss -6"), 4) {
 		if a, err := netip.ParseAddr(node.HostOf(words[3])); err == nil && !a.Is4In6() && !a.IsLoopback() {
 			s.Peers = append(s.Peers, words[3])
 		}

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -90,8 +91,8 @@ func readNetwork(ctx context.Context, name string, f *node.Facts, n remote.Shell
 	out, err := n.RunScript(ctx, ssh.Command{Script: readScript})
 	if err == nil {
 		var found Host
-		if found, err = Parse(out); err == nil {
-			found.Node = name
+		if found, err = Parse(out); err == nil || errors.Is(err, errSockets) {
+			found.Node, found.Err = name, err
 			if len(found.Programs) > 0 && f != nil && f.PVE != nil {
 				found.Programs = append(found.Programs, interfaces.ProxmoxVE)
 			}
@@ -116,9 +117,9 @@ func Parse(out []byte) (Host, error) {
 		n.Programs = []interfaces.Program{interfaces.Ifupdown2}
 		n.Version = strings.TrimPrefix(version, "ifupdown2:")
 	}
-	r := script.NewReader(sec)
-	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(r)
-	r.Text("storage", "ss") // the survey does without it, but a change must not take an address from under a mount
+	r, sockets := script.NewReader(sec), script.NewReader(sec)
+	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(r, sockets)
+	sockets.Text("storage", "ss") // the survey does without it, but a change must not take an address from under a mount
 	for words := range netcheck.RowsOf(sec["login"].Unchecked(), 4) {
 		n.Client, _ = netip.ParseAddr(words[0])
 		n.Login, _ = netip.ParseAddr(words[2])
@@ -153,8 +154,14 @@ func Parse(out []byte) (Host, error) {
 			}
 		}
 	}
+	if sockets.Err() != nil {
+		return n, fmt.Errorf("%w: %w", errSockets, sockets.Err())
+	}
 	return n, nil
 }
+
+// errSockets is the error of a Host of which everything but the connections was read.
+var errSockets = errors.New("list its connections")
 
 // parseDevices reads `ip -j -d addr`.
 func parseDevices(out []byte) ([]Device, error) {

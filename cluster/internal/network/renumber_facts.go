@@ -3,6 +3,7 @@ package network
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -60,6 +61,11 @@ func ReadRenumberFacts(ctx context.Context, s Renumbering, v *view.View, nodes m
 		return RenumberFacts{}, err
 	}
 	facts := RenumberFacts{Networks: ReadAll(ctx, v, nodes), HostsFiles: hostsFiles, Uses: map[string]AddressUses{}}
+	for i := range facts.Networks {
+		if errors.Is(facts.Networks[i].Err, errSockets) { // the search runs ss too, and its refusal offers --accept
+			facts.Networks[i].Err = nil
+		}
+	}
 	members := map[string]node.Node{}
 	var mu sync.Mutex
 	_ = node.Each(v.Names(), func(name string) error { // the errors are in Uses
