@@ -163,6 +163,8 @@ func (x *Executor) reopen(ctx context.Context, o *Operation, nodes map[string]no
 		r.close()
 		return nil, nil, err
 	}
+	// The caller had only the open entries. A closed one may show a commit point, which Stood must name.
+	maps.Copy(r.op.logs, o.logs)
 	return r, o, nil
 }
 
