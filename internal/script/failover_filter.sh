@@ -62,7 +62,7 @@ function add_to_sums(text,    word, labels) {
 }
 BEGIN {
   for (i = 1; i < 256; i++) codes[sprintf("%c", i)] = i
-  for (i = split(ENVIRON["OWN_NAMES"], names); i > 0; i--) own[names[i]] = 1
+  for (i = split(ENVIRON["OWN_NAMES"], names, " "); i > 0; i--) own[names[i]] = 1
 }'
 
 # filter_cib: of the status, only the attributes and the failed probes stay. cibadmin prints one element on each line.

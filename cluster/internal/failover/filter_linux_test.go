@@ -58,6 +58,18 @@ func TestInputsAreToldFromOutputs(t *testing.T) {
 	}
 }
 
+func TestAUnitMayHaveTheNameOfItsNode(t *testing.T) {
+	var sums []string
+	for _, name := range []string{"n1", "n2"} {
+		t.Setenv("OWN_NAMES", name+" 192.0.2.1")
+		words := strings.Fields(filter(t, "filter_units", "ExecStart={ path=/bin/a ; argv[]=/bin/a "+name+" ; ignore_errors=no }\n"))
+		sums = append(sums, words[len(words)-1])
+	}
+	if sums[0] != sums[1] {
+		t.Errorf("the checksums without the names differ: %v", sums)
+	}
+}
+
 var cibs = flag.String("cibs", "../../../test/testdata/pacemaker", "a folder of CIBs, such as cts/scheduler/xml of Pacemaker's source")
 
 func TestNineOfTenCIBsHaveNoUnreadSetting(t *testing.T) {
