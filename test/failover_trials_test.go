@@ -34,6 +34,8 @@ type failoverCase struct {
 	ready          string   // succeeds on the standby when the set-up is complete
 	noticed        string   // succeeds on the standby when the agents have noticed the crash
 	client         string   // succeeds if the service works; by default it gets a web page
+
+	reason string // whatif must give it, if it is set
 }
 
 // Each case asks whatif about the crash of a node, crashes that node, and compares the answer with what a client sees.
@@ -175,6 +177,7 @@ func (s *failoverSite) forecast() bool {
 	if err := json.Unmarshal([]byte(r.out), &document); err != nil || len(document.Failures) == 0 {
 		s.t.Fatalf("no forecast: %v", err)
 	}
+	s.mentions(r, s.c.reason)
 	isYes := document.Failures[0].Survived
 	if isYes != (r.code == cli.ExitOK) {
 		s.t.Error("the exit code does not fit the answer")

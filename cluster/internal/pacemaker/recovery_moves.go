@@ -93,7 +93,12 @@ func (l *Losses) addStop(e *failure.Effects, m crm.Move, takeovers []takeover, a
 
 func (l *Losses) explainStop(m crm.Move, side failure.Side, after *crm.State) failure.Risk {
 	_, lost := l.membersOf(side)
-	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, after)
+	withStopped := *after // the constraint may name a group of which nothing runs any more
+	withStopped.Resources = slices.Clone(after.Resources)
+	for _, r := range l.state().Resources {
+		withStopped.Resources = append(withStopped.Resources, crm.Resource{ID: r.ID, Parent: r.Parent})
+	}
+	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, &withStopped)
 	r := failure.Risk{
 		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
 		Message: strings.Join(why.reasons, "; "),
