@@ -92,6 +92,24 @@ answer_header() { # DISK, of sbd
   timeout -k 1 "${tool_limit:-5}" sbd -d "$1" dump
 }
 
+# answer_keys PROGRAM: prints this node's disks and keys, as fence_scsi or fence_mpath has noted them. After each come the
+# keys that the disk has.
+answer_keys() {
+  local disk key own notes=/var/run/cluster/mpath.devices options=()
+  if [[ $1 == *sg_persist ]]; then
+    notes=/var/run/cluster/fence_scsi options=(--no-inquiry --readonly)
+    [ -e "$notes.key" ] || notes=/var/run/cluster # Debian's path
+    read -r own <"$notes.key" || return
+    notes+=.dev
+  fi
+  while read -r disk key; do
+    [ -n "$disk" ] || continue
+    echo "own-key ${key:-$own} $disk"
+    set -- "$1" "${options[@]}" -i -k -d "$disk"
+    timeout -k 1 "${tool_limit:-5}" "$@" || { [ $? = 6 ] && timeout -k 1 "${tool_limit:-5}" "$@"; } || return # 6: unit attention
+  done <"$notes"
+}
+
 # answer_pending: prints the fencings that are pending. Before Pacemaker 2.0.2 there is no XML.
 answer_pending() {
   local history ask=(timeout "${tool_limit:-5}" stonith_admin --history '*' --verbose)

@@ -152,8 +152,13 @@ func (t trial) checkLogin(d *device, members []string) finding {
 		return found(isUnknown, howToRepair(d), "the action %s of %s fails on %s, though its last monitor succeeded", l.action, d.ID, l.member)
 	case l != nil && l.result == wasRefused:
 		return found(fails, howToRepair(d), "the fence device %s cannot log in from %s%s", d.ID, l.member, t.orMissesPlug(d, l))
-	case d.kind == reservation: // its monitor does not read the disks
-		t.basis.AddUntested("SCSI keys")
+	case d.kind == reservation:
+		for _, member := range members {
+			if f := t.checkKeys(d, member); f.outcome != works {
+				return f
+			}
+		}
+		t.basis.AddChecked("SCSI keys")
 	case l != nil && (l.result == succeeded || l.result == foundOff), slices.ContainsFunc(members, monitors):
 		t.basis.AddChecked(checked)
 		if l != nil && !slices.Contains(members, l.member) && !slices.ContainsFunc(members, monitors) {

@@ -232,6 +232,8 @@ func TestForecast(t *testing.T) {
 		{"a lost disk", patientPill, both(sbd("/dev/sdb"), answers("header", 1, "")), fault, "0 of the 1"},
 		{"another disk", patientPill, both(sbd("/dev/sdc"), answers("header /dev/sdc", 0, "UUID : 1")), fault, "reads none"},
 		{"reservations", scsi + nodetest.Pairs("a", "provides=unfencing"), unpowered, yes, "[n1 monitor a]"},
+		{"a lost key", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("n2 keys", 0, "own-key a1 /dev/sdb\n0xa0"), fault, "SCSI key of n2"},
+		{"keys that time out", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("keys", 124, ""), unknown, "cannot be read"},
 		{"reservations without unfencing", scsi, nil, unknown, "no key"},
 
 		{"a declared parameter", pdu("a", "ssl=1"), nil, yes, ""},
@@ -290,7 +292,7 @@ func FuzzForecast(f *testing.F) {
 	f.Fuzz(func(t *testing.T, cib, metadata, text string) {
 		s := newSite(cib)
 		sbd("/dev/sdb")(s)
-		s.replies = map[string]reply{"metadata": {0, metadata}, "login": {0, text}, "route": {0, text}, "header": {0, text}}
+		s.replies = map[string]reply{"metadata": {0, metadata}, "login": {0, text}, "route": {0, text}, "header": {0, text}, "keys": {0, text}}
 		s.forecast(t.Context())
 		for _, login := range s.logins {
 			if !slices.Contains([]string{"status", "monitor", "list", "list-status"}, strings.Fields(login)[1]) {

@@ -93,6 +93,9 @@ func (s *Survey) questionsFor(member string) []question {
 			continue
 		}
 		all = append(append(all, "registered"), d.needs()...)
+		if d.kind == reservation {
+			all = append(all, ask("keys", d.toolPath()))
+		}
 		if member == s.cluster.Contact {
 			all = append(all, "pending")
 		}
