@@ -154,6 +154,29 @@ var failedFailovers = []failoverCase{
 			conf colocation apart -inf: site cache`,
 		reason: "the constraint apart keeps it away from cache",
 	},
+	{
+		name:      "shared-config-names-a-local-file",
+		source:    "a variant of certificate-was-not-copied",
+		prepare:   `haproxy_on_shared_storage; [ $HOSTNAME != $STANDBY ] || rm /etc/ssl/private/site.pem`,
+		configure: `shared_haproxy_group; ipmi_for_all`,
+		client:    `get --insecure https://$VIP/`,
+		reason:    "/etc/ssl/private/site.pem is missing",
+	},
+	{
+		name:   "path-has-a-space",
+		source: "a variant of certificate-was-not-copied",
+		prepare: `mkdir '/srv/our site'; sed -i 's|root /var/www/html|root "/srv/our site"|' /etc/nginx/sites-available/default
+			[ $HOSTNAME = $STANDBY ] || cp /var/www/html/index.html '/srv/our site'`,
+		configure: `web_group; ipmi_for_all`,
+		reason:    "/srv/our site",
+	},
+	{
+		name:      "disk-is-full",
+		source:    "no report",
+		prepare:   `mount -t tmpfs -o nr_inodes=9 logs /var/log/nginx; [ $HOSTNAME != $STANDBY ] || touch /var/log/nginx/{1..8}`,
+		configure: `web_group; ipmi_for_all`,
+		reason:    "/var/log/nginx is full",
+	},
 }
 
 // soundClusters follow the guides, with Debian's paths and the lab's BMCs. A bind mount stands in for a shared disk.
@@ -187,6 +210,13 @@ var soundClusters = []failoverCase{
 		name:      "group-with-a-unit",
 		source:    "SUSE's Administration Guide, Creating resource groups",
 		configure: `web_group; ipmi_for_all; conf op_defaults timeout=60`,
+	},
+	{
+		name:      "haproxy-on-shared-storage",
+		source:    "shared-config-names-a-local-file, repaired",
+		prepare:   `haproxy_on_shared_storage`,
+		configure: `shared_haproxy_group; ipmi_for_all`,
+		client:    `get --insecure https://$VIP/`,
 	},
 	{
 		name:   "kdump-then-ipmi",

@@ -29,7 +29,14 @@ func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
 		s.mentions(r, "waiting until db can be promoted on n2 (score -1000)")
 	})
 
+	const psql = "timeout 3 psql -h /tmp -U postgres -c "
+	try(s, db.AwaitStandbys(t.Context()))
+	s.must(cli.ExitOK, "ok-to-stop", "n1")
+	s.on("n2", psql+`"alter system set synchronous_standby_names = '*'" -c 'select pg_reload_conf()' -c 'insert into writes values (-1)'`)
+	s.mentions(s.must(cli.ExitBad, "whatif", "node", "n1"), "too few synchronous standbys")
+
 	s.on("n2", "stonith_admin --fence n1")
+	s.on("n2", psql+"'insert into writes values (-2)'; [ $? = 124 ]") // the commit waits
 	if state := s.Node("n1").State(); state != lab.Off || !slices.Equal(db.Fenced(), []string{"n1"}) {
 		t.Errorf("the fence agent does not work: n1 is %s", state)
 	}

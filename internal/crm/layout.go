@@ -140,6 +140,16 @@ func (l *Layout) readStatus(node *cibTree) {
 // Since Pacemaker 2.1.3, the scheduler takes that for "stopped".
 func (l *Layout) HasFailedProbe(id, node string) bool { return l.failedProbes[instance{id, node}] }
 
+// Bundle returns the image of the bundle with this id, and the directories of a node that all its replicas see.
+func (l *Layout) Bundle(id string) (image string, directories []string) {
+	for _, e := range cmp.Or(l.byID["bundle "+id], &cibTree{}).all() {
+		if image = cmp.Or(image, e.get("image")); e.get("source-dir") != "" {
+			directories = append(directories, e.get("source-dir"))
+		}
+	}
+	return image, directories
+}
+
 // Parameters returns the parameters that a primitive has on a node.
 func (l *Layout) Parameters(p *Primitive, node string) map[string]string {
 	return l.settings(p, "instance_attributes", node)

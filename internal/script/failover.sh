@@ -23,6 +23,8 @@ put_machine() {
   run addresses limited ip -o address show
   run routes limited ip -o route show table all
   run mounts print_mounts
+  run disks print_disks
+  run selinux print_selinux
   filter
   file nonlocal /proc/sys/net/ipv4/ip_nonlocal_bind
   listeners=$(limited ss -Hltunp 2>/dev/null)
@@ -67,6 +69,31 @@ print_mounts() {
   sed -E 's/^\S+ (\S+ \S+ )(\S*,addr=([^, ]+))?.*/\1\3/' /proc/mounts
 }
 
+# print_disks: prints the read-only mounts, and the free blocks and inodes of the local file systems.
+print_disks() {
+  local types=(ext2 ext3 ext4 xfs btrfs zfs tmpfs overlay)
+  sed -En 's/^\S+ (\S+) \S+ ro[, ].*/\1 read-only/p' /proc/mounts
+  limited df -k --output=target,avail,itotal,iavail "${types[@]/#/--type=}"
+}
+
+# print_selinux: prints its mode, the booleans that are on, and what the admin has added to the policy.
+print_selinux() {
+  local path state
+  [ -e /sys/fs/selinux/enforce ] || return 0
+  echo "enforce $(</sys/fs/selinux/enforce)"
+  for path in /sys/fs/selinux/booleans/*; do
+    read -r state _ <"$path"
+    [ "$state" != 1 ] || echo "boolean ${path##*/}"
+  done
+  for path in /{var/lib,etc}/selinux/*/active/{modules/[34]00/*,ports.local}; do
+    if [ -d "$path" ]; then
+      echo "module ${path##*/}"
+    elif [ -f "$path" ]; then
+      sed -n 's/^portcon /port /p' "$path" || return
+    fi
+  done
+}
+
 # print_servers LISTENERS: prints the address and port of each server to which this node has a connection.
 print_servers() {
   {
@@ -105,6 +132,7 @@ put_things() {
     group) run "$kind:$name" has_group "$name" ;;
     condition) run "$kind:$name" limited systemd-analyze condition -- "$name" ;;
     podman-image | docker-image) run "$kind:$name" "has_${kind/-/_}" "$name" ;;
+    postgres) run "$kind:$name" print_synchronous_standbys "$name" ;;
     volume-group) run "$kind:$name" limited vgs --readonly --foreign --noheadings -o vg_name -- "$name" ;;
     esac
   done
@@ -112,6 +140,44 @@ put_things() {
   run paths print_paths "${paths[@]}"
   run libraries print_missing_libraries "${paths[@]}"
   run roots printf '%s\n' /*
+}
+
+# put_shared_files OWN_NAMES PATH...: reads the configuration files on the shared storage that this node has mounted.
+# If that hangs, the reader may not even be killed, so nobody waits for it.
+put_shared_files() {
+  local text shared=()
+  export OWN_NAMES="$1 $HOSTNAME"
+  mapfile -t shared < <(awk '$3 == "autofs" { print $2 }' /proc/mounts)
+  if IFS= read -r -d '' -t $((2 * ${tool_limit:-5})) text < <(print_shared_files "${@:2}"); then
+    put shared 0 "$text"
+  else
+    put shared 124 ''
+  fi
+}
+
+print_shared_files() { # PATH...
+  local fd path inner paths=("$@")
+  exec </dev/null 2>/dev/null
+  for fd in /proc/"$BASHPID"/fd/*; do # it must hold neither the connection nor the lock
+    fd=${fd##*/}
+    ((fd < 3)) || exec {fd}>&-
+  done
+  for path; do
+    for inner in "$path"/*.conf "$path"/*.cnf; do # as in the data directory of a database
+      [ -f "$inner" ] || continue
+      printf 'mention\t%s\t%s\n' "$path" "$inner"
+      paths+=("$inner")
+    done
+  done
+  print_paths "${paths[@]}" && printf '\0'
+}
+
+# print_synchronous_standbys USER,BINDIR,HOST,PORT: asks the local PostgreSQL as its agent does.
+print_synchronous_standbys() {
+  local user bindir host port
+  IFS=, read -r user bindir host port <<<"$1"
+  limited runuser -u "$user" -- "$bindir/psql" -XqAtw --host="$host" --port="$port" --dbname=postgres \
+    -c "select current_setting('synchronous_standby_names') where current_setting('synchronous_commit') not in ('off', 'local')" </dev/null
 }
 
 # print_missing_libraries PATH...: ldd is safe only for programs that root owns.
@@ -208,11 +274,15 @@ is_worth_reading() {
 # describe_paths PATH...: prints where each leads, and the details of those that exist. Only the part of a path that exists
 # becomes an argument of a program.
 describe_paths() {
-  local path part text index=0 parts=() present=() real=()
+  local path part text label='' index=0 parts=() present=() real=()
   (($#)) || return 0
   for path; do
     part=$path
-    [ ! -e "$path" ] || present+=("$path")
+    if [ -e "$path" ]; then
+      present+=("$path")
+    else
+      describe_paths_with_spaces "$path" "$path "* || return
+    fi
     until [[ -z $part || -e $part || -L $part ]]; do
       part=${part%/*}
     done
@@ -224,6 +294,16 @@ describe_paths() {
     printf 'real\t%s\t%s\n' "$path" "${real[index]}${path#"${parts[index]}"}"
     index=$((index + 1))
   done
-  limited find -L / "${present[@]}" -maxdepth 0 -printf 'file\t%p\t%y\t%m\t%u\t%g\t' \( -empty -printf 'empty\n' -o -printf '\n' \)
+  [ ! -e /sys/fs/selinux/enforce ] || label='label\t%p\t%Z\n'
+  limited find -L / "${present[@]}" -maxdepth 0 -printf "$label"'file\t%p\t%y\t%m\t%u\t%g\t' \( -empty -printf 'empty\n' -o -printf '\n' \)
   (($? <= 1)) # a file may have gone
+}
+
+# describe_paths_with_spaces START PATH...: the filters end a path at a space, since a password may follow. So this prints a
+# checksum of the names of all files that may have been meant.
+describe_paths_with_spaces() {
+  local sum
+  [ -e "$2" ] || return 0
+  sum=$(limited find -H "${@:2}" -xdev -maxdepth 4 ! -name '*.log' ! -name '*.pid' ! -type s | LC_ALL=C sort | cksum) || return
+  printf 'spaced\t%s\t%s\t%s\n' "$1" "$2" "$sum"
 }

@@ -77,7 +77,7 @@ filter_cib() {
     /<\/?lrm/ || !/^[ \t]*</ { next }
     /<(primitive|template) .*class="stonith".*[^\/]>$/, /<\/(primitive|template)>/ { next }
     {
-      gsub(/ (description|options|run-command|image)="[^"]*"/, "")
+      gsub(/ (description|options|run-command)="[^"]*"/, "")
       lines[++count] = $0
       in_rules[attribute($0, "attribute")] = in_rules[attribute($0, "score-attribute")] = 1
     }
@@ -172,6 +172,10 @@ filter_files() {
         add_to_sums($0)
         if (/pc\.(weight|ignore_sb|ignore_quorum)/) print "mention", file, "weights"
         else if (/^[ \t]*(quorum|raft)[ \t=:]/ && !/off/) print "mention", file, "quorum"
+        if (match($0, /<source (network|pool)=["\047][-A-Za-z0-9_.]+/)) { # libvirt has a file for each that is active
+          split(substr($0, RSTART, RLENGTH), source, /["\047]/)
+          print "mention", file, "/run/libvirt/" (source[1] ~ /pool/ ? "storage/" : "network/") source[2] ".xml"
+        }
         if (tolower($1) ~ /^!?include/) {
           gsub(/[";]/, "")
           $0 = ($2 ~ /^\// ? "" : folder) $2 ($1 ~ /dir$/ || $2 ~ /\/$/ ? "/*" : "")

@@ -31,10 +31,14 @@ type machine struct {
 	servers       []string // ADDRESS:PORT of those to which it is connected
 	bindsNonlocal bool
 	firewall      firewall
+	unwritable    map[string]string // by mount point: "full" or "read-only"
+	selinux       []string          // the lines of print_selinux
 
 	files  map[string]file // those that were looked for
 	roots  []string        // the entries of /
 	things map[string]node.Section
+
+	sharedFiles map[string]file // those on shared storage, wherever that is mounted now
 }
 
 // agent is what an OCF agent says about itself.
@@ -88,6 +92,9 @@ type file struct {
 	mode         uint64
 	owner, group string
 	isEmpty      bool
+	label        string // its type for SELinux
+
+	spaced, spacedSum string // a path that continues this one after a space, and a checksum of the names below it
 
 	mentions, includes, sums []string
 	missingLibraries         []string
@@ -145,6 +152,7 @@ func (m *machine) readMachine(sections map[string]node.Section) {
 	m.units, m.routes = parseUnits(m.text(sections, "units")), parseRoutes(m.text(sections, "routes"))
 	m.listeners = parseListeners(m.text(sections, "listeners"), m.text(sections, "owners"))
 	m.firewall = parseFirewall(sections["filter"].Text(1)) // nft fails if the kernel has no nftables
+	m.unwritable, m.selinux = parseDisks(m.text(sections, "disks")), strings.Split(m.text(sections, "selinux"), "\n")
 	m.servers = strings.Fields(m.text(sections, "servers"))
 	m.bindsNonlocal = strings.HasPrefix(m.text(sections, "nonlocal"), "1")
 }
@@ -239,10 +247,20 @@ func parseListeners(sockets, owners string) []listener {
 
 // readThings reads the answer of put_things.
 func (m *machine) readThings(sections map[string]node.Section) {
-	m.things, m.files, m.roots = sections, map[string]file{}, strings.Fields(m.text(sections, "roots"))
-	for line := range strings.SplitSeq(m.text(sections, "paths"), "\n") {
+	m.things, m.files, m.roots = sections, parseFiles(m.text(sections, "paths")), strings.Fields(m.text(sections, "roots"))
+	for _, words := range rows(m.text(sections, "libraries"), 2) {
+		f := m.files[words[0]]
+		f.missingLibraries = append(f.missingLibraries, words[1])
+		m.files[words[0]] = f
+	}
+}
+
+// parseFiles reads the output of print_paths.
+func parseFiles(text string) map[string]file {
+	files := map[string]file{}
+	for line := range strings.SplitSeq(text, "\n") {
 		fields := append(strings.Split(line, "\t"), make([]string, 6)...)
-		f := m.files[fields[1]]
+		f := files[fields[1]]
 		switch fields[0] {
 		case "real":
 			f.real = fields[2]
@@ -253,16 +271,16 @@ func (m *machine) readThings(sections map[string]node.Section) {
 			f.mentions = append(f.mentions, fields[2])
 		case "include":
 			f.includes = append(f.includes, fields[2])
+		case "label":
+			f.label = strings.Split(fields[2]+"::", ":")[2]
+		case "spaced":
+			f.spaced, f.spacedSum = fields[2], fields[3]
 		case "sums":
 			f.sums = strings.Fields(fields[2])
 		}
-		m.files[fields[1]] = f
+		files[fields[1]] = f
 	}
-	for _, words := range rows(m.text(sections, "libraries"), 2) {
-		f := m.files[words[0]]
-		f.missingLibraries = append(f.missingLibraries, words[1])
-		m.files[words[0]] = f
-	}
+	return files
 }
 
 // has reports whether the node has a program, a user, a group or a volume group, or meets a condition.

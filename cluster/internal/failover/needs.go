@@ -41,6 +41,7 @@ const (
 	aVolumeGroup kind = "volume-group"
 	aPodmanImage kind = "podman-image"
 	aDockerImage kind = "docker-image"
+	aPostgres    kind = "postgres"
 	aCondition   kind = "condition"
 	anInterface  kind = "interface"
 	aUnit        kind = "unit"
@@ -136,10 +137,29 @@ func (s *Site) listNeeds(r *resource, m *machine) []need {
 	for _, name := range slices.Concat(a.programs, unnamedNeeds[r.Type]) {
 		needs = append(needs, programOrPath(name, named))
 	}
-	if k := kind(r.Type + "-image"); (k == aPodmanImage || k == aDockerImage) && parameters["image"] != "" && !crm.IsTrue(parameters["allow_pull"]) {
-		needs = append(needs, need{kind: k, name: parameters["image"], weight: named})
+	switch r.Type {
+	case "podman", "docker":
+		needs = append(needs, s.containerNeeds(r, parameters)...)
+	case "pgsqlms":
+		needs = append(needs, s.postgresOf(r, m.name))
 	}
 	return append(needs, usualNeeds(r, needs)...)
+}
+
+// containerNeeds returns the image of a container, and the directories that a bundle takes from its node.
+// A bundle pulls a missing image and creates a missing directory, and neither need be enough.
+func (s *Site) containerNeeds(r *resource, parameters map[string]string) []need {
+	var needs []need
+	image, directories := s.layout.Bundle(r.Top)
+	if image != "" {
+		needs = append(needs, need{kind: kind(r.Type + "-image"), name: image})
+	} else if parameters["image"] != "" && !crm.IsTrue(parameters["allow_pull"]) {
+		needs = append(needs, need{kind: kind(r.Type + "-image"), name: parameters["image"], weight: named})
+	}
+	for _, name := range directories {
+		needs = append(needs, wordNeed(name, guessed))
+	}
+	return needs
 }
 
 // usualNeeds guesses the program and the configuration file of a service from its name.
@@ -320,7 +340,8 @@ func (m *machine) withMentions(needs []need) []need {
 	for i := 0; i < len(needs); i++ {
 		if n := needs[i]; n.kind == aPath && n.weight <= required && !seen[n.name] {
 			seen[n.name] = true
-			for _, word := range slices.Concat(m.files[n.name].mentions, m.files[n.name].includes) {
+			own, shared := m.files[n.name], m.sharedFiles[n.name]
+			for _, word := range slices.Concat(own.mentions, own.includes, shared.mentions, shared.includes) {
 				needs = append(needs, wordNeed(word, guessed))
 			}
 		}

@@ -57,6 +57,8 @@ func (s *Site) findObstacles(r *resource, there *machine) []obstacle {
 	}
 	c.checkFloatingAddress()
 	c.checkPorts()
+	c.checkDisks()
+	c.checkSELinux()
 	c.checkAgent()
 	slices.SortStableFunc(c.found, func(a, b obstacle) int { return cmp.Compare(b.effect, a.effect) })
 	return c.found

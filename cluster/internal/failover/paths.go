@@ -12,6 +12,7 @@ var (
 	configSuffix = regexp.MustCompile(`\.(conf|cfg|cnf|ini|env|ya?ml|toml|xml|pem|crt|key|sh|py|pl|rb|js|php|jar|war|qcow2|img|raw|iso)$`)
 	outputPath   = regexp.MustCompile(`\.(pid|log|lock|sock|state)$|^/var/log/.`)
 	volatilePath = regexp.MustCompile(`^(/var)?/(run|tmp|lock|cache)(/|$)|^/(proc|sys|dev/(shm|std...?|fd|tty))(/|$)`)
+	libvirtState = regexp.MustCompile(`^/run/libvirt/(network|storage)/(.*)\.xml$`)
 	statePath    = regexp.MustCompile(`^/(var/(lib|spool|log)|root|home)(/|$)`)
 )
 
@@ -38,9 +39,8 @@ func (s *Site) providersOf(m *machine, name string) []string {
 // isProvided reports whether a path will be there when the resource starts.
 func (c *comparison) isProvided(name string) bool {
 	point, mounted := c.here.mountOf(name)
-	_, mountedThere := c.there.mountOf(name)
 	switch made := findAbove(c.made, name); {
-	case c.providersOf(c.there, name) != nil || mountedThere.kind == "autofs":
+	case c.providersOf(c.there, name) != nil || c.there.automountOf(name) != "":
 		return true
 	case strings.HasPrefix(name, "/dev/") && c.follows(storageAgents):
 		return true
@@ -57,7 +57,7 @@ func isOutput(n need, here file) bool {
 	isInput := here.isProgram() || isConfiguration(n.name)
 	isDefault := n.parameter != "" && !strings.Contains(n.parameter, "data")
 	switch {
-	case n.weight == required:
+	case n.weight == required || libvirtState.MatchString(n.name):
 		return false
 	case n.weight == written || here.kind == "s" || here.kind == "p":
 		return true
@@ -81,6 +81,10 @@ func (c *comparison) checkPath(n need) {
 	case isOutput(n, here):
 		c.checkDirectoryOf(n, here)
 	case c.isProvided(n.name):
+	case c.here.automountOf(ownName) != "" && (!there.exists() || there.isEmpty):
+		c.addMissing(need{}, "the automount "+c.here.automountOf(ownName))
+	case here.spaced != "" && here.spacedSum != there.spacedSum && ownName == n.name:
+		c.add(mayFail, "compare it on "+c.here.name+" and "+c.there.name, "%q is missing there, or has other files", here.spaced)
 	case !there.exists():
 		c.checkMissingPath(n, here)
 	case !there.isProgram() && (n.isProgram || here.isProgram() && n.parameter != "" && !isConfiguration(n.name)):
@@ -89,6 +93,7 @@ func (c *comparison) checkPath(n need) {
 		c.add(mayFail, "link it on "+c.there.name+" as on "+c.here.name, "%s does not lead to the shared storage there", n.name)
 	case here.exists():
 		c.checkAccess(n.name, here, there)
+		c.checkLabel(n.name, here, there)
 		c.checkContent(n, here, there)
 	}
 }
@@ -99,6 +104,10 @@ func (c *comparison) checkMissingPath(n need, here file) {
 	}
 	if n.name == c.r.agentPath() {
 		c.addMissing(n, "the agent "+n.name)
+		return
+	}
+	if found := libvirtState.FindStringSubmatch(n.name); found != nil {
+		c.add(mayFail, "start it on "+c.there.name+", and set its autostart", "libvirt's %s %s is not active there", found[1], found[2])
 		return
 	}
 	// What a unit or a local agent makes cannot be known.

@@ -21,7 +21,8 @@ var resourceClasses = failure.Settings{
 
 // changingAttributes has the attributes that are not in the configuration. Those of attributeAgents are known under any name.
 var changingAttributes = failure.Settings{
-	Kind: "node attribute",
+	Kind:     "node attribute",
+	Modelled: []string{"#is_dc"},
 	Harmless: map[string]string{
 		"#health*":     "it measures the node itself",
 		"ethmonitor-*": "it measures the node itself",
@@ -106,6 +107,9 @@ func (j *judge) judgeAttributes() {
 		}
 		for _, name := range location.Attributes {
 			switch p := setters[name]; {
+			case name == "#is_dc" && j.mayElectDC():
+				j.addDoubt(problem.CodeNotKnown, id, "do not tie resources to the DC",
+					"it is unknown whether %s may run on %s: the constraint %s depends on which node becomes the DC", id, problem.AndList(j.is[id]), location.ID)
 			case p == nil:
 			case j.isChangedFor(p.ID, id):
 				j.addDoubt(problem.CodeNotKnown, id, "use a colocation constraint in place of the rule",
@@ -117,6 +121,10 @@ func (j *judge) judgeAttributes() {
 		}
 	}
 }
+
+// mayElectDC reports whether another node may become the DC. It keeps that role while others crash. An orderly stop may be
+// one of a series, in which the role moves.
+func (j *judge) mayElectDC() bool { return !j.IsCrash || slices.Contains(j.Off, j.Before.DC) }
 
 // isChangedFor reports whether a setter starts or stops on a node that has the resource afterwards.
 func (j *judge) isChangedFor(setter, id string) bool {

@@ -75,7 +75,9 @@ func (s *Site) Risks(c Change) (risks, flaws []failure.Risk) {
 			j.judgeProviders(r, node)
 			j.judgeServers(r, node)
 		}
-		j.judgeQuorum(r)
+		if j.judgeQuorum(r); r.Type == "pgsqlms" {
+			j.judgeSynchronousStandbys(r)
+		}
 	}
 	j.judgeAttributes()
 	j.judgePromotions()
@@ -102,6 +104,10 @@ func (s *Site) AddEvidence(e *failure.Effects) {
 			continue
 		}
 		e.AddUntested("real starts")
+		isAutomounted := func(n need) bool { return n.kind == aPath && s.machines[m.To].automountOf(n.name) != "" }
+		if slices.ContainsFunc(s.needs[placed{primitiveID(m.ID), m.To}], isAutomounted) {
+			e.AddUntested("automounts")
+		}
 		isRemote := slices.ContainsFunc(s.now.Nodes, func(n crm.Node) bool { return n.Name == m.To && n.Type == "remote" })
 		if isRemote || s.byID[primitiveID(m.ID)].isImplicit {
 			e.AddUntested("containers and remote nodes")
@@ -220,6 +226,8 @@ func (j *judge) judgeStart(r *resource, node string) {
 	found := j.obstacles[placed{r.ID, node}]
 	if j.machines[node] == nil && j.layout.HasFailedProbe(r.ID, node) { // nothing else is known of a remote node
 		found = []obstacle{{mayFail, failedProbe, "install what it needs on " + node + j.howToProbe(r.ID, node)}}
+	} else if j.machines[node] == nil && !r.IsCloned {
+		found = []obstacle{{unchecked, "clusterctl does not log in to remote nodes", "move " + r.ID + " there once, as a test"}}
 	}
 	if len(found) > 0 {
 		j.add(r.ID, describe(r.ID, node, found))

@@ -24,6 +24,11 @@ func TestRisks(t *testing.T) {
 		return scene{resources: web + in("clone", primitive("ping", "ping", "host_list="+hosts)), constraints: banBelowOne("pingd"),
 			status: attributes("pingd=" + value), before: places{"ping": "n1 n2"}}
 	}
+	synchronous := func(setting, left string) scene {
+		return scene{resources: in("master", primitive("db", "pgsqlms")), before: places{"db": "n1 n2- n3-"}, after: places{"db": left},
+			all: records{"postgres:postgres,/usr/bin,/tmp,5432": setting}}
+	}
+	enforcing, automount := records{"selinux": "enforce 1\n"}, records{"mounts": "/srv autofs\n/srv/web nfs"}
 	const failedProbe = `<lrm_rsc_op id="web_last_0" operation="monitor" rc-code="5" op-status="0"/>`
 	for name, c := range map[string]struct {
 		scene
@@ -71,6 +76,36 @@ func TestRisks(t *testing.T) {
 			n1: records{"user:app": "uid=1(app)"}, n2: records{"user:app": "uid=2(app)"}}, "uid=2 there"},
 		"a failed probe":            {scene{resources: apache, status: failedProbe}, "its probe"},
 		"a probe without the mount": {scene{resources: in("group", mount, apache), status: failedProbe}, ""},
+
+		"a shared file names a local one": {scene{resources: in("group", mount, apache), all: records{"shared": "mention\t/srv/web/a.conf\t/etc/a.pem"},
+			n1: paths("file /etc/a.pem f 600")}, "/etc/a.pem is missing"},
+		"shared storage hangs": {scene{resources: in("group", mount, apache), n1: records{"shared": "!"}}, "unknown not-known"},
+		"a path with a space":  {scene{resources: apache, n1: paths("spaced /srv/web/a.conf /srv/web/a.conf~2 7")}, `a.conf 2" is missing`},
+		"a missing automount":  {scene{resources: apache, n1: automount}, "automount /srv is missing"},
+		"an automount":         {scene{resources: apache, all: automount}, ""},
+		"a full disk":          {scene{resources: web, n2: records{"disks": "/ 0 9 9"}}, "/ is full"},
+		"no inodes":            {scene{resources: web, n2: records{"disks": "/ 9 9 0"}}, "/ is full"},
+		"btrfs":                {scene{resources: web, n2: records{"disks": "/ 9 0 0\n/boot 0 9 9"}}, ""},
+		"a read-only root":     {scene{resources: web, n2: records{"disks": "/ read-only"}}, "/ is read-only"},
+		"an immutable system":  {scene{resources: web, all: records{"disks": "/ read-only"}}, ""},
+		"SELinux on all":       {scene{resources: web, all: enforcing}, ""},
+		"SELinux only there":   {scene{resources: web, n2: enforcing}, "enforcing there"},
+		"a boolean":            {scene{resources: web, all: enforcing, n1: records{"selinux": "boolean a"}}, "lacks the boolean a"},
+		"a label": {scene{resources: apache, all: records{"selinux": "enforce 1", "paths": config["paths"]},
+			n1: paths("label /srv/web/a.conf u:r:etc_t:s0"), n2: paths("label /srv/web/a.conf u:r:tmp_t:s0")}, "type tmp_t there"},
+		"libvirt's network": {scene{resources: apache, all: paths("file /srv/web/a.conf f 644", "mention /srv/web/a.conf /run/libvirt/network/a.xml"),
+			n1: paths("file /run/libvirt/network/a.xml f 600")}, "network a is not active"},
+		"a bundle's directory": {scene{resources: in("bundle", `<storage-mapping source-dir="/srv/web/a.conf"/>`, primitive("web", "podman")), n1: config},
+			"a.conf is missing"},
+		"a remote node": {scene{resources: web, after: places{"web": "r1"}}, "remote nodes"},
+
+		"asynchronous replication": {synchronous("", "n2"), ""},
+		"a synchronous standby":    {synchronous(`n1, "N3"`, "n2 n3-"), ""},
+		"no synchronous standby":   {synchronous("n1,n2", "n2 n3-"), "unknown own-quorum [db]"},
+		"too few of them":          {synchronous("ANY 2 (*)", "n2 n3-"), "unknown own-quorum [db]"},
+		"psql hangs":               {synchronous("!", "n2 n3-"), "unknown not-known [db]"},
+		"the DC stays":             {scene{resources: web, constraints: banBelowOne("#is_dc"), dc: "n2"}, ""},
+		"the DC is lost":           {scene{resources: web, constraints: banBelowOne("#is_dc"), dc: "n1"}, "becomes the DC"},
 
 		"no network":          {scene{resources: address()}, "no cannot-fail-over [ip]"},
 		"a network":           {scene{resources: address(), all: records{"routes": "198.51.100.0/24 dev eth0"}}, ""},
@@ -138,7 +173,8 @@ func FuzzAnswers(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, resources, constraints, text string) {
 		all := records{}
-		for name := range strings.FieldsSeq("units links addresses routes mounts listeners owners servers filter libraries paths agent:/usr/lib/ocf/resource.d/heartbeat/IPaddr2") {
+		for name := range strings.FieldsSeq(`units links addresses routes mounts listeners owners servers filter libraries paths disks selinux shared
+			agent:/usr/lib/ocf/resource.d/heartbeat/IPaddr2`) {
 			all[name] = text
 		}
 		site, change := scene{resources: resources, constraints: constraints, all: all}.read(t.Context())

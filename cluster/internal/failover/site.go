@@ -42,7 +42,8 @@ type Site struct {
 // placed is a resource on a node.
 type placed struct{ id, node string }
 
-// Read asks the members twice, all at the same time. on is the one whose state counts. shells has the nodelist's names.
+// Read asks all members at the same time: twice, and again for what the files on shared storage name.
+// on is the one whose state counts. shells has the nodelist's names.
 func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[string]remote.Shell) *Site {
 	s := &Site{on: on, now: on.Facts.Pacemaker, layout: &crm.Layout{}, byID: map[string]*resource{}, machines: map[string]*machine{}}
 	if s.listResources(); len(s.resources) == 0 {
@@ -72,7 +73,13 @@ func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[s
 	}
 	s.findProviders()
 	things := s.listThings()
-	s.each(func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", s.listShared(m)+things)) })
+	lookForThings := func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", s.listShared(m)+things)) }
+	s.each(lookForThings)
+	s.readSharedFiles(ctx, shells)
+	if more := s.listThings(); more != things {
+		things = more
+		s.each(lookForThings)
+	}
 	s.compareNodes()
 	return s
 }
@@ -212,15 +219,17 @@ func (s *Site) listShared(m *machine) string {
 // listThings returns the input of put_things. It keeps the nodes from touching the files on shared storage.
 func (s *Site) listThings() string {
 	lines := map[string]bool{}
-	for _, r := range s.resources {
-		for _, m := range s.machines {
-			for _, n := range s.listNeeds(r, m) {
-				switch {
-				case n.kind == aPath && findAbove(s.providers, path.Dir(n.name)) == "":
-					lines["path "+n.name+"\n"], lines["path "+path.Dir(n.name)+"\n"] = true, true
-				case n.kind != aPath && !parseAddress(n.name).IsValid() && len(strings.Fields(n.name)) == 1:
-					lines[string(n.kind)+" "+n.name+"\n"] = true
-				}
+	for _, m := range s.machines {
+		needs := s.listSharedNeeds(m)
+		for _, r := range s.resources {
+			needs = append(needs, s.listNeeds(r, m)...)
+		}
+		for _, n := range needs {
+			switch {
+			case n.kind == aPath && findAbove(s.providers, path.Dir(n.name)) == "":
+				lines["path "+n.name+"\n"], lines["path "+path.Dir(n.name)+"\n"] = true, true
+			case n.kind != aPath && !parseAddress(n.name).IsValid() && len(strings.Fields(n.name)) == 1:
+				lines[string(n.kind)+" "+n.name+"\n"] = true
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (r records) RunScript(context.Context, ssh.Command) ([]byte, error) {
 
 // scene is a cluster of three nodes that loses n1.
 type scene struct {
-	resources, constraints, status string
+	resources, constraints, status, dc string
 	// before and after have the nodes of resources, by default n1 and n2. retried has those after a failed start, by default none.
 	before, after, retried map[string]string
 	all, n1, n2            records
@@ -79,7 +79,7 @@ func (s scene) primitives() map[string]*crm.Primitive {
 
 // state has the resources on the nodes in places. "-" is an instance that is stopped, and "n2-" a standby.
 func (s scene) state(places map[string]string, usual string) *crm.State {
-	state, primitives := &crm.State{}, s.primitives()
+	state, primitives := &crm.State{DC: s.dc}, s.primitives()
 	for _, id := range []string{"1", "2", "3"} {
 		state.Nodes = append(state.Nodes, crm.Node{Name: "n" + id, ID: id, Type: "member", Online: true})
 	}
@@ -107,7 +107,7 @@ func (s scene) read(ctx context.Context) (*failover.Site, failover.Change) {
 		r := records{
 			"cib": s.cib(), "links": "2: eth0: <UP,LOWER_UP>\n", "addresses": fmt.Sprintf("2: eth0 inet 192.0.2.%d/24\n", i+1),
 			"routes": "192.0.2.0/24 dev eth0 scope link\n", "mounts": "", "listeners": "", "owners": "", "nonlocal": "", "roots": "/etc /var /srv",
-			"units": "Id=web.service\n", "paths": "", "filter": "", "servers": "", "libraries": "",
+			"units": "Id=web.service\n", "paths": "", "filter": "", "servers": "", "libraries": "", "disks": "", "selinux": "", "shared": "",
 		}
 		for _, p := range s.primitives() {
 			r["paths"] += paths("file /usr/lib/ocf/resource.d/heartbeat/" + p.Type + " f 755")["paths"]

@@ -35,6 +35,13 @@ haproxy_with_tls() {
 	END
 }
 
+haproxy_on_shared_storage() {
+	haproxy_with_tls
+	mkdir /srv/proxy
+	[ "$HOSTNAME" != "$ACTIVE" ] || cp /etc/haproxy/haproxy.cfg "$SHARED/"
+	unit proxy Type=notify RuntimeDirectory=haproxy 'ExecStart=/usr/sbin/haproxy -Ws -f /srv/proxy/haproxy.cfg'
+}
+
 redis_listens() {
 	printf '%s\n' 'bind 0.0.0.0' 'protected-mode no' 'repl-diskless-sync-delay 0' >>/etc/redis/redis.conf
 }
@@ -94,6 +101,13 @@ web_group() {
 	vip "$@"
 	conf primitive web systemd:nginx op monitor interval=10s
 	conf group site vip web
+}
+
+shared_haproxy_group() {
+	vip
+	conf primitive data Filesystem params "device=$SHARED" directory=/srv/proxy fstype=none options=bind
+	conf primitive proxy systemd:proxy op monitor interval=10s
+	conf group site data vip proxy
 }
 
 # redis_clone takes further meta attributes of the clone.

@@ -1,0 +1,28 @@
+package failover
+
+import "slices"
+
+func (m *machine) isEnforcing() bool { return slices.Contains(m.selinux, "enforce 1") }
+
+// checkSELinux finds a node that allows less than the present one. Which rule the resource needs is not known.
+func (c *comparison) checkSELinux() {
+	if !c.there.isEnforcing() || c.here.node == nil {
+		return
+	}
+	remedy := "set up SELinux on " + c.there.name + " as on " + c.here.name
+	if !c.here.isEnforcing() {
+		c.add(differs, remedy, "SELinux is enforcing there, and not on %s", c.here.name)
+		return
+	}
+	for _, setting := range c.here.selinux {
+		if setting != "" && !slices.Contains(c.there.selinux, setting) {
+			c.add(differs, remedy, "SELinux lacks the %s there", setting)
+		}
+	}
+}
+
+func (c *comparison) checkLabel(name string, here, there file) {
+	if c.there.isEnforcing() && here.label != "" && here.label != there.label {
+		c.add(mayFail, c.command("restorecon", "-Rv", name), "%s has the SELinux type %s there, and %s on %s", name, there.label, here.label, c.here.name)
+	}
+}
