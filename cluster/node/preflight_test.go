@@ -86,9 +86,11 @@ logfile: /var/log/a b/corosync.log
 		"no shared memory":  {answer: section("free:/dev/shm", "Filesystem\ntmpfs 100 100 0 100% /dev/shm"), want: "/dev/shm is full"},
 		"no log directory": {want: "mkdir -p -- '/var/log/a b'",
 			answer: section("test", "Can't open logfile '/var/log/a b/corosync.log' for reason: No such file or directory\nexit status 7")},
-		"a test that times out": {answer: section("test", "exit status 124"), want: "did not answer in time"},
-		"a fault past the test": {more: "system {\npriority: high\n}\n", want: "priority"},
-		"a lost address":        {address: "10.0.0.9", want: "has its ring address (10.0.0.1, 10.0.1.1)"},
+		"a test that times out":  {answer: section("test", "exit status 124"), want: "did not answer in time"},
+		"a test that cannot run": {answer: section("test", "untested"), want: "a check has failed"},
+		"systemctl fails":        {answer: nodetest.Section("required", 1, ""), want: "a check has failed"},
+		"a fault past the test":  {more: "system {\npriority: high\n}\n", want: "priority"},
+		"a lost address":         {address: "10.0.0.9", want: "has its ring address (10.0.0.1, 10.0.1.1)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.address == "" {

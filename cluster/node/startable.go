@@ -111,7 +111,11 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 	}
 	r.checkUnit(sec)
 	r.checkSpace(sec)
-	if sec["missing"].Unchecked() == "" && (r.facts.Key.Exists || !r.hasNewKey) {
+	if len(r.faults) == 0 && (test == "untested" || sec["required"].status != 0 || sec["conditions"].status != 0) {
+		r.faults.Add(problem.CodeNoAnswer, r.facts.Node, "check that systemctl works there, and that /run is writable",
+			"a check has failed, so it is unknown whether corosync could start again")
+	}
+	if test != "untested" && sec["missing"].Unchecked() == "" && (r.facts.Key.Exists || !r.hasNewKey) {
 		r.checkTest(test, file)
 	}
 	return nil
@@ -119,7 +123,7 @@ func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosynccon
 
 // checkUnit finds why systemd would not start corosync.
 func (r *restart) checkUnit(sec map[string]Section) {
-	// Unchecked: askNode has refused timeouts. What systemd cannot test, such as a condition before version 243, is left to the start.
+	// Unchecked: askNode refuses if a tool has failed. What systemd cannot test, such as a condition before version 243, is left to the start.
 	show := "see its unit: " + r.onNode("systemctl cat corosync")
 	unit := parseSettings(sec["unit"].Unchecked())
 	switch state := unit["LoadState"]; {

@@ -30,11 +30,10 @@ is_unmet() {
 }
 
 # unmet_conditions: prints the unit's conditions that do not hold. systemd would skip the start and report success.
-# After a timeout it exits, so run it in a subshell.
+# If a tool fails it exits, so run it in a subshell.
 unmet_conditions() {
   local text line conditions=() asserts=() triggers=()
-  text=$(timeout "$tool_limit" systemctl cat corosync.service)
-  [ $? != 124 ] || exit 124
+  text=$(timeout "$tool_limit" systemctl cat corosync.service) || exit
   while read -r line; do
     case $line in
     Condition*=*%* | Assert*=*%*) ;; # only systemd can expand specifiers
@@ -75,7 +74,7 @@ unit_makes_directory() {
 # normally" would appear in the log of the corosync that runs. The log file is opened all the same.
 test_conf() {
   local conf=$1 dir options
-  dir=$(mktemp -d /run/clusterctl.XXXXXX || mktemp -d) || return
+  dir=$(mktemp -d /run/clusterctl.XXXXXX || mktemp -d) || { echo untested && return; }
   ln -s /etc/corosync/uidgid.d "$dir/uidgid.d"
   options=(-c "$dir/corosync.conf")
   if [[ $(corosync -v) == *"version '2."* ]]; then
@@ -85,6 +84,8 @@ test_conf() {
     COROSYNC_MAIN_CONFIG_FILE=$dir/corosync.conf timeout $((2 * tool_limit)) corosync -t "${options[@]}" 2>&1 |
       sed "s|$dir|/etc/corosync|g"
     echo "exit status ${PIPESTATUS[0]}"
+  else
+    echo untested
   fi
   rm -rf "$dir"
 } 2>/dev/null
