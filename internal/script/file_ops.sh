@@ -110,7 +110,9 @@ op_restore() { # does nothing if the unit has been started since, because it run
     return
   fi
   if [ -e "$path/cib.xml" ] && ! cmp -s "$path/cib.xml" "$ENTRY/before$path/cib.xml"; then # an admin may have changed it too
-    keep_overwritten "$path/cib.xml" || return
+    local digest
+    read_digest digest "$path/cib.xml" || return
+    [ -e "$ENTRY/blobs/$digest" ] || keep_overwritten "$path/cib.xml" || return
   fi
   restore_with_copies "$path"
 }
