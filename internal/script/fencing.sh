@@ -92,22 +92,27 @@ answer_header() { # DISK, of sbd
   timeout -k 1 "${tool_limit:-5}" sbd -d "$1" dump
 }
 
-# answer_keys PROGRAM: prints this node's disks and keys, as fence_scsi or fence_mpath has noted them. After each come the
-# keys that the disk has.
+# answer_keys PROGRAM STORE DISK...: prints this node's key for each disk, as fence_scsi or fence_mpath has noted it below
+# STORE, and then the disk's keys and reservation. Without disks, it takes those that the agent has noted and that still exist.
 answer_keys() {
-  local disk key own notes=/var/run/cluster/mpath.devices options=()
+  local disk key own='' what notes=$2/mpath.devices disks=("${@:3}") ask=(timeout -k 1 "${tool_limit:-5}" "$1")
+  local -A keys=()
   if [[ $1 == *sg_persist ]]; then
-    notes=/var/run/cluster/fence_scsi options=(--no-inquiry --readonly)
-    [ -e "$notes.key" ] || notes=/var/run/cluster # Debian's path
+    notes=$2/fence_scsi ask+=(--no-inquiry --readonly)
+    [ -e "$notes.key" ] || notes=$2 # Debian's path
     read -r own <"$notes.key" || return
     notes+=.dev
   fi
   while read -r disk key; do
-    [ -n "$disk" ] || continue
-    echo "own-key ${key:-$own} $disk"
-    set -- "$1" "${options[@]}" -i -k -d "$disk"
-    timeout -k 1 "${tool_limit:-5}" "$@" || { [ $? = 6 ] && timeout -k 1 "${tool_limit:-5}" "$@"; } || return # 6: unit attention
-  done <"$notes"
+    [ ! -e "$disk" ] || keys[$disk]=$key
+  done <"$notes" || return
+  ((${#disks[@]})) || disks=("${!keys[@]}")
+  for disk in "${disks[@]}"; do
+    echo "own-key ${keys[$disk]:-${own:-none}} $disk"
+    for what in -k -r; do # the status 6 is a unit attention, which a disk reports once
+      "${ask[@]}" -i $what -d "$disk" || { [ $? = 6 ] && "${ask[@]}" -i $what -d "$disk"; } || return
+    done
+  done
 }
 
 # answer_pending: prints the fencings that are pending. Before Pacemaker 2.0.2 there is no XML.

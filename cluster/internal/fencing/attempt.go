@@ -31,7 +31,7 @@ func (t trial) tryDevice(id, action string) attempt {
 	}
 	a := attempt{
 		cuts:     d.kind != heuristic && !slices.Contains(idleActions, d.actionFor(action)),
-		staysOff: d.kind != heuristic && strings.HasSuffix(d.actionFor(cmp.Or(t.property("action"), "reboot")), "off"),
+		staysOff: d.kind != heuristic && d.kind != reservation && strings.HasSuffix(d.actionFor(cmp.Or(t.property("action"), "reboot")), "off"),
 	}
 	takes := AgentTime + crm.ParseTime(d.get("power_wait")) + t.messageWait(d)
 	switch {
@@ -174,6 +174,8 @@ func (t trial) checkLogin(d *device, members []string) finding {
 		return found(isUnknown, "give "+d.ID+" a recurring monitor of a minute or so", "clusterctl cannot test the login of %s", d.ID)
 	case l.result == wasNotRun:
 		return found(isUnknown, "ask again when no fencing is pending; cibadmin --query must work there", "the login of %s could not be tried on %s", d.ID, l.member)
+	case l.result == wasSpared:
+		return found(isUnknown, "repair the other device first", "%s has not logged in, because another device at its address was refused", d.ID)
 	default:
 		f := found(isUnknown, howToRepair(d)+"; if it is only slow, raise --tool-timeout",
 			"the fence device %s cannot log in from %s: it does not answer", d.ID, l.member)

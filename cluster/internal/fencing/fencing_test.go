@@ -232,8 +232,11 @@ func TestForecast(t *testing.T) {
 		{"a lost disk", patientPill, both(sbd("/dev/sdb"), answers("header", 1, "")), fault, "0 of the 1"},
 		{"another disk", patientPill, both(sbd("/dev/sdc"), answers("header /dev/sdc", 0, "UUID : 1")), fault, "reads none"},
 		{"reservations", scsi + nodetest.Pairs("a", "provides=unfencing"), unpowered, yes, "[n1 monitor a]"},
-		{"a lost key", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("n2 keys", 0, "own-key a1 /dev/sdb\n0xa0"), fault, "SCSI key of n2"},
+		{"a lost key", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("n2 keys", 0, "own-key a1 /dev/sdb\n0xa0 Key=0xa0"), unknown, "SCSI key of n2"},
+		{"no reservation", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("keys", 0, "own-key a1 /dev/sdb\n0xa1"), fault, "no SCSI reservation"},
 		{"keys that time out", scsi + nodetest.Pairs("a", "provides=unfencing"), answers("keys", 124, ""), unknown, "cannot be read"},
+		{"a refusal spares the account", device("a", "fence_vmware_rest", "ip=vcenter", "pcmk_host_list=n3") +
+			device("b", "fence_vmware_rest", "ip=vcenter", "pcmk_host_list=n3"), answers("login", 1, ""), unknown, "logins [n1 status a]"},
 		{"reservations without unfencing", scsi, nil, unknown, "no key"},
 
 		{"a declared parameter", pdu("a", "ssl=1"), nil, yes, ""},

@@ -34,6 +34,7 @@ const (
 	succeeded
 	foundOff // it has succeeded, and the plug is off
 	wasRefused
+	wasSpared // not tried after a refusal at the same address, since the account might be locked
 	timedOut
 )
 
@@ -55,7 +56,7 @@ func (s *Survey) LogIn(ctx context.Context, targets []string) {
 		for _, served := range byAddress {
 			if l := s.planLogin(d, served, targets); l != nil {
 				queue := [4]string{d.ID}
-				if d.kind == pdu || d.kind == bmc { // it may have only one session
+				if d.kind == pdu || d.kind == bmc || d.kind == other { // it may have only one session
 					queue = s.endpointOf(d, served[0])
 				}
 				queues[queue] = append(queues[queue], l)
@@ -70,7 +71,7 @@ func (s *Survey) LogIn(ctx context.Context, targets []string) {
 	}
 }
 
-// runFirstLogins takes one login from each queue. A timeout counts for the whole queue.
+// runFirstLogins takes one login from each queue. A timeout counts for the whole queue, and a refusal ends it.
 func (s *Survey) runFirstLogins(ctx context.Context, queues map[[4]string][]*login) {
 	questions := map[string][]question{}
 	for _, queue := range queues {
@@ -82,6 +83,11 @@ func (s *Survey) runFirstLogins(ctx context.Context, queues map[[4]string][]*log
 		if s.readResult(first); first.result == timedOut {
 			for _, l := range rest {
 				l.member, l.result = first.member, timedOut
+			}
+			rest = nil
+		} else if first.result == wasRefused {
+			for _, l := range rest {
+				l.result = wasSpared
 			}
 			rest = nil
 		}

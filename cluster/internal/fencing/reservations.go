@@ -1,15 +1,23 @@
 package fencing
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// checkKeys checks that the disks of fence_scsi or fence_mpath have a member's key. Without it, the member can neither
-// remove another key nor write. The agents' monitors do not look at that.
+func (d *device) keysQuestion() question {
+	return ask(append([]string{"keys", d.toolPath(), cmp.Or(d.get("store_path"), "/var/run/cluster")}, splitList(d.get("devices"))...)...)
+}
+
+var reservationHolder = regexp.MustCompile(`(?i)\skey\s*=\s*0x`)
+
+// checkKeys checks that the disks of fence_scsi or fence_mpath are reserved, and have a member's key. The agents' monitors do
+// not look at that. Newer versions of fence_scsi register a lost key again when they fence.
 func (s *Survey) checkKeys(d *device, member string) finding {
 	remedy := "register its key: stonith_admin --unfence " + member
-	text, err := s.answers[member][ask("keys", d.toolPath())].Text()
+	text, err := s.answers[member][d.keysQuestion()].Text()
 	disks := strings.Split(text, "own-key ")[1:]
 	if err != nil || len(disks) == 0 {
 		return found(isUnknown, "check the disks there, and "+remedy, "the SCSI keys of %s cannot be read on %s", d.ID, member)
@@ -17,8 +25,11 @@ func (s *Survey) checkKeys(d *device, member string) finding {
 	for _, disk := range disks {
 		words := append(strings.Fields(disk), "", "")
 		isOwn := func(word string) bool { return word == "0x"+strings.TrimLeft(strings.ToLower(words[0]), "0x") }
+		if !reservationHolder.MatchString(disk) {
+			return found(fails, remedy, "the disk %s has no SCSI reservation", words[1])
+		}
 		if !slices.ContainsFunc(words[2:], isOwn) {
-			return found(fails, remedy, "the disk %s lacks the SCSI key of %s", words[1], member)
+			return found(isUnknown, remedy, "the disk %s lacks the SCSI key of %s, which cannot write to it", words[1], member)
 		}
 	}
 	return finding{}

@@ -94,7 +94,7 @@ func (s *Survey) questionsFor(member string) []question {
 		}
 		all = append(append(all, "registered"), d.needs()...)
 		if d.kind == reservation {
-			all = append(all, ask("keys", d.toolPath()))
+			all = append(all, d.keysQuestion())
 		}
 		if member == s.cluster.Contact {
 			all = append(all, "pending")

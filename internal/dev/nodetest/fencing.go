@@ -30,7 +30,7 @@ func FenceAnswers(questions []string, devices, registered string) map[string]str
 		"configuration": "<configuration>" + devices + "</configuration>",
 		"registered":    registered,
 		"metadata":      `<resource-agent><actions><action name="reboot"/><action name="monitor"/></actions></resource-agent>`,
-		"keys":          "own-key 0A1 /dev/sdb\n  PR generation=0x2, 2 registered reservation keys follow:\n    0xa0\n    0xa1",
+		"keys":          "own-key 0A1 /dev/sdb\n  PR generation=0x2, 2 registered reservation keys follow:\n    0xa0\n    0xa1\n    Key=0xa0",
 		"header":        "Timeout (watchdog) : 30\nTimeout (msgwait)  : 60",
 	}
 	records := map[string]string{}
