@@ -118,13 +118,18 @@ print_owners() {
 }
 
 # put_things OWN_NAMES: reads lines of the form "KIND NAME", and records what the node has of each. Below a path of
-# the kind "shared", nothing is touched: that could hang, or trigger an automount.
+# the kind "shared", nothing is touched: that could hang, or trigger an automount. The same holds for a mount of the
+# kind "server" that does not answer.
 put_things() {
   local kind name paths=() hosts=() shared=()
   export OWN_NAMES="$1 $HOSTNAME"
   while read -r kind name; do
     case $kind in
     shared) shared+=("$name") ;;
+    server)
+      timeout -k 1 "${tool_limit:-5}" stat -f -- "$name" </dev/null &>/dev/null
+      (($? < 124)) || { put "hangs:$name" 0 '' && shared+=("$name"); }
+      ;;
     path) is_shared "$name" || paths+=("$name") ;;
     host) hosts+=("$name") ;;
     program) put_status "$kind:$name" has_file_in_path "$name" ;;
@@ -151,7 +156,7 @@ put_shared_files() {
   if IFS= read -r -d '' -t $((2 * ${tool_limit:-5})) text < <(print_shared_files "${@:2}"); then
     put shared 0 "$text"
   else
-    put shared 124 ''
+    put shared $(($? > 128 ? 124 : 1)) ''
   fi
 }
 
@@ -163,8 +168,8 @@ print_shared_files() { # PATH...
     ((fd < 3)) || exec {fd}>&-
   done
   for path; do
-    for inner in "$path"/*.conf "$path"/*.cnf; do # as in the data directory of a database
-      [ -f "$inner" ] || continue
+    for inner in $path "$path"/postgresql{,.auto}.conf "$path"/my.cnf; do # a pattern, or the data directory of a database
+      [[ -f $inner && $inner != "$path" ]] || continue
       printf 'mention\t%s\t%s\n' "$path" "$inner"
       paths+=("$inner")
     done
@@ -237,7 +242,11 @@ print_paths() {
     while IFS=$'\t' read -r kind from word; do
       path=${word#[+>]}
       case $path in
-      /etc/*\**)
+      /etc/*\** | /*\**.conf | /*\**.cnf | /*.d/\*)
+        if is_shared "$path"; then # put_shared_files reads them
+          printf 'mention\t%s\t%s\n' "$from" "$path"
+          continue
+        fi
         for path in $path; do
           [ -e "$path" ] || continue
           printf 'include\t%s\t%s\n' "$from" "$path"
@@ -259,7 +268,7 @@ print_paths() {
 # is_worth_reading PATH: leaves out keys, the files that describe the machine itself, and the programs of packages.
 is_worth_reading() {
   local start
-  [ -f "$1" ] || return
+  [[ -f $1 && -r $1 ]] || return # on NFS, root may not read everything
   case $1 in
   *key | *.pem | *.crt | *.db | *.keytab | *passw* | *shadow* | *secret* | *mime.types | */magic | *.html) return 1 ;;
   /etc/host* | /etc/group | /etc/?*tab | /etc/machine-id | /etc/resolv.conf | /etc/localtime | /etc/*[-_]release | /etc/*_version) return 1 ;;

@@ -177,7 +177,7 @@ filter_files() {
           print "mention", file, "/run/libvirt/" (source[1] ~ /pool/ ? "storage/" : "network/") source[2] ".xml"
         }
         if (tolower($1) ~ /^!?include/) {
-          gsub(/[";]/, "")
+          gsub(/["\047;=]/, " ")
           $0 = ($2 ~ /^\// ? "" : folder) $2 ($1 ~ /dir$/ || $2 ~ /\/$/ ? "/*" : "")
           gsub(/\/\/+/, "/")
         }

@@ -7,15 +7,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"clusterctl/cluster/internal/failover"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/script"
 )
 
-func filter(t *testing.T, function, input string) string {
+func filter(t *testing.T, function, input string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "bash", "-c", script.Named("failover"), "bash", function, os.DevNull)
+	cmd.Args = append(cmd.Args, args...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -67,6 +69,23 @@ func TestAUnitMayHaveTheNameOfItsNode(t *testing.T) {
 	}
 	if sums[0] != sums[1] {
 		t.Errorf("the checksums without the names differ: %v", sums)
+	}
+}
+
+func TestFilesOnSharedStorageAreFollowed(t *testing.T) {
+	dir := t.TempDir()
+	err := os.CopyFS(dir, fstest.MapFS{
+		"postgresql.conf": {Data: []byte("include_dir = 'conf.d'\n")},
+		"conf.d/ssl.conf": {Data: []byte("ssl_cert_file = '/etc/db.pem'\n")},
+		"of-a-user.conf":  {Data: []byte("/etc/unrelated\n")},
+		"vm.xml":          {Data: []byte("<source network='lan'/>\n")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := filter(t, "put_shared_files", "", dir, dir+"/*.xml")
+	if !strings.Contains(got, "/etc/db.pem") || !strings.Contains(got, "/run/libvirt/network/lan.xml") || strings.Contains(got, "unrelated") {
+		t.Error(got)
 	}
 }
 

@@ -73,6 +73,8 @@ func (c *comparison) checkPath(n need) {
 	ownName := c.counterpart(n).name
 	here, there := c.here.files[ownName], c.there.files[n.name]
 	switch {
+	case c.there.hangsOn(n.name) || c.here.hangsOn(ownName):
+		c.add(unchecked, "repair that mount, and ask again", "the file server of %s does not answer", n.name)
 	case n.weight == created:
 	case n.weight == forbidden:
 		if there.exists() {

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,28 +36,39 @@ func parseStandbyNames(setting string) (count int, names []string) {
 	return count, names
 }
 
-// judgeSynchronousStandbys finds a primary whose commits would wait for ever. With PAF, a standby has the name of its node.
-func (j *judge) judgeSynchronousStandbys(r *resource) {
-	primary := slices.IndexFunc(j.After.Resources, func(i crm.Resource) bool {
-		return primitiveID(i.ID) == r.ID && i.Role == crm.Promoted && i.IsActive() && j.machines[i.Nodes[0]] != nil
+// countSpareStandbys returns how many standbys the primary in a state can lose before its commits wait for ever.
+// isSynchronous is false if they wait for none. With PAF, a standby has the name of its node.
+func (s *Site) countSpareStandbys(r *resource, state *crm.State) (spare int, isSynchronous bool, err error) {
+	primary := slices.IndexFunc(state.Resources, func(i crm.Resource) bool {
+		return primitiveID(i.ID) == r.ID && i.Role == crm.Promoted && i.IsActive() && s.machines[i.Nodes[0]] != nil
 	})
-	if primary < 0 || len(j.is[r.ID]) >= len(j.was[r.ID]) {
-		return
+	if r.Type != "pgsqlms" || primary < 0 {
+		return 0, false, nil
 	}
-	m := j.machines[j.After.Resources[primary].Nodes[0]]
-	setting, err := m.things[string(aPostgres)+":"+j.postgresOf(r, m.name).name].Text()
+	m := s.machines[state.Resources[primary].Nodes[0]]
+	setting, err := m.things[string(aPostgres)+":"+s.postgresOf(r, m.name).name].Text()
 	if err != nil {
-		j.addDoubt(problem.CodeNotKnown, r.ID, "repair that, and ask again", "it is unknown whether %s needs a synchronous standby: psql on %s: %v", r.ID, m.name, err)
-		return
+		return 0, false, fmt.Errorf("psql on %s: %w", m.name, err)
 	}
-	missing, names := parseStandbyNames(setting)
-	for _, node := range j.is[r.ID] {
-		if node != m.name && (slices.Contains(names, "*") || slices.Contains(names, strings.ToLower(node))) {
-			missing--
+	const disconnected = "-1000" // PAF's score
+	needed, names := parseStandbyNames(setting)
+	for _, node := range placement(state)[r.ID] {
+		isNamed := slices.Contains(names, "*") || slices.Contains(names, strings.ToLower(node))
+		if isNamed && node != m.name && s.now.Candidate(r.ID, node).Score != disconnected {
+			spare++
 		}
 	}
-	if missing > 0 {
+	return spare - needed, needed > 0, nil
+}
+
+func (j *judge) judgeSynchronousStandbys(r *resource) {
+	if len(j.is[r.ID]) >= len(j.was[r.ID]) {
+		return
+	}
+	if spare, _, err := j.countSpareStandbys(r, j.After); err != nil {
+		j.addDoubt(problem.CodeNotKnown, r.ID, "repair that, and ask again", "it is unknown whether %s needs a synchronous standby: %v", r.ID, err)
+	} else if spare < 0 {
 		j.addDoubt(problem.CodeOwnQuorum, r.ID, "add a standby, or change synchronous_standby_names",
-			"%s on %s commits nothing, unless it has a standby outside Pacemaker: too few synchronous standbys are left", r.ID, m.name)
+			"%s commits nothing, unless it has a standby outside Pacemaker: too few synchronous standbys are left", r.ID)
 	}
 }

@@ -140,5 +140,6 @@ func (s *Site) survivesCrash(r *resource, state *crm.State) bool {
 	case ofAll:
 		return 2*(len(s.voters(r, state))-1) > s.countConfigured(r)
 	}
-	return true
+	spare, isSynchronous, _ := s.countSpareStandbys(r, state) // Risks reports a failure
+	return !isSynchronous || spare > 0
 }

@@ -75,9 +75,8 @@ func (s *Site) Risks(c Change) (risks, flaws []failure.Risk) {
 			j.judgeProviders(r, node)
 			j.judgeServers(r, node)
 		}
-		if j.judgeQuorum(r); r.Type == "pgsqlms" {
-			j.judgeSynchronousStandbys(r)
-		}
+		j.judgeQuorum(r)
+		j.judgeSynchronousStandbys(r)
 	}
 	j.judgeAttributes()
 	j.judgePromotions()

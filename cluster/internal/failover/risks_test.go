@@ -82,6 +82,7 @@ func TestRisks(t *testing.T) {
 		"shared storage hangs": {scene{resources: in("group", mount, apache), n1: records{"shared": "!"}}, "unknown not-known"},
 		"a path with a space":  {scene{resources: apache, n1: paths("spaced /srv/web/a.conf /srv/web/a.conf~2 7")}, `a.conf 2" is missing`},
 		"a missing automount":  {scene{resources: apache, n1: automount}, "automount /srv is missing"},
+		"a dead file server":   {scene{resources: apache, n2: records{"mounts": "/srv nfs 192.0.2.99", "hangs:/srv": ""}}, "does not answer"},
 		"an automount":         {scene{resources: apache, all: automount}, ""},
 		"a full disk":          {scene{resources: web, n2: records{"disks": "/ 0 9 9"}}, "/ is full"},
 		"no inodes":            {scene{resources: web, n2: records{"disks": "/ 9 9 0"}}, "/ is full"},
@@ -152,6 +153,8 @@ func TestFragile(t *testing.T) {
 	for want, s := range map[string]scene{
 		"":                           {resources: web},
 		"could run web if n3 failed": {resources: web, after: places{"web": "n3"}, n2: records{"units": "LoadState=masked"}},
+		"pg has a quorum of its own": {resources: in("master", primitive("pg", "pgsqlms")), before: places{"pg": "n1 n2- n3-"}, after: places{"pg": "n2 n3-"},
+			all: records{"postgres:postgres,/usr/bin,/tmp,5432": "*"}},
 		"db has a quorum of its own": {resources: in("master", primitive("db", "galera")), before: places{"db": "n1 n2 n3"}, after: places{"db": "n2 n3"}},
 	} {
 		site, change := s.read(t.Context())

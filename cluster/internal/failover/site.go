@@ -205,12 +205,14 @@ func (s *Site) findProviders() {
 	}
 }
 
-// listShared returns the lines for put_things with the mounts that a node must not touch.
+// listShared returns the lines for put_things with the mounts that a node must not touch, or only if they answer.
 func (s *Site) listShared(m *machine) string {
 	var lines strings.Builder
 	for point, mounted := range m.mounts {
 		if mounted.kind == "autofs" || s.providers[point] != nil {
 			lines.WriteString("shared " + point + "\n")
+		} else if mounted.server != "" {
+			lines.WriteString("server " + point + "\n")
 		}
 	}
 	return lines.String()

@@ -13,22 +13,23 @@ import (
 
 // readSharedFiles reads the configuration on shared storage where it is mounted. It may name files that each node needs.
 func (s *Site) readSharedFiles(ctx context.Context, shells map[string]remote.Shell) {
+	names := map[*machine][]string{}
+	for _, r := range s.resources {
+		m := s.home(r)
+		for _, n := range m.withMentions(s.listNeeds(r, m)) {
+			if n.kind == aPath && n.weight <= required && providedPaths[r.Type] == "" && s.providersOf(m, n.name) != nil {
+				names[m] = append(names[m], n.name)
+			}
+		}
+	}
 	s.each(func(m *machine) {
-		var names []string
-		for _, r := range s.resources {
-			if s.home(r) != m || providedPaths[r.Type] != "" {
-				continue
-			}
-			for _, n := range m.withMentions(s.listNeeds(r, m)) {
-				if n.kind == aPath && n.weight <= required && findAbove(s.providers, n.name) != "" {
-					names = append(names, n.name)
-				}
-			}
+		if len(names[m]) == 0 {
+			return
 		}
-		if slices.Sort(names); len(names) > 0 {
-			m.sharedFiles = parseFiles(m.text(m.ask(ctx, shells, "put_shared_files", "", slices.Compact(names)...), "shared"))
-			maps.DeleteFunc(m.sharedFiles, func(name string, _ file) bool { return findAbove(s.providers, name) == "" })
-		}
+		m.sharedFiles = parseFiles(m.text(m.ask(ctx, shells, "put_shared_files", "", names[m]...), "shared"))
+		maps.DeleteFunc(m.sharedFiles, func(name string, f file) bool {
+			return findAbove(s.providers, name)+findAbove(s.providers, f.real) == ""
+		})
 	})
 	all := map[string]file{}
 	for _, m := range s.machines {
@@ -58,6 +59,13 @@ func (m *machine) automountOf(name string) string {
 		}
 	}
 	return ""
+}
+
+// hangsOn reports whether a path is on a mount whose server does not answer.
+func (m *machine) hangsOn(name string) bool {
+	point, _ := m.mountOf(name)
+	_, hangs := m.things["hangs:"+point]
+	return hangs
 }
 
 // parseDisks returns the file systems that take no more data. btrfs has no inodes to count.
