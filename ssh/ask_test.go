@@ -76,7 +76,7 @@ func TestADialerAsksWhatSSHAsks(t *testing.T) {
 			cmd.Stderr = &message
 			out, err := cmd.Output()
 			if errors.Is(err, exec.ErrNotFound) {
-				t.Fatal("ssh is not installed: run hack/setup.sh")
+				t.Fatal("this test compares with ssh(1): install OpenSSH's client")
 			}
 			u := &person{password: tt.password, trusts: "yes"}
 			got, err := b.byDialer(t, ssh.Options{Ask: u.ask, ConfigFiles: []string{b.config(t, "dialer", strings.ReplaceAll(tt.config, "{row}", "known-dialer"))}})

@@ -67,8 +67,7 @@ func TestAHostBlockLeadsWhereTheEndpointDid(t *testing.T) {
 func TestSSHReadsAHostBlockAsWeDo(t *testing.T) {
 	program, err := exec.LookPath("ssh")
 	if err != nil {
-		t.Log("there is no ssh(1) here: only our own parser is tested")
-		return
+		t.Fatal("this test compares with ssh(1): install OpenSSH's client")
 	}
 	file, _ := writeBlocks(t)
 	out, err := exec.Command(program, "-G", "-F", file, "oneil").CombinedOutput()

@@ -1,4 +1,5 @@
-# Pushing a tag such as v1.0.0 runs all tests, and then publishes the packages and their checksums as a release.
+# Pushing a tag such as v1.0.0 runs .ci/run, and then publishes the packages and their checksums as a release.
+# Run make test-release before you tag: it needs a tree of Proxmox VE, which is built by hand.
 name: release
 
 on:

@@ -333,7 +333,7 @@ exec "$@"
 // ssh(1) and clusterctl log in with the same configuration, each on a terminal where a user answers what is asked.
 func TestClusterctlLogsInWhereSSHDoes(t *testing.T) {
 	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Fatal("ssh is not installed: run hack/setup.sh")
+		t.Fatal("this test compares with ssh(1): install OpenSSH's client")
 	}
 	dir := t.TempDir()
 	key, err := sshtest.WriteIdentity(filepath.Join(dir, "key"))
