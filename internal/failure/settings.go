@@ -18,6 +18,9 @@ type Settings struct {
 
 // Knows reports whether a setting is modelled or harmless.
 func (s Settings) Knows(name string) bool {
+	if _, isHarmless := s.Harmless[name]; isHarmless || slices.Contains(s.Modelled, name) {
+		return true
+	}
 	matches := func(pattern string) bool {
 		isMatch, _ := path.Match(pattern, name) // a bad pattern matches nothing
 		return isMatch

@@ -9,12 +9,8 @@ list_running_guests() { # paused ones too
       echo "vm:${file%.pid}"
     fi
   done
-  for file in /sys/fs/cgroup/lxc/[0-9]*/; do
-    if [ -d "$file" ]; then
-      file=${file%/}
-      echo "ct:${file##*/}"
-    fi
-  done
+  # Like Proxmox VE, go by the socket on which a container's monitor listens. Its cgroup depends on the cgroup version.
+  sed -En 's|.* 00010000 .* @/var/lib/lxc/([0-9]+)/command$|ct:\1|p' /proc/net/unix
 }
 
 # ask_vm_states: prints the JSON with which each VM answers query-status. QEMU repeats the id of the request, which is the

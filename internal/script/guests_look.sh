@@ -29,15 +29,59 @@ list_vm_processes() {
   done
 }
 
+# Loading Proxmox VE's modules takes most of a second, so the next two functions first check that there is a question.
+
+# ask_about_mapped_devices: prints as JSON which devices prevent the migration of each VM with resource mappings, and
+# which nodes lack them.
+# shellcheck disable=SC2016 # Perl, not shell
+ask_about_mapped_devices() {
+  local files
+  files=$(timeout -s KILL 30 grep -rlE '^(hostpci|usb)[0-9]+:.*mapping=' /etc/pve/local/qemu-server/) || return
+  timeout -s KILL 30 perl -MJSON -MPVE::QemuServer -e '
+    eval { require PVE::QemuMigrate::Helpers }; # since Proxmox VE 9
+    my $check = PVE::QemuMigrate::Helpers->can("check_local_resources") || PVE::QemuServer->can("check_local_resources");
+    PVE::Cluster::cfs_update();
+    for my $number ($ARGV[0] =~ m{/(\d+)\.conf$}mg) {
+      my ($local, undef, $missing) = eval { $check->(PVE::QemuConfig->load_config($number), 1, 1) } or next;
+      print encode_json({id => "vm:$number", local => $local, missing => $missing}), "\n";
+    }' "$files"
+}
+
+ask_shared_storage_kinds() { # plugins of other vendors add theirs
+  compgen -G '/usr/share/perl5/PVE/Storage/Custom/*.pm' >/dev/null || return 0
+  timeout -s KILL 30 perl -MPVE::Storage -e 'print "@PVE::Storage::Plugin::SHARED_STORAGE"'
+}
+
+ask_cpu_types() { # a QEMU without a machine says which features this node lacks for each type
+  printf '{"execute":"%s"}\n' qmp_capabilities query-cpu-definitions quit |
+    timeout -s KILL 10 /usr/bin/kvm -machine none -accel kvm -nodefaults -display none -qmp stdio
+}
+
+print_container_memory() { # in bytes, with cgroup v2 or v1
+  grep -sHE '^((anon|shmem|kernel) |[0-9])' /sys/fs/cgroup/lxc/[0-9]*/memory.{stat,swap.current}
+  grep -sHE '^total_(rss|shmem|swap) ' /sys/fs/cgroup/memory/lxc/[0-9]*/memory.stat
+}
+
 look_at_guests() {
   run guests list_running_guests
   run vm-states ask_vm_states
   run tasks list_guest_tasks
   run processes list_vm_processes
   run configurations timeout -s KILL 30 bash -c "$(declare -f print_guest_configurations); print_guest_configurations"
-  run pci timeout -s KILL 5 cat /etc/pve/mapping/pci.cfg
+  run container-memory print_container_memory
+  run mapped ask_about_mapped_devices
+  run shared-kinds ask_shared_storage_kinds
+  run storage timeout -s KILL 5 grep -E '^pve[^/]*-storage' /etc/pve/.rrd
   run qemu /usr/bin/kvm --version
-  run cpu sed -En '/^$/q; s/^(vendor_id|cpu family|model|CPU implementer|CPU part)\s*: *//p' /proc/cpuinfo
+  run cpu sed '/^$/q' /proc/cpuinfo
+  run threads grep -c '^processor' /proc/cpuinfo
+  if [ -c /dev/kvm ]; then
+    run cpu-types ask_cpu_types
+  else
+    put no-kvm 0 ''
+  fi
+  run mtus grep -H '' /sys/class/net/*/mtu
+  run arc grep -E '^(size|c_min) ' /proc/spl/kstat/zfs/arcstats
   run interfaces ls /sys/class/net
   file memory /proc/meminfo
 }

@@ -20,9 +20,14 @@ type GuestConfig struct {
 	Bridges []string
 	MACs    []string // in lower case
 
-	HasHostCPU   bool // it sees the processor of its node
 	HasHugePages bool
 	HasClipboard bool // that of VNC
+
+	cpu      virtualCPU
+	mtus     map[string]int // by bridge, the largest that one of its NICs asks for
+	snippets []Volume       // the files of cicustom
+	unread   []string       // see schema.findUnread
+	pending  *GuestConfig   // what changes at its next start; nil: nothing
 }
 
 // Volume is a disk, a CD or a mount point of a guest.
@@ -37,12 +42,17 @@ type Volume struct {
 	IsUnused   bool // it is detached
 
 	SkipsReplication bool
+
+	content string // the content type that its storage must allow
 }
 
 // Device is a key of a guest's file that needs something of the machine.
 type Device struct {
 	Key     string // such as hostpci0
 	Mapping string // the name under which the cluster knows it; "": none
+
+	isLive    bool     // Proxmox VE says that it can migrate live
+	missingOn []string // the nodes that its mapping lacks
 }
 
 // IsContainer reports whether the guest is a container, which cannot migrate live.
@@ -50,7 +60,7 @@ func (c GuestConfig) IsContainer() bool { return strings.HasPrefix(c.ID, "ct:") 
 
 // The keys of a guest's file (QemuServer/Drive.pm, QemuMigrate/Helpers.pm, LXC/Config.pm).
 var (
-	volumeKey = regexp.MustCompile(`^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs)$`)
+	volumeKey = regexp.MustCompile(`^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs|cdrom|vmstate)$`)
 	deviceKey = regexp.MustCompile(`^((usb|hostpci|serial|parallel|virtiofs|dev)\d+|hostusb|hostpci|ivshmem|amd-sev|intel-tdx)$`)
 	netKey    = regexp.MustCompile(`^net\d+$`)
 	macValue  = regexp.MustCompile(`(?i)\b[0-9a-f]{2}(:[0-9a-f]{2}){5}\b`)
@@ -73,19 +83,50 @@ func parseGuestConfigs(text string) map[string]*GuestConfig {
 				configs[id] = c
 			}
 		}
-		key, value, _ := strings.Cut(line, ":")
-		switch value = strings.TrimSpace(value); {
+		switch key, value := splitGuestLine(line); {
 		case c == nil:
 		case strings.HasPrefix(line, "["):
 			section = strings.ToLower(line)
 		case strings.HasPrefix(section, "[special:"):
-		case volumeKey.MatchString(key):
-			c.addVolume(key, value, section != "" && section != "[pending]")
-		case section == "":
-			c.set(key, value)
+		default:
+			c.addLine(section, key, value)
 		}
 	}
 	return configs
+}
+
+// splitGuestLine returns the key and the value. LXC's own keys may have = instead of the colon.
+func splitGuestLine(line string) (key, value string) {
+	i := strings.IndexAny(line, ":=")
+	if i < 0 || line[i] == '=' && !strings.HasPrefix(line, "lxc.") {
+		return "", ""
+	}
+	return strings.TrimSpace(line[:i]), strings.TrimSpace(line[i+1:])
+}
+
+func (c *GuestConfig) addLine(section, key, value string) {
+	isPending := section == "[pending]" || section == "[pve:pending]"
+	if volumeKey.MatchString(key) {
+		c.addVolume(key, value, section != "" && !isPending)
+	}
+	switch {
+	case section == "":
+		c.read(key, value)
+	case isPending && key != "delete":
+		c.pending = cmp.Or(c.pending, &GuestConfig{ID: c.ID, cpu: c.cpu})
+		c.pending.read(key, value)
+	}
+}
+
+// read takes from a line what is modelled, and notes what is unread.
+func (c *GuestConfig) read(key, value string) {
+	known := containerSchema
+	if !c.IsContainer() {
+		known = vmSchema
+		c.cpu.set(key, value)
+	}
+	c.set(key, value)
+	c.unread = append(c.unread, known.findUnread(key, value)...)
 }
 
 func (c *GuestConfig) set(key, value string) {
@@ -98,22 +139,36 @@ func (c *GuestConfig) set(key, value string) {
 		if mib, err := strconv.ParseUint(mainOption(value, "current"), 10, 31); err == nil {
 			c.Memory = int(mib)
 		}
-	case key == "cpu":
-		c.HasHostCPU = slices.Contains([]string{"host", "max"}, mainOption(value, "cputype"))
+	case key == "cicustom":
+		for part := range strings.SplitSeq(value, ",") {
+			_, name, _ := strings.Cut(part, "=")
+			storage, _, _ := strings.Cut(name, ":")
+			c.snippets = append(c.snippets, Volume{Storage: storage, Name: name, content: "snippets"})
+		}
 	case key == "hugepages":
 		c.HasHugePages = true
 	case key == "vga":
 		c.HasClipboard = option(value, "clipboard") == "vnc"
+		if mainOption(value, "type") == "virtio-gl" {
+			c.Devices = append(c.Devices, Device{Key: "the GPU (vga: virtio-gl)"})
+		}
 	case netKey.MatchString(key):
 		if bridge := option(value, "bridge"); bridge != "" {
-			c.Bridges = append(c.Bridges, bridge)
+			c.addBridge(bridge, parseCount(option(value, "mtu")))
 		}
 		if mac := macValue.FindString(value); mac != "" {
 			c.MACs = append(c.MACs, strings.ToLower(mac))
 		}
 	case deviceKey.MatchString(key) && !isOnEveryNode(value):
-		c.Devices = append(c.Devices, Device{key, option(value, "mapping")})
+		c.Devices = append(c.Devices, Device{Key: key, Mapping: option(value, "mapping")})
 	}
+}
+
+func (c *GuestConfig) addBridge(bridge string, mtu int) {
+	if c.mtus == nil {
+		c.mtus = map[string]int{}
+	}
+	c.Bridges, c.mtus[bridge] = append(c.Bridges, bridge), max(c.mtus[bridge], mtu)
 }
 
 // isOnEveryNode reports whether the value of a device's key needs no hardware.
@@ -135,7 +190,18 @@ func (c *GuestConfig) addVolume(key, value string, inSnapshot bool) {
 	}
 	v.IsSmall = strings.HasPrefix(key, "tpmstate") || cloudInitDrive.MatchString(name)
 	v.IsUnused, v.SkipsReplication = strings.HasPrefix(key, "unused"), !isTrue(cmp.Or(option(value, "replicate"), "1"))
-	v.IsCD = !v.IsSmall && (option(value, "media") == "cdrom" || name == "cdrom")
+	v.IsCD = !v.IsSmall && (option(value, "media") == "cdrom" || name == "cdrom" || key == "cdrom")
+	if key == "vmstate" { // the memory of a snapshot is copied like a detached disk, and without --with-local-disks
+		v.IsUnused, v.IsSmall, v.InSnapshot = true, true, false
+	}
+	switch {
+	case c.IsContainer():
+		v.content = "rootdir"
+	case strings.HasPrefix(name, v.Storage+":iso/"):
+		v.content = "iso"
+	default:
+		v.content = "images"
+	}
 	c.Volumes = append(c.Volumes, v)
 }
 

@@ -129,9 +129,6 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) d
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		p.Doubts.Warn(problem.CodeHAGuest, from, "", "HA moves %s without its device %s", g.ID, g.Devices[i].Key)
 	}
-	if i := slices.IndexFunc(g.Devices, Device.isContainerDevice); i >= 0 {
-		p.Doubts.Warn(problem.CodeHAGuest, from, "", "HA moves %s, which starts only on a node that has its device %s", g.ID, g.Devices[i].Key)
-	}
 	likely := p.roomiest(fit)
 	if p.free[likely] -= g.Needs; p.free[likely] < 0 {
 		p.Doubts.Add(problem.CodeHAGuest, from, "make room first: HA does not check memory",

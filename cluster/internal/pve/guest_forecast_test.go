@@ -21,7 +21,7 @@ const storages = "dir: local\n\tpath /var/lib/vz\n\nnfs: nas\n\tserver nas\n\nzf
 func hostOf(name string, own texts) *Host {
 	all := texts{
 		"memory": "MemTotal: 20971520 kB\nMemAvailable: 9437184 kB\n", "qemu": "QEMU emulator version 10.0.2 (pve-qemu-kvm_10.0.2-4)",
-		"cpu": "GenuineIntel\n6\n85", "interfaces": "eno1\nvmbr0",
+		"cpu": skylake, "interfaces": "eno1\nvmbr0",
 	}
 	maps.Copy(all, own)
 	sections := map[string]node.Section{}
@@ -39,7 +39,7 @@ func running(files ...string) texts {
 		id, lines, _ := strings.Cut(file, "\n")
 		path := strings.NewReplacer("vm:", "qemu-server/", "ct:", "lxc/").Replace(id) + ".conf:"
 		sections["guests"] += id + "\n"
-		sections["configurations"] += path + "arch: x\n" + path + strings.ReplaceAll(lines, "\n", "\n"+path) + "\n"
+		sections["configurations"] += path + "onboot: 0\n" + path + strings.ReplaceAll(lines, "\n", "\n"+path) + "\n"
 	}
 	return sections
 }
@@ -100,7 +100,7 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 		{file: "vm:1\nscsi0: database-ssd:vm-1-disk-0", want: "live n2"},
 		{file: "vm:1\nide2: local:iso/a-cloudinit.iso,media=cdrom", want: "shutdown it has the local ISO local:iso/a-cloudinit.iso"},
 		{file: "vm:1\nhostpci0: mapping=gpu", want: "shutdown it uses hostpci0 of its node"},
-		{file: "vm:1\nhostpci0: mapping=gpu", n1: texts{"pci": "gpu\n\tlive-migration-capable 1\n\tmap node=n2,id=1\n"}, want: "live n2"},
+		{file: "vm:1\nhostpci0: mapping=gpu", n1: texts{"mapped": `{"id":"vm:1","local":[]}`}, want: "live n2"},
 		{file: "vm:1\nvirtiofs0: share", want: "shutdown it uses virtiofs0 of its node"},
 		{file: "vm:1\nscsi0: few:vm-1-disk-0", want: "shutdown n2 lacks the storage few"},
 		{file: "vm:1\nnet0: e1000,bridge=vmbr1", want: "shutdown n2 lacks the bridge vmbr1"},
@@ -110,7 +110,7 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 		{file: "vm:1\n", n2: texts{"qemu": "version 9.2.0"}, want: "shutdown n2 has QEMU 9.2, and it needs 10.0"},
 		{file: "vm:1\n", n1: texts{"processes": `{"id":"vm:1","kib":4096,"machine":"9.2"}`}, n2: texts{"qemu": "version 9.2.0"}, want: "live n2"},
 		{file: "vm:1\ncpu: host,flags=+aes", want: "live n2"},
-		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": "AuthenticAMD 25 1"}, want: "shutdown n2 has another processor, and it has cpu: host"},
+		{file: "vm:1\ncpu: cputype=host", n2: texts{"cpu": epyc}, want: "shutdown n2 has another processor, and it has cpu: host"},
 		{file: "ct:1\nrootfs: local:1/a.raw\ndev0: /dev/net/tun", n2: texts{"qemu": ""}, want: "restart n2"},
 		{file: "ct:1\nmp0: /srv,mp=/srv", want: "shutdown it uses /srv of its node"},
 		{file: "ct:1\nmp0: /srv,mp=/srv,shared=1\n[old]\nrootfs: tank:subvol-1-disk-0", want: "restart n2"},
@@ -176,7 +176,7 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 		{file: "vm:1\nide2: local:iso/a.iso,media=cdrom", want: "stuck it has the local ISO local:iso/a.iso"},
 		{file: "vm:1\nhostpci0: 01:00.0", want: "stuck it uses hostpci0 of its node"},
 		{file: "vm:1\nusb0: host=1:2", want: "live", doubt: "HA moves vm:1 without its device usb0"},
-		{file: "ct:1\ndev0: /dev/dri/renderD128", want: "restart", doubt: "starts only on a node that has its device dev0"},
+		{file: "ct:1\ndev0: /dev/dri/renderD128", want: "restart"},
 		{file: "vm:1\nscsi0: few:a", want: "live", doubt: "n2 lacks the storage few"},
 		{file: "vm:1\nmemory: 9000", want: "live", doubt: "no other node has 9000 MiB left"},
 		{file: "vm:1\n", files: rule("node-affinity: pin\n\tnodes n1\n\tresources vm:1\n\tstrict 1\n"), want: "stuck the HA rule pin allows no other node"},

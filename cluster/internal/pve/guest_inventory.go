@@ -31,10 +31,12 @@ type Host struct {
 
 	TotalMemory, FreeMemory int // in MiB
 	QEMU                    qemuVersion
-	CPU                     string // vendor, family and model
 	Interfaces              []string
 
-	livePCI []string // the mappings of PCI devices that can migrate live
+	cpu            processor
+	mtus           map[string]int // by interface
+	sharedKinds    []string       // of storage; only a node with plugins of other vendors is asked
+	storageReports storageReports
 }
 
 // RunningGuest is a guest that runs on a node.
@@ -44,6 +46,8 @@ type RunningGuest struct {
 	IsPaused bool
 	Needs    int // the MiB that it takes on another node
 	Machine  qemuVersion
+
+	node string
 }
 
 // Task is a task of Proxmox VE that is under way.
@@ -165,20 +169,18 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 	if strings.Contains(text("guests"), "vm:") {
 		qemu = r.Text("qemu", "kvm --version")
 	}
-	mappings := sec["pci"].Unchecked() // without this file, no device can migrate
 	files, err := sec["configurations"].Text()
 	if err != nil {
 		files = "" // the last file may lack lines. No guest is known then
 	}
 	h := &Host{
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
-		QEMU: parseQEMUVersion(qemu), CPU: strings.Join(strings.Fields(text("cpu")), " "), Interfaces: strings.Fields(text("interfaces")),
+		QEMU: parseQEMUVersion(qemu), cpu: parseProcessor(text("cpu")), Interfaces: strings.Fields(text("interfaces")),
 	}
-	for _, e := range strings.Split("\n"+strings.ReplaceAll(mappings, "\n\t", "\t"), "\n") {
-		if mapping, _, _ := strings.Cut(e, "\t"); strings.Contains(e, "\tlive-migration-capable 1") {
-			h.livePCI = append(h.livePCI, mapping)
-		}
-	}
+	h.cpu.threads, h.cpu.lacksKVM = parseCount(r.Optional("threads", "count its CPUs")), r.Has("no-kvm")
+	h.readEquipment(sec, name)
+	mapped, _ := decodeByGuest[mappedDevices](sec["mapped"].Unchecked()) // without an answer, no device can migrate
+	used := parseContainerMemory(sec["container-memory"].Unchecked())    // without an answer, a container needs its limit
 	for _, f := range linesOfThree(text("tasks")) {
 		h.Tasks = append(h.Tasks, Task{Kind: f[0], Number: strings.TrimPrefix(f[1], "-"), Target: strings.TrimPrefix(f[2], "-")})
 	}
@@ -192,6 +194,8 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		} else if !guestID.MatchString(id) || cmp.Or(homes[id], name) != name {
 			continue
 		}
+		g.node, g.Needs = name, cmp.Or(used[id], g.Needs)
+		mapped[id].describe(g.Devices)
 		process := processes[id]
 		g.Machine = cmp.Or(parseQEMUVersion(process.Machine), h.QEMU)
 		if process.KiB > 0 && process.KiB < 1<<40 && !g.HasHugePages {

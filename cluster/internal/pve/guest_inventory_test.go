@@ -48,7 +48,7 @@ func FuzzVMStates(f *testing.F) {
 
 func TestGuestsThatWereReadInPart(t *testing.T) {
 	guest := nodetest.Section("guests", 0, "vm:100")
-	for section, isError := range map[string]bool{"pci": false, "vm-states": true, "tasks": true, "qemu": true, "cpu": true} {
+	for section, isError := range map[string]bool{"mapped": false, "threads": true, "vm-states": true, "tasks": true, "qemu": true, "cpu": true} {
 		if _, err := parseAnswer(t, guest+nodetest.Section(section, 1, "")); (err != nil) != isError {
 			t.Errorf("%s: %v", section, err)
 		}

@@ -33,10 +33,18 @@ type storage struct {
 	kind                 string
 	isShared, isDisabled bool
 	nodes                []string // nil: all
+	content              []string // nil: the default of its kind
 }
 
-// sharedKinds are the kinds of storage that are shared without saying so (Storage/Plugin.pm).
-var sharedKinds = []string{"iscsi", "nfs", "cifs", "rbd", "cephfs", "iscsidirect", "zfs", "drbd", "pbs", "glusterfs"}
+// isSharedKind reports whether a kind of storage is shared without saying so.
+func (inventory Inventory) isSharedKind(kind string) bool {
+	for _, h := range inventory {
+		if slices.Contains(h.sharedKinds, kind) {
+			return true
+		}
+	}
+	return slices.Contains(sharedKinds, kind)
+}
 
 // NewSite reads the settings from a node with quorum, if there is one.
 func NewSite(v *view.View, inventory Inventory) *Site {
@@ -46,10 +54,11 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 		return s
 	}
 	p := on.Facts.PVE
+	s.storages["local"] = storage{kind: "dir"} // it exists even without an entry
 	for _, e := range parseEntries(p.Files["storage.cfg"]) {
 		s.storages[e.id] = storage{
-			kind: e.kind, isShared: isTrue(e.text("shared")) || slices.Contains(sharedKinds, e.kind),
-			isDisabled: isTrue(e.text("disable")), nodes: splitNodeList(e.text("nodes")),
+			kind: e.kind, isShared: isTrue(e.text("shared")) || inventory.isSharedKind(e.kind),
+			isDisabled: isTrue(e.text("disable")), nodes: splitNodeList(e.text("nodes")), content: splitNodeList(e.text("content")),
 		}
 	}
 	for _, e := range parseEntries(p.Files["replication.cfg"]) {
@@ -96,7 +105,7 @@ func (s *Site) hasLocalDisks(c GuestConfig) bool {
 
 // whatTies returns why a running guest cannot migrate to any node, or "". HA forces its migrations, and so
 // leaves USB devices and ports behind.
-func (s *Site) whatTies(g RunningGuest, from *Host, isHA bool) string {
+func (s *Site) whatTies(g RunningGuest, _ *Host, isHA bool) string {
 	if !g.IsKnown {
 		return "its configuration cannot be read"
 	}
@@ -106,8 +115,7 @@ func (s *Site) whatTies(g RunningGuest, from *Host, isHA bool) string {
 		}
 	}
 	for _, d := range g.Devices {
-		isLive := strings.HasPrefix(d.Key, "hostpci") && slices.Contains(from.livePCI, d.Mapping)
-		if !isLive && (!isHA || !d.isLeftBehindByHA() && !d.isContainerDevice()) {
+		if !d.isLive && (!isHA || !d.isLeftBehindByHA() && !d.isContainerDevice()) {
 			return "it uses " + d.Key + " of its node"
 		}
 	}
@@ -128,13 +136,16 @@ func (d Device) isContainerDevice() bool { return strings.TrimRight(d.Key, "0123
 // linkedClone matches the name of a volume that builds on the disk of a template.
 var linkedClone = regexp.MustCompile(`[:/]base(vol)?-\d+-`)
 
+// volumeOwner finds the number of the guest to which a volume belongs: its directory, or else the one in its name.
+var volumeOwner = regexp.MustCompile(`:(?:vm-|subvol-)?(\d+)[/-]`)
+
 func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 	kind := s.storages[v.Storage].kind
 	keepsSnapshots := kind == "zfspool" && len(s.ReplicasOf(g.ID)) > 0
 	if g.IsContainer() {
 		keepsSnapshots = kind == "zfspool" || kind == "btrfs"
 	}
-	switch {
+	switch owner := volumeOwner.FindStringSubmatch(v.Name); {
 	case v.Name == "cdrom":
 		return "it uses the CD drive of its node"
 	case v.Storage == "":
@@ -145,6 +156,10 @@ func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 		return "its local disk " + v.Name + " has a snapshot"
 	case linkedClone.MatchString(v.Name):
 		return "its local disk " + v.Name + " is a linked clone"
+	case owner != nil && !strings.HasSuffix(g.ID, ":"+owner[1]):
+		return "its local disk " + v.Name + " belongs to guest " + owner[1]
+	case kind != "" && !slices.Contains(copyableKinds, kind):
+		return "its disk " + v.Name + " is not shared, and Proxmox VE cannot copy from storage of the type " + kind
 	}
 	return ""
 }
@@ -156,12 +171,27 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 			return name + " lacks the storage " + v.Storage
 		}
 	}
-	for _, bridge := range c.Bridges {
-		if to := s.Inventory[name]; to != nil && !slices.Contains(to.Interfaces, bridge) {
-			return name + " lacks the bridge " + bridge
+	for _, d := range c.Devices {
+		if slices.Contains(d.missingOn, name) {
+			return name + " lacks a mapping for its device " + d.Key
 		}
 	}
-	return ""
+	to := s.Inventory[name]
+	if to == nil {
+		return ""
+	}
+	for _, bridge := range c.Bridges {
+		if !slices.Contains(to.Interfaces, bridge) {
+			return name + " lacks the bridge " + bridge
+		}
+		if mtu := to.mtus[bridge]; mtu > 0 && mtu < c.mtus[bridge] {
+			return fmt.Sprintf("the bridge %s of %s has the MTU %d, and it needs %d", bridge, name, mtu, c.mtus[bridge])
+		}
+	}
+	if c.IsContainer() {
+		return ""
+	}
+	return c.cpu.whatPreventsStart(name, to.cpu)
 }
 
 // whatHinders returns why a running guest cannot migrate to one node, or "". It leaves memory out.
@@ -179,8 +209,6 @@ func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) s
 		return "it is replicated to " + problem.AndList(replicas) + ", not to " + name
 	case to.QEMU.isBefore(g.Machine):
 		return fmt.Sprintf("%s has QEMU %s, and it needs %s", name, to.QEMU, g.Machine)
-	case g.HasHostCPU && to.CPU != from.CPU:
-		return name + " has another processor, and it has cpu: host"
 	}
-	return ""
+	return g.cpu.whatPreventsMigration(name, from.cpu, to.cpu)
 }

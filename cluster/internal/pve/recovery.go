@@ -141,6 +141,9 @@ func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
 			r.addGuestDoubt(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
 		}
 	}
+	for _, risk := range r.StartRisks(g, choices) {
+		r.AddRisk(risk)
+	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
 		r.addGuestDoubt(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
@@ -163,7 +166,7 @@ const howToFreeOfDevice = "use a resource mapping, or remove the device"
 // whatKeepsDown returns why a guest cannot start on a node while its own is lost, or "".
 func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string) {
 	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
-		return missing, "give all nodes the same storage and bridges, or keep the guest off that node with an HA rule"
+		return missing, "give all nodes the storage, bridges and processor that it needs, or keep the guest off that node with an HA rule"
 	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
 		isReplicated := s.storages[v.Storage].kind == "zfspool" && s.keepsReplicating(g.ID, name)

@@ -38,6 +38,9 @@ func (j *judge) judgeGuests() {
 			j.Warnings = append(j.Warnings, doubt)
 		}
 	}
+	risks, warnings := site.MigrationRisks(forecast.Guests, j.stop.Nodes)
+	j.addRisks(risks)
+	j.Warnings = append(j.Warnings, warnings...)
 	unmoved := map[string][]string{}
 	for _, g := range forecast.Guests {
 		switch {

@@ -15,12 +15,16 @@ import (
 
 // judgeRisks makes an outage of what the scheduler takes for granted, and is false or not known.
 func (j *judge) judgeRisks() {
-	for _, r := range j.evidence.Resources.Risks {
-		p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
-		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
-	}
+	j.addRisks(j.evidence.Resources.Risks)
 	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
 		j.Warnings.Warn(r.Code, "", r.Remedy, "%s", r.Message)
+	}
+}
+
+func (j *judge) addRisks(risks []failure.Risk) {
+	for _, r := range risks {
+		p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), "", r.Remedy, "%s", r.Message)
+		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
 }
 

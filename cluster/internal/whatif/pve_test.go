@@ -68,6 +68,8 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 		want  []string // of the failures that are not survived; nil: there is none
 	}{
 		{"a sound cluster", 3, add("ide2: tank:vm-100-cloudinit,media=cdrom"), nil},
+		{"a setting that is not read", 3, add("args: -bios /root/a"), []string{"the setting args of vm:100"}},
+		{"a processor that is too old", 3, add("cpu: x86-64-v3"), []string{"the processor of n1 lacks"}},
 		{"two nodes and an arbiter", 2, withArbiter("bc:24:11:00:00:09"), nil},
 		{"a disk that is replicated to all", 3, replicate("n1", "n3"), nil},
 		{"two nodes without a third vote", 2, add(""), []string{"n1 or n2: no, quorum none, fenced the other", "[vm:100]", "qdevice add"}},
