@@ -24,10 +24,16 @@ type GuestConfig struct {
 	HasClipboard bool // that of VNC
 
 	cpu      virtualCPU
-	mtus     map[string]int // by bridge, the largest that one of its NICs asks for
-	snippets []Volume       // the files of cicustom
-	unread   []string       // see schema.findUnread
-	pending  *GuestConfig   // what changes at its next start; nil: nothing
+	mtus     []nicMTU
+	snippets []Volume     // the files of cicustom
+	unread   []string     // see schema.findUnread
+	pending  *GuestConfig // what changes at its next start; nil: nothing
+}
+
+// nicMTU is the MTU of a guest's NIC. With 0 or 1, the NIC takes that of its bridge when the guest starts.
+type nicMTU struct {
+	bridge string
+	bytes  int
 }
 
 // Volume is a disk, a CD or a mount point of a guest.
@@ -154,7 +160,7 @@ func (c *GuestConfig) set(key, value string) {
 		}
 	case netKey.MatchString(key):
 		if bridge := option(value, "bridge"); bridge != "" {
-			c.addBridge(bridge, parseCount(option(value, "mtu")))
+			c.addNIC(bridge, value)
 		}
 		if mac := macValue.FindString(value); mac != "" {
 			c.MACs = append(c.MACs, strings.ToLower(mac))
@@ -164,11 +170,11 @@ func (c *GuestConfig) set(key, value string) {
 	}
 }
 
-func (c *GuestConfig) addBridge(bridge string, mtu int) {
-	if c.mtus == nil {
-		c.mtus = map[string]int{}
+func (c *GuestConfig) addNIC(bridge, options string) {
+	c.Bridges = append(c.Bridges, bridge)
+	if c.IsContainer() || strings.Contains(options, "virtio") { // the other models ignore the MTU
+		c.mtus = append(c.mtus, nicMTU{bridge, parseCount(option(options, "mtu"))})
 	}
-	c.Bridges, c.mtus[bridge] = append(c.Bridges, bridge), max(c.mtus[bridge], mtu)
 }
 
 // isOnEveryNode reports whether the value of a device's key needs no hardware.

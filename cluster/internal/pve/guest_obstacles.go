@@ -184,8 +184,10 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 		if !slices.Contains(to.Interfaces, bridge) {
 			return name + " lacks the bridge " + bridge
 		}
-		if mtu := to.mtus[bridge]; mtu > 0 && mtu < c.mtus[bridge] {
-			return fmt.Sprintf("the bridge %s of %s has the MTU %d, and it needs %d", bridge, name, mtu, c.mtus[bridge])
+	}
+	for _, nic := range c.mtus {
+		if mtu := to.mtus[nic.bridge]; mtu > 0 && mtu < nic.bytes {
+			return fmt.Sprintf("the bridge %s of %s has the MTU %d, and it needs %d", nic.bridge, name, mtu, nic.bytes)
 		}
 	}
 	if c.IsContainer() {

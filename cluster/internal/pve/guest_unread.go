@@ -40,7 +40,10 @@ func (s *Site) MigrationRisks(fates []downtime.Guest, stopping []string) (risks 
 		d := s.findDoubts(guests[i], targets)
 		if fate.Effect == downtime.Restarts {
 			d.checkColdStart()
-		} else if len(d.targetsWhere(func(h *Host) bool { return h.cpu.vendor != d.from.cpu.vendor })) > 0 {
+		} else {
+			d.checkInheritedMTUs()
+		}
+		if fate.Effect == downtime.Live && d.mayChangeVendor() {
 			changingVendor = append(changingVendor, fate.ID)
 		}
 		risks = appendNewRisks(risks, d.risks)
@@ -126,6 +129,21 @@ func (d *guestDoubts) checkStorage(v Volume) {
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
 		d.add("see pvesm status there", "%s needs the storage %s, which is not active on %s", id, v.Storage, phrase.ShortList(names))
+	}
+}
+
+func (d *guestDoubts) mayChangeVendor() bool {
+	return len(d.targetsWhere(func(h *Host) bool { return h.cpu.vendor != d.from.cpu.vendor })) > 0
+}
+
+// checkInheritedMTUs finds the NICs that may have taken a larger MTU from their bridge than a target allows. A live migration keeps it.
+func (d *guestDoubts) checkInheritedMTUs() {
+	for _, nic := range d.guest.mtus {
+		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
+		if nic.bytes <= 1 && len(names) > 0 {
+			d.add("give the bridge the same MTU on all nodes", "%s may use the MTU of %s, which is smaller on %s",
+				d.guest.ID, nic.bridge, phrase.ShortList(names))
+		}
 	}
 }
 

@@ -120,6 +120,18 @@ func TestWhatATargetMustOffer(t *testing.T) {
 	}
 }
 
+func TestALiveMigrationKeepsTheMTUOfTheBridge(t *testing.T) {
+	for nic, want := range map[string]int{"virtio": 1, "virtio,mtu=1": 1, "virtio,mtu=1500": 0, "e1000,mtu=9000": 0} {
+		n1 := running("vm:1\nnet0: bridge=vmbr0," + nic)
+		n1["mtus"] = "/sys/class/net/vmbr0/mtu:9000"
+		s := siteOf(t, nil, n1, texts{"mtus": "/sys/class/net/vmbr0/mtu:1500"})
+		guests := s.Place(migrateN1, nil).Guests
+		if risks, _ := s.MigrationRisks(guests, migrateN1.Nodes); len(risks) != want || guests[0].To != "n2" {
+			t.Errorf("%s: got %v and %v", nic, guests, risks)
+		}
+	}
+}
+
 func TestAnotherVendorIsOnlyAWarning(t *testing.T) {
 	s := siteOf(t, nil, running("vm:1\ncpu: x86-64-v3"), texts{"cpu": epyc})
 	if risks, warnings := s.MigrationRisks(s.Place(migrateN1, nil).Guests, migrateN1.Nodes); len(risks) != 0 || len(warnings) != 1 {
