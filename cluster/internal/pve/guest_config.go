@@ -117,15 +117,15 @@ func (c *GuestConfig) addLine(section, key, value string) {
 	}
 	switch {
 	case section == "":
-		c.read(key, value)
+		c.readSetting(key, value)
 	case isPending && key != "delete":
 		c.pending = cmp.Or(c.pending, &GuestConfig{ID: c.ID, cpu: c.cpu})
-		c.pending.read(key, value)
+		c.pending.readSetting(key, value)
 	}
 }
 
-// read takes from a line what is modelled, and notes what is unread.
-func (c *GuestConfig) read(key, value string) {
+// readSetting takes from a line what is modelled, and notes what is unread.
+func (c *GuestConfig) readSetting(key, value string) {
 	known := containerSchema
 	if !c.IsContainer() {
 		known = vmSchema

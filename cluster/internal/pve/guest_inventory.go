@@ -195,7 +195,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 			continue
 		}
 		g.node, g.Needs = name, cmp.Or(used[id], g.Needs)
-		mapped[id].describe(g.Devices)
+		mapped[id].applyTo(g.Devices)
 		process := processes[id]
 		g.Machine = cmp.Or(parseQEMUVersion(process.Machine), h.QEMU)
 		if process.KiB > 0 && process.KiB < 1<<40 && !g.HasHugePages {

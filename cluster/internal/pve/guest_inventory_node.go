@@ -83,8 +83,8 @@ type mappedDevices struct {
 
 func (m mappedDevices) guest() string { return m.ID }
 
-// describe adds the answer to the VM's devices.
-func (m mappedDevices) describe(devices []Device) {
+// applyTo adds the answer to the VM's devices.
+func (m mappedDevices) applyTo(devices []Device) {
 	for i := range devices {
 		d := &devices[i]
 		d.isLive = m.ID != "" && d.Mapping != "" && !slices.Contains(m.Local, d.Key)
