@@ -22,7 +22,7 @@ import (
 // stop their workloads and switch off by themselves. With s.Within they are off after that time, which does not
 // count the time that Approve takes. Nothing cancels that after Approve, not even the end of ctx.
 //
-// A member that is not reached stays on, which is an error. Without s.Within, a refusal is then final.
+// A member that is not reached is not switched off, which is an error. Without s.Within, a refusal is then final.
 func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	var ps problem.Problems
 	switch {
@@ -76,7 +76,8 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 	if ctx.Err() != nil {
 		return t, ctx.Err()
 	}
-	leftOn := upgrade.MembersLeftOn(t.View.inner(), chosen).Err()
+	unreached := upgrade.MembersLeftOn(t.View.inner(), chosen)
+	leftOn := unreached.Err()
 	if refusal != nil {
 		if leftOn != nil && s.Within == 0 {
 			return t, refusal
@@ -84,6 +85,9 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 		t.Plan = upgrade.LastResort(t.View.inner(), chosen, refusal)
 	}
 	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
+	for _, p := range unreached { // the admin must know before the question
+		t.Plan.Notes.Report(true, p)
+	}
 	asked := time.Now()
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return t, err

@@ -116,6 +116,6 @@ func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s Service
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	options := downtime.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks}
+	options := downtime.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}
 	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, accept.New(c.Accept...))
 }

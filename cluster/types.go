@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
+	"clusterctl/internal/downtime"
 )
 
 // The requests and results of a Client. Each is defined in the package of its subject, which
@@ -123,6 +124,9 @@ type LinkChange = planner.LinkChange
 
 // ServiceSpec is what start, stop, restart, enable or disable was asked for.
 type ServiceSpec = planner.ServiceSpec
+
+// GuestOptions are the part of a request that says what becomes of Proxmox VE's guests outside HA.
+type GuestOptions = downtime.GuestOptions
 
 // CreateSpec is everything that create was asked for.
 type CreateSpec = planner.CreateSpec

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -12,17 +13,22 @@ import (
 // TestBenchPVEDrain is what make bench-pve runs. It has the form of a test because the lab's guests need one, and judges no time.
 func TestBenchPVEDrain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1", 103: "n1"})
-	s.must(cli.ExitOK, "drain", "n3") // pvenode has one target
 	timed := func(work func()) time.Duration {
 		began := time.Now()
 		work()
-		return time.Since(began)
+		return time.Since(began).Round(100 * time.Millisecond)
 	}
-	ours := timed(func() { s.must(cli.ExitOK, "drain", "n1", "--parallel", "2") })
-	for _, vm := range s.vms {
-		s.keptRunning("n2", vm)
+	var ours, theirs []time.Duration
+	for range 3 {
+		ours = append(ours, timed(func() { s.must(cli.ExitOK, "drain", "n1", "--to", "n2", "--parallel", "2") }))
+		for _, vm := range s.vms {
+			s.keptRunning("n2", vm)
+		}
+		theirs = append(theirs, timed(func() { s.on("n2", "pvenode migrateall n1 --maxworkers 2") }))
+		s.allAtHome()
+		s.must(cli.ExitOK, "undrain", "n1")
 	}
-	theirs := timed(func() { s.on("n2", "pvenode migrateall n1 --maxworkers 2") })
-	s.allAtHome()
-	t.Logf("four VMs, two at a time: drain %.1f s, pvenode migrateall %.1f s, ratio %.2f", ours.Seconds(), theirs.Seconds(), ours.Seconds()/theirs.Seconds())
+	slices.Sort(ours)
+	slices.Sort(theirs)
+	t.Logf("four VMs, two at a time: drain %v, pvenode migrateall %v, ratio of the medians %.2f", ours, theirs, ours[1].Seconds()/theirs[1].Seconds())
 }

@@ -24,5 +24,6 @@ func TestNodePVEADrainLeavesAPausedVMPaused(t *testing.T) {
 	s.run(cli.ExitOK, "--yes", "drain", "n1")
 	s.keptRunning("n2", vm)
 	s.hasOutput("n2", "qm status 101", "status: paused")
-	s.hasOutput("n1", "cat /var/lib/clusterctl/displaced 2>/dev/null; echo nothing to start", "nothing to start")
+	s.run(cli.ExitOK, "undrain", "n1")
+	s.hasOutput("n1", "qm status 101", "status: paused")
 }

@@ -91,7 +91,7 @@ func parsePVE(sec map[string]Section) *PVE {
 		}
 	}
 	if displaced, ok := sec["displaced"]; ok {
-		p.Displaced = strings.Fields(displaced.Unchecked())
+		p.Displaced = slices.DeleteFunc(strings.Fields(displaced.Unchecked()), func(word string) bool { return word == "receipts" })
 	}
 	var lrm struct{ State, Mode string }
 	if json.Unmarshal(sec["pvelrm"].uncheckedBytes(), &lrm) == nil {

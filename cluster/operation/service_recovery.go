@@ -31,7 +31,7 @@ func openDrains(plan *node.Plan, last int) (drains []int) {
 		// Whether the last step has stopped Pacemaker shows in its state.
 		isHarmless := s.Class == node.ClassPrepare || s.Do.HasOp(op.KindStopGuests) || i == last && actHas(s.Do, op.StopsPacemaker)
 		switch {
-		case s.Do.HasOp(op.KindDrain), s.Do.HasOp(op.KindNoteGuests):
+		case s.Do.HasOp(op.KindDrain), s.Do.HasOp(op.KindAdoptGuests), s.Do.HasOp(op.KindNoteGuests):
 			drains = append(drains, i)
 		case !isHarmless:
 			drains = nil

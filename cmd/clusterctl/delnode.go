@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -36,7 +39,7 @@ On Proxmox VE, the command prints what /etc/pve still has of the nodes. --purge
 removes it: /etc/pve/nodes/NODE, SSH keys, replication jobs to the node, and its
 name in the lists of HA and storages. A copy is kept. Configurations of guests
 are never removed; the command that moves each one is printed. --purge also
-works after a node has left.`,
+works after a node has left. On a terminal, it asks before it strands guests.`,
 		Example: `  # remove two running nodes
   clusterctl delnode n4 n5
   # remove a node that is dead
@@ -67,7 +70,12 @@ works after a node has left.`,
 }
 
 func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
-	r, err := removeNodes(ctx, a, (*cluster.Client).Delete, s, func(t *cluster.Task) string { return delnodeQuestion(s, t) })
+	r, err := removeNodes(ctx, a, (*cluster.Client).Delete, s, func(t *cluster.Task) string {
+		if a.canAsk("") != nil { // a script gets only the warnings
+			return delnodeQuestion(s, t)
+		}
+		return withStrandedGuests(delnodeQuestion(s, t), t.Plan)
+	})
 	if err != nil || a.dryRun {
 		return err
 	}
@@ -100,6 +108,14 @@ func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
 		return ""
 	}
 	return fmt.Sprintf("Remove %s from %s %s?", strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), how)
+}
+
+// withStrandedGuests adds to a question, which may be empty, that the plan leaves guests on the nodes.
+func withStrandedGuests(question string, p *node.Plan) string {
+	if !slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeGuests }) {
+		return question
+	}
+	return "The guests named above are stranded. " + cmp.Or(question, strandedQuestion(p), "Continue?")
 }
 
 // removalCall is Delete or Separate of a Client.

@@ -37,6 +37,8 @@ would stop, it asks for confirmation, and needs --yes in a script.`,
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
+	a.addGuestFlags(c, &s.GuestOptions)
+	addStoppedFlag(c, &s.GuestOptions)
 	return c
 }
 
@@ -47,8 +49,8 @@ func (a *app) undrainCmd() *cobra.Command {
 		Short: "Give drained nodes their resources and guests back",
 		Long: `End Pacemaker's standby or Proxmox VE's maintenance mode, also if another tool
 has begun it. Guests that drain has moved migrate back, and those that it has
-shut down are started. A guest that you have shut down meanwhile stays where it
-is.`,
+shut down are started. A guest that someone has stopped, moved or replaced
+meanwhile is named, and left as it is.`,
 		Example: `  # when the work on the node is done
   clusterctl undrain n2`,
 		Args:              args(cobra.MinimumNArgs(1)),

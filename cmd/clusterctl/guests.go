@@ -25,11 +25,32 @@ func addParallelFlag(c *cobra.Command, parallel *int) {
 	c.Flags().IntVar(parallel, "parallel", 0, "`number` of migrations at a time (default: max_workers of datacenter.cfg, or 1)")
 }
 
+// addPlacementFlags adds --to and --shutdown.
+func (a *app) addPlacementFlags(c *cobra.Command, o *downtime.GuestOptions) {
+	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate guests outside HA only to this `node`; repeatable")
+	_ = c.RegisterFlagCompletionFunc("to", a.completeNodes(-1))
+	c.Flags().StringArrayVar(&o.Shutdown, "shutdown", nil, "do not move this `guest` (an id or tag:NAME): shut it down, and start it again; repeatable")
+}
+
+// addGuestFlags adds these, and --guest-timeout.
+func (a *app) addGuestFlags(c *cobra.Command, o *downtime.GuestOptions) {
+	a.addPlacementFlags(c, o)
+	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", downtime.DefaultGuestTimeout,
+		"how long a guest may take to shut down; then the run pauses")
+}
+
+func addStoppedFlag(c *cobra.Command, o *downtime.GuestOptions) {
+	c.Flags().BoolVar(&o.Stopped, "stopped", false, "also move stopped guests and templates")
+}
+
 func checkMigrationFlags(c *cobra.Command, migrates bool, parallel int) error {
-	for _, name := range []string{"with-local-disks", "parallel"} {
+	for _, name := range []string{"with-local-disks", "parallel", "to", "shutdown"} {
 		if c.Flags().Changed(name) && !migrates {
 			return usageText("--%s needs --migrate", name)
 		}
+	}
+	if timeout, err := c.Flags().GetDuration("guest-timeout"); err == nil && timeout <= 0 {
+		return usageText("--guest-timeout must be longer than 0s")
 	}
 	if c.Flags().Changed("parallel") && (parallel < 1 || parallel > downtime.MaxParallel) {
 		return usageText("--parallel must be between 1 and %d", downtime.MaxParallel)

@@ -47,6 +47,7 @@ time.`,
 		},
 	}
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
+	a.addPlacementFlags(c, &s.GuestOptions)
 	return a.withAcceptFlag(c)
 }
 

@@ -48,6 +48,8 @@ the current corosync.conf and key, joins, and then gets its vote.`,
 	a.addNoOutageFlag(c, &s.NoOutage)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
+	a.addGuestFlags(c, &s.GuestOptions)
+	addStoppedFlag(c, &s.GuestOptions)
 	return c
 }
 

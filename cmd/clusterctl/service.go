@@ -86,6 +86,11 @@ it is confirmed, Ctrl-C does not cancel it.`,
 			if s.Migrate && !powerOff {
 				return usageText("--migrate needs --poweroff: guests keep running while corosync is stopped")
 			}
+			for _, name := range []string{"guest-timeout", "to", "shutdown"} {
+				if c.Flags().Changed(name) && (!powerOff || s.All) {
+					return usageText("--%s needs --poweroff, and is not for --all", name)
+				}
+			}
 			if err := checkMigrationFlags(c, s.Migrate, s.Parallel); err != nil {
 				return err
 			}
@@ -104,6 +109,7 @@ it is confirmed, Ctrl-C does not cancel it.`,
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
+	a.addGuestFlags(c, &s.GuestOptions)
 	c.Flags().DurationVar(&s.Within, "within", 5*time.Minute, "with --all --poweroff: the machines are off after this time; 0: no limit")
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
 	return c

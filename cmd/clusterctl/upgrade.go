@@ -39,6 +39,7 @@ func (f *rollingFlags) addTo(a *app, c *cobra.Command) *cobra.Command {
 	a.addOutageFlags(c, &f.spec.NoOutage, &f.spec.Force)
 	addMigrateFlags(c, &f.spec.Migrate, &f.spec.WithLocalDisks)
 	addParallelFlag(c, &f.spec.Parallel)
+	a.addGuestFlags(c, &f.spec.GuestOptions)
 	return f.hooks.addTo(c)
 }
 

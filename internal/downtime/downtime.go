@@ -48,6 +48,7 @@ type Options struct {
 	Migrate        bool `json:"migrate,omitempty"`          // Proxmox VE's guests outside HA move away
 	WithLocalDisks bool `json:"with_local_disks,omitempty"` // also those whose disks have to be copied
 	Parallel       int  `json:"parallel,omitempty"`         // so many at a time; 0 means what datacenter.cfg allows
+	GuestOptions
 }
 
 // MaxParallel is the most workers that Proxmox VE allows itself.

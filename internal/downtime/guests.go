@@ -1,6 +1,22 @@
 package downtime
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
+
+// GuestOptions say what becomes of Proxmox VE's guests outside HA.
+type GuestOptions struct {
+	To       []string `json:"to,omitempty"`       // the only nodes to which they migrate; none: any
+	Shutdown []string `json:"shutdown,omitempty"` // these are shut down and started again, not moved: 101, vm:101 or tag:NAME
+	Stopped  bool     `json:"stopped,omitempty"`  // for a drain and for parking: stopped guests and templates move too
+
+	// GuestTimeout is how long a guest may take to shut down before the run pauses; 0 means DefaultGuestTimeout.
+	GuestTimeout time.Duration `json:"guest_timeout,omitempty"`
+}
+
+// DefaultGuestTimeout agrees with print_guest_timeout in script/guest_jobs.sh.
+const DefaultGuestTimeout = 10 * time.Minute
 
 // Effect is what a guest of Proxmox VE notices when its node goes out of service.
 type Effect string
@@ -10,6 +26,7 @@ const (
 	Live     Effect = "live"     // it migrates while it runs
 	Restarts Effect = "restart"  // it is shut down, moved and started
 	ShutDown Effect = "shutdown" // it stays on its node, and is shut down
+	Offline  Effect = "offline"  // it is stopped, and moves
 	Stuck    Effect = "stuck"    // HA cannot move it, so the node cannot be drained
 )
 
@@ -23,6 +40,7 @@ type Guest struct {
 	Reason string `json:"reason,omitempty"` // why it cannot move
 
 	IsHA        bool `json:"ha,omitempty"`
+	IsRequested bool `json:"requested,omitempty"` // the admin wants it shut down
 	IsPaused    bool `json:"paused,omitempty"`
 	CopiesDisks bool `json:"copies_disks,omitempty"`
 }
@@ -51,6 +69,8 @@ func (g Guest) Describe(comesBack bool) string {
 	switch {
 	case g.Effect == Live:
 		return fmt.Sprintf("%s migrates live %s", name, way)
+	case g.Effect == Offline:
+		return fmt.Sprintf("%s is stopped, and moves %s", name, way)
 	case g.Effect == Restarts && comesBack:
 		return fmt.Sprintf("%s moves %s: it restarts twice", name, way)
 	case g.Effect == Restarts:

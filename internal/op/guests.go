@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The kinds of Op for Proxmox VE's guests outside HA. Each acts only on the guests that are on its node.
@@ -14,6 +15,7 @@ const (
 	KindMigrateGuests      Kind = "migrate"
 	KindCheckNoOtherGuests Kind = "onlyguests"
 	KindNoteGuests         Kind = "noteguests"
+	KindAdoptGuests        Kind = "adoptguests"
 	KindStopGuests         Kind = "stopguests"
 	KindRunGuests          Kind = "runguests"
 	KindRunNotedGuests     Kind = "reviveguests"
@@ -25,47 +27,72 @@ var guestKinds = table{
 		remedy: "pvenode task list --source active shows it",
 	},
 	KindMigrateGuests: {
-		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
+		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
 		limit: moveLimit, remedy: "fix the cause, or migrate the guest by hand",
 	},
 	KindCheckNoOtherGuests: {
 		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "migrate it, or shut it down",
 	},
-	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords},
-	KindStopGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit},
+	KindStopGuests: {
+		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
+		limit: moveLimit, remedy: "give it more time, or shut it down on its console",
+	},
+	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
+	KindAdoptGuests:    {file: "guest_ops.sh"},
 	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 }
 
 const guestRemedy = "start it with qm start or pct start, which show the reason"
 
-// AwaitTasks waits for backups and migrations that involve a node.
+// AwaitTasks waits for the tasks that involve a node, except those that are known to be harmless.
 func AwaitTasks(node string) Op { return Op{Kind: KindAwaitTasks, Name: node} }
 
 // AwaitedNodeOf returns the argument of AwaitTasks.
 func AwaitedNodeOf(o Op) string { return o.Name }
 
-// NoteGuests remembers which guests run, for RunNotedGuests. It remembers the visitors only until the operation ends.
-func NoteGuests(visitors []string) Op { return Op{Kind: KindNoteGuests, Name: join(visitors)} }
+// AdoptGuests writes receipts for the guests that release 1.0.0 has remembered. It comes before other guests leave or return.
+func AdoptGuests() Op { return Op{Kind: KindAdoptGuests} }
 
 // CheckNoOtherGuests refuses if other guests run than these.
 func CheckNoOtherGuests(guests []string) Op {
 	return Op{Kind: KindCheckNoOtherGuests, Name: join(guests)}
 }
 
-// StopGuests shuts down the guests.
-func StopGuests(guests []string) Op { return Op{Kind: KindStopGuests, Name: join(guests)} }
+// forReboot makes an Op depend on whether updates require a reboot.
+const forReboot = "for-reboot"
 
-// RunGuests unlocks, resumes or starts the guests, if they need that.
+// CheckNoGuestsForReboot is CheckNoOtherGuests, but allows none at all if updates require a reboot.
+func CheckNoGuestsForReboot(guests []string) Op {
+	return CheckNoOtherGuests(append(slices.Clone(guests), forReboot))
+}
+
+// StopGuests shuts down the guests, each with a receipt. It fails for one that takes longer than timeout, and forces none off.
+func StopGuests(guests []string, timeout time.Duration) Op {
+	return Op{Kind: KindStopGuests, Name: join(slices.Concat(guests, timeoutWords(timeout)))}
+}
+
+// StopGuestsForReboot is StopGuests, but only if updates require a reboot.
+func StopGuestsForReboot(guests []string, timeout time.Duration) Op {
+	return StopGuests(append(slices.Clone(guests), forReboot), timeout)
+}
+
+func timeoutWords(timeout time.Duration) []string {
+	if timeout <= 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("timeout:%d", (timeout-1)/time.Second+1)}
+}
+
+// RunGuests unlocks, resumes or starts those of the guests that are down because of clusterctl.
 func RunGuests(guests []string) Op { return Op{Kind: KindRunGuests, Name: join(guests)} }
 
-// RunNotedGuests is RunGuests for those that NoteGuests of this operation has seen. It remembers those that have not returned.
+// RunNotedGuests is RunGuests for those that this operation has moved or shut down. It names those that someone else has
+// changed, and remembers those that have yet to return.
 func RunNotedGuests() Op { return Op{Kind: KindRunNotedGuests} }
 
-// RunDisplacedGuests is RunNotedGuests for the guests of any operation. It goes on remembering only those in later.
-func RunDisplacedGuests(later []string) Op {
-	return Op{Kind: KindRunNotedGuests, Name: join(append([]string{"any"}, later...))}
-}
+// RunDisplacedGuests is RunNotedGuests for the guests of any operation.
+func RunDisplacedGuests() Op { return Op{Kind: KindRunNotedGuests, Name: "any"} }
 
 // RunsDisplacedGuests reports whether RunDisplacedGuests has made the Op.
 func RunsDisplacedGuests(o Op) bool {
@@ -74,14 +101,22 @@ func RunsDisplacedGuests(o Op) bool {
 
 // GuestsOf returns the guests that the constructor of an Op was given, such as vm:100.
 func GuestsOf(o Op) []string {
-	if RunsDisplacedGuests(o) {
-		return strings.Fields(o.Name)[1:]
-	}
-	return strings.Fields(o.Name)
+	return slices.DeleteFunc(strings.Fields(o.Name), func(word string) bool {
+		return !strings.HasPrefix(word, "vm:") && !strings.HasPrefix(word, "ct:")
+	})
 }
 
 // Move is a guest, and the node that it goes to.
 type Move struct{ Guest, To string }
+
+// Way says what a migration does with the receipts of script/guest_receipts.sh. Journals of release 1.0.0 have none.
+type Way string
+
+// The values of Way.
+const (
+	Away Way = "away" // each guest gets a receipt
+	Back Way = "back" // only guests that agree with their receipts move
+)
 
 // Migration has the arguments of MigrateGuests.
 type Migration struct {
@@ -89,6 +124,9 @@ type Migration struct {
 	Parallel    int  // how many guests move at a time; 0: one
 	WithDisks   bool // copy local disks
 	AlsoStopped bool // move guests that do not run, too
+
+	Way     Way
+	Timeout time.Duration // for the shutdown of a container
 }
 
 // MigrateGuests ends the node's earlier migrations, and then moves guests, in a systemd unit.
@@ -103,6 +141,10 @@ func MigrateGuests(m Migration) Op {
 	if m.AlsoStopped {
 		words = append(words, "stopped")
 	}
+	if m.Way != "" {
+		words = append(words, string(m.Way))
+	}
+	words = append(words, timeoutWords(m.Timeout)...)
 	return Op{Kind: KindMigrateGuests, Name: join(words), N: uint32(cmp.Or(m.Parallel, 1))}
 }
 
@@ -113,13 +155,17 @@ func MigrationOf(o Op) Migration {
 	for _, word := range words {
 		if guest, to, isMove := strings.Cut(word, "="); isMove {
 			m.Moves = append(m.Moves, Move{guest, to})
+		} else if seconds, isTimeout := strings.CutPrefix(word, "timeout:"); isTimeout {
+			m.Timeout, _ = time.ParseDuration(seconds + "s") // checkGuestWords allows only digits
+		} else if way := Way(word); way == Away || way == Back {
+			m.Way = way
 		}
 	}
 	return m
 }
 
 // guestWord matches a guest, a node, a move or an option.
-var guestWord = regexp.MustCompile(`^((vm|ct):\d+(=\w[\w.-]*)?|\w[\w.-]*)$`)
+var guestWord = regexp.MustCompile(`^((vm|ct):\d+(=\w[\w.-]*)?|timeout:\d+|\w[\w.-]*)$`)
 
 // checkGuestWords refuses words that would mean something else to qm, or name other files.
 func checkGuestWords(words string) error {

@@ -13,10 +13,12 @@ list_running_guests() { # paused ones too
   sed -En 's|.* 00010000 .* @/var/lib/lxc/([0-9]+)/command$|ct:\1|p' /proc/net/unix
 }
 
-# ask_vm_states: prints the JSON with which each VM answers query-status. QEMU repeats the id of the request, which is the
+# ask_vm_states [NUMBER]: prints the JSON with which each VM answers query-status. QEMU repeats the id of the request, which is the
 # guest's. A VM that does not answer is left out.
 # shellcheck disable=SC2016 # Perl, not shell
 ask_vm_states() {
+  local sockets=(/run/qemu-server/*.qmp)
+  [ $# = 0 ] || sockets=("/run/qemu-server/$1.qmp")
   perl -MIO::Socket::UNIX -e '
     $SIG{PIPE} = "IGNORE";
     $SIG{ALRM} = sub { die };
@@ -34,25 +36,35 @@ ask_vm_states() {
         }
       };
       alarm 0;
-    }' /run/qemu-server/*.qmp
+    }' "${sockets[@]}"
 }
 
-# list_guest_tasks: prints the kind, the guest's number or a dash, and the target node or a dash of each task that a reboot
-# would break. A task's name has its process id, and its log is in the folder of the last digit of its start time.
+# list_guest_tasks: prints the kind, the guest's number or a dash, and the target node or a dash of each task that is not
+# known to be harmless. A task's name has its process id, and its log is in the folder of the last digit of its start time.
 list_guest_tasks() {
-  local task is_saved pid started kind number target
+  local task is_saved pid ticks started kind number target
   [ -r /var/log/pve/tasks/active ] || return 0
   while read -r task is_saved _; do
-    IFS=: read -r _ _ pid _ started kind number _ <<<"$task"
-    [[ $is_saved == 0 && $pid =~ ^[0-9A-F]+$ && -d /proc/$((16#$pid)) ]] || continue
+    IFS=: read -r _ _ pid ticks started kind number _ <<<"$task"
+    [[ $is_saved == 0 && $pid:$ticks =~ ^[0-9A-F]+:[0-9A-F]+$ ]] || continue
+    is_same_process $((16#$pid)) $((16#$ticks)) || continue
     case $kind in
+    vncproxy | vncshell | spiceproxy | spiceshell | termproxy) ;; # a console stays open for as long as its user likes
+    aptupdate) ;;                                                 # it only fetches the lists of packages
     qmigrate | vzmigrate)
       target=$(sed -n "s/.*starting migration of .* to node '\([^']*\)'.*/\1/p" "/var/log/pve/tasks/${started: -1}/$task" 2>/dev/null)
       echo "$kind ${number:--} ${target:--}"
       ;;
-    vzdump | migrateall | qmmove | move_volume | qmclone | vzclone | qmrestore | vzrestore | ??snapshot | ??delsnapshot | ??rollback)
+    *)
       echo "$kind ${number:--} -"
       ;;
     esac
   done </var/log/pve/tasks/active
+}
+
+is_same_process() { # PID START-TICKS: after a crash, another process may have the id of a task
+  local stat fields
+  { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return
+  read -r -a fields <<<"${stat##*) }"
+  [[ ${fields[0]} != Z && ${fields[19]} == "$2" ]]
 }

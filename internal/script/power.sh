@@ -12,12 +12,13 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
     return 0 # the next steps wait for what the cluster needs
   fi
   if ! is_unit_up clusterctl-reboot; then # what was checked before may be days old
-    check_drained && check_guests_unchanged || return 1
+    check_drained || return 1
     if ! reason=$(can_ceph_spare_node); then
       fail "Ceph cannot do without this node now (ceph health detail): $reason"
       return
     fi
     ! is_unit_up corosync || note_dependents corosync # on Proxmox VE no step has stopped it
+    check_guests_unchanged || return 1
     write_lines "$ENTRY/boot" "$boot_id" || return 1
     after_disconnect reboot || return 1
   fi
@@ -37,6 +38,7 @@ op_poweroff() { # only in the boot that it has noted: a node that has been switc
   read -r boot_id </proc/sys/kernel/random/boot_id || return 1
   { read -r noted_id <"$ENTRY/boot"; } 2>/dev/null
   [[ -z $noted_id || $noted_id == "$boot_id" ]] || return 0
+  is_unit_up clusterctl-poweroff || check_guests_unchanged || return 1
   write_lines "$ENTRY/boot" "$boot_id" || return 1
   after_disconnect poweroff || return 1
 }
@@ -56,9 +58,9 @@ after_disconnect() {
 check_guests_unchanged() {
   local allowed guest task
   allowed=$(cat "$ENTRY/last-guests" 2>/dev/null) || return 0
+  task=$(list_guest_tasks) # first, or a start that ends in between would be missed
   for guest in $(list_running_guests); do
     [[ "$allowed " == *" $guest "* ]] || fail "$guest runs there now; migrate it or shut it down before you resume" || return
   done
-  task=$(list_guest_tasks)
   [ -z "$task" ] || fail "the task ${task%% *} is running there now; resume when it has ended"
 }

@@ -27,7 +27,7 @@ func (b builder) drain() []node.Step {
 			begin = slices.Concat(view.InPhase("", begin...), away)
 			view.InPhase("", wait...)
 		}
-		return slices.Concat(one.markDrained(), one.noteGuests(), begin, wait, one.shutDownGuests())
+		return slices.Concat(one.markDrained(), one.noteGuests(), begin, wait)
 	})
 }
 
@@ -250,10 +250,10 @@ func StraySteps(v *view.View, r Request) []node.Step {
 	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resource runs on %s", op.StopStrayResources())}
 }
 
-// GuestSteps wait for the tasks of Proxmox VE's guests, and fail for a guest that has arrived since the drain. They come
-// before MachineStep.
+// GuestSteps wait for the tasks of Proxmox VE's guests, shut down those that stay, and fail for one that has arrived since
+// the drain. They come before MachineStep.
 func GuestSteps(v *view.View, r Request) []node.Step {
-	return builder{v: v, Request: r}.eachNode(builder.checkGuestsGone)
+	return builder{v: v, Request: r}.eachNode(builder.clearGuests)
 }
 
 // MachineStep returns the step that reboots the machines of a request or switches them off, with the last of ops.

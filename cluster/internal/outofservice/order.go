@@ -30,6 +30,7 @@ type Request struct {
 
 	KeepsVotes bool   // with Leave or Park: quorum may still need the nodes, because they have not given up their votes
 	Updates    bool   // with Maintain: packages are installed while the node is down
+	MayStayUp  bool   // with Maintain: the machine reboots only if the updates require that
 	Stands     string // with Start: what has started stays, whatever fails later; this is the text of that commit point
 }
 

@@ -77,6 +77,9 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	if remains != nil {
 		remains.WarnOfRemains(&ps, s.Purge)
 	}
+	if remains != nil && !separates {
+		remains.WarnOfStranded(&ps, v)
+	}
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
 		p.Notes, p.Stops = slices.Clone(ps), []downtime.Stop{s.stopOf(leaving)}

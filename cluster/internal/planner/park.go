@@ -24,6 +24,7 @@ type ParkSpec struct {
 
 	WithLocalDisks bool // also migrate those of Proxmox VE's guests whose disks have to be copied
 	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
+	downtime.GuestOptions
 }
 
 // Park plans that nodes go out of service for long. A plan without steps means that they are parked already.
@@ -46,7 +47,9 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 		return p, nil
 	}
 	spec := DeleteSpec{Nodes: view.NamesOf(nodes), NoOutage: s.NoOutage}
-	options := downtime.Options{NoOutage: s.NoOutage, Migrate: true, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel}
+	options := downtime.Options{
+		NoOutage: s.NoOutage, Migrate: true, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
+	}
 	stop := pve.NewSite(v, guests).Place(downtime.Stop{Purpose: downtime.Park, Nodes: spec.Nodes, Options: options}, nil)
 	verdict.Check(&ps, v, stop)
 	checkReadyWithout(v, &ps, spec, nodes)

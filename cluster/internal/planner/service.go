@@ -33,13 +33,14 @@ type ServiceSpec struct {
 	Migrate        bool // for PowerOff and OKToStopWith: Proxmox VE's guests outside HA move away
 	WithLocalDisks bool // with Migrate, and for Drain: also those whose disks have to be copied
 	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
+	downtime.GuestOptions
 }
 
 // stopOf returns the stop of nodes that a request asks for.
 func (s ServiceSpec) stopOf(purpose downtime.Purpose, nodes []string) downtime.Stop {
 	options := downtime.Options{
 		NoOutage: s.NoOutage, Force: s.Force, PromoteTimeout: s.PromoteTimeout,
-		Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel,
+		Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
 	}
 	return downtime.Stop{Purpose: purpose, Nodes: nodes, Options: options}
 }

@@ -12,8 +12,9 @@ import (
 type GuestConfig struct {
 	ID     string // vm:101 or ct:200
 	Name   string
-	Lock   string // such as backup or migrate
-	Memory int    // in MiB
+	Lock   string   // such as backup or migrate
+	Tags   []string // in lower case
+	Memory int      // in MiB
 
 	Volumes []Volume
 	Devices []Device // what ties it to its machine
@@ -21,6 +22,7 @@ type GuestConfig struct {
 	MACs    []string // in lower case
 
 	HasHugePages bool
+	IsTemplate   bool
 	HasClipboard bool // that of VNC
 
 	cpu      virtualCPU
@@ -139,6 +141,10 @@ func (c *GuestConfig) set(key, value string) {
 	switch {
 	case key == "name" || key == "hostname":
 		c.Name = value
+	case key == "tags":
+		c.Tags = strings.FieldsFunc(strings.ToLower(value), func(r rune) bool { return strings.ContainsRune(";, ", r) })
+	case key == "template":
+		c.IsTemplate = isTrue(value)
 	case key == "lock":
 		c.Lock = value
 	case key == "memory":

@@ -142,11 +142,12 @@ func (p *placement) placeOthers(from string) {
 	guests := slices.DeleteFunc(slices.Clone(p.hostOf(from).Guests), func(g RunningGuest) bool { return p.HA.findGuest(g.ID) >= 0 })
 	slices.SortStableFunc(guests, func(a, b RunningGuest) int { return cmp.Compare(b.Needs, a.Needs) })
 	targets := slices.DeleteFunc(p.v.WritableMembers(), func(name string) bool {
-		return slices.Contains(p.stop.Nodes, name) || isOutOfService(p.v.Node(name), p.HA)
+		return slices.Contains(p.stop.Nodes, name) || isOutOfService(p.v.Node(name), p.HA) || !p.isAllowedTarget(name)
 	})
 	for _, g := range guests {
 		fate, reason := p.moving(g, from), ""
-		if p.stop.Migrate {
+		fate.IsRequested = p.isShutdownRequested(g)
+		if p.stop.Migrate && !fate.IsRequested {
 			fate.To, reason = p.chooseTarget(g, from, targets)
 		}
 		if fate.To == "" {
@@ -154,6 +155,7 @@ func (p *placement) placeOthers(from string) {
 		}
 		p.Guests = append(p.Guests, fate)
 	}
+	p.placeStopped(from, targets)
 }
 
 // isOutOfService reports whether a node is to get no guests. It must have answered.
@@ -188,6 +190,8 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	fit, reasons := p.fitting(g, from, targets, false)
 	roomy := slices.DeleteFunc(slices.Clone(fit), func(name string) bool { return p.free[name] < g.Needs })
 	switch {
+	case len(targets) == 0 && len(p.stop.To) > 0:
+		return "", "--to names no other node that is in service"
 	case len(targets) == 0:
 		return "", "no other node is in service"
 	case len(fit) == 0:
@@ -307,11 +311,4 @@ func Displaced(v *view.View, n *view.Node) map[string][]string {
 		}
 	}
 	return away
-}
-
-// IsDisplacedFromOther reports whether a guest belongs to another node than this one, from which a drain has moved it.
-func IsDisplacedFromOther(v *view.View, name, id string) bool {
-	return slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
-		return n.Name != name && n.Facts != nil && n.Facts.PVE != nil && slices.Contains(n.Facts.PVE.Displaced, id)
-	})
 }

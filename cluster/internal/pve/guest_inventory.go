@@ -26,8 +26,9 @@ type Inventory map[string]*Host
 
 // Host is one node of an Inventory.
 type Host struct {
-	Guests []RunningGuest // by ID
-	Tasks  []Task         // those that a reboot would break
+	Guests  []RunningGuest // by ID
+	Stopped []GuestConfig  // the other guests and the templates, by ID
+	Tasks   []Task         // those that are not known to be harmless
 
 	TotalMemory, FreeMemory int // in MiB
 	QEMU                    qemuVersion
@@ -204,6 +205,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		h.Guests = append(h.Guests, g)
 	}
 	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return compareGuestIDs(a.ID, b.ID) })
+	h.Stopped = stoppedAmong(configs, h.Guests)
 	return h, cmp.Or(r.Err(), processesErr, statesErr)
 }
 

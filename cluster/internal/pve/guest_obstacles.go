@@ -154,7 +154,7 @@ func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 		return "it has the local ISO " + v.Name
 	case v.InSnapshot && !keepsSnapshots && !cloudInitDrive.MatchString(v.Name):
 		return "its local disk " + v.Name + " has a snapshot"
-	case linkedClone.MatchString(v.Name):
+	case linkedClone.MatchString(v.Name) && !g.IsTemplate:
 		return "its local disk " + v.Name + " is a linked clone"
 	case owner != nil && !strings.HasSuffix(g.ID, ":"+owner[1]):
 		return "its local disk " + v.Name + " belongs to guest " + owner[1]

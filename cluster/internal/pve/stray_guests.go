@@ -88,3 +88,25 @@ func FindStrayGuests(v *view.View) problem.Problems {
 	}
 	return ps
 }
+
+// WarnOfStranded names the guests that no member could reach once the nodes have left. It is silent about a node that
+// cannot be drained any more: WarnOfRemains says how its guests are recovered.
+func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
+	for _, name := range l.names {
+		if l.pve == nil || !slices.Contains(v.WritableMembers(), name) {
+			continue
+		}
+		var ids []string
+		for _, file := range guestFiles(l.pve, name) {
+			id := guestIDOf(file)
+			if i := l.ha.findGuest(id); i < 0 || !l.ha.Guests[i].isActive() {
+				ids = append(ids, id)
+			}
+		}
+		if len(ids) > 0 {
+			slices.SortFunc(ids, compareGuestIDs)
+			ps.Warn(problem.CodeGuests, name, "to keep them in the cluster, first run "+problem.ToolCommand("drain", name, "--stopped"),
+				"this strands %s: the cluster can no longer start, stop or migrate the guests there", problem.AndList(ids))
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -70,10 +71,14 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 // MembersLeftOn returns an error for each node that was not reached, and that the others count as a member.
 func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
+	reset := ""
+	if ha := pve.ReadHA(v); len(ha.Guests) > 0 || ha.Err != nil {
+		reset = "; if HA is armed there, its watchdog resets it a minute after it has lost quorum, and its guests are not shut down"
+	}
 	for _, n := range chosen {
 		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
 			ps.Add(problem.CodeAbsent, n.Name, "switch it off on its console",
-				"it stays on: it does not answer, but was a member; the other nodes power off")
+				"it is not switched off: it does not answer, but was a member; the other nodes power off%s", reset)
 		}
 	}
 	return ps

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
 )
 
@@ -34,6 +35,7 @@ type Spec struct {
 	Migrate        bool // Proxmox VE's guests outside HA move away, and come back
 	WithLocalDisks bool // also those whose disks have to be copied
 	Parallel       int  // so many at a time; 0 means what datacenter.cfg allows
+	downtime.GuestOptions
 }
 
 // DefaultBootTimeout leaves time for guests to shut down, and for the firmware of a large server.

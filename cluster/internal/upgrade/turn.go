@@ -33,7 +33,7 @@ func newTurn(s Spec, v *view.View, f Forecast, survey Survey) turn {
 		UpdatesPacemaker: slices.ContainsFunc(f.Packages, func(p Package) bool { return strings.HasPrefix(p.Name, "pacemaker") }),
 		Options: downtime.Options{
 			NoOutage: s.NoOutage, Force: s.Force, PromoteTimeout: s.PromoteTimeout,
-			Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel,
+			Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
 		},
 	}
 	healthy := &node.Want{
@@ -41,6 +41,7 @@ func newTurn(s Spec, v *view.View, f Forecast, survey Survey) turn {
 	}
 	gone := &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline}
 	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true, Updates: len(f.Packages) > 0, Gone: gone, Back: healthy}
+	request.MayStayUp = f.Reboot == auto
 	return turn{v: v, spec: s, forecast: f, survey: survey, request: request}
 }
 

@@ -23,6 +23,10 @@ func readGuests(ctx context.Context, v *view.View, stops []downtime.Stop, nodes 
 // judgeGuests finds the guests of Proxmox VE that cannot move, and the tasks that a plan has to wait for.
 func (j *judge) judgeGuests() {
 	site := j.evidence.Guests
+	if !j.evidence.IsDuringRun && (site != nil || !j.v.IsPVE()) {
+		refusals, warnings := site.CheckGuestOptions(j.stop)
+		j.Refusals, j.Warnings = append(j.Refusals, refusals...), append(j.Warnings, warnings...)
+	}
 	if site == nil || !isAboutMachines(j.stop) {
 		return
 	}
@@ -48,6 +52,10 @@ func (j *judge) judgeGuests() {
 			j.Refusals.Add(problem.CodeHAGuest, g.From, "change that, or shut it down first: ha-manager set "+g.ID+" --state stopped",
 				"HA cannot move %s away: %s", g.ID, g.Reason)
 		case g.Effect != downtime.ShutDown || j.stop.SparesMachine:
+		case g.IsPaused && (j.stop.Drains() || g.IsRequested):
+			j.Refusals.Add(problem.CodeGuests, g.From, "resume it, hibernate it or stop it first",
+				"%s does not move, and cannot shut down because it is paused", g.ID)
+		case g.IsRequested:
 		case j.stop.Migrate:
 			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "", "%s cannot move, and is shut down: %s", g.ID, g.Reason)
 		default:

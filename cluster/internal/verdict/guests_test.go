@@ -67,7 +67,7 @@ func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
 		}
-		if i := stepWith(p, op.KindMigrateGuests); i < 0 || p.Steps[i].Do.Ops[0].Name != "vm:100=n1" || p.Check() != nil {
+		if i := stepWith(p, op.KindMigrateGuests); i < 0 || p.Steps[i].Do.Ops[0].Name != "vm:100=n1 away" || p.Check() != nil {
 			t.Errorf("%s: steps: %+v", command, p.Steps)
 		}
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// Proxmox VE's guests outside HA, and the operations of script/guest_ops.sh.
+// Proxmox VE's guests outside HA, and the operations of script/guest_ops.sh and guest_jobs.sh.
 
 const (
 	displacedPath = cluster.JournalDir + "/displaced"
@@ -26,18 +27,39 @@ type plainGuest struct {
 	isTied     bool // it has a device of its machine
 	isRunning  bool
 	hasDied    bool // with its machine, in a fault
+
+	isWantedOff bool // its owner has last asked for that
+	isMigrating bool // so it is locked
+}
+
+// receipt is that of script/guest_receipts.sh, with one home.
+type receipt struct {
+	guest       *plainGuest
+	home, place *Machine
+	isShutDown  bool
+	isOverruled bool // a task of the owner has ended what clusterctl had to take back
+}
+
+// holds reports whether a guest is as clusterctl has left it. r may be nil.
+func (r *receipt) holds(g *plainGuest) bool {
+	if r != nil && r.home.w.Broken[NoReceipts] {
+		return r.guest.id == g.id
+	}
+	return r != nil && r.guest == g && r.place == g.node && !r.isOverruled && (g.isRunning || r.isShutDown)
 }
 
 // migrationUnit is the unit clusterctl-migrate of a machine, which moves one guest at a time.
 type migrationUnit struct {
 	moves     []op.Move // the first is under way
+	way       op.Way
+	hasFailed bool
 	boot      int
 	isStopped bool
 }
 
 // addPlainGuests gives machines vm:201, vm:202, ... The name of a machine ends with ! if its guest cannot move.
 func (h *haManager) addPlainGuests(names string) {
-	h.units = map[*Machine]*migrationUnit{}
+	h.units, h.receipts = map[*Machine]*migrationUnit{}, map[string]*receipt{}
 	for i, name := range strings.Fields(names) {
 		name, isTied := strings.CutSuffix(name, "!")
 		m := h.w.machines[name]
@@ -62,8 +84,8 @@ func (h *haManager) endPlainGuests(m *Machine) {
 		case !g.isRunning:
 		case h.w.wasStruck(m) || h.nodes[m].wasReset:
 			g.hasDied = true
-		case !g.isTied && !h.mayCutOffGuests(m):
-			h.w.reportTrouble("%s is shut down with %s, although it can migrate", g.id, m.name)
+		case !h.mayCutOffGuests(m):
+			h.w.reportTrouble("%s goes down with %s, which may force it off", g.id, m.name)
 		}
 		g.isRunning = false
 	}
@@ -100,20 +122,16 @@ func (sh *shell) opAwaitTasks(o cluster.Op) error {
 
 func (sh *shell) guestRecord() string { return cluster.JournalDir + "/guests-" + sh.entry.id }
 
-func (sh *shell) opNoteGuests(o cluster.Op) error {
-	running := ""
-	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if g.isRunning {
-			running += g.id + "\n"
-		}
+// rememberGuests lists guests before they get receipts.
+func (sh *shell) rememberGuests(ids []string) error {
+	if len(ids) == 0 {
+		return nil
 	}
-	if running == "" {
-		return sh.takeQuickStep()
-	}
-	add := func(file, guests string) func() error {
+	guests := strings.Join(ids, "\n") + "\n"
+	add := func(file string) func() error {
 		return func() error { return sh.replaceFile(file, withoutWords(sh.m.File(file), guests)+guests) }
 	}
-	return runAll(add(sh.guestRecord(), running), add(displacedPath, withoutWords(running, strings.Join(op.GuestsOf(o), " "))))
+	return runAll(add(sh.guestRecord()), add(displacedPath))
 }
 
 func withoutWords(lines, words string) string {
@@ -127,19 +145,43 @@ func withoutWords(lines, words string) string {
 }
 
 func (sh *shell) opCheckNoOtherGuests(o cluster.Op) error {
-	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if g.isRunning && !slices.Contains(op.GuestsOf(o), g.id) {
-			return fmt.Errorf("the plan did not say that %s is shut down", g.id)
-		}
+	if err := sh.checkOnlyGuests(op.GuestsOf(o)); err != nil {
+		return err
 	}
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opStopGuests(o cluster.Op) error {
+func (sh *shell) checkOnlyGuests(allowed []string) error {
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		g.isRunning = g.isRunning && !slices.Contains(op.GuestsOf(o), g.id)
+		if g.isRunning && !slices.Contains(allowed, g.id) {
+			return fmt.Errorf("%s runs there now", g.id)
+		}
 	}
-	return sh.takeStep(time.Second, 3*time.Second)
+	return nil
+}
+
+func (sh *shell) opStopGuests(o cluster.Op) error {
+	if err := runAll(func() error { return sh.rememberGuests(op.GuestsOf(o)) }, sh.awaitGuestShutdown); err != nil {
+		return err
+	}
+	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
+		if !g.isRunning || !slices.Contains(op.GuestsOf(o), g.id) {
+			continue
+		}
+		if !g.isTied && !sh.w.hasHadFault(nil) {
+			sh.w.reportTrouble("%s is shut down, although it can migrate", g.id)
+		}
+		sh.w.ha.claim(g).isShutDown, g.isRunning = true, false
+	}
+	return nil
+}
+
+// claim returns the receipt for a guest that is about to be moved or shut down.
+func (h *haManager) claim(g *plainGuest) *receipt {
+	if !h.receipts[g.id].holds(g) {
+		h.receipts[g.id] = &receipt{guest: g, home: g.node, place: g.node}
+	}
+	return h.receipts[g.id]
 }
 
 func (sh *shell) opMigrateGuests(o cluster.Op) error {
@@ -150,42 +192,58 @@ func (sh *shell) opMigrateGuests(o cluster.Op) error {
 	}
 	sh.waitUntil(30*time.Minute, isIdle)
 	migration := op.MigrationOf(o)
-	dueMoves := func() (due []op.Move) {
-		for _, move := range migration.Moves {
-			isDue := func(g *plainGuest) bool {
-				return g.id == move.Guest && (g.isRunning || migration.AlsoStopped)
-			}
-			if slices.ContainsFunc(h.plainGuestsOn(m), isDue) && (!sh.isUndoing() || sh.w.machines[move.To].up) {
-				due = append(due, move)
-			}
+	unit := &migrationUnit{way: migration.Way, boot: m.boots}
+	var leaving []string
+	for _, move := range migration.Moves {
+		if !sh.isUndoing() || sh.w.machines[move.To].up {
+			unit.moves = append(unit.moves, move)
 		}
-		return due
+		if migration.Way == op.Away {
+			leaving = append(leaving, move.Guest)
+		}
 	}
-	if err := sh.takeQuickStep(); err != nil {
+	if err := runAll(sh.takeQuickStep, func() error { return sh.rememberGuests(leaving) }); err != nil {
 		return err
 	}
-	h.units[m] = &migrationUnit{moves: dueMoves(), boot: m.boots}
-	h.migrateNext(m, h.units[m])
+	h.units[m] = unit
+	h.migrateNext(m, unit)
 	sh.waitUntil(30*time.Minute, isIdle)
-	if left := dueMoves(); len(left) > 0 {
-		return fmt.Errorf("%s has not migrated", left[0].Guest)
+	if unit.hasFailed {
+		return errors.New("a guest has not migrated")
 	}
 	return nil
 }
 
 func (sh *shell) isUndoing() bool { return len(sh.nodes) == 0 }
 
+// nextGuest drops the moves that are not due, and returns the guest of the first one that is, or nil.
+func (h *haManager) nextGuest(m *Machine, u *migrationUnit) *plainGuest {
+	for ; len(u.moves) > 0; u.moves = u.moves[1:] {
+		for _, g := range h.plainGuestsOn(m) {
+			r := h.receipts[g.id]
+			isWantedBack := u.way == op.Back && r.holds(g) && r.home.name == u.moves[0].To
+			if g.id == u.moves[0].Guest && (isWantedBack || u.way == op.Away && g.isRunning) {
+				return g
+			}
+		}
+	}
+	return nil
+}
+
 // migrateNext goes on without the shell. A migration fails unless both machines have quorum at its end.
 func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
-	if len(u.moves) == 0 {
+	g := h.nextGuest(m, u)
+	if g == nil {
 		return
 	}
+	r, to := h.claim(g), h.w.machines[u.moves[0].To]
+	g.isMigrating = true
 	h.w.runAfter(4*time.Second, func() {
-		id, name := u.moves[0].Guest, u.moves[0].To
-		for _, g := range h.plainGuestsOn(m) {
-			if to := h.w.machines[name]; g.id == id && u.boot == m.boots && h.isOnline(m) && h.isOnline(to) {
-				g.node = to
-			}
+		g.isMigrating = false
+		if u.boot == m.boots && h.isOnline(m) && h.isOnline(to) {
+			g.node, r.place = to, to
+		} else {
+			u.hasFailed = true
 		}
 		if u.moves = u.moves[1:]; u.isStopped {
 			u.moves = nil
@@ -195,30 +253,35 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 }
 
 func (sh *shell) opRunGuests(o cluster.Op) error {
+	if len(op.GuestsOf(o)) == 0 {
+		return sh.takeQuickStep()
+	}
+	if err := sh.opAwaitWritable(o); err != nil {
+		return err
+	}
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if !slices.Contains(op.GuestsOf(o), g.id) {
-			continue
+		if r := sh.w.ha.receipts[g.id]; slices.Contains(op.GuestsOf(o), g.id) && r.holds(g) {
+			g.isRunning, r.isShutDown = true, false
 		}
-		if err := sh.opAwaitWritable(o); err != nil {
-			return err
-		}
-		g.isRunning = true
 	}
 	return sh.takeQuickStep()
 }
 
 func (sh *shell) opRunNotedGuests(o cluster.Op) error {
-	guests := sh.m.File(sh.guestRecord())
-	isAny := op.RunsDisplacedGuests(o)
-	if isAny {
+	h, guests := sh.w.ha, sh.m.File(sh.guestRecord())
+	if op.RunsDisplacedGuests(o) {
 		guests = sh.m.File(displacedPath)
 	}
 	if err := sh.opRunGuests(op.RunGuests(strings.Fields(guests))); err != nil || guests == "" {
 		return err
 	}
-	for _, g := range sh.w.ha.others {
-		if g.node != sh.m && (!isAny || slices.Contains(op.GuestsOf(o), g.id)) {
-			guests = withoutWords(guests, g.id)
+	for _, id := range strings.Fields(guests) {
+		switch r := h.receipts[id]; {
+		case r == nil || r.home != sh.m:
+		case r.place != sh.m && slices.ContainsFunc(h.others, r.holds):
+			guests = withoutWords(guests, id)
+		default:
+			delete(h.receipts, id)
 		}
 	}
 	return runAll(
@@ -261,10 +324,10 @@ func (p *player) undrainAtTheEnd(ctx context.Context) {
 	}
 }
 
-// judgePlainGuests checks that each guest runs on its own machine, unless it has died in a fault.
+// judgePlainGuests checks that each guest is where and how its owner wants it, unless it has died in a fault.
 func (p *player) judgePlainGuests() {
 	for _, g := range p.ha.others {
-		if (g.node != g.home || !g.isRunning && !p.ha.isFullPowerOff) && !g.hasDied {
+		if (g.node != g.home || g.isRunning == g.isWantedOff && !p.ha.isFullPowerOff) && !g.hasDied {
 			p.Trouble(fmt.Sprintf("%s of %s is on %s; it runs: %t", g.id, g.home.name, g.node.name, g.isRunning))
 		}
 	}

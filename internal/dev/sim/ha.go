@@ -49,7 +49,10 @@ type haManager struct {
 	isFullPowerOff bool
 
 	others []*plainGuest // the guests outside HA
-	units  map[*Machine]*migrationUnit
+	// areOwnersGentle keeps owners from starting guests and from moving running ones, which may pause a run.
+	areOwnersGentle bool
+	receipts        map[string]*receipt
+	units           map[*Machine]*migrationUnit
 }
 
 // haNode is what HA keeps of a machine.
@@ -58,6 +61,7 @@ type haNode struct {
 	isRestarting  bool          // the mode in lrm_status is restart: pve-ha-lrm was told to stop
 	inMaintenance bool          // maintenance mode was asked for
 	wasReset      bool          // by its watchdog, after a fault
+	rebootsInto   int           // the boot that follows a reboot which has passed its last look
 	isLeftOn      bool          // a full power-off has not reached it
 	offlineFor    time.Duration // how long it has been without quorum
 	starvedFor    time.Duration // ... while it held the watchdog

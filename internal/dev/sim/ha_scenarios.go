@@ -18,6 +18,7 @@ type haSetup struct {
 	newcomer string // vm:101 is migrated to this machine as soon as it has joined
 	backupOn string // a backup has just begun on this machine
 
+	hasOwners      bool // they change the guests outside HA: see actAsOwners
 	isFullPowerOff bool // the command shuts all guests down, and those outside HA stay off
 }
 
@@ -49,6 +50,7 @@ func haScenarios() []Scenario {
 	byHand := with("drain", Drain("n3"), mixed)
 	byHand.drains = true
 	return []Scenario{
+		with("owners", rebootAll(), haSetup{guestsOn: "n1", othersOn: "n1 n1 n2 n2! n3 n3!", hasOwners: true}),
 		byHand, with("upgrade-migrate", upgradeNodes("always", "n3"), mixed),
 		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")), noDevice,
 		ofTwo("upgrade", upgradeNodes("always", "n2")), with("upgrade", upgradeNodes("always", "n1"), haSetup{guestsOn: "n1 n3"}),
@@ -68,7 +70,7 @@ func haScenarios() []Scenario {
 }
 
 // startHA gives the world an HA that has been running for a minute. setup may be nil.
-func (w *World) startHA(setup *haSetup) {
+func (w *World) startHA(setup *haSetup, seed uint64) {
 	if setup == nil {
 		return
 	}
@@ -91,6 +93,10 @@ func (w *World) startHA(setup *haSetup) {
 	h.commands = slices.Collect(strings.Lines(setup.queued))
 	w.ha = h
 	h.runForever()
+	if setup.hasOwners {
+		h.areOwnersGentle = seed%4 == 1 // with seed 1, a scenario must go as planned
+		h.actAsOwners(ownerActions)
+	}
 	w.wakeUp()
 }
 

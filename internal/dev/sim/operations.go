@@ -215,7 +215,8 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindWarnOfOldCeph:     (*shell).opNothing, // only warns
 
 	op.KindAwaitTasks:         (*shell).opAwaitTasks,
-	op.KindNoteGuests:         (*shell).opNoteGuests,
+	op.KindNoteGuests:         (*shell).opNothing, // only journals of release 1.0.0 have it
+	op.KindAdoptGuests:        (*shell).opNothing, // ... and only its lists lack receipts
 	op.KindCheckNoOtherGuests: (*shell).opCheckNoOtherGuests,
 	op.KindStopGuests:         (*shell).opStopGuests,
 	op.KindMigrateGuests:      (*shell).opMigrateGuests,

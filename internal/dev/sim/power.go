@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/cluster"
@@ -48,8 +50,11 @@ func (sh *shell) opReboot(cluster.Op) error {
 	if m.isGoingDown {
 		return node.ErrPending
 	}
-	if err := sh.checkCephSparesNode(); err != nil {
+	if err := cmp.Or(sh.checkCephSparesNode(), sh.checkOnlyGuests(nil)); err != nil {
 		return err
+	}
+	if h := sh.w.ha; h != nil {
+		h.nodes[m].rebootsInto = m.boots + 1
 	}
 	if m.osd != nil && !m.osd.hasNoout {
 		m.w.reportTrouble("%s is rebooted without noout", m.name)
@@ -184,9 +189,12 @@ func (h *haManager) mayCutOffGuests(m *Machine) bool {
 }
 
 // noteLeftOut notes a member that a plan was made without. A full power-off goes on without it, and so takes its quorum.
-// h may be nil.
-func (h *haManager) noteLeftOut(m *Machine) {
-	if h != nil && h.isFullPowerOff && h.w.hasHadFault(m) {
+// The plan must warn of the reset. h may be nil.
+func (h *haManager) noteLeftOut(m *Machine, plan *node.Plan) {
+	warnsOfReset := func(p cluster.Problem) bool {
+		return p.Node == m.name && strings.Contains(p.Message, "its watchdog resets it")
+	}
+	if h != nil && h.isFullPowerOff && h.w.hasHadFault(m) && slices.ContainsFunc(plan.Notes, warnsOfReset) {
 		h.nodes[m].isLeftOn = true
 	}
 }

@@ -234,7 +234,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	}
 	w.Time(s.Seed)
 	defer w.Close()
-	w.startHA(sc.guests)
+	w.startHA(sc.guests, s.Seed)
 	p.playSchedule(t.Context())
 	p.judgeGuests(t.Context())
 	p.judgeRestore()
@@ -501,7 +501,7 @@ func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 	for _, m := range p.all[:p.sc.Members] {
 		if !slices.Contains(plan.NodeNames(), m.name) {
 			p.missed[m] = true
-			p.ha.noteLeftOut(m)
+			p.ha.noteLeftOut(m, plan)
 		}
 	}
 	p.mu.Unlock()

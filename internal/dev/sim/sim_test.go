@@ -167,6 +167,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoTaskWait:    "pve-guests-poweroff 1 undo",
 		sim.NoGuestStop:   "pve-guests-poweroff-all 1 undo",
 		sim.NoHAGuestStop: "pve-guests-poweroff-all 1 undo",
+		sim.NoReceipts:    "pve-guests-owners 2 undo",
 		sim.NoNameCheck:   "pve-guests-rename-same 1 undo",
 	}
 	for _, d := range sim.Defects() {

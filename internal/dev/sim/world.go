@@ -90,6 +90,7 @@ const (
 	NoTaskWait    Defect = "nobody waits for a backup"
 	NoGuestStop   Defect = "guests outside HA are not shut down before a power-off"
 	NoHAGuestStop Defect = "HA guests are not shut down before a power-off"
+	NoReceipts    Defect = "guests are taken back by their ids alone"
 	NoNameCheck   Defect = "the old name is dropped although it is also the new one"
 )
 
@@ -98,7 +99,7 @@ func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
 		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep,
 		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
-		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoNameCheck}
+		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
 }
 
 // New returns a world of machines without a cluster, for plain tests.

@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"clusterctl/cluster"
+)
+
+// The owners of the guests outside HA, who keep working during a command.
+
+const ownerActions = 8
+
+// rebootAll is `clusterctl reboot --all --migrate`.
+func rebootAll() Command {
+	return withScripts(throughClient((*cluster.Client).Reboot, cluster.RollingSpec{
+		All: true, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
+	}))
+}
+
+// actAsOwners changes so many guests, at random moments.
+func (h *haManager) actAsOwners(count int) {
+	if count == 0 {
+		return
+	}
+	h.w.runAfter(h.w.drawTime(0, 40*time.Second), func() {
+		g, target := h.others[h.w.rng.IntN(len(h.others))], h.w.all[h.w.rng.IntN(len(h.w.all))]
+		if h.takesRequests(g.node) && h.takesRequests(target) && !g.isMigrating {
+			h.changeAsOwner(g, target)
+		}
+		h.actAsOwners(count - 1)
+	})
+}
+
+// takesRequests leaves out a machine that has been told to go down. adopt_latecomers, which covers that, is not simulated.
+func (h *haManager) takesRequests(m *Machine) bool {
+	return h.isOnline(m) && h.nodes[m].rebootsInto <= m.boots
+}
+
+func (h *haManager) changeAsOwner(g *plainGuest, target *Machine) {
+	r := h.receipts[g.id]
+	isOwedAStart := r.holds(g) && r.isShutDown
+	switch h.w.rng.IntN(4) {
+	case 0: // it is destroyed, and a new one gets its id
+		isOff := h.areOwnersGentle || h.w.rng.IntN(2) == 0
+		h.others[slices.Index(h.others, g)] = &plainGuest{id: g.id, home: target, node: target, isTied: g.isTied, isRunning: !isOff, isWantedOff: isOff}
+		return
+	case 1:
+		if h.areOwnersGentle || g.isRunning {
+			return
+		}
+		g.isRunning, g.isWantedOff, g.hasDied = true, false, false
+	case 2:
+		g.isRunning, g.isWantedOff = false, true
+	default:
+		if g.node == target || g.isRunning && (g.isTied || h.areOwnersGentle) {
+			return
+		}
+		g.node, g.isWantedOff = target, g.isWantedOff || isOwedAStart
+	}
+	g.home = g.node
+	if r != nil {
+		r.isOverruled = true
+	}
+}

@@ -1,0 +1,153 @@
+# clusterctl takes back only what it did. Before it moves a guest or shuts it down, it writes a receipt that all nodes can read:
+#
+#   IDENTITY PLACES STATE SINCE HOMES
+#
+# PLACES is the node on which the guest was left, or both nodes of a migration. HOMES are the nodes that want it back, the
+# earliest first. Both are node ids with commas, so that they outlast a rename. SINCE is the time of writing. STATE is one of:
+#
+#   running, paused, stopped   as its owner had it
+#   shutdown                   clusterctl has shut it down, with one task
+#   due                        it must run, but a migration may have left it stopped or paused
+#
+# Needs: guest_state.sh ha.sh json.sh pmxcfs.sh
+
+RECEIPTS=/etc/pve/priv/clusterctl
+# The guests that this node may want back. Without the word "receipts", release 1.0.0 has written the file, and there are none.
+DISPLACED=/var/lib/clusterctl/displaced
+
+# shellcheck disable=SC2016,SC2154 # Perl, not shell; read_ha sets ha_node
+read_nodes() { # sets node_ids and own_id, and reads HA. The other functions need that
+  read_ha || fail "/etc/pve/ha cannot be read (systemctl status pve-cluster)" || return
+  node_ids=$(timeout -s KILL 10 cat /etc/pve/.members | json_rows 'my $nodes = $_->{nodelist}; map { [$_, $nodes->{$_}{id}] } keys %$nodes')
+  own_id=$(print_node_id "$ha_node")
+  [ "$own_id" != 0 ] || fail "/etc/pve/.members does not list this node (systemctl status pve-cluster)"
+}
+
+print_node_id() { # NAME: 0 for a node that is parked or removed
+  awk -v name="$1" '$1 == name { id = $2 } END { print id + 0 }' <<<"$node_ids"
+}
+
+# read_guest GUEST: sets guest_node and guest_identity, which are empty if there is no such guest, and guest_config. It also sets
+# the variables receipt_*, which are empty without a receipt.
+# shellcheck disable=SC2016 # for the inner shell
+read_guest() {
+  local answer
+  answer=$(timeout -s KILL 20 bash -ec '
+    if [ -e "$1" ]; then cat "$1"; else echo; fi
+    cd /etc/pve/nodes
+    for file in */"$2"; do
+      [ ! -e "$file" ] || sed "1F; /^\[/Q; /^#/d" "$file"
+    done
+    [ -e /etc/pve/local ]' bash "$RECEIPTS/$1" "$(print_guest_file "$1")") ||
+    fail "/etc/pve cannot be read (systemctl status pve-cluster)" || return
+  {
+    read -r receipt_identity receipt_places receipt_state receipt_since receipt_homes
+    IFS=/ read -r guest_node _
+    guest_config=$(cat)
+  } <<<"$answer"
+  [[ $receipt_since =~ ^[1-9][0-9]*$ ]] || receipt_since=0
+  guest_identity=''
+  [ -z "$guest_node" ] || guest_identity=$(print_identity | cksum | cut -d ' ' -f 1)
+}
+
+# Proxmox VE gives a freed id to the next new guest. Volumes are named after the id, so they do not tell the two apart.
+print_identity() {
+  grep -m 1 -oP '^smbios1:.*\buuid=\K[^,]+|^net\d+:.*\bhwaddr=\K[^,]+' <<<"$guest_config" ||
+    grep -E '^(hostname|name|meta):' <<<"$guest_config"
+}
+
+write_receipt() { # GUEST PLACES STATE HOMES
+  local file=$RECEIPTS/$1
+  mkdir -p "$RECEIPTS" || return
+  printf '%s %s %s %(%s)T %s\n' "$guest_identity" "$2" "$3" -1 "$4" >"$file.tmp" || return
+  mv "$file.tmp" "$file"
+}
+
+drop_receipt() { # GUEST
+  rm -f "$RECEIPTS/$1"
+}
+
+is_wanted_by() { # NODE-ID
+  [[ ,$receipt_homes, == *",$1,"* ]]
+}
+
+is_owed_a_start() {
+  [[ $receipt_state == shutdown || $receipt_state == due ]]
+}
+
+# print_change GUEST: prints how the guest differs from its receipt, if it does. Only the guest's own node knows its state.
+print_change() {
+  if [ -z "$guest_node" ]; then
+    echo 'it no longer exists'
+  elif [ "$guest_identity" != "$receipt_identity" ]; then
+    echo 'another guest has its id now'
+  elif ha_shows guest "$1"; then
+    echo 'HA manages it now'
+  elif [[ ,0,$receipt_places, != *",$(print_node_id "$guest_node"),"* ]]; then
+    echo "someone else has moved it to $guest_node"
+  elif [ "$guest_node" = "$ha_node" ]; then
+    print_local_change "$1"
+  fi
+}
+
+print_local_change() { # GUEST: the tasks show what was changed, and then changed back
+  local state tasks own_stops=0
+  state=$(print_guest_state "$1")
+  tasks=$(list_tasks_since "$1" "$receipt_since")
+  [ "$receipt_state" != shutdown ] || own_stops=1
+  if grep -qE '^(qm|vz)(destroy|create|restore) ok' <<<"$tasks"; then
+    echo 'another guest has its id now'
+  elif grep -qE '^(q|vz)migrate ok' <<<"$tasks"; then
+    echo "someone else has moved it to $guest_node"
+  elif ! is_owed_a_start; then
+    [ "$state" = "$receipt_state" ] || echo "it was $receipt_state, and is $state now"
+  elif [ "$state" = running ]; then
+    return
+  elif [ "$(grep -cE '^(qm|vz)(stop|shutdown|suspend|pause)' <<<"$tasks")" -gt "$own_stops" ]; then
+    echo "someone else has $state it"
+  elif [[ $receipt_state == shutdown && $tasks == *'start ok'* ]]; then
+    echo "it was started meanwhile, and is $state now"
+  fi
+}
+
+# claim_guest GUEST: follows read_guest, and adds this node to receipt_homes. A receipt that no longer holds does not count.
+claim_guest() {
+  if [[ -z $receipt_state || -n $(print_change "$1") ]]; then
+    receipt_state='' receipt_homes=$own_id
+  elif ! is_wanted_by "$own_id"; then
+    receipt_homes+=,$own_id
+  fi
+}
+
+# release_guest GUEST: follows read_guest for a guest that is back. Nodes that were drained before this one still want it.
+release_guest() {
+  local earlier=,$receipt_homes,
+  earlier=${earlier%%",$own_id,"*}
+  if [ -n "$earlier" ]; then
+    write_receipt "$1" "$own_id" "$(print_guest_state "$1")" "${earlier#,}"
+  else
+    drop_receipt "$1"
+  fi
+}
+
+add_lines() { # FILE LINES
+  write_lines "$1" "$(sort -u - <(cat "$1" 2>/dev/null) <<<"$2")"
+}
+
+list_guests_in() { # FILE
+  grep -sxE '(vm|ct):[0-9]+' "$1"
+}
+
+# adopt_guests FILE: writes receipts for the guests in a list of release 1.0.0, which says only that they ran on this node.
+adopt_guests() {
+  local guest created state
+  for guest in $(list_guests_in "$1"); do
+    read_guest "$guest" || return
+    [ -n "$guest_node" ] || continue
+    created=$(grep -m 1 -oP '^meta:.*\bctime=\K\d+' <<<"$guest_config")
+    [ "${created:-0}" -le "$(stat -c %Y "$1")" ] || guest_identity=unknown
+    state=running
+    [ "$guest_node" != "$ha_node" ] || state=due
+    is_wanted_by "$own_id" || write_receipt "$guest" "$(print_node_id "$guest_node")" "$state" "$own_id" || return
+  done
+}

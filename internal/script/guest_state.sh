@@ -1,0 +1,89 @@
+# What the Ops ask about the guests of this node, and lists of guests.
+# Needs: guests.sh json.sh
+
+print_guest_file() { # GUEST: its path below the directory of its node
+  case $1 in
+  vm:*) echo "qemu-server/${1#*:}.conf" ;;
+  *) echo "lxc/${1#*:}.conf" ;;
+  esac
+}
+
+list_own_guests() { # those whose configuration is on this node
+  local files
+  files=$(timeout -s KILL 10 find /etc/pve/local/ -name '[0-9]*.conf') || fail "/etc/pve cannot be read (systemctl status pve-cluster)" ||
+    return
+  sed -n 's|.*/qemu-server/\([0-9]*\)\.conf$|vm:\1|p; s|.*/lxc/\([0-9]*\)\.conf$|ct:\1|p' <<<"$files"
+}
+
+list_paused_vms() { # [NUMBER]: qm list calls them running. A VM that does not answer counts as running
+  ask_vm_states "$@" | decode_vm_states | awk '$2 ~ /^(paused|postmigrate|prelaunch)$/ { print $1 }'
+}
+
+print_guest_state() { # GUEST: running, paused or stopped
+  if ! is_listed "$1" "$(list_running_guests)"; then
+    echo stopped
+  elif [[ $1 == vm:* && -n $(list_paused_vms "${1#*:}") ]]; then
+    echo paused
+  else
+    echo running
+  fi
+}
+
+print_setting() { # GUEST KEY: the sections of snapshots do not count
+  timeout -s KILL 10 sed -n "/^\[/q; s/^$2: *//p" "/etc/pve/local/$(print_guest_file "$1")" 2>/dev/null
+}
+
+# list_tasks_since GUEST TIME: prints the kind of each task that has begun for the guest on this node, and "ok" if it has succeeded.
+list_tasks_since() {
+  local task started kind
+  grep -shoE "^UPID:([^:]*:){5}${1#*:}:[^ ]*" /var/log/pve/tasks/{index.1,index,active} | sort -u | while read -r task; do
+    IFS=: read -r _ _ _ _ started kind _ <<<"$task"
+    [[ $started =~ ^[0-9A-F]+$ && $((16#$started)) -ge $2 ]] || continue
+    if grep -sqE '^TASK (OK|WARNINGS)' "/var/log/pve/tasks/${started: -1}/$task"; then
+      kind+=' ok'
+    fi
+    echo "$kind"
+  done
+}
+
+is_listed() { # WORD LIST
+  [[ " ${2//$'\n'/ } " == *" $1 "* ]]
+}
+
+keep_listed() { # WORDS LIST: prints the words that the list has
+  local word
+  for word in $1; do
+    ! is_listed "$word" "$2" || echo "$word"
+  done
+}
+
+drop_listed() { # WORDS LIST: prints the other words
+  local word
+  for word in $1; do
+    is_listed "$word" "$2" || echo "$word"
+  done
+}
+
+on_one_line() { # WORDS
+  echo "${1//$'\n'/ }"
+}
+
+# wait_while COMMAND...: waits while the command prints what is going on. A step answers PENDING when that changes, and
+# every few seconds. A rollback sends nothing again, so it keeps waiting.
+wait_while() {
+  local first now deadline=$((SECONDS + 5))
+  [ "$phase" = 'do' ] || deadline=$((SECONDS + 1800))
+  first=$("$@") || return 1
+  now=$first
+  while [ -n "$now" ]; do
+    if [[ $phase == 'do' && ($now != "$first" || $SECONDS -ge $deadline) ]]; then
+      echo "$now" >&2
+      return "$PENDING"
+    elif [ "$SECONDS" -ge "$deadline" ]; then
+      fail "$now, after half an hour; undo again later"
+      return
+    fi
+    sleep 0.5
+    now=$("$@") || return 1
+  done
+}
