@@ -75,7 +75,7 @@ remember_guests() {
   done
   [ ! -e "$ENTRY/guests" ] || return 0 # op_noteguests has listed them
   add_lines "$ENTRY/taken" "$(cut -d = -f 1 <<<"$1")" || return
-  add_lines "$DISPLACED" "$guests"
+  [ "$guests" = receipts ] || add_lines "$DISPLACED" "$guests"
 }
 
 start_jobs() { # JOBS
