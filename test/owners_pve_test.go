@@ -45,7 +45,7 @@ func disklessVM(id int) string { return fmt.Sprintf("qm create %d --kvm 0 --memo
 func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1", 103: "n1", 104: "n1", 105: "n1"})
 	s.startContainer("n1")
-	s.on("n1", `cd /etc/pve/local/qemu-server; echo 'template: 1' >106.conf; echo 'tags: db;web' | tee -a 104.conf >>105.conf`)
+	s.on("n1", `cd /etc/pve/local/qemu-server; printf 'kvm: 0\ntemplate: 1\n' >106.conf; echo 'tags: db;web' | tee -a 104.conf >>105.conf`)
 
 	s.part("what stays behind is named", func(s guestSite) {
 		s.mentions(s.run(cli.ExitOK, "park", "n1", "--dry-run"), "out of reach while the node is off: vm:106", "--stopped")
@@ -110,7 +110,9 @@ systemd-run -p KillMode=process sh -c 'until [ -e /run/clusterctl-migrate/begun 
 	})
 	s.part("it starts only what it has shut down", func(s guestSite) {
 		s.on("n2", "qm shutdown 100")
-		s.on("n1", `qm stop 103 && systemd-run -r -p After=pve-guests.service -p KillMode=process -p "ExecStop=$(command -v qm) start 103" true`)
+		s.on("n1", `qm stop 103
+printf '#!/bin/sh\n[ "$1" != reboot ] || qm start 103\nexec /usr/bin/systemctl "$@"\n' >/usr/local/sbin/systemctl
+chmod +x /usr/local/sbin/systemctl`) // a start after the last look
 		s.mentions(s.run(cli.ExitOK, "--yes", "op", "resume"),
 			"vm:100 is left as it is: it was running, and is stopped now", "vm:103 was started while the node went down")
 		s.hasVMs(map[int]string{100: "n2 stopped", 101: "n1 stopped", 102: "n1 running", 103: "n1 running"})
