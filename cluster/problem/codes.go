@@ -74,6 +74,8 @@ const (
 	CodeHADisarmed     Code = "ha-disarmed"
 	CodeHAMaintenance  Code = "ha-maintenance"
 	CodeHAGuest        Code = "ha-guest"
+	CodeHARule         Code = "ha-rule"
+	CodeNoReplica      Code = "no-replica"
 	CodeHATimeout      Code = "ha-timeout"
 	CodeHeld           Code = "held"
 	CodeQuorum         Code = "quorum"
@@ -266,6 +268,8 @@ func CodeTable() []CodeInfo {
 		{CodeHADisarmed, Finding, "HA of Proxmox VE is disarmed: it fences no node, and recovers no guest"},
 		{CodeHAMaintenance, Finding, "a node of Proxmox VE is in HA maintenance mode"},
 		{CodeHAGuest, Finding, "an HA guest of Proxmox VE is frozen, has failed, or keeps pve-ha-lrm from stopping"},
+		{CodeHARule, Finding, "Proxmox VE's HA ignores a rule, because it conflicts with others or cannot be met"},
+		{CodeNoReplica, Refused, "a replicated guest of Proxmox VE may move to a node without a current replica"},
 		{CodeHATimeout, Refused, "corosync's token timeout and consensus are too long for the watchdog of Proxmox VE's HA"},
 		{CodeHeld, Refused, "another operation holds a node"},
 		{CodeQuorum, Refused, "a step that would cost the cluster its quorum"},

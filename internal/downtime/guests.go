@@ -40,7 +40,8 @@ type Guest struct {
 	Reason string `json:"reason,omitempty"` // why it cannot move
 
 	IsHA        bool `json:"ha,omitempty"`
-	IsRequested bool `json:"requested,omitempty"` // the admin wants it shut down
+	IsRequested bool `json:"requested,omitempty"`  // the admin wants it shut down
+	StaysAway   bool `json:"stays_away,omitempty"` // HA does not move it back
 	IsPaused    bool `json:"paused,omitempty"`
 	CopiesDisks bool `json:"copies_disks,omitempty"`
 }
@@ -59,6 +60,9 @@ func (g Guest) Describe(comesBack bool) string {
 		way = "to a node that HA chooses"
 	case g.IsHA:
 		way += " by HA"
+	}
+	if comesBack && g.StaysAway {
+		way, comesBack = way+", and stays there", false
 	}
 	if comesBack {
 		way += ", and back"

@@ -3,6 +3,7 @@
 package failure
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,8 +28,11 @@ func (s Side) Has(name string) bool { return slices.Contains(s.Nodes, name) }
 type Move struct {
 	ID   string `json:"id"`
 	From string `json:"from"`
-	To   string `json:"to"`
+	To   string `json:"to"`             // "" if Proxmox VE's HA chooses by the load at that time
 	Role string `json:"role,omitempty"` // Promoted if only that role moves
+
+	// ReplicaSeconds is the age of the replica from which a guest starts. It loses what it has written since.
+	ReplicaSeconds int64 `json:"replica_seconds,omitempty"`
 }
 
 // String is "app: n3 -> n1".
@@ -39,7 +43,23 @@ func (m Move) String() string {
 	case m.Role != "":
 		return m.ID + " (promoted): " + m.From + " -> " + m.To
 	}
-	return m.ID + ": " + m.From + " -> " + m.To
+	text := m.ID + ": " + m.From + " -> " + cmp.Or(m.To, "HA's choice")
+	if m.ReplicaSeconds > 0 {
+		text += " (replica " + DescribeAge(m.ReplicaSeconds) + " old)"
+	}
+	return text
+}
+
+// DescribeAge returns seconds as "12 min", "5 h" or "3 days". Minutes are rounded up.
+func DescribeAge(seconds int64) string {
+	const minute, hour, day = 60, 60 * 60, 24 * 60 * 60
+	switch {
+	case seconds < 2*hour:
+		return fmt.Sprintf("%d min", (seconds+minute-1)/minute)
+	case seconds < 2*day:
+		return fmt.Sprintf("%d h", seconds/hour)
+	}
+	return fmt.Sprintf("%d days", seconds/day)
 }
 
 // Stop is a resource, its promoted role or a guest that runs nowhere afterwards.

@@ -63,6 +63,7 @@ print_container_memory() { # in bytes, with cgroup v2 or v1
 }
 
 look_at_guests() {
+  look_at_ha
   run guests list_running_guests
   run vm-states ask_vm_states
   run tasks list_guest_tasks

@@ -50,6 +50,8 @@ func (w *Watch) Result(started time.Time, lacks problem.Problems) *Result {
 		return Line{subject, list(forecast), list(observed), !slices.Equal(forecast, observed)}
 	}
 	stops := whatif.Rows([]whatif.Outcome{w.Outcome})[0].Stops // those that the admin has accepted
+	moves := compare("moves", describeMoves(w.Moves), describeMoves(seen.Moves))
+	moves.Differs = !slices.Equal(describeMoves(observable(w.Moves, seen.Moves)), describeMoves(seen.Moves))
 	whole := "yes"
 	if len(lacks) > 0 {
 		whole = "no"
@@ -58,13 +60,25 @@ func (w *Watch) Result(started time.Time, lacks problem.Problems) *Result {
 		{"fault noticed", "yes", describeSeconds(seen.Noticed, "after %g s", "no"), seen.Noticed == 0},
 		compare("quorum", w.Quorate, seen.Quorate),
 		compare("fenced", w.Fenced, seen.Fenced),
-		compare("moves", describeMoves(w.Moves), describeMoves(seen.Moves)),
+		moves,
 		compare("stops", slices.Sorted(slices.Values(stops)), slices.Sorted(slices.Values(seen.Stops))),
 		{"time", describeSeconds(w.Seconds, "%g s", "-"), describeSeconds(seen.Seconds, "%g s", "-"), false},
 		{"whole again", "yes", whole, len(lacks) > 0},
 	}
 	r.AsForecast = !slices.ContainsFunc(r.Lines, func(l Line) bool { return l.Differs })
 	return r
+}
+
+// observable returns the moves of a forecast as a drill can see them. Where the forecast names no node, any is right.
+func observable(forecast, seen []failure.Move) (moves []failure.Move) {
+	for _, m := range forecast {
+		if i := slices.IndexFunc(seen, func(other failure.Move) bool { return other.ID == m.ID }); i >= 0 {
+			m.To = cmp.Or(m.To, seen[i].To)
+		}
+		m.ReplicaSeconds = 0
+		moves = append(moves, m)
+	}
+	return moves
 }
 
 // describeMoves leaves out what restarts where it is, which may happen between two looks.

@@ -85,9 +85,7 @@ func (s *Site) forecast(stop downtime.Stop, preferred []string, planned map[stri
 func (p *placement) hostOf(name string) *Host { return cmp.Or(p.Inventory[name], &Host{}) }
 
 func (p *placement) placeHAGuests(name string) {
-	online := slices.DeleteFunc(p.v.Names(), func(other string) bool {
-		return slices.Contains(p.stop.Nodes, other) || p.HA.Nodes[other] != HANode{State: "online"}
-	})
+	online := p.onlineWithout(p.stop.Nodes)
 	running := map[string]RunningGuest{}
 	for _, g := range p.hostOf(name).Guests {
 		running[g.ID] = g
@@ -104,7 +102,7 @@ func (p *placement) placeHAGuests(name string) {
 
 func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) downtime.Guest {
 	fate := p.moving(g, from)
-	fate.IsHA = true
+	fate.IsHA, fate.StaysAway = true, p.staysAway(g.ID)
 	choices, rule := p.ChoicesOfHA(g.ID, online)
 	if len(choices) == 1 {
 		fate.To = choices[0]

@@ -195,7 +195,7 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 	} {
 		files := texts{managerStatusFile: fmt.Sprintf(status, c.file[:len("vm:1")])}
 		maps.Copy(files, c.files)
-		f := siteOf(t, files, running(c.file), nil, nil).Forecast(downtime.Stop{Nodes: []string{"n1"}}, false)
+		f := siteOf(t, files, withRules(running(c.file), files[haRulesFile]), nil, nil).Forecast(downtime.Stop{Nodes: []string{"n1"}}, false)
 		if got := fates(f.Guests); got[len("vm:1 "):] != c.want {
 			t.Errorf("%q, %q: got %q, want %q", c.file, c.files, got, c.want)
 		}

@@ -38,6 +38,9 @@ type Host struct {
 	mtus           map[string]int // by interface
 	sharedKinds    []string       // of storage; only a node with plugins of other vendors is asked
 	storageReports storageReports
+
+	ha          haAnswer
+	replication replicationState
 }
 
 // RunningGuest is a guest that runs on a node.
@@ -185,6 +188,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 	for _, f := range linesOfThree(text("tasks")) {
 		h.Tasks = append(h.Tasks, Task{Kind: f[0], Number: strings.TrimPrefix(f[1], "-"), Target: strings.TrimPrefix(f[2], "-")})
 	}
+	h.ha, h.replication = parseHAAnswer(sec), parseReplicationState(sec)
 	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
 	states, statesErr := decodeByGuest[vmState](text("vm-states"))
 	configs := parseGuestConfigs(files)

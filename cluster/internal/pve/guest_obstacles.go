@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/view"
-	"clusterctl/cluster/problem"
 )
 
 // Site is what decides where a guest can run: the settings of the cluster, and its nodes. Its checks follow
@@ -18,15 +17,12 @@ type Site struct {
 
 	v          *view.View
 	storages   map[string]storage
-	replicas   map[string][]string // by the number of a guest, the nodes to which it is replicated
-	activeJobs []replication       // the jobs that are neither disabled nor being removed
-	rules      haRules
+	rules      haConfig
 	datacenter datacenter
 	offNetwork []string // the nodes without exactly one address in the migration network
-}
 
-// replication is a job of replication.cfg.
-type replication struct{ guestNumber, target string }
+	replication replication
+}
 
 // storage is an entry of storage.cfg.
 type storage struct {
@@ -48,7 +44,7 @@ func (inventory Inventory) isSharedKind(kind string) bool {
 
 // NewSite reads the settings from a node with quorum, if there is one.
 func NewSite(v *view.View, inventory Inventory) *Site {
-	s := &Site{Inventory: inventory, HA: ReadHA(v), v: v, storages: map[string]storage{}, replicas: map[string][]string{}}
+	s := &Site{Inventory: inventory, HA: ReadHA(v), v: v, storages: map[string]storage{}}
 	on := haContact(v)
 	if on == nil {
 		return s
@@ -61,15 +57,7 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 			isDisabled: isTrue(e.text("disable")), nodes: splitNodeList(e.text("nodes")), content: splitNodeList(e.text("content")),
 		}
 	}
-	for _, e := range parseEntries(p.Files["replication.cfg"]) {
-		if number, _, isJob := strings.Cut(e.id, "-"); isJob {
-			s.replicas[number] = append(s.replicas[number], e.text("target"))
-			if !isTrue(e.text("disable")) && e.text("remove_job") == "" {
-				s.activeJobs = append(s.activeJobs, replication{number, e.text("target")})
-			}
-		}
-	}
-	s.rules, s.datacenter = parseHARules(p), ParseDatacenter(p.Datacenter)
+	s.rules, s.replication, s.datacenter = s.readHAConfig(p), parseReplication(p), ParseDatacenter(p.Datacenter)
 	addrs, _ := MigrationAddrs(v, s.datacenter.ReadMigration().Network)
 	for name, found := range addrs {
 		if len(found) != 1 {
@@ -77,18 +65,6 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 		}
 	}
 	return s
-}
-
-// ReplicasOf returns the nodes that hold a copy of the guest's local disks.
-func (s *Site) ReplicasOf(id string) []string {
-	_, number, _ := strings.Cut(id, ":")
-	return s.replicas[number]
-}
-
-// keepsReplicating reports whether a job keeps a node's copy of the guest's local disks up to date.
-func (s *Site) keepsReplicating(id, target string) bool {
-	_, number, _ := strings.Cut(id, ":")
-	return slices.Contains(s.activeJobs, replication{number, target})
 }
 
 // LocalVolumes returns the volumes of a guest that only its node has.
@@ -198,7 +174,7 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 
 // whatHinders returns why a running guest cannot migrate to one node, or "". It leaves memory out.
 func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) string {
-	to, replicas := s.Inventory[name], s.ReplicasOf(g.ID)
+	to, forbidden := s.Inventory[name], s.whatReplicationForbids(g, name, isHA)
 	switch missing := s.WhatIsMissing(g.GuestConfig, name); {
 	case to == nil:
 		return name + " does not answer"
@@ -206,9 +182,9 @@ func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) s
 		return missing
 	case slices.Contains(s.offNetwork, name):
 		return name + " does not have one address in the migration network"
+	case forbidden != "":
+		return forbidden
 	case g.IsContainer():
-	case len(replicas) > 0 && !slices.Contains(replicas, name) && !isHA:
-		return "it is replicated to " + problem.AndList(replicas) + ", not to " + name
 	case to.QEMU.isBefore(g.Machine):
 		return fmt.Sprintf("%s has QEMU %s, and it needs %s", name, to.QEMU, g.Machine)
 	}

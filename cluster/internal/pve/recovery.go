@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -21,16 +22,18 @@ const (
 
 // recovery is the state of AddRecovery.
 type recovery struct {
-	Site
+	*Site
 	*failure.Effects
-	online []string       // the nodes that take guests
-	free   map[string]int // the MiB that each of them has left
+	lost    []string
+	online  []string          // the nodes that take guests
+	free    map[string]int    // the MiB that each of them has left
+	targets map[string]string // by guest, the choice of the basic scheduler
+	guesses map[string]string // by guest, the likely choice of another one
 }
 
 // AddRecovery adds what becomes of the guests when only these sides are left of the members. It asks nobody.
 func (s *Site) AddRecovery(e *failure.Effects, members []string, sides []failure.Side) {
-	r := recovery{Site: *s, Effects: e, free: map[string]int{}}
-	r.HA.Guests = slices.Clone(r.HA.Guests) // the rules for a guest depend on where earlier ones have gone
+	r := recovery{Site: s, Effects: e, free: map[string]int{}, guesses: map[string]string{}}
 	var running, quorate []string
 	resets := FindResets(s.v, sides)
 	for _, side := range sides {
@@ -53,7 +56,10 @@ func (s *Site) AddRecovery(e *failure.Effects, members []string, sides []failure
 	e.AddChecked("HA's rules and the guests' settings")
 	e.AddUntested("the watchdog and a real start of the guests")
 	r.addDoubts()
-	r.recoverAll(view.Without(members, running), len(quorate) > 0)
+	r.lost = view.Without(members, running)
+	r.targets = s.recoveryNodes(r.lost, r.online)
+	r.recoverAll(len(quorate) > 0)
+	r.addOtherFailedJobs(r.lost)
 }
 
 // FindResets returns the nodes that HA's watchdog resets, because their side has no quorum.
@@ -89,11 +95,12 @@ func (r *recovery) addDoubts() {
 }
 
 // recoverAll goes through the guests of the lost nodes in the order of HA's master.
-func (r *recovery) recoverAll(lost []string, hasQuorum bool) {
-	guests, homes := map[string]RunningGuest{}, map[string]string{}
-	for _, name := range lost {
+func (r *recovery) recoverAll(hasQuorum bool) {
+	var recovered []string
+	guests := map[string]RunningGuest{}
+	for _, name := range r.lost {
 		for _, g := range cmp.Or(r.Inventory[name], &Host{}).Guests {
-			guests[g.ID], homes[g.ID] = g, name
+			guests[g.ID] = g
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(guests)) {
@@ -109,29 +116,41 @@ func (r *recovery) recoverAll(lost []string, hasQuorum bool) {
 		case !guests[id].IsKnown:
 			r.AddUnknown("see ha-manager status", "the configuration of %s cannot be read", id)
 		default:
-			r.recoverGuest(guests[id], &r.HA.Guests[i])
+			recovered = append(recovered, id)
+			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
 		}
 	}
+	for _, risk := range r.findUnread(recovered) {
+		r.AddRisk(risk)
+	}
+	r.Flaws = append(r.Flaws, r.findDroppedRules(recovered)...)
 }
 
-// recoverGuest chooses as the basic scheduler does: the node with the fewest guests (Manager.pm, select_service_node).
-// That choice ignores disks, devices and memory.
-func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
-	choices, rule := r.ChoicesOfHA(g.ID, r.online)
+// recoverGuest judges the node that HA chooses, and those that it would choose under another load. HA ignores disks and devices.
+func (r *recovery) recoverGuest(g RunningGuest, from string) {
+	choices, _ := r.ChoicesOfHA(g.ID, r.online)
+	to := r.targets[g.ID]
 	switch {
 	case len(r.online) == 0:
 		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
 		return
-	case rule != "":
+	case !slices.Contains(r.lost, from):
+		r.addGuestDoubt(g.ID, "see ha-manager status", "HA expects %s on %s, but it runs elsewhere", g.ID, from)
+		return
+	case to == "":
+		rule := r.rules.describeRules(g.ID)
 		r.addStoppedGuest(g.ID, rule+" allows no other node", "let "+rule+" allow another node")
 		return
+	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
+		r.AddRisk(r.crowdedOut(g.ID))
 	}
-	load := func(name string) int {
-		return len(guestsWhere(r.HA.GuestsOn(name), func(g Guest) bool { return g.State != "stopped" }))
+	move := failure.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
+	if !r.hasBasicScheduler() && len(choices) > 1 {
+		r.AddUntested("the node that HA's scheduler chooses")
+		move.To, move.ReplicaSeconds = "", r.oldestReplica(g, from, choices)
+		to = r.guessByMemory(g, choices)
 	}
-	to := slices.MinFunc(choices, func(a, b string) int { return cmp.Or(cmp.Compare(load(a), load(b)), strings.Compare(a, b)) })
-	from := managed.Node
-	managed.Node = to
+	r.checkReplicas(g, from, choices)
 	if reason, remedy := r.whatKeepsDown(g, to); reason != "" {
 		r.addStoppedGuest(g.ID, reason, remedy)
 		return
@@ -158,7 +177,25 @@ func (r *recovery) recoverGuest(g RunningGuest, managed *Guest) {
 			Remedy: "add memory, or run fewer guests: HA does not check that",
 		})
 	}
-	r.Moves, r.Delay = append(r.Moves, failure.Move{ID: g.ID, From: from, To: to}), recoveryTime
+	r.Moves, r.Delay = append(r.Moves, move), recoveryTime
+}
+
+// guessByMemory stands in for the static and the dynamic scheduler. It returns the node with the most room among those where
+// the guest can start, so that the others are only doubts. A guest follows those with which it has to stay.
+func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
+	if guess := r.guesses[g.ID]; slices.Contains(choices, guess) {
+		return guess
+	}
+	guess := lowestScore(choices, func(name string) int {
+		if reason, _ := r.whatKeepsDown(g, name); reason != "" {
+			return math.MaxInt
+		}
+		return -r.free[name]
+	})
+	for _, partner := range r.rules.together[g.ID] {
+		r.guesses[partner] = guess
+	}
+	return guess
 }
 
 const howToFreeOfDevice = "use a resource mapping, or remove the device"
@@ -169,15 +206,15 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 		return missing, "give all nodes the storage, bridges and processor that it needs, or keep the guest off that node with an HA rule"
 	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
-		isReplicated := s.storages[v.Storage].kind == "zfspool" && s.keepsReplicating(g.ID, name)
 		switch {
 		case v.InSnapshot || v.IsUnused:
-		case isReplicated && !v.SkipsReplication:
 		case cloudInitDrive.MatchString(v.Name): // that drive is made anew at each start
 		case v.IsCD:
 			return "it has the local CD " + v.Name, "eject it"
 		default:
-			return fmt.Sprintf("its local disk %s is not replicated to %s", v.Name, name), "move its disks to shared storage, or replicate them"
+			if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
+				return reason, remedy
+			}
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {

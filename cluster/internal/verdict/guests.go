@@ -34,7 +34,7 @@ func (j *judge) judgeGuests() {
 		tasks, locks := site.CheckTasks(j.stop.Nodes)
 		j.Delays, j.Refusals = append(j.Delays, tasks...), append(j.Refusals, locks...)
 	}
-	forecast := site.Forecast(j.stop, j.stop.Purpose != downtime.Shutdown)
+	forecast := j.judgeHA(site, site.Forecast(j.stop, j.stop.Purpose != downtime.Shutdown))
 	for _, doubt := range forecast.Doubts {
 		if doubt.Severity == problem.Error {
 			j.Outages = append(j.Outages, Outage{Problem: doubt, Names: []string{lackOfMemory}})

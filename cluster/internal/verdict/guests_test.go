@@ -37,6 +37,7 @@ func stepWith(p *node.Plan, kind node.OpKind) int {
 func TestAnHAGuestThatCannotMoveIsRefusedAtOnce(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "ide2: local:iso/a.iso,media=cdrom", true)
 	const want = "HA cannot move vm:100 away: it has the local ISO local:iso/a.iso"
+	s.share("datacenter.cfg", "ha: shutdown_policy=migrate\n")
 	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), want)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 		_, err := s.plan(t, command, "n2", asUsual)

@@ -26,7 +26,10 @@ func newPVESite(t *testing.T, nodes int) *pveSite {
 	}}
 	s.site = &site{World: clustertest.WithPVE(t, nodes, nodes), records: map[string]string{
 		"interfaces": "vmbr0", "memory": "MemAvailable: 8388608 kB", "connection": "0 0 192.0.2.1:40000 192.0.2.9:5403",
-		"neighbours": "192.0.2.9 dev vmbr0 lladdr bc:24:11:00:00:09 REACHABLE",
+		"neighbours":        "192.0.2.9 dev vmbr0 lladdr bc:24:11:00:00:09 REACHABLE",
+		"replication":       `{"100":{"local/n1":{"last_sync":9400,"fail_count":0},"local/n3":{"last_sync":9900}}}`,
+		"replication-clock": "10000", "replication-units": "active\ninactive", "datasets": "tank\ntank/vm-100-disk-1",
+		"ha-rules": `{"rules":{"pin":{"type":"node-affinity","nodes":{"n2":{"priority":0}},"resources":{"vm:100":1},"strict":1}}}`,
 	}}
 	s.Trouble = nil
 	s.edit = func(f *node.Facts) {
@@ -55,6 +58,12 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 			}
 		}
 	}
+	replicateWith := func(record, text string) func(*pveSite) {
+		return func(s *pveSite) {
+			replicate("n1", "n3")(s)
+			s.records[record] = text
+		}
+	}
 	withArbiter := func(mac string) func(*pveSite) {
 		return func(s *pveSite) {
 			s.withDevice(t, "ffsplit")
@@ -81,6 +90,12 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 			replicate("n1", "n3")(s)
 			s.files["replication.cfg"] = strings.Replace(s.files["replication.cfg"], "\ttarget n1", "\tdisable\n\ttarget n1", 1)
 		}, []string{"not replicated to n1"}},
+		{"a job that fails", 3, replicateWith("replication", `{"100":{"local/n1":{"last_sync":1,"fail_count":2,"error":"out of space"}}}`),
+			[]string{"node n2: no", "job 100-0 to n1 fails, and the replica is 2 h old: out of space", "100-1 to n3 has not finished its first run"}},
+		{"no scheduler for jobs", 3, replicateWith("replication-units", "inactive\ninactive"),
+			[]string{"node n2: no", "(replica 10 min old)", "systemctl start pvescheduler"}},
+		{"a state of jobs that cannot be read", 3, replicateWith("replication", "{"), []string{"node n2: unknown", "100-0 to n1 is not known"}},
+		{"a replica that is gone", 3, replicateWith("datasets", "tank"), []string{"node n2: no", "n1 lacks the replica of tank:vm-100-disk-1"}},
 		{"a detached disk and a snapshot", 3, add("unused0: tank:vm-100-disk-1\n[old]\nscsi1: tank:vm-100-disk-2"), nil},
 		{"a disk that replication skips", 3, func(s *pveSite) { replicate("n1", "n3")(s); s.guest += ",replicate=0" }, []string{"not replicated"}},
 		{"a USB device", 3, add("usb0: host=1234:5678"), []string{"moves [vm:100: n2 -> n1]", "vm:100 loses usb0"}},

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/accept"
+	"clusterctl/internal/failure"
 )
 
 // Row is an outcome in words, for a table.
@@ -70,7 +71,9 @@ func (o Outcome) row() Row {
 	if o.Seconds > 0 {
 		row.Time = fmt.Sprintf("%g s", o.Seconds)
 	}
-	for _, m := range o.Moves {
+	// A table shows only the first moves, and must not hide the oldest replica.
+	oldestFirst := func(a, b failure.Move) int { return cmp.Compare(b.ReplicaSeconds, a.ReplicaSeconds) }
+	for _, m := range slices.SortedStableFunc(slices.Values(o.Moves), oldestFirst) {
 		row.Moves = append(row.Moves, m.String())
 	}
 	var reasons []string

@@ -1,0 +1,57 @@
+package pve
+
+import (
+	"slices"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
+	"clusterctl/internal/downtime"
+	"clusterctl/internal/failure"
+)
+
+// CheckMoves judges the guests that move away from some nodes by HA's settings and by their replication. It returns refusals
+// and warnings, and what is not known.
+func (s *Site) CheckMoves(leaving []string, guests []downtime.Guest, accepted *accept.List) (ps problem.Problems, risks []failure.Risk) {
+	var managed []string
+	online := s.onlineWithout(leaving)
+	for _, g := range guests {
+		if g.Effect == downtime.Stuck || g.Effect == downtime.ShutDown {
+			continue
+		}
+		targets := []string{g.To}
+		if g.IsHA {
+			managed = append(managed, g.ID)
+			targets, _ = s.ChoicesOfHA(g.ID, online)
+			s.checkReplicasOfHA(&ps, g, targets, accepted)
+		}
+		if g.IsHA && s.mayBeCrowdedOut(g.ID, leaving, online) {
+			risks = append(risks, s.crowdedOut(g.ID))
+		}
+		for _, job := range s.jobsOf(g.ID) {
+			risks = append(risks, job.unread...)
+			if fault := s.findJobFault(job, g.From); fault.Message != "" && slices.Contains(targets, job.target) {
+				ps.Warn(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
+			}
+		}
+	}
+	return ps, append(risks, s.findUnread(managed)...)
+}
+
+// checkReplicasOfHA refuses to let HA choose a node without the replica. HA ignores replicas, and forces the migration.
+func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices []string, accepted *accept.List) {
+	without := slices.DeleteFunc(choices, func(name string) bool { return s.whatEndsReplication(g.ID, name) == "" })
+	if len(without) == 0 {
+		return
+	}
+	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
+	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From, "replicate it there too, or keep it on "+holders+" with a strict HA rule or group",
+		"HA may move %s to %s, where it has no replica; that can break its replication", g.ID, problem.OrList(without))
+}
+
+func (s *Site) crowdedOut(id string) failure.Risk {
+	rule := s.rules.describeRules(id)
+	return failure.Risk{
+		Code: problem.CodeNotKnown, Subject: id, IsUnknown: true,
+		Message: rule + " may leave no node for " + id + " once the other guests have moved", Remedy: "let " + rule + " allow another node",
+	}
+}
