@@ -2,6 +2,7 @@ package pve
 
 import (
 	"cmp"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,7 +20,8 @@ type GuestConfig struct {
 	Volumes []Volume
 	Devices []Device // what ties it to its machine
 	Bridges []string
-	MACs    []string // in lower case
+	MACs    []string     // in lower case
+	Addrs   []netip.Addr // those of a container, or of cloud-init
 
 	HasHugePages bool
 	IsTemplate   bool
@@ -164,7 +166,10 @@ func (c *GuestConfig) set(key, value string) {
 		if mainOption(value, "type") == "virtio-gl" {
 			c.Devices = append(c.Devices, Device{Key: "the GPU (vga: virtio-gl)"})
 		}
+	case strings.HasPrefix(key, "ipconfig"):
+		c.addAddrs(value)
 	case netKey.MatchString(key):
+		c.addAddrs(value)
 		if bridge := option(value, "bridge"); bridge != "" {
 			c.addNIC(bridge, value)
 		}
@@ -244,4 +249,12 @@ func mainOption(list string, keys ...string) string {
 // isTrue reads a boolean as Proxmox VE does.
 func isTrue(value string) bool {
 	return slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(value))
+}
+
+func (c *GuestConfig) addAddrs(value string) {
+	for _, key := range []string{"ip", "ip6"} {
+		if prefix, err := netip.ParsePrefix(option(value, key)); err == nil {
+			c.Addrs = append(c.Addrs, prefix.Addr())
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -223,12 +224,14 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 	return "", ""
 }
 
-// FindGuest returns the running guest with a MAC address, or else with the name of a host, and its node. Both are "" if there is none.
-func (s *Site) FindGuest(mac, host string) (id, node string) {
+// FindGuest returns the running guest with a MAC address, or else with the name or address of a host, and its node.
+// Both are "" if there is none.
+func (s *Site) FindGuest(mac, host string, addr netip.Addr) (id, node string) {
 	label, _, _ := strings.Cut(host, ".")
 	for _, name := range slices.Sorted(maps.Keys(s.Inventory)) {
 		for _, g := range s.Inventory[name].Guests {
-			if slices.Contains(g.MACs, mac) || mac == "" && (strings.EqualFold(g.Name, host) || strings.EqualFold(g.Name, label)) {
+			isHost := strings.EqualFold(g.Name, host) || strings.EqualFold(g.Name, label) || slices.Contains(g.Addrs, addr)
+			if slices.Contains(g.MACs, mac) || mac == "" && isHost {
 				return g.ID, name
 			}
 		}

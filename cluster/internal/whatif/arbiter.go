@@ -98,7 +98,7 @@ func (c *cluster) findArbiterHome(guests *pve.Site) (home arbiterHome) {
 		}
 	}
 	if guests != nil && c.v.HasDevice() {
-		home.guest, home.node = guests.FindGuest(r.mac, c.conf.Quorum.Device.Host)
+		home.guest, home.node = guests.FindGuest(r.mac, c.conf.Quorum.Device.Host, r.arbiter.Addr())
 	}
 	return home
 }

@@ -84,6 +84,11 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 		{"two nodes without a third vote", 2, add(""), []string{"n1 or n2: no, quorum none, fenced the other", "[vm:100]", "qdevice add"}},
 		{"an arbiter that is a guest", 2, withArbiter("bc:24:11:00:00:01"),
 			[]string{"node n2: no, quorum none, fenced the other", "the arbiter is the guest vm:100 on n2", "outside this cluster"}},
+		{"an arbiter that is a guest behind a router", 2, func(s *pveSite) {
+			s.withDevice(t, "ffsplit")
+			s.records["neighbours"] = ""
+			s.guest += "ipconfig0: ip=192.0.2.9/28,gw=192.0.2.14"
+		}, []string{"the arbiter is the guest vm:100 on n2"}},
 		{"a local disk", 3, replicate(), []string{"node n2: no", "its local disk tank:vm-100-disk-1 is not replicated to n1"}},
 		{"a replica on one node of two", 3, replicate("n1"), []string{"node n2: unknown", "HA may also choose n3"}},
 		{"a replication job that is disabled", 3, func(s *pveSite) {
