@@ -64,7 +64,7 @@ func TestNodePVEReplication(t *testing.T) {
 	s.on("n1", "ha-manager rules remove pair")
 	s.run(cli.ExitOK, "drain", "n3", "--accept", "no-replica:vm:100")
 	s.keptRunning("n2", vm)
-	if !strings.Contains(runJob("n2"), "No common base") {
+	if !strings.Contains(runJob("n2"), `"fail_count":1`) {
 		t.Error("the job has outlived a move to a node without the replica, so the refusal is needless")
 	}
 }
