@@ -32,6 +32,7 @@ func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error
 func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	p, stop := beginDrain(&ps, s, v, downtime.Undrain, "undrain")
+	pve.CheckWayBack(&ps, v, stop.Nodes)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}

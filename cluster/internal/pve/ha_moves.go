@@ -3,6 +3,7 @@ package pve
 import (
 	"slices"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
@@ -46,6 +47,20 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
 	accepted.Refuse(ps, problem.CodeNoReplica, g.ID, g.From, "replicate it there too, or keep it on "+holders+" with a strict HA rule or group",
 		"HA may move %s to %s, where it has no replica; that can break its replication", g.ID, problem.OrList(without))
+}
+
+// CheckWayBack refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
+// if the job was made while the guest was away.
+func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string) {
+	s := NewSite(v, nil)
+	for _, g := range s.HA.Started() {
+		home := g.MaintenanceNode
+		returns := slices.Contains(nodes, home) && home != g.Node && s.HA.IsInMaintenance(home) && !s.staysAway(g.ID)
+		if reason := s.whatEndsReplication(g.ID, home); returns && reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
+			ps.Add(problem.CodeNoReplica, home, "add a replication job to "+home+", or disable its jobs for now: pvesr disable ID",
+				"HA may move %s back, which can break its replication: %s", g.ID, reason)
+		}
+	}
 }
 
 func (s *Site) crowdedOut(id string) failure.Risk {
