@@ -42,7 +42,7 @@ type haAnswer struct {
 func parseHAAnswer(sec map[string]node.Section) haAnswer {
 	r := script.NewReader(sec)
 	text := r.Optional("ha-rules", "ask pve-ha-manager")
-	answer := haAnswer{err: r.Err(), countsAllGuests: sec["ha-counts-all"].Unchecked() != ""}
+	answer := haAnswer{err: r.Err(), countsAllGuests: sec["ha-counts-all"].Unchecked() != ""} // grep fails with older versions
 	if text != "" {
 		answer.rules, answer.err = decodeHARules(text)
 	}

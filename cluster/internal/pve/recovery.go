@@ -144,6 +144,9 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 		return
 	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
 		r.AddRisk(r.crowdedOut(g.ID))
+	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
+		r.addGuestDoubt(g.ID, "list the guests that belong together in one rule", // HA does not merge all chains of rules
+			"HA starts %s apart from guests that it has to stay with, and may move them again", g.ID)
 	}
 	move := failure.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
 	if !r.hasBasicScheduler() && len(choices) > 1 {

@@ -86,7 +86,7 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 			[]string{"node n2: no, quorum none, fenced the other", "the arbiter is the guest vm:100 on n2", "outside this cluster"}},
 		{"an arbiter that is a guest behind a router", 2, func(s *pveSite) {
 			s.withDevice(t, "ffsplit")
-			s.records["neighbours"] = ""
+			s.records["neighbours"] = "192.0.2.6 dev vmbr0 lladdr bc:24:11:00:00:06 REACHABLE"
 			s.guest += "ipconfig0: ip=192.0.2.9/28,gw=192.0.2.14"
 		}, []string{"the arbiter is the guest vm:100 on n2"}},
 		{"a local disk", 3, replicate(), []string{"node n2: no", "its local disk tank:vm-100-disk-1 is not replicated to n1"}},

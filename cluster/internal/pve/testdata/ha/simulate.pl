@@ -97,6 +97,8 @@ my $run_command = PVE::HA::Sim::TestHardware->can('sim_hardware_cmd');
     return { map { ($_ => { node => $sample->{unmanaged}{$_}, state => 'started', running => 1 }) } keys %{ $sample->{unmanaged} } };
 };
 
+*PVE::Notify::common_template_data = sub { +{} }; # some versions would look up this machine's name for their mails
+
 # For speed, files stay in memory, only the chosen node has a watchdog, and a run ends soon after its last command.
 *PVE::Tools::file_get_contents = sub { $contents{ $_[0] } //= file_get_contents(@_) };
 *PVE::Tools::file_set_contents = sub { -f $_[0] or file_set_contents(@_); $contents{ $_[0] } = $_[1] };
