@@ -50,7 +50,7 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 }
 
 // CheckWayBack refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
-// if the job was made while the guest was away.
+// if the job was created after the drain.
 func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string) {
 	s := NewSite(v, nil)
 	for _, g := range s.HA.Started() {

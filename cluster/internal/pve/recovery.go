@@ -184,7 +184,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	r.Moves, r.Delay = append(r.Moves, move), recoveryTime
 }
 
-// guessByMemory stands in for the static and the dynamic scheduler. It returns the node with the most room among those where
+// guessByMemory approximates the static and the dynamic scheduler. It returns the node with the most room among those where
 // the guest can start, so that the others are only doubts. A guest follows those with which it has to stay.
 func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
 	if guess := r.guesses[g.ID]; slices.Contains(choices, guess) {
