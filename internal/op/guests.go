@@ -38,7 +38,7 @@ var guestKinds = table{
 		limit: moveLimit, remedy: "give it more time, or shut it down on its console",
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
-	KindAdoptGuests:    {file: "guest_ops.sh"},
+	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
 	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 }
@@ -52,7 +52,8 @@ func AwaitTasks(node string) Op { return Op{Kind: KindAwaitTasks, Name: node} }
 func AwaitedNodeOf(o Op) string { return o.Name }
 
 // AdoptGuests writes receipts for the guests that release 1.0.0 has remembered. It comes before other guests leave or return.
-func AdoptGuests() Op { return Op{Kind: KindAdoptGuests} }
+// Other members list the visitors, so this node remembers those only until the operation ends.
+func AdoptGuests(visitors []string) Op { return Op{Kind: KindAdoptGuests, Name: join(visitors)} }
 
 // CheckNoOtherGuests refuses if other guests run than these.
 func CheckNoOtherGuests(guests []string) Op {

@@ -62,11 +62,12 @@ print_guest_timeout() { # in seconds. Journals of release 1.0.0 have none
 # remember_guests JOBS: lists the guests that may get a receipt. One that is passed on for another node is remembered only until
 # the operation ends.
 remember_guests() {
-  local job guests=receipts
+  local job visitors guests=receipts
   [[ $1 != *=* ]] || is_listed away "$name" || return 0
-  read_nodes || return
+  visitors=$(cat "$ENTRY/visitors" 2>/dev/null)
+  [ -z "$visitors" ] || read_nodes || return
   for job in $1; do
-    if [[ $job == *=* && -e $RECEIPTS/${job%=*} ]]; then
+    if is_listed "${job%=*}" "$visitors"; then
       read_guest "${job%=*}" || return
       claim_guest "${job%=*}"
       [ "${receipt_homes%%,*}" = "$own_id" ] || continue

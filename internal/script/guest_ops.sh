@@ -37,6 +37,11 @@ op_noteguests() { # for journals of release 1.0.0
 }
 
 op_adoptguests() {
+  [ -z "$name" ] || write_lines "$ENTRY/visitors" "$name" || return 1
+  adopt_displaced
+}
+
+adopt_displaced() {
   [ -e "$DISPLACED" ] || return 0
   ! grep -qx receipts "$DISPLACED" || return 0
   op_writable && read_nodes && adopt_guests "$DISPLACED" || return 1
@@ -69,7 +74,7 @@ op_runguests() {
 op_reviveguests() {
   local guest guests left=''
   if is_listed any "$name"; then
-    op_adoptguests || return
+    adopt_displaced || return
     guests=$(list_guests_in "$DISPLACED")
   elif [ -e "$ENTRY/guests" ]; then # of op_noteguests
     op_writable && read_nodes && adopt_guests "$ENTRY/guests" || return 1

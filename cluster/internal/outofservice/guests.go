@@ -48,7 +48,8 @@ func (b builder) noteGuests() []node.Step {
 	if !b.tendsGuests() {
 		return nil
 	}
-	note := b.guarded(b.step("guests", node.ClassPrepare, "prepare the record of the guests of %s", op.AdoptGuests()))
+	visitors := b.guestsWhere(func(g downtime.Guest) bool { return g.IsMigrated() && pve.IsDisplacedFromOther(b.v, g.From, g.ID) })
+	note := b.guarded(b.step("guests", node.ClassPrepare, "prepare the record of the guests of %s", op.AdoptGuests(guestIDs(visitors))))
 	note.Undo = b.ownUndo(append([]node.Act{b.reviveAct()}, b.returnActs()...)...)
 	return view.InPhase(note.What, b.awaitTasks("tasks"), note)
 }
@@ -192,5 +193,5 @@ func (b builder) returnDisplaced() []node.Step {
 	if len(away) == 0 {
 		return steps
 	}
-	return append([]node.Step{b.step("writable", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable(), op.AdoptGuests())}, steps...)
+	return append([]node.Step{b.step("writable", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable(), op.AdoptGuests(nil))}, steps...)
 }

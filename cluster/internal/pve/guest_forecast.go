@@ -310,3 +310,10 @@ func Displaced(v *view.View, n *view.Node) map[string][]string {
 	}
 	return away
 }
+
+// IsDisplacedFromOther reports whether a guest belongs to another node than this one, from which a drain has moved it.
+func IsDisplacedFromOther(v *view.View, name, id string) bool {
+	return slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
+		return n.Name != name && n.Facts != nil && n.Facts.PVE != nil && slices.Contains(n.Facts.PVE.Displaced, id)
+	})
+}
