@@ -116,6 +116,7 @@ chmod +x /usr/local/sbin/systemctl`) // a start after the last look
 		s.mentions(s.run(cli.ExitOK, "--yes", "op", "resume"),
 			"vm:100 is left as it is: it was running, and is stopped now", "vm:103 was started while the node went down")
 		s.hasVMs(map[int]string{100: "n2 stopped", 101: "n1 stopped", 102: "n1 running", 103: "n1 running"})
+		s.t.Log(s.on("n1", "cat /var/log/pve/tasks/index; stat -c %y /var/lib/clusterctl/done/*/boot; systemctl show -p UserspaceTimestamp"))
 		s.remembersNoGuests()
 	})
 }

@@ -11,7 +11,8 @@ op_reboot() { # succeeds only in another boot than the one that it has noted, or
     while_connected await_boot
     return 0 # the next steps wait for what the cluster needs
   fi
-  if ! is_unit_up clusterctl-reboot; then # what was checked before may be days old
+  if ! is_unit_up clusterctl-reboot && [[ -z $noted_id || $(systemctl is-system-running) != stopping ]]; then
+    # What was checked before may be days old. adopt_latecomers takes the time of this look from the file.
     check_drained || return 1
     if ! reason=$(can_ceph_spare_node); then
       fail "Ceph cannot do without this node now (ceph health detail): $reason"

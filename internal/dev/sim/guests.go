@@ -40,8 +40,8 @@ type receipt struct {
 	isOverruled bool // a task of the owner has ended what clusterctl had to take back
 }
 
-// holds reports whether a guest is as clusterctl has left it. r may be nil.
-func (r *receipt) holds(g *plainGuest) bool {
+// agreesWith reports whether a guest is as clusterctl has left it. r may be nil.
+func (r *receipt) agreesWith(g *plainGuest) bool {
 	if r != nil && r.home.w.Broken[NoReceipts] {
 		return r.guest.id == g.id
 	}
@@ -171,14 +171,14 @@ func (sh *shell) opStopGuests(o cluster.Op) error {
 		if !g.isTied && !sh.w.hasHadFault(nil) {
 			sh.w.reportTrouble("%s is shut down, although it can migrate", g.id)
 		}
-		sh.w.ha.claim(g).isShutDown, g.isRunning = true, false
+		sh.w.ha.claimGuest(g).isShutDown, g.isRunning = true, false
 	}
 	return nil
 }
 
-// claim returns the receipt for a guest that is about to be moved or shut down.
-func (h *haManager) claim(g *plainGuest) *receipt {
-	if !h.receipts[g.id].holds(g) {
+// claimGuest returns the receipt for a guest that is about to be moved or shut down.
+func (h *haManager) claimGuest(g *plainGuest) *receipt {
+	if !h.receipts[g.id].agreesWith(g) {
 		h.receipts[g.id] = &receipt{guest: g, home: g.node, place: g.node}
 	}
 	return h.receipts[g.id]
@@ -221,7 +221,7 @@ func (h *haManager) nextGuest(m *Machine, u *migrationUnit) *plainGuest {
 	for ; len(u.moves) > 0; u.moves = u.moves[1:] {
 		for _, g := range h.plainGuestsOn(m) {
 			r := h.receipts[g.id]
-			isWantedBack := u.way == op.Back && r.holds(g) && r.home.name == u.moves[0].To
+			isWantedBack := u.way == op.Back && r.agreesWith(g) && r.home.name == u.moves[0].To
 			if g.id == u.moves[0].Guest && (isWantedBack || u.way == op.Away && g.isRunning) {
 				return g
 			}
@@ -236,7 +236,7 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 	if g == nil {
 		return
 	}
-	r, to := h.claim(g), h.w.machines[u.moves[0].To]
+	r, to := h.claimGuest(g), h.w.machines[u.moves[0].To]
 	g.isMigrating = true
 	h.w.runAfter(4*time.Second, func() {
 		g.isMigrating = false
@@ -260,7 +260,7 @@ func (sh *shell) opRunGuests(o cluster.Op) error {
 		return err
 	}
 	for _, g := range sh.w.ha.plainGuestsOn(sh.m) {
-		if r := sh.w.ha.receipts[g.id]; slices.Contains(op.GuestsOf(o), g.id) && r.holds(g) {
+		if r := sh.w.ha.receipts[g.id]; slices.Contains(op.GuestsOf(o), g.id) && r.agreesWith(g) {
 			g.isRunning, r.isShutDown = true, false
 		}
 	}
@@ -278,7 +278,7 @@ func (sh *shell) opRunNotedGuests(o cluster.Op) error {
 	for _, id := range strings.Fields(guests) {
 		switch r := h.receipts[id]; {
 		case r == nil || r.home != sh.m:
-		case r.place != sh.m && slices.ContainsFunc(h.others, r.holds):
+		case r.place != sh.m && slices.ContainsFunc(h.others, r.agreesWith):
 			guests = withoutWords(guests, id)
 		default:
 			delete(h.receipts, id)

@@ -39,7 +39,7 @@ func (h *haManager) takesRequests(m *Machine) bool {
 
 func (h *haManager) changeAsOwner(g *plainGuest, target *Machine) {
 	r := h.receipts[g.id]
-	isOwedAStart := r.holds(g) && r.isShutDown
+	isOwedAStart := r.agreesWith(g) && r.isShutDown
 	switch h.w.rng.IntN(4) {
 	case 0: // it is destroyed, and a new one gets its id
 		isOff := h.areOwnersGentle || h.w.rng.IntN(2) == 0
