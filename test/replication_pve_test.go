@@ -11,7 +11,7 @@ import (
 )
 
 // prepareForReplication adds the storage tank, over a stand-in for zfs whose volumes are files. Jobs run only when the test
-// runs them, so the scheduler and its calendar do nothing.
+// runs them, so the scheduler and its calendar do nothing. A migration mirrors the whole disk: only Proxmox's QEMU can mirror by a bitmap.
 func (s pveSite) prepareForReplication() {
 	s.t.Helper()
 	s.each(func(n *lab.Node) error { return n.CopyIn("testdata/pve/zfs.sh", "/usr/sbin/zfs") })
@@ -22,6 +22,7 @@ mkdir -p /tank /dev/zvol /var/log/pve/replicate
 ln -s /tank /dev/zvol/tank
 cd /usr/share/perl5
 sed -i 's/if -b /if -f /; s/host_device/file/' PVE/Storage/ZFSPoolPlugin.pm
+sed -i 's/if (defined($src_bitmap))/if (0)/' PVE/QemuServer/BlockJob.pm
 echo 'package Proxmox::RS::CalendarEvent; sub new { bless {} } sub compute_next_event { 1 } 1' >Proxmox/RS/CalendarEvent.pm
 systemctl restart pve-ha-lrm
 systemctl -q is-active pvescheduler || systemd-run -q --unit pvescheduler sleep infinity`)

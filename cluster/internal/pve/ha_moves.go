@@ -40,7 +40,7 @@ func (s *Site) CheckMoves(leaving []string, guests []downtime.Guest, accepted *a
 
 // checkReplicasOfHA refuses to let HA choose a node without the replica. HA ignores replicas, and forces the migration.
 func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices []string, accepted *accept.List) {
-	without := slices.DeleteFunc(choices, func(name string) bool { return s.whatEndsReplication(g.ID, name) == "" })
+	without := slices.DeleteFunc(slices.Clone(choices), func(name string) bool { return s.whatEndsReplication(g.ID, name) == "" })
 	if len(without) == 0 {
 		return
 	}

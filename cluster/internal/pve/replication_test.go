@@ -1,6 +1,9 @@
 package pve
 
 import (
+	"fmt"
+	"maps"
+	"os"
 	"strings"
 	"testing"
 
@@ -29,6 +32,34 @@ func TestHAMustNotReturnAGuestToANodeWithoutItsReplica(t *testing.T) {
 		CheckWayBack(&ps, siteOf(t, texts{managerStatusFile: away, "replication.cfg": "local: 1-0\n\t" + job}, nil, nil, nil).v, []string{"n1"})
 		if len(ps) != want {
 			t.Errorf("%q: got %v", job, ps)
+		}
+	}
+}
+
+// The states are those that pvesr has written after a run that succeeded, and after one that failed.
+func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/ha/replication-states.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sound, failed, _ := strings.Cut(string(recorded), "\n")
+	files := texts{
+		haGroupsFile: "group: pair\n\tnodes n1,n3\n", haResourcesFile: "vm: 100\n\tgroup pair\n",
+		"replication.cfg": "local: 100-0\n\ttarget n3\n",
+	}
+	files[managerStatusFile] = strings.Replace(twoHAGuests, "vm:1", "vm:100", 1)
+	for state, want := range map[string]string{
+		sound: "[]", failed: "[the replication job 100-0 to n3 fails, and the replica is 6 min old: a command failed: exit code 255]",
+	} {
+		n1 := running("vm:100\nvirtio1: tank:vm-100-disk-0")
+		maps.Copy(n1, texts{"replication": state, "replication-clock": "1798453000", "replication-units": "active"})
+		s := siteOf(t, files, n1, nil, texts{"datasets": "tank/vm-100-disk-0"})
+		e := lose(s, "n1")
+		if got := fmt.Sprint(e.Moves, e.Unknown, e.Harms); got != "[vm:100: n1 -> n3 (replica 6 min old)] [] "+want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		if warnings, _ := s.CheckMoves(migrateN1.Nodes, s.Place(migrateN1, nil).Guests, nil); len(warnings) != len(e.Harms) {
+			t.Errorf("with %s, a drain says %v", want, warnings)
 		}
 	}
 }
