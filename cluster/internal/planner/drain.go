@@ -40,6 +40,13 @@ func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	return p, nil
 }
 
+// checkReturnOfGuests is for a start, which ends any drain that the admin has not asked for.
+func checkReturnOfGuests(ps *problem.Problems, v *view.View, n *view.Node) {
+	if n.Facts.IsDrained && !n.Facts.IsDrainedByHand {
+		pve.CheckWayBack(ps, v, []string{n.Name})
+	}
+}
+
 // beginDrain returns a plan without steps. The nodes must be members of a cluster with quorum.
 func beginDrain(ps *problem.Problems, s ServiceSpec, v *view.View, purpose downtime.Purpose, verb string) (*node.Plan, downtime.Stop) {
 	chosen := ChooseNodes(s, ps, v, verb)

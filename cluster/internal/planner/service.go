@@ -114,6 +114,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			continue
 		}
 		files.Check(&ps, n)
+		checkReturnOfGuests(&ps, v, n)
 		nodes = append(nodes, n.Name)
 		if view.IsActive(n) {
 			continue

@@ -52,15 +52,36 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 // CheckWayBack refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
 // if the job was created after the drain.
 func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string) {
+	if !v.IsQuorate() { // no job can be changed, and the nodes are needed
+		return
+	}
 	s := NewSite(v, nil)
+	returning := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !s.HA.IsInMaintenance(name) })
+	online := append(s.onlineWithout(nil), returning...)
 	for _, g := range s.HA.Started() {
-		home := g.MaintenanceNode
-		returns := slices.Contains(nodes, home) && home != g.Node && s.HA.IsInMaintenance(home) && !s.staysAway(g.ID)
-		if reason := s.whatEndsReplication(g.ID, home); returns && reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
-			ps.Add(problem.CodeNoReplica, home, "add a replication job to "+home+", or disable its jobs for now: pvesr disable ID",
-				"HA may move %s back, which can break its replication: %s", g.ID, reason)
+		if !slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) || s.staysAway(g.ID) {
+			continue
+		}
+		choices := s.rules.asWritten(g.ID).choices(s.HA, g.ID, online)
+		for _, name := range returning {
+			isTarget := slices.Contains(choices, name) && !slices.Contains(choices, g.Node)
+			if reason := s.whatEndsReplication(g.ID, name); isTarget && reason != "" {
+				ps.Add(problem.CodeNoReplica, name, "add a replication job to "+name+", or disable its jobs for now: pvesr disable ID",
+					"HA may move %s there, which can break its replication: %s", g.ID, reason)
+			}
 		}
 	}
+}
+
+// asWritten returns a guest's own group or node rule, for plans that do not ask HA which rules are in force.
+func (c haConfig) asWritten(id string) haRules {
+	affinity := c.affinity[id]
+	for _, e := range c.written[id] {
+		if e.kind == "node-affinity" && e.text("affinity") != "negative" {
+			affinity = nodeAffinity{parsePriorities(e.text("nodes")), isTrue(e.text("strict"))}
+		}
+	}
+	return haRules{affinity: map[string]nodeAffinity{id: affinity}}
 }
 
 func (s *Site) crowdedOut(id string) failure.Risk {

@@ -49,10 +49,10 @@ var (
 	}, map[string][]string{"ha": {"basic", "static", "dynamic"}}}
 
 	replicationSettings = fileSettings{failure.Settings{
-		Kind: "setting", Modelled: []string{"type", "target", "disable", "remove_job"},
+		Kind: "setting", Modelled: []string{"type", "target", "schedule", "disable", "remove_job"},
 		Harmless: map[string]string{
 			"comment": onlyAComment, "source": "it follows the guest",
-			"schedule": "it shows in the age of the replica", "rate": "it shows in the age of the replica",
+			"rate": "it shows in the age of the replica",
 		},
 	}, map[string][]string{"type": {"local"}, "remove_job": {"local", "full"}}}
 )

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -26,6 +27,7 @@ type replication struct {
 // replicationJob is an entry of replication.cfg.
 type replicationJob struct {
 	id, guestNumber, target    string
+	longestPause               time.Duration // between two runs
 	isDisabled, isBeingRemoved bool
 	unread                     []failure.Risk
 }
@@ -42,6 +44,7 @@ func parseReplication(p *node.PVE) replication {
 			r.jobs[m[1]] = append(r.jobs[m[1]], replicationJob{
 				id: e.id, guestNumber: m[1], target: e.text("target"), isDisabled: isTrue(e.text("disable")),
 				isBeingRemoved: e.text("remove_job") != "", unread: replicationSettings.unread("the replication job "+e.id, e.options()),
+				longestPause: longestPause(e.text("schedule")),
 			})
 		}
 	}
@@ -51,6 +54,27 @@ func parseReplication(p *node.PVE) replication {
 		}
 	}
 	return r
+}
+
+// These match calendar events that have only minutes, only a time, or no date.
+var (
+	hourlyEvent = regexp.MustCompile(`^(minutely|hourly|(\*:)?[\d*/,.]*)$`)
+	dailyEvent  = regexp.MustCompile(`^(daily|[\d*/,.:]+)$`)
+	weeklyEvent = regexp.MustCompile(`^(weekly|((mon|tue|wed|thu|fri|sat|sun)([a-z]*day)?[,.]*)+( +[\d*/,.:]+)?)$`)
+)
+
+// longestPause returns an upper bound for the time between two runs. The default schedule is */15.
+func longestPause(schedule string) time.Duration {
+	const day = 24 * time.Hour
+	switch event := strings.TrimSuffix(strings.ToLower(schedule), " utc"); {
+	case hourlyEvent.MatchString(event):
+		return time.Hour
+	case dailyEvent.MatchString(event):
+		return day
+	case weeklyEvent.MatchString(event):
+		return 7 * day
+	}
+	return 366 * day
 }
 
 // replicationState is what one node knows about the jobs of its guests, and which replicas it has.
@@ -68,6 +92,7 @@ type replicationState struct {
 type jobState struct {
 	LastSync json.Number `json:"last_sync"` // when the last run began that has succeeded
 	Failures json.Number `json:"fail_count"`
+	Seconds  json.Number `json:"duration"` // of the last run that has ended
 	Error    string      `json:"error"`
 }
 
@@ -97,6 +122,12 @@ func (s replicationState) age(job replicationJob) int64 {
 		return 0
 	}
 	return max(s.now-last, 1)
+}
+
+// isOverdue finds a job that hangs, which counts no failure. It allows for the last run, the present one, and an hour for other jobs.
+func (s replicationState) isOverdue(job replicationJob) bool {
+	took, _ := s.of(job).Seconds.Float64()
+	return float64(s.age(job)) > (job.longestPause+time.Hour).Seconds()+2*took
 }
 
 func (s *Site) replicationOn(name string) replicationState {
@@ -199,6 +230,9 @@ func (s *Site) findJobFault(job replicationJob, source string) failure.Risk {
 	case !state.isScheduled:
 		fault.Message = fmt.Sprintf("%s does not run without pvescheduler, and %s", name, replica)
 		fault.Remedy = "start it: " + view.CommandOnNode(s.v.Node(source), "systemctl start pvescheduler")
+	case state.isOverdue(job):
+		fault.Message = fmt.Sprintf("%s is overdue, and %s", name, replica)
+		fault.Remedy = "look for a job that hangs: " + view.CommandOnNode(s.v.Node(source), "pvesr status")
 	case state.age(job) == 0:
 		fault.Message, fault.IsFault = name+" has not finished its first run", false
 	default:

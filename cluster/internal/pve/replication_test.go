@@ -36,6 +36,29 @@ func TestHAMustNotReturnAGuestToANodeWithoutItsReplica(t *testing.T) {
 	}
 }
 
+func TestAPriorityAlsoDrawsAGuestBack(t *testing.T) {
+	for nodes, want := range map[string]int{"n1:2,n2": 1, "n1,n2": 0} {
+		var ps problem.Problems
+		CheckWayBack(&ps, siteOf(t, texts{
+			managerStatusFile: strings.Replace(twoHAGuests, "online", "maintenance", 1), "replication.cfg": "local: 2-0\n\ttarget n3",
+			haRulesFile: "node-affinity: a\n\tresources vm:2\n\tnodes " + nodes,
+		}, nil, nil, nil).v, []string{"n1"})
+		if len(ps) != want {
+			t.Errorf("%s: got %v", nodes, ps)
+		}
+	}
+}
+
+func TestTheLongestPauseOfASchedule(t *testing.T) {
+	for schedule, hours := range map[string]float64{
+		"": 1, "*/30": 1, "*/2:00": 24, "2,22:30": 24, "mon..fri 7..18:00/15": 168, "sun 01:00": 168, "monthly": 8784, "sat *-1..7 15:00": 8784,
+	} {
+		if got := longestPause(schedule); got.Hours() != hours {
+			t.Errorf("%q: got %v", schedule, got)
+		}
+	}
+}
+
 // The states are those that pvesr has written after a run that succeeded, and after one that failed.
 func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/ha/replication-states.jsonl")

@@ -97,6 +97,7 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 		}, []string{"not replicated to n1"}},
 		{"a job that fails", 3, replicateWith("replication", `{"100":{"local/n1":{"last_sync":1,"fail_count":2,"error":"out of space"}}}`),
 			[]string{"node n2: no", "job 100-0 to n1 fails, and the replica is 2 h old: out of space", "100-1 to n3 has not finished its first run"}},
+		{"a job that hangs", 3, replicateWith("replication-clock", "20000"), []string{"node n2: no", "100-0 to n1 is overdue"}},
 		{"no scheduler for jobs", 3, replicateWith("replication-units", "inactive\ninactive"),
 			[]string{"node n2: no", "(replica 10 min old)", "systemctl start pvescheduler"}},
 		{"a state of jobs that cannot be read", 3, replicateWith("replication", "{"), []string{"node n2: unknown", "100-0 to n1 is not known"}},
