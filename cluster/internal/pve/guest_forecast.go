@@ -113,7 +113,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) d
 	if !g.IsKnown {
 		return fate
 	}
-	if reason := p.whatTies(g, p.hostOf(from), true); reason != "" {
+	if reason := p.whatTies(g, true); reason != "" {
 		return staying(fate, downtime.Stuck, reason)
 	}
 	fit, reasons := p.fitting(g, from, choices, true)
@@ -174,7 +174,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 		}
 		targets = []string{was.To}
 	}
-	switch reason := p.whatTies(g, p.hostOf(from), false); {
+	switch reason := p.whatTies(g, false); {
 	case reason != "":
 		return "", reason
 	case !slices.Contains(p.v.WritableMembers(), from):

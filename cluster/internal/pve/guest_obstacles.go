@@ -81,7 +81,7 @@ func (s *Site) hasLocalDisks(c GuestConfig) bool {
 
 // whatTies returns why a running guest cannot migrate to any node, or "". HA forces its migrations, and so
 // leaves USB devices and ports behind.
-func (s *Site) whatTies(g RunningGuest, _ *Host, isHA bool) string {
+func (s *Site) whatTies(g RunningGuest, isHA bool) string {
 	if !g.IsKnown {
 		return "its configuration cannot be read"
 	}
