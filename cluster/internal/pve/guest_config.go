@@ -34,7 +34,7 @@ type GuestConfig struct {
 	pending  *GuestConfig // what changes at its next start; nil: nothing
 }
 
-// nicMTU is the MTU of a guest's NIC. With 0 or 1, the NIC takes that of its bridge when the guest starts.
+// nicMTU is the MTU of a guest's NIC. 0 is not set. With 1, the NIC takes that of its bridge when the guest starts.
 type nicMTU struct {
 	bridge string
 	bytes  int

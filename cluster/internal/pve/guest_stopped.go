@@ -64,6 +64,9 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 		offline.free[name] = max(free, 0)
 	}
 	g.HasClipboard = false
+	if g.cpu.isHost() { // it takes whichever processor it starts on
+		g.cpu.kind = ""
+	}
 	return offline.chooseTarget(g, from, targets)
 }
 

@@ -138,9 +138,11 @@ func (d *guestDoubts) mayChangeVendor() bool {
 
 // checkInheritedMTUs finds the NICs that may have taken a larger MTU from their bridge than a target allows. A live migration keeps it.
 func (d *guestDoubts) checkInheritedMTUs() {
+	inheritsByDefault := !d.from.QEMU.isBefore(qemuVersion{10, 0}) // since Proxmox VE 9
 	for _, nic := range d.guest.mtus {
 		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
-		if nic.bytes <= 1 && len(names) > 0 {
+		inherits := nic.bytes == 1 || nic.bytes == 0 && inheritsByDefault
+		if inherits && len(names) > 0 {
 			d.add("give the bridge the same MTU on all nodes", "%s may use the MTU of %s, which is smaller on %s",
 				d.guest.ID, nic.bridge, phrase.ShortList(names))
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/internal/downtime"
 	"clusterctl/internal/failure"
 )
 
@@ -129,6 +130,23 @@ func TestALiveMigrationKeepsTheMTUOfTheBridge(t *testing.T) {
 		if risks, _ := s.MigrationRisks(guests, migrateN1.Nodes); len(risks) != want || guests[0].To != "n2" {
 			t.Errorf("%s: got %v and %v", nic, guests, risks)
 		}
+	}
+}
+
+func TestANICOfProxmoxVE8DoesNotInheritItsMTU(t *testing.T) {
+	n1 := running("vm:1\nnet0: virtio,bridge=vmbr0")
+	n1["mtus"], n1["qemu"] = "/sys/class/net/vmbr0/mtu:9000", "version 9.2.0"
+	s := siteOf(t, nil, n1, texts{"mtus": "/sys/class/net/vmbr0/mtu:1500"})
+	if risks, _ := s.MigrationRisks(s.Place(migrateN1, nil).Guests, migrateN1.Nodes); len(risks) != 0 {
+		t.Errorf("got %v", risks)
+	}
+}
+
+func TestAStoppedVMWithTheHostsCPUMovesToAnyProcessor(t *testing.T) {
+	n1, stop := running("vm:1\ncpu: host"), migrateN1
+	n1["guests"], stop.Purpose, stop.Stopped = "", downtime.Drain, true
+	if guests := siteOf(t, nil, n1, texts{"cpu": epyc}).Place(stop, nil).Guests; len(guests) != 1 || guests[0].To != "n2" {
+		t.Errorf("got %+v", guests)
 	}
 }
 
