@@ -52,7 +52,7 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.mentions(s.run(cli.ExitOK, "delnode", "n1", "--dry-run"), "this strands vm:100, vm:101", "drain n1 --stopped")
 	})
 	s.part("drain with --to, --shutdown and --stopped", func(s guestSite) {
-		s.run(cli.ExitOK, "drain", "n1", "--to", "n2", "--shutdown", "103", "--shutdown", "tag:db", "--stopped", "--parallel", "2")
+		s.run(cli.ExitOK, "-y", "drain", "n1", "--to", "n2", "--shutdown", "103", "--shutdown", "tag:db", "--stopped", "--parallel", "2")
 		s.hasVMs(map[int]string{100: "n2 running", 101: "n2 running", 102: "n2 running", 103: "n1 stopped", 104: "n1 stopped", 106: "n2 stopped"})
 		s.awaitStarts("n2", 2)
 	})
@@ -68,7 +68,7 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.remembersNoGuests()
 	})
 	s.part("a slow guest is not forced off", func(s guestSite) {
-		s.mentions(s.run(cli.ExitPartial, "drain", "n2", "--shutdown", "100", "--guest-timeout", "2s"), "vm:100 has not shut down", "not forced off")
+		s.mentions(s.run(cli.ExitPartial, "-y", "drain", "n2", "--shutdown", "100", "--guest-timeout", "2s"), "vm:100 has not shut down", "not forced off")
 		s.hasVMs(map[int]string{100: "n2 running"})
 		s.on("n2", "kill $(cat /run/qemu-server/100.pid)") // it has finished at last
 		s.run(cli.ExitOK, "--yes", "op", "resume")
@@ -116,7 +116,6 @@ chmod +x /usr/local/sbin/systemctl`) // a start after the last look
 		s.mentions(s.run(cli.ExitOK, "--yes", "op", "resume"),
 			"vm:100 is left as it is: it was running, and is stopped now", "vm:103 was started while the node went down")
 		s.hasVMs(map[int]string{100: "n2 stopped", 101: "n1 stopped", 102: "n1 running", 103: "n1 running"})
-		s.t.Log(s.on("n1", "cat /var/log/pve/tasks/index; stat -c %y /var/lib/clusterctl/done/*/boot; systemctl show -p UserspaceTimestamp"))
 		s.remembersNoGuests()
 	})
 }

@@ -70,11 +70,15 @@ func (a *app) changeDrain(c *cobra.Command, verb string, s cluster.ServiceSpec, 
 		return err
 	}
 	t, err := callCluster(c.Context(), a, withRequest(call, s), func(ctx context.Context, t *cluster.Task) error {
-		if t.Plan.Outages == nil || len(t.Plan.Outages.Names) == 0 || a.dryRun {
+		hasOutages := t.Plan.Outages != nil && len(t.Plan.Outages.Names) > 0
+		if !hasOutages && guestWarning(t.Plan) == "" || a.dryRun {
 			return a.askAboutStranded(ctx, t)
 		}
 		if err := a.canAsk("a drain that stops something"); err != nil {
 			return err
+		}
+		if !hasOutages {
+			return a.askToContinue(ctx, guestWarning(t.Plan)+"Drain "+cli.Clean(nodesText(s.Nodes))+"?")
 		}
 		return a.askToContinue(ctx, "Not everything can move. Drain "+cli.Clean(nodesText(s.Nodes))+" all the same?")
 	})

@@ -17,6 +17,7 @@ const (
 	KindNoteGuests         Kind = "noteguests"
 	KindAdoptGuests        Kind = "adoptguests"
 	KindStopGuests         Kind = "stopguests"
+	KindCheckGuestsAlive   Kind = "aliveguests"
 	KindRunGuests          Kind = "runguests"
 	KindRunNotedGuests     Kind = "reviveguests"
 )
@@ -33,9 +34,12 @@ var guestKinds = table{
 	KindCheckNoOtherGuests: {
 		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "migrate it, or shut it down",
 	},
+	KindCheckGuestsAlive: {
+		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "start it there, unless its owner wants it off",
+	},
 	KindStopGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
-		limit: moveLimit, remedy: "give it more time, or shut it down on its console",
+		limit: moveLimit, remedy: "give it more time, or stop it by hand",
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
@@ -87,6 +91,9 @@ func timeoutWords(timeout time.Duration) []string {
 
 // RunGuests unlocks, resumes or starts those of the guests that are down because of clusterctl.
 func RunGuests(guests []string) Op { return Op{Kind: KindRunGuests, Name: join(guests)} }
+
+// CheckGuestsAlive fails, once for each, for migrated guests that have gone down without a task.
+func CheckGuestsAlive(guests []string) Op { return Op{Kind: KindCheckGuestsAlive, Name: join(guests)} }
 
 // RunNotedGuests is RunGuests for those that this operation has moved or shut down. It names those that someone else has
 // changed, and remembers those that have yet to return.

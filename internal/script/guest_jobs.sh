@@ -9,7 +9,6 @@ op_migrate() {
 }
 
 op_stopguests() {
-  ! is_listed for-reboot "$name" || needs_reboot || return 0
   n=8 follow_jobs list_due_shutdowns # as many at a time as pve-guests.service takes at most
 }
 
@@ -46,17 +45,34 @@ list_due_moves() { # prints the words GUEST=NODE of $name whose guest is still h
 
 list_due_shutdowns() { # in the reverse order of their start
   local guest
+  ! is_listed for-reboot "$name" || needs_reboot || return 0
+  reclaim_slow_guests || return
   for guest in $(keep_listed "$name" "$(list_running_guests)"); do
     echo "$(print_start_order "$guest") $guest"
   done | sort -rn | cut -d ' ' -f 2
+}
+
+# reclaim_slow_guests: whoever has stopped a guest for which the run has paused has done so for clusterctl.
+reclaim_slow_guests() {
+  local guest
+  for guest in $(list_guests_in "$ENTRY/slow"); do
+    read_nodes && read_guest "$guest" || return
+    if [[ $receipt_state == shutdown && $(print_change "$guest") == 'someone else has stopped it' ]]; then
+      write_receipt "$guest" "$own_id" due "$receipt_homes" || return
+    fi
+  done
+  rm -f "$ENTRY/slow"
 }
 
 print_start_order() { # GUEST: one without an order starts last
   print_setting "$1" startup | grep -oP '(^|,)(order=)?\K\d+' || echo 9999999999
 }
 
-print_guest_timeout() { # in seconds. Journals of release 1.0.0 have none
-  grep -oP '(^| )timeout:\K\d+' <<<"$name" || echo 600
+print_guest_timeout() { # GUEST: in seconds; its own down= counts if that is longer. Journals of release 1.0.0 have none
+  {
+    grep -oP '(^| )timeout:\K\d+' <<<"$name" || echo 600
+    print_setting "$1" startup | grep -oP '\bdown=\K\d+'
+  } | sort -n | tail -n 1
 }
 
 # remember_guests JOBS: lists the guests that may get a receipt. One that is passed on for another node is remembered only until
@@ -129,18 +145,18 @@ run_job() {
   : >"$MIGRATIONS/$guest.ended"
 }
 
-is_guest_busy() { # GUEST: the backup of several guests names none
-  local tasks
-  tasks=$(list_guest_tasks)
-  [[ $tasks == *" ${1#*:} "* ]] || [[ $tasks == *vzdump* && -n $(print_setting "$1" lock) ]]
-}
-
 was_disturbed() { # GUEST SINCE
   is_guest_busy "$1" || ! is_listed "$1" "$(list_own_guests)" || list_tasks_since "$1" "$2" | grep -qE '(stop|shutdown|reboot) ok'
 }
 
 leave_guest() { # GUEST REASON
   echo "$1 is left as it is: $2" >"$MIGRATIONS/$1.note"
+}
+
+leave_stopped_guest() { # GUEST
+  local reason='it is stopped now'
+  [ "$(print_setting "$1" onboot)" != 1 ] || reason+='; it has onboot, so Proxmox VE starts it when the node boots'
+  leave_guest "$1" "$reason"
 }
 
 # shellcheck disable=SC2154 # read_ha sets ha_node
@@ -159,13 +175,16 @@ shut_down_guest() { # GUEST
   local program=qm
   is_ours_to_handle "$1" || return 0
   case $(print_guest_state "$1") in
-  stopped) return 0 ;;
+  stopped)
+    leave_stopped_guest "$1"
+    return
+    ;;
   paused) fail 'it is paused' || return ;;
   esac
   claim_guest "$1"
   write_receipt "$1" "$own_id" shutdown "$receipt_homes" || return
   [[ $1 == vm:* ]] || program=pct
-  "$program" shutdown "${1#*:}" --forceStop 0 --timeout "$(print_guest_timeout)" && return
+  "$program" shutdown "${1#*:}" --forceStop 0 --timeout "$(print_guest_timeout "$1")" && return
   read_guest "$1" || return
   # Without a task of ours, the next one would be taken for it.
   [[ $(list_tasks_since "$1" "$receipt_since") == *shutdown* ]] || write_receipt "$1" "$own_id" running "$receipt_homes"
@@ -179,6 +198,7 @@ migrate_guest() { # GUEST NODE
   if is_listed back "$name"; then
     is_wanted_by "$(print_node_id "$2")" || return 0
     change=$(print_change "$1")
+    [ -n "$change" ] || ! lacks_replica "$1" "$2" || change="it is replicated, but not to $2"
     if [ -n "$change" ]; then
       leave_guest "$1" "$change"
       drop_receipt "$1"
@@ -187,7 +207,7 @@ migrate_guest() { # GUEST NODE
   else
     claim_guest "$1"
     if [ "$state" = stopped ] && ! is_owed_a_start && ! is_listed stopped "$name"; then
-      leave_guest "$1" 'it is stopped now'
+      leave_stopped_guest "$1"
       return
     elif ! is_listed away "$name"; then # a journal of release 1.0.0
       call_migrate "$1" "$2"
@@ -195,6 +215,14 @@ migrate_guest() { # GUEST NODE
     fi
   fi
   migrate_with_receipt "$1" "$2" "$state"
+}
+
+# shellcheck disable=SC2016 # awk, not shell
+lacks_replica() { # GUEST NODE: the guest has replication jobs, and none of them involves the node
+  timeout -s KILL 10 awk -v job="^${1#*:}-" -v node="$2" '
+    /^[a-z]+:/ { is_own = $2 ~ job; jobs += is_own }
+    is_own && ($1 == "target" || $1 == "source") && $2 == node { found = 1 }
+    END { exit !jobs || found }' /etc/pve/replication.cfg 2>/dev/null
 }
 
 migrate_with_receipt() { # GUEST NODE STATE
@@ -233,7 +261,7 @@ settle_failed_migration() { # GUEST NODE STATE: succeeds if the guest has moved 
 call_migrate() { # GUEST NODE
   local options=(--online)
   if [[ $1 == ct:* ]]; then
-    pct migrate "${1#*:}" "$2" --restart --timeout "$(print_guest_timeout)"
+    pct migrate "${1#*:}" "$2" --restart --timeout "$(print_guest_timeout "$1")"
     return
   fi
   ! is_listed disks "$name" || options+=(--with-local-disks)
@@ -279,7 +307,8 @@ report_jobs() {
     elif [[ $job == *=* ]]; then
       fail "$guest has not migrated to ${job#*=}:"$'\n'"$(print_reason "$guest")" || status=1
     else
-      fail "$guest has not shut down (--guest-timeout is $(print_guest_timeout)s), and was not forced off:"$'\n'"$(print_reason "$guest")" ||
+      add_lines "$ENTRY/slow" "$guest"
+      fail "$guest has not shut down (it had $(print_guest_timeout "$guest")s), and was not forced off:"$'\n'"$(print_reason "$guest")" ||
         status=1
     fi
   done <"$MIGRATIONS/moves"

@@ -71,6 +71,21 @@ op_runguests() {
   run_guests "$name"
 }
 
+# op_aliveguests: a crash looks like a shutdown from inside, so the guest is not started, and the admin is told once.
+op_aliveguests() {
+  local guest own down dead=''
+  own=$(list_own_guests) || return 1
+  down=$(drop_listed "$(keep_listed "$name" "$own")" "$(list_running_guests) $(list_guests_in "$ENTRY/dead")")
+  for guest in $down; do
+    read_nodes && read_guest "$guest" || return 1
+    [[ $receipt_state == running && $(print_change "$guest") == 'it was running'* ]] || continue
+    list_tasks_since "$guest" "$receipt_since" | grep -qE 'stop|shutdown|suspend|reboot' && continue
+    add_lines "$ENTRY/dead" "$guest" || return 1
+    dead+=" $guest"
+  done
+  [ -z "$dead" ] || fail "this has crashed since its migration, or was shut down from inside:$dead"
+}
+
 op_reviveguests() {
   local guest guests left=''
   if is_listed any "$name"; then
@@ -185,21 +200,21 @@ start_guests() { # GUESTS: Proxmox VE keeps to their order. Prints the end of it
 
 note_running() { # GUEST
   read_guest "$1" || return
-  if [[ $receipt_state == shutdown && $(list_tasks_since "$1" "$receipt_since") != *start* ]]; then
+  if [[ ($receipt_state == shutdown || $1 == ct:* && $receipt_places == "$own_id",*) &&
+    $(list_tasks_since "$1" "$receipt_since") != *start* ]]; then
     warn "$1 was asked to shut down, and still runs; if it goes down later, start it by hand"
   fi
   write_receipt "$1" "$own_id" running "$receipt_homes"
 }
 
 describe_task_of() { # GUESTS: only tasks of those that are down are in the way
-  local kind number down
-  down=$(drop_listed "$1" "$(list_running_guests)")
-  while read -r kind number _; do
-    if is_listed "vm:$number" "$down" || is_listed "ct:$number" "$down"; then
-      echo "the task $kind $number is still running"
+  local guest
+  for guest in $(drop_listed "$1" "$(list_running_guests)"); do
+    if is_guest_busy "$guest"; then
+      echo "a task is still working on $guest"
       return
     fi
-  done < <(list_guest_tasks)
+  done
 }
 
 describe_start_at_boot() {

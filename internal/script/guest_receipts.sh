@@ -56,10 +56,10 @@ print_identity() {
     grep -E '^(hostname|name|meta):' <<<"$guest_config"
 }
 
-write_receipt() { # GUEST PLACES STATE HOMES
+write_receipt() { # GUEST PLACES STATE HOMES [SINCE]
   local file=$RECEIPTS/$1
   mkdir -p "$RECEIPTS" || return
-  printf '%s %s %s %(%s)T %s\n' "$guest_identity" "$2" "$3" -1 "$4" >"$file.tmp" || return
+  printf '%s %s %s %(%s)T %s\n' "$guest_identity" "$2" "$3" "${5:--1}" "$4" >"$file.tmp" || return
   mv "$file.tmp" "$file"
 }
 
@@ -140,14 +140,23 @@ list_guests_in() { # FILE
 
 # adopt_guests FILE: writes receipts for the guests in a list of release 1.0.0, which says only that they ran on this node.
 adopt_guests() {
-  local guest created state
+  local guest listed created state since
+  listed=$(stat -c %Y "$1") || return
   for guest in $(list_guests_in "$1"); do
     read_guest "$guest" || return
     [ -n "$guest_node" ] || continue
     created=$(grep -m 1 -oP '^meta:.*\bctime=\K\d+' <<<"$guest_config")
-    [ "${created:-0}" -le "$(stat -c %Y "$1")" ] || guest_identity=unknown
-    state=running
-    [ "$guest_node" != "$ha_node" ] || state=due
-    is_wanted_by "$own_id" || write_receipt "$guest" "$(print_node_id "$guest_node")" "$state" "$own_id" || return
+    [ "${created:-0}" -le "$listed" ] || guest_identity=unknown
+    state=running since=''
+    if [ "$guest_node" != "$ha_node" ]; then
+      [[ $guest == vm:* ]] || since=$listed # only the tasks show that a container is a new one
+    elif list_tasks_since "$guest" "$listed" | grep -qE '(create|restore) ok'; then
+      guest_identity=unknown
+    elif [[ $(print_guest_state "$guest") != stopped || $(list_tasks_since "$guest" "$listed") == *'migrate ok'* ]]; then
+      state=due
+    else
+      state=shutdown since=$listed
+    fi
+    is_wanted_by "$own_id" || write_receipt "$guest" "$(print_node_id "$guest_node")" "$state" "$own_id" "$since" || return
   done
 }

@@ -24,10 +24,14 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 	)
 	for name, c := range map[string]struct{ events, want string }{
 		"passed on by a second drain": {away + passOn + back, "running on n1"},
-		"shut down":                   {shutDown, "running on n1"},
-		"replaced":                    {shutDown + replace, left + "another guest has its id now\nstopped on n1"},
-		"started and stopped again":   {shutDown + "qm start; qm stop", left + "someone else has stopped it\nstopped on n1"},
-		"listed by release 1.0.0":     {"send n1 noteguests; qm migrate 100 n2; send n1 adoptguests; on n2; " + back, "running on n1"},
+		"crashed on its target": {away + ": >running; send n2 aliveguests vm:100; send n2 aliveguests vm:100 && " + back,
+			"this has crashed since its migration, or was shut down from inside: vm:100\n" + left + "it was running, and is stopped now\nstopped on n2"},
+		"replicated elsewhere": {away + `printf 'local: 100-0\n\ttarget n3\n' >/etc/pve/replication.cfg; ` + back,
+			left + "it is replicated, but not to n1\nrunning on n2"},
+		"shut down":                 {shutDown, "running on n1"},
+		"replaced":                  {shutDown + replace, left + "another guest has its id now\nstopped on n1"},
+		"started and stopped again": {shutDown + "qm start; qm stop", left + "someone else has stopped it\nstopped on n1"},
+		"listed by release 1.0.0":   {"send n1 noteguests; qm migrate 100 n2; send n1 adoptguests; on n2; " + back, "running on n1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

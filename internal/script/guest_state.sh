@@ -33,6 +33,12 @@ print_setting() { # GUEST KEY: the sections of snapshots do not count
   timeout -s KILL 10 sed -n "/^\[/q; s/^$2: *//p" "/etc/pve/local/$(print_guest_file "$1")" 2>/dev/null
 }
 
+is_guest_busy() { # GUEST: the backup of several guests names none
+  local tasks
+  tasks=$(list_guest_tasks)
+  [[ $tasks == *" ${1#*:} "* ]] || [[ $tasks == *vzdump* && -n $(print_setting "$1" lock) ]]
+}
+
 # list_tasks_since GUEST TIME: prints the kind of each task that has begun for the guest on this node, and "ok" if it has succeeded.
 list_tasks_since() {
   local task started kind

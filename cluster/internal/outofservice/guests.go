@@ -68,8 +68,9 @@ func (b builder) migrateAway() []node.Step {
 	away.Undo = b.ownUndo(b.haltActs()...)
 	arrived := b.step("arrived", node.ClassPrepare, "check that the guests of %s run on their targets",
 		op.RunGuests(guestIDs(b.guestsWhere(func(g downtime.Guest) bool { return g.IsMigrated() && g.Effect != downtime.Offline }))))
-	arrived.Do.Nodes = b.targets()
-	return view.InPhase(away.What, away, arrived)
+	alive := b.step("alive", node.ClassPrepare, "check that no guest of %s has crashed on its target", op.CheckGuestsAlive(guestIDs(guests)))
+	arrived.Do.Nodes, alive.Do.Nodes = b.targets(), b.targets()
+	return view.InPhase(away.What, away, arrived, alive)
 }
 
 func (b builder) targets() []string { return slices.Sorted(maps.Keys(b.migratedByTarget())) }

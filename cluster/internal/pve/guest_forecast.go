@@ -228,7 +228,8 @@ func (p *placement) roomiest(nodes []string) string {
 // moving returns the fate of a guest that can move, without its target.
 func (p *placement) moving(g RunningGuest, from string) downtime.Guest {
 	fate := downtime.Guest{
-		ID: g.ID, Name: g.Name, From: from, Effect: downtime.Live, IsPaused: g.IsPaused, CopiesDisks: p.hasLocalDisks(g.GuestConfig),
+		ID: g.ID, Name: g.Name, From: from, Effect: downtime.Live, CopiesDisks: p.hasLocalDisks(g.GuestConfig),
+		IsPaused: g.IsPaused && g.Lock != "backup", // vzdump runs a stopped VM in that state
 	}
 	if g.IsContainer() {
 		fate.Effect = downtime.Restarts

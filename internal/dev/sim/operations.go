@@ -218,6 +218,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindNoteGuests:         (*shell).opNothing, // only journals of release 1.0.0 have it
 	op.KindAdoptGuests:        (*shell).opNothing, // ... and only its lists lack receipts
 	op.KindCheckNoOtherGuests: (*shell).opCheckNoOtherGuests,
+	op.KindCheckGuestsAlive:   (*shell).opNothing, // no simulated guest crashes by itself
 	op.KindStopGuests:         (*shell).opStopGuests,
 	op.KindMigrateGuests:      (*shell).opMigrateGuests,
 	op.KindRunGuests:          (*shell).opRunGuests,
