@@ -7,12 +7,10 @@ import (
 	"os"
 	"os/user"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/internal/verdict"
@@ -63,6 +61,9 @@ type Client struct {
 	SkipFenceTest bool
 	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
 	Overwrite bool
+	// LockTimeout is how long a change waits for another one that is running. It then reads the cluster and plans anew, so
+	// Approve may be called more than once. With 0, the change is refused.
+	LockTimeout time.Duration
 }
 
 // Task is the result of a call that changes a cluster. After an error, it has what was known until then.
@@ -134,91 +135,18 @@ func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 	})
 }
 
-// Add adds nodes to the cluster that the seeds belong to. The nodes of the request
-// get the names that the machines have for themselves. With ifMissing, nodes that are
-// in the cluster already are left as they are.
-func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	t := &Task{}
-	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
-	var newMachines func() (connect.Machines, error)
-	if !ifMissing { // otherwise only the cluster can say which machines to connect to
-		newMachines = c.lookInBackground(ctx, s)
-	}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		if newMachines != nil {
-			cancel()
-			m, _ := newMachines()
-			CloseAll(m.Nodes)
-		}
-		return t, err
-	}
-	defer func() { CloseAll(nodes) }()
-	if ifMissing {
-		missing, ps := s.Present(t.View)
-		if len(ps) > 0 || len(missing) == 0 {
-			return t, asError(ps)
-		}
-		s.Nodes = missing
-		newMachines = c.lookInBackground(ctx, s)
-	}
-
-	end := c.start("connect to " + strings.Join(machine.NodeNames(s.Nodes), ", "))
-	key, keyErr := planner.SharedKey(ctx, t.View.inner(), nodes)
-	m, err := newMachines()
-	defer func() { CloseAll(m.Nodes) }()
-	if err = cmp.Or(err, keyErr); err != nil {
-		end(err)
-		return t, err
-	}
-	end(nil)
-	t.Facts = m.Facts
-	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, t.View); len(ps) > 0 {
-		return t, ps
-	}
-	for name, n := range m.Nodes {
-		if listed := nodes[name]; listed != nil { // a node that returns was found in the nodelist, too
-			_ = listed.Close()
-		}
-		nodes[name] = n
-	}
-	m.Nodes = nil // closed with the others
-	handover, err := pacemaker.ReadHandover(ctx, t.View.inner(), t.Facts, nodes)
-	if err != nil {
-		return t, err
-	}
-	return t, c.carryOutOn(ctx, t, s.Names(), nodes, func(facts []*node.Facts) (*node.Plan, error) {
-		plan, err := planner.AddWith(planner.AddSpec(s), t.View.inner(), facts, key, handover)
-		if err != nil {
-			return nil, err
-		}
-		for i, n := range plan.Nodes {
-			if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Node == n.Name }) {
-				plan.Nodes[i] = connect.WithReachedAddress(n, nodes[n.Name])
-			}
-		}
-		return plan, nil
-	})
-}
-
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
 // nodes are connected while makePlan runs.
 func (c *Client) Change(
 	ctx context.Context, seeds []node.PlanNode,
 	makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
 ) (*Task, error) {
-	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		return t, err
-	}
-	defer func() { CloseAll(nodes) }()
-	if t.Plan, err = makePlan(ctx, t.View, nodes); err != nil {
-		return t, err
-	}
-	return t, c.carryOut(ctx, t, nodes)
+	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+		if t.Plan, err = makePlan(ctx, t.View, nodes); err != nil {
+			return err
+		}
+		return c.carryOut(ctx, t, nodes)
+	})
 }
 
 // carryOut carries out the plan of a task if it is approved.
@@ -299,8 +227,14 @@ func (c *Client) lookAtCluster(ctx context.Context, t *Task, seeds []node.PlanNo
 
 // lookWithin is lookAtCluster with a time limit for each node: see connect.Connector.LookWithin.
 func (c *Client) lookWithin(ctx context.Context, t *Task, seeds []node.PlanNode, limit time.Duration) (map[string]node.Node, error) {
+	return c.readInto(t, func() (*view.View, map[string]node.Node, error) {
+		return c.Connector.inner().LookWithin(ctx, seeds, limit)
+	})
+}
+
+func (c *Client) readInto(t *Task, look func() (*view.View, map[string]node.Node, error)) (map[string]node.Node, error) {
 	end := c.start("connect to the cluster")
-	v, nodes, err := c.Connector.inner().LookWithin(ctx, seeds, limit)
+	v, nodes, err := look()
 	if err == nil {
 		t.View = (*View)(v)
 		v.EachReached(c.noteReached)
@@ -312,22 +246,6 @@ func (c *Client) lookWithin(ctx context.Context, t *Task, seeds []node.PlanNode,
 // lookAtMachines connects to machines that are about to become nodes: see connect.Connector.LookAtMachines.
 func (c *Client) lookAtMachines(ctx context.Context, specs []NodeSpec, hosts []string) (connect.Machines, error) {
 	return c.Connector.inner().LookAtMachines(ctx, specs, hosts, c.noteReached)
-}
-
-// lookInBackground starts lookAtMachines for nodes that are to be added. The function
-// that it returns waits for the result.
-func (c *Client) lookInBackground(ctx context.Context, s AddSpec) func() (connect.Machines, error) {
-	var m connect.Machines
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		m, err = c.lookAtMachines(ctx, s.Nodes, s.Names())
-	}()
-	return func() (connect.Machines, error) {
-		<-done
-		return m, err
-	}
 }
 
 // testReach tests whether the nodes reach each other. Doubts become notes of the plan.

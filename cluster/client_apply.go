@@ -55,6 +55,9 @@ type AppliedPlan struct {
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
 // ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
+	if !s.CheckOnly {
+		c.awaitOthers(ctx, seeds)
+	}
 	r, err := apply.Forecast(ctx, seeds, apply.Request{
 		File: s.File.inner, Options: desired.Options{Prune: s.Prune, Restart: s.Restart},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,

@@ -90,31 +90,27 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 // Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
 // the cluster has no quorum; what has started keeps running. A parked node returns only if it is named.
 func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		return t, err
-	}
-	defer CloseAll(nodes)
-	if parked := parkedToStart(t.View.inner(), s); len(parked) > 0 {
-		return t, c.unpark(ctx, t, s, parked, nodes)
-	}
-	if t.Plan, err = planner.Start(s, t.View.inner()); err != nil {
-		return t, err
-	}
-	if err := c.checkPlan(ctx, t, nodes); err != nil {
-		return t, err
-	}
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
-		return t, err
-	}
-	if err := c.execute(ctx, t, nodes); err != nil || !s.All {
-		return t, err
-	}
-	if err = planner.NotStarted(t.View.inner()).Err(); err != nil {
-		t.Done, t.Committed = false, t.Done
-	}
-	return t, err
+	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+		if parked := parkedToStart(t.View.inner(), s); len(parked) > 0 {
+			return c.unpark(ctx, t, s, parked, nodes)
+		}
+		if t.Plan, err = planner.Start(s, t.View.inner()); err != nil {
+			return err
+		}
+		if err := c.checkPlan(ctx, t, nodes); err != nil {
+			return err
+		}
+		if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
+			return err
+		}
+		if err := c.execute(ctx, t, nodes); err != nil || !s.All {
+			return err
+		}
+		if err = planner.NotStarted(t.View.inner()).Err(); err != nil {
+			t.Done, t.Committed = false, t.Done
+		}
+		return err
+	})
 }
 
 // Stop stops corosync on nodes. Unless s.All is set, the others must keep quorum.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
@@ -102,5 +103,23 @@ func TestNodesWithTheSameOtherFileAreOneDifference(t *testing.T) {
 	}
 	if diff := v.CompareConfs(); diff.Equal || len(diff.Files) != 1 || len(diff.Files[0].Nodes) != 2 {
 		t.Errorf("got %+v", diff)
+	}
+}
+
+func TestAChangeThatWasOvertakenPlansAndAsksAgain(t *testing.T) {
+	for timeout, wantQuestions := range map[time.Duration]int{0: 1, time.Minute: 2} {
+		w, c := runningCluster(t)
+		other, questions := *c, 0
+		c.LockTimeout = timeout
+		c.Approve = func(ctx context.Context, _ *cluster.Task) (_ bool, err error) {
+			if questions++; questions == 1 {
+				_, err = other.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
+			}
+			return true, err
+		}
+		_, err := c.Stop(t.Context(), fromN1, cluster.ServiceSpec{Nodes: []string{"n3"}})
+		if questions != wantQuestions || w.Machine("n3").Active("corosync") != (timeout == 0) {
+			t.Errorf("timeout %v: %d questions; %v", timeout, questions, err)
+		}
 	}
 }

@@ -41,35 +41,31 @@ type turnPlanner func(RollingSpec, *view.View, []*view.Node, upgrade.Surveys) (*
 func (c *Client) takeTurns(
 	ctx context.Context, seeds []node.PlanNode, s RollingSpec, verb string, plan turnPlanner,
 ) (*Task, error) {
-	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		return t, err
-	}
-	defer CloseAll(nodes)
-	chosen, err := upgrade.Choose(s, t.View.inner(), verb)
-	if err != nil {
-		return t, err
-	}
-	end := func(error) {}
-	if verb == "upgrade" {
-		end = c.start("look for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
-	}
-	surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
-	end(err)
-	if err == nil {
-		err = surveys.AskCeph(ctx, t.View.inner(), nodes)
-	}
-	if err == nil {
-		err = surveys.AskGuests(ctx, t.View.inner(), nodes)
-	}
-	if err != nil {
-		return t, err
-	}
-	if t.Plan, t.Forecasts, err = plan(s, t.View.inner(), chosen, surveys); err != nil {
-		return t, err
-	}
-	return t, c.carryOut(ctx, t, nodes)
+	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+		chosen, err := upgrade.Choose(s, t.View.inner(), verb)
+		if err != nil {
+			return err
+		}
+		end := func(error) {}
+		if verb == "upgrade" {
+			end = c.start("look for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
+		}
+		surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
+		end(err)
+		if err == nil {
+			err = surveys.AskCeph(ctx, t.View.inner(), nodes)
+		}
+		if err == nil {
+			err = surveys.AskGuests(ctx, t.View.inner(), nodes)
+		}
+		if err != nil {
+			return err
+		}
+		if t.Plan, t.Forecasts, err = plan(s, t.View.inner(), chosen, surveys); err != nil {
+			return err
+		}
+		return c.carryOut(ctx, t, nodes)
+	})
 }
 
 // surveyForStop reads the nodes of a request that go down at the same time.

@@ -82,6 +82,7 @@ const mostLooks = 5
 // nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
 // not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
+	c.awaitOthers(ctx, seeds)
 	tried := map[string]bool{}
 	keyOf := func(cause Cause) string { return string(cause.Code) + cause.Command }
 	for looks := 1; ; {

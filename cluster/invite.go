@@ -83,7 +83,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 		}
 		return c.runPlan(ctx, p, nodes)
 	}
-	t, err := with.Add(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false)
+	t, err := with.add(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false, inv.ID)
 	guest.Close()
 	if err != nil || !t.Done {
 		return t, node.JoinErrors(err, release())

@@ -60,6 +60,7 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 			return c.Connector.PlanDevice(ctx, s, v, nodes)
 		})
 	}
+	c.awaitOthers(ctx, seeds)
 	t := &Task{}
 	nodes, err := c.lookAtCluster(ctx, t, seeds)
 	if err != nil {

@@ -15,7 +15,7 @@ for wait in 5 10 20 40 60 0; do
   [ -z "$said" ] || printf '%s\n' "$said" >&2
   # Waiting does not help against a refused login or host key.
   case $said in *'"code":"auth"'* | *'"code":"host-key"'* | *'Permission denied ('* | *'key verification failed'*) break ;; esac
-  # 1 and 4: all is as it was, as when HOST still boots or another node joins.
+  # 1 and 4: all is as it was, as when HOST or another member still boots.
   case $code in 1 | 4) sleep $wait ;; *) break ;; esac
 done
 exit "$code"

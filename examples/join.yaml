@@ -27,7 +27,3 @@
         argv: "{{ ['clusterctl', '--host', member, 'add', '--if-missing', '--output', 'json'] + groups['new_nodes'] }}"
       register: added
       changed_when: added.rc == 0 and (added.stdout | from_json).changed
-      # 1 and 4: all is as it was, as when a node still boots or another one joins.
-      until: added.rc not in [1, 4]
-      retries: 5
-      delay: 10

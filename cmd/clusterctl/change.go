@@ -97,6 +97,7 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *clu
 	return &cluster.Client{
 		Accept:        a.accept,
 		SkipFenceTest: a.skipsFenceTest,
+		LockTimeout:   a.lockTimeout,
 		Complete:      a.complete,
 		Connector:     conn,
 		Report:        &reporter{p: p, showsSteps: a.verbose},

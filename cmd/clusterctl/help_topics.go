@@ -148,6 +148,8 @@ const variablesHelp = `  XDG_CONFIG_HOME   is used in place of ~/.config
   CLUSTERCTL_HOST   a node of the cluster, if neither -H nor -c is given
   CLUSTERCTL_SSH    the ssh program to connect with, as --ssh
   CLUSTERCTL_ACCEPT words for --accept, separated by commas
+  CLUSTERCTL_LOCK_TIMEOUT
+                    how long to wait for another change, as --lock-timeout
   NO_COLOR          if set to anything: no colours
   TERM              dumb: no colours, and no progress that moves
 `

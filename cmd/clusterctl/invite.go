@@ -9,12 +9,14 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
 
@@ -174,6 +176,7 @@ func (a *app) answerInvitation(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+	conn.Connect = a.connectWithFreshFiles()
 	a.sshConfig = "" // remedies are read on another machine, which does not have this file
 	p := a.progress()
 	client := a.client(conn, p, nil)
@@ -184,4 +187,22 @@ func (a *app) answerInvitation(ctx context.Context, id string) error {
 	}
 	_, err = fmt.Fprintf(a.env.Out, "this machine is a member of %s now\n", theCluster(t.Plan.Cluster))
 	return err
+}
+
+// connectWithFreshFiles reads ssh_config for each connection. Members that join while an invitation waits are added to it.
+func (a *app) connectWithFreshFiles() func(context.Context, node.PlanNode) (node.Node, error) {
+	var mu sync.Mutex
+	own := &app{env: a.env, streams: a.streams, ssh: a.ssh, sshConfig: a.sshConfig}
+	return func(ctx context.Context, n node.PlanNode) (node.Node, error) {
+		mu.Lock()
+		conn, err := own.connector(ctx)
+		if err == nil {
+			a.dialers = append(a.dialers, conn.Dialer)
+		}
+		mu.Unlock()
+		if err != nil {
+			return nil, err
+		}
+		return conn.Node(ctx, n)
+	}
 }

@@ -56,6 +56,7 @@ type app struct {
 	quiet, verbose   bool
 	timeout, connect time.Duration
 	toolTimeout      time.Duration
+	lockTimeout      time.Duration
 	hasTimeout       bool // --connect-timeout is given
 	ssh              ssh.Options
 	knownHosts       string
@@ -217,6 +218,9 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 			if err := a.checkOutput(c); err != nil {
 				return err
 			}
+			if err := a.chooseLockTimeout(c); err != nil {
+				return err
+			}
 			return a.applyGlobalFlags()
 		},
 	}
@@ -234,6 +238,8 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 	f.DurationVar(&a.connect, "connect-timeout", 10*time.Second, "give up on a node that cannot be reached after this `time`")
 	f.DurationVar(&a.toolTimeout, "tool-timeout", node.DefaultToolTimeout,
 		"`time` that corosync's and Pacemaker's tools may take on a node")
+	f.DurationVar(&a.lockTimeout, "lock-timeout", 0,
+		"`time` to wait for another change that is running (default: 0, but 10m for add and join with --if-missing)")
 	f.BoolVarP(&a.quiet, "quiet", "q", false, "show no progress")
 	f.BoolVarP(&a.verbose, "verbose", "v", false, "show each step, and log SSH connections and commands")
 	f.StringVar(&a.color, "color", "auto", "`when` to use colours: auto, always or never")

@@ -148,6 +148,7 @@ file keyowed /var/lib/clusterctl/keyowed
 [ ! -e /var/lib/clusterctl/drained-by-hand ] || put drained-by-hand 0 ''
 [ ! -e /var/lib/clusterctl/displaced ] || file displaced /var/lib/clusterctl/displaced
 ! glob_matches /etc/systemd/system/*.service.d/clusterctl-parked.conf || put parked 0 ''
+! glob_matches /var/lib/clusterctl/invite/*/key || put invitations 0 ''
 put_companion_files
 put_lock_holder
 read_tool corosync

@@ -117,6 +117,13 @@ keep() {
   cat >"$invitations/$1/$2"
 }
 
+# extend ID SSH-CONFIG KNOWN-HOSTS: adds a member to the host's files, and prints the host's public key. It prints
+# nothing if the invitation has just ended.
+extend() {
+  cd "$invitations/$1" 2>/dev/null || return 0
+  printf %s "$3" >>known_hosts && printf %s "$2" >>ssh_config && ssh-keygen -y -f key
+}
+
 # keep_program ID SIZE: stores a gzipped clusterctl of that size.
 keep_program() {
   local program=$invitations/$1/clusterctl size=$2

@@ -158,13 +158,7 @@ func Begin(ctx context.Context, i *Invitation, logins Logins, nodes map[string]n
 	if err != nil {
 		return "", err
 	}
-	var from []string
-	for _, a := range host.member.Facts.Addrs {
-		if !a.Addr().IsLoopback() {
-			from = append(from, a.Addr().WithZone("").String())
-		}
-	}
-	line := fmt.Sprintf(`from="%s",restrict,expiry-time="@UNTIL@" %s`, strings.Join(from, ","), forHost.Public)
+	line := keyLineOf(host.member.Facts, forHost.Public)
 	err = node.Each(others, func(l login) error {
 		_, err := runInvite(ctx, nodes[l.member.Name], nil, "admit", i.ID, i.expiry(), line)
 		return node.WrapError(l.member.Name, err)
@@ -185,6 +179,17 @@ func Begin(ctx context.Context, i *Invitation, logins Logins, nodes map[string]n
 		return "", node.WrapError(host.member.Name, err)
 	}
 	return i.line(host, forGuest), nil
+}
+
+// keyLineOf returns the line of authorized_keys that lets the host in.
+func keyLineOf(host *node.Facts, publicKey string) string {
+	var from []string
+	for _, a := range host.Addrs {
+		if !a.Addr().IsLoopback() {
+			from = append(from, a.Addr().WithZone("").String())
+		}
+	}
+	return fmt.Sprintf(`from="%s",restrict,expiry-time="@UNTIL@" %s`, strings.Join(from, ","), publicKey)
 }
 
 // equip gives the host what it needs to add a machine.

@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/connect"
+	"clusterctl/cluster/internal/invite"
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/node"
+)
+
+// Add adds nodes to the cluster that the seeds belong to. The nodes of the request
+// get the names that the machines have for themselves. With ifMissing, nodes that are
+// in the cluster already are left as they are.
+func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
+	return c.add(ctx, seeds, s, ifMissing, "")
+}
+
+// add is Add. invitation is the id of the one with which the machine comes, or "".
+func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool, invitation string) (*Task, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
+	var early func() (connect.Machines, error)
+	if !ifMissing && c.LockTimeout <= 0 { // otherwise only the cluster can say which machines to connect to, and when
+		early = c.lookInBackground(ctx, s)
+	}
+	place := c.newPlace()
+	place.Leads = true
+	t, err := c.tryInTurn(ctx, place, seeds, func(t *Task, nodes map[string]node.Node) error {
+		wanted, newMachines := s, early
+		if ifMissing {
+			missing, ps := s.Present(t.View)
+			if wanted.Nodes = missing; len(ps) > 0 || len(missing) == 0 {
+				return asError(ps)
+			}
+		}
+		if newMachines == nil {
+			newMachines = c.lookInBackground(ctx, wanted)
+		}
+		if invitation != "" { // the machine has only one connection, which ends with this attempt
+			place.Deadline = time.Now()
+		}
+		if err := c.addMachines(ctx, t, wanted, nodes, newMachines); err != nil || !t.Done {
+			return err
+		}
+		for _, p := range asWarnings(invite.Extend(ctx, t.View.inner(), machine.NodeNames(wanted.Nodes), nodes, invitation)) {
+			c.warn(p)
+		}
+		return nil
+	})
+	if t.View == nil && early != nil {
+		cancel()
+		m, _ := early()
+		CloseAll(m.Nodes)
+	}
+	return t, err
+}
+
+// addMachines also puts the connections to the new machines into nodes.
+func (c *Client) addMachines(
+	ctx context.Context, t *Task, s AddSpec, nodes map[string]node.Node, newMachines func() (connect.Machines, error),
+) error {
+	end := c.start("connect to " + strings.Join(machine.NodeNames(s.Nodes), ", "))
+	key, keyErr := planner.SharedKey(ctx, t.View.inner(), nodes)
+	m, err := newMachines()
+	defer func() { CloseAll(m.Nodes) }()
+	if err = cmp.Or(err, keyErr); err != nil {
+		end(err)
+		return err
+	}
+	end(nil)
+	t.Facts = m.Facts
+	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, t.View); len(ps) > 0 {
+		return ps
+	}
+	for name, n := range m.Nodes {
+		if listed := nodes[name]; listed != nil { // a node that returns was found in the nodelist, too
+			_ = listed.Close()
+		}
+		nodes[name] = n
+	}
+	m.Nodes = nil // closed with the others
+	handover, err := pacemaker.ReadHandover(ctx, t.View.inner(), t.Facts, nodes)
+	if err != nil {
+		return err
+	}
+	return c.carryOutOn(ctx, t, s.Names(), nodes, func(facts []*node.Facts) (*node.Plan, error) {
+		plan, err := planner.AddWith(planner.AddSpec(s), t.View.inner(), facts, key, handover)
+		if err != nil {
+			return nil, err
+		}
+		for i, n := range plan.Nodes {
+			if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Node == n.Name }) {
+				plan.Nodes[i] = connect.WithReachedAddress(n, nodes[n.Name])
+			}
+		}
+		return plan, nil
+	})
+}
+
+// lookInBackground starts lookAtMachines for nodes that are to be added. The function
+// that it returns waits for the result.
+func (c *Client) lookInBackground(ctx context.Context, s AddSpec) func() (connect.Machines, error) {
+	var m connect.Machines
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		m, err = c.lookAtMachines(ctx, s.Nodes, s.Names())
+	}()
+	return func() (connect.Machines, error) {
+		<-done
+		return m, err
+	}
+}

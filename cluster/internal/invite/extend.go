@@ -1,0 +1,67 @@
+package invite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// Extend lets the hosts of the open invitations log in to members that have just joined. Their lines would not work
+// otherwise. v is the cluster before that. It leaves out the invitation with the id spent.
+func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string]node.Node, spent string) error {
+	var ps problem.Problems
+	for _, host := range v.Nodes {
+		if host.Facts == nil || !host.Facts.HostsInvitations {
+			continue
+		}
+		if err := extendFrom(ctx, host, joined, nodes, spent); err != nil {
+			ps.Add(problem.CodeLogin, host.Name, "make new lines: "+problem.ToolCommand("invite"), "its open invitations may no longer work: %v", err)
+		}
+	}
+	return ps.Err()
+}
+
+func extendFrom(ctx context.Context, host view.Node, joined []string, nodes map[string]node.Node, spent string) error {
+	open, err := List(ctx, map[string]node.Node{host.Name: nodes[host.Name]}, "")
+	if open = slices.DeleteFunc(open, func(i Invitation) bool { return i.ID == spent }); len(open) == 0 {
+		return err
+	}
+	now, err := nodes[host.Name].Facts(ctx, nil) // the addresses come from a member, and not from the new machine
+	if err != nil || now.Conf.File == nil {
+		return cmp.Or(err, errors.New("its corosync.conf cannot be read"))
+	}
+	var errs []error
+	for _, entry := range now.Conf.File.Config().Nodes {
+		name := entry.Label()
+		if !slices.Contains(joined, name) {
+			continue
+		}
+		l, err := readLogin(ctx, view.Node{Name: name, Conf: &entry}, nodes[name])
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		for _, i := range open {
+			errs = append(errs, i.extendTo(ctx, host, l, nodes))
+		}
+	}
+	return cmp.Or(errs...)
+}
+
+func (i *Invitation) extendTo(ctx context.Context, host view.Node, l login, nodes map[string]node.Node) error {
+	config, known, err := i.sshFiles([]login{l})
+	if err != nil {
+		return err
+	}
+	key, err := runInvite(ctx, nodes[host.Name], nil, "extend", i.ID, config, known)
+	if err != nil || key == "" {
+		return err
+	}
+	_, err = runInvite(ctx, nodes[l.member.Name], nil, "admit", i.ID, i.expiry(), keyLineOf(host.Facts, hostKeyLine.FindString(key)))
+	return err
+}
