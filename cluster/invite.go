@@ -78,7 +78,7 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	with.Connector.Connect = guest.Connect(c.Connector.Node, with.Connector.inner().Answers())
 	with.PrepareFirst = inv.Prepare
 	with.Execute = func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
-		if err := invite.CheckGuest(inv, p); err != nil {
+		if err := node.JoinErrors(invite.CheckStillOpen(inv), invite.CheckGuest(inv, p)); err != nil {
 			return err
 		}
 		return c.runPlan(ctx, p, nodes)

@@ -27,3 +27,7 @@
         argv: "{{ ['clusterctl', '--host', member, 'add', '--if-missing', '--output', 'json'] + groups['new_nodes'] }}"
       register: added
       changed_when: added.rc == 0 and (added.stdout | from_json).changed
+      # 4: a node does not answer, as when it still boots.
+      until: added.rc != 4
+      retries: 5
+      delay: 10

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/node"
@@ -77,6 +78,15 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 		return nil, nil, node.JoinErrors(fmt.Errorf("read the invitation: %w", err), release())
 	}
 	return inv, release, nil
+}
+
+// CheckStillOpen refuses a claimed invitation that was revoked or has expired while its machine waited for its turn.
+func CheckStillOpen(i *Invitation) error {
+	var ps problem.Problems
+	if _, err := os.Stat(i.dir()); err != nil || time.Now().After(i.Expires) {
+		ps.Add(problem.CodeLogin, "", "make another line: "+problem.ToolCommand("invite"), "the invitation has ended meanwhile")
+	}
+	return ps.Err()
 }
 
 // Guest is the machine on which the line was pasted. It carries out commands and gives none.
