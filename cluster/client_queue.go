@@ -13,7 +13,7 @@ import (
 type attempt func(t *Task, nodes map[string]node.Node) error
 
 func (c *Client) newPlace() *queue.Place {
-	return &queue.Place{Deadline: time.Now().Add(c.LockTimeout), Look: c.Connector.inner().Look, Tell: c.reporter().Warn}
+	return &queue.Place{Deadline: time.Now().Add(c.LockTimeout), Look: c.Connector.inner().Look, Close: CloseAll, Tell: c.reporter().Warn}
 }
 
 // whenFree makes a change when no other one is running: see LockTimeout.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -26,6 +25,7 @@ type Place struct {
 	// It is not for a run that may stop to ask a question.
 	Leads bool
 	Look  func(context.Context, []node.PlanNode) (*view.View, map[string]node.Node, error)
+	Close func(map[string]node.Node)
 	Tell  func(text string)
 
 	head node.Node // the connection that makes this run the head of the queue
@@ -46,7 +46,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 			if err == nil {
 				return v, nodes, nil
 			}
-			connect.CloseAll(nodes)
+			p.Close(nodes)
 			return nil, nil, err
 		}
 		members = nil
@@ -55,7 +55,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 		}
 		kept := nodes[n.Name]
 		delete(nodes, n.Name)
-		connect.CloseAll(nodes)
+		p.Close(nodes)
 		p.Leave()
 		if p.waitOn(ctx, kept, n.Facts.Holder, p.Leads && n == oldestMember(v)); ctx.Err() != nil {
 			return nil, nil, context.Cause(ctx)
