@@ -9,7 +9,7 @@
 #   shutdown                   clusterctl has shut it down, with one task
 #   due                        it must run, but a migration may have left it stopped or paused
 #
-# Needs: guest_state.sh ha.sh json.sh pmxcfs.sh
+# Needs: guest_state.sh ha.sh json.sh
 
 RECEIPTS=/etc/pve/priv/clusterctl
 # The guests that this node may want back. Without the word "receipts", release 1.0.0 has written the file, and there are none.
