@@ -53,6 +53,8 @@ type nodeState struct {
 	isPacemakerIdle bool       // see readPacemaker
 	isPacemakerMute bool       // it runs, and reports no state
 	isMaintained    bool       // pacemaker is in maintenance mode
+
+	reportedPacemaker *crm.State // also if the rollback does not compare pacemaker
 }
 
 // readStates reads all nodes that take part in the rollback.
@@ -90,7 +92,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	if f.Conf.File != nil {
 		state.fileVersion = f.Conf.File.ConfigVersion()
 	}
-	state.isMaintained = f.Maintenance
+	state.isMaintained, state.reportedPacemaker = f.Maintenance, f.Pacemaker
 	if f.Runtime != nil && u.plan.Seen[name].Active {
 		state.err = f.Runtime.Err
 	}

@@ -86,11 +86,16 @@ func (c *comparison) findMaintenanceMode() {
 	}
 }
 
-// findStandby finds the nodes that Pacemaker has put into standby at its start, if the rollback has failed to end that standby.
+// findStandby finds the nodes whose standby the rollback has failed to end. Such a node may be down, so every member counts.
 func (c *comparison) findStandby() {
-	for _, name := range c.plan.NodeNames() {
-		is := c.states[name]
-		if slices.Contains(c.mayBeInStandby, name) && is.pacemaker != nil && is.pacemaker.Member(is.Baseline.ID).Standby {
+	names := c.plan.NodeNames()
+	for _, name := range names {
+		was := c.plan.Seen[name].Baseline
+		showsStandby := func(member string) bool {
+			s := c.states[member].reportedPacemaker
+			return s != nil && s.Member(was.ID).Standby
+		}
+		if was != nil && slices.Contains(c.mayBeInStandby, name) && slices.ContainsFunc(names, showsStandby) {
 			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), "it is still in standby")
 		}
 	}

@@ -292,7 +292,8 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 			err = failed.Advise("when the node has joined the others: " + problem.ToolCommand("op", "undo"))
 		}
 		if act.Soft && !node.MayWorkLater(err) {
-			if err != nil && slices.Contains(act.Ops, op.RestoreStandby(false).On(nodeName)) {
+			// A node that cannot be drained again may have been cut off when it ended its standby. The others then still have that.
+			if err != nil && (slices.Contains(act.Ops, op.RestoreStandby(false).On(nodeName)) || act.HasOp(op.KindDrain)) {
 				mu.Lock()
 				u.mayBeInStandby = append(u.mayBeInStandby, nodeName)
 				mu.Unlock()

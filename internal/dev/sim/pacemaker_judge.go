@@ -206,6 +206,7 @@ func (p *player) judgeResources(ctx context.Context) {
 		return
 	}
 	p.forgetByHand(ctx)
+	p.undrainAsTold(ctx)
 	time.Sleep(time.Minute)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -257,6 +258,18 @@ func (p *pacemakerCluster) judgeNode(m *Machine) {
 			if r.allowed.has(m) && r.runsOn == 0 {
 				p.w.reportTrouble("%s does not run in the end, although %s could run it", r.id, m.name)
 			}
+		}
+	}
+}
+
+// undrainAsTold runs undrain for the nodes for which a rollback has named that command.
+func (p *player) undrainAsTold(ctx context.Context) {
+	for _, said := range p.reported {
+		if said.Code != problem.CodeNotRestored || said.Remedy != "clusterctl undrain "+said.Node {
+			continue
+		}
+		if err := p.Admin(52).Run(ctx, throughClient((*cluster.Client).Undrain, cluster.ServiceSpec{Nodes: []string{said.Node}})); err != nil {
+			p.Trouble("undrain: " + err.Error())
 		}
 	}
 }
