@@ -61,7 +61,7 @@ type Client struct {
 	SkipFenceTest bool
 	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
 	Overwrite bool
-	// LockTimeout is how long a change waits for another one that is running. It then reads the cluster and plans anew, so
+	// LockTimeout is how long a change waits for another one that is running. It then reads the cluster and plans again, so
 	// Approve may be called more than once. With 0, the change is refused.
 	LockTimeout time.Duration
 }

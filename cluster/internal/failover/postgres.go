@@ -13,7 +13,7 @@ import (
 )
 
 // postgresOf returns how PAF reaches the PostgreSQL of a resource. The older agent pgsql switches to asynchronous
-// replication by itself, and PAF does not.
+// replication on its own, and PAF does not.
 func (s *Site) postgresOf(r *resource, node string) need {
 	p := s.layout.Parameters(r.Primitive, node)
 	return need{kind: aPostgres, name: strings.Join([]string{
