@@ -71,7 +71,8 @@ test-kernel: test-vms ## another name for test-vms
 
 # One after the other, even with -j: labs need the processors for themselves.
 test-release: ## everything that has to pass before a release; hours
-	$(MAKE) -j1 test-pve unit test-containers test-workloads test-vms race lint api cross sim fuzz
+	CLUSTERCTL_TEST_DEBIAN=bookworm $(MAKE) -j1 test-pve unit test-containers test-workloads test-vms race lint api cross sim fuzz
+	CLUSTERCTL_TEST_DEBIAN=trixie $(MAKE) -j1 test-containers
 
 # The tests that need no root and no lab. The simulator runs a sample of its schedules, which each commit chooses anew.
 # lint runs go vet. Some packages mostly wait, so one more runs than there are processors.

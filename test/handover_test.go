@@ -32,7 +32,7 @@ systemctl -q disable corosync pacemaker && systemctl -q enable --now sbd`
 //suite:containers 50s
 func TestNodeHandover(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Suite: "bookworm", Packages: []string{"pacemaker", "pacemaker-cli-utils"}})
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})
 	says := func(code int, args []string, words ...string) {
 		t.Helper()
 		r := s.must(code, args...)

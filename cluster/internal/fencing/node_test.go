@@ -14,7 +14,7 @@ func TestNodeFencingTablesKnowTheRealSettings(t *testing.T) {
 	t.Parallel()
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run(suite, func(t *testing.T) {
-			o := lab.Options{Nodes: 1, Suite: suite, BMCs: suite == "bookworm", Packages: []string{"pacemaker", "pacemaker-cli-utils"}}
+			o := lab.Options{Nodes: 1, Suite: suite, BMCs: suite == lab.DefaultSuite(), Packages: []string{"pacemaker", "pacemaker-cli-utils"}}
 			n := lab.Start(t, o).Node("n1")
 			check := func(command string, isKnown func(string) bool) metadata {
 				text, err := n.Run(t.Context(), "PATH=$PATH:/usr/lib/pacemaker:/usr/libexec/pacemaker; "+command)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -126,11 +127,25 @@ rmdir disk
 // linkBase makes the file base in the lab's directory a link to the Debian tree that the nodes share and, if they have
 // more packages than that, the file extra one to the layer over it.
 func (l *Lab) linkBase(ctx context.Context) error {
-	suite, kind, with, script := l.options.Suite, "base-", packages, build
+	if err := l.linkRelease(ctx, l.options.Suite, "."); err != nil || l.options.Upgraded == 0 {
+		return err
+	}
+	if err := os.Mkdir(l.file(upgradedDir), 0o755); err != nil {
+		return err
+	}
+	return l.linkRelease(ctx, "trixie", upgradedDir)
+}
+
+// upgradedDir has the links base and extra for the nodes of Options.Upgraded.
+const upgradedDir = "upgraded"
+
+// linkRelease is linkBase for one Debian release, in a directory of the lab.
+func (l *Lab) linkRelease(ctx context.Context, suite, dir string) error {
+	kind, with, script := "base-", packages, build
 	if l.options.Bare {
 		kind, with, script = "bare-", strings.Replace(packages, ",corosync", "", 1), build+stock
 	}
-	err := l.linkTree(ctx, "base", kind+suite+"-"+treeHash(with, customize, script), func(half string) (*exec.Cmd, error) {
+	err := l.linkTree(ctx, dir+"/base", kind+suite+"-"+treeHash(with, customize, script), func(half string) (*exec.Cmd, error) {
 		mirror, err := Mirror(os.DirFS("/"))
 		if err != nil {
 			return nil, err
@@ -145,10 +160,14 @@ func (l *Lab) linkBase(ctx context.Context) error {
 	if err != nil || len(more) == 0 {
 		return err
 	}
+	if i := slices.Index(more, "fence-agents"); i >= 0 && suite == "trixie" && !l.options.VM {
+		// There the whole set depends on sbd, which no container may have.
+		more = slices.Replace(slices.Clone(more), i, i+1, "fence-agents-ipmilan", "fence-agents-kdump")
+	}
 	name := "extra-" + suite + "-" + treeHash(with, customize, script, extension, strings.Join(more, " "))
-	return l.linkTree(ctx, "extra", name, func(half string) (*exec.Cmd, error) {
+	return l.linkTree(ctx, dir+"/extra", name, func(half string) (*exec.Cmd, error) {
 		l.options.Log("adding %s to the tree of Debian %s: once, about 20 s", strings.Join(more, ", "), suite)
-		return commandInGroup(ctx, l.commandGroup(), extension, append([]string{l.dir, half}, more...)...), nil
+		return commandInGroup(ctx, l.commandGroup(), extension, append([]string{l.file(dir), half}, more...)...), nil
 	})
 }
 
@@ -189,7 +208,7 @@ func (l *Lab) linkTree(ctx context.Context, as, name string, build func(half str
 		return err
 	}
 	cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS // for the mounts that building needs
-	if _, err := runForOutput(cmd, "build a tree of Debian "+l.options.Suite); err != nil {
+	if _, err := runForOutput(cmd, "build the tree "+name); err != nil {
 		return err
 	}
 	if err := os.Rename(half, tree); err != nil {

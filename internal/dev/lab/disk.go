@@ -111,7 +111,7 @@ mount -t tmpfs -o size="$3m",mode=0755 tmpfs $disk
 mkdir $disk/root $disk/upper $disk/work
 chmod 0755 $disk/upper
 lower=seed/$2
-for tree in layer extra base; do
+for tree in layer $4/extra $4/base; do
 	[ ! -e $tree ] || lower=$lower:$tree
 done
 mount -t overlay -o lowerdir=$lower,upperdir=$disk/upper,workdir=$disk/work overlay $disk/root
@@ -123,7 +123,11 @@ func (n *Node) mountDisk(ctx context.Context) error {
 	if n.lab.options.VM {
 		script = copyImageScript
 	}
-	cmd := n.lab.shellCommand(ctx, script, n.lab.options.Name, n.name, fmt.Sprint(n.lab.options.DiskMiB))
+	trees := "."
+	if n.index <= n.lab.options.Upgraded {
+		trees = upgradedDir
+	}
+	cmd := n.lab.shellCommand(ctx, script, n.lab.options.Name, n.name, fmt.Sprint(n.lab.options.DiskMiB), trees)
 	_, err := runForOutput(cmd, n.name+": mount its disk")
 	return err
 }

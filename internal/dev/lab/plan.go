@@ -1,11 +1,13 @@
 package lab
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -33,8 +35,10 @@ type Options struct {
 	Nodes int
 	// Links is how many cluster networks there are besides the management network, 1 to 8. Default 2.
 	Links int
-	// Suite is the Debian release on the nodes: bookworm (corosync 3.1.7) or trixie (3.1.9). Default bookworm.
+	// Suite is the Debian release on the nodes: bookworm (corosync 3.1.7) or trixie (3.1.9). Default: DefaultSuite.
 	Suite string
+	// Upgraded is how many nodes, from n1 on, run trixie in spite of Suite. They must be containers.
+	Upgraded int
 	// Packages are Debian packages that the nodes have besides the usual ones, with what these depend on but not what
 	// they recommend. Services among them are enabled and run, as Debian leaves them.
 	Packages []string
@@ -69,6 +73,11 @@ type Options struct {
 // suites are the Debian releases that nodes can run.
 var suites = []string{"bookworm", "trixie"}
 
+// DefaultSuite is the Debian release that CLUSTERCTL_TEST_DEBIAN names, or bookworm.
+func DefaultSuite() string {
+	return cmp.Or(os.Getenv("CLUSTERCTL_TEST_DEBIAN"), suites[0])
+}
+
 // arbiterPackages are what a quorum device needs. All machines share one tree, so each has both packages, and masks the
 // service that it is not for.
 var arbiterPackages = []string{"corosync-qdevice", "corosync-qnetd"}
@@ -80,7 +89,7 @@ var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,30}$`)
 
 // fillDefaults fills in defaults and refuses what no lab can be.
 func (o *Options) fillDefaults() error {
-	defaults := Options{Name: "lab", Nodes: 3, Links: 2, Suite: suites[0], DiskMiB: 128, Log: func(string, ...any) {}}
+	defaults := Options{Name: "lab", Nodes: 3, Links: 2, Suite: DefaultSuite(), DiskMiB: 128, Log: func(string, ...any) {}}
 	if o.Name == "" {
 		o.Name = defaults.Name
 	}
@@ -124,6 +133,8 @@ func (o *Options) fillDefaults() error {
 		return errors.New("sbd and watchdog need nodes with their own kernel (--vm): in a container they could reset this machine")
 	case o.VM && (o.Layer != "" || o.Shared):
 		return errors.New("only containers can have a layer or a shared directory: leave out --vm")
+	case o.VM && o.Upgraded > 0:
+		return errors.New("only containers can run different Debian releases")
 	case len(o.Stock) > 0 && (!o.Bare || o.VM || len(o.Packages) > 0):
 		return errors.New("only bare containers without further packages can have more packages in their archive")
 	case o.DiskMiB < 16:

@@ -11,6 +11,7 @@ import (
 )
 
 func TestZeroOptionsAreTheDefaults(t *testing.T) {
+	t.Setenv("CLUSTERCTL_TEST_DEBIAN", "")
 	var o lab.Options
 	if err := lab.Complete(&o); err != nil {
 		t.Fatal(err)

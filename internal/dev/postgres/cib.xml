@@ -19,7 +19,7 @@
         </meta_attributes>
         <primitive id="db" class="ocf" provider="heartbeat" type="pgsqlms">
           <instance_attributes id="db-parameters">
-            <nvpair id="db-bindir" name="bindir" value="/usr/lib/postgresql/15/bin"/>
+            <nvpair id="db-bindir" name="bindir" value="/usr/lib/postgresql-bin"/>
             <nvpair id="db-pgdata" name="pgdata" value="/var/lib/postgresql/data"/>
             <nvpair id="db-pghost" name="pghost" value="/tmp"/>
             <nvpair id="db-maxlag" name="maxlag" value="100000"/>

@@ -34,7 +34,7 @@ var cib []byte
 const (
 	address = "10.99.10.100"
 	dataDir = "/var/lib/postgresql/data"
-	binDir  = "/usr/lib/postgresql/15/bin"
+	binDir  = "/usr/lib/postgresql-bin" // a link, because the version depends on the Debian release
 )
 
 // psql asks the primary.
@@ -84,6 +84,7 @@ systemctl kill -s KILL pcsd pcsd-ruby pacemaker
 set -e
 systemctl stop pcsd pcsd-ruby pacemaker corosync postgresql 'postgresql@*'
 systemctl reset-failed
+ln -sfT /usr/lib/postgresql/*/bin ` + binDir + `
 rm -f /var/lib/pacemaker/cib/*`
 
 // initPrimary lowers wal_sender_timeout. If a standby connects to the demoted primary just before the address leaves it,
