@@ -209,7 +209,7 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan)
 	case isReturn(plan, names):
 		text = "%s has %s back\n"
 	}
-	if _, err := fmt.Fprintf(a.messages(), text, theCluster(name), strings.Join(names, ", ")); err != nil || plan == nil {
+	if _, err := fmt.Fprintf(a.messages(), text, theCluster(name), a.nodeList(names, ", ")); err != nil || plan == nil {
 		return err
 	}
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -153,7 +154,7 @@ func (a *app) printFitness(f *cluster.Fitness) error {
 			fmt.Fprintln(a.env.Out)
 		}
 		printHeading(a.env.Out, "Findings")
-		for _, p := range f.Findings {
+		for _, p := range a.foldProblems(f.Findings) {
 			a.printProblem(a.env.Out, p)
 		}
 	}
@@ -218,6 +219,9 @@ func (a *app) printPaths(paths []cluster.Path) error {
 		}
 		cells[[2]string{p.From, p.To}] = pathCell(p)
 	}
+	if a.streams.Folds(len(names)) {
+		return a.printPathSummary(paths, names, cells)
+	}
 	widest := len("FROM")
 	for _, n := range names {
 		widest = max(widest, len(n))
@@ -252,6 +256,30 @@ func (a *app) printPaths(paths []cluster.Path) error {
 		}
 	}
 	return nil
+}
+
+// printPathSummary prints one line for the paths that lose nothing, and a table of the others.
+func (a *app) printPathSummary(paths []cluster.Path, names []string, cells map[[2]string]cli.Cell) error {
+	good := slices.DeleteFunc(slices.Clone(paths), func(p cluster.Path) bool { return pathCell(p).Style != cli.OK })
+	if len(good) > 0 {
+		slices.SortStableFunc(good, func(p, q cluster.Path) int { return cmp.Compare(*p.RTTAvg, *q.RTTAvg) })
+		slowest := good[len(good)-1]
+		fmt.Fprintf(a.messages(), "%s without loss: median %.2f, slowest %.2f (%s)\n",
+			problem.CountOf(len(good), "path"), *good[len(good)/2].RTTAvg, *slowest.RTTAvg, cli.Clean(slowest.From+" to "+slowest.To))
+	}
+	var others []pathState
+	for _, from := range names {
+		for _, to := range names {
+			cell := cmp.Or(cells[[2]string{from, to}], cli.Styled(cli.Dim, "?"))
+			if from != to && cell.Style != cli.OK {
+				others = append(others, pathState{from, to, cell})
+			}
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return printPathStates(a.streams, "RESULT", others, len(names))
 }
 
 // arbiterCell shows a round trip time between a node and the host of the quorum device.

@@ -125,7 +125,7 @@ func (a *app) confShowCluster(ctx context.Context, release string) error {
 		}
 		t.Row(cli.Text(c.Node), version(f.Version, c.File != nil), version(f.Running, c.Runs != nil), state)
 	}
-	if err := t.Render(a.streams); err != nil {
+	if err := t.RenderFolded(a.streams, cli.Fold{Name: "NODE"}); err != nil {
 		return err
 	}
 	a.warnOfNodes(confs)
@@ -251,13 +251,13 @@ func (a *app) printFileDiffs(confs []cluster.NodeConf, diff *cluster.ConfDiff) e
 		printHeading(a.env.Out, fmt.Sprintf(format, args...))
 	}
 	for _, d := range diff.Files {
-		part("The file of %s is not the cluster's", strings.Join(d.Nodes, ", "))
+		part("The file of %s is not the cluster's", a.nodeList(d.Nodes, ", "))
 		if err := a.printDiff(a.env.Out, d.Diff, d.Changes); err != nil {
 			return err
 		}
 	}
 	for _, d := range diff.Pending {
-		part("What runs on %s is not what the file says", strings.Join(d.Nodes, ", "))
+		part("What runs on %s is not what the file says", a.nodeList(d.Nodes, ", "))
 		if err := a.printChanges(a.env.Out, d.Changes); err != nil {
 			return err
 		}

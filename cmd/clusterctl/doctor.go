@@ -86,7 +86,7 @@ func (a *app) printDiagnosis(d *cluster.Diagnosis) error {
 	if a.json() {
 		err = cli.JSON(a.env.Out, doctorDocument{Causes: d.Causes, Notes: d.Notes, Basis: d.Basis, Incidents: d.Incidents})
 	} else {
-		for i, c := range d.Causes {
+		for i, c := range a.foldCauses(d.Causes) {
 			if i > 0 {
 				fmt.Fprintln(a.env.Out)
 			}

@@ -354,24 +354,23 @@ func printLinkMatrix(s *cli.Streams, links []cluster.LinkInfo) error {
 	}
 	table := cli.NewTable(append([]string{"FROM"}, names...)...)
 	wide := width > 80
-	if wide {
-		table = cli.NewTable("FROM", "TO", "LINKS")
-	}
-	whole := true
+	var broken []pathState
 	for _, from := range names {
 		row := []cli.Cell{cli.Text(from)}
 		for _, to := range names {
 			c := cell(from, to)
 			if row = append(row, c); wide && from != to && c.Text != all {
-				table.Row(cli.Text(from), cli.Text(to), c)
-				whole = false
+				broken = append(broken, pathState{from, to, c})
 			}
 		}
 		if !wide {
 			table.Row(row...)
 		}
 	}
-	if wide && whole {
+	if len(broken) > 0 {
+		return printPathStates(s, "LINKS", broken, len(names))
+	}
+	if wide {
 		_, err := fmt.Fprintf(s.Out, "every node reaches every other on links %s\n", all)
 		return err
 	}

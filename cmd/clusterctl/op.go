@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
@@ -83,7 +84,7 @@ func (a *app) opList(ctx context.Context) error {
 	t := cli.NewTable("ID", "STATE", "STEP", "BY", "NODES")
 	for _, o := range ops {
 		user, host, _ := o.By()
-		t.Row(cli.Text(o.ID), cli.Text(string(o.State)), cli.Text(o.Step), cli.Text(user+"@"+host), cli.Text(strings.Join(o.Nodes, " ")))
+		t.Row(cli.Text(o.ID), cli.Text(string(o.State)), cli.Text(o.Step), cli.Text(user+"@"+host), cli.Text(a.nodeList(o.Nodes, " ")))
 	}
 	if err := t.Render(a.streams); err != nil {
 		return err
@@ -146,7 +147,7 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 func (a *app) printStepStates(o *operation.Operation) error {
 	t := cli.NewTable("STEP", "WHAT", "NODES")
 	for _, s := range o.Plan().Steps {
-		t.Row(cli.Text(s.ID), cli.Text(s.What), cli.Text(nodeStates(o, s)))
+		t.Row(cli.Text(s.ID), cli.Text(s.What), cli.Text(a.nodeStates(o, s)))
 	}
 	if t.Fits(a.streams) {
 		return t.Render(a.streams)
@@ -154,15 +155,16 @@ func (a *app) printStepStates(o *operation.Operation) error {
 	for _, steps := range phasesOf(o.Plan().Steps) {
 		fmt.Fprint(a.streams.Out, a.streams.Paragraph("", withTurn(steps[0], steps[0].PhaseName())))
 		for _, s := range steps {
-			fmt.Fprint(a.streams.Out, a.streams.Paragraph("  - ", s.ID+": "+s.What), a.streams.Paragraph("    ", nodeStates(o, s)))
+			fmt.Fprint(a.streams.Out, a.streams.Paragraph("  - ", s.ID+": "+s.What), a.streams.Paragraph("    ", a.nodeStates(o, s)))
 		}
 	}
 	return nil
 }
 
 // nodeStates returns what each node of a step has noted of it last: "n1:did n2:-".
-func nodeStates(o *operation.Operation, s node.Step) string {
-	var states []string
+func (a *app) nodeStates(o *operation.Operation, s node.Step) string {
+	type nodeState struct{ node, state string }
+	var states []nodeState
 	for _, n := range s.Do.Nodes {
 		state := "-"
 		for _, note := range o.Logs()[n] {
@@ -170,9 +172,14 @@ func nodeStates(o *operation.Operation, s node.Step) string {
 				state = string(note.Phase)
 			}
 		}
-		states = append(states, n+":"+state)
+		states = append(states, nodeState{n, state})
 	}
-	return strings.Join(states, " ")
+	var words []string
+	nodeOf, stateOf := func(n *nodeState) *string { return &n.node }, func(n nodeState) string { return n.state }
+	for _, n := range foldByNode(a.streams, states, nodeOf, stateOf, nil) {
+		words = append(words, n.node+":"+n.state)
+	}
+	return strings.Join(words, " ")
 }
 
 // resumeOrUndo resumes or undoes the operation that the arguments name.
@@ -243,5 +250,5 @@ func endQuestion(t *cluster.Task) string {
 	if t.Undoes {
 		verb = "Undo"
 	}
-	return fmt.Sprintf("%s %q on %s?", verb, t.Operation.Command, strings.Join(t.Operation.Nodes, ", "))
+	return fmt.Sprintf("%s %q on %s?", verb, t.Operation.Command, problem.NamesOrCount(t.Operation.Nodes))
 }

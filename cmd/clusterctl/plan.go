@@ -47,7 +47,14 @@ func (a *app) printPhases(w io.Writer, p *node.Plan) {
 	phases, stands := phasesOf(p.Steps), ""
 	digits := len(fmt.Sprint(len(phases)))
 	indent := strings.Repeat(" ", len("  . ")+digits)
-	for i, steps := range phases {
+	repetitions := a.repetitionsOf(phases)
+	for i := 0; i < len(phases); i++ {
+		if r, ok := repetitions[i]; ok {
+			fmt.Fprintf(w, "  %*d-%d. as for %s, one node after the other: %s\n", digits, i+1, r.end, cli.Clean(r.model.node), cli.Clean(cli.Ranges(r.nodes)))
+			i = r.end - 1
+			continue
+		}
+		steps := phases[i]
 		fmt.Fprintf(w, "  %*d. %s\n", digits, i+1, withNodes(withTurn(steps[0], steps[0].PhaseName()), steps...))
 		for _, s := range steps {
 			if a.verbose && (len(steps) > 1 || s.What != s.PhaseName()) {
@@ -83,7 +90,7 @@ func phasesOf(steps []node.Step) [][]node.Step {
 
 // withNodes returns a text about steps with their nodes, unless it names one of them itself.
 func withNodes(text string, steps ...node.Step) string {
-	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,:;()", r) })
+	words := wordsOf(text)
 	var nodes []string
 	for _, s := range steps {
 		for _, name := range s.Do.Nodes {
@@ -96,6 +103,10 @@ func withNodes(text string, steps ...node.Step) string {
 		text += " (" + nodesText(nodes) + ")"
 	}
 	return cli.Lines(text)
+}
+
+func wordsOf(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,:;()", r) })
 }
 
 // printQuorum prints the votes before, during and after a plan, below each other if one line is too short.

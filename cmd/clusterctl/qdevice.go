@@ -220,7 +220,7 @@ func (a *app) printDevice(s *cluster.DeviceStatus) error {
 		}
 		table.Row(cli.Text(n.Name), votes, cli.Text(n.State), cli.Text(n.Certificate))
 	}
-	if err := table.Render(a.streams); err != nil {
+	if err := table.RenderFolded(a.streams, cli.Fold{Name: "NODE"}); err != nil {
 		return err
 	}
 	a.printProblemSection(w, s.Problems)

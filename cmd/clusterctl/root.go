@@ -277,6 +277,7 @@ func (a *app) applyGlobalFlags() error {
 		return usageText("--tool-timeout %s: use a time from 1s to 1h", a.toolTimeout)
 	}
 	a.openStreams(a.color)
+	a.streams.Unfolded = a.verbose
 	a.streams.Dumb = a.streams.Dumb || a.verbose // log lines would break lines that are updated in place
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -210,7 +209,7 @@ func (a *app) changeServices(ctx context.Context, verb string, s cluster.Service
 		_, err = fmt.Fprintf(a.messages(), "nothing to %s\n", verb)
 	} else {
 		past := map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "enable": "enabled", "disable": "disabled"}[verb]
-		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, strings.Join(nodes, ", "))
+		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, a.nodeList(nodes, ", "))
 	}
 	return err
 }

@@ -21,7 +21,8 @@ func (a *app) statusCmd() *cobra.Command {
 		Use:   "status",
 		Short: "Show quorum, members, links and problems",
 		Long: `Ask every node at once, and show quorum, votes, members, links and problems. The
-cluster works as long as "Quorate" is Yes.
+cluster works as long as "Quorate" is Yes. With more than 12 nodes, those that
+are alike share a line, such as n[1-8,10-32]; -v prints a line for each.
 
 --watch keeps showing it on the whole terminal, with the changes of the last
 minute, until you press q. Without a terminal it prints the status again
@@ -137,7 +138,7 @@ func (a *app) printStatus(s *cluster.Status) error {
 		fmt.Fprintln(w)
 		printHeading(w, "Partitions")
 		for _, p := range s.Partitions {
-			fmt.Fprintln(w, strings.Join(p, " "))
+			fmt.Fprintln(w, a.nodeList(p, " "))
 		}
 	}
 	a.printProblemSection(w, s.Problems)
@@ -195,7 +196,7 @@ func (a *app) printMembers(s *cluster.Status) error {
 		}
 		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(name), membershipCell(n), daemonCell(n), configCell(n))
 	}
-	return t.Render(a.streams)
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE", Own: "ID"})
 }
 
 // membershipCell says in a word whether the node is a member.
@@ -280,7 +281,7 @@ func (a *app) printLinkTable(s *cluster.Status) error {
 			}
 		}
 	}
-	return t.Render(a.streams)
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE", Own: "ADDRESS", Per: "LINK"})
 }
 
 // printPmxcfs prints a line for each node of Proxmox VE.
@@ -311,20 +312,24 @@ func (a *app) printPmxcfs(s *cluster.Status) error {
 				off = append(off, peer.Name)
 			}
 		}
+		online := strings.Join(on, " ")
+		if a.streams.Folds(len(p.Peers)) {
+			online = shortList(on, len(p.Peers))
+		}
 		offline := cli.Text("-")
 		if len(off) > 0 {
-			offline = cli.Styled(cli.Bad, strings.Join(off, " "))
+			offline = cli.Styled(cli.Bad, a.nodeList(off, " "))
 		}
 		version := "-"
 		if p.ConfigVersion > 0 {
 			version = strconv.FormatUint(p.ConfigVersion, 10)
 		}
-		t.Row(cli.Text(n.Name), yes(p.Mounted), yes(p.Quorate), cli.Text(version), cli.Text(orDash(strings.Join(on, " "))), offline)
+		t.Row(cli.Text(n.Name), yes(p.Mounted), yes(p.Quorate), cli.Text(version), cli.Text(orDash(online)), offline)
 	}
 	if !found {
 		return nil
 	}
-	return t.Render(a.streams)
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE"})
 }
 
 // peerCells lists the nodes that a link reaches, and those that it does not. They are "?"

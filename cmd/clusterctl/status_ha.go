@@ -44,7 +44,7 @@ func (a *app) printHA(s *cluster.Status) error {
 		}
 		t.Row(cli.Text(n.Name), cli.Text(state), cli.Text(strconv.Itoa(guests)), cli.Text(firstFew(frozen)), cli.Text(firstFew(moving)))
 	}
-	return t.Render(a.streams)
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE"})
 }
 
 // firstFew lists the first items, and counts the others.

@@ -227,7 +227,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	if len(s.Partitions) > 1 {
 		fmt.Fprintln(out)
 		for i, p := range s.Partitions {
-			fmt.Fprintf(out, "Partition %d: %s\n", i+1, cli.Clean(strings.Join(p, " ")))
+			fmt.Fprintf(out, "Partition %d: %s\n", i+1, cli.Clean(w.nodeList(p, " ")))
 		}
 	}
 	if w.err != nil {
@@ -246,7 +246,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	if len(s.Problems) > 0 {
 		fmt.Fprintf(out, "\nProblems (to fix them: %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
 	}
-	for _, p := range s.Problems {
+	for _, p := range w.foldProblems(s.Problems) {
 		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]
 		text, _, _ := strings.Cut(p.Message, "\n")
 		if p.Node != "" {

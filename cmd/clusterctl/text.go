@@ -40,7 +40,7 @@ func (a *app) printProblemSection(w io.Writer, ps problem.Problems) {
 	}
 	fmt.Fprintln(w)
 	printHeading(w, "Problems")
-	for _, p := range ps {
+	for _, p := range a.foldProblems(ps) {
 		a.printProblem(w, p)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -136,7 +135,7 @@ func (a *app) takeTurns(c *cobra.Command, verb string, f *rollingFlags, call cha
 			return nil
 		}
 		if !a.json() && !a.quiet {
-			printForecasts(a.streams.Wrapping(a.streams.Err), t.Forecasts, false)
+			printForecasts(a.streams.Wrapping(a.streams.Err), a.foldForecasts(t.Forecasts), false)
 		}
 		title := map[string]string{"upgrade": "Upgrade", "reboot": "Reboot"}[verb]
 		return a.askToContinue(ctx, guestWarning(t.Plan)+fmt.Sprintf("%s %s of cluster %s?", title, nodesText(dueNodes(t)), t.Plan.Cluster))
@@ -151,7 +150,7 @@ func (a *app) takeTurns(c *cobra.Command, verb string, f *rollingFlags, call cha
 		_, err = fmt.Fprintln(a.messages(), "nothing to "+verb)
 	default:
 		past := map[string]string{"upgrade": "upgraded", "reboot": "rebooted"}[verb]
-		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, cli.Clean(strings.Join(dueNodes(t), ", ")))
+		_, err = fmt.Fprintf(a.messages(), "%s: %s\n", past, cli.Clean(a.nodeList(dueNodes(t), ", ")))
 	}
 	return err
 }
@@ -175,7 +174,7 @@ func (a *app) printTask(t *cluster.Task) error {
 		return cli.JSON(a.streams.Out,
 			rollingDocument{Cluster: t.Plan.Cluster, Nodes: dueNodes(t), Forecast: t.Forecasts, Plan: a.planJSON(t.Plan)})
 	default:
-		printForecasts(a.messages(), t.Forecasts, true)
+		printForecasts(a.messages(), a.foldForecasts(t.Forecasts), true)
 		fmt.Fprintln(a.streams.Out)
 	}
 	return a.printPlan(t.Plan)

@@ -96,6 +96,7 @@ func (a *app) whatif(ctx context.Context, spec cluster.FailureSpec) error {
 // printFailures prints the table, and below it the reasons and remedies, which would not fit in.
 func (a *app) printFailures(f *cluster.FailureForecast) error {
 	table := cli.NewTable("FAILURE", "SURVIVED", "QUORUM", "FENCED", "MOVES", "STOPS", "TIME")
+	nodes := func(list string) cli.Cell { return cli.Text(a.nodeList(strings.Split(list, ", "), ", ")) }
 	var weaknesses problem.Problems
 	for _, r := range f.Rows {
 		style, severity := cli.Bad, problem.Error
@@ -105,7 +106,7 @@ func (a *app) printFailures(f *cluster.FailureForecast) error {
 		if r.Accepted {
 			style, r.Survived, r.Reasons = cli.Warn, r.Survived+", accepted", nil
 		}
-		table.Row(cli.Text(r.Failure), cli.Styled(style, r.Survived), cli.Text(r.Quorum), cli.Text(r.Fenced),
+		table.Row(cli.Text(r.Failure), cli.Styled(style, r.Survived), nodes(r.Quorum), nodes(r.Fenced),
 			cli.Text(orDash(firstOf(r.Moves, 3))), cli.Text(orDash(firstOf(r.Stops, 3))), cli.Text(r.Time))
 		if len(r.Reasons) > 0 {
 			message := fmt.Sprintf("%s: %s", r.Failure, strings.Join(r.Reasons, "; "))

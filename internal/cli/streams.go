@@ -16,6 +16,7 @@ type Streams struct {
 	InTTY, OutTTY, ErrTTY bool // the stream is a terminal
 	OutColor, ErrColor    bool // what is written to it may be coloured
 	Dumb                  bool // a terminal on which the cursor cannot be moved
+	Unfolded              bool // every node has its own line, however many there are
 	Width                 int  // columns of Out; 0: as wide as it gets (not a terminal)
 
 	Program string // the name of this program; if it is set, commands in messages can be pasted in spite of line breaks

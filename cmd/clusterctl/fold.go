@@ -1,0 +1,108 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+// This file shortens the output for large clusters: what many nodes have in common is printed once.
+
+// nodeList names all of the nodes: few with a separator between them, and many as ranges.
+func (a *app) nodeList(names []string, separator string) string {
+	if a.streams.Folds(len(names)) {
+		return cli.Ranges(names)
+	}
+	return strings.Join(names, separator)
+}
+
+// foldByNode merges items that have the same key, if many nodes have items. The first of them stands for all, and gets
+// their names in the field that nodeOf points to. If merge is not nil, it adds to the first what else the others have.
+func foldByNode[T any](s *cli.Streams, items []T, nodeOf func(*T) *string, key func(T) string, merge func(first *T, others []T)) []T {
+	nodes := map[string]bool{}
+	for _, item := range items {
+		nodes[*nodeOf(&item)] = true
+	}
+	if delete(nodes, ""); !s.Folds(len(nodes)) {
+		return items
+	}
+	var folded []T
+	for _, alike := range cli.GroupBy(items, func(item T) string { return fmt.Sprint(*nodeOf(&item) == "", key(item)) }) {
+		var names []string
+		for _, item := range alike {
+			names = append(names, *nodeOf(&item))
+		}
+		if merge != nil && len(alike) > 1 {
+			merge(&alike[0], alike[1:])
+		}
+		*nodeOf(&alike[0]) = cli.Ranges(slices.Compact(names))
+		folded = append(folded, alike[0])
+	}
+	return folded
+}
+
+func (a *app) foldProblems(ps problem.Problems) problem.Problems {
+	return foldByNode(a.streams, ps, func(p *problem.Problem) *string { return &p.Node }, func(p problem.Problem) string {
+		return fmt.Sprintf("%q %q %q", p.Severity, p.Message, strings.TrimSuffix(p.Remedy, " "+p.Node))
+	}, func(first *problem.Problem, others []problem.Problem) {
+		if slices.ContainsFunc(others, func(p problem.Problem) bool { return p.Remedy != first.Remedy }) {
+			first.Remedy = "for each node, as for " + first.Node + ": " + first.Remedy
+		}
+	})
+}
+
+func (a *app) foldCauses(causes []cluster.Cause) []cluster.Cause {
+	return foldByNode(a.streams, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
+		return fmt.Sprintf("%q %q %q %q %q", c.Code, c.Severity, c.Message, c.Remedy, c.Command)
+	}, func(first *cluster.Cause, others []cluster.Cause) {
+		for _, c := range others {
+			first.Evidence = slices.Compact(slices.Concat(first.Evidence, c.Evidence))
+		}
+	})
+}
+
+func (a *app) foldForecasts(forecasts []cluster.NodeForecast) []cluster.NodeForecast {
+	return foldByNode(a.streams, forecasts, func(f *cluster.NodeForecast) *string { return &f.Node }, func(f cluster.NodeForecast) string {
+		return fmt.Sprint(forecastSummary(f), f.Packages)
+	}, nil)
+}
+
+// pathState is what a table says of the path from one node to another.
+type pathState struct {
+	from, to string
+	state    cli.Cell
+}
+
+// printPathStates prints a row for each path. In a large cluster, paths in the same state share rows, so a node
+// that is cut off takes two.
+func printPathStates(s *cli.Streams, header string, paths []pathState, nodes int) error {
+	if s.Folds(nodes) {
+		paths = mergePaths(paths, func(p *pathState) *string { return &p.to })
+		paths = mergePaths(paths, func(p *pathState) *string { return &p.from })
+	}
+	table := cli.NewTable("FROM", "TO", header)
+	for _, p := range paths {
+		table.Row(cli.Text(p.from), cli.Text(p.to), p.state)
+	}
+	return table.Render(s)
+}
+
+// mergePaths merges the paths that differ only in one end, as far as their names fit into a cell.
+func mergePaths(paths []pathState, end func(*pathState) *string) []pathState {
+	const widest = 32
+	var merged []pathState
+	for _, alike := range cli.GroupBy(paths, func(p pathState) pathState { *end(&p) = ""; return p }) {
+		var names []string
+		for _, p := range alike {
+			if names = append(names, *end(&p)); len(names) == 1 || len(cli.Ranges(names)) > widest {
+				names, merged = []string{*end(&p)}, append(merged, p)
+			}
+			*end(&merged[len(merged)-1]) = cli.Ranges(names)
+		}
+	}
+	return merged
+}

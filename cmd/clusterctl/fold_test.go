@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// of32 returns an item for each of the nodes n1 to n32. In these tests n7 differs from the others.
+func of32[T any](item func(name string, differs bool) T) []T {
+	var all []T
+	for i := 1; i <= 32; i++ {
+		all = append(all, item(fmt.Sprint("n", i), i == 7))
+	}
+	return all
+}
+
+func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
+	tests := map[string]struct {
+		print func(*app)
+		end   string
+	}{
+		"members": {func(a *app) {
+			var id uint32
+			a.printMembers(&cluster.Status{Nodes: of32(func(name string, differs bool) cluster.StatusNode {
+				id++
+				return cluster.StatusNode{ID: id, Name: name, Votes: 1, Member: !differs}
+			})})
+		}, "CONFIG 1-6,8-32 1 n[1-6,8-32] member, no SSH ? ? 7 1 n7 unreachable ? ?"},
+		"problems": {func(a *app) {
+			a.printProblemSection(a.env.Out, of32(func(name string, differs bool) problem.Problem {
+				return problem.Problem{Severity: problem.Error, Node: name, Message: "down", Remedy: map[bool]string{true: "boot it", false: "start " + name}[differs]}
+			}))
+		}, "- error n[1-6,8-32]: down -> for each node, as for n1: start n1 error n7: down -> boot it"},
+		"causes": {func(a *app) {
+			a.printCause(a.env.Out, a.foldCauses(of32(func(name string, differs bool) cluster.Cause {
+				return cluster.Cause{Code: "disk", Node: name, Message: "full", Evidence: map[bool][]string{true: {"df on n7"}}[differs]}
+			}))[0])
+		}, "n[1-32]: full [disk] | df on n7"},
+		"updates": {func(a *app) {
+			printForecasts(a.env.Out, a.foldForecasts(of32(func(name string, differs bool) cluster.NodeForecast {
+				return cluster.NodeForecast{Node: name, Reboot: "always", Skipped: differs}
+			})), true)
+		}, "n[1-6,8-32]: reboot n7: no updates"},
+		"turns": {func(a *app) {
+			a.printPhases(a.env.Out, &node.Plan{Steps: of32(func(name string, differs bool) node.Step {
+				return node.Step{What: map[bool]string{true: "reboot ", false: "restart "}[differs] + name, Turn: name[1:], Do: node.ActOn([]string{name})}
+			})})
+		}, "done: 1. 1: restart n1 2-6. as for n1, one node after the other: n[2-6] 7. 7: reboot n7 " +
+			"8. 8: restart n8 9-32. as for n8, one node after the other: n[9-32]"},
+		"links": {func(a *app) {
+			printLinks(a.streams, mesh(2, 32, "n%d", func(link, from, to int) bool { return link == 1 && (from == 7 || to == 7) }))
+		}, "LINKS n[1-6,8-32] n7 0 - n7 n[1-6,8-32] 0 -"},
+		"measured paths": {func(a *app) {
+			var paths []cluster.Path
+			for i := range 32 * 32 {
+				if from, to := i/32+1, i%32+1; from != to && i != 1 {
+					paths = append(paths, cluster.Path{From: fmt.Sprint("n", from), To: fmt.Sprint("n", to), PortOpen: to != 7, RTTAvg: new(float64(to))})
+				}
+			}
+			a.printPaths(paths)
+		}, "960 paths without loss: median 17.00, slowest 32.00 (n31 to n32) FROM TO RESULT n1 n2 ? n[1-6,8-32] n7 blocked"},
+	}
+	for name, tt := range tests {
+		a, out := printingApp(false)
+		if tt.print(a); !strings.HasSuffix(strings.Join(strings.Fields(out.String()), " "), tt.end) {
+			t.Errorf("%s: want at the end %q, got:\n%s", name, tt.end, out)
+		}
+	}
+}
