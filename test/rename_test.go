@@ -93,7 +93,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	})
 	run("pcs works", func(s *site) {
 		s.t.Log(s.on("n1", "pcs status --full; pcs constraint; pcs stonith config; pcs cluster sync"))
-		s.hasOutput("n2", "pcs cluster pcsd-status | sort", "db3: Online n1: Online n2: Online")
+		s.hasOutput("n2", "pcs status pcsd | sort", "db3: Online n1: Online n2: Online")
 	})
 	run("a rename by hand is finished", func(s *site) {
 		s.on("n1", "pcs constraint location app avoids n2")

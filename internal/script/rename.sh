@@ -36,10 +36,34 @@ op_keptname() {
 
 op_editcib() {
   local before after action xml
+  keep_member_entries || return 1
   while IFS=$'\t' read -r before after action xml; do
     edit_cib "$before" "$after" "$action" "$xml" </dev/null || return 1
   done <"$ENTRY/blobs/$blob"
-  [ -z "$name" ] || purge_cached_name
+  [ -n "$name" ] || return 0
+  purge_cached_name && keep_member_entries || return 1
+}
+
+# keep_member_entries: copies the entries of the member that gets another name, or restores them with that name if they are gone.
+# The controller of Pacemaker 3 answers their edit by writing its cached name back, and the purge then deletes them.
+keep_member_entries() {
+  local id new_name
+  read -r id new_name < <(sed -nE 's|.*\t<node id="([0-9]+)" uname="([[:alnum:]._-]+)"/>$|\1 \2|p' "$ENTRY/blobs/$blob") || return 0
+  keep_cib_entry status node_state "$id" "$new_name" || return # first: Pacemaker fences a node that has no state
+  keep_cib_entry nodes node "$id" "$new_name"
+}
+
+keep_cib_entry() { # SECTION TAG ID NAME
+  local entry copy=$ENTRY/$2.xml no_such_object=105
+  entry=$(timeout 20 cibadmin --query --xpath "//$1/$2[@id='$3']" 2>/dev/null)
+  case $? in
+  0) write_lines "$copy" "$entry" ;;
+  "$no_such_object")
+    [ -e "$copy" ] || return 0
+    sed "1s/ uname=\"[^\"]*\"/ uname=\"$4\"/" "$copy" | timeout 20 cibadmin --modify --allow-create --scope "$1" --xml-pipe
+    ;;
+  *) fail 'cibadmin cannot read the CIB' ;;
+  esac
 }
 
 # edit_cib XPATH-BEFORE XPATH-AFTER modify|delete XML: a rollback leaves alone what someone else has changed since.
