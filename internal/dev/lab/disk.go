@@ -68,6 +68,9 @@ func (n *Node) writeSeed() error {
 	if n.lab.options.Bare {
 		entries = append(entries, seedDir("etc/apt"), seedFile("etc/apt/sources.list", stockSource))
 	}
+	if n.lab.options.hasIfupdown() { // ifupdown2 fails without this directory, which Debian 13 lacks
+		entries = append(entries, seedDir("etc/iproute2"), seedDir("etc/iproute2/rt_tables.d"))
+	}
 	if n.lab.options.VM {
 		entries = append(entries, n.vmSeed()...)
 	}
