@@ -53,8 +53,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
-	_, supported, _ := strings.Cut(sec["pacemakerfeatures"].Unchecked(), "Supporting v")
-	state.InstalledFeatureSet, _, _ = strings.Cut(supported, ":")
+	state.InstalledFeatureSet = crm.ParseFeatures(sec["pacemakerfeatures"].Unchecked())
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn

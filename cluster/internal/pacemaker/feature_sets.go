@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
@@ -18,24 +19,50 @@ func CompareFeatureSets(v *view.View, n *view.Node, stopped []string) (own, thei
 	if !HasJoined(n) {
 		return "", "", false
 	}
-	s := n.Facts.Pacemaker
-	for _, f := range v.ReachedFacts() {
-		if f.Pacemaker != nil && s.Member(n.Conf.ID).FeatureSet == "" { // an old crm_mon does not print it
-			s = f.Pacemaker
+	own, theirs = cmp.Or(n.Facts.Pacemaker.InstalledFeatureSet, runningFeatureSet(v, n.Conf.ID)), oldestFeatureSet(v, stopped)
+	return own, theirs, own != "" && compareSets(own, theirs) < 0
+}
+
+// runningFeatureSet asks all nodes, because an old crm_mon does not print feature sets.
+func runningFeatureSet(v *view.View, id node.ID) string {
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; HasJoined(n) && n.Facts.Pacemaker.Member(id).FeatureSet != "" {
+			return n.Facts.Pacemaker.Member(id).FeatureSet
 		}
 	}
+	return ""
+}
+
+// oldestFeatureSet returns the lowest set among the members that stay, or "" if none is known.
+func oldestFeatureSet(v *view.View, stopped []string) string {
 	var staying []string
 	for _, m := range v.RunningMembers(stopped) {
-		if s.HasJoined(m.ID) {
-			staying = append(staying, s.Member(m.ID).FeatureSet)
+		if set := runningFeatureSet(v, m.ID); set != "" {
+			staying = append(staying, set)
 		}
 	}
-	if own = cmp.Or(n.Facts.Pacemaker.InstalledFeatureSet, s.Member(n.Conf.ID).FeatureSet); own == "" || len(staying) == 0 {
-		return own, "", false
+	if len(staying) == 0 {
+		return ""
 	}
-	compare := func(a, b string) int { return parseFeatureSet(a).compare(parseFeatureSet(b)) }
-	theirs = slices.MinFunc(staying, compare)
-	return own, theirs, compare(own, theirs) < 0
+	return slices.MinFunc(staying, compareSets)
+}
+
+func compareSets(a, b string) int { return parseFeatureSet(a).compare(parseFeatureSet(b)) }
+
+// checkFeatureSet refuses a new node whose Pacemaker the DC would reject.
+func (h Handover) checkFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
+	found, wasAsked := h.newNodes[f.Node]
+	if !wasAsked || !found.facts.Units["pacemaker"].Loaded {
+		return
+	}
+	switch theirs := oldestFeatureSet(members, nil); {
+	case theirs == "":
+	case found.featureSet == "":
+		ps.Warn(problem.CodeNotKnown, f.Node, "", "pacemakerd --features has failed, so it is not known whether its pacemaker can join")
+	case compareSets(found.featureSet, theirs) < 0:
+		ps.Add(problem.CodeVersion, f.Node, "install there the members' version of pacemaker",
+			"pacemaker could not join: it has feature set %s there, and the members have %s", found.featureSet, theirs)
+	}
 }
 
 // featureSet has the major and the minor number. It is zero if it is not known, which counts as the oldest.

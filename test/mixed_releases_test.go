@@ -1,0 +1,44 @@
+//go:build linux && node
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// n1 and n2 have Debian 13 and Pacemaker 3. n3 and n4 still have Debian 12 and Pacemaker 2.1.
+//
+//suite:containers 150s
+func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 4, Links: 1, Suite: "bookworm", Upgraded: 2})
+	run := func(name string, test func(*site)) {
+		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+	}
+	run("reports", func(s *site) {
+		s.mentions(s.ctl("status"), "Online: n1, n2, n3, n4", "3 started, 0 stopped")
+		s.mentions(s.must(cli.ExitBad, "doctor"), "feature sets differ", "upgrade n3 n4")
+		s.must(cli.ExitOK, "whatif", "node", "n1")
+		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "db")
+	})
+	run("changes", func(s *site) {
+		s.must(cli.ExitOK, "conf", "set", "totem.token", "4000")
+		s.must(cli.ExitOK, "key", "rotate")
+		s.asPredicted("restart", "n1", "n3")
+		s.asPredicted("delnode", "n2")
+		s.must(cli.ExitOK, "add", "n2", "--wait")
+		s.asPredicted("delnode", "n4")
+	})
+	run("the last old node", func(s *site) {
+		s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "pacemaker could not join again")
+		s.mentions(s.must(cli.ExitOK, "stop", "n3"), "pacemaker could not join again")
+		s.mentions(s.must(cli.ExitFailed, "add", "n4"), "pacemaker could not join")
+		r := s.ctl("start", "n3", "--wait")
+		s.t.Log(r, s.ctl("doctor"))
+		s.mentions(r, "pacemaker could not join")
+	})
+	s.checkUnharmed()
+}
