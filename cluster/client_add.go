@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/invite"
@@ -44,8 +43,8 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		if newMachines == nil {
 			newMachines = c.lookInBackground(ctx, wanted)
 		}
-		if invitation != "" { // the machine has only one connection, which ends with this attempt
-			place.Deadline = time.Now()
+		if invitation != "" { // the machine has only one connection, which the next attempt needs too
+			defer func() { delete(nodes, wanted.Nodes[0].Name) }()
 		}
 		if err := c.addMachines(ctx, t, wanted, nodes, newMachines); err != nil || !t.Done {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/internal/apply"
 	"clusterctl/cluster/internal/desired"
+	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -55,8 +56,12 @@ type AppliedPlan struct {
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
 // ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
-	if !s.CheckOnly {
+	switch {
+	case s.CheckOnly:
+	case len(seeds) > 0:
 		c.awaitOthers(ctx, seeds)
+	default:
+		c.awaitOthers(ctx, machine.Targets(desired.Specs(s.File.inner.Nodes)))
 	}
 	r, err := apply.Forecast(ctx, seeds, apply.Request{
 		File: s.File.inner, Options: desired.Options{Prune: s.Prune, Restart: s.Restart},

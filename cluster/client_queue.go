@@ -29,7 +29,9 @@ func (c *Client) tryInTurn(ctx context.Context, place *queue.Place, seeds []node
 			err = change(t, nodes)
 		}
 		CloseAll(nodes)
-		if place.Leave(); err == nil || t.Done || t.Committed || !place.MayTryAgain(ctx, err) {
+		isRefused := err != nil && t.View != nil && t.Plan == nil
+		wasDisturbed := isRefused && place.WasDisturbed(ctx, seeds, t.View.inner())
+		if place.Leave(); err == nil || t.Done || t.Committed || !wasDisturbed && !place.MayTryAgain(ctx, err) {
 			return t, err
 		}
 	}

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -121,5 +122,20 @@ func TestAChangeThatWasOvertakenPlansAndAsksAgain(t *testing.T) {
 		if questions != wantQuestions || w.Machine("n3").Active("corosync") != (timeout == 0) {
 			t.Errorf("timeout %v: %d questions; %v", timeout, questions, err)
 		}
+	}
+}
+
+func TestARefusalCountsOnlyIfNobodyHasChangedTheClusterMeanwhile(t *testing.T) {
+	_, c := runningCluster(t)
+	other, attempts := *c, 0
+	c.LockTimeout = time.Minute
+	_, err := c.Change(t.Context(), fromN1, func(ctx context.Context, _ *cluster.View, _ map[string]node.Node) (_ *node.Plan, err error) {
+		if attempts++; attempts == 1 {
+			_, err = other.Delete(ctx, fromN1, cluster.DeleteSpec{Nodes: []string{"n4"}, KeepKey: true})
+		}
+		return nil, errors.Join(err, errors.ErrUnsupported)
+	})
+	if attempts != 2 || !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("%d attempts: %v", attempts, err)
 	}
 }

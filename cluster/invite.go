@@ -77,13 +77,14 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	with.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
 	with.Connector.Connect = guest.Connect(c.Connector.Node, with.Connector.inner().Answers())
 	with.PrepareFirst = inv.Prepare
-	with.Execute = func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
+	// The wait for other runs ends with the connection. A plan that has begun must still be rolled back.
+	with.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := node.JoinErrors(invite.CheckStillOpen(inv), invite.CheckGuest(inv, p)); err != nil {
 			return err
 		}
 		return c.runPlan(ctx, p, nodes)
 	}
-	t, err := with.add(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false, inv.ID)
+	t, err := with.add(guest.Connected, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false, inv.ID)
 	guest.Close()
 	if err != nil || !t.Done {
 		return t, node.JoinErrors(err, release())

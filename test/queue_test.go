@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,6 +39,13 @@ func TestNodeEightMachinesJoinAtOnce(t *testing.T) {
 	for name, host := range map[string]string{"n9": "n1", "n10": "n1", "n11": "n3"} {
 		runs = append(runs, s.Node(name).Command(t.Context(), "bash", "-c", s.must(cli.ExitOK, "-H", host, "invite").out))
 	}
+	s.joinAtOnce(runs...)
+	s.onEach("! grep clusterctl-invite /root/.ssh/authorized_keys")
+}
+
+// joinAtOnce runs the commands by which all other machines join the first three.
+func (s *site) joinAtOnce(runs ...*exec.Cmd) {
+	t := s.t
 	s.keepQuorum(func() {
 		var all sync.WaitGroup
 		for i, run := range runs {
@@ -50,11 +58,10 @@ func TestNodeEightMachinesJoinAtOnce(t *testing.T) {
 		}
 		all.Wait()
 	}, three...)
-	if q := s.goodStatus().Quorum; q.TotalVotes != 11 {
+	if q := s.goodStatus().Quorum; int(q.TotalVotes) != len(s.names()) {
 		t.Errorf("quorum: %+v", q)
 	}
-	s.hasOutput("n1", "grep nodeid /etc/corosync/corosync.conf | sort -u | wc -l", "11")
-	s.onEach("! grep clusterctl-invite /root/.ssh/authorized_keys")
+	s.hasOutput("n1", "grep nodeid /etc/corosync/corosync.conf | sort -u | wc -l", strconv.Itoa(len(s.names())))
 }
 
 // waitingRun is a clusterctl that has said for whom it waits.
@@ -65,12 +72,16 @@ type waitingRun struct {
 
 func (s *site) startWaiting(forWhom string, args ...string) waitingRun {
 	s.t.Helper()
-	cmd := s.command(s.t.Context(), args...)
+	return s.awaitWaiting(forWhom, s.command(s.t.Context(), args...))
+}
+
+func (s *site) awaitWaiting(forWhom string, cmd *exec.Cmd) waitingRun {
+	s.t.Helper()
 	pipe, err := cmd.StderrPipe()
 	try(s, err, cmd.Start())
 	messages := bufio.NewReader(pipe)
 	if line, _ := messages.ReadString('\n'); !strings.HasPrefix(line, "waiting for") || !strings.Contains(line, forWhom) {
-		s.t.Fatalf("%v does not wait: %s", args, line)
+		s.t.Fatalf("%v does not wait: %s", cmd.Args, line)
 	}
 	return waitingRun{cmd, messages}
 }
@@ -83,42 +94,91 @@ func (w waitingRun) wantEnd(t *testing.T, code int, text string) {
 	}
 }
 
-//suite:containers 60s
-func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
+// startSlowAdd returns when the operation is half done. It continues when the node has /run/go.
+func (s *site) startSlowAdd(name string) *exec.Cmd {
+	s.t.Helper()
+	s.on(name, "rm -f /run/slow /run/go")
+	s.dropIn(name, "[Service]\n"+`ExecStartPre=/bin/sh -c "touch /run/slow; until [ -e /run/go ]; do sleep 0.1; done"`)
+	cmd := s.command(s.t.Context(), "add", name, "--if-missing")
+	try(s, cmd.Start())
+	s.await("corosync starts", func() bool { return strings.Contains(s.on(name, "ls /run"), "slow") })
+	return cmd
+}
+
+//suite:containers 40s
+func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 5, Links: 1})
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1})
 	s.must(cli.ExitOK, s.createOf("n1", "n2")...)
-	// startSlowAdd returns when the operation is half done. It continues when the node has /run/go.
-	startSlowAdd := func(name string) *exec.Cmd {
-		s.dropIn(name, "[Service]\n"+`ExecStartPre=/bin/sh -c "touch /run/slow; until [ -e /run/go ]; do sleep 0.1; done"`)
-		cmd := s.command(t.Context(), "add", name, "--if-missing")
-		try(s, cmd.Start())
-		s.await("corosync starts", func() bool { return strings.Contains(s.on(name, "ls /run"), "slow") })
-		return cmd
+	line := s.must(cli.ExitOK, "-H", "n1", "invite").out
+	paste := func() waitingRun {
+		return s.awaitWaiting("add n3", s.Node("n4").Command(t.Context(), "bash", "-c", line))
 	}
 
-	first := startSlowAdd("n3")
+	first := s.startSlowAdd("n3")
 	s.mentions(s.must(cli.ExitFailed, "add", "n4", "--lock-timeout", "1s"), "held by")
-	killed, ended := s.startWaiting("add n3", "add", "n4", "--if-missing"), s.startWaiting("add n3", "add", "n4", "--if-missing")
-	change := s.startWaiting("add n3", "conf", "set", "totem.token", "4000", "--lock-timeout", "2m")
-	rival := s.startWaiting("add n3", "conf", "set", "logging.timestamp", "hires", "--lock-timeout", "2m")
-	try(s, killed.Process.Signal(os.Kill), ended.Process.Signal(syscall.SIGTERM))
-	killed.wantEnd(t, -1, "")
+	ended, invited := s.startWaiting("add n3", "add", "n4", "--if-missing"), paste()
+	try(s, ended.Process.Signal(syscall.SIGTERM))
 	ended.wantEnd(t, cli.ExitInterrupted, "")
+	s.on("n4", "pkill -x ssh")
+	_ = invited.Wait() // it was interrupted
+	s.await("the line is free again", func() bool { return !strings.Contains(s.on("n1", "ls /var/lib/clusterctl/invite/*"), "taken") })
+
+	waiting := []waitingRun{
+		paste(),
+		s.startWaiting("add n3", "conf", "set", "totem.token", "4000", "--lock-timeout", "2m"),
+		s.startWaiting("add n3", "conf", "set", "logging.timestamp", "hires", "--lock-timeout", "2m"),
+	}
 	s.on("n3", "touch /run/go")
 	try(s, first.Wait())
-	change.wantEnd(t, cli.ExitOK, "")
-	rival.wantEnd(t, cli.ExitOK, "")
-	s.hasOutput("n3", "grep -cE 'token: 4000|hires' /etc/corosync/corosync.conf", "2")
-
-	first = startSlowAdd("n4")
-	same, next := s.startWaiting("add n4", "add", "n4", "--if-missing"), s.startWaiting("add n4", "add", "n5", "--if-missing")
-	try(s, first.Process.Kill())
-	_ = first.Wait() // it was killed
-	s.on("n4", "touch /run/go")
-	same.wantEnd(t, cli.ExitFailed, "was interrupted")
-	next.wantEnd(t, cli.ExitFailed, "was interrupted")
-	s.must(cli.ExitOK, "op", "undo", "--yes")
-	s.must(cli.ExitOK, "add", "n4", "n5", "--if-missing")
+	for _, run := range waiting {
+		run.wantEnd(t, cli.ExitOK, "")
+	}
+	s.hasOutput("n4", "grep -cE 'token: 4000|hires' /etc/corosync/corosync.conf", "2")
 	s.healthy()
+}
+
+// Of eight runs, first the one that works is killed, and then one that waits.
+//
+//suite:containers 90s
+func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
+	s := newSite(t, lab.Options{Nodes: 11, Links: 1})
+	s.must(cli.ExitOK, s.createOf(three...)...)
+	startEight := func() (working *exec.Cmd, waiting []waitingRun) {
+		working = s.startSlowAdd("n4")
+		for _, name := range s.names()[4:] {
+			waiting = append(waiting, s.startWaiting("add n4", "add", name, "--if-missing"))
+		}
+		return working, waiting
+	}
+
+	working, waiting := startEight()
+	waiting = append(waiting, s.startWaiting("add n4", "add", "n4", "--if-missing"))
+	try(s, working.Process.Kill())
+	_ = working.Wait() // it was killed
+	s.on("n4", "touch /run/go")
+	for _, run := range waiting {
+		run.wantEnd(t, cli.ExitFailed, "was interrupted")
+	}
+	s.must(cli.ExitOK, "op", "undo", "--yes")
+
+	working, waiting = startEight()
+	try(s, waiting[0].Process.Signal(os.Kill))
+	waiting[0].wantEnd(t, -1, "")
+	s.on("n4", "touch /run/go")
+	try(s, working.Wait())
+	for _, run := range waiting[1:] {
+		run.wantEnd(t, cli.ExitOK, "")
+	}
+	s.must(cli.ExitOK, "add", "n5", "--if-missing")
+	s.healthy()
+}
+
+//suite:pve
+func TestNodePVEThreeMachinesJoinAtOnce(t *testing.T) {
+	s := newPVESite(t, 6)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
+	s.joinAtOnce(s.command(t.Context(), "add", "n4", "--if-missing"), s.command(t.Context(), "add", "n5", "--if-missing"),
+		s.Node("n6").Command(t.Context(), "/usr/local/bin/clusterctl", "join", s.letLogIn("n6", "n1"), "--if-missing"))
+	s.isPVECluster(s.names()...)
 }

@@ -92,6 +92,8 @@ func CheckStillOpen(i *Invitation) error {
 // Guest is the machine on which the line was pasted. It carries out commands and gives none.
 type Guest struct {
 	Spec machine.NodeSpec // what to ask of add
+	// Connected ends with the machine's connection, such as by Ctrl-C there.
+	Connected context.Context
 
 	host  ssh.Host
 	shell *ssh.Shell
@@ -102,7 +104,8 @@ func Receive(ctx context.Context, i *Invitation, in io.ReadCloser, out io.WriteC
 	if _, err := fmt.Fprintln(out, i.ID); err != nil { // what a shell's profile has printed before it is ignored
 		return nil, err
 	}
-	host := ssh.Peer("the new machine", in, out)
+	connected, end := context.WithCancel(ctx)
+	host := ssh.Peer("the new machine", watchedReader{in, end}, out)
 	shell, err := host.Shell(ctx)
 	if err != nil {
 		return nil, err
@@ -112,7 +115,21 @@ func Receive(ctx context.Context, i *Invitation, in io.ReadCloser, out io.WriteC
 		_ = shell.Close()
 		return nil, err
 	}
-	return &Guest{spec, host, shell}, nil
+	return &Guest{spec, connected, host, shell}, nil
+}
+
+// watchedReader calls onEnd when nothing more can be read.
+type watchedReader struct {
+	io.ReadCloser
+	onEnd func()
+}
+
+func (r watchedReader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	if err != nil {
+		r.onEnd()
+	}
+	return n, err
 }
 
 // Close ends the shell.

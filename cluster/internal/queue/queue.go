@@ -3,9 +3,11 @@
 package queue
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -170,4 +172,23 @@ func (p *Place) MayTryAgain(ctx context.Context, err error) bool {
 	p.tell(problems[i].Node + ": " + problems[i].Message)
 	pause(ctx)
 	return true
+}
+
+// WasDisturbed reports whether another run has changed the cluster since v was read, or is doing so, and there is time left.
+// v may then show that run half done, which is no reason to refuse.
+func (p *Place) WasDisturbed(ctx context.Context, seeds []node.PlanNode, v *view.View) bool {
+	if p.isOver(ctx) {
+		return false
+	}
+	now, nodes, err := p.Look(ctx, seeds)
+	p.Close(nodes)
+	return err == nil && slices.ContainsFunc(now.Nodes, func(n view.Node) bool {
+		was := v.Node(n.Name)
+		return n.Facts != nil && (n.Facts.Holder != nil || was == nil || was.Facts != nil && !isSameState(was.Facts, n.Facts))
+	})
+}
+
+func isSameState(a, b *node.Facts) bool {
+	return bytes.Equal(a.Conf.Bytes, b.Conf.Bytes) && len(a.Ops) == len(b.Ops) && maps.Equal(a.Ended, b.Ended) &&
+		(a.Runtime == nil) == (b.Runtime == nil)
 }
