@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/termtest"
 )
 
 // stateOf returns where a VM is and whether it runs there, such as "n1 running", or "gone".
@@ -50,6 +51,12 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 	s.part("what stays behind is named", func(s guestSite) {
 		s.mentions(s.run(cli.ExitOK, "park", "n1", "--dry-run"), "out of reach while the node is off: vm:106", "--stopped")
 		s.mentions(s.run(cli.ExitOK, "delnode", "n1", "--dry-run"), "this strands vm:100, vm:101", "drain n1 --stopped")
+		for _, args := range [][]string{{"delnode", "n1"}, {"drain", "n1", "--shutdown", "103"}} {
+			u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
+			if screen, err := u.Run(s.t, s.command(s.t.Context(), args...)); err == nil || len(u.Asked) != 1 {
+				s.t.Fatalf("%v does not ask: %v\n%s", args, err, screen)
+			}
+		}
 	})
 	s.part("drain with --to, --shutdown and --stopped", func(s guestSite) {
 		s.run(cli.ExitOK, "-y", "drain", "n1", "--to", "n2", "--shutdown", "103", "--shutdown", "tag:db", "--stopped", "--parallel", "2")
@@ -74,6 +81,16 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.run(cli.ExitOK, "--yes", "op", "resume")
 		s.run(cli.ExitOK, "undrain", "n2")
 		s.hasVMs(map[int]string{100: "n2 running"})
+		s.on("n2", "qm stop 100")
+	})
+	s.part("a VM does not return to a processor that has lost a flag", func(s guestSite) {
+		s.on("n2", "echo 'cpu: max' >>/etc/pve/local/qemu-server/100.conf; qm start 100")
+		s.run(cli.ExitOK, "drain", "n2", "--to", "n3")
+		s.on("n2", "sed 's/ sse4_2 / /' /proc/cpuinfo >/run/cpuinfo && mount --bind /run/cpuinfo /proc/cpuinfo")
+		s.mentions(s.run(cli.ExitOK, "undrain", "n2"), "vm:100 stays there: the processor of n2 lacks sse4_2")
+		s.hasVMs(map[int]string{100: "n3 running"})
+		s.on("n2", "umount /proc/cpuinfo")
+		s.run(cli.ExitOK, "undrain", "n2")
 		s.on("n2", "qm stop 100")
 	})
 	s.part("what release 1.0.0 has remembered comes back", func(s guestSite) {

@@ -35,8 +35,8 @@ type Executor struct {
 	Patience time.Duration
 	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
 	Hook func(ctx context.Context, moment, node string) error
-	// Recheck judges the cluster again for a step with Asks or Compares. An error fails the step, and warnings
-	// only delay it. It may be nil.
+	// Recheck judges the cluster again for a step with Asks or Compares, or one that migrates guests back. An error
+	// fails the step, and warnings only delay it. It may be nil.
 	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
 	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
 	Overwrite bool

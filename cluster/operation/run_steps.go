@@ -47,9 +47,13 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	if err := r.askAgain(ctx, step); err != nil {
 		return err
 	}
+	var err error
+	if step.Do, err = r.withSafeReturns(ctx, step.Do); err != nil {
+		return err
+	}
 	r.watchBefore(ctx, i)
 	endWatch := r.watchStop(ctx, step)
-	err := endWatch(r.carryOut(ctx, step))
+	err = endWatch(r.carryOut(ctx, step))
 	if step.Do.Soft {
 		err = r.warnInstead(ctx, err)
 	}

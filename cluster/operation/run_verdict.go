@@ -51,7 +51,7 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 		patience = r.grace() / 3 // Pacemaker is idle, and nothing has restarted
 	}
 	for graceBegan := began; ; {
-		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx))
+		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx, r.names()...))
 		waited := time.Since(began)
 		switch lagging, isLagging := errors.AsType[*downtime.NoSuccessorError](err); {
 		case isLagging && waited >= cmp.Or(step.Asks.PromoteTimeout, downtime.DefaultPromoteTimeout):
@@ -91,11 +91,35 @@ func (u *undoing) awaitSuccessor(ctx context.Context, act node.Act) error {
 	return ps.Err()
 }
 
-// connectedNodes returns the nodes of the plan that are connected, or can be connected again.
-func (r *run) connectedNodes(ctx context.Context) map[string]node.Node {
+// withSafeReturns takes the guests that must stay where they are out of an act that migrates guests back.
+func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, error) {
+	if r.Recheck == nil || !act.HasOp(op.KindMigrateGuests) {
+		return act, nil
+	}
+	back := op.MigrationOf(act.Ops[0])
+	if back.Way != op.Back || len(back.Moves) == 0 {
+		return act, nil
+	}
+	ends := r.connectedNodes(ctx, act.Nodes[0], back.Moves[0].To)
+	err := r.Recheck(ctx, r.entry.Plan, node.Step{Do: act}, ends)
+	for _, name := range node.LostNodes(err) {
+		r.dropNode(name)
+	}
+	hindered, isHindered := errors.AsType[*downtime.NoWayBackError](err)
+	if !isHindered {
+		return act, err
+	}
+	r.warnOf("warning: ", hindered.Err)
+	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
+	act.Ops = []node.Op{op.MigrateGuests(back)}
+	return act, nil
+}
+
+// connectedNodes returns those of the nodes that are connected, or can be connected again.
+func (r *run) connectedNodes(ctx context.Context, names ...string) map[string]node.Node {
 	var mu sync.Mutex
 	nodes := map[string]node.Node{}
-	_ = node.Each(r.names(), func(name string) error { // the verdict does not count on a node that is missing
+	_ = node.Each(names, func(name string) error { // the verdict does not count on a node that is missing
 		n, err := r.node(ctx, name)
 		if err == nil {
 			mu.Lock()

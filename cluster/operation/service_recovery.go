@@ -357,7 +357,8 @@ func (c *recovery) outageCode() problem.Code {
 func (c *recovery) endedOutages() (ps problem.Problems) {
 	byStory := map[string][]string{}
 	for _, id := range c.affected {
-		if o := c.services.outages[id]; len(o.runsOn) > 0 {
+		wasDown := !slices.Contains(c.services.guests, id) || slices.Contains(c.services.seenDown, id)
+		if o := c.services.outages[id]; wasDown && len(o.runsOn) > 0 {
 			story := fmt.Sprintf("again on %s, after an outage of %s",
 				problem.NamesOrCount(o.runsOn), max(time.Second, o.ended.Sub(o.began).Round(time.Second)))
 			byStory[story] = append(byStory[story], id)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,6 +40,8 @@ type serviceWatch struct {
 	before *crm.Baseline       // nil without Pacemaker
 	ranOn  map[string][]string // where the resources served then
 	guests []string            // the HA guests that ran on the drained nodes
+
+	seenDown []string // the guests that were down for certain
 
 	hasMoved bool // the operation has begun a move
 
@@ -272,6 +275,7 @@ func (r *run) lookAtGuests(ctx context.Context) (look serviceLook, ok bool) {
 	if from == "" {
 		return look, false
 	}
+	var unconfirmed []string
 	serving := map[string][]string{}
 	for _, id := range r.services.guests {
 		switch g := status.Services[id]; {
@@ -283,10 +287,15 @@ func (r *run) lookAtGuests(ctx context.Context) (look serviceLook, ok bool) {
 			look.inError = append(look.inError, id)
 		case !slices.Contains([]string{"", "stopped", "request_stop", "freeze"}, g.State):
 			look.down = append(look.down, id)
+			// After a migration, even a failed one, HA takes a round to confirm that a VM runs.
+			if g.State == "started" && len(g.FailedNodes) == 0 && strings.HasPrefix(id, "vm:") {
+				unconfirmed = append(unconfirmed, id)
+			}
 		}
 	}
 	look.from, look.isBusy, look.isIdle = from, len(look.down) > 0, len(look.down) == 0
 	look.down = r.services.note(append(look.down, look.inError...), look.inError, serving)
+	r.services.seenDown = append(r.services.seenDown, withoutNames(look.down, append(unconfirmed, r.services.seenDown...))...)
 	return look, true
 }
 

@@ -61,6 +61,7 @@ meanwhile is named, and left as it is.`,
 		},
 	}
 	addParallelFlag(c, &s.Parallel)
+	addGuestTimeoutFlag(c, &s.GuestOptions)
 	return c
 }
 

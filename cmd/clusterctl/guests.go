@@ -35,6 +35,10 @@ func (a *app) addPlacementFlags(c *cobra.Command, o *downtime.GuestOptions) {
 // addGuestFlags adds these, and --guest-timeout.
 func (a *app) addGuestFlags(c *cobra.Command, o *downtime.GuestOptions) {
 	a.addPlacementFlags(c, o)
+	addGuestTimeoutFlag(c, o)
+}
+
+func addGuestTimeoutFlag(c *cobra.Command, o *downtime.GuestOptions) {
 	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", downtime.DefaultGuestTimeout,
 		"how long a guest may take to shut down; then the run pauses")
 }

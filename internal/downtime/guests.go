@@ -84,3 +84,11 @@ func (g Guest) Describe(comesBack bool) string {
 	}
 	return name + " is shut down"
 }
+
+// NoWayBackError names guests that must not migrate back to their node. The others still do.
+type NoWayBackError struct {
+	Guests []string
+	Err    error
+}
+
+func (e *NoWayBackError) Error() string { return e.Err.Error() }

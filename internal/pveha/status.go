@@ -19,6 +19,7 @@ type ManagerStatus struct {
 		Target          string      `json:"target"`
 		Running         json.Number `json:"running"`
 		MaintenanceNode string      `json:"maintenance_node"`
+		FailedNodes     []string    `json:"failed_nodes"`
 	} `json:"service_status"`
 	Disarm struct {
 		Mode  string `json:"mode"`

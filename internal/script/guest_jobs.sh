@@ -96,9 +96,11 @@ remember_guests() {
 }
 
 start_jobs() { # JOBS
+  local planned_at
+  planned_at=$(stat -c %Y "$ENTRY/op.json") || return
   rm -rf "$MIGRATIONS" && mkdir "$MIGRATIONS" || return
   {
-    declare -p LC_ALL MIGRATIONS RECEIPTS name n phase
+    declare -p LC_ALL MIGRATIONS RECEIPTS name n phase planned_at
     declare -f
     echo 'run_jobs "$@"'
   } >"$MIGRATIONS/run.sh" || return
@@ -165,10 +167,17 @@ is_ours_to_handle() { # GUEST
     leave_guest "$1" 'someone else has moved or destroyed it'
   elif ha_shows guest "$1"; then
     leave_guest "$1" 'HA manages it now'
+  elif ! is_listed back "$name" && is_newer_than_plan "$1"; then
+    leave_guest "$1" 'another guest has its id now'
   else
     return 0
   fi
   return 1
+}
+
+is_newer_than_plan() { # GUEST
+  list_tasks_since "$1" $((planned_at + 1)) | grep -qE '(create|restore) ok' ||
+    [[ $(print_setting "$1" meta | grep -oP '\bctime=\K[1-9]\d*') -gt $planned_at ]]
 }
 
 shut_down_guest() { # GUEST
@@ -198,7 +207,7 @@ migrate_guest() { # GUEST NODE
   if is_listed back "$name"; then
     is_wanted_by "$(print_node_id "$2")" || return 0
     change=$(print_change "$1")
-    [ -n "$change" ] || ! lacks_replica "$1" "$2" || change="it is replicated, but not to $2"
+    [ -n "$change" ] || change=$(print_missing_replica "$1" "$2") || fail '/etc/pve/replication.cfg cannot be read' || return
     if [ -n "$change" ]; then
       leave_guest "$1" "$change"
       drop_receipt "$1"
@@ -218,11 +227,11 @@ migrate_guest() { # GUEST NODE
 }
 
 # shellcheck disable=SC2016 # awk, not shell
-lacks_replica() { # GUEST NODE: the guest has replication jobs, and none of them involves the node
-  timeout -s KILL 10 awk -v job="^${1#*:}-" -v node="$2" '
+print_missing_replica() { # GUEST NODE: says so if the guest has replication jobs, and none of them involves the node
+  timeout -s KILL 10 find /etc/pve/ -maxdepth 1 -name replication.cfg -exec awk -v job="^${1#*:}-" -v node="$2" '
     /^[a-z]+:/ { is_own = $2 ~ job; jobs += is_own }
     is_own && ($1 == "target" || $1 == "source") && $2 == node { found = 1 }
-    END { exit !jobs || found }' /etc/pve/replication.cfg 2>/dev/null
+    END { if (jobs && !found) print "it is replicated, but not to " node }' {} +
 }
 
 migrate_with_receipt() { # GUEST NODE STATE

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/downtime"
 )
 
@@ -31,14 +32,14 @@ func (c GuestConfig) isNamedBy(word string) bool {
 	return c.ID == word || strings.HasSuffix(c.ID, ":"+word)
 }
 
-// CheckGuestOptions refuses values that name nothing, and says where HA does not follow them. s is nil without Proxmox VE.
-func (s *Site) CheckGuestOptions(stop downtime.Stop) (refusals, warnings problem.Problems) {
+// CheckGuestOptions refuses values that name nothing, or a guest of HA. s is nil without Proxmox VE.
+func (s *Site) CheckGuestOptions(stop downtime.Stop) (refusals problem.Problems) {
 	if len(stop.To)+len(stop.Shutdown) == 0 {
-		return nil, nil
+		return nil
 	}
 	if s == nil {
 		refusals.Add(problem.CodeBadOption, "", "leave them out", "--to and --shutdown are only for the guests of Proxmox VE")
-		return refusals, nil
+		return refusals
 	}
 	for _, name := range stop.To {
 		if s.v.FindNode(name) < 0 {
@@ -50,25 +51,23 @@ func (s *Site) CheckGuestOptions(stop downtime.Stop) (refusals, warnings problem
 			refusals.Add(problem.CodeBadOption, "", "give the id of a guest, or tag:NAME", "--shutdown %q matches no guest", word)
 		}
 	}
-	excluded := view.Without(s.v.Names(), slices.Concat(stop.Nodes, s.v.Named(stop.To)))
 	for _, name := range stop.Nodes {
-		var managed []string
 		for _, g := range s.Inventory[name].runningConfigs() {
-			if s.HA.findGuest(g.ID) < 0 {
-				continue
-			}
-			managed = append(managed, g.ID)
-			if slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
+			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
 				refusals.Add(problem.CodeHAGuest, name, "shut it down first: ha-manager set "+g.ID+" --state stopped",
 					"--shutdown matches %s, which HA manages and would move", g.ID)
 			}
 		}
-		if len(stop.To) > 0 && len(excluded) > 0 && len(managed) > 0 {
-			warnings.Warn(problem.CodeHAGuest, name, "to choose the node, first run ha-manager migrate",
-				"HA does not follow --to when it moves %s", problem.AndList(managed))
-		}
 	}
-	return refusals, warnings
+	return refusals
+}
+
+// checkTargetsOfHA refuses to let HA choose a node that --to leaves out.
+func (s *Site) checkTargetsOfHA(ps *problem.Problems, g downtime.Guest, choices, to []string, accepted *accept.List) {
+	if others := view.Without(choices, s.v.Named(to)); len(to) > 0 && len(others) > 0 {
+		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, "move it first with ha-manager migrate",
+			"HA does not follow --to, and may move %s to %s", g.ID, problem.OrList(others))
+	}
 }
 
 func (s *Site) hasGuestNamed(word string) bool {

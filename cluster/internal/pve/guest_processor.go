@@ -198,3 +198,14 @@ func (c virtualCPU) mayNotStart(from, to processor) bool {
 	}
 	return len(to.lacksOf(from)) > 0
 }
+
+// WhyNotBack returns why a VM that runs on a node could crash if it returns to another, or "". That node may have got
+// new microcode or another processor since the VM has left. Proxmox VE checks none of this.
+func (i Inventory) WhyNotBack(id, from, to string) string {
+	for _, g := range i[from].runningConfigs() {
+		if g.ID == id && i[to] != nil {
+			return g.cpu.whatPreventsMigration(to, i[from].cpu, i[to].cpu)
+		}
+	}
+	return ""
+}

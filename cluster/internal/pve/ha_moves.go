@@ -12,9 +12,9 @@ import (
 
 // CheckMoves judges the guests that move away from some nodes by HA's settings and by their replication. It returns refusals
 // and warnings, and what is not known.
-func (s *Site) CheckMoves(leaving []string, guests []downtime.Guest, accepted *accept.List) (ps problem.Problems, risks []failure.Risk) {
+func (s *Site) CheckMoves(stop downtime.Stop, guests []downtime.Guest, accepted *accept.List) (ps problem.Problems, risks []failure.Risk) {
 	var managed []string
-	online := s.onlineWithout(leaving)
+	online := s.onlineWithout(stop.Nodes)
 	for _, g := range guests {
 		if g.Effect == downtime.Stuck || g.Effect == downtime.ShutDown {
 			continue
@@ -24,8 +24,9 @@ func (s *Site) CheckMoves(leaving []string, guests []downtime.Guest, accepted *a
 			managed = append(managed, g.ID)
 			targets, _ = s.ChoicesOfHA(g.ID, online)
 			s.checkReplicasOfHA(&ps, g, targets, accepted)
+			s.checkTargetsOfHA(&ps, g, targets, stop.To, accepted)
 		}
-		if g.IsHA && s.mayBeCrowdedOut(g.ID, leaving, online) {
+		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {
 			risks = append(risks, s.crowdedOut(g.ID))
 		}
 		for _, job := range s.jobsOf(g.ID) {

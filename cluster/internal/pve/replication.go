@@ -27,7 +27,7 @@ type replication struct {
 // replicationJob is an entry of replication.cfg.
 type replicationJob struct {
 	id, guestNumber, target    string
-	longestPause               time.Duration // between two runs
+	longestPause               time.Duration // between two runs; 0: not known
 	isDisabled, isBeingRemoved bool
 	unread                     []failure.Risk
 }
@@ -56,14 +56,15 @@ func parseReplication(p *node.PVE) replication {
 	return r
 }
 
-// These match calendar events that have only minutes, only a time, or no date.
+// These match calendar events that have only minutes, only a time, or no date, and the monthly ones of the web interface.
 var (
-	hourlyEvent = regexp.MustCompile(`^(minutely|hourly|(\*:)?[\d*/,.]*)$`)
-	dailyEvent  = regexp.MustCompile(`^(daily|[\d*/,.:]+)$`)
-	weeklyEvent = regexp.MustCompile(`^(weekly|((mon|tue|wed|thu|fri|sat|sun)([a-z]*day)?[,.]*)+( +[\d*/,.:]+)?)$`)
+	hourlyEvent  = regexp.MustCompile(`^(minutely|hourly|(\*:)?[\d*/,.]*)$`)
+	dailyEvent   = regexp.MustCompile(`^(daily|[\d*/,.:]+)$`)
+	weeklyEvent  = regexp.MustCompile(`^(weekly|((mon|tue|wed|thu|fri|sat|sun)([a-z]*day)?[,.]*)+( +[\d*/,.:]+)?)$`)
+	monthlyEvent = regexp.MustCompile(`^(monthly|((mon|tue|wed|thu|fri|sat|sun) \*-0?1\.\.0?7|(\*-)?\*-([01]?\d|2[0-8]))( +[\d*/,.:]+)?)$`)
 )
 
-// longestPause returns an upper bound for the time between two runs. The default schedule is */15.
+// longestPause returns an upper bound for the time between two runs, or 0. The default schedule is */15.
 func longestPause(schedule string) time.Duration {
 	const day = 24 * time.Hour
 	switch event := strings.TrimSuffix(strings.ToLower(schedule), " utc"); {
@@ -73,8 +74,10 @@ func longestPause(schedule string) time.Duration {
 		return day
 	case weeklyEvent.MatchString(event):
 		return 7 * day
+	case monthlyEvent.MatchString(event):
+		return 35 * day
 	}
-	return 366 * day
+	return 0
 }
 
 // replicationState is what one node knows about the jobs of its guests, and which replicas it has.
@@ -211,7 +214,7 @@ func (s *Site) howToRunJob(job replicationJob, source string) string {
 	return "run the job, and fix what it reports: " + command
 }
 
-// findJobFault returns why an active job does not keep its replica up to date, or the zero value. It has no code,
+// findJobFault returns why an active job does not keep its replica up to date, or the zero value. A fault has no code,
 // because --accept never covers lost data.
 func (s *Site) findJobFault(job replicationJob, source string) failure.Risk {
 	state, name := s.replicationOn(source), "the replication job "+job.id+" to "+job.target
@@ -230,6 +233,10 @@ func (s *Site) findJobFault(job replicationJob, source string) failure.Risk {
 	case !state.isScheduled:
 		fault.Message = fmt.Sprintf("%s does not run without pvescheduler, and %s", name, replica)
 		fault.Remedy = "start it: " + view.CommandOnNode(s.v.Node(source), "systemctl start pvescheduler")
+	case state.isOverdue(job) && job.longestPause == 0:
+		fault.Message = fmt.Sprintf("%s may be overdue: clusterctl does not understand its schedule, and %s", name, replica)
+		fault.Code, fault.Subject, fault.IsUnknown, fault.IsFault = problem.CodeNotKnown, job.id, true, false
+		fault.Remedy = "look at the time of its next run: " + view.CommandOnNode(s.v.Node(source), "pvesr status")
 	case state.isOverdue(job):
 		fault.Message = fmt.Sprintf("%s is overdue, and %s", name, replica)
 		fault.Remedy = "look for a job that hangs: " + view.CommandOnNode(s.v.Node(source), "pvesr status")

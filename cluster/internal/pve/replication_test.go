@@ -51,7 +51,8 @@ func TestAPriorityAlsoDrawsAGuestBack(t *testing.T) {
 
 func TestTheLongestPauseOfASchedule(t *testing.T) {
 	for schedule, hours := range map[string]float64{
-		"": 1, "*/30": 1, "*/2:00": 24, "2,22:30": 24, "mon..fri 7..18:00/15": 168, "sun 01:00": 168, "monthly": 8784, "sat *-1..7 15:00": 8784,
+		"": 1, "*/30": 1, "*/2:00": 24, "2,22:30": 24, "mon..fri 7..18:00/15": 168, "sun 01:00": 168, "monthly": 840, "sat *-1..7 15:00": 840,
+		"*-*-* *:00/5": 0, "*-31": 0,
 	} {
 		if got := longestPause(schedule); got.Hours() != hours {
 			t.Errorf("%q: got %v", schedule, got)
@@ -81,7 +82,7 @@ func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 		if got := fmt.Sprint(e.Moves, e.Unknown, e.Harms); got != "[vm:100: n1 -> n3 (replica 6 min old)] [] "+want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if warnings, _ := s.CheckMoves(migrateN1.Nodes, s.Place(migrateN1, nil).Guests, nil); len(warnings) != len(e.Harms) {
+		if warnings, _ := s.CheckMoves(migrateN1, s.Place(migrateN1, nil).Guests, nil); len(warnings) != len(e.Harms) {
 			t.Errorf("with %s, a drain says %v", want, warnings)
 		}
 	}

@@ -22,7 +22,7 @@ func TestADrainFollowsTheOptionsForGuests(t *testing.T) {
 		"the only target":          {options: options{To: []string{"3"}}, want: "vm:100=n3"},
 		"no such target":           {options: options{To: []string{"n9"}}, want: "n9"},
 		"the node itself":          {options: options{To: []string{"n2"}}, want: "--to names no other node"},
-		"HA has its own targets":   {options: options{To: []string{"n3"}}, isHA: true, want: "HA does not follow --to"},
+		"HA has its own targets":   {options: options{To: []string{"n3"}}, isHA: true, want: "--accept ha-guest:vm:100"},
 		"a shutdown is no outage":  {options: options{Shutdown: []string{"100"}, GuestTimeout: time.Minute}, want: "stopguests vm:100 timeout:60"},
 		"by a tag":                 {options: options{Shutdown: []string{"tag:DB"}}, want: "stopguests vm:100"},
 		"no such guest":            {options: options{Shutdown: []string{"00"}}, want: "matches no guest"},

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
 )
 
 // readGuests returns the guests of Proxmox VE if one of the stops is about them, and else nil.
@@ -24,8 +25,7 @@ func readGuests(ctx context.Context, v *view.View, stops []downtime.Stop, nodes 
 func (j *judge) judgeGuests() {
 	site := j.evidence.Guests
 	if !j.evidence.IsDuringRun && (site != nil || !j.v.IsPVE()) {
-		refusals, warnings := site.CheckGuestOptions(j.stop)
-		j.Refusals, j.Warnings = append(j.Refusals, refusals...), append(j.Warnings, warnings...)
+		j.Refusals = append(j.Refusals, site.CheckGuestOptions(j.stop)...)
 	}
 	if site == nil || !isAboutMachines(j.stop) {
 		return
@@ -78,4 +78,24 @@ func (j *judge) howToMigrate(name string) string {
 		return "to keep them running, give --migrate"
 	}
 	return "to keep them running, migrate them first: " + problem.ToolCommand("drain", name)
+}
+
+// checkWayBack returns a downtime.NoWayBackError if an act would bring VMs back to a processor on which they could crash.
+func checkWayBack(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
+	inventory, err := pve.ReadInventory(ctx, v, nodes)
+	if err != nil {
+		return err
+	}
+	var ps problem.Problems
+	var guests []string
+	for _, move := range op.MigrationOf(act.Ops[0]).Moves {
+		if reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To); reason != "" {
+			guests = append(guests, move.Guest)
+			ps.Add(problem.CodeGuests, act.Nodes[0], "to move it, shut it down first", "%s stays there: %s", move.Guest, reason)
+		}
+	}
+	if len(guests) == 0 {
+		return nil
+	}
+	return &downtime.NoWayBackError{Guests: guests, Err: ps}
 }

@@ -2,10 +2,12 @@ package verdict_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
@@ -71,6 +73,32 @@ func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
 		if i := stepWith(p, op.KindMigrateGuests); i < 0 || p.Steps[i].Do.Ops[0].Name != "vm:100=n1 away" || p.Check() != nil {
 			t.Errorf("%s: steps: %+v", command, p.Steps)
 		}
+	}
+}
+
+func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
+	for flags, wantMoves := range map[string]int{"sse rtm": 1, "sse": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newGuestSite(t, "vm:100", "cpu: host", false)
+			s.sections["n1"], s.sections["n2"]["cpu"] = map[string]string{"cpu": "flags: " + flags}, "flags: sse rtm"
+			s.edit = func(f *node.Facts) {
+				if f.Node == "n1" {
+					f.PVE.Displaced = []string{"vm:100"}
+				}
+			}
+			var moves []op.Move
+			s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+				if o.Kind != op.KindMigrateGuests {
+					return nil
+				}
+				moves = append(moves, op.MigrationOf(o).Moves...)
+				return errors.New("these nodes cannot migrate")
+			}
+			_, err := s.client(nil).Undrain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+			if mentions(t, flags, err, "cannot migrate"); len(moves) != wantMoves {
+				t.Errorf("with %s: moves %v, %v", flags, moves, err)
+			}
+		})
 	}
 }
 

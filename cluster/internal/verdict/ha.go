@@ -19,7 +19,7 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 	if !isShutdown && !j.stop.Drains() {
 		return forecast
 	}
-	ps, risks := site.CheckMoves(j.stop.Nodes, forecast.Guests, j.evidence.Accepted)
+	ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
 	for _, p := range ps {
 		if p.Severity == problem.Error {
 			j.Refusals = append(j.Refusals, p)

@@ -19,7 +19,7 @@ import (
 )
 
 // Recheck is what the executor calls during a rolling run. It reads the cluster again, over the connections of the run.
-// It returns why the step must not begin (Step.Asks), or what no longer runs (Step.Compares).
+// It returns why the step must not begin (Step.Asks), what no longer runs (Step.Compares), or which guests must not migrate back.
 func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
 	return (&Rechecker{Warn: func(problem.Problem) {}}).Recheck(ctx, p, s, nodes)
 }
@@ -42,6 +42,8 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 		return askOnlyCeph(ctx, v, *s.Asks, nodes)
 	case s.Asks != nil:
 		return r.askAgain(ctx, v, p, *s.Asks, nodes)
+	case s.Do.HasOp(op.KindMigrateGuests):
+		return checkWayBack(ctx, v, s.Do, nodes)
 	}
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)

@@ -7,6 +7,7 @@ echo n1 >running
 on() { # NODE
   node=$1 JOURNAL=$PWD/$1 ENTRY=$PWD/$1/op DISPLACED=$PWD/$1/displaced
   mkdir -p "$ENTRY" "$1"/tasks/{{0..9},{A..F}}
+  : >>"$ENTRY/op.json"
   ln -sfn "nodes/$1" /etc/pve/local
   ln -sfn "$PWD/$1/tasks" /var/log/pve/tasks
 }
