@@ -34,9 +34,9 @@ func (a *app) addCmd() *cobra.Command {
 		Use:   "add NODE...",
 		Short: "Add nodes to a running cluster",
 		Long: `Add nodes to a running cluster, several in one operation. They get the cluster's
-files and are started. Their votes count only when they are members, so that
-quorum never depends on a node that is not there yet. If one node fails,
-everything is undone.
+files and are started. Their votes count only when they are members; with a
+quorum device or last_man_standing, at once. If one node fails, everything is
+undone. On Proxmox VE, the cluster's /etc/pve always replaces theirs.
 
 ` + nodeHelp + `
 If neither names an address, the node gets its address in the members' network
@@ -73,7 +73,7 @@ node id and votes back.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
-	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster, on Proxmox VE also its /etc/pve (they are kept)")
+	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if the nodes are in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
@@ -118,7 +118,7 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 	}
 	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of this machine")
 	f.StringVar(&o.votes, "votes", "", "`number` of votes of this machine")
-	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster, on Proxmox VE also its /etc/pve (they are kept)")
+	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if this machine is in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")

@@ -62,7 +62,8 @@ works after a node has left. On a terminal, it asks before it strands guests.`,
 	f.SortFlags = false
 	f.BoolVar(&s.Offline, "offline", false, "the nodes are dead: remove them without stopping them")
 	f.BoolVar(&s.Force, "force", false,
-		"also without quorum for the remaining nodes or a successor for a promoted resource, or with Ceph daemons")
+		"also without quorum for the remaining nodes or a successor for a promoted resource, with Ceph daemons, "+
+			"if sbd may reset the last two nodes, or if an unmanaged resource may run twice")
 	f.BoolVar(&s.Purge, "purge", false, "on Proxmox VE: remove what /etc/pve has of them, except guests")
 	f.BoolVar(&s.KeepKey, "keep-key", false, "do not change the authkey of the remaining nodes")
 	a.addNoOutageFlag(c, &s.NoOutage)
@@ -107,7 +108,19 @@ func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
 	default:
 		return ""
 	}
+	if s.Force && runsPacemaker(t.View) {
+		how += " or an unmanaged resource then runs twice"
+	}
 	return fmt.Sprintf("Remove %s from %s %s?", strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), how)
+}
+
+func runsPacemaker(v *cluster.View) bool {
+	for _, n := range v.Nodes {
+		if n.Facts != nil && n.Facts.Pacemaker != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // withStrandedGuests adds to a question, which may be empty, that the plan leaves guests on the nodes.

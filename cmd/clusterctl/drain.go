@@ -18,8 +18,8 @@ func (a *app) drainCmd() *cobra.Command {
 		Use:   "drain NODE...",
 		Short: "Move resources and guests away (standby, maintenance)",
 		Long: `Empty nodes for work by hand: Pacemaker's standby, or on Proxmox VE maintenance
-mode and the migration of all guests. The nodes stay members and keep their
-votes. They stay drained after a reboot, until undrain.
+mode and the migration of the running guests. The nodes stay members and keep
+their votes. They stay drained after a reboot, until undrain.
 
 VMs migrate live, and containers restart. If a resource or guest cannot move and
 would stop, it asks for confirmation, and needs --yes in a script.`,

@@ -110,7 +110,9 @@ var exitCodes = []exitCodeMeaning{
 	{cli.ExitOK, "done, or healthy"},
 	{
 		cli.ExitFailed,
-		"failed; nothing changed, or all of it was undone (config_version aside). start --all, doctor --fix and apply keep what has worked, and the message says what that is. conf get: the key is not set",
+		"failed; nothing changed, or all of it was undone (config_version aside). " +
+			"Some steps are final, as in start, delnode, separate, park, qdevice remove, doctor --fix and apply: " +
+			"the message then says what stays. conf get: the key is not set",
 	},
 	{
 		cli.ExitBad,

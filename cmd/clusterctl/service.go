@@ -128,7 +128,7 @@ Fencing (STONITH, sbd) stays enabled. Pacemaker moves its resources away, and
 has joined again and is idle before the next node stops. The DC and the nodes
 with promoted resources go last. The restart ends if a resource fails, or would
 stay down although the plan did not say so. With --keep-resources no resource
-stops or moves: pacemaker is in maintenance mode meanwhile.`,
+stops or moves: pacemaker is in maintenance mode meanwhile, and fences no node.`,
 		Example: `  # restart one node
   clusterctl restart n3
   # restart all nodes, one after the other
