@@ -442,3 +442,24 @@ func TestVotesComeWhenNewNodesAreSeen(t *testing.T) {
 		t.Error("the new nodes are not waited for")
 	}
 }
+
+func TestALeavingNodeLosesItsVoteBeforeItStops(t *testing.T) {
+	p := planDelete(t, clustertest.Running(t, 4, 4, nil).View(t))
+	written, loaded := 4, 4
+	for _, s := range p.Steps {
+		for _, op := range s.Do.Ops {
+			switch op.Kind {
+			case cluster.OpSwap:
+				written = clustertest.Parsed(string(p.Blobs[op.Blob])).ExpectedVotes()
+			case cluster.OpReload:
+				loaded = written
+			case cluster.OpStop:
+				if loaded != 3 {
+					t.Errorf("%s: the cluster expects %d votes when n3 stops", s.ID, loaded)
+				}
+				return
+			}
+		}
+	}
+	t.Error("n3 does not stop")
+}
