@@ -97,7 +97,6 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 	s.part("upgrade --migrate", func(s guestSite) {
 		r := s.run(cli.ExitOK, "--yes", "upgrade", "--migrate", "--parallel", "2", "--healthy-for", "1s")
 		s.mentions(r, "vm:100 migrates live to a node that HA chooses, and back", "vm:103 migrates live to n1, and back", "it restarts twice")
-		manual.Check(s.t, "README.md", "clusterctl upgrade --migrate --parallel 2", r.err+r.out)
 		manual.Check(s.t, "docs/guests.md", "clusterctl upgrade --migrate --parallel 2", r.err+r.out)
 		s.allAtHome()
 		s.awaitStarts("n3", 3)

@@ -267,7 +267,6 @@ func TestNodeWhatIf(t *testing.T) {
 	r := s.must(cli.ExitBad, "whatif")
 	t.Log(r.out)
 	manual.Check(t, "docs/failures.md", "clusterctl whatif", r.out)
-	manual.Check(t, "README.md", "clusterctl whatif", r.out)
 	s.mentions(s.must(cli.ExitOK, "status"), "also if one more node fails, but no other node can take app")
 
 	s.tryFailure("link 1")

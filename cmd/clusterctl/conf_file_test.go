@@ -5,10 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
-
-	"clusterctl/internal/dev/manual"
 )
 
 // TestSetWritesNothingThatIsSo looks at the file itself: its inode and times.
@@ -32,12 +29,6 @@ func TestSetWritesNothingThatIsSo(t *testing.T) {
 		t.Errorf("set has written into the file, or not at all: %v", err)
 	}
 	alone(t, path)
-}
-
-func TestTheManualShowsWhatConfCheckPrints(t *testing.T) {
-	r := runHere(t, nil, "conf", "check", "--file", "testdata/manual/corosync.conf")
-	printed := strings.ReplaceAll(r.out, "testdata/manual/", "")
-	manual.Check(t, "docs/conf.md", "clusterctl conf check --file corosync.conf", printed)
 }
 
 func must(t *testing.T, err error) {

@@ -1,5 +1,5 @@
 // Package backupfile reads and writes the file of backup and restore: a tar archive that age encrypts.
-// docs/backup.md describes its format. The archive has secrets, so it is only ever in memory.
+// docs/dev/backup-format.md describes its format. The archive has secrets, so it is only ever in memory.
 package backupfile
 
 import (

@@ -29,18 +29,45 @@ func steadyText(text string) string {
 // Lines may be wrapped differently. The page is named from the root of the repository.
 func Check(t testing.TB, page, command, printed string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root(t), page))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, shown, found := strings.Cut(string(text), "\n$ "+command+"\n")
+	_, shown, found := strings.Cut(pageText(t, page), "\n$ "+command+"\n")
 	if !found {
 		t.Fatalf("%s shows no output of %s", page, command)
 	}
 	shown, _, _ = strings.Cut(shown, "```")
+	shown, _, _ = strings.Cut(shown, "\n$ ")
 	if line := firstMissingLine(shown, printed); line != "" {
 		t.Errorf("%s shows this line for %s:\n%s\nbut clusterctl prints:\n%s", page, command, line, printed)
 	}
+}
+
+// Section returns the text of a page from a heading to the next one.
+func Section(t testing.TB, page, heading string) string {
+	t.Helper()
+	_, section, found := strings.Cut(pageText(t, page), "## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	section, _, _ = strings.Cut(section, "\n##")
+	return section
+}
+
+// Recipe returns the lines of the first code block below a heading.
+func Recipe(t testing.TB, page, heading string) []string {
+	t.Helper()
+	parts := strings.Split(Section(t, page, heading), "```")
+	if len(parts) < 3 {
+		t.Fatalf("%s has no code block below %q", page, heading)
+	}
+	return strings.Split(strings.TrimSpace(parts[1]), "\n")
+}
+
+func pageText(t testing.TB, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root(t), page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func firstMissingLine(shown, printed string) string {
