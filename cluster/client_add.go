@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/node"
 )
 
@@ -44,7 +45,10 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 			newMachines = c.lookInBackground(ctx, wanted)
 		}
 		if invitation != "" { // the machine has only one connection, which the next attempt needs too
-			defer func() { delete(nodes, wanted.Nodes[0].Name) }()
+			defer func() {
+				queue.Unlock(ctx, nodes[wanted.Nodes[0].Name])
+				delete(nodes, wanted.Nodes[0].Name)
+			}()
 		}
 		if err := c.addMachines(ctx, t, wanted, nodes, newMachines); err != nil || !t.Done {
 			return err

@@ -15,4 +15,8 @@ await_others() {
   echo free
 }
 
-await_others "$1"
+if [ "$1" = unlock ]; then
+  exec 9<&- # see lock.sh
+else
+  await_others "$1"
+fi

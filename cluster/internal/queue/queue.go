@@ -136,6 +136,13 @@ func ask(ctx context.Context, n node.Node, leads bool) ([]byte, error) {
 	return shell.RunScript(ctx, ssh.Command{Script: queueScript, Args: []string{mode}, InShell: true})
 }
 
+// Unlock releases the lock of a node whose connection stays open for the next attempt. That attempt reports a failure.
+func Unlock(ctx context.Context, n node.Node) {
+	if shell, ok := n.(remote.Shell); ok {
+		_, _ = shell.RunScript(ctx, ssh.Command{Script: queueScript, Args: []string{"unlock"}, InShell: true})
+	}
+}
+
 func (p *Place) tell(whom string) {
 	if whom != p.told {
 		p.told = whom
