@@ -36,9 +36,7 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 		s.mentions(s.must(cli.ExitFailed, "restart", "n3"), "pacemaker could not join again")
 		s.mentions(s.must(cli.ExitOK, "stop", "n3"), "pacemaker could not join again")
 		s.mentions(s.must(cli.ExitFailed, "add", "n4"), "pacemaker could not join")
-		r := s.ctl("start", "n3", "--wait")
-		s.t.Log(r, s.ctl("doctor"))
-		s.mentions(r, "pacemaker could not join")
+		s.mentions(s.must(cli.ExitFailed, "start", "n3"), "pacemaker could not join")
 	})
 	s.checkUnharmed()
 }

@@ -55,6 +55,8 @@ type Facts struct {
 	PacemakerErr error      // why it does not answer, although it runs and could be asked
 	PacemakerLog string     // the end of its log, if it has failed
 
+	PacemakerFeatureSet string // of the installed program; it is not read if Pacemaker shows the same one for all nodes
+
 	IsDrained       bool // clusterctl has put the node into standby or maintenance mode, and not taken it out
 	IsDrainedByHand bool // the admin has asked for that with drain, so only undrain ends it
 	IsParked        bool // park keeps some of the cluster's services from starting there

@@ -38,6 +38,8 @@ const (
 func (f *Facts) parsePacemaker(sec map[string]Section) {
 	// Unchecked: the parser refuses a state that is missing or cut short. The log and the features only explain a finding.
 	f.PacemakerLog = sec["pacemakerlog"].Unchecked()
+	_, supported, _ := strings.Cut(sec["pacemakerfeatures"].Unchecked(), "Supporting v")
+	f.PacemakerFeatureSet, _, _ = strings.Cut(supported, ":")
 	answer, runs := sec["pacemaker"]
 	if !runs {
 		return
@@ -53,7 +55,6 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		}
 		return
 	}
-	state.InstalledFeatureSet = crm.ParseFeatures(sec["pacemakerfeatures"].Unchecked())
 	f.Pacemaker, f.Maintenance = state, state.Maintenance
 	if state.Fencing && !state.Maintenance {
 		f.Fencing = FencingOn

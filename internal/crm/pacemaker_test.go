@@ -50,6 +50,15 @@ func TestBothFormatsSayTheSame(t *testing.T) {
 	}
 }
 
+func TestAFailureWithoutAReasonNamesItsExitStatus(t *testing.T) {
+	for _, status := range []string{"complete", "Done"} {
+		s, err := crm.Parse([]byte(strings.Replace(oldBundle, "<failure ", `<failure exitstatus="Not installed" status="`+status+`" `, 1)))
+		if err != nil || !strings.Contains(fmt.Sprint(s.Failures), "Not installed") {
+			t.Errorf("%s: got %+v, %v", status, s, err)
+		}
+	}
+}
+
 // This follows the schema of Pacemaker 2.0, with its names for roles and agents.
 const oldBundle = `<crm_mon version="2.0.1"><summary><current_dc name="a"/><cluster_options stonith-enabled="false"/></summary>
 <nodes><node name="7" id="7" online="true" type="remote"/></nodes>

@@ -51,7 +51,7 @@ type failure struct {
 	ExitCode   int    `xml:"exitcode,attr"`
 	ExitStatus string `xml:"exitstatus,attr"` // the exit code in words
 	ExitReason string `xml:"exitreason,attr"` // what the agent said; "" or "none" if nothing
-	Status     string `xml:"status,attr"`     // "complete" if the agent has exited, or such as "Timed Out"
+	Status     string `xml:"status,attr"`     // "complete" or "Done" if the agent has exited, or such as "Timed Out"
 }
 
 // reason returns the most exact cause that is known.
@@ -59,7 +59,7 @@ func (f failure) reason() string {
 	switch {
 	case f.ExitReason != "" && f.ExitReason != "none":
 		return secret.InLog(f.ExitReason)
-	case f.Status != "" && !strings.EqualFold(f.Status, "complete"):
+	case f.Status != "" && !strings.EqualFold(f.Status, "complete") && f.Status != "Done":
 		return f.Status
 	}
 	return f.ExitStatus

@@ -159,5 +159,7 @@ put_lower_interfaces
 put_tool disk
 if active pacemaker; then
   put_pacemaker
+else
+  put_pacemaker_features
 fi
 file conf /etc/corosync/corosync.conf

@@ -23,14 +23,18 @@ put_pacemaker() {
   else
     put pacemaker 127 ''
   fi
-  if has_mixed_feature_sets "$state"; then # the package may be newer than what runs
-    run pacemakerfeatures timeout "${tool_limit:-5}" pacemakerd --features
+  if [[ $state != *feature_set=* ]] || has_mixed_feature_sets "$state"; then # the package may be newer than what runs
+    put_pacemaker_features
   fi
   if [ -z "$state" ] && ((SECONDS - pacemaker_asked_at >= ${tool_limit:-5})); then
     put late:pacemaker 0 "$tool_limit"
   elif active sbd; then # crm_mon does not show stonith-watchdog-timeout, nor its new name fencing-watchdog-timeout
     run sbdfencing timeout "${tool_limit:-5}" cibadmin --query --xpath "//crm_config//nvpair[contains(@name,'-watchdog-timeout')]"
   fi
+}
+
+put_pacemaker_features() {
+  ! has_program pacemakerd || run pacemakerfeatures timeout "${tool_limit:-5}" pacemakerd --features
 }
 
 has_mixed_feature_sets() { # XML

@@ -73,7 +73,6 @@ look_at_member() { # KIND:NAME...
 
 look_at_new_node() { # KIND:NAME...
   put_if_exists debian /etc/debian_version
-  run features timeout "${tool_limit:-5}" pacemakerd --features
   put_uidgid_files
   put_sbd_drop_ins
   put_questions "$@"

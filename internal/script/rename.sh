@@ -42,9 +42,10 @@ op_editcib() {
   done <"$ENTRY/blobs/$blob"
   [ -n "$name" ] || return 0
   purge_cached_name && keep_member_entries || return 1
+  rm -f "$ENTRY"/node{,_state}.xml
 }
 
-# keep_member_entries: copies the entries of the member that gets another name, or restores them with that name if they are gone.
+# keep_member_entries: copies the entries of the member that gets another name, or restores earlier copies with that name.
 # The controller of Pacemaker 3 answers their edit by writing its cached name back, and the purge then deletes them.
 keep_member_entries() {
   local id new_name
@@ -54,16 +55,16 @@ keep_member_entries() {
 }
 
 keep_cib_entry() { # SECTION TAG ID NAME
-  local entry copy=$ENTRY/$2.xml no_such_object=105
+  local entry status copy=$ENTRY/$2.xml no_such_object=105
   entry=$(timeout 20 cibadmin --query --xpath "//$1/$2[@id='$3']" 2>/dev/null)
-  case $? in
-  0) write_lines "$copy" "$entry" ;;
-  "$no_such_object")
-    [ -e "$copy" ] || return 0
+  status=$?
+  if [[ $status != 0 && $status != "$no_such_object" ]]; then
+    fail 'cibadmin cannot read the CIB'
+  elif [ ! -e "$copy" ]; then
+    [ "$status" != 0 ] || write_lines "$copy" "$entry"
+  elif [[ $status != 0 || $2 == node && $entry != *'<nvpair'* ]]; then # a controller may have made an empty one
     sed "1s/ uname=\"[^\"]*\"/ uname=\"$4\"/" "$copy" | timeout 20 cibadmin --modify --allow-create --scope "$1" --xml-pipe
-    ;;
-  *) fail 'cibadmin cannot read the CIB' ;;
-  esac
+  fi
 }
 
 # edit_cib XPATH-BEFORE XPATH-AFTER modify|delete XML: a rollback leaves alone what someone else has changed since.

@@ -24,6 +24,8 @@ type device struct {
 	users   []string          // the members whose fencer has it
 	targets []string          // the members for which a fencer would use it
 	logins  map[string]*login // by target; all targets that have the same address share one
+
+	isOfPacemaker3 bool
 }
 
 func newDevice(config crm.FenceDevice) *device {
@@ -121,6 +123,9 @@ func (d *device) isFor(target string) bool {
 func (d *device) plugParameter() string {
 	if d.takes("plug") && !d.takes("port") {
 		return cmp.Or(d.get("pcmk_host_argument"), "plug")
+	}
+	if d.isOfPacemaker3 && !d.isPlugin() && len(d.actions) > 0 && !d.takes("port") {
+		return cmp.Or(d.get("pcmk_host_argument"), "none")
 	}
 	return cmp.Or(d.get("pcmk_host_argument"), "port")
 }

@@ -78,7 +78,9 @@ func (s *Survey) readConfiguration(ctx context.Context) error {
 	}
 	s.config, err = crm.ParseFencing([]byte(text))
 	for _, d := range s.config.Devices {
-		s.devices = append(s.devices, newDevice(d))
+		added := newDevice(d)
+		added.isOfPacemaker3 = s.state.IsAtLeast(3, 0)
+		s.devices = append(s.devices, added)
 	}
 	return err
 }

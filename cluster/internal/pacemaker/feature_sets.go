@@ -19,7 +19,7 @@ func CompareFeatureSets(v *view.View, n *view.Node, stopped []string) (own, thei
 	if !HasJoined(n) {
 		return "", "", false
 	}
-	own, theirs = cmp.Or(n.Facts.Pacemaker.InstalledFeatureSet, runningFeatureSet(v, n.Conf.ID)), oldestFeatureSet(v, stopped)
+	own, theirs = cmp.Or(n.Facts.PacemakerFeatureSet, runningFeatureSet(v, n.Conf.ID)), oldestFeatureSet(v, stopped)
 	return own, theirs, own != "" && compareSets(own, theirs) < 0
 }
 
@@ -49,19 +49,20 @@ func oldestFeatureSet(v *view.View, stopped []string) string {
 
 func compareSets(a, b string) int { return parseFeatureSet(a).compare(parseFeatureSet(b)) }
 
-// checkFeatureSet refuses a new node whose Pacemaker the DC would reject.
-func (h Handover) checkFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
-	found, wasAsked := h.newNodes[f.Node]
-	if !wasAsked || !found.facts.Units["pacemaker"].Loaded {
+// CheckFeatureSet refuses to start a Pacemaker that the members' DC would reject. It only warns if they need the node's vote.
+func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
+	own := f.PacemakerFeatureSet
+	if f.Pacemaker != nil { // Debian starts it on a new machine
+		for _, n := range f.Pacemaker.Nodes {
+			own = cmp.Or(own, n.FeatureSet)
+		}
+	}
+	if own == "" {
 		return
 	}
-	switch theirs := oldestFeatureSet(members, nil); {
-	case theirs == "":
-	case found.featureSet == "":
-		ps.Warn(problem.CodeNotKnown, f.Node, "", "pacemakerd --features has failed, so it is not known whether its pacemaker can join")
-	case compareSets(found.featureSet, theirs) < 0:
-		ps.Add(problem.CodeVersion, f.Node, "install there the members' version of pacemaker",
-			"pacemaker could not join: it has feature set %s there, and the members have %s", found.featureSet, theirs)
+	if theirs := oldestFeatureSet(members, nil); compareSets(own, theirs) < 0 {
+		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node, "install there the members' version of pacemaker",
+			"pacemaker could not join: it has feature set %s there, and the members have %s", own, theirs))
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/crm"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -36,7 +35,6 @@ type inventory struct {
 	found map[question]string
 
 	sbdDropIns []string // the paths of the drop-ins of sbd.service
-	featureSet string   // of a new node's Pacemaker; "": not known
 
 	isDebian, usesPCS, usesBooth bool
 }
@@ -61,7 +59,7 @@ func ReadHandover(ctx context.Context, v *view.View, joining []*node.Facts, node
 		return sbdQuestions(f.SBDSettings)
 	})
 	questions := h.questions()
-	if err != nil || len(questions) == 0 && len(h.uidgidFiles()) == 0 && oldestFeatureSet(v, nil) == "" {
+	if err != nil || len(questions) == 0 && len(h.uidgidFiles()) == 0 {
 		return h, err
 	}
 	found, err := takeInventories(ctx, "look_at_new_node", joining, nodes, func(f *node.Facts) []question {
@@ -146,7 +144,6 @@ func parseInventory(f *node.Facts, out []byte, questions []question) (inventory,
 		facts: f, uidgid: map[string][]byte{}, found: map[question]string{},
 		unusual:  sections["unusual"].Unchecked(), // no tool is involved
 		isDebian: has("debian"), usesPCS: has("pcs"), usesBooth: has("booth"),
-		featureSet: crm.ParseFeatures(sections["features"].Unchecked()), // checkFeatureSet names a failure
 	}
 	for name, s := range sections {
 		content, err := base64.StdEncoding.DecodeString(s.Unchecked()) // the script fails if it cannot read a file

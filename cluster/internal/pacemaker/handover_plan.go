@@ -46,7 +46,7 @@ func (h Handover) Decide(ps *problem.Problems, j *view.Joining) HandoverFiles {
 			ps.Warn(problem.CodeLeftToDo, f.Node, "add --prepare installs it first; or copy the key later, for hacluster:haclient",
 				"pacemaker is not installed there, so it does not get the members' %s", pacemakerKeyPath)
 		}
-		h.checkFeatureSet(ps, j.Members, f)
+		CheckFeatureSet(ps, j.Members, f)
 		h.decideSBD(ps, j.Members, f, g)
 		h.noteLeftToDo(ps, f)
 		files[f.Node] = g

@@ -115,6 +115,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		}
 		files.Check(&ps, n)
 		checkReturnOfGuests(&ps, v, n)
+		if !pacemaker.Runs(n.Facts) {
+			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
+		}
 		nodes = append(nodes, n.Name)
 		if view.IsActive(n) {
 			continue

@@ -39,6 +39,7 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 	for _, n := range parked {
 		if checkParked(&ps, v, n) {
 			pacemaker.CheckHasSBD(&ps, v, n.Facts)
+			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
 			checkReturnOfGuests(&ps, v, n)
 			facts = append(facts, n.Facts)
 		}

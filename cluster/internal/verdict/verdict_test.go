@@ -157,7 +157,7 @@ func TestWhatGoesDownWithTheMachine(t *testing.T) {
 func TestAPacemakerThatWasUpdatedSinceItsStartIsRestarted(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t)
 	s.featureSets = map[string]string{"n1": "3.19.0", "n2": "3.19.0"}
-	s.edit = func(f *node.Facts) { f.Pacemaker.InstalledFeatureSet = "3.19.0" }
+	s.edit = func(f *node.Facts) { f.PacemakerFeatureSet = "3.19.0" }
 	if _, err := s.plan(t, "restart", "n3", asUsual); err != nil {
 		t.Error(err)
 	}
