@@ -91,30 +91,6 @@ func (u *undoing) awaitSuccessor(ctx context.Context, act node.Act) error {
 	return ps.Err()
 }
 
-// withSafeReturns takes the guests that must stay where they are out of an act that migrates guests back.
-func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, error) {
-	if r.Recheck == nil || !act.HasOp(op.KindMigrateGuests) {
-		return act, nil
-	}
-	back := op.MigrationOf(act.Ops[0])
-	if back.Way != op.Back || len(back.Moves) == 0 {
-		return act, nil
-	}
-	ends := r.connectedNodes(ctx, act.Nodes[0], back.Moves[0].To)
-	err := r.Recheck(ctx, r.entry.Plan, node.Step{Do: act}, ends)
-	for _, name := range node.LostNodes(err) {
-		r.dropNode(name)
-	}
-	hindered, isHindered := errors.AsType[*downtime.NoWayBackError](err)
-	if !isHindered {
-		return act, err
-	}
-	r.warnOf("warning: ", hindered.Err)
-	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
-	act.Ops = []node.Op{op.MigrateGuests(back)}
-	return act, nil
-}
-
 // connectedNodes returns those of the nodes that are connected, or can be connected again.
 func (r *run) connectedNodes(ctx context.Context, names ...string) map[string]node.Node {
 	var mu sync.Mutex

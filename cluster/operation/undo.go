@@ -258,9 +258,9 @@ func (u *undoing) leaveOut(err error) {
 
 // carryOut has the nodes of an act carry it out.
 func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act, seen sighting) error {
-	act, err := u.run.withSafeReturns(ctx, act)
+	act, err := u.withSafeReturns(ctx, act)
 	if err != nil {
-		return u.run.warnInstead(ctx, err) // the node remembers its guests, and undrain brings them back
+		return err
 	}
 	isUnjoined := func(nodeName string) bool { return slices.Contains(u.unjoined, nodeName) }
 	do := func(nodeName string, ops []node.Op) error {

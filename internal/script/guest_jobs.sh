@@ -176,7 +176,7 @@ is_ours_to_handle() { # GUEST
 }
 
 is_newer_than_plan() { # GUEST
-  list_tasks_since "$1" $((planned_at + 1)) | grep -qE '(create|restore) ok' ||
+  list_tasks_since "$1" $((planned_at + 1)) | grep -qE '(destroy|create|restore) ok' ||
     [[ $(print_setting "$1" meta | grep -oP '\bctime=\K[1-9]\d*') -gt $planned_at ]]
 }
 

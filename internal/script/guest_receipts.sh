@@ -150,7 +150,7 @@ adopt_guests() {
     state=running since=''
     if [ "$guest_node" != "$ha_node" ]; then
       [[ $guest == vm:* ]] || since=$listed # only the tasks show that a container is a new one
-    elif list_tasks_since "$guest" "$listed" | grep -qE '(create|restore) ok'; then
+    elif list_tasks_since "$guest" "$listed" | grep -qE '(destroy|create|restore) ok'; then
       guest_identity=unknown
     elif [[ $(print_guest_state "$guest") != stopped || $(list_tasks_since "$guest" "$listed") == *'migrate ok'* ]]; then
       state=due

@@ -51,8 +51,8 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 }
 
 // CheckWayBack refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
-// if the job was created after the drain.
-func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string) {
+// if the job was created after the drain. With an inventory, it also compares the processors.
+func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string, inventory Inventory) {
 	if !v.IsQuorate() { // no job can be changed, and the nodes are needed
 		return
 	}
@@ -60,17 +60,23 @@ func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string) {
 	returning := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !s.HA.IsInMaintenance(name) })
 	online := append(s.onlineWithout(nil), returning...)
 	for _, g := range s.HA.Started() {
-		if !slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) || s.staysAway(g.ID) {
-			continue
-		}
 		choices := s.rules.asWritten(g.ID).choices(s.HA, g.ID, online)
 		for _, name := range returning {
-			isTarget := slices.Contains(choices, name) && !slices.Contains(choices, g.Node)
-			if reason := s.whatEndsReplication(g.ID, name); isTarget && reason != "" {
-				ps.Add(problem.CodeNoReplica, name, "add a replication job to "+name+", or disable its jobs for now: pvesr disable ID",
-					"HA may move %s there, which can break its replication: %s", g.ID, reason)
+			if slices.Contains(choices, name) && !slices.Contains(choices, g.Node) && !s.staysAway(g.ID) {
+				s.checkReturn(ps, g, name, inventory)
 			}
 		}
+	}
+}
+
+func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory Inventory) {
+	if reason := s.whatEndsReplication(g.ID, name); reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
+		ps.Add(problem.CodeNoReplica, name, "add a replication job to "+name+", or disable its jobs for now: pvesr disable ID",
+			"HA may move %s there, which can break its replication: %s", g.ID, reason)
+	}
+	if reason := inventory.WhyNotBack(g.ID, g.Node, name); reason != "" {
+		ps.Add(problem.CodeHAGuest, name, "keep it away with an HA rule, or shut it down for now: ha-manager set "+g.ID+" --state stopped",
+			"HA may migrate %s there, where it can crash: %s", g.ID, reason)
 	}
 }
 

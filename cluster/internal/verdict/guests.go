@@ -2,7 +2,9 @@ package verdict
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
@@ -81,17 +83,24 @@ func (j *judge) howToMigrate(name string) string {
 }
 
 // checkWayBack returns a downtime.NoWayBackError if an act would bring VMs back to a processor on which they could crash.
+// It refuses an act that would let HA do so, or break a replication.
 func checkWayBack(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
 	inventory, err := pve.ReadInventory(ctx, v, nodes)
 	if err != nil {
 		return err
 	}
 	var ps problem.Problems
+	if act.HasOp(op.KindUndrain) {
+		pve.CheckWayBack(&ps, v, act.Nodes, inventory)
+		return ps.Err()
+	}
 	var guests []string
 	for _, move := range op.MigrationOf(act.Ops[0]).Moves {
 		if reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To); reason != "" {
 			guests = append(guests, move.Guest)
-			ps.Add(problem.CodeGuests, act.Nodes[0], "to move it, shut it down first", "%s stays there: %s", move.Guest, reason)
+			remedy := fmt.Sprintf("to move it, run there qm shutdown %[1]s && qm migrate %[1]s %[2]s, and on %[2]s qm start %[1]s",
+				strings.TrimPrefix(move.Guest, "vm:"), move.To)
+			ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s stays there: %s", move.Guest, reason)
 		}
 	}
 	if len(guests) == 0 {

@@ -102,6 +102,17 @@ func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 	}
 }
 
+func TestMaintenanceModeLastsIfAVMCouldCrashOnItsWayBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newGuestSite(t, "vm:100", "cpu: host", true)
+		s.sections["n1"], s.sections["n2"]["cpu"] = map[string]string{"cpu": "flags: sse"}, "flags: sse rtm"
+		s.share("ha/manager_status", `{"node_status":{"n1":"maintenance","n2":"online","n3":"online"},"node_request":{"n1":{"maintenance":1}},`+
+			`"service_status":{"vm:100":{"node":"n2","state":"started","maintenance_node":"n1"}}}`)
+		_, err := s.client(nil).Undrain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+		mentions(t, "undrain", err, "HA may migrate vm:100 there", "lacks rtm")
+	})
+}
+
 func TestWhatCannotMoveIsAnOutage(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "hostpci0: 01:00.0", false)
 	const want = "vm:100 cannot move, and is shut down: it uses hostpci0 of its node"

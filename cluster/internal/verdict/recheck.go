@@ -42,7 +42,7 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 		return askOnlyCeph(ctx, v, *s.Asks, nodes)
 	case s.Asks != nil:
 		return r.askAgain(ctx, v, p, *s.Asks, nodes)
-	case s.Do.HasOp(op.KindMigrateGuests):
+	case s.Compares == nil:
 		return checkWayBack(ctx, v, s.Do, nodes)
 	}
 	var ps problem.Problems
