@@ -27,6 +27,7 @@ func TestEachCauseHasOneRemedy(t *testing.T) {
 		"one-line-node.conf":          {"syntax: " + usualSyntax, "syntax: " + usualSyntax, "syntax: " + usualSyntax},
 		"quoted-cluster-name.conf":    {"quotes: write c without quotes"},
 		"same-votes-remedy.conf":      {"one-failure: add a node or a quorum device"},
+		"two-proxmox-nodes.conf":      {"one-failure: add a node or a quorum device", "key-release: remove the line"},
 		"utf16.conf":                  {"encoding: save the file as UTF-8 without a byte order mark"},
 		"watchdog-timeout-10.conf":    nil,
 		"show-ports-token.conf":       nil,

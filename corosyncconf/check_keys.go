@@ -80,7 +80,7 @@ func (c *checker) checkSectionKeys(s *Section) {
 			continue
 		}
 		if k, ok := LookupKey(s.path, l.keyText()); ok {
-			c.checkKey(k, l)
+			c.checkKey(s, k, l)
 		} else {
 			c.reportUnknownKey(s, l)
 		}
@@ -105,6 +105,8 @@ func (c *checker) reportUnknownKey(s *Section, l *line) {
 	longer := slices.IndexFunc(here, func(name string) bool { return strings.HasSuffix(name, "_"+key) })
 	elsewhere := slices.IndexFunc(keys, func(k Key) bool { return k.hasName(key) })
 	switch {
+	case longer >= 0 && s.effectiveLine(here[longer]) != nil:
+		remedy = "remove the line: the section has " + here[longer]
 	case longer >= 0:
 		remedy = "write " + here[longer]
 	case elsewhere >= 0:
@@ -122,23 +124,18 @@ func remedySpelling(word string, words []string, otherwise string) string {
 }
 
 // checkKey reports on a line for a known key.
-func (c *checker) checkKey(k Key, l *line) {
+func (c *checker) checkKey(s *Section, k Key, l *line) {
 	path, value := joinPath(k.Section, l.keyText()), l.valueText()
 	switch {
 	case k.Name == "ringnumber" && c.target.Release > V24:
-		if ring, ok := parseInteger(value); ok && ring == 0 {
-			c.report(CodeKeyRelease, Accepted, l, "corosync 3 takes no notice of ringnumber", "write linknumber: 0")
-		} else {
-			c.report(CodeRingNumber, Accepted, l, "corosync 3 takes no notice of ringnumber: the section is about link 0, and what it says replaces what others say of it",
-				"write linknumber instead")
-		}
+		c.checkRingNumber(s, l)
 		return
 	case !k.isKnownTo(c.version):
 		of := c.target.Release.String()
 		if k.From != nil {
 			of = c.version.String()
 		}
-		c.reportKey(CodeKeyRelease, l, fmt.Sprintf("corosync %s takes no notice of %s: %s", of, path, describeReleases(k)), c.remedyRelease(k, value))
+		c.reportKey(CodeKeyRelease, l, fmt.Sprintf("corosync %s takes no notice of %s: %s", of, path, describeReleases(k)), c.remedyRelease(s, k, value))
 		return
 	}
 	if k.Transports != nil && c.transport != "" && !slices.Contains(k.Transports, c.transport) {
@@ -161,6 +158,24 @@ func (c *checker) checkKey(k Key, l *line) {
 	}
 	if want := k.acceptedInsteadOf(value, c.target.Release); want != "" {
 		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("%s is %q, and it takes %s", path, value, want), "give it a value that it takes, or remove the line")
+	}
+}
+
+// checkRingNumber reports a ringnumber in a file for corosync 3.
+func (c *checker) checkRingNumber(s *Section, l *line) {
+	const ignored = "corosync 3 takes no notice of ringnumber"
+	link, hasLink := s.Get("linknumber")
+	ring, ok := parseInteger(l.valueText())
+	switch isZero := ok && ring == 0; {
+	case hasLink && (isZero || link == l.valueText()):
+		c.report(CodeKeyRelease, Accepted, l, ignored, "remove the line")
+	case hasLink:
+		c.report(CodeRingNumber, Accepted, l, ignored+", and linknumber names another link", "remove the line, and check linknumber")
+	case isZero:
+		c.report(CodeKeyRelease, Accepted, l, ignored, "write linknumber: 0")
+	default:
+		c.report(CodeRingNumber, Accepted, l, ignored+": the section is about link 0, and what it says replaces what others say of it",
+			"write linknumber instead")
 	}
 }
 
@@ -195,11 +210,11 @@ func describeReleases(k Key) string {
 	return fmt.Sprintf("it came with %s", k.Since)
 }
 
-func (c *checker) remedyRelease(k Key, value string) string {
+func (c *checker) remedyRelease(s *Section, k Key, value string) string {
 	switch {
-	case k.Name == "linknumber":
+	case k.Name == "linknumber" && s.effectiveLine("ringnumber") == nil:
 		return "write ringnumber"
-	case k.Name == "rrp_mode" && value != "none" && c.transport == "knet":
+	case k.Name == "rrp_mode" && value != "none" && c.transport == "knet" && s.effectiveLine("link_mode") == nil:
 		return "write link_mode, which has the same two modes"
 	}
 	return "remove the line"

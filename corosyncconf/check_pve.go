@@ -78,6 +78,28 @@ func (c *checker) checkPVE() {
 	c.checkPVEVersion()
 }
 
+// mayBePVE reports whether the file is that of Proxmox VE, or looks like a copy of one. Its tools sort the sections by
+// name, and write a config_version, and a name and votes for each node. If the machine is known, there is no guessing.
+func (c *checker) mayBePVE() bool {
+	if c.target.PVE || c.target.Here != nil {
+		return c.target.PVE
+	}
+	last := 0
+	for _, name := range []string{"logging", "nodelist", "quorum", "totem"} {
+		sections := c.file.sectionsAt(name)
+		if len(sections) != 1 || sections[0].Line() < last {
+			return false
+		}
+		last = sections[0].Line()
+	}
+	for _, s := range c.file.sectionsAt("nodelist.node") {
+		if s.effectiveLine("name") == nil || s.effectiveLine("quorum_votes") == nil {
+			return false
+		}
+	}
+	return c.effectiveLine("totem", "config_version") != nil
+}
+
 // pveWords splits a line as Proxmox VE's tools do.
 func pveWords(l *line) []string {
 	text, _, _ := strings.Cut(l.raw, "#")

@@ -12,6 +12,7 @@ const (
 	CodeTwoNode        Code = "two-node"
 	CodeTwoNodeAlone   Code = "two-node-alone"
 	CodeTwoNodeRace    Code = "two-node-race"
+	CodeTwoNodeGuests  Code = "two-node-guests"
 	CodeTwoNodeBreaker Code = "two-node-tie-breaker"
 	CodeTieBreakerOdd  Code = "tie-breaker-odd"
 	CodeTieBreakerNode Code = "tie-breaker-node"
@@ -35,6 +36,7 @@ var quorumCodes = []CodeInfo{
 	{CodeTwoNode, Bad, "two_node with more than two nodes that vote: both parts of a split can have quorum"},
 	{CodeTwoNodeAlone, Warning, "two_node with less than two nodes that vote"},
 	{CodeTwoNodeRace, Warning, "two_node without wait_for_all: two nodes that start without seeing each other both have quorum"},
+	{CodeTwoNodeGuests, Warning, "two_node on Proxmox VE: after a split, HA starts the same guests on both nodes"},
 	{CodeTwoNodeBreaker, Warning, "two_node and auto_tie_breaker: corosync takes no notice of two_node"},
 	{CodeTieBreakerOdd, Warning, "auto_tie_breaker on odd votes without wait_for_all: corosync switches it off, and does not start if last_man_standing is there too"},
 	{CodeTieBreakerNode, Warning, "a tie breaker that is no node of the nodelist, or that does nothing"},
@@ -112,10 +114,17 @@ func (c *checker) checkTwoNode() {
 			fmt.Sprintf("two_node with %d nodes that vote: one vote is quorum wherever no more than two nodes see each other, so both parts of a split can have it", voters),
 			"remove two_node")
 	case voters < 2:
-		c.report(CodeTwoNodeAlone, Accepted, at, "two_node is for two nodes that vote", "remove two_node until there are two")
+		c.report(CodeTwoNodeAlone, Accepted, at, "two_node is for two nodes that vote", "remove two_node")
 	case !q.WaitForAll:
 		c.report(CodeTwoNodeRace, Accepted, c.effectiveLine("quorum", "wait_for_all"),
 			"two_node without wait_for_all: two nodes that start without seeing each other both have quorum, and fence each other", "remove wait_for_all: two_node switches it on")
+	}
+	if c.countVoters() == 2 && !c.hasFinding(CodeTwoNodeBreaker) && c.mayBePVE() {
+		message := "with two_node, both nodes keep quorum if they lose contact, and Proxmox VE's HA starts the same guests on both"
+		if !c.target.PVE {
+			message = "the file looks like one of Proxmox VE: " + message
+		}
+		c.report(CodeTwoNodeGuests, Accepted, at, message, "on Proxmox VE, remove two_node, and add a node or a quorum device")
 	}
 }
 
@@ -215,8 +224,11 @@ func (c *checker) checkOneFailure(total, quorum int) {
 	switch voters := c.countVoters(); {
 	case voters < 2 || len(needed) == 0: // a single voter has no others that could lose quorum
 	case len(needed) == voters:
-		c.report(CodeOneFailure, Accepted, c.nearestLine("quorum", "two_node"), fmt.Sprintf("quorum is %d of %d votes: the loss of any node costs it", quorum, total),
-			"add a node or a quorum device, or two_node: 1 where there are two")
+		remedy := "add a node or a quorum device"
+		if voters == 2 && c.conf.Quorum.Device == nil && !c.mayBePVE() {
+			remedy += "; two_node: 1 is safe only with fencing (STONITH), and never on Proxmox VE"
+		}
+		c.report(CodeOneFailure, Accepted, c.nearestLine("quorum", "two_node"), fmt.Sprintf("quorum is %d of %d votes: the loss of any node costs it", quorum, total), remedy)
 	default:
 		remedy := "give the nodes the same votes"
 		if voters == 2 { // with the same votes, each of two nodes would be needed

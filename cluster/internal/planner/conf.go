@@ -321,7 +321,7 @@ func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, tar
 	for _, f := range corosyncconf.Worse(old, wanted, target) {
 		if f.Severity == corosyncconf.Bad {
 			ps.Add(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
-		} else {
+		} else if f.Code != corosyncconf.CodeTwoNodeGuests { // the plan warns of RiskGuestsTwice
 			ps.Warn(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
 		}
 	}
