@@ -37,6 +37,18 @@ func TestAnExitReasonHasNoPassword(t *testing.T) {
 	}
 }
 
+func TestAnExitReasonIsNotEscaped(t *testing.T) {
+	text, err := os.ReadFile("testdata/2.1.5-trouble.xml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const reason = "&amp;lt;n2&amp;gt; isn&amp;apos;t &amp;quot;up&amp;quot; &amp;amp; 1 &lt; 2"
+	s, err := crm.Parse([]byte(strings.Replace(string(text), `exitreason="`, `exitreason="`+reason, 1)))
+	if err != nil || !strings.HasPrefix(s.Failures[0].Reason, `<n2> isn't "up" & 1 < 2`) {
+		t.Errorf("%v, %+v", err, s)
+	}
+}
+
 func TestBothFormatsSayTheSame(t *testing.T) {
 	for _, version := range []string{"2.1.5", "3.0.0"} {
 		s := recorded(t, version+"-trouble")

@@ -54,11 +54,14 @@ type failure struct {
 	Status     string `xml:"status,attr"`     // "complete" or "Done" if the agent has exited, or such as "Timed Out"
 }
 
+// unescapeReason undoes the first of the two times that crm_mon escapes an exit reason.
+var unescapeReason = strings.NewReplacer("&lt;", "<", "&gt;", ">", "&quot;", `"`, "&apos;", "'", "&amp;", "&").Replace
+
 // reason returns the most exact cause that is known.
 func (f failure) reason() string {
 	switch {
 	case f.ExitReason != "" && f.ExitReason != "none":
-		return secret.InLog(f.ExitReason)
+		return secret.InLog(unescapeReason(f.ExitReason))
 	case f.Status != "" && !strings.EqualFold(f.Status, "complete") && f.Status != "Done":
 		return f.Status
 	}
