@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/operation"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/sim"
 	"clusterctl/ssh"
@@ -208,5 +209,19 @@ func TestWhatIsOpenIsListedOnTheSameCluster(t *testing.T) {
 	}
 	if during != "clusterctl -H prod1 op list" || changing.Load() != nil {
 		t.Errorf("during the change it is %q, and then %v", during, changing.Load())
+	}
+}
+
+func TestAPausedRunHasALineForEachCommand(t *testing.T) {
+	out := tempFile(t)
+	a := &app{streams: &cli.Streams{Err: out}, ssh: ssh.Options{Jump: "gate", Sudo: true}}
+	a.reportError(t.Context(), &operation.UnfinishedOpError{ID: "X", Node: "n1", IsPaused: true, Cause: os.ErrClosed})
+	const want = `clusterctl: operation X is paused; to continue:
+    clusterctl -H n1 -J gate --sudo op resume
+  to end it:
+    clusterctl -H n1 -J gate --sudo op undo
+`
+	if got := contents(t, out); !strings.HasSuffix(got, want) {
+		t.Errorf("got:\n%s", got)
 	}
 }

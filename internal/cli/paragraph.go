@@ -18,9 +18,9 @@ var lineHead = regexp.MustCompile(`^ *(?:(?:->|\||-|\d+\.|error:|warning:) +)?`)
 
 // Paragraph returns text behind head, and a line feed. On a terminal it is
 // broken between words into lines of its width, which begin under the text;
-// anywhere else it is one line. Control characters in text show as "?".
+// anywhere else it is one line, but see NoteCommand. Control characters in text show as "?".
 func (s *Streams) Paragraph(head, text string) string {
-	return s.breakLine(head, Clean(text), s.Width) + "\n"
+	return s.layOut(head, Clean(text), s.Width) + "\n"
 }
 
 // Wrapping returns a writer for messages to w, which is Out or Err. On a terminal it breaks long lines
@@ -54,7 +54,7 @@ func (s *Streams) wrapFor(w io.Writer, text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		head := lineHead.FindString(line)
-		lines[i] = s.breakLine(head, line[len(head):], width)
+		lines[i] = s.layOut(head, line[len(head):], width)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -24,6 +24,8 @@ type Streams struct {
 	asking   sync.Mutex // held while a question is open
 	mu       sync.Mutex // guards progress
 	progress *Progress  // the one that runs
+
+	commands sync.Map // its keys are those of NoteCommand
 }
 
 // The size of a terminal whose size is not known.
