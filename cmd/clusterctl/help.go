@@ -144,20 +144,27 @@ func (a *app) help(root *cobra.Command, words []string) error {
 	text := ""
 	if len(words) == 1 {
 		text = explainCode(words[0], a.helpWidth())
-		if isTopic(words[0]) {
-			text = topicText(root, words[0], a.helpWidth())
+		name := strings.ToLower(words[0])
+		if name = cmp.Or(topicAliases[name], name); isTopic(name) {
+			text = topicText(root, name, a.helpWidth()) + asProblemCode(text)
 		}
 	}
 	if len(rest) == 0 {
 		a.printHelp(found, nil)
-		if text != "" { // a code has the name of this command
-			text = "\nAs a problem code:\n" + text
-		}
+		text = asProblemCode(text)
 	} else if text == "" {
 		return unknownHelp(found, rest)
 	}
 	_, err := fmt.Fprint(a.env.Out, a.withName(text))
 	return err
+}
+
+// asProblemCode puts a heading above the text of a code that has the name of a command or topic. text may be empty.
+func asProblemCode(text string) string {
+	if text == "" {
+		return ""
+	}
+	return "\nAs a problem code:\n" + text
 }
 
 // unknownHelp returns the error if the words name nothing below c that has help.

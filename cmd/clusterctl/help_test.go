@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -107,6 +108,23 @@ func TestUnderAnotherNameOnlyPathsKeepTheOldOne(t *testing.T) {
 		text := strings.NewReplacer(".config/clusterctl", "", "/var/lib/clusterctl", "").Replace(out.String())
 		if text == "" || strings.Contains(text, productName) || strings.Contains(text, "/coroctl/") {
 			t.Errorf("%s:\n%s", line, out.String())
+		}
+	}
+}
+
+func TestHelpForWhatRunsOnTheCluster(t *testing.T) {
+	for word, want := range map[string]string{
+		"proxmox": "--migrate", "Proxmox": "--migrate", "pacemaker": "--keep-resources", "fencing": "drill", "stonith": "drill",
+		"add": "always replaces",
+	} {
+		r := runHere(t, nil, "help", word)
+		if !strings.Contains(r.out, want) {
+			t.Errorf("help %s lacks %q: %s%s", word, want, r.out, r.err)
+		}
+		for _, page := range regexp.MustCompile(`[\w-]+\.md`).FindAllString(r.out, -1) {
+			if _, err := os.Stat("../../docs/" + page); err != nil {
+				t.Errorf("help %s: %v", word, err)
+			}
 		}
 	}
 }

@@ -15,12 +15,18 @@ type topic struct{ name, about string }
 
 var topics = []topic{
 	{"tasks", "the command for each common task"},
+	{"proxmox", "the commands for Proxmox VE"},
+	{"pacemaker", "the commands for Pacemaker"},
+	{"fencing", "how to check and test fencing (STONITH)"},
 	{"flags", "global flags, and which cluster they mean"},
 	{"exit-codes", "what the exit codes mean"},
 	{"codes", "all problem codes"},
 	{"environment", "the variables and files that are read"},
 	{"json", "what -o json prints"},
 }
+
+// topicAliases has other words under which help finds a topic.
+var topicAliases = map[string]string{"stonith": "fencing", "sbd": "fencing", "pcs": "pacemaker", "crm": "pacemaker", "pvecm": "proxmox"}
 
 func topicNames() []string {
 	var names []string
@@ -37,6 +43,12 @@ func topicText(root *cobra.Command, name string, width int) string {
 	switch name {
 	case "tasks":
 		return tasksTopic
+	case "proxmox":
+		return proxmoxTopic
+	case "pacemaker":
+		return pacemakerTopic
+	case "fencing":
+		return fencingTopic
 	case "flags":
 		return flagsTopic(root, width)
 	case "exit-codes":
@@ -81,8 +93,9 @@ const tasksTopic = `Common tasks. Add -H NODE to name the cluster, and --dry-run
   see which failures it survives   clusterctl whatif
   back it up                       clusterctl backup prod.age
 
-The whole manual is installed in share/doc, under /usr or /usr/local.
-`
+` + whereManualIs
+
+const whereManualIs = "The whole manual is installed in share/doc, under /usr or /usr/local.\n"
 
 func flagsTopic(root *cobra.Command, width int) string {
 	return `All commands take these flags, before or after the name of the command.

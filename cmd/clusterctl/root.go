@@ -189,7 +189,8 @@ func (a *app) rootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   a.name(),
 		Short: "Create, change and repair Corosync clusters over SSH",
-		Long: `clusterctl creates, changes and repairs Corosync clusters over SSH.
+		Long: `clusterctl creates, changes and repairs Corosync clusters over SSH: with
+Pacemaker, with Proxmox VE, or with corosync alone.
 
 A change that fails is rolled back, and one that would cost quorum is refused.
 If clusterctl is interrupted, anyone can finish or undo the change later: see
