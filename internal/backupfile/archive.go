@@ -5,6 +5,7 @@ package backupfile
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"maps"
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -96,7 +98,7 @@ func (m Manifest) NodeByID(id uint32) Node {
 
 // Marshal returns the tar archive. It fails if Parse would.
 func Marshal(m Manifest, files map[string][]byte) ([]byte, error) {
-	m.Format, m.Entries = Format, len(files)
+	m.Format, m.Entries = Format, countEntries(files)
 	manifest, err := json.MarshalIndent(m, "", "  ")
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
@@ -135,6 +137,11 @@ func Parse(archive []byte) (*Archive, error) {
 	switch {
 	case a.Format > Format:
 		return nil, fmt.Errorf("it has format %d, and needs a newer clusterctl: this one reads format %d", a.Format, Format)
+	case !hasManifest && files["version.txt"] != nil && files[CIBName] != nil:
+		return nil, errOfPCS
+	case !hasManifest && err != nil && len(files) > 0: // the manifest may be in the part that is lost
+	case !hasManifest && folderOfManifest(files) != "":
+		return nil, fmt.Errorf("its files are in the folder %q: pack them without it", folderOfManifest(files))
 	case !isManifest || a.Format != Format:
 		return nil, errors.New("it is not a backup of clusterctl: it has no valid " + manifestName)
 	case err == nil:
@@ -146,41 +153,81 @@ func Parse(archive []byte) (*Archive, error) {
 	return a, nil
 }
 
-// readFiles returns the entries of a tar archive, up to the first error.
-func readFiles(archive []byte) (map[string][]byte, error) {
+// folderOfManifest returns the folder that has a manifest and a corosync.conf, or "".
+func folderOfManifest(files map[string][]byte) string {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if dir, base := path.Split(name); base == manifestName && files[dir+ConfName] != nil {
+			return dir
+		}
+	}
+	return ""
+}
+
+// readFiles returns the entries of a tar archive that it can read, and the first error.
+func readFiles(archive []byte) (_ map[string][]byte, first error) {
 	files, left := map[string][]byte{}, int64(len(archive))
 	for r := tar.NewReader(bytes.NewReader(archive)); ; {
 		header, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return files, nil
+			return files, first
 		}
 		if err != nil {
-			return files, err
+			return files, cmp.Or(first, err)
 		}
 		name := strings.TrimPrefix(header.Name, "./")
 		bare, isDir := strings.CutSuffix(name, "/")
 		_, isRepeated := files[name]
 		left -= header.Size // a sparse file is larger than the archive
 		switch {
+		case left < 0 || header.Size < 0:
+			return files, cmp.Or(first, io.ErrUnexpectedEOF)
 		case name == "":
 			continue
 		case path.Clean("/"+bare) != "/"+bare || bare == "" || isRepeated:
-			return files, fmt.Errorf("the name %q is invalid, or there twice", header.Name)
+			first = cmp.Or(first, fmt.Errorf("the name %q is invalid, or there twice", header.Name))
+			continue
 		case header.Typeflag != tar.TypeReg && header.Typeflag != tar.TypeDir || isDir != (header.Typeflag == tar.TypeDir):
-			return files, fmt.Errorf("%q is neither a plain file nor a directory", name)
-		case left < 0 || header.Size < 0:
-			return files, io.ErrUnexpectedEOF
+			first = cmp.Or(first, fmt.Errorf("%q is neither a plain file nor a directory", name))
+			continue
 		}
 		if files[name], err = io.ReadAll(r); err != nil {
-			return files, err
+			return files, cmp.Or(first, err)
 		}
 	}
 }
 
+// countEntries counts the entries without those that are added if somebody packs the files again: directories outside
+// /etc/pve, and at the top the hidden files and the copies of editors.
+func countEntries(files map[string][]byte) (count int) {
+	for name := range files {
+		isOfPVE := strings.HasPrefix(name, PVEDir) && name != PVEDir
+		if isOfPVE || !strings.HasSuffix(name, "/") && !strayFile.MatchString(name) {
+			count++
+		}
+	}
+	return count
+}
+
+var strayFile = regexp.MustCompile(`^(\.[^/]*|[^/]*(~|\.bak|\.orig|\.old))$`)
+
+// compareNode fails if only one of corosync.conf and the manifest has been edited.
+func compareNode(listed corosyncconf.Node, n Node) error {
+	if listed.Name != "" && listed.Name != n.Name {
+		return fmt.Errorf("node %d has one name in corosync.conf, and another in %s", n.ID, manifestName)
+	}
+	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
+		addr, err := netip.ParseAddr(listed.Addrs[link])
+		if err == nil && addr.As16() != n.Links[link].Addr().As16() {
+			return fmt.Errorf("node %d has one address for link %d in corosync.conf, and another in %s", n.ID, link, manifestName)
+		}
+	}
+	return nil
+}
+
 // parseFiles parses the files that restore edits, and compares them with the manifest.
 func (a *Archive) parseFiles() (err error) {
-	if len(a.Files) < a.Entries { // tar adds directories if somebody packs the files again
-		return fmt.Errorf("it has only %d of %d files", len(a.Files), a.Entries)
+	if count := countEntries(a.Files); count < a.Entries {
+		return fmt.Errorf("a file is missing: it has only %d of %d", count, a.Entries)
 	}
 	if a.Conf, err = corosyncconf.Parse(ConfName, a.Files[ConfName]); err != nil {
 		return errors.New("its corosync.conf is invalid")
@@ -193,6 +240,11 @@ func (a *Archive) parseFiles() (err error) {
 	}
 	if len(a.Nodes) == 0 || conf.Totem.ClusterName != a.Cluster || !slices.EqualFunc(conf.Nodes, a.Nodes, isSame) {
 		return errors.New("its corosync.conf does not have the name and the nodes of its manifest")
+	}
+	for i, n := range a.Nodes {
+		if err := compareNode(conf.Nodes[i], n); err != nil {
+			return err
+		}
 	}
 	if text, hasCIB := a.Files[CIBName]; hasCIB {
 		a.CIB, err = crm.ParseCIB(text)

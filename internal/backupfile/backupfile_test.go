@@ -194,6 +194,8 @@ func FuzzParse(f *testing.F) {
 func FuzzDecrypt(f *testing.F) {
 	file, archive := sample(f, "format1-pve.age")
 	f.Add(file)
+	f.Add(armored(file))
+	f.Add(gzipped(file))
 	k := keyring(f, "age.key")
 	k.Ask = func(string) (string, error) { return "", errors.New("scrypt is too slow for this") }
 	f.Fuzz(func(t *testing.T, file []byte) {

@@ -2,6 +2,7 @@ package backupfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	gossh "golang.org/x/crypto/ssh"
+
+	"clusterctl/corosyncconf"
 )
 
 // Magic is how every backup begins, like all files of age.
@@ -32,7 +35,7 @@ type Recipients []age.Recipient
 // Add adds a public key of age or SSH, or those in a file, one on each line. Its errors quote no key: it may be a private one.
 func (rs *Recipients) Add(keyOrFile string) error {
 	text, source := []byte(keyOrFile), "the value"
-	if file, err := os.ReadFile(keyOrFile); err == nil {
+	if file, err := readKeyFile(keyOrFile); err == nil {
 		text, source = file, keyOrFile
 	} else if !strings.HasPrefix(keyOrFile, "age1") && !strings.Contains(keyOrFile, " ") && !isPrivateKey(text) {
 		return err
@@ -57,6 +60,13 @@ func (rs *Recipients) Add(keyOrFile string) error {
 		return fmt.Errorf("%s has no key", source)
 	}
 	return nil
+}
+
+// readKeyFile also reads a key that an editor has saved with a byte order mark, or as UTF-16.
+func readKeyFile(path string) ([]byte, error) {
+	data, err := os.ReadFile(path)
+	text, _ := corosyncconf.Decode(data)
+	return text, err
 }
 
 func isPrivateKey(text []byte) bool {
@@ -91,7 +101,7 @@ type Keyring struct {
 
 // Add adds the private key of SSH in a file, or those of age.
 func (k *Keyring) Add(file string) error {
-	text, err := os.ReadFile(file)
+	text, err := readKeyFile(file)
 	if err != nil {
 		return err
 	}
@@ -113,7 +123,7 @@ func (k *Keyring) Add(file string) error {
 // lockedIdentity returns an SSH key with a passphrase. In the older formats its public key is only in FILE.pub.
 func (k *Keyring) lockedIdentity(file string, text []byte, public gossh.PublicKey) (_ age.Identity, err error) {
 	if public == nil {
-		line, _ := os.ReadFile(file + ".pub") // without it there is no key to parse
+		line, _ := readKeyFile(file + ".pub") // without it there is no key to parse
 		if public, _, _, _, err = gossh.ParseAuthorizedKey(line); err != nil {
 			return nil, err
 		}
@@ -168,15 +178,17 @@ func (k *Keyring) unwrapByPassphrase(stanzas []*age.Stanza) ([]byte, error) {
 }
 
 // Decrypt reads a file to its end, which proves that it is complete, and returns the archive in it.
+// The file may have ASCII armor, and both may be compressed.
 func (k *Keyring) Decrypt(r io.Reader) ([]byte, error) {
 	file, err := io.ReadAll(io.LimitReader(r, maxFileSize+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case !bytes.HasPrefix(file, []byte(Magic)):
-		return nil, errors.New("it is not a backup of clusterctl: it is not encrypted with age")
 	case len(file) > maxFileSize:
 		return nil, errTooLarge
+	}
+	if file, err = binaryAge(file); err != nil {
+		return nil, err
 	}
 	var keyErr error
 	plain, err := age.Decrypt(bytes.NewReader(file), identityFunc(func(stanzas []*age.Stanza) (key []byte, _ error) {
@@ -187,10 +199,10 @@ func (k *Keyring) Decrypt(r io.Reader) ([]byte, error) {
 	if err == nil {
 		archive, err = io.ReadAll(plain)
 	}
-	if err != nil && keyErr == nil {
-		return nil, errors.New("it is damaged or truncated")
+	if err != nil {
+		return nil, cmp.Or(keyErr, errDamaged)
 	}
-	return archive, keyErr
+	return decompressed(archive, MaxSize)
 }
 
 type identityFunc func([]*age.Stanza) ([]byte, error)

@@ -130,7 +130,7 @@ func (w *Walker) read(ctx context.Context, name string, changed time.Time, r io.
 	if bytes.HasPrefix(head, []byte(zipMagic)) {
 		return errors.New("a zip archive can be read only as a file of its own")
 	}
-	plain, err := decompress(head, buffered)
+	plain, err := Decompress(head, buffered)
 	if err != nil {
 		return err
 	}
@@ -151,8 +151,8 @@ func (w *Walker) buffer(depth int, r io.Reader) *bufio.Reader {
 	return w.buffers[depth]
 }
 
-// decompress returns nil if the stream that begins with head is not compressed.
-func decompress(head []byte, r io.Reader) (io.ReadCloser, error) {
+// Decompress reads gzip, bzip2, xz and zstd, without a limit. It returns nil if the stream that begins with head is not compressed.
+func Decompress(head []byte, r io.Reader) (io.ReadCloser, error) {
 	switch begins := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }; {
 	case begins("\x1f\x8b"):
 		return gzip.NewReader(r)
