@@ -22,6 +22,9 @@ type ApplySpec struct {
 	Restart   bool // allow changes that need a restart of corosync
 	CheckOnly bool // only compare: make no plans
 
+	KeepResources bool // Pacemaker's resources keep running where they are during a restart
+	NoOutage      bool // refuse if a resource or guest would stay down
+
 	// Review is called once with all plans, if there are any, before the first one runs. If it
 	// returns false or an error, nothing is changed. It may be nil.
 	Review func(ctx context.Context, a *Application) (bool, error)
@@ -64,7 +67,8 @@ func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) 
 		c.awaitOthers(ctx, machine.Targets(desired.Specs(s.File.inner.Nodes)))
 	}
 	r, err := apply.Forecast(ctx, seeds, apply.Request{
-		File: s.File.inner, Options: desired.Options{Prune: s.Prune, Restart: s.Restart},
+		File: s.File.inner, Accept: c.Accept,
+		Options:   desired.Options{Prune: s.Prune, Restart: s.Restart, KeepResources: s.KeepResources, NoOutage: s.NoOutage},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
 		Connector: c.Connector.inner(), Reading: c.startReading, Reached: c.noteReached,
 	})
@@ -106,6 +110,9 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 		return context.Cause(ctx)
 	}
 	checked := *c
+	if len(p.Plan.Stops) == 0 {
+		checked.Accept = nil // they are for other plans, so this one must not call them needless
+	}
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
 		if deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner())); deviation != "" {
 			var ps problem.Problems

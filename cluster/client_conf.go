@@ -51,6 +51,11 @@ func (c *Client) SyncConf(ctx context.Context, seeds []node.PlanNode, s SyncSpec
 // RestoreConf returns a running cluster to a corosync.conf that History lists, named by its
 // Label. restart allows changes that need a restart of corosync.
 func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label string, restart bool) (*Task, error) {
+	return c.RestoreConfWith(ctx, seeds, label, ConfSpec{Restart: restart})
+}
+
+// RestoreConfWith is RestoreConf with the options of s. Its What, Edit and Text are ignored.
+func (c *Client) RestoreConfWith(ctx context.Context, seeds []node.PlanNode, label string, s ConfSpec) (*Task, error) {
 	return c.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		all, err := planner.History(ctx, v.inner(), nodes)
 		if err != nil {
@@ -60,7 +65,7 @@ func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label s
 		if err != nil {
 			return nil, err
 		}
-		return planner.Restore(earlier, restart, v.inner())
+		return planner.Restore(earlier, s, v.inner())
 	})
 }
 

@@ -39,12 +39,20 @@ func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec
 
 // Separate removes a node as Delete does, and sets aside what it remembers of the cluster.
 func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, name string) (*Removal, error) {
-	r, err := c.remove(ctx, seeds, []string{name}, func(v *view.View) (*node.Plan, error) {
+	return c.SeparateWith(ctx, seeds, SeparateSpec{Node: name})
+}
+
+// SeparateSpec is what separate was asked for.
+type SeparateSpec = planner.SeparateSpec
+
+// SeparateWith is Separate with options.
+func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s SeparateSpec) (*Removal, error) {
+	r, err := c.remove(ctx, seeds, []string{s.Node}, func(v *view.View) (*node.Plan, error) {
 		key, err := NewKey(node.KeySize)
 		if err != nil {
 			return nil, err
 		}
-		return planner.Separate(name, key, v)
+		return planner.Separate(s, key, v)
 	})
 	if r.Done || r.Committed {
 		r.LeftToDo = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), c.complete)

@@ -406,7 +406,7 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 
 // Deprecated: use Client.RestoreConf.
 func PlanRestore(was *ConfVersion, restart bool, v *View) (*Plan, error) {
-	return planner.Restore(was, restart, v.inner())
+	return planner.Restore(was, ConfSpec{Restart: restart}, v.inner())
 }
 
 // Deprecated: use Client.RotateKey.
@@ -431,7 +431,7 @@ func PlanEnable(s ServiceSpec, v *View, enable bool) (*Plan, error) {
 
 // Deprecated: use Client.Separate.
 func PlanSeparate(name string, newKey []byte, v *View) (*Plan, error) {
-	return planner.Separate(name, newKey, v.inner())
+	return planner.Separate(SeparateSpec{Node: name}, newKey, v.inner())
 }
 
 // Deprecated: use Client.Separate.

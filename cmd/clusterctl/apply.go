@@ -17,6 +17,7 @@ import (
 
 func (a *app) applyCmd() *cobra.Command {
 	s, prepare := cluster.ApplySpec{}, false
+	var o restartOptions
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Make the cluster what a file says",
@@ -60,6 +61,7 @@ Without --host and --cluster, the cluster is found by the nodes in the file.`,
 			if err != nil {
 				return err
 			}
+			s.Restart, s.KeepResources, s.NoOutage = o.restart, o.keepResources, o.noOutage
 			return a.applyFile(c.Context(), s, prepare)
 		},
 	}
@@ -67,7 +69,7 @@ Without --host and --cluster, the cluster is found by the nodes in the file.`,
 	f.SortFlags = false
 	f.BoolVar(&s.CheckOnly, "check", false, "only compare, and exit with 3 if the cluster differs")
 	f.BoolVar(&s.Prune, "prune", false, "remove the nodes and links that the file does not list")
-	f.BoolVar(&s.Restart, "restart", false, "allow changes that need a restart of corosync")
+	a.addRestartFlags(c, &o)
 	addPrepareFlag(f, &prepare)
 	return c
 }

@@ -33,16 +33,26 @@ func applyIn(t *testing.T, w *sim.World, a *app, text string, s cluster.ApplySpe
 	return code, string(data)
 }
 
-func TestWhatApplyPrints(t *testing.T) {
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+// threeNodes returns a running cluster, with more lines in its totem section.
+func threeNodes(t *testing.T, totem string, install func(*sim.Machine)) *sim.World {
+	t.Helper()
 	w := sim.New("n1", "n2", "n3")
-	conf := "totem {\n version: 2\n cluster_name: prod\n config_version: 1\n}\nquorum {\n provider: corosync_votequorum\n}\nnodelist {\n"
+	for _, m := range w.Machines() {
+		install(m)
+	}
+	conf := "totem {\n version: 2\n cluster_name: prod\n config_version: 1\n" + totem + "}\nquorum {\n provider: corosync_votequorum\n}\nnodelist {\n"
 	for _, id := range []string{"1", "2", "3"} {
 		conf += strings.ReplaceAll(" node {\n  name: nX\n  nodeid: X\n  ring0_addr: 10.0.0.X\n }\n", "X", id)
 	}
 	if err := w.Form(conf+"}\n", strings.Repeat("k", cluster.MinKeySize), "n1", "n2", "n3"); err != nil {
 		t.Fatal(err)
 	}
+	return w
+}
+
+func TestWhatApplyPrints(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	w := threeNodes(t, "", func(*sim.Machine) {})
 	const file = "cluster: prod\nnodes: {n1: , n2: }\nconf: {totem.join: 60}"
 	check, prune := cluster.ApplySpec{CheckOnly: true}, cluster.ApplySpec{Prune: true}
 	expect := func(a *app, s cluster.ApplySpec, wantCode int, parts ...string) {

@@ -187,7 +187,7 @@ func fileFlag(c *cobra.Command, path *string) {
 
 // releaseFlag adds --for.
 func releaseFlag(c *cobra.Command, release *string) {
-	c.Flags().StringVar(release, "for", "", "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1)")
+	c.Flags().StringVar(release, "for", "", "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1, or 2.4 if it seems to be for that)")
 	completeValues(c, "for", "2.4", "3.0", "3.1")
 }
 
@@ -204,4 +204,31 @@ func parseRelease(text string) (corosyncconf.Release, error) {
 		return r, usageText("--for %w", err)
 	}
 	return r, nil
+}
+
+// releaseFor returns the release that --for names, or else the one for which plain files seem to be written. If they
+// differ, as before and after a conversion to corosync 3, it is the newer one.
+func releaseFor(flag string, files ...*corosyncconf.File) corosyncconf.Release {
+	r, err := parseRelease(flag)
+	if flag != "" && err == nil { // the command has reported an error already
+		return r
+	}
+	r = corosyncconf.V24
+	for _, f := range files {
+		r = max(r, f.GuessRelease())
+	}
+	return r
+}
+
+// warnOfGuess says which release is assumed for a file that seems to be for corosync 2. after is what it becomes.
+func (a *app) warnOfGuess(flag string, f *confFile, after *corosyncconf.File) {
+	if flag != "" || f.GuessRelease() != corosyncconf.V24 {
+		return
+	}
+	assumed := "so that release is assumed"
+	if r := after.GuessRelease(); r != corosyncconf.V24 {
+		assumed = "but not with the changes, so " + r.String() + " is assumed"
+	}
+	a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "name the release with --for",
+		"%s seems to be for corosync 2.4, %s", f.displayName(), assumed)})
 }

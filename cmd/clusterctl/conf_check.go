@@ -28,6 +28,9 @@ sees it, with its version, its addresses, and the names that it can resolve.
 whether it is one of the nodes, and the key, users and directories. Without
 --file it checks this machine's /etc/corosync/corosync.conf.
 
+A file that seems to be for corosync 2.4 is named as such, but passes only with
+--for 2.4.
+
 On Proxmox VE it also finds what its own tools refuse, or lose when they write
 the file.
 
@@ -72,6 +75,7 @@ Exit code 0: no errors, perhaps warnings. 3: errors.`,
 	}
 	fileFlag(c, &file)
 	releaseFlag(c, &release)
+	c.Flag("for").Usage = "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1)"
 	c.Flags().BoolVar(&here, "here", false, "check this machine's file, or that of --file, as corosync here would")
 	return c
 }

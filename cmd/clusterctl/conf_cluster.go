@@ -185,7 +185,7 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) er
 		if len(slices.Compact(effective)) == 1 { // all nodes agree
 			return confProblem(problem.CodeNotSet, "corosync runs with "+effective[0], "%s is not set in %s", path, name)
 		}
-		return notSet(name, *path)
+		return notSet(name, *path, v.Release())
 	}
 	if a.json() {
 		return cli.JSON(a.env.Out, confGetDocument{Settings: settingsJSON(values.Settings), Files: files})

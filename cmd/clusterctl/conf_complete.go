@@ -36,23 +36,14 @@ func (a *app) completeSet(file, release *string) cobra.CompletionFunc {
 		if k.Type == corosyncconf.Number && k.Min == 0 && k.Max == 1 {
 			return []string{"0", "1"}, cobra.ShellCompDirectiveNoFileComp
 		}
-		return k.ValuesIn(releaseOr31(*release)), cobra.ShellCompDirectiveNoFileComp
+		return k.ValuesIn(releaseFor(*release, a.confToComplete(c, *file))), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
 // completePaths returns the paths that begin with word. They are made from the table of keys
-// and from the nodes, links and subsystems of a file. That is the file that --file names, or
-// this machine's if no other cluster is named.
+// and from the nodes, links and subsystems of a file.
 func (a *app) completePaths(c *cobra.Command, file, release, word string, sections bool) ([]string, cobra.ShellCompDirective) {
-	conf := corosyncconf.New("")
-	if file == "" && a.host == "" && a.cluster == "" {
-		file = a.env.OwnConf
-	}
-	if file != "" && file != stdin {
-		if f, err := a.readConf(c.Context(), file); err == nil {
-			conf = f.File
-		}
-	}
+	conf := a.confToComplete(c, file)
 	var found []string
 	var also []corosyncconf.KeyPath // a section that does not exist yet
 	if section, _, ok := strings.Cut(word, "]"); ok {
@@ -61,7 +52,7 @@ func (a *app) completePaths(c *cobra.Command, file, release, word string, sectio
 		}
 	}
 	seen := map[corosyncconf.KeyPath]bool{}
-	for _, p := range conf.Paths(releaseOr31(release), also...) {
+	for _, p := range conf.Paths(releaseFor(release, conf), also...) {
 		if section := p.Section(); sections && !seen[section] && section.String() != "" {
 			seen[section] = true
 			if strings.HasPrefix(section.String(), word) {
@@ -82,4 +73,17 @@ func (a *app) completePaths(c *cobra.Command, file, release, word string, sectio
 		}
 	}
 	return found, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+// confToComplete returns the file that --file names, or this machine's if no other cluster is named, or an empty one.
+func (a *app) confToComplete(c *cobra.Command, file string) *corosyncconf.File {
+	if file == "" && a.host == "" && a.cluster == "" {
+		file = a.env.OwnConf
+	}
+	if file != "" && file != stdin {
+		if f, err := a.readConf(c.Context(), file); err == nil {
+			return f.File
+		}
+	}
+	return corosyncconf.New("")
 }

@@ -44,11 +44,10 @@ Exit code 0: equal. 3: different.`,
 			if len(list) != 2 {
 				return usage(c, errors.New("name two files to compare, or none to compare those of the nodes"))
 			}
-			r, err := parseRelease(release)
-			if err != nil {
+			if _, err := parseRelease(release); err != nil {
 				return err
 			}
-			return a.confDiff(c, r, list[0], list[1])
+			return a.confDiff(c, release, list[0], list[1])
 		},
 	}
 	fileFlag(c, &file)
@@ -56,7 +55,7 @@ Exit code 0: equal. 3: different.`,
 	return c
 }
 
-func (a *app) confDiff(c *cobra.Command, r corosyncconf.Release, old, new string) error {
+func (a *app) confDiff(c *cobra.Command, release, old, new string) error {
 	if old == stdin && new == stdin {
 		return usage(c, errors.New("only one of the files can be standard input"))
 	}
@@ -71,7 +70,8 @@ func (a *app) confDiff(c *cobra.Command, r corosyncconf.Release, old, new string
 	diff := corosyncconf.UnifiedDiff(before.displayName(), after.displayName(), before.Bytes(), after.Bytes())
 	equal := bytes.Equal(before.data, after.data)
 	changes, err := unlessInterrupted(c.Context(), func() ([]corosyncconf.Change, error) {
-		return corosyncconf.Compare(before.File, after.File, r), nil
+		a.warnOfGuess(release, before, after.File)
+		return corosyncconf.Compare(before.File, after.File, releaseFor(release, before.File, after.File)), nil
 	})
 	if err != nil {
 		return err

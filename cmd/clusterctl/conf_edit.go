@@ -45,8 +45,6 @@ warnings needs --yes.`,
 			switch {
 			case e.file == stdin:
 				return usage(c, errors.New("standard input cannot be edited: name a file"))
-			case e.file != "" && e.restart:
-				return usageText("--restart is for the cluster, and --file names a plain file")
 			case e.file != "":
 				return a.confEditFile(c.Context(), e)
 			case e.release != "":
@@ -54,12 +52,12 @@ warnings needs --yes.`,
 			case e.force:
 				return usage(c, errOnlyFile("--force"))
 			}
-			return a.confEditCluster(c.Context(), e.restart)
+			return a.confEditCluster(c.Context(), e.restartOptions)
 		},
 	}
 	fileFlag(c, &e.file)
 	releaseFlag(c, &e.release)
-	c.Flags().BoolVar(&e.restart, "restart", false, "on the cluster: allow changes that need a restart of corosync")
+	a.addRestartFlags(c, &e.restartOptions)
 	c.Flags().BoolVar(&e.force, "force", false, "with --file: write the file even if the change causes errors")
 	return c
 }
@@ -178,6 +176,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 	var after *corosyncconf.File
 	d, _, err := a.editUntilUsable(ctx, f.Bytes(), func(text []byte) review {
 		after, _ = corosyncconf.Parse(f.displayName(), text) // the findings include its errors
+		r = releaseFor(e.release, f.File, after)
 		var v review
 		v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after,
 			corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, e.force)
@@ -193,6 +192,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 			return a.keepDraft(d, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err))
 		}
 	}
+	a.warnOfGuess(e.release, f, after)
 	if err := a.keepDraft(d, a.saveConf(f, after, r)); err != nil || d == nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 	return nil
 }
 
-func (a *app) confEditCluster(ctx context.Context, restart bool) error {
+func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 	seen, err := a.look(ctx)
 	if err != nil {
 		return err
@@ -208,7 +208,9 @@ func (a *app) confEditCluster(ctx context.Context, restart bool) error {
 	name, r := filepath.Base(node.ConfPath), seen.Release()
 	base := seen.Conf.Bytes()
 	spec := func(text []byte) cluster.ConfSpec {
-		return cluster.ConfSpec{What: "apply the edit of corosync.conf", Text: text, Restart: restart || a.canInteract() && !a.yes}
+		s := o.confSpec()
+		s.What, s.Text, s.Restart = "apply the edit of corosync.conf", text, o.restart || a.canInteract() && !a.yes
+		return s
 	}
 	// What keeps any change from being made is reported before anybody edits.
 	if _, err := cluster.PlanConf(spec(base), seen); err != nil {

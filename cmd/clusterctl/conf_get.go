@@ -67,7 +67,7 @@ func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath) error {
 	case err != nil:
 		return confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	case path != nil && len(found) == 0:
-		return notSet(f.displayName(), *path)
+		return notSet(f.displayName(), *path, f.GuessRelease())
 	case a.json():
 		return cli.JSON(a.env.Out, settingsDocument{Settings: settingsJSON(found)})
 	}
@@ -123,11 +123,11 @@ var dependentDefaults = []string{"mcastport", "netmtu", "crypto_cipher", "crypto
 
 // notSet returns the error for a key that is not set in a file. Its remedy names the default
 // that corosync then uses.
-func notSet(name string, path corosyncconf.KeyPath) error {
+func notSet(name string, path corosyncconf.KeyPath, r corosyncconf.Release) error {
 	remedy := ""
-	if k, known := path.Key(); known && k.Default != "" && !slices.Contains(dependentDefaults, k.Name) {
-		remedy = strings.TrimSpace(fmt.Sprintf("corosync %s then uses %s %s", corosyncconf.V31, k.Default, k.Unit))
-	} else if err := path.Check("", corosyncconf.V31); !known && path.Name() != "" && err != nil {
+	if k, known := path.Key(); known && k.DefaultIn(r) != "" && !slices.Contains(dependentDefaults, k.Name) {
+		remedy = strings.TrimSpace(fmt.Sprintf("corosync %s then uses %s %s", r, k.DefaultIn(r), k.Unit))
+	} else if err := path.Check("", r); !known && path.Name() != "" && err != nil {
 		remedy = err.Error()
 	}
 	return confProblem(problem.CodeNotSet, remedy, "%s is not set in %s", path, name)

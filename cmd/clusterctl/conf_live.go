@@ -157,7 +157,7 @@ func describeNewConf(p *node.Plan) string {
 }
 
 func (a *app) confRestoreCmd() *cobra.Command {
-	restart := false
+	var o restartOptions
 	c := &cobra.Command{
 		Use:   "restore VERSION",
 		Short: "Restore an earlier version of corosync.conf",
@@ -179,13 +179,13 @@ nodes is refused: use add and delnode.`,
 				return err
 			}
 			restore := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
-				return client.RestoreConf(ctx, seeds, args[0], restart)
+				return client.RestoreConfWith(ctx, seeds, args[0], o.confSpec())
 			}
 			return a.runConfChange(c.Context(), restore, func(t *cluster.Task) string {
 				return fmt.Sprintf("Restore version %s of the corosync.conf of cluster %s?", args[0], t.Plan.Cluster)
 			})
 		},
 	}
-	c.Flags().BoolVar(&restart, "restart", false, "allow changes that need a restart of corosync")
+	a.addRestartFlags(c, &o)
 	return c
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,10 +22,8 @@ import (
 type confEdit struct {
 	file, release string
 	force         bool
-	restart       bool // on the cluster: allow changes that need a restart
-	keepResources bool
 	changes       []confSetting
-	problems      problem.Problems // errors in the changes that show without the file
+	restartOptions
 }
 
 // confSetting gives a key a value, or removes what is at its path.
@@ -34,13 +31,14 @@ type confSetting struct {
 	path  corosyncconf.KeyPath
 	value string
 	unset bool
+
+	pathErr error // why what was typed is no path
 }
 
-func (e *confEdit) addFlags(c *cobra.Command) {
+func (e *confEdit) addFlags(a *app, c *cobra.Command) {
 	fileFlag(c, &e.file)
 	releaseFlag(c, &e.release)
-	c.Flags().BoolVar(&e.restart, "restart", false, "on the cluster: allow changes that need a restart of corosync")
-	c.Flags().BoolVar(&e.keepResources, "keep-resources", false, "with --restart: Pacemaker's resources keep running where they are")
+	a.addRestartFlags(c, &e.restartOptions)
 	c.Flags().BoolVar(&e.force, "force", false, "allow keys and values that corosync does not know; with --file, also errors")
 }
 
@@ -81,7 +79,7 @@ asked, and all nodes are stopped first.`,
 			return a.editConf(c, e)
 		},
 	}
-	e.addFlags(c)
+	e.addFlags(a, c)
 	return c
 }
 
@@ -139,42 +137,37 @@ set.`,
 			return a.editConf(c, e)
 		},
 	}
-	e.addFlags(c)
+	e.addFlags(a, c)
 	return c
-}
-
-// releaseOr31 returns the release in text, or 3.1 if text is none.
-func releaseOr31(text string) corosyncconf.Release {
-	r, err := parseRelease(text)
-	if err != nil { // the error is reported when the changes are made
-		return corosyncconf.V31
-	}
-	return r
 }
 
 // addChange adds a change at the path.
 func (e *confEdit) addChange(path string, change confSetting) {
-	p, err := corosyncconf.ParsePath(path)
-	remedy := ""
-	if err == nil && !change.unset && !e.force {
-		if err = p.Check(change.value, releaseOr31(e.release)); err != nil && !strings.Contains(err.Error(), "did you mean") {
-			remedy = "correct it; --force skips this check, and corosync may then not start"
-			if d, wrong := time.ParseDuration(change.value); wrong == nil && strings.Contains(err.Error(), "(ms)") {
-				remedy = fmt.Sprintf("write %d", d.Milliseconds())
-			}
-		}
-	}
-	if err != nil {
-		e.problems = append(e.problems, problem.Problem{Severity: problem.Error, Code: problem.CodeBadPath, Message: err.Error(), Remedy: remedy})
-	}
-	change.path = p
+	change.path, change.pathErr = corosyncconf.ParsePath(path)
 	e.changes = append(e.changes, change)
 }
 
-func (a *app) editConf(c *cobra.Command, e *confEdit) error {
-	if e.keepResources && !e.restart {
-		return usage(c, errors.New("--keep-resources needs --restart"))
+// checkChanges returns the errors in the changes that show without the file.
+func (e *confEdit) checkChanges(r corosyncconf.Release) error {
+	var ps problem.Problems
+	for _, change := range e.changes {
+		remedy, err := "", change.pathErr
+		if err == nil && !change.unset && !e.force {
+			if err = change.path.Check(change.value, r); err != nil && !strings.Contains(err.Error(), "did you mean") {
+				remedy = "correct it; --force skips this check, and corosync may then not start"
+				if d, wrong := time.ParseDuration(change.value); wrong == nil && strings.Contains(err.Error(), "(ms)") {
+					remedy = fmt.Sprintf("write %d", d.Milliseconds())
+				}
+			}
+		}
+		if err != nil {
+			ps.Add(problem.CodeBadPath, "", remedy, "%v", err)
+		}
 	}
+	return ps.Err()
+}
+
+func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	r, err := parseRelease(e.release)
 	if err != nil {
 		return err
@@ -182,8 +175,9 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	if e.file == stdin && a.json() && !a.dryRun {
 		return usageText("--file - writes the new corosync.conf to standard output: leave out -o json")
 	}
-	if e.problems != nil {
-		return e.problems
+	mayBeFor24 := e.file != "" && e.release == "" && e.checkChanges(corosyncconf.V24) == nil
+	if err := e.checkChanges(r); err != nil && !mayBeFor24 {
+		return err
 	}
 	if e.file == "" {
 		if e.release != "" {
@@ -192,13 +186,9 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 		if slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
 			return confProblem(problem.CodeBadPath, "leave it out", "totem.config_version: on the cluster, clusterctl raises it itself")
 		}
-		return a.changeConf(c.Context(), cluster.ConfSpec{
-			What: e.describeChanges(), Edit: e.applyChanges,
-			Restart: e.restart, KeepResources: e.keepResources, Force: e.force,
-		})
-	}
-	if e.restart {
-		return usageText("--restart is for the cluster, and --file names a plain file")
+		s := e.confSpec()
+		s.What, s.Edit, s.Force = e.describeChanges(), e.applyChanges, e.force
+		return a.changeConf(c.Context(), s)
 	}
 	f, err := a.readConf(c.Context(), e.file)
 	if err != nil {
@@ -207,6 +197,11 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	after, err := unlessInterrupted(c.Context(), func() (*corosyncconf.File, error) {
 		after, err := e.applyToCopy(f)
 		if err != nil {
+			return nil, err
+		}
+		r = releaseFor(e.release, f.File, after)
+		a.warnOfGuess(e.release, f, after)
+		if err := e.checkChanges(r); err != nil {
 			return nil, err
 		}
 		return after, a.checkNewErrors(f, after, r, e.force)
@@ -244,9 +239,12 @@ func (e *confEdit) applyToCopy(f *confFile) (*corosyncconf.File, error) {
 		return nil, confProblem(problem.CodeConfErrors, "fix it first (see: "+proposal("conf", "check", "--file", f.path)+"), or add --force",
 			"%v: it is not clear what belongs to which section", f.errs[i])
 	}
-	after := f.Clone()
-	after.EditFor(releaseOr31(e.release))
-	if err := e.applyChanges(after); err != nil {
+	r := releaseFor(e.release, f.File)
+	after, err := e.editedFor(r, f.File)
+	if err == nil && r == corosyncconf.V24 && releaseFor(e.release, after) != r {
+		after, err = e.editedFor(corosyncconf.V31, f.File)
+	}
+	if err != nil {
 		return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	}
 	setsVersion := slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" })
@@ -256,6 +254,13 @@ func (e *confEdit) applyToCopy(f *confFile) (*corosyncconf.File, error) {
 		}
 	}
 	return after, nil
+}
+
+// editedFor returns a copy with the changes, whose new sections have the form of a release.
+func (e *confEdit) editedFor(r corosyncconf.Release, f *corosyncconf.File) (*corosyncconf.File, error) {
+	after := f.Clone()
+	after.EditFor(r)
+	return after, e.applyChanges(after)
 }
 
 // describeChanges returns the changes in words.
@@ -286,7 +291,7 @@ func (e *confEdit) applyChanges(f *corosyncconf.File) error {
 		}
 		found, err := f.Unset(change.path)
 		if _, known := change.path.Key(); err == nil && !found && !known && change.path.Name() != "" {
-			err = change.path.Check("", releaseOr31(e.release))
+			err = change.path.Check("", releaseFor(e.release, f))
 		}
 		if err != nil {
 			return err

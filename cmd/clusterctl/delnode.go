@@ -61,13 +61,19 @@ works after a node has left. On a terminal, it asks before it strands guests.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&s.Offline, "offline", false, "the nodes are dead: remove them without stopping them")
-	f.BoolVar(&s.Force, "force", false,
-		"also without quorum for the remaining nodes or a successor for a promoted resource, with Ceph daemons, "+
-			"if sbd may reset the last two nodes, or if an unmanaged resource may run twice")
-	f.BoolVar(&s.Purge, "purge", false, "on Proxmox VE: remove what /etc/pve has of them, except guests")
-	f.BoolVar(&s.KeepKey, "keep-key", false, "do not change the authkey of the remaining nodes")
+	addRemovalFlags(c, &s.Force, &s.Purge, &s.KeepKey)
 	a.addNoOutageFlag(c, &s.NoOutage)
 	return c
+}
+
+// addRemovalFlags adds the flags that delnode and separate share.
+func addRemovalFlags(c *cobra.Command, force, purge, keepKey *bool) {
+	f := c.Flags()
+	f.BoolVar(force, "force", false,
+		"also without quorum for the remaining nodes or a successor for a promoted resource, with Ceph daemons, "+
+			"if sbd may reset the last two nodes, or if an unmanaged resource may run twice")
+	f.BoolVar(purge, "purge", false, "on Proxmox VE: remove what /etc/pve has of a removed node, except guests")
+	f.BoolVar(keepKey, "keep-key", false, "do not change the authkey of the remaining nodes")
 }
 
 func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
@@ -100,18 +106,24 @@ func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
 	var how string
 	switch stopless := "without stopping " + themText(len(s.Nodes)); {
 	case s.Force && s.Offline:
-		how = stopless + ", even if the remaining nodes have no quorum"
+		how = stopless + ", " + forcedRisks(t.View)
 	case s.Force:
-		how = "even if the remaining nodes have no quorum"
+		how = forcedRisks(t.View)
 	case s.Offline:
 		how = stopless
 	default:
 		return ""
 	}
-	if s.Force && runsPacemaker(t.View) {
-		how += " or an unmanaged resource then runs twice"
-	}
 	return fmt.Sprintf("Remove %s from %s %s?", strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), how)
+}
+
+// forcedRisks says in a question what a removal with --force accepts.
+func forcedRisks(v *cluster.View) string {
+	risks := "even if the remaining nodes have no quorum"
+	if runsPacemaker(v) {
+		risks += " or an unmanaged resource then runs twice"
+	}
+	return risks
 }
 
 func runsPacemaker(v *cluster.View) bool {

@@ -35,6 +35,7 @@ would stop, it asks for confirmation, and needs --yes in a script.`,
 		},
 	}
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
+	addImpliedMigrateFlag(c)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
 )
 
@@ -71,6 +73,10 @@ func (a *app) exportConf(ctx context.Context, path, release string) error {
 	}
 	if release == "" {
 		r = conf.GuessRelease()
+	}
+	a.warnOfGuess(release, conf, conf.File)
+	if r != corosyncconf.V31 && !a.json() {
+		fmt.Fprintf(a.env.Out, "# for corosync %s\n", r)
 	}
 	return a.printClusterFile(cluster.ExportConf(conf.File, r))
 }

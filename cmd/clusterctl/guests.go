@@ -17,6 +17,11 @@ func addMigrateFlags(c *cobra.Command, migrate, withLocalDisks *bool) {
 	addLocalDisksFlag(c, withLocalDisks)
 }
 
+// addImpliedMigrateFlag adds --migrate to a command that always migrates, so that it takes the flags of ok-to-stop.
+func addImpliedMigrateFlag(c *cobra.Command) {
+	c.Flags().Bool("migrate", false, "implied: Proxmox VE's guests always move away")
+}
+
 func addLocalDisksFlag(c *cobra.Command, withLocalDisks *bool) {
 	c.Flags().BoolVar(withLocalDisks, "with-local-disks", false, "also migrate guests whose disks have to be copied")
 }
@@ -48,6 +53,9 @@ func addStoppedFlag(c *cobra.Command, o *downtime.GuestOptions) {
 }
 
 func checkMigrationFlags(c *cobra.Command, migrates bool, parallel int) error {
+	if isOn, _ := c.Flags().GetBool("migrate"); migrates && c.Flags().Changed("migrate") && !isOn {
+		return usageText("%s always migrates guests: --shutdown names those that stay", c.Name())
+	}
 	for _, name := range []string{"with-local-disks", "parallel", "to", "shutdown"} {
 		if c.Flags().Changed(name) && !migrates {
 			return usageText("--%s needs --migrate", name)

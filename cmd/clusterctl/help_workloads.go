@@ -47,7 +47,7 @@ On Proxmox VE, a watchdog resets a node with HA guests that has lost quorum.
   the risks of two nodes           clusterctl help two-node
 
 --keep-resources and restore put Pacemaker into maintenance mode, in which it
-fences no node.
+fences no node. sbd and dlm still do.
 
 In the manual: failures.md, pacemaker.md and two-nodes.md.
 ` + whereManualIs

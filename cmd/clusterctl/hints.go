@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"clusterctl/internal/spelling"
 )
@@ -67,9 +68,26 @@ var otherJobs = map[string][]string{
 var otherFlags = map[string][]string{
 	"json": {"output json"}, "format": {"output"}, "output-format": {"output"},
 	"dead": {"offline", "host-gone"}, "gone": {"offline", "host-gone"}, "skip-offline": {"offline"}, "offline": {"host-gone"},
-	"network": {"link", "address"}, "interval": {"watch"}, "follow": {"watch"},
+	"network": {"link", "address"}, "interval": {"watch"},
+	"duration": {"for"}, "host-gone": {"offline"},
 	"simulate": {"dry-run"}, "noop": {"dry-run"}, "check": {"dry-run"}, "n": {"dry-run"},
 	"assume-yes": {"yes"}, "no-confirm": {"yes"}, "debug": {"verbose"}, "user": {"login"}, "request-timeout": {"timeout"},
+}
+
+// addFlagSynonyms lets commands take the name that a sibling has for the same flag.
+func addFlagSynonyms(root *cobra.Command) {
+	for _, s := range []struct{ command, flag, synonym string }{
+		{"status", "watch", "follow"}, {"events", "follow", "watch"}, {"check", "duration", "for"},
+	} {
+		c, _ := findCommand(root, []string{s.command})
+		c.Flag(s.flag).Usage += "; also --" + s.synonym
+		c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+			if name == s.synonym {
+				name = s.flag
+			}
+			return pflag.NormalizedName(name)
+		})
+	}
 }
 
 // meantFlag returns the flag of c that is meant by the flag name of another tool; "" if there is none.

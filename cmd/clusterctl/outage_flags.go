@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"clusterctl/cluster"
 	"clusterctl/internal/downtime"
 )
 
@@ -31,4 +33,35 @@ func checkPromoteTimeout(timeout time.Duration) error {
 		return usageText("--promote-timeout must be longer than 0s")
 	}
 	return nil
+}
+
+// restartOptions are the flags of a command whose changes may need a restart of corosync.
+type restartOptions struct{ restart, keepResources, noOutage bool }
+
+// addRestartFlags adds --restart, --keep-resources, --no-outage and --accept.
+func (a *app) addRestartFlags(c *cobra.Command, o *restartOptions) {
+	c.Flags().BoolVar(&o.restart, "restart", false, "allow changes that need a restart of corosync")
+	c.Flags().BoolVar(&o.keepResources, "keep-resources", false, "with --restart: Pacemaker's resources keep running where they are")
+	a.addNoOutageFlag(c, &o.noOutage)
+	readAcceptVariable := c.PreRun
+	c.PreRunE = func(c *cobra.Command, list []string) error { // cobra calls it in place of PreRun
+		if o.keepResources && !o.restart {
+			return usage(c, errors.New("--keep-resources needs --restart"))
+		}
+		file, _ := c.Flags().GetString("file") // some commands have none
+		for _, name := range []string{"restart", "no-outage", "accept"} {
+			if f := c.Flag(name); file != "" && f.Value.String() != f.DefValue {
+				return usageText("--%s is for the cluster, and --file names a plain file", name)
+			}
+		}
+		if o.noOutage { // most changes stop nothing, and would only warn that its words cover nothing
+			readAcceptVariable(c, list)
+		}
+		return nil
+	}
+}
+
+// confSpec returns a request with these options.
+func (o restartOptions) confSpec() cluster.ConfSpec {
+	return cluster.ConfSpec{Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
 }

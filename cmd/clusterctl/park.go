@@ -45,7 +45,8 @@ the current corosync.conf and key, joins, and then gets its vote.`,
 		},
 	}
 	c.Flags().BoolVar(&s.PowerOff, "poweroff", false, "also switch the machines off")
-	a.addNoOutageFlag(c, &s.NoOutage)
+	a.addOutageFlags(c, &s.NoOutage, &s.Force)
+	addImpliedMigrateFlag(c)
 	addLocalDisksFlag(c, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)

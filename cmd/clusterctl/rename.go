@@ -20,7 +20,8 @@ type renameDocument struct {
 }
 
 func (a *app) renameCmd() *cobra.Command {
-	return a.withAcceptFlag(&cobra.Command{
+	var s cluster.RenameSpec
+	c := &cobra.Command{
 		Use:        "rename NODE NAME",
 		SuggestFor: []string{"hostname"},
 		Short:      "Give a node another name",
@@ -46,9 +47,12 @@ new name.`,
 			if err := a.canAsk("rename"); err != nil {
 				return err
 			}
-			return a.renameNode(c.Context(), cluster.RenameSpec{Node: args[0], Name: args[1]})
+			s.Node, s.Name = args[0], args[1]
+			return a.renameNode(c.Context(), s)
 		},
-	})
+	}
+	a.addNoOutageFlag(c, &s.NoOutage)
+	return c
 }
 
 func (a *app) renameNode(ctx context.Context, s cluster.RenameSpec) error {

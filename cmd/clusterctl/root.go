@@ -42,6 +42,8 @@ type Env struct {
 	Pausing   *atomic.Bool            // set if Ctrl-C pauses the operation, and does not undo it
 
 	PoweringOff *atomic.Bool // set by a power-off with a deadline, which SIGTERM must not cut short
+
+	Connect func(context.Context, node.PlanNode) (node.Node, error) // reaches the nodes in place of SSH; may be nil
 }
 
 // app is one run of clusterctl: the global flags, and what the commands share.
@@ -255,6 +257,7 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 	addGroups(root, a.commandGroups())
 	root.AddCommand(a.probeCmd(), a.answerCmd())
 	root.SetHelpCommand(a.helpCmd())
+	addFlagSynonyms(root)
 	a.completeFlags(root)
 	a.putNameInHelp(root)
 	return root
@@ -317,7 +320,7 @@ func (a *app) connector(ctx context.Context, extra ...string) (*cluster.Connecto
 		return nil, err
 	}
 	hostname, _ := os.Hostname() // without a name, no node counts as this machine
-	return &cluster.Connector{Dialer: d, Hostname: hostname, Sudo: a.ssh.Sudo}, nil
+	return &cluster.Connector{Dialer: d, Hostname: hostname, Sudo: a.ssh.Sudo, Connect: a.env.Connect}, nil
 }
 
 // connectorThrough returns a connector that reaches host directly, and all other nodes through

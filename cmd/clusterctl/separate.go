@@ -11,7 +11,8 @@ import (
 )
 
 func (a *app) separateCmd() *cobra.Command {
-	return &cobra.Command{
+	var s cluster.SeparateSpec
+	c := &cobra.Command{
 		Use:   "separate NODE",
 		Short: "Remove a node and clean it up for use on its own",
 		Long: `Remove a node, named by name or node id, from a running cluster, and clean it up
@@ -31,15 +32,23 @@ and the cluster share must not be used by both.`,
 			if err := a.canAsk("separate"); err != nil {
 				return err
 			}
-			return a.separateNode(c.Context(), args[0])
+			s.Node = args[0]
+			return a.separateNode(c.Context(), s)
 		},
 	}
+	addRemovalFlags(c, &s.Force, &s.Purge, &s.KeepKey)
+	a.addNoOutageFlag(c, &s.NoOutage)
+	return c
 }
 
-func (a *app) separateNode(ctx context.Context, name string) error {
-	r, err := removeNodes(ctx, a, (*cluster.Client).Separate, name, func(t *cluster.Task) string {
-		return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it?",
-			t.View.Named([]string{name})[0], theCluster(t.Plan.Cluster))
+func (a *app) separateNode(ctx context.Context, s cluster.SeparateSpec) error {
+	r, err := removeNodes(ctx, a, (*cluster.Client).SeparateWith, s, func(t *cluster.Task) string {
+		risk := ""
+		if s.Force {
+			risk = ", " + forcedRisks(t.View)
+		}
+		return fmt.Sprintf("Stop corosync on %s, remove it from %s, and set aside the cluster's files on it%s?",
+			t.View.Named([]string{s.Node})[0], theCluster(t.Plan.Cluster), risk)
 	})
 	if err != nil || !hasChanged(r.Task) {
 		return err

@@ -209,6 +209,7 @@ nodes:
 links:
   1: {mcastport: 5415}
 conf:
+  totem.transport: udpu
   totem.rrp_mode: passive
   quorum.two_node: null
   totem.crypto_cipher: null

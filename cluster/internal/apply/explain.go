@@ -23,7 +23,7 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 	ps = slices.Clone(ps)
 	withoutCommands := func(problem.Command) problem.Command { return problem.Command{} }
 	isForeign := func(word string) bool {
-		ownFlags := []string{"--restart", "--prepare", "--sudo"}
+		ownFlags := []string{"--restart", "--prepare", "--sudo", "--keep-resources", "--no-outage", "--accept"}
 		return strings.HasPrefix(word, "--") && !slices.Contains(ownFlags, strings.TrimRight(word, ",.;:"))
 	}
 	for i, p := range ps {

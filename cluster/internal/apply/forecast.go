@@ -19,14 +19,17 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/accept"
+	"clusterctl/internal/downtime"
 )
 
 // Request is what apply was asked for, and how it reaches the nodes.
 type Request struct {
 	File         *desired.File
 	Options      desired.Options
-	CheckOnly    bool // only compare: make no plans
-	PrepareFirst bool // plans begin with the packages and ports that they need
+	CheckOnly    bool     // only compare: make no plans
+	PrepareFirst bool     // plans begin with the packages and ports that they need
+	Accept       []string // the words of --accept
 
 	Connector *connect.Connector
 	Reading   func(what string) (end func(error)) // reports a step
@@ -149,7 +152,7 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		p := &Plan{Step: s, View: f.view, Seeds: reachedMembers(f.view)}
 		err := f.plan(ctx, p, c)
 		if err == nil {
-			err = verdict.Enforce(ctx, f.view, p.Plan, f.nodes, nil, func(string) {})
+			err = f.checkStops(ctx, p)
 		}
 		if err == nil {
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
@@ -166,6 +169,19 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		}
 	}
 	return nil, refusals
+}
+
+// checkStops asks whether the nodes of a plan may stop. The options also hold for links, whose planners do not have them.
+func (f *forecaster) checkStops(ctx context.Context, p *Plan) error {
+	for i, stop := range p.Plan.Stops {
+		p.Plan.Stops[i].NoOutage = f.Options.NoOutage
+		stopsResources := stop.Purpose != downtime.Leave && !stop.KeepsResources && len(pacemaker.RunningOn(f.view, stop.Nodes)) > 0
+		if f.Options.KeepResources && stopsResources {
+			return problem.Problems{problem.New(problem.Error, problem.CodeResource, "", "leave out --keep-resources",
+				"the plan to %s cannot keep Pacemaker's resources running", p.Step.What)}
+		}
+	}
+	return verdict.Enforce(ctx, f.view, p.Plan, f.nodes, accept.New(f.Accept...), func(string) {})
 }
 
 // plan calls the planner of a step.

@@ -20,6 +20,14 @@ import (
 type Options struct {
 	Prune   bool // remove the nodes and links that the file does not list
 	Restart bool // make changes that need a restart of corosync
+
+	KeepResources, NoOutage bool // as in planner.ConfSpec
+}
+
+// confStep returns the step for an edit of corosync.conf.
+func (o Options) confStep(what string, edit func(*corosyncconf.File) error) Step {
+	spec := planner.ConfSpec{What: what, Edit: edit, Restart: o.Restart, KeepResources: o.KeepResources, NoOutage: o.NoOutage}
+	return Step{Kind: SetConf, What: what, Conf: spec}
 }
 
 // Difference is one thing in which a cluster differs from its file.
@@ -215,7 +223,8 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 		dead = []Step{{Kind: RemoveNodes, What: what, Delete: planner.DeleteSpec{Nodes: silent, Offline: true}}}
 	}
 	if len(answering) > 0 {
-		alive = []Step{{Kind: RemoveNodes, What: "remove " + problem.NamesOrCount(answering), Delete: planner.DeleteSpec{Nodes: answering}}}
+		spec := planner.DeleteSpec{Nodes: answering, NoOutage: c.options.NoOutage}
+		alive = []Step{{Kind: RemoveNodes, What: "remove " + problem.NamesOrCount(answering), Delete: spec}}
 	}
 	return dead, alive
 }
@@ -280,7 +289,7 @@ func (c *Comparison) votesStep(votes map[node.ID]int) []Step {
 		}
 		return nil
 	}
-	return []Step{{Kind: SetConf, What: what, Conf: planner.ConfSpec{What: what, Edit: edit, Restart: c.options.Restart}}}
+	return []Step{c.options.confStep(what, edit)}
 }
 
 // compareDevice returns the steps that remove and add the quorum device. It takes both to replace one.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/secret"
@@ -78,7 +77,7 @@ func (c *Comparison) compareSettings() []Step {
 	}
 	target := c.view.Target()
 	edit := func(conf *corosyncconf.File) error { return writeSettings(conf, due, target) }
-	return []Step{{Kind: SetConf, What: what, Conf: planner.ConfSpec{What: what, Edit: edit, Restart: c.options.Restart}}}
+	return []Step{c.options.confStep(what, edit)}
 }
 
 // writeSettings edits a corosync.conf. Removals come first, since a section may go to make room for new keys.

@@ -160,10 +160,10 @@ func (x *exporter) isDefault(s Setting) bool {
 	switch brackets.ReplaceAllString(s.Path.String(), "") {
 	case "totem.version":
 		return true
-	case "totem.transport":
-		return s.Value == x.usualTransport()
+	case "totem.transport": // corosync 2 keeps it and its encryption, since the file may be applied to nodes with corosync 3
+		return s.Value == "knet"
 	case "totem.crypto_cipher", "totem.crypto_hash", "totem.secauth":
-		return x.hasUsualCrypto()
+		return x.hasUsualCrypto() && x.Target.Release != corosyncconf.V24
 	case "totem.interface.bindnetaddr":
 		return len(x.config.Nodes) > 0
 	case "quorum.provider":

@@ -30,6 +30,7 @@ type ConfSpec struct {
 	FirstKey []byte
 
 	KeepResources bool // pacemaker's resources keep running where they are during a restart
+	NoOutage      bool // refuse a restart during which a resource or guest would stay down
 }
 
 // apply returns the configuration after the change, still with the version of
@@ -96,7 +97,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 			planFirstKey(p, s.FirstKey)
 		}
 		r = newRollout(v, p, rollouts)
-		r.values, r.keepsResources = cmapValues(changes), s.KeepResources
+		r.values, r.keepsResources, r.stopOptions.NoOutage = cmapValues(changes), s.KeepResources, s.NoOutage
 		r.reloadsTwice = slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Twice })
 		// A value that is in the file already may still need its reload.
 		if same && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {

@@ -29,7 +29,8 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
 	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.
 	turn := outofservice.Request{
-		Stop: downtime.Stop{Purpose: downtime.Restart, KeepsResources: r.keepsResources}, UndoRestarts: true, Undone: r.wantAfter(conf),
+		Stop:         downtime.Stop{Purpose: downtime.Restart, KeepsResources: r.keepsResources, Options: r.stopOptions},
+		UndoRestarts: true, Undone: r.wantAfter(conf),
 	}
 	turn.Undone.Version = 0
 	var ps problem.Problems
@@ -70,6 +71,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 		nodes = append(nodes, n)
 	}
 	stop := downtime.Stop{Purpose: downtime.Restart, Nodes: view.NamesOf(nodes), IsWholeCluster: true, KeepsResources: r.keepsResources}
+	stop.Options = r.stopOptions
 	verdict.Add(&ps, v, r.plan, stop)
 	pacemaker.WarnOfIdleSBD(&ps, nodes)
 	if err := ps.Err(); err != nil {

@@ -59,7 +59,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	if s.Purge && !v.IsPVE() {
 		ps.Add(problem.CodeBadOption, "", "leave it out", "--purge has nothing to remove: no service of this cluster remembers nodes that have left")
 	}
-	if left := pve.FormerNodes(v, s.Nodes); s.Purge && len(left) > 0 {
+	if left := pve.FormerNodes(v, s.Nodes); s.Purge && !separates && len(left) > 0 {
 		return planPurge(left, s, v)
 	}
 	leaving := findLeaving(v, &ps, s)

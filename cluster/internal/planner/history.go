@@ -145,7 +145,7 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 // Restore plans that a running cluster returns to an earlier configuration,
 // by the rules of Conf. restart allows changes that need a restart of
 // corosync.
-func Restore(was *ConfVersion, restart bool, v *view.View) (*node.Plan, error) {
+func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	old, err := corosyncconf.Parse(node.ConfPath, was.Text)
 	if err != nil {
@@ -181,5 +181,6 @@ func Restore(was *ConfVersion, restart bool, v *view.View) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	return Conf(ConfSpec{What: fmt.Sprintf("go back to version %d", was.Version), Text: was.Text, Restart: restart}, v)
+	s.What, s.Text, s.Edit = fmt.Sprintf("go back to version %d", was.Version), was.Text, nil
+	return Conf(s, v)
 }

@@ -21,6 +21,7 @@ type ParkSpec struct {
 	Nodes    []string // names or node ids
 	PowerOff bool     // switch the machines off in the end
 	NoOutage bool     // refuse if a resource or guest would stay down
+	Force    bool     // even if a promoted resource has no successor
 
 	WithLocalDisks bool // also migrate those of Proxmox VE's guests whose disks have to be copied
 	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
@@ -48,7 +49,8 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 	}
 	spec := DeleteSpec{Nodes: view.NamesOf(nodes), NoOutage: s.NoOutage}
 	options := downtime.Options{
-		NoOutage: s.NoOutage, Migrate: true, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
+		NoOutage: s.NoOutage, Force: s.Force,
+		Migrate: true, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
 	}
 	stop := pve.NewSite(v, guests).Place(downtime.Stop{Purpose: downtime.Park, Nodes: spec.Nodes, Options: options}, nil)
 	verdict.Check(&ps, v, stop)

@@ -33,6 +33,7 @@ type renaming struct {
 	survey   NameSurvey
 	from, to string
 	accepted *accept.List
+	noOutage bool
 
 	lostHostnames []string      // the names that are no longer the host name afterwards, or no longer in an /etc/hosts
 	editedHosts   []string      // the nodes whose /etc/hosts changes
@@ -52,7 +53,7 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	if err != nil {
 		return nil, err
 	}
-	r := &renaming{v: v, n: n, survey: survey, from: from, to: s.Name, accepted: accept.New(accepted...)}
+	r := &renaming{v: v, n: n, survey: survey, from: from, to: s.Name, accepted: accept.New(accepted...), noOutage: s.NoOutage}
 	if r.check(); r.problems.Err() != nil {
 		return nil, r.problems
 	}
@@ -430,6 +431,7 @@ func (r *renaming) editors() []string {
 func (r *renaming) planTurn() outofservice.Request {
 	v, n := r.v, r.n
 	stop := downtime.Stop{Purpose: downtime.Maintain, Nodes: []string{n.Name}, SparesMachine: true}
+	stop.NoOutage = r.noOutage
 	CheckRestartable(&r.problems, v, []*view.Node{n})
 	view.NoteLowest(r.plan, verdict.Add(&r.problems, v, r.plan, stop))
 	members, deadline := v.RunningMembers(nil), view.FormTime(len(v.Nodes))

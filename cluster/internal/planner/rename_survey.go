@@ -28,6 +28,8 @@ type RenameSpec struct {
 	// Node is the node's name or id. If the nodelist has Name already, it may be the name that the node had before.
 	Node string
 	Name string // the new name. The host name keeps its domain, unless this has one
+
+	NoOutage bool // refuse if a resource would stay down while the node restarts
 }
 
 // NameSurvey is what the nodes have, beyond their facts, that a rename changes or reports.

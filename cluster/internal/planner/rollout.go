@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/downtime"
 	"clusterctl/quorum"
 )
 
@@ -47,6 +48,7 @@ type rollout struct {
 	values         []node.CmapValue // what members must run with after each reload and start, except in a rollback
 	reloadsTwice   bool             // every reload is repeated, forward and back
 	keepsResources bool             // pacemaker is in maintenance mode during restarts
+	stopOptions    downtime.Options // of restarts
 	isRolling      bool             // the nodes restart one after the other
 	restarted      []string         // the nodes on which the steps so far restart corosync
 }

@@ -11,13 +11,25 @@ import (
 	"clusterctl/cluster/problem"
 )
 
+// SeparateSpec is what separate was asked for. The options are those of DeleteSpec.
+type SeparateSpec struct {
+	Node string // a name or a node id
+
+	Force, Purge, KeepKey, NoOutage bool
+}
+
 // Separate plans that a node leaves a running cluster and can be used on
 // its own afterwards. It leaves as with Delete. The state that corosync and
 // pacemaker keep of the cluster is set aside too, as if the node had never been
 // in one. newKey is the authkey that the remaining nodes change to. The error,
 // if any, is Problems.
-func Separate(name string, newKey []byte, v *view.View) (*node.Plan, error) {
-	return planRemoval(DeleteSpec{Nodes: []string{name}, NewKey: newKey}, v, true)
+func Separate(s SeparateSpec, newKey []byte, v *view.View) (*node.Plan, error) {
+	if s.KeepKey {
+		newKey = nil
+	}
+	return planRemoval(DeleteSpec{
+		Nodes: []string{s.Node}, NewKey: newKey, Force: s.Force, Purge: s.Purge, KeepKey: s.KeepKey, NoOutage: s.NoOutage,
+	}, v, true)
 }
 
 // statePaths returns the files in which corosync and its companions keep a node's state of the cluster.

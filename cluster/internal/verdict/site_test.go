@@ -241,11 +241,15 @@ func (s *site) plan(t *testing.T, command, name string, o downtime.Options) (*no
 	case "drain":
 		task, err = c.Drain(ctx, seeds, spec)
 	case "park":
-		task, err = c.Park(ctx, seeds, cluster.ParkSpec{Nodes: spec.Nodes, NoOutage: o.NoOutage})
+		task, err = c.Park(ctx, seeds, cluster.ParkSpec{Nodes: spec.Nodes, NoOutage: o.NoOutage, Force: o.Force})
 	case "conf set --restart":
 		change := clustertest.SetPath(t, "totem.link_mode", "active")
-		change.Restart = true
+		change.Restart, change.NoOutage = true, o.NoOutage
 		task, err = c.ChangeConf(ctx, seeds, change)
+	case "separate":
+		var removal *cluster.Removal
+		removal, err = c.SeparateWith(ctx, seeds, cluster.SeparateSpec{Node: name, NoOutage: o.NoOutage, Force: o.Force})
+		task = removal.Task
 	case "delnode":
 		var removal *cluster.Removal
 		removal, err = c.Delete(ctx, seeds, cluster.DeleteSpec{Nodes: spec.Nodes, KeepKey: true, NoOutage: o.NoOutage, Force: o.Force})

@@ -336,7 +336,7 @@ func (j *judge) isForced(id string) bool {
 
 // howToForce names no --force of delnode or conf set, which allow more than this.
 func (j *judge) howToForce() string {
-	if j.stop.Purpose == downtime.Drain {
+	if j.stop.Purpose == downtime.Drain || j.stop.Purpose == downtime.Park {
 		return "if you accept that, give --force"
 	}
 	return "if you accept that, first run " + problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...) +
