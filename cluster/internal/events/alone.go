@@ -20,10 +20,8 @@ func (c *cluster) aloneTime() time.Duration { return c.detection() + 5*time.Seco
 
 // explainLoneRuns finds the nodes that were started and stayed alone, although others ran.
 func (a *analysis) explainLoneRuns() {
-	for _, run := range a.loneRuns {
-		run.end = earlier(run.end, a.find(anyone, kindJoined, run.started.Node, run.started.Time, never).first().at())
-	}
 	a.loneRuns = slices.DeleteFunc(a.loneRuns, func(run *loneRun) bool {
+		run.end = earlier(run.end, a.find(anyone, kindJoined, run.started.Node, run.started.Time, never).first().at())
 		return cmp.Or(run.end, a.now).Sub(run.started.Time) < a.aloneTime()
 	})
 	var lone []*finding
@@ -35,13 +33,12 @@ func (a *analysis) explainLoneRuns() {
 	sortByStart(lone)
 	var first *finding
 	for _, f := range lone {
-		a.add(f)
-		if first != nil && first.what == f.what && first.lastsAt(f.start) && !slices.Contains(first.nodes, f.nodes[0]) {
+		if first != nil && first.lastsAt(f.start) && !slices.Contains(first.nodes, f.nodes[0]) {
 			first.absorb(f)
-			a.ofNode[f.nodes[0]][slices.Index(a.ofNode[f.nodes[0]], f)] = first
 		} else {
 			first = f
 		}
+		a.addTo(f.nodes[0], first)
 	}
 }
 
@@ -56,7 +53,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 		advice: "check the firewall (corosync's UDP ports, 5405 and up), addresses and routes of " + node + "; " + adviceMeasure}
 	hasOtherLogs := false
 	for _, other := range a.nodes {
-		if other != node && len(a.byNode[other]) > 0 {
+		if other != node && a.has(other, never, never, anyone) {
 			f.start, hasOtherLogs = earlier(f.start, a.missedSince(run, other)), true
 		}
 	}
@@ -88,9 +85,7 @@ func (a *analysis) missedSince(run *loneRun, other string) time.Time {
 			return never
 		}
 	}
-	for _, kind := range []Kind{kindStop, kindExit, kindLogEnd} {
-		to = earlier(to, a.own(other, kind, from, to).first().at())
-	}
+	to = earlier(to, a.firstOf(other, from, to, kindStop, kindExit, kindLogEnd))
 	// The other node is the one at fault if it stays alone when this one has found company.
 	staysAlone := slices.ContainsFunc(a.loneRuns, func(o *loneRun) bool {
 		return o.started.Node == other && o.started.Time.Before(to) && cmp.Or(o.end, a.now).Sub(to) > a.aloneTime()
@@ -103,20 +98,15 @@ func (a *analysis) missedSince(run *loneRun, other string) time.Time {
 
 // isRunning reports whether the log of a node shows that corosync ran there at a time.
 func (a *analysis) isRunning(node string, t time.Time) bool {
-	var up, down, nextUp time.Time
-	for _, kind := range []Kind{kindStart, kindMembers, kindLeft, kindJoined} {
-		up = later(up, a.own(node, kind, never, t).last().at())
-		nextUp = earlier(nextUp, a.own(node, kind, t, never).first().at())
-	}
+	signsOfLife := []Kind{kindStart, kindMembers, kindLeft, kindJoined}
+	var down time.Time
 	for _, kind := range []Kind{kindStop, kindExit, kindLogEnd, kindBoot} {
 		down = later(down, a.own(node, kind, never, t).last().at())
 	}
-	if nextUp.IsZero() && a.isFromFiles { // its excerpt has ended
+	next := a.firstOf(node, t, never, signsOfLife...)
+	if next.IsZero() && a.isFromFiles { // its excerpt has ended
 		return false
 	}
-	startsLater := !nextUp.IsZero() && nextUp.Equal(a.own(node, kindStart, t, never).first().at())
-	if up.IsZero() && down.IsZero() {
-		return !nextUp.IsZero() && !startsLater
-	}
-	return up.After(down)
+	ranBeforeLog := down.IsZero() && !next.IsZero() && !a.has(node, next, next, kindStart)
+	return ranBeforeLog || a.has(node, justAfter(down), t, signsOfLife...)
 }

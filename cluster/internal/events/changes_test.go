@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // operationLines returns what all nodes have recorded of an operation.
@@ -43,7 +45,7 @@ func outageLines(id, at int, between ...string) string {
 
 func rebootLines(id, at, shutdown int) string {
 	return outageLines(id, at, fmt.Sprint(shutdown, " systemd-logind: System is rebooting."),
-		"310 clusterctl: "+textLogEnd, "380 clusterctl: "+textBoot, "399 systemd: Startup finished in 19s.")
+		"310 clusterctl: "+logfile.TextLogEnd, "380 clusterctl: "+logfile.TextBoot, "399 systemd: Startup finished in 19s.")
 }
 
 func TestAnOrderlyCommandIsOneIncident(t *testing.T) {

@@ -23,10 +23,13 @@ type clock struct {
 	odd     int                  // how often it disagrees with most nodes
 }
 
-// align corrects the times of the entries, and returns them all, oldest first.
-func align(clocks []*clock) []*entry {
+// parseAll returns the events of all logs with corrected times, oldest first.
+func parseAll(cl *cluster, logs []*nodeLog) []*entry {
 	logged := map[string][]time.Time{}
-	for _, c := range clocks {
+	var clocks []*clock
+	for _, l := range logs {
+		c := &clock{skew: l.skew, entries: parse(l.node, l.lines, cl.names)}
+		clocks = append(clocks, c)
 		c.findRings()
 		for ring, t := range c.rings {
 			logged[ring] = append(logged[ring], t)

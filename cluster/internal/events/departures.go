@@ -65,12 +65,17 @@ func (a *analysis) explainDepartures() {
 	}
 }
 
-// witness notes that a departure is the effect of f.
-func (f *finding) witness(d departure) {
+// noteDeparture notes the first departure that f has led to.
+func (f *finding) noteDeparture(d departure) {
 	if f.noticed.IsZero() {
 		f.noticed, f.end = d.Time, d.rejoined
 		f.cite(d.entry)
 	}
+}
+
+// witness notes that a departure is the effect of f.
+func (f *finding) witness(d departure) {
+	f.noteDeparture(d)
 	f.end = earlier(f.end, d.rejoined) // the witness may have been away itself when the node came back
 	if !slices.Contains(f.witnesses, d.Node) {
 		f.witnesses = append(f.witnesses, d.Node)
@@ -89,10 +94,8 @@ func (a *analysis) byOwnLog(d departure) bool {
 	if f == nil {
 		return false
 	}
-	if f.cause == Config && d.rejoined.Before(f.end) { // a node with an old file joins for a moment
+	if f.cause == Config && f.lastsAt(d.rejoined) { // a node with an old file joins for a moment
 		d.rejoined = f.end
-	} else if f.cause == Config && f.end.IsZero() {
-		d.rejoined = never
 	}
 	f.witness(d)
 	return true
@@ -125,18 +128,9 @@ func (a *analysis) bySplit(d departure) bool {
 		f.cite(reaction, a.own(d.Peer, kindQuorumLost, from, to).first())
 	}
 	if weight <= 0 {
-		a.cutOffWitness(d)
+		a.cutOff(d.Node, d).noteDeparture(d)
 	}
 	return true
-}
-
-// cutOffWitness notes that the witness of a departure is the one that was cut off.
-func (a *analysis) cutOffWitness(d departure) {
-	f := a.cutOff(d.Node, d)
-	if f.noticed.IsZero() {
-		f.noticed, f.end = d.Time, d.rejoined
-		f.cite(d.entry)
-	}
 }
 
 const whatCutOff = "{nodes} kept running but {was} cut off by the network{when}"
@@ -205,13 +199,11 @@ func (a *analysis) byReset(d departure) bool {
 	if f == nil {
 		return false
 	}
-	if f.noticed.IsZero() && a.hasLog(d.Peer, d.Time) {
-		if alive := a.lastSignOfLife(f, d); alive.Sub(d.began()) > slack {
+	if f.noticed.IsZero() {
+		if alive := a.lastSignOfLife(f, d); alive.Sub(d.began()) > slack && a.hasLog(d.Peer, d.Time) {
 			f.start = alive
 			return false
 		}
-	}
-	if f.noticed.IsZero() {
 		f.start = later(f.start, earlier(d.began(), f.restarted))
 	}
 	f.witness(d)
@@ -231,33 +223,20 @@ func (a *analysis) lastSignOfLife(reset *finding, d departure) time.Time {
 
 // byElimination explains a departure of which the node's own log says nothing.
 func (a *analysis) byElimination(d departure) bool {
-	if f := a.troubleOf(d.Node, d.Time, 0, 0); f != nil && f.cause == Network && d.Time.Sub(f.noticed).Abs() < slack {
-		return true
-	}
-	if !a.hasLog(d.Peer, d.Time) && a.nicFaultBefore(d.Node, d) != nil {
-		a.cutOffWitness(d)
-		return true
-	}
-	if pause := a.longPauseBefore(d); pause != nil && !a.hasLog(d.Peer, d.Time) {
+	own, pause, hasLog := a.troubleOf(d.Node, d.Time, 0, 0), a.longPauseBefore(d), a.hasLog(d.Peer, d.Time)
+	switch {
+	case own != nil && own.cause == Network && d.Time.Sub(own.noticed).Abs() < slack:
+	case !hasLog && a.nicFaultBefore(d.Node, d) != nil, pause == nil && a.hasLostAll(d):
+		a.cutOff(d.Node, d).noteDeparture(d)
+	case !hasLog && pause != nil:
 		pause.noticed = cmp.Or(pause.noticed, d.Time)
 		pause.extendTo(d.rejoined)
 		pause.cite(d.entry)
-		return true
+	default:
+		guess := a.guess(d)
+		f := cmp.Or(a.ongoingAt(d.Peer, d, guess.what), guess)
+		a.add(f).witness(d)
 	}
-	if a.hasLostAll(d) {
-		a.cutOffWitness(d)
-		return true
-	}
-	guess := a.guess(d)
-	f := a.ongoingAt(d.Peer, d, guess.what)
-	if f == nil {
-		f = guess
-		f.nodes, f.start = []string{d.Peer}, d.began()
-		f.cite(a.find(d.Node, kindLeaving, d.Peer, d.Time.Add(-restartTime), d.Time).last(),
-			a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
-		a.add(f)
-	}
-	f.witness(d)
 	return true
 }
 
@@ -281,19 +260,22 @@ func (a *analysis) isOrderly(d departure) bool {
 	}
 	// An excerpt may just lack those lines. But the links of a node that is stopped go down after it has left.
 	down := a.find(d.Node, kindLinkDown, d.Peer, a.windowBefore(d), d.Time.Add(a.detection())).first()
-	return a.find(d.Node, kindLeaving, d.Peer, d.Time.Add(-restartTime), d.Time).first() != nil || !d.isStandIn && down.at().After(d.Time)
+	return a.leavingLine(d) != nil || d.original == nil && down.at().After(d.Time)
+}
+
+// leavingLine returns the line by which the node was stopped in order, or nil. Pacemaker may log that after it has lost the node.
+func (a *analysis) leavingLine(d departure) *entry {
+	return a.find(d.Node, kindLeaving, d.Peer, d.Time.Add(-restartTime), earlier(d.Time.Add(restartTime), d.rejoined)).last()
 }
 
 // hasOutlived reports whether the log of a node shows that the machine ran all the while that the others missed it.
 func (a *analysis) hasOutlived(d departure) bool {
 	from := d.began().Add(-a.token - slack)
-	for _, kind := range []Kind{kindBoot, kindBooted, kindStart} {
-		if a.own(d.Peer, kind, from, d.Time.Add(slack)).first() != nil {
-			return false
-		}
+	if a.has(d.Peer, from, d.Time.Add(slack), kindBoot, kindBooted, kindStart) {
+		return false
 	}
 	if a.isFromFiles { // only the end of a boot shows that the file has more than an excerpt
-		return a.hasEvent(d.Peer, never, from) && a.own(d.Peer, kindLogEnd, d.Time, d.Time.Add(fenceTime)).first() != nil &&
+		return a.has(d.Peer, never, from, anyone) && a.own(d.Peer, kindLogEnd, d.Time, d.Time.Add(fenceTime)).first() != nil &&
 			a.isRunning(d.Peer, from)
 	}
 	return a.hasLog(d.Peer, from) && a.hasLog(d.Peer, d.Time)
@@ -319,14 +301,12 @@ func (a *analysis) guess(d departure) *finding {
 	from := d.began().Add(-a.detection())
 	lockup := a.own(d.Peer, kindStall, from, d.Time.Add(lockupTime)).withText(textLockup).first()
 	unfed := a.own(d.Peer, kindWatchdog, from, d.Time.Add(a.detection())).withText(unfedWarnings...).first()
-	f := &finding{}
+	f := &finding{nodes: []string{d.Peer}, start: d.began()}
 	f.cite(booted)
 	switch {
-	case isOrderly && booted != nil:
-		f.cause, f.what, f.isOutage = Reboot, whatReboot, true
-	case isOrderly:
+	case isOrderly && booted == nil:
 		f.cause, f.what, f.isOutage = Stopped, whatStopped, true
-	case a.poweroffBefore(d.began()) != nil:
+	case isOrderly, a.poweroffBefore(d.began()) != nil:
 		f.cause, f.what, f.isOutage = Reboot, whatReboot, true
 	case a.hasOutlived(d):
 		f.cause, f.what = Frozen, "corosync hung on {nodes}{when}: the machine kept running, but corosync logged nothing"
@@ -345,5 +325,6 @@ func (a *analysis) guess(d departure) *finding {
 		f.cause, f.what = Unknown, "{nodes} vanished{when}, and there is no log that tells why"
 		f.effects = []string{"Possible causes: a power failure, a reset, a hang, a crash of corosync, or the network."}
 	}
+	f.cite(a.leavingLine(d), a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first())
 	return f
 }

@@ -66,8 +66,8 @@ func (c *cluster) incidents(all []*finding) []Incident {
 		for _, name := range f.nodes {
 			i.Nodes = append(i.Nodes, clean(name))
 		}
-		for _, e := range slices.SortedStableFunc(slices.Values(f.evidence), func(a, b *entry) int { return a.Time.Compare(b.Time) }) {
-			i.Evidence = append(i.Evidence, clean(fmt.Sprintf("%s %s: %s", e.Time.Format(time.TimeOnly), e.Node, e.Message)))
+		for _, e := range slices.SortedStableFunc(slices.Values(f.evidence), func(a, b *entry) int { return a.loggedAt().Compare(b.loggedAt()) }) {
+			i.Evidence = append(i.Evidence, clean(fmt.Sprintf("%s %s: %s", e.loggedAt().Format(time.TimeOnly), e.Node, e.Message)))
 		}
 		i.Evidence = slices.Compact(i.Evidence) // a line may have given several events
 		incidents = append(incidents, i)
@@ -140,43 +140,31 @@ func describeDuration(d time.Duration) string {
 var adviceMeasure = problem.ToolCommand("check") + " measures latency, loss and MTU"
 
 func (c *cluster) remedy(f *finding) string {
-	remedy := cmp.Or(f.advice, remedyFor(f))
+	remedy := strings.ReplaceAll(cmp.Or(f.advice, remedies[f.cause]), "{nodes}", clean(problem.AndList(f.nodes)))
 	if f.end.IsZero() && !c.isFromFiles {
 		remedy += "; " + problem.ToolCommand("doctor") + " says what to do now"
 	}
 	return remedy
 }
 
-func remedyFor(f *finding) string {
-	nodes := clean(problem.AndList(f.nodes))
-	switch f.cause {
-	case LinkDown:
-		return fmt.Sprintf("check the NIC, cable and switch port of link %d on %s; %s", *f.link, nodes, adviceMeasure)
-	case Network:
-		return "check the switches, cables and firewall of " + nodes + ", and give corosync links on separate networks; " + adviceMeasure
-	case Frozen:
-		return "look for what stalled " + nodes + ": swapping, overload, or a snapshot, backup or migration of its virtual machine; " +
-			"if such pauses cannot be avoided, raise totem.token above their length"
-	case Crashed:
-		return "look for a core dump (coredumpctl list corosync) or for who killed it, on " + nodes + ", and update corosync and knet"
-	case Stopped, Reboot:
-		return "if that was not planned, see who was logged in to " + nodes + " (last), and whether a package update did it"
-	case PowerOrReset:
-		return "check the power supply of " + nodes + ", the event log of the BMC or hypervisor, and /var/crash for a kernel panic"
-	case Watchdog:
-		return "sbd and Proxmox VE's HA reset a node that loses quorum or its disk, or hangs: see the incident before this one, " +
-			"or the end of that boot's journal on " + nodes
-	case Fenced:
-		return "stonith_admin --history '*' shows who asked for it; if a resource failed to stop, repair that resource"
-	case Arbiter:
-		return "check corosync-qnetd on the arbiter and the network to it; " + problem.ToolCommand("qdevice", "status") + " shows how it is now"
-	case Config:
-		return problem.ToolCommand("conf", "check") + " finds mistakes; " + problem.ToolCommand("conf", "sync") +
-			" gives all nodes the same file and key"
-	case Operation:
-		return "nothing, if that was planned"
-	}
-	return "ask again when the log of " + nodes + " can be read, or see the event log of the BMC or hypervisor"
+const adviceUnplanned = "if that was not planned, see who was logged in to {nodes} (last), and whether a package update did it"
+
+var remedies = map[Cause]string{
+	Network: "check the switches, cables and firewall of {nodes}, and give corosync links on separate networks; " + adviceMeasure,
+	Frozen: "look for what stalled {nodes}: swapping, overload, or a snapshot, backup or migration of its virtual machine; " +
+		"if such pauses cannot be avoided, raise totem.token above their length",
+	Crashed:      "look for a core dump (coredumpctl list corosync) or for who killed it, on {nodes}, and update corosync and knet",
+	Stopped:      adviceUnplanned,
+	Reboot:       adviceUnplanned,
+	PowerOrReset: "check the power supply of {nodes}, the event log of the BMC or hypervisor, and /var/crash for a kernel panic",
+	Watchdog: "sbd and Proxmox VE's HA reset a node that loses quorum or its disk, or hangs: see the incident before this one, " +
+		"or the end of that boot's journal on {nodes}",
+	Fenced:  "stonith_admin --history '*' shows who asked for it; if a resource failed to stop, repair that resource",
+	Arbiter: "check corosync-qnetd on the arbiter and the network to it; " + problem.ToolCommand("qdevice", "status") + " shows how it is now",
+	Config: problem.ToolCommand("conf", "check") + " finds mistakes; " + problem.ToolCommand("conf", "sync") +
+		" gives all nodes the same file and key",
+	Operation: "nothing, if that was planned",
+	Unknown:   "ask again when the log of {nodes} can be read, or see the event log of the BMC or hypervisor",
 }
 
 // CanRecur reports whether the incident has a cause that stays when its effect has gone, such as a bad cable.

@@ -14,14 +14,11 @@ var (
 	drillTime    = regexp.MustCompile(` --for[ =]([\w.]+)`)
 )
 
-// faultEnd returns until when the fault of a drill lasts, or false for another operation. The operation only begins the fault.
-func (a *analysis) faultEnd(o *finding) (time.Time, bool) {
+// faultEnd returns until when the fault of a drill lasts. The operation only begins the fault.
+func (a *analysis) faultEnd(o *finding) time.Time {
 	lasts := time.Minute
 	if found := drillTime.FindStringSubmatch(o.what); found != nil {
 		lasts, _ = time.ParseDuration(found[1])
-	}
-	if !drillCommand.MatchString(o.what) {
-		return time.Time{}, false
 	}
 	end := o.end.Add(op.DrillLead + min(lasts, op.LongestDrill))
 	for _, other := range a.ops {
@@ -29,17 +26,16 @@ func (a *analysis) faultEnd(o *finding) (time.Time, bool) {
 			end = earlier(end, other.end)
 		}
 	}
-	return end.Add(slack), true
+	return end.Add(slack)
 }
 
 // withDrills puts the failures that a drill can cause down to the drill during which they began.
 func (a *analysis) withDrills(all []*finding) []*finding {
 	for _, o := range slices.Backward(a.ops) { // a reboot may have ended an earlier drill before its time
-		end, isDrill := a.faultEnd(o)
-		if !isDrill || len(o.effects) > 0 { // it was rolled back, or not finished
+		if !drillCommand.MatchString(o.what) || len(o.effects) > 0 { // it was rolled back, or not finished
 			continue
 		}
-		drill, count := new(*o), len(all)
+		drill, end, count := new(*o), a.faultEnd(o), len(all)
 		all = slices.DeleteFunc(all, func(f *finding) bool {
 			isOfDrill := f.isFenced || slices.Contains([]Cause{LinkDown, Network, Fenced, Watchdog, Arbiter}, f.cause)
 			if !isOfDrill || f.cause == Operation || f.start.Before(o.start) || f.start.After(end) {

@@ -19,10 +19,10 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	members := map[string]*entry{}
 	standIn := func(e *entry, kind Kind, peer string) *entry {
 		key := lookup{node: e.Node, peer: peer}
-		added := &entry{Event: e.Event, idList: e.idList, isStandIn: true}
+		added := &entry{Event: e.Event, idList: e.idList, original: e}
 		added.Kind, added.Peer = kind, peer
-		isLogged := t.find(e.Node, kind, peer, e.Time.Add(-noticeTime), e.Time.Add(2*slack)).first() != nil
-		if peer != e.Node && isAway[key] != (kind == kindLeft) && !isLogged {
+		isNews := peer != e.Node && isAway[key] != (kind == kindLeft)
+		if isNews && t.find(e.Node, kind, peer, e.Time.Add(-noticeTime), e.Time.Add(2*slack)).first() == nil {
 			all, isAway[key] = append(all, added), kind == kindLeft
 		}
 		return added
@@ -34,15 +34,19 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 		case kindLost, kindSyncLeft:
 			standIn(e, kindLeft, e.Peer)
 		case kindPeerLost:
-			if hasLoggedDeparture(t, e) {
+			// The name for an id may be unknown, so any departure that corosync has logged counts. And a daemon of Pacemaker
+			// also loses a node on which only that daemon has died.
+			to := e.Time.Add(2 * slack)
+			isLogged := t.has(e.Node, e.Time.Add(-noticeTime), to, kindLeft, kindLost, kindSyncLeft)
+			if isLogged || t.has(e.Peer, e.Time.Add(-2*slack), to, kindDaemonDied) {
 				continue
 			}
 			left := standIn(e, kindLeft, e.Peer)
 			if down := t.find(e.Node, kindLinkDown, e.Peer, e.Time.Add(-noticeTime), e.Time).last(); down != nil {
 				left.Time = earlier(e.Time, down.Time.Add(c.token))
 			}
-		case kindLeaving:
-			if hasLoggedStop(t, e) {
+		case kindLeaving: // the node that is stopped logs it too
+			if t.has(anyone, e.Time.Add(-noticeTime), e.Time.Add(shutdownTime), kindStop, kindLeft, kindSyncLeft, kindPeerLost, kindLinkDown) {
 				continue
 			}
 			if stop := standIn(e, kindLeft, e.Peer); e.Peer == e.Node {
@@ -54,9 +58,7 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 				standIn(e, kindLeft, e.Peer).Time = earlier(down.Time.Add(c.token), c.now)
 			}
 		case kindPeerMember:
-			if isAway[lookup{node: e.Node, peer: e.Peer}] {
-				standIn(e, kindJoined, e.Peer)
-			}
+			standIn(e, kindJoined, e.Peer)
 		case kindStart, kindBoot:
 			delete(members, e.Node)
 		case kindMembers:
@@ -64,9 +66,7 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 				standIn(e, kindLeft, c.names.ofID(id)).idList = strings.Join(missingIDs(members[e.Node], e), " ")
 			}
 			for _, id := range e.ids() {
-				if isAway[lookup{node: e.Node, peer: c.names.ofID(id)}] {
-					standIn(e, kindJoined, c.names.ofID(id))
-				}
+				standIn(e, kindJoined, c.names.ofID(id))
 			}
 			members[e.Node] = e
 		case kindGaveUp, kindAborted, kindBadConfig, kindOutOfMemory:
@@ -79,35 +79,13 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	return all
 }
 
-// hasLoggedDeparture reports whether corosync has logged the departure that a cluster manager tells of. The name for its
-// id may be unknown, so any departure counts.
-func hasLoggedDeparture(t *timeline, lost *entry) bool {
-	for _, kind := range []Kind{kindLeft, kindLost, kindSyncLeft} {
-		if t.own(lost.Node, kind, lost.Time.Add(-noticeTime), lost.Time.Add(2*slack)).first() != nil {
-			return true
-		}
-	}
-	return false
-}
-
-// hasLoggedStop reports whether any line shows the stop that a node has announced. That node logs the announcement too.
-func hasLoggedStop(t *timeline, leaving *entry) bool {
-	return slices.ContainsFunc([]Kind{kindStop, kindLeft, kindSyncLeft, kindPeerLost, kindLinkDown}, func(kind Kind) bool {
-		return t.own(anyone, kind, leaving.Time.Add(-noticeTime), leaving.Time.Add(shutdownTime)).first() != nil
-	})
-}
-
 // finalLinkDown returns the line about the last link to a single peer, if the log breaks off after it. Such a log does not
 // show that only the link has failed: a peer that loses power looks the same. Otherwise it returns nil.
-func finalLinkDown(t *timeline, noLinks *entry) *entry {
+func finalLinkDown(t timeline, noLinks *entry) *entry {
 	from := noLinks.Time.Add(-2 * slack)
-	for _, kind := range []Kind{kindLinkUp, kindMembers, kindLeft, kindLost, kindSyncLeft, kindPeerLost, kindJoined, kindStart} {
-		if t.own(noLinks.Node, kind, from, never).first() != nil {
-			return nil
-		}
-	}
+	goesOn := t.has(noLinks.Node, from, never, kindLinkUp, kindMembers, kindLeft, kindLost, kindSyncLeft, kindPeerLost, kindJoined, kindStart)
 	downs := t.find(noLinks.Node, kindLinkDown, noLinks.Peer, from, never)
-	if len(downs) < len(t.own(noLinks.Node, kindLinkDown, from, never)) {
+	if goesOn || len(downs) < len(t.own(noLinks.Node, kindLinkDown, from, never)) {
 		return nil
 	}
 	return downs.last()
@@ -123,21 +101,16 @@ func missingIDs(before, after *entry) []string {
 }
 
 // exitFor returns systemd's line about the end of corosync for a last word of corosync itself, or nil if that is not needed.
-func exitFor(t *timeline, e *entry) *entry {
+func exitFor(t timeline, e *entry) *entry {
 	from, to := e.Time.Add(-2*slack), e.Time.Add(restartTime)
-	isFollowed := e.Kind == kindBadConfig &&
-		(t.own(e.Node, kindGaveUp, from, to).first() != nil || t.own(e.Node, kindBadConfig, justAfter(e.Time), to).first() != nil)
-	runsOn := e.Kind == kindBadConfig && t.own(e.Node, kindMembers, e.Time, to).first() != nil
-	if isFollowed || runsOn || e.Kind == kindOutOfMemory && e.detail != corosync[0] {
+	isNeedless := t.has(e.Node, from, to, kindExit, kindReload) ||
+		e.Kind == kindOutOfMemory && e.detail != corosync[0] ||
+		e.Kind == kindGaveUp && e.detail == "" && t.has(e.Node, justAfter(e.Time), to, kindGaveUp) ||
+		e.Kind == kindBadConfig && (t.has(e.Node, from, to, kindGaveUp) || t.has(e.Node, justAfter(e.Time), to, kindBadConfig, kindMembers))
+	if isNeedless {
 		return nil
 	}
-	if e.Kind == kindGaveUp && e.detail == "" && t.own(e.Node, kindGaveUp, justAfter(e.Time), to).first() != nil {
-		return nil
-	}
-	if t.own(e.Node, kindExit, from, to).first() != nil || t.own(e.Node, kindReload, from, to).first() != nil {
-		return nil
-	}
-	exit := &entry{Event: e.Event, isStandIn: true}
+	exit := &entry{Event: e.Event, original: e}
 	switch exit.Kind = kindExit; {
 	case e.Kind == kindOutOfMemory:
 		exit.detail = "killed, status=9/KILL"
@@ -153,4 +126,15 @@ func exitFor(t *timeline, e *entry) *entry {
 		exit.detail = "exited, status=" + e.detail + "/"
 	}
 	return exit
+}
+
+// doubtCutLines takes the cause from findings near lines that are cut off. Most causes also rest on what a log does not say.
+func (a *analysis) doubtCutLines(all []*finding) {
+	for _, f := range all {
+		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0
+		if !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
+			f.cause, f.advice = Unknown, "save the log again, with whole lines"
+			f.effects = slices.Insert(f.effects, 0, "That is not certain, since lines of that time are cut off.")
+		}
+	}
 }

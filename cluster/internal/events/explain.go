@@ -56,6 +56,9 @@ func (f *finding) cite(entries ...*entry) {
 // lastsAt reports whether the finding has not ended before t.
 func (f *finding) lastsAt(t time.Time) bool { return f.end.IsZero() || !f.end.Before(t) }
 
+// setLength sets the length, which stays 0 while the finding lasts.
+func (f *finding) setLength() { f.length = max(f.end.Sub(f.start), 0) }
+
 // extendTo makes the finding last at least until end. Zero stands for no end.
 func (f *finding) extendTo(end time.Time) {
 	if f.end.IsZero() || end.IsZero() {
@@ -68,7 +71,7 @@ func (f *finding) extendTo(end time.Time) {
 // analysis has the state of explain.
 type analysis struct {
 	*cluster
-	*timeline
+	timeline
 	ofNode map[string]byStart // the findings in which a node was away or frozen
 	others []*finding
 	ops    byStart
@@ -105,20 +108,15 @@ func explain(c *cluster, entries []*entry) []*finding {
 	a.findReloads()
 
 	all := a.others
-	for _, name := range slices.Sorted(maps.Keys(a.ofNode)) {
-		all = append(all, a.ofNode[name]...)
+	for _, name := range slices.Sorted(maps.Keys(a.ofNode)) { // a finding about several nodes is in the list of each
+		all = append(all, slices.DeleteFunc(slices.Clone(a.ofNode[name]), func(f *finding) bool { return f.isDropped || f.nodes[0] != name })...)
 	}
-	isListed := map[*finding]bool{} // a finding about several nodes is in the list of each
-	all = slices.DeleteFunc(all, func(f *finding) bool {
-		isRepeated := isListed[f]
-		isListed[f] = true
-		return f.isDropped || isRepeated
-	})
 	noQuorum := a.timesWithoutQuorum()
 	all = a.mergeSimultaneous(a.withDrills(a.withOperations(all)))
 	all = a.withTrouble(append(all, a.unexplainedTokenLosses(all)...))
 	if c.isFromFiles {
-		all = a.withSigns(all)
+		all = a.withSigns(a.withSilentClients(a.withWaitsForAll(all)))
+		a.doubtCutLines(all)
 	}
 	sortByStart(all)
 	for _, f := range all {
@@ -133,7 +131,7 @@ func (c *cluster) detection() time.Duration { return c.token*5/2 + 2*slack }
 // hasLog reports whether a node's log was read for a time. A file has to show that by an event.
 func (a *analysis) hasLog(node string, t time.Time) bool {
 	if a.isFromFiles {
-		return a.hasEvent(node, t.Add(-a.detection()), t.Add(a.detection()))
+		return a.has(node, t.Add(-a.detection()), t.Add(a.detection()), anyone)
 	}
 	return a.isCovered(node, t)
 }
@@ -167,9 +165,6 @@ func (a *analysis) troubleOf(node string, t time.Time, before, after time.Durati
 // withoutDefaultRuns removes the events of a corosync that ran on its package's own file, before the node joined.
 // Such a corosync has quorum as soon as it starts, and never meets another node.
 func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
-	if len(c.nodes) < 2 {
-		return entries
-	}
 	runOf, started, isDefault := map[*entry]*entry{}, map[string]*entry{}, map[*entry]bool{}
 	hasMet := map[*entry]bool{}
 	for _, e := range entries {
@@ -181,7 +176,7 @@ func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
 		case run == nil || e.op != "":
 			continue
 		case e.Kind == kindQuorumGained && e.Time.Sub(run.Time) < 2*time.Second:
-			isDefault[run] = true
+			isDefault[run] = len(c.nodes) > 1
 		case e.count > 1 || e.Kind == kindLeft || e.Kind == kindLinkUp && !strings.Contains(e.Message, textResetMTU):
 			hasMet[run] = true
 		}
@@ -196,13 +191,10 @@ func (a *analysis) mergeSimultaneous(all []*finding) []*finding {
 	last := map[string]*finding{}
 	return slices.DeleteFunc(all, func(f *finding) bool {
 		first := last[f.what]
-		if first == nil || f.link != nil || len(f.nodes) != 1 || slices.Contains(first.nodes, f.nodes[0]) || !first.lastsAt(f.start) {
-			last[f.what] = f
-			return false
-		}
+		isAlike := first != nil && f.link == nil && len(f.nodes) == 1 && !slices.Contains(first.nodes, f.nodes[0]) && first.lastsAt(f.start)
 		// If all nodes lose power, nobody notices, and each log ends at another time.
-		isBlackout := f.cause == PowerOrReset && f.noticed.IsZero() && first.noticed.IsZero()
-		if !isBlackout && f.start.Sub(first.start) > a.token {
+		isBlackout := isAlike && f.cause == PowerOrReset && f.noticed.IsZero() && first.noticed.IsZero()
+		if !isAlike || !isBlackout && f.start.Sub(first.start) > a.token {
 			last[f.what] = f
 			return false
 		}
@@ -237,32 +229,23 @@ func (f *finding) addEffect(sentence string) {
 const whatTokenLost = "The token was lost{when}, but no node left"
 
 // unexplainedTokenLosses returns a finding for each time that the token was lost while nothing else is known.
-func (a *analysis) unexplainedTokenLosses(known []*finding) []*finding {
+func (a *analysis) unexplainedTokenLosses(known []*finding) (losses []*finding) {
 	var moments []time.Time
 	for _, f := range known {
 		moments = append(moments, f.start, f.noticed, f.end)
 	}
-	for _, e := range a.all(kindLeft) {
-		moments = append(moments, e.Time)
-	}
 	slices.SortFunc(moments, time.Time.Compare)
-	var losses []*finding
-	for _, e := range a.all(kindTokenLost) {
-		next, _ := slices.BinarySearchFunc(moments, e.Time.Add(-a.detection()), time.Time.Compare)
-		if next < len(moments) && moments[next].Sub(e.Time) <= a.detection() {
-			continue
-		}
-		if f := a.troubleOf(e.Node, e.Time, 0, 0); f != nil && f.what == whatPathCut { // the nodes try again and again
-			continue
-		}
-		if len(losses) == 0 || e.Time.Sub(losses[len(losses)-1].end) > a.token {
-			losses = append(losses, &finding{cause: Unknown, start: e.Time, what: whatTokenLost,
-				effects: []string{"Possible causes: packet loss, a congested network, a wrong MTU, or a short pause of a node."},
-				advice:  adviceMeasure})
-		}
-		f := losses[len(losses)-1]
-		f.end, f.affected = e.Time, sortedSet(append(f.affected, e.Node))
-		f.cite(e)
+	unexplained := a.all(kindTokenLost).where(func(e *entry) bool {
+		from, to := e.Time.Add(-a.detection()), e.Time.Add(a.detection())
+		next, _ := slices.BinarySearchFunc(moments, from, time.Time.Compare)
+		isNear := next < len(moments) && !moments[next].After(to) || a.has(anyone, from, to, kindLeft)
+		f := a.troubleOf(e.Node, e.Time, 0, 0)
+		return !isNear && (f == nil || f.what != whatPathCut) // then the nodes try again and again
+	})
+	for _, ep := range episodesOf(a.token, unexplained) {
+		f := ep.finding(Unknown, whatTokenLost, adviceMeasure)
+		f.addEffect("Possible causes: packet loss, a congested network, a wrong MTU, or a short pause of a node.")
+		losses = append(losses, f)
 	}
 	return losses
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // story is the logs of three nodes, as `journalctl -o short-unix` prints them.
@@ -29,7 +31,7 @@ func newStory(text string) *story {
 	}
 	for text := range strings.Lines(text) {
 		for _, l := range parseJournal(strings.TrimSpace(text)) {
-			s.end = later(s.end, l.time.Add(time.Second))
+			s.end = later(s.end, l.Time.Add(time.Second))
 			if i := slices.Index([]string{"n1", "n2", "n3"}, strings.Fields(text)[1]); i >= 0 {
 				s.logs[i].lines = append(s.logs[i].lines, l)
 			} else {
@@ -55,13 +57,13 @@ func (s *story) tell(spec Spec) *History {
 		c.nodes, c.gaps[l.node] = append(c.nodes, l.node), l.gaps
 	}
 	spec.Until = earlier(spec.Until, s.end)
-	return tell(c, s.logs, spec)
+	return tell(c, parseAll(c, s.logs), spec)
 }
 
 // after returns the time from a planted fault to the next.
 func (s *story) after(fault string) Spec {
-	i := slices.IndexFunc(s.planted, func(l line) bool { return l.text == fault })
-	return Spec{Since: s.planted[i].time, Until: s.planted[i+1].time.Add(-time.Second / 2)}
+	i := slices.IndexFunc(s.planted, func(l line) bool { return l.Text == fault })
+	return Spec{Since: s.planted[i].Time, Until: s.planted[i+1].Time.Add(-time.Second / 2)}
 }
 
 func summary(h *History) string {
@@ -126,7 +128,7 @@ func TestPlantedFaultsGetTheirCause(t *testing.T) {
 			t.Run(fmt.Sprintf("%s with the clock of n1 off by %s", row.fault, offset), func(t *testing.T) {
 				s := recorded(t, row.log)
 				for i, l := range s.logs[0].lines {
-					s.logs[0].lines[i].time = l.time.Add(offset)
+					s.logs[0].lines[i].Time = l.Time.Add(offset)
 				}
 				expect(t, s.tell(s.after(row.fault)), row.want, row.says)
 			})
@@ -143,7 +145,7 @@ func TestTwoNodesThatAreLeft(t *testing.T) {
 
 	// With two_node in place of the quorum device, neither side loses quorum.
 	s.logs[1].lines = slices.DeleteFunc(s.logs[1].lines, func(l line) bool {
-		return l.time.After(s.after("two-node-split").Since) && strings.Contains(l.text, "primary component")
+		return l.Time.After(s.after("two-node-split").Since) && strings.Contains(l.Text, "primary component")
 	})
 	expect(t, s.tell(s.after("two-node-split")), "network [n1 n2]", "split brain")
 }
@@ -270,8 +272,9 @@ func TestLogFileHasTheZoneAndYearOfTheNode(t *testing.T) {
 		"Dec 31 12:00:00 notice":                 "2025-12-31T10:00:00Z",
 		"2025-12-31T12:00:00+01:00 n1 corosync:": "2025-12-31T11:00:00Z",
 	} {
-		file := newCollection(parseZone("", "+0200"), Span{}).scanNodeFile(changed + stamp + " [QUORUM] Members[1]: 1")
-		if lines := mergeSources(file.sources); len(lines) != 1 || lines[0].time.UTC().Format(time.RFC3339Nano) != want {
+		c := logfile.NewCollection(newFileFilter(), parseZone("", "+0200"), logfile.Span{})
+		file := scanNodeFile(c, changed+stamp+" [QUORUM] Members[1]: 1")
+		if lines := logfile.Merge(file.sources); len(lines) != 1 || lines[0].Time.UTC().Format(time.RFC3339Nano) != want {
 			t.Errorf("%s: got %v, want %s", stamp, lines, want)
 		}
 	}
@@ -284,7 +287,7 @@ func FuzzLogs(f *testing.F) {
 	f.Add("1 n3 clusterctl: the log of this boot ends\n2 n1 crmd: Peer n3 was terminated (off)\n3 n1 corosync: link: host: 2 link: 1 is down")
 	f.Add("1767225700 0 p\nx\nFeb 29 01:00:00.250 notice [QUORUM] Members[1]: 1")
 	f.Fuzz(func(t *testing.T, text string) {
-		mergeSources(newCollection(time.UTC, Span{}).scanNodeFile(text).sources)
+		logfile.Merge(scanNodeFile(logfile.NewCollection(newFileFilter(), time.UTC, logfile.Span{}), text).sources)
 		parseOperation(text)
 		parseBoots(text)
 		h := newStory(text).tell(Spec{All: true})
@@ -305,7 +308,7 @@ func BenchmarkTell(b *testing.B) {
 			once := slices.Clone(l.lines)
 			for i := 1; i < copies; i++ {
 				for _, x := range once {
-					x.time = x.time.Add(time.Duration(i) * time.Hour)
+					x.Time = x.Time.Add(time.Duration(i) * time.Hour)
 					l.lines = append(l.lines, x)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -48,9 +49,55 @@ func (a *analysis) explainFencing() {
 		}
 		f.addEffect("An attempt to fence " + e.Peer + " failed.")
 		f.cite(e)
+		a.explainFailedFence(f, e)
 	}
-	a.addWatchdogEffects()
-	a.addDLMEffects()
+	for name, list := range a.ofNode {
+		for _, f := range list {
+			if f.cause == Watchdog && !f.isDropped {
+				a.addWatchdogEffects(name, f)
+			} else if f.what == whatKilledByDLM && !f.isDropped {
+				a.addDLMEffects(name, f)
+			}
+		}
+	}
+}
+
+// agentOutput matches a line in which Pacemaker repeats the error of a fence agent.
+var agentOutput = re(`\[ .*(?:ERROR|Failed): (.+) \]`)
+
+// explainFailedFence adds who asked for a fencing that failed, and what was wrong with the device.
+func (a *analysis) explainFailedFence(f *finding, failed *entry) {
+	if client := a.fenceClient(failed.Peer, failed.Time); client != "" && f.what == whatToBeFencedForNoReason {
+		f.cause, f.what = Fenced, whatToBeFenced+", at the request of "+client
+	}
+	device := a.find(anyone, kindDeviceFailed, failed.Peer, failed.Time.Add(-fenceTime), failed.Time.Add(slack)).last()
+	if device == nil {
+		return
+	}
+	reason := ""
+	for _, e := range a.own(device.Node, anyone, device.Time.Add(-slack), device.Time.Add(slack)) {
+		if m := agentOutput.FindStringSubmatch(e.Message); m != nil {
+			reason = ": " + strings.TrimSuffix(m[1], ".")
+		}
+	}
+	f.addEffect("The fence device " + device.detail + " returned an error" + reason + ".")
+	f.advice = "repair the fence device " + device.detail + ": check its address, login and password, and the network to it"
+	f.cite(device)
+}
+
+// clientName matches the client in the result of a fencing. Its node may follow.
+var clientName = re(`(?:for|on behalf of) ([a-z_-]+)\.\d+(?:(?:@| at )([\w-]+))?`)
+
+// fenceClient returns the program and node that asked for a fencing, or "" if that was Pacemaker itself or is not known.
+func (a *analysis) fenceClient(target string, ended time.Time) string {
+	for _, kind := range []Kind{kindFenced, kindFenceFailed} {
+		for _, e := range a.find(anyone, kind, target, ended, ended.Add(slack)) {
+			if m := clientName.FindStringSubmatch(e.Message); m != nil && !slices.Contains(pacemaker, m[1]) {
+				return m[1] + phrase.OrNothing(" on ", a.names.ofHost(m[2]))
+			}
+		}
+	}
+	return ""
 }
 
 // explainFence explains one fencing. request or done may be nil.
@@ -111,13 +158,10 @@ func (a *analysis) fenceMotive(target string, request *entry, ended time.Time) *
 	if failed := a.find(anyone, kindStopFailed, target, from, ended).first(); failed != nil {
 		return failed
 	}
-	for _, e := range a.find(anyone, kindFenced, target, ended, ended.Add(slack)) {
+	return a.find(anyone, kindFenced, target, ended, ended.Add(slack)).where(func(e *entry) bool {
 		_, origin, _ := strings.Cut(e.detail, "@")
-		if request == nil && origin != "" && node.SameLabel(origin, target) {
-			return e
-		}
-	}
-	return nil
+		return request == nil && origin != "" && node.SameLabel(origin, target)
+	}).first()
 }
 
 // fencedMember returns the finding for a node that no log shows to have failed before it was fenced.
@@ -140,6 +184,8 @@ func (a *analysis) fencedMember(target string, request, done, motive *entry) *fi
 		f.cite(a.namelessLossBefore(f.start))
 	case request != nil && request.detail != "":
 		f.addEffect(fmt.Sprintf("It had not left the cluster before; %s gives the reason: %s.", request.Node, request.detail))
+	case done != nil && a.fenceClient(target, done.Time) != "":
+		f.addEffect(a.fenceClient(target, done.Time) + " asked for it.")
 	}
 	if motive != nil && motive.Kind == kindStopFailed {
 		f.addEffect("The resource " + motive.detail + " had failed to stop there.")
@@ -188,6 +234,9 @@ func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 		f.fencing = append(f.fencing, target+" was running when it learned of that (\"allegedly just fenced\"), so Pacemaker shut down there.")
 		f.advice = "start the cluster on " + target + " again; if it boots faster than fencing is confirmed, delay corosync's start at boot " +
 			"(SBD_DELAY_START=yes with sbd)"
+		if !a.has(target, f.start.Add(-fenceTime), e.Time, kindBoot, kindBooted, kindStart) {
+			f.advice = "reboot " + target + " before you start the cluster there: its log shows no boot, so it may only have lost its disks"
+		}
 	}
 	var moves []string
 	for _, e := range a.find(anyone, kindRecovered, target, fenced, until) {
@@ -198,15 +247,24 @@ func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 	if back := a.find(anyone, kindJoined, target, fenced, until).first(); back != nil { // then resources move for other reasons
 		until = later(back.Time, fenced.Add(restartTime))
 	}
-	for _, e := range slices.Concat(a.own(anyone, kindStarted, fenced, until), a.own(anyone, kindPromoted, fenced, until)) {
-		verb := " was started on "
-		if e.Kind == kindPromoted {
-			verb = " was promoted on "
+	f.addRecovery(append(moves, a.startsBeside(target, fenced, until)...))
+}
+
+// startsBeside says which resources were started or promoted on other nodes than one.
+func (a *analysis) startsBeside(target string, from, to time.Time) (moves []string) {
+	for _, e := range slices.Concat(a.own(anyone, kindStarted, from, to), a.own(anyone, kindPromoted, from, to)) {
+		move := e.detail + " was " + strings.TrimPrefix(string(e.Kind), "resource-") + " on " + e.Node
+		if a.has(e.Node, never, e.Time, kindQuorumLost) && !a.isQuorate(e.Node, e.Time) {
+			move += " without quorum"
 		}
-		if move := e.detail + verb + e.Node; e.Node != target && !slices.Contains(moves, move) {
+		if e.Node != target && !slices.Contains(moves, move) {
 			moves = append(moves, move)
 		}
 	}
+	return moves
+}
+
+func (f *finding) addRecovery(moves []string) {
 	const mostNamed = 6
 	if len(moves) > mostNamed {
 		moves = append(moves[:mostNamed-1], fmt.Sprintf("%d more were recovered", len(moves)-mostNamed+1))
@@ -222,46 +280,32 @@ func (f *finding) widenToFreeze() {
 	f.what = "{nodes} fell silent{when}: the log ends without a shutdown"
 	f.addEffect("Possible causes: a power failure, a kernel panic, a freeze that lasted until the fencing, " +
 		"or a network failure whose log lines did not reach the disk.")
-	f.advice = remedyFor(f) + "; if they show nothing, " + remedyFor(&finding{cause: Frozen, nodes: f.nodes})
+	f.advice = remedies[PowerOrReset] + "; if they show nothing, " + remedies[Frozen]
 }
 
 // addWatchdogEffects connects a reset by the watchdog with the trouble that the node was in.
-func (a *analysis) addWatchdogEffects() {
-	for name, list := range a.ofNode {
-		for _, reset := range slices.Clone(list) {
-			if reset.cause != Watchdog || reset.isDropped {
-				continue
-			}
-			before := list.latest(reset.start, func(f *finding) bool { return f != reset && !f.noticed.IsZero() && f.lastsAt(reset.start) })
-			if before != nil {
-				sentence := fmt.Sprintf("The watchdog reset %s after %s.", name, reset.start.Format(time.TimeOnly))
-				before.fencing = slices.Insert(before.fencing, 0, sentence)
-			}
-			if !a.isQuorate(name, reset.start) {
-				reset.addEffect(name + " had lost quorum, and fenced itself.")
-			}
-		}
+func (a *analysis) addWatchdogEffects(name string, reset *finding) {
+	before := a.ofNode[name].latest(reset.start, func(f *finding) bool { return f != reset && !f.noticed.IsZero() && f.lastsAt(reset.start) })
+	if before != nil {
+		sentence := fmt.Sprintf("The watchdog reset %s after %s.", name, reset.start.Format(time.TimeOnly))
+		before.fencing = slices.Insert(before.fencing, 0, sentence)
+	}
+	if !a.isQuorate(name, reset.start) {
+		reset.addEffect(name + " had lost quorum, and fenced itself.")
 	}
 }
 
 // addDLMEffects makes it a part of a split that dlm has killed corosync after it.
-func (a *analysis) addDLMEffects() {
-	for name, list := range a.ofNode {
-		for _, kill := range list {
-			if kill.what != whatKilledByDLM || kill.isDropped {
-				continue
-			}
-			split := list.latest(kill.start, func(f *finding) bool {
-				return f != kill && !f.isDropped && !f.noticed.IsZero() && f.lastsAt(kill.start.Add(-joinTime))
-			})
-			if split == nil {
-				continue
-			}
-			kill.isDropped, split.isFenced = true, true
-			split.extendTo(kill.end)
-			split.fencing = slices.Concat([]string{"When " + name + " came back unfenced, dlm_controld killed its corosync."},
-				split.fencing, kill.fencing)
-			split.evidence = append(split.evidence[:min(len(split.evidence), maxEvidence-1)], kill.evidence[0])
-		}
+func (a *analysis) addDLMEffects(name string, kill *finding) {
+	split := a.ofNode[name].latest(kill.start, func(f *finding) bool {
+		return f != kill && !f.isDropped && !f.noticed.IsZero() && f.lastsAt(kill.start.Add(-joinTime))
+	})
+	if split == nil {
+		return
 	}
+	kill.isDropped, split.isFenced = true, true
+	split.extendTo(kill.end)
+	split.fencing = slices.Concat([]string{"When " + name + " came back unfenced, dlm_controld killed its corosync."},
+		split.fencing, kill.fencing)
+	split.evidence = append(split.evidence[:min(len(split.evidence), maxEvidence-1)], kill.evidence[0])
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -86,8 +87,8 @@ func (f *fetcher) read(ctx context.Context) error {
 	unlogged, remedy := f.checkLogging()
 	var files fileCover
 	if strings.Count(text, "\n") >= f.limit && len(f.lines) > 0 {
-		f.addLimitGap(f.lines[0].time)
-		boots = slices.DeleteFunc(boots, func(l line) bool { return l.time.Add(-f.skew).Before(f.lines[0].time) })
+		f.addLimitGap(f.lines[0].Time)
+		boots = slices.DeleteFunc(boots, func(l line) bool { return l.Time.Add(-f.skew).Before(f.lines[0].Time) })
 	} else if journalBegins.IsZero() || journalBegins.After(f.Start) || unlogged != "" {
 		if files, err = f.readFiles(ctx, journalBegins); err != nil {
 			return err
@@ -95,7 +96,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	}
 	f.add(boots)
 	f.addOperations(answer)
-	sortLines(f.lines)
+	logfile.Sort(f.lines)
 	if unlogged != "" && (files.corosync.IsZero() || files.corosync.After(f.Start)) {
 		f.addGap(earlier(files.corosync, f.End), unlogged+", and has no log file with timestamps for this time", remedy)
 	}
@@ -148,7 +149,7 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 	// Unchecked: there may be no earlier files. A removed node is then shown by its id.
 	for _, record := range numbered(answer, "op") {
 		for _, l := range parseOperation(record) {
-			if l.time = l.time.Add(-f.skew); !l.time.After(f.End) { // a rolling upgrade may have begun hours before
+			if l.Time = l.Time.Add(-f.skew); !l.Time.After(f.End) { // a rolling upgrade may have begun hours before
 				f.lines = append(f.lines, l)
 			}
 		}
@@ -161,22 +162,20 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 }
 
 // numbered returns the records name:0, name:1 and so on.
-func numbered(answer map[string]node.Section, name string) []string {
+func numbered(answer map[string]node.Section, name string) (records []string) {
 	// Unchecked: the script writes these records itself. A log file that it cannot read covers no time, which leaves a gap.
-	var records []string
-	for {
-		s, ok := answer[fmt.Sprintf("%s:%d", name, len(records))]
-		if !ok {
-			return records
+	for i := range len(answer) {
+		if s, ok := answer[fmt.Sprintf("%s:%d", name, i)]; ok {
+			records = append(records, s.Unchecked())
 		}
-		records = append(records, s.Unchecked())
 	}
+	return records
 }
 
 // add adds the lines that are in the period. Their times are by the node's clock.
 func (f *fetcher) add(lines []line) {
 	for _, l := range lines {
-		if l.time = l.time.Add(-f.skew); f.has(l.time) {
+		if l.Time = l.Time.Add(-f.skew); f.has(l.Time) {
 			f.lines = append(f.lines, l)
 		}
 	}
@@ -190,7 +189,7 @@ func (f *fetcher) addGap(end time.Time, reason, remedy string) {
 func (f *fetcher) addFailureGap(status string) {
 	from := f.Start
 	if len(f.lines) > 0 {
-		from = f.lines[len(f.lines)-1].time
+		from = f.lines[len(f.lines)-1].Time
 	}
 	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: clean("journalctl has failed with exit code " + status),
 		Remedy: "look for a damaged journal file; on the node: journalctl --verify"})

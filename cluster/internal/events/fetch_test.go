@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -107,7 +108,7 @@ func TestWithoutAnyLogThereIsNoHistory(t *testing.T) {
 func TestAnOperationThatBeganBeforeThePeriodIsRead(t *testing.T) {
 	n := journalNode{journal: journalFrom(500, 0), operation: "600.0\n1800.0\nT done\n" + `{"id":"x","plan":{"command":"upgrade"`}
 	l, again := n.readAs(t, 0), n.readAs(t, 0)
-	if len(l.lines) != 2 || l.lines[0].time.Unix() != 600 {
+	if len(l.lines) != 2 || l.lines[0].Time.Unix() != 600 {
 		t.Fatalf("got %v", l.lines)
 	}
 	again.continueFrom(l, time.Unix(1900, 0), 10)
@@ -121,7 +122,7 @@ func TestFollowSeesThatAnOperationHasGoneOn(t *testing.T) {
 	old := journalNode{journal: journalFrom(500, 0), operation: "1100.0\n1200.0" + entry}.readAs(t, 0)
 	l := journalNode{journal: journalFrom(500, 0), operation: "1100.0\n1990.0" + entry}.readAs(t, 0)
 	l.continueFrom(old, time.Unix(1900, 0), 10)
-	if len(old.lines) != 2 || len(l.lines) != 1 || !strings.Contains(l.lines[0].text, "began") {
+	if len(old.lines) != 2 || len(l.lines) != 1 || !strings.Contains(l.lines[0].Text, "began") {
 		t.Errorf("got %v after %v", l.lines, old.lines)
 	}
 }
@@ -165,7 +166,7 @@ func TestNodesThinOutAFlood(t *testing.T) {
 	}
 	q := query{Span: Span{time.Unix(1700000000, 0), time.Unix(1700001000, 0)}, limit: 100, filter: newFilter()}
 	l := q.fetch(t.Context(), &view.Node{Name: "n1", Facts: &node.Facts{}}, n, 0)
-	if len(l.gaps) > 0 || len(l.lines) < 2 || !strings.Contains(l.lines[0].text, "is down") {
+	if len(l.gaps) > 0 || len(l.lines) < 2 || !strings.Contains(l.lines[0].Text, "is down") {
 		t.Errorf("%d lines, gaps %v", len(l.lines), l.gaps)
 	}
 }
@@ -186,9 +187,9 @@ func TestPacemakersLogTellsWhyTheDCWasFenced(t *testing.T) {
 	shift := time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC).Sub(time.Unix(0, 0))
 	for _, l := range s.logs {
 		for i := range l.lines {
-			l.lines[i].time = l.lines[i].time.Add(shift)
+			l.lines[i].Time = l.lines[i].Time.Add(shift)
 		}
-		sortLines(l.lines)
+		logfile.Sort(l.lines)
 	}
 	s.end = s.end.Add(shift)
 	n := journalNode{logFolder: t.TempDir(), journal: fmt.Sprintf("%d.0 n3 cron: up\n", s.end.Unix()-10)}

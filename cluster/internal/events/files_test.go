@@ -18,6 +18,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 func readText(t testing.TB, text string) *History {
@@ -171,7 +173,7 @@ nodelist {
 // readArchive reads files from a tar.gz that was made in June 2027.
 func readArchive(t *testing.T, files map[string]string) *Bundle {
 	var packed bytes.Buffer
-	zipper := gzip.NewWriter(&packed)
+	zipper, _ := gzip.NewWriterLevel(&packed, gzip.HuffmanOnly)
 	archive := tar.NewWriter(zipper)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		archive.WriteHeader(&tar.Header{Name: name, Size: int64(len(files[name])), ModTime: time.Date(2027, 6, 1, 0, 0, 0, 0, time.UTC)})
@@ -309,37 +311,38 @@ var (
 		"corosync[900]:   [TOTEM ] Retransmit List: 7a10 7a11 7a12"}, 100 * time.Millisecond}
 )
 
-func (g generatedLog) collect(size int, period Span) *collection {
-	var text bytes.Buffer
+func (g generatedLog) collect(size int, period logfile.Span) (*logfile.Collection, *logfile.Source) {
+	var text strings.Builder
 	g.write(&text, size)
-	c := newCollection(time.UTC, period)
-	c.scan(bufio.NewReader(&text), "log", time.Now())
-	return c
+	c := logfile.NewCollection(newFileFilter(), time.UTC, period)
+	return c, c.Scan(text.String(), time.Now())[0]
 }
 
 func TestAFloodCostsNoMemory(t *testing.T) {
-	c := retransmits.collect(8<<20, Span{})
-	lines := mergeSources(c.sources[:1])
-	if last := lines[len(lines)-1]; len(lines) > 20 || !last.time.Add(last.lasts).Equal(c.sources[0].span.End) {
-		t.Errorf("%d lines stand for %v; the last is %v", len(lines), c.sources[0].span, last)
+	_, s := retransmits.collect(8<<20, logfile.Span{})
+	if last := s.Lines[len(s.Lines)-1]; len(s.Lines) > 20 || !last.Time.Add(last.Lasts).Equal(s.End) {
+		t.Errorf("%d lines stand for %v; the last is %v", len(s.Lines), s.Span, last)
 	}
 }
 
+// tooManyLines do not fit into 32 MiB, at 300 bytes beside the text of each.
+const tooManyLines = 32 << 20 / 300
+
 func TestTooManyLinesLeaveTheNewestOfThePeriod(t *testing.T) {
 	until := time.Date(2026, 3, 3, 12, 0, 0, 0, time.UTC)
-	c := flapping.collect(16<<20, Span{time.Unix(0, 0), until})
-	lines := c.sources[0].lines
-	if c.cost > maxCost || c.droppedUntil.IsZero() || !lines[0].time.After(c.droppedUntil) || !lines[len(lines)-1].time.Equal(until) {
-		t.Errorf("cost %d, dropped until %v, lines from %v to %v", c.cost, c.droppedUntil, lines[0].time, lines[len(lines)-1].time)
+	c, s := flapping.collect(16<<20, logfile.Span{Start: time.Unix(0, 0), End: until})
+	first, last, cost := s.Lines[0].Time, s.Lines[len(s.Lines)-1].Time, 3*len(s.Lines)*(300+len(s.Lines[0].Text))
+	if cost > 32<<20 || c.DroppedUntil.IsZero() || !first.After(c.DroppedUntil) || !last.Equal(until) {
+		t.Errorf("cost %d, dropped until %v, lines from %v to %v", cost, c.DroppedUntil, first, last)
 	}
 }
 
 func TestTheSearcherFindsEachPatternAtEachPosition(t *testing.T) {
-	s := newSearcher()
+	filter := newFileFilter()
 	for _, p := range patterns {
-		for indent := 0; indent < 2*searchStep && !p.isFrom(ownProgram); indent++ {
-			r := record{program: []byte(p.programs[0]), message: []byte(strings.Repeat("x", indent) + p.text)}
-			if s.find(r) == nil && !p.isFalseAlarm(r) {
+		for indent := 0; indent < 2*searchStep && !p.isFrom(logfile.OwnProgram); indent++ {
+			r := logfile.Record{Program: []byte(p.programs[0]), Message: []byte(strings.Repeat("x", indent) + p.text)}
+			if filter.Select(r, false) == nil && !p.isFalseAlarm(r) {
 				t.Errorf("%q is not found after %d bytes", p.text, indent)
 			}
 		}

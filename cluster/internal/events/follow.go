@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 )
@@ -74,16 +76,13 @@ func (f *Follower) fetch(ctx context.Context, v *view.View, n *view.Node, conn n
 
 // continueFrom puts the log that was read until readTo before l.
 func (l *nodeLog) continueFrom(old *nodeLog, readTo time.Time, limit int) {
-	isKnown := map[line]bool{}
-	kept := withoutOperationsOf(l.lines, old.lines)
-	for _, known := range slices.Backward(kept) {
-		if known.time.Before(readTo.Add(-overlap)) {
-			break
-		}
-		isKnown[known] = true
+	// What was read again replaces the old lines. So do those of an operation, since it may have gone on.
+	isFresh := map[line]bool{}
+	for _, x := range l.lines {
+		isFresh[identityOf(x)] = true
 	}
-	lines := slices.Concat(kept, slices.DeleteFunc(l.lines, func(x line) bool { return isKnown[x] }))
-	sortLines(lines)
+	lines := append(slices.DeleteFunc(slices.Clone(old.lines), func(x line) bool { return isFresh[identityOf(x)] }), l.lines...)
+	logfile.Sort(lines)
 	l.lines = lines[max(len(lines)-limit, 0):]
 	gaps := slices.DeleteFunc(slices.Clone(old.gaps), func(g Gap) bool { return !g.From.Before(readTo) })
 	for _, g := range l.gaps {
@@ -95,15 +94,13 @@ func (l *nodeLog) continueFrom(old *nodeLog, readTo time.Time, limit int) {
 	maps.Copy(l.names, old.names)
 }
 
-// withoutOperationsOf returns the old lines, but not those about an operation that was read again. It may have gone on.
-func withoutOperationsOf(fresh, old []line) []line {
-	isFresh := map[string]bool{}
-	for _, l := range fresh {
-		if id := l.operationID(); id != "" {
-			isFresh[id] = true
-		}
+// identityOf returns what is equal if a line is read twice. Of a line of parseOperation, that is only the id.
+func identityOf(l line) line {
+	if rest, isOperation := strings.CutPrefix(l.Text, "operation "); isOperation && l.Program == logfile.OwnProgram {
+		id, _, _ := strings.Cut(rest, " ")
+		return line{Text: id}
 	}
-	return slices.DeleteFunc(slices.Clone(old), func(l line) bool { return isFresh[l.operationID()] })
+	return line{Time: l.Time, Program: l.Program, Text: l.Text}
 }
 
 // news explains the logs, and returns what has not been told. The first time, it makes series of what repeats.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -22,7 +23,8 @@ type idClues struct {
 	score    map[string]int // by id; the highest is the most likely
 	lists    int            // how many lists of members it has logged. It is in each of them
 	lowestID int            // a ring is named after its lowest member
-	events   *timeline
+	proven   []string       // the ids with which it was alone and then met others. It may have been added again with a new one
+	events   timeline
 	id       string // "": it is not known yet
 }
 
@@ -36,19 +38,23 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		}
 	}
 	for _, l := range logs {
-		entries := parse(l.node, l.lines, nil)
-		open = append(open, cluesOf(l, entries, ids))
-		learnNames(entries, names)
+		c := cluesOf(l, parse(l.node, l.lines, nil), ids)
+		open = append(open, c)
+		learnNames(c.events, l.node, names)
+	}
+	for _, c := range open {
+		for _, id := range c.proven {
+			names[id] = cmp.Or(names[id], names.ofHost(c.log.node))
+		}
 	}
 	all, taken := slices.Clone(open), map[string]bool{}
 	open = slices.DeleteFunc(open, func(c *idClues) bool {
 		for _, id := range slices.Sorted(maps.Keys(names)) {
 			if !taken[id] && node.SameHost(names[id], c.log.node) {
 				c.log.node, c.id, taken[id] = names[id], id, true
-				return true
 			}
 		}
-		return false
+		return c.id != ""
 	})
 	var guesses, undecided []string
 	for len(open) > 0 {
@@ -75,8 +81,8 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		if len(best[next]) > 1 || names[id] != "" {
 			guesses = append(guesses, fmt.Sprintf("%s is taken to be node %s", next.log.node, id))
 		}
-		if next.log.node == unnamedHost && len(best[next]) == 1 {
-			next.log.node = cmp.Or(names[id], unnamedHost)
+		if next.log.node == logfile.UnnamedHost && len(best[next]) == 1 {
+			next.log.node = cmp.Or(names[id], logfile.UnnamedHost)
 		}
 		names[id], next.id, taken[id] = next.log.node, id, true
 	}
@@ -96,11 +102,9 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 func byLostLinks(open, all []*idClues, best map[*idClues][]string) (*idClues, string) {
 	fitting, claims := map[*idClues][]string{}, map[string]int{}
 	for _, c := range open {
-		for _, id := range c.idsAtOtherEnds(all) {
-			if slices.Contains(best[c], id) {
-				fitting[c] = append(fitting[c], id)
-				claims[id]++
-			}
+		fitting[c] = slices.DeleteFunc(c.idsAtOtherEnds(all), func(id string) bool { return !slices.Contains(best[c], id) })
+		for _, id := range fitting[c] {
+			claims[id]++
 		}
 	}
 	for _, c := range open {
@@ -146,7 +150,7 @@ func areInterchangeable(ids []string, all []*idClues) bool {
 func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 	const sure, unlikely = 100, -10
 	c := &idClues{log: l, score: map[string]int{}, events: newTimeline(entries)}
-	isStarting := false
+	isStarting, alone := false, ""
 	for _, e := range entries {
 		lowest, _, _ := strings.Cut(e.ring, ".")
 		if n, err := strconv.Atoi(lowest); err == nil && !strings.Contains(e.ring, ":") {
@@ -155,9 +159,13 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 		id, hasID := strings.CutPrefix(e.Peer, "node ")
 		switch {
 		case e.Kind == kindStart:
-			isStarting = true
+			isStarting, alone = true, ""
 		case e.Kind == kindMembers:
-			c.lists++
+			if c.lists++; e.count == 1 {
+				alone = strings.TrimSpace(e.idList)
+			} else if slices.Contains(e.ids(), alone) && !slices.Contains(c.proven, alone) {
+				c.proven = append(c.proven, alone)
+			}
 			for _, member := range e.ids() {
 				ids[member] = true
 				c.score[member]++
@@ -166,9 +174,8 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 		case e.Kind == kindJoined && isStarting && len(e.ids()) == 1: // the first membership has only the node itself
 			c.score[id] += sure
 			ids[id], isStarting = true, false
-		case e.Kind == kindJoined && len(e.ids()) == 1 && id == lowest, strings.Contains(e.Message, textResetMTU):
-			ids[id] = true
-		case e.Kind == kindLeaving, e.Kind == kindReload: // these also name the node itself
+		case e.Kind == kindJoined && len(e.ids()) == 1 && id == lowest, strings.Contains(e.Message, textResetMTU),
+			e.Kind == kindLeaving, e.Kind == kindReload: // these also name the node itself
 			ids[id] = true
 		default:
 			c.score[id] += unlikely
@@ -205,39 +212,31 @@ func trailingNumber(host string) string {
 	return strings.TrimLeft(label[len(strings.TrimRight(label, "0123456789")):], "0")
 }
 
-// peerWithID matches the two ways in which Pacemaker's own log has the id of a node.
-var peerWithID = re(`\[(\d+)\] - state is now|\| nodeid=(\d+)`)
-
 // learnNames adds the names that a cluster manager has logged: with their ids, or just after corosync dropped a single node.
-func learnNames(entries []*entry, names nodeNames) {
-	t := newTimeline(entries)
-	for _, e := range entries {
+func learnNames(t timeline, host string, names nodeNames) {
+	for _, e := range t.own(host, anyone, never, never) {
 		if e.Kind != kindPeerLost && e.Kind != kindPeerMember && e.Kind != kindFenceRequest {
 			continue
 		}
-		id := ""
-		if m := peerWithID.FindStringSubmatch(e.Message); m != nil {
-			id = m[1] + m[2]
-		} else if e.Kind != kindPeerMember {
+		id := e.peerID()
+		if id == "" && e.Kind != kindPeerMember && !slices.Contains(slices.Collect(maps.Values(names)), e.Peer) {
 			id = onlyMissingID(t, e)
 		}
-		if id != "" && id != "0" && names[id] == "" && len(names) < maxNodes && !slices.Contains(slices.Collect(maps.Values(names)), e.Peer) {
+		if id != "" && names[id] == "" && e.Peer != names.ofID(id) && len(names) < logfile.MaxHosts {
 			names[id] = e.Peer
 		}
 	}
 }
 
 // onlyMissingID returns the id of the only node that corosync has lost at about the time of an event, or "".
-func onlyMissingID(t *timeline, e *entry) string {
+func onlyMissingID(t timeline, e *entry) string {
 	for _, kind := range []Kind{kindLeft, kindLost, kindSyncLeft, kindLinkDown} {
 		missing := t.own(e.Node, kind, e.Time.Add(-noticeTime), e.Time.Add(2*slack))
-		if len(missing) == 0 {
-			continue
-		}
 		if slices.ContainsFunc(missing, func(o *entry) bool { return o.Peer != missing[0].Peer }) {
 			break
+		} else if len(missing) > 0 {
+			return strings.TrimPrefix(missing[0].Peer, "node ")
 		}
-		return strings.TrimPrefix(missing[0].Peer, "node ")
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/node"
 )
 
@@ -29,7 +30,7 @@ func parseJournal(out string) []line {
 		program, message, hasMessage := strings.Cut(rest, ": ")
 		program, _, _ = strings.Cut(program, "[")
 		if t, ok := parseSeconds(stamp); ok && hasMessage && program != "" {
-			lines = append(lines, line{time: t, program: program, text: strings.TrimSuffix(message, "\n")})
+			lines = append(lines, line{Time: t, Program: program, Text: strings.TrimSuffix(message, "\n")})
 		}
 	}
 	return lines
@@ -47,7 +48,7 @@ func parseBoots(out string) (lines []line, oldest time.Time) {
 		}
 		if !oldest.IsZero() {
 			// A machine may boot with a clock that is behind.
-			lines = append(lines, ownLine(last, textLogEnd), ownLine(later(oldest, last), textBoot))
+			lines = append(lines, logfile.OwnLine(last, logfile.TextLogEnd), logfile.OwnLine(later(oldest, last), logfile.TextBoot))
 		}
 		oldest = first
 	}
@@ -88,34 +89,7 @@ func parseOperation(out string) []line {
 	}
 	who := fmt.Sprintf("%s@%s ran `%s`", fields["user"], fields["host"], fields["command"])
 	return []line{
-		ownLine(began, fmt.Sprintf("operation %s began: %s", fields["id"], who)),
-		ownLine(ended, fmt.Sprintf("operation %s was %s", fields["id"], outcome)),
+		logfile.OwnLine(began, fmt.Sprintf("operation %s began: %s", fields["id"], who)),
+		logfile.OwnLine(ended, fmt.Sprintf("operation %s was %s", fields["id"], outcome)),
 	}
-}
-
-func ownLine(t time.Time, text string) line { return line{time: t, program: ownProgram, text: text} }
-
-// operationID returns the id in a line of parseOperation, or "" for another line.
-func (l line) operationID() string {
-	rest, isOperation := strings.CutPrefix(l.text, "operation ")
-	if l.program != ownProgram || !isOperation {
-		return ""
-	}
-	id, _, _ := strings.Cut(rest, " ")
-	return id
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
-// earlier returns the earlier of two times. Zero stands for none.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

@@ -3,15 +3,18 @@ package events
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
+	"clusterctl/cluster/internal/phrase"
 )
 
 // linkFailure is a link that failed between some nodes at the same time.
 type linkFailure struct {
 	*finding
-	peers map[string]map[string]bool // whom each node did not reach
+	downs found
 }
 
 // findLinkFailures finds the links that failed while the nodes at both ends stayed members.
@@ -25,14 +28,12 @@ func (a *analysis) findLinkFailures() {
 		}
 		f := latest[*e.Link]
 		if f == nil || e.Time.Sub(f.start) > a.token+slack || !f.lastsAt(e.Time) {
-			f = &linkFailure{&finding{cause: LinkDown, link: e.Link, start: e.Time, end: end}, map[string]map[string]bool{}}
+			f = &linkFailure{&finding{cause: LinkDown, link: e.Link, start: e.Time, end: end}, nil}
 			latest[*e.Link], failures = f, append(failures, f)
 		}
-		if f.extendTo(end); why != "" {
-			f.addEffect(why)
-		}
-		f.separate(e.Node, e.Peer)
-		f.separate(e.Peer, e.Node)
+		f.downs = append(f.downs, e)
+		f.extendTo(end)
+		f.addEffect(why)
 		f.cite(e)
 	}
 	for _, f := range failures {
@@ -51,10 +52,9 @@ func (a *analysis) showsOnlyLinkFailed(f *finding) bool {
 		return true
 	}
 	until := down.Time.Add(a.detection())
-	follows := func(kind Kind) bool { return a.own(down.Node, kind, down.Time, until).first() != nil }
 	best := a.find(down.Node, kindBestLink, down.Peer, down.Time, until).last()
-	hasOtherLink := best != nil && *best.Link != *down.Link && !follows(kindNoLinks)
-	return (hasOtherLink || a.now.After(until)) && !follows(kindTokenLost) && !follows(kindQuorumLost)
+	hasOtherLink := best != nil && *best.Link != *down.Link && !a.has(down.Node, down.Time, until, kindNoLinks)
+	return (hasOtherLink || a.now.After(until)) && !a.has(down.Node, down.Time, until, kindTokenLost, kindQuorumLost)
 }
 
 // findSilentStops finds the nodes that were stopped or switched off, if neither their own log nor a new membership shows
@@ -81,18 +81,15 @@ func (a *analysis) linkFailureEnd(down *entry) (end time.Time, why string) {
 	if up := a.linkUpAfter(down); !up.IsZero() {
 		return up, ""
 	}
-	if len(a.links) > 0 && !slices.Contains(a.links, *down.Link) {
-		reload, stop := a.own(down.Node, kindReload, down.Time, never).first(), a.own(down.Node, kindStop, down.Time, never).first()
-		end, why = earlier(reload.at(), stop.at()), "The link was removed while it was down."
+	isRemoved := len(a.links) > 0 && !slices.Contains(a.links, *down.Link)
+	if changed := a.firstOf(down.Node, down.Time, never, kindReload, kindStop); isRemoved && !changed.IsZero() {
+		end, why = changed, "The link was removed while it was down."
 	}
 	for _, node := range []string{down.Node, down.Peer} {
 		f := a.ofNode[node].latest(a.now, func(f *finding) bool { return f.start.After(down.Time) && a.isGoneForGood(node, f) })
 		if f != nil && (end.IsZero() || f.start.Before(end)) {
 			end, why = f.start, "It was still down when "+node+" left the cluster."
 		}
-	}
-	if end.IsZero() {
-		return never, ""
 	}
 	return end, why
 }
@@ -147,52 +144,29 @@ func (a *analysis) isLinkExplained(down *entry, up time.Time) bool {
 	if down.Peer == "" {
 		ends = a.nodes
 	}
-	isExplained := false
-	for _, node := range ends {
+	up = cmp.Or(up, a.now)
+	return slices.ContainsFunc(ends, func(node string) bool {
 		f := a.troubleOf(node, down.Time, a.token+slack/2, a.token+slack/2)
-		if f != nil && f.cause == Frozen && f.length > 0 && down.Time.Before(f.start) { // the start of a pause is exact
-			continue
+		if f == nil || f.cause == Frozen && f.length > 0 && down.Time.Before(f.start) { // the start of a pause is exact
+			return false
 		}
-		if f != nil && (f.end.IsZero() || cmp.Or(up, a.now).Sub(f.end) < joinTime || !slices.Contains(a.nodes, node)) {
-			isExplained = true
+		isAwayNext := func(end string) bool { // nobody can tell whether the link worked while one of its ends was away or alone
+			next := a.troubleOf(end, f.end, joinTime, 0)
+			return next != nil && next.isOutage && next.lastsAt(up.Add(-joinTime))
 		}
-		if f != nil && !isExplained { // nobody can tell whether the link worked while one of its ends was away or alone
-			isExplained = slices.ContainsFunc(ends, func(end string) bool {
-				next := a.troubleOf(end, f.end, joinTime, 0)
-				return next != nil && next.isOutage && next.lastsAt(cmp.Or(up, a.now).Add(-joinTime))
-			})
-		}
-	}
-	return isExplained
-}
-
-func (f *linkFailure) separate(node, peer string) {
-	if node == "" {
-		return
-	}
-	if f.peers[node] == nil {
-		f.peers[node] = map[string]bool{}
-	}
-	f.peers[node][peer] = true
+		return f.end.IsZero() || up.Sub(f.end) < joinTime || !slices.Contains(a.nodes, node) || slices.ContainsFunc(ends, isAwayNext)
+	})
 }
 
 // locate finds the node at which a link has failed: the only one whose NIC has a fault, or the only one that all
 // broken paths lead to.
 func (a *analysis) locate(f *linkFailure) {
-	ends := slices.Sorted(maps.Keys(f.peers))
-	var hubs []string
+	ends, hubs := f.downs.ends(), commonEnds(f.downs)
 	var nicFaults []*entry
-	paths := 0
-	for _, node := range ends {
-		paths += len(f.peers[node])
-	}
 	for _, node := range ends {
 		if e := a.nicFault(node, f.start.Add(-a.token-slack), f.start.Add(slack)); e != nil {
 			nicFaults = append(nicFaults, e)
 			f.cite(e)
-		}
-		if 2*len(f.peers[node]) == paths && !f.peers[node][""] {
-			hubs = append(hubs, node)
 		}
 	}
 	f.nodes, f.affected = ends, ends
@@ -202,14 +176,9 @@ func (a *analysis) locate(f *linkFailure) {
 	} else if len(hubs) == 1 {
 		f.nodes = hubs
 	}
-	where := "between"
-	if len(f.nodes) == 1 {
-		where = "of"
-	}
-	f.what = fmt.Sprintf("Link %d %s {nodes} failed{when}", *f.link, where)
-	if !f.end.IsZero() {
-		f.length = f.end.Sub(f.start)
-	}
+	f.what = fmt.Sprintf("Link %d %s {nodes} failed{when}", *f.link, phrase.SingularOrPlural(len(f.nodes), "of", "between"))
+	f.advice = fmt.Sprintf("check the NIC, cable and switch port of link %d on {nodes}; %s", *f.link, adviceMeasure)
+	f.setLength()
 }
 
 // nicFault returns the last line of a node about a NIC that hung or lost its link, or nil. A hang comes first, since
@@ -231,30 +200,38 @@ const retryTime = 30 * time.Second
 // findArbiterFailures finds the times in which the quorum device did not work. corosync-qdevice does not log that it
 // is connected again, so they end with its last complaint.
 func (a *analysis) findArbiterFailures() {
-	var failures []*finding
-	lines := 0
-	for _, e := range a.all(kindArbiterLost) {
-		if a.troubleOf(e.Node, e.Time, a.token, a.token) != nil || a.operationAt(e.Time) != nil {
-			continue
-		}
-		pause := retryTime
-		if lines += 1 + e.repeats; lines > mostPersistent { // only some lines of a flood are read
-			pause = floodPause
-		}
-		if len(failures) == 0 || e.Time.Sub(failures[len(failures)-1].end) > pause {
-			failures = append(failures, &finding{cause: Arbiter, start: e.Time})
-		}
-		f := failures[len(failures)-1]
-		if f.end = later(f.end, e.Time.Add(e.length)); !slices.Contains(f.affected, e.Node) {
-			f.affected = append(f.affected, e.Node)
-		}
-		f.cite(e)
+	unexplained := a.all(kindArbiterLost).where(func(e *entry) bool {
+		return a.troubleOf(e.Node, e.Time, a.token, a.token) == nil && a.operationAt(e.Time) == nil
+	})
+	pause := retryTime
+	if len(a.all(kindArbiterLost)) > logfile.MostPersistent { // only some lines of a flood are read
+		pause = logfile.FloodPause
 	}
-	for _, f := range failures {
-		f.nodes, f.what = sortedSet(f.affected), "{nodes} lost the quorum device or its arbiter{when}"
-		if len(f.affected) > 1 && len(f.affected) == len(a.nodes) && a.arbiter != "" {
+	for _, ep := range episodesOf(pause, unexplained) {
+		f := ep.finding(Arbiter, "{nodes} lost the quorum device or its arbiter{when}", "")
+		if f.nodes = f.affected; len(f.nodes) > 1 && len(f.nodes) == len(a.nodes) && a.arbiter != "" {
 			f.nodes, f.what = []string{a.arbiter}, "No node reached the arbiter {nodes} (corosync-qnetd){when}"
 		}
+		a.others = append(a.others, f)
 	}
-	a.others = append(a.others, failures...)
+}
+
+// withSilentClients adds the nodes that corosync-qnetd has dropped. If another finding is near, that is its effect.
+func (a *analysis) withSilentClients(all []*finding) []*finding {
+	sortByStart(all)
+	var drops []*finding
+	for _, e := range a.all(kindSilentClient) {
+		client := cmp.Or(e.detail, "a node")
+		gone := a.own(e.Node, kindClientGone, e.Time, e.Time.Add(slack)).withText(e.detail + " ").first()
+		if gone != nil {
+			name, id, _ := strings.Cut(gone.detail, ", node_id ")
+			client = "node " + id + " of " + name // an arbiter may serve other clusters too
+		}
+		f := &finding{cause: Arbiter, what: "corosync-qnetd dropped " + client + ", which was silent{when}", affected: a.nodes,
+			start: e.Time.Add(-e.length), end: e.Time, length: e.length, advice: "see the log of that node, and check its network to the arbiter"}
+		if f.cite(e, gone); len(a.around(all, Span{f.start, f.end})) == 0 {
+			drops = append(drops, f)
+		}
+	}
+	return append(all, drops...)
 }

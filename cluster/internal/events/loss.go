@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/problem"
 )
 
@@ -20,17 +20,15 @@ const (
 // withPacketLoss adds the times in which packets were lost. Short splits and link failures of such a time become part of it.
 func (a *analysis) withPacketLoss(all []*finding) []*finding {
 	sortByStart(all)
-	signs := slices.DeleteFunc(slices.Clone(a.all(kindTokenLost)), func(e *entry) bool {
-		return !strings.Contains(e.Message, textFailedToReceive)
-	})
+	signs := a.all(kindTokenLost).withText(textFailedToReceive)
 	for _, f := range all {
 		if f.isBriefLinkFailure() {
 			signs = append(signs, f.evidence[0])
 		}
 	}
 	var losses []*finding
-	for _, ep := range episodesOf(a.all(kindRetransmit), a.all(kindMTU), signs) {
-		if f := a.packetLoss(ep, a.around(all, ep)); f != nil {
+	for _, ep := range episodesOf(logfile.FloodPause, a.all(kindRetransmit), a.all(kindMTU), signs) {
+		if f := a.packetLoss(ep, a.around(all, ep.Span)); f != nil {
 			losses = append(losses, f)
 		}
 	}
@@ -129,7 +127,7 @@ func isStuck(retransmits found) bool {
 		key := e.Node + " " + e.detail
 		since[key] = cmp.Or(since[key], e.Time)
 		waited := e.Time.Sub(since[key])
-		return waited >= stuckTime && waited < floodPause // the numbers begin again with each membership
+		return waited >= stuckTime && waited < logfile.FloodPause // the numbers begin again with each membership
 	})
 }
 
@@ -141,7 +139,7 @@ func (a *analysis) lossyNodes(ep *episode) []string {
 	}
 	// A node writes the messages that it misses into the token. The next node in the ring logs them, and sends them again.
 	loggers := ep.of(kindRetransmit).loggers()
-	if len(loggers) != 1 {
+	if len(loggers) != 1 || a.has(loggers[0], ep.Start, ep.End, kindLeft) {
 		return nil
 	}
 	ring := a.ringOf(loggers[0], ep.Span)
@@ -152,11 +150,8 @@ func (a *analysis) lossyNodes(ep *episode) []string {
 	return []string{ring[(at+len(ring)-1)%len(ring)]}
 }
 
-// ringOf returns the members in the order in which the token goes round, or nil if they changed during a span.
+// ringOf returns the members in the order in which the token goes round at the end of a span.
 func (a *analysis) ringOf(node string, s Span) []string {
-	if a.own(node, kindLeft, s.Start, s.End).first() != nil {
-		return nil
-	}
 	var ids []string
 	if members := a.own(node, kindMembers, never, s.End).last(); members != nil {
 		ids = members.ids()
@@ -180,41 +175,40 @@ func (a *analysis) isDuringJoin(s Span) bool {
 }
 
 // commonEnds returns the node that all events lead to or from. If there is none, it returns all their nodes.
-func commonEnds(entries []*entry) []string {
-	var ends []string
-	counts := map[string]int{}
-	for _, e := range entries {
-		ends = append(ends, e.Node, e.Peer)
-		counts[e.Node]++
-		counts[e.Peer]++
+func commonEnds(entries found) []string {
+	isMissing := func(node string) bool {
+		return slices.ContainsFunc(entries, func(e *entry) bool { return e.Node != node && e.Peer != node })
 	}
-	ends = slices.DeleteFunc(sortedSet(ends), func(node string) bool { return node == "" })
-	if common := slices.DeleteFunc(slices.Clone(ends), func(node string) bool { return counts[node] < len(entries) }); len(common) > 0 {
+	if common := slices.DeleteFunc(entries.ends(), isMissing); len(common) > 0 {
 		return common
 	}
-	return ends
+	return entries.ends()
+}
+
+func (f found) ends() (nodes []string) {
+	for _, e := range f {
+		nodes = append(nodes, e.Node, cmp.Or(e.Peer, e.Node))
+	}
+	return sortedSet(nodes)
 }
 
 // includeParts makes the failures that trouble has led to a part of it.
 func (f *finding) includeParts(parts []*finding) {
 	var left []string
-	splits, linkFailures := 0, 0
+	counts := map[Cause]int{}
 	for _, o := range parts {
 		o.isDropped = true
 		f.start, f.noticed, f.witnesses = earlier(f.start, o.start), earlier(f.noticed, o.noticed), append(f.witnesses, o.witnesses...)
 		f.extendTo(o.end)
 		f.cite(o.evidence...)
-		switch o.cause {
-		case LinkDown:
-			linkFailures++
-		case Network:
-			splits, left = splits+1, append(left, o.nodes...)
+		if counts[o.cause]++; o.cause == Network {
+			left = append(left, o.nodes...)
 		}
 	}
-	if linkFailures > 0 {
-		f.addEffect("A link went down " + times(linkFailures) + ".")
+	if counts[LinkDown] > 0 {
+		f.addEffect("A link went down " + times(counts[LinkDown]) + ".")
 	}
-	if splits > 0 {
-		f.addEffect(fmt.Sprintf("The cluster fell apart %s, and lost %s.", times(splits), problem.AndList(sortedSet(left))))
+	if counts[Network] > 0 {
+		f.addEffect(fmt.Sprintf("The cluster fell apart %s, and lost %s.", times(counts[Network]), problem.AndList(sortedSet(left))))
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/cluster/internal/phrase"
 )
 
 const (
@@ -28,7 +30,7 @@ type outages struct {
 
 func (a *analysis) findOutages(node string) {
 	o := &outages{analysis: a, node: node}
-	for _, e := range a.byNode[node] {
+	for _, e := range a.own(node, anyone, never, never) {
 		o.follow(e)
 	}
 	for _, f := range o.joining { // it runs, even if the others do not
@@ -51,6 +53,9 @@ func (o *outages) noteMissedStart(e *entry) {
 
 func (o *outages) follow(e *entry) {
 	o.noteMissedStart(e)
+	if e.Kind == kindJoined || e.count > 1 {
+		o.endLoneRun(e)
+	}
 	switch e.Kind {
 	case kindStart:
 		o.start(e)
@@ -59,13 +64,6 @@ func (o *outages) follow(e *entry) {
 			f.end, f.restarted = e.Time, cmp.Or(f.restarted, e.Time)
 		}
 		o.down, o.joining = nil, nil
-		if e.Kind == kindJoined {
-			o.endLoneRun(e)
-		}
-	case kindMembers:
-		if e.count > 1 {
-			o.endLoneRun(e)
-		}
 	case kindStartFailed:
 		if o.own(o.node, kindExit, e.Time.Add(-restartTime), e.Time.Add(slack)).first() == nil {
 			o.failedStart(e, "")
@@ -75,7 +73,7 @@ func (o *outages) follow(e *entry) {
 	case kindExit:
 		o.exit(e)
 	case kindOldConfig:
-		o.misconfigured(e, "corosync exited on {nodes}{when}: its config_version was not that of the other nodes")
+		o.cannotRun(e, Config, "corosync exited on {nodes}{when}: its config_version was not that of the other nodes")
 	case kindBadKey:
 		o.wrongKey(e)
 	case kindShutdown:
@@ -159,7 +157,7 @@ func (o *outages) exit(e *entry) {
 		f := o.failedStart(e, " (exit code 18: its lock file was held)")
 		f.advice = "look for a corosync that systemd does not know (pgrep -a corosync), and check that /run/corosync.pid can be written"
 	case strings.HasPrefix(e.detail, "exited") && (complaint != nil || isRefused):
-		o.misconfigured(e, "corosync did not start on {nodes}{when}: it refused its corosync.conf or authkey").cite(complaint)
+		o.cannotRun(e, Config, "corosync did not start on {nodes}{when}: it refused its corosync.conf or authkey").cite(complaint)
 	case o.own(o.node, kindStartFailed, e.Time, e.Time.Add(slack)).first() != nil:
 		o.failedStart(e, " ("+describeExit(e.detail)+")").cite(o.lastError(e))
 	case len(o.down) > 0:
@@ -175,11 +173,7 @@ func (o *outages) exit(e *entry) {
 
 // lastError returns the error that corosync has logged just before it exited, or nil.
 func (o *outages) lastError(exit *entry) *entry {
-	e := o.own(o.node, kindError, exit.Time.Add(-2*slack), exit.Time).first()
-	if e == nil || e.program != corosync[0] {
-		return nil
-	}
-	return e
+	return o.own(o.node, kindError, exit.Time.Add(-2*slack), exit.Time).where(func(e *entry) bool { return e.program == corosync[0] }).first()
 }
 
 func containsAny(text string, parts ...string) bool {
@@ -193,14 +187,8 @@ func describeExit(detail string) string {
 	if how == "exited" {
 		return "exit code " + number
 	}
-	if status == "" {
-		return "a signal"
-	}
-	return "signal " + cmp.Or(name, number)
+	return cmp.Or(phrase.OrNothing("signal ", cmp.Or(name, number)), "a signal")
 }
-
-// misconfigured notes that corosync could not run with its configuration.
-func (o *outages) misconfigured(e *entry, what string) *finding { return o.cannotRun(e, Config, what) }
 
 // failedStart notes a start that failed for a reason that corosync did not log.
 func (o *outages) failedStart(e *entry, how string) *finding {
@@ -245,7 +233,7 @@ func (o *outages) wrongKey(e *entry) {
 	}
 	runEnd := earlier(o.own(o.node, kindStart, e.Time, never).first().at(), o.started.Time.Add(joinTime))
 	if o.own(o.node, kindJoined, o.started.Time, runEnd).first() == nil {
-		o.misconfigured(e, "{nodes} could not join{when}: the authkey or the encryption settings differed from those of the others")
+		o.cannotRun(e, Config, "{nodes} could not join{when}: the authkey or the encryption settings differed from those of the others")
 	}
 }
 

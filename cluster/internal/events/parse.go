@@ -1,27 +1,19 @@
 package events
 
 import (
-	"regexp"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/secret"
 )
 
-// line is a line of a log.
-type line struct {
-	time    time.Time
-	program string // "": the line names none
-	text    string
-	repeats int           // how many more lines of a flood it stands for
-	lasts   time.Duration // until the last of those
-	tally   *tally        // nil: it is not from a file
-	isOdd   bool          // see oddLine
-}
+type line = logfile.Line
+
+var earlier, later, clean = logfile.Earlier, logfile.Later, logfile.Clean
 
 // entry is an Event with what the rules need beside it.
 type entry struct {
@@ -35,13 +27,13 @@ type entry struct {
 	op      string        // the id of an operation
 	detail  string
 
-	isStandIn bool // see withStandIns
+	original *entry // of a stand-in, the event that it was made from: see withStandIns
 }
 
 func (e *entry) ids() []string { return strings.Fields(e.idList) }
 
-// maxLine is how many bytes of a line are read.
-const maxLine = 1200
+// loggedAt returns the time of the line. A stand-in may have an earlier one.
+func (e *entry) loggedAt() time.Time { return cmp.Or(e.original, e).Time }
 
 // echoTime is the time within which the same line counts once. With to_stderr, the journal has each line twice.
 const echoTime = 100 * time.Millisecond
@@ -51,55 +43,33 @@ func parse(nodeName string, lines []line, names nodeNames) []*entry {
 	var entries []*entry
 	lastSeen, ofProgram := map[string]time.Time{}, map[string][]*pattern{}
 	for _, l := range lines {
-		text := messageOf(l.text)
+		program, text := l.Program, logfile.MessageOf(l.Text)
 		last, isSeen := lastSeen[text]
-		isEcho := isSeen && l.time.Sub(last).Abs() < echoTime
-		lastSeen[text] = l.time
-		if l.program == "" && subsystem.MatchString(text) {
-			l.program = corosync[0]
+		isEcho := isSeen && l.Time.Sub(last).Abs() < echoTime
+		lastSeen[text] = l.Time
+		if l.Program == "" && logfile.Subsystem.MatchString(text) {
+			l.Program = corosync[0]
 		}
-		if ofProgram[l.program] == nil {
-			ofProgram[l.program] = patternsOf(l.program)
+		if ofProgram[l.Program] == nil {
+			ofProgram[l.Program] = patternsOf(l.Program)
 		}
 		before := len(entries)
-		for _, p := range ofProgram[l.program] {
+		for _, p := range ofProgram[l.Program] {
 			if p.isLastResort() && (isEcho || len(entries) > before) {
 				break
 			}
-			isMatch := strings.Contains(text, p.text) || p.kind == kindError && strings.Contains(l.text, p.text) // text has no level
+			isMatch := strings.Contains(text, p.text) || p.kind == kindError && strings.Contains(l.Text, p.text) // text has no level
 			if isMatch && (!isEcho || p.isFlood()) {
-				e := &entry{Event: Event{Time: l.time, Node: nodeName, Kind: p.kind, Message: text}}
-				e.program, e.repeats, e.length = l.program, l.repeats, l.lasts
+				e := &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: p.kind, Message: text}}
+				e.program, e.repeats, e.length = l.Program, l.Repeats, l.Lasts
 				entries = append(entries, p.entries(e, names)...)
 			}
 		}
-		if l.isOdd && !isEcho && len(entries) == before {
-			entries = append(entries, &entry{Event: Event{Time: l.time, Node: nodeName, Kind: kindWarning, Message: text}, program: l.program})
+		if l.IsPasted && !isEcho && len(entries) == before && isOdd(program, l.Text) {
+			entries = append(entries, &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: kindWarning, Message: text}, program: l.Program})
 		}
 	}
 	return entries
-}
-
-// subsystem matches the tag with which corosync begins a message, such as "[QUORUM] " or "[KNET ] ".
-var subsystem = regexp.MustCompile(`\[[A-Z]{2,6} *\] `)
-
-// messageOf returns a text without what corosync writes before its tag, without passwords, and with single spaces.
-func messageOf(text string) string {
-	text = secret.InLog(clean(strings.Join(strings.Fields(text[:min(len(text), maxLine)]), " ")))
-	if at := subsystem.FindStringIndex(text); at != nil {
-		return strings.Replace(text[at[0]:], " ]", "]", 1)
-	}
-	return text
-}
-
-// clean replaces what a terminal would not just show, and what is not UTF-8.
-func clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r > '~' && (r == unicode.ReplacementChar || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)) || r < ' ' {
-			return '?'
-		}
-		return r
-	}, text)
 }
 
 // entries returns the events of a line that contains p.text. Their message has names in place of node ids.
@@ -112,7 +82,6 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 	if at == nil {
 		return nil
 	}
-	var each []string
 	message, copied := "", 0
 	for i, group := range p.fields.SubexpNames() {
 		from, to := at[2*i], at[2*i+1]
@@ -121,23 +90,22 @@ func (p *pattern) entries(e *entry, names nodeNames) []*entry {
 		}
 		value := text[from:to]
 		if group == "peer" || group == "each" || group == "ids" {
-			value = names.replaceIDs(value)
+			value = nodeID.ReplaceAllStringFunc(value, names.ofID)
 			message, copied = message+text[copied:from]+value, to
 		}
 		if group == "each" || group == "ids" && e.Kind == kindMembers {
 			e.idList = text[from:to]
 		}
-		if group == "each" {
-			each = e.ids()
+		if e.setField(group, value, names); group == "name" && e.Peer == "" {
+			return nil
 		}
-		e.setField(group, value, names)
 	}
 	e.Message = message + text[copied:]
-	if each == nil {
+	if p.fields.SubexpIndex("each") < 0 {
 		return []*entry{e}
 	}
 	var all []*entry
-	for _, id := range each {
+	for _, id := range e.ids() {
 		one := *e
 		if one.Peer = names.ofID(id); one.Peer != one.Node {
 			all = append(all, &one)
@@ -152,7 +120,11 @@ func (e *entry) setField(group, value string, names nodeNames) {
 	case "peer":
 		e.Peer = value
 	case "name":
-		e.Peer = names.ofHost(value)
+		if host := hostName.FindString(value); host != "" && host != "null" { // Pacemaker logs (null) until it learns the name
+			e.Peer = names.ofHost(host)
+		} else if id := e.peerID(); id != "" {
+			e.Peer = names.ofID(id)
+		}
 	case "link":
 		e.Link = new(number)
 	case "count":
@@ -171,22 +143,24 @@ func (e *entry) setField(group, value string, names nodeNames) {
 // nodeNames has the names of nodes by their ids, in decimal.
 type nodeNames map[string]string
 
-func (n nodeNames) ofID(id string) string {
-	if name, ok := n[id]; ok {
-		return name
-	}
-	return "node " + id
-}
+func (n nodeNames) ofID(id string) string { return cmp.Or(n[id], "node "+id) }
 
-// replaceIDs replaces the ids in a list that is separated by spaces.
-func (n nodeNames) replaceIDs(list string) string {
-	words := strings.Split(list, " ")
-	for i, id := range words {
-		if id != "" {
-			words[i] = n.ofID(id)
-		}
+var (
+	nodeID = re(`\d+`)
+
+	// hostName matches what can be the name of a node, without the markup around it.
+	hostName = re(`[\pL\w](?:[\pL\w.:*-]*[\pL\w])?`)
+
+	// peerWithID matches the two ways in which Pacemaker's own log has the id of a node.
+	peerWithID = re(`\[([1-9]\d*)\] - state is now|\| nodeid=([1-9]\d*)`)
+)
+
+// peerID returns "" if the line does not have the id.
+func (e *entry) peerID() string {
+	if m := peerWithID.FindStringSubmatch(e.Message); m != nil {
+		return m[1] + m[2]
 	}
-	return strings.Join(words, " ")
+	return ""
 }
 
 // ofHost returns the name of the node that another program calls host.

@@ -3,6 +3,8 @@ package events
 import (
 	"strings"
 	"testing"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // inEachForm checks lines with their whole prefix, with only the program, and without any.
@@ -54,7 +56,7 @@ func TestAHealthyPasteIsNoIncident(t *testing.T) {
 
 func TestALongLogIsNotReadLikeAPaste(t *testing.T) {
 	const line = "Mar  2 09:00:00 a corosync[1]: [QUORUM] Members[2]: 1 2\nMar  2 09:00:00 a pvesr[1]: trying to acquire a lock\n"
-	expect(t, readText(t, strings.Repeat(line, pasteSize/len(line)+1)), "", "")
+	expect(t, readText(t, strings.Repeat(line, logfile.PasteSize/len(line)+1)), "", "")
 }
 
 func TestAPasteConvictsOnlyByWhatItShows(t *testing.T) {

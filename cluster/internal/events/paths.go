@@ -23,7 +23,7 @@ func (a *analysis) byBrokenPath(d departure) bool {
 			continue
 		}
 		if third := a.reachesBoth(d, down.Node, down.Peer, during); third != "" {
-			a.pathCut(there, back, third).dropped(a, d)
+			a.addDrop(a.pathCut(there, back, third), d)
 			return true
 		}
 	}
@@ -69,32 +69,27 @@ func (a *analysis) reachesBoth(d departure, one, other string, during Span) stri
 	return ""
 }
 
-// pathFinding is a finding about the path between two nodes.
-type pathFinding struct{ *finding }
-
 // pathCut returns the finding in which two nodes lost each other.
-func (a *analysis) pathCut(there, back *entry, third string) pathFinding {
+func (a *analysis) pathCut(there, back *entry, third string) *finding {
 	ends, start := sortedSet([]string{there.Node, back.Node}), earlier(there.Time, back.Time)
 	f := a.ofNode[ends[0]].latest(start, func(f *finding) bool {
 		return f.what == whatPathCut && slices.Equal(f.nodes, ends) && f.lastsAt(start)
 	})
 	if f != nil {
-		return pathFinding{f}
+		return f
 	}
 	f = &finding{cause: Network, nodes: ends, affected: a.nodes, what: whatPathCut, start: start, end: a.linkUpAfter(there),
 		advice: "check the firewalls, routes and switches between " + ends[0] + " and " + ends[1] + "; " + adviceMeasure}
-	if !f.end.IsZero() {
-		f.length = f.end.Sub(f.start)
-	}
+	f.setLength()
 	f.addEffect(third + " reached both, but a membership needs all paths.")
 	f.cite(there, back)
 	a.addTo(ends[0], f)
 	a.addTo(ends[1], f)
-	return pathFinding{f}
+	return f
 }
 
-// dropped notes that the cut has led to a departure.
-func (f pathFinding) dropped(a *analysis, d departure) {
+// addDrop notes that a cut has led to a departure.
+func (a *analysis) addDrop(f *finding, d departure) {
 	if f.noticed.IsZero() {
 		f.noticed = d.Time
 		f.cite(d.entry)
@@ -104,6 +99,6 @@ func (f pathFinding) dropped(a *analysis, d departure) {
 	}
 	if members := a.own(d.Node, kindMembers, d.Time, d.Time.Add(slack)).first(); members != nil && 2*members.count > len(a.nodes) {
 		f.addEffect(d.Peer + " was dropped from the cluster.")
-		a.addTo(d.Peer, f.finding) // it may be fenced for that
+		a.addTo(d.Peer, f) // it may be fenced for that
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // The kinds of Event. The comments say what Peer is.
@@ -75,23 +77,24 @@ const (
 var (
 	corosync  = []string{"corosync"}
 	qdevice   = []string{"corosync-qdevice"}
-	pacemaker = []string{"pacemaker-controld", "pacemaker-fenced", "pacemaker-schedulerd", "crmd", "stonith-ng", "stonithd", "pengine"}
-	attrd     = []string{"pacemaker-attrd", "attrd"}
-	daemons   = slices.Concat(pacemaker, attrd, []string{"pacemakerd", "pacemaker-based", "cib"}) // all that follow the membership
-	manager   = []string{"pacemakerd"}
-	qnetd     = []string{"corosync-qnetd"}
-	sbd       = []string{"sbd"}
-	pveHA     = []string{"pve-ha-crm", "pve-ha-lrm", "watchdog-mux"}
-	pmxcfs    = []string{"pmxcfs"}
-	syslog    = []string{"rsyslogd", "syslog-ng"}
-	kernel    = []string{"kernel"}
-	systemd   = []string{"systemd"}
-	logind    = []string{"systemd-logind"}
-	ownLines  = []string{ownProgram}
+	pacemaker = []string{"pacemaker-controld", "pacemaker-fenced", "pacemaker-schedulerd",
+		"crmd", "stonith-ng", "stonithd", "pengine", anyDaemon}
+	attrd    = []string{"pacemaker-attrd", "attrd", anyDaemon}
+	daemons  = slices.Concat(pacemaker, attrd, []string{"pacemakerd", "pacemaker-based", "cib"}) // all that follow the membership
+	manager  = []string{"pacemakerd", anyDaemon}
+	qnetd    = []string{"corosync-qnetd"}
+	sbd      = []string{"sbd"}
+	pveHA    = []string{"pve-ha-crm", "pve-ha-lrm", "watchdog-mux"}
+	pmxcfs   = []string{"pmxcfs"}
+	syslog   = []string{"rsyslogd", "syslog-ng"}
+	kernel   = []string{"kernel"}
+	systemd  = []string{"systemd"}
+	logind   = []string{"systemd-logind"}
+	ownLines = []string{logfile.OwnProgram}
 )
 
-// ownProgram marks the lines that this package writes itself, about boots and operations.
-const ownProgram = "clusterctl"
+// anyDaemon stands for all daemons of Pacemaker in a log that names units.
+const anyDaemon = "pacemaker"
 
 // pattern is a kind of log line.
 type pattern struct {
@@ -274,8 +277,8 @@ var nodePatterns = []pattern{
 	{kindLoggerEnd, syslog, "syslog-ng shutting down", nil},
 	{kindBooted, systemd, "Startup finished in ", nil},
 
-	{kindLogEnd, ownLines, textLogEnd, re(`^` + textLogEnd)},
-	{kindBoot, ownLines, textBoot, re(`^` + textBoot)},
+	{kindLogEnd, ownLines, logfile.TextLogEnd, re(`^` + logfile.TextLogEnd)},
+	{kindBoot, ownLines, logfile.TextBoot, re(`^` + logfile.TextBoot)},
 	{kindOpBegin, ownLines, " began: ", re(`^operation (?P<op>\S+) began: (?P<detail>.*)`)},
 	{kindOpEnd, ownLines, " was ", re(`^operation (?P<op>\S+) was (?P<detail>.*)`)},
 }
@@ -302,23 +305,12 @@ const (
 // textResetMTU is logged for each host that joins, and also for the node itself.
 const textResetMTU = "Resetting MTU for link "
 
-const (
-	textLogEnd = "the log of this boot ends"
-	textBoot   = "the machine boots"
-
-	// textFileEnd is for a log file. That ends before the journal does, when the machine is shut down.
-	textFileEnd = textLogEnd + " in the file"
-
-	// textCutOff is for a boot whose last line is only the last that some other file has. The rest may be missing.
-	textCutOff = textFileEnd + ", and another file has the next boot"
-)
-
 // isFlood reports whether such a line is logged again and again while the fault lasts.
 func (p *pattern) isFlood() bool {
 	switch p.kind {
 	case kindBadKey, kindNICHang, kindRetransmit, kindMTU, kindCannotForm, kindRejected,
 		kindSyncHang, kindSlowDisk, kindUnreachable, kindMTUUnknown, kindDiskLost, kindDisksLost, kindActiveTwice,
-		kindClientLost, kindResourceFailed:
+		kindClientLost, kindNoCorosync, kindResourceFailed:
 		return true
 	}
 	return p.isLastResort()
@@ -333,15 +325,21 @@ func (p *pattern) isVague() bool { return p.isLastResort() && len(p.text) <= len
 // isPersistent reports whether each such line counts, but a fault that lasts makes a flood of them.
 func (p *pattern) isPersistent() bool { return p.kind == kindArbiterLost || p.kind == kindTokenLate }
 
-// isOfCluster reports whether only the nodes of a cluster log such a line.
-func (p *pattern) isOfCluster() bool {
-	return !slices.Contains([]string{kernel[0], systemd[0], logind[0], syslog[0]}, p.programs[0]) ||
-		containsAny(p.text, "corosync", "Corosync", "pacemaker", "Pacemaker")
+// class says how such lines are kept when files are read.
+func (p *pattern) class() *logfile.Class {
+	isOfSystem := slices.Contains([]string{kernel[0], systemd[0], logind[0], syslog[0]}, p.programs[0])
+	return &logfile.Class{
+		IsOfCluster:  !isOfSystem && p.kind != kindClientGone || containsAny(p.text, "corosync", "Corosync", "pacemaker", "Pacemaker"),
+		IsFlood:      p.isFlood(),
+		IsPersistent: p.isPersistent(),
+		IsDistinct:   slices.Contains([]Kind{kindLinkDown, kindLinkUp, kindMembers}, p.kind),
+		IsNeeded:     slices.Contains([]Kind{kindStart, kindJoined, kindLeft, kindQuorumGained}, p.kind), // or failures would never end
+	}
 }
 
 // isFrom reports whether the program logs such a line. In corosync's log file, a line may name no program.
 func (p *pattern) isFrom(program string) bool {
-	return slices.Contains(p.programs, program) || program == "" && p.programs[0] != ownProgram
+	return slices.Contains(p.programs, program) || program == "" && p.programs[0] != logfile.OwnProgram
 }
 
 func patternsOf(program string) (all []*pattern) {
@@ -362,7 +360,7 @@ type filter struct {
 func newFilter() filter {
 	var texts, floods, matches []string
 	for _, p := range nodePatterns {
-		if p.isFrom(ownProgram) {
+		if p.isFrom(logfile.OwnProgram) {
 			continue
 		}
 		texts = append(texts, p.text)

@@ -1,6 +1,10 @@
 package events
 
-import "slices"
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/logfile"
+)
 
 // These kinds are looked for only in files.
 const (
@@ -15,12 +19,18 @@ const (
 	kindNoArbiter      Kind = "arbiter-start-failed"
 	kindClientLost     Kind = "corosync-lost"
 	kindResourceFailed Kind = "resource-failed"
+	kindNoCorosync     Kind = "corosync-unreachable"
+	kindWaiting        Kind = "wait-for-all"
+	kindSilentClient   Kind = "arbiter-client-silent"
+	kindClientGone     Kind = "arbiter-client-gone"
+	kindDeviceFailed   Kind = "fence-device-failed" // the target
+	kindLineCut        Kind = "line-cut"
 	kindError          Kind = "error"
 	kindWarning        Kind = "warning"
 )
 
 var (
-	agents    = []string{"an agent"} // of a resource or a fence device: see programName
+	agents    = []string{logfile.AnyAgent}
 	coreDumps = []string{"systemd-coredump", "abrt-hook-ccpp"}
 	dlm       = []string{"dlm_controld"}
 	clients   = slices.Concat(daemons, pmxcfs, qdevice, sbd)
@@ -39,6 +49,8 @@ var filePatterns = []pattern{
 	{kindSyncLeft, corosync, "] Sync left[", re(`left\[\d+\]:(?P<each>(?: \d+)+)`)},
 	{kindNoLinks, corosync, " has no active links", re(`host: (?P<peer>\d+) has no`)},
 	{kindBestLink, corosync, " best link: ", re(`host: (?P<peer>\d+) \S+ best link: (?P<link>\d)`)},
+	{kindWaiting, corosync, "Waiting for all cluster members", nil},
+	{kindLineCut, ownLines, logfile.TextLineCut, nil},
 	{kindPeerLost, daemons, "state is now lost", peerState},
 	{kindPeerLost, pacemaker, "Stonith/shutdown of ", re(`of (?:node )?(?P<name>\S+) (?:was )?not`)},
 	{kindPeerLost, pacemaker, "Our DC node (", re(`node \((?P<name>[^)]+)\) left`)},
@@ -78,13 +90,15 @@ var filePatterns = []pattern{
 	{kindFenceFailed, pacemaker, "Operation reboot of ", fenceFailure},
 	{kindFenceFailed, pacemaker, "Operation off of ", fenceFailure},
 	{kindFenceFailed, pacemaker, ", giving up", re(`to fence (?P<name>[^ ,]+)(?: \(\d+\))?, giving up`)},
+	{kindDeviceFailed, pacemaker, " returned", re(`'(?:reboot|off)' .*(?:targeting|host) '?(?P<name>\S+) (?:using|with device) ` +
+		`'?(?P<detail>[^' ]+)'? returned:? -?[1-9]`)},
 	{kindStopFailed, pacemaker, "_stop_0) on ", re(`\((?P<detail>\S+)_stop_0\) on (?P<name>\S+) failed`)},
 	{kindStopFailed, pacemaker, "_stop_0 on ", re(`\((?P<detail>\S+)_stop_0 on (?P<name>[^)]+)\): expected 'ok' but got`)},
 	{kindStopFailed, pacemaker, "_stop_0: ", re(`Operation (?P<detail>\S+)_stop_0: (?:Timed Out|unknown error) \(node=(?P<name>[^,]+)`)},
 	{kindResourceFailed, pacemaker, "Result of start operation for ", actionFailed},
 	{kindResourceFailed, pacemaker, "Result of promote operation for ", actionFailed},
 	{kindResourceFailed, pacemaker, "Result of monitor operation for ", actionFailed},
-	{kindResourceFailed, pacemaker, " but got '", re(`_(?:start_0|promote_0|monitor_[1-9]\d*) on `)},
+	{kindResourceFailed, pacemaker, " but got '", re(`(?P<detail>[^ (]*)_(?:start_0|promote_0|monitor_[1-9]\d*) on (?P<name>\w\S*)?`)},
 	{kindResourceFailed, pveHA, "unable to start service", nil},
 	{kindResourceFailed, pveHA, " failed (exit code ", nil},
 	{kindResourceFailed, pveHA, "' to 'error'", nil},
@@ -101,6 +115,8 @@ var filePatterns = []pattern{
 	{kindNoArbiter, systemd, "Failed to start corosync-qnetd.service", nil},
 	{kindRefused, qnetd, "Sending error reply", nil},
 	{kindRefused, qnetd, "Unhandled error when reading from client", nil},
+	{kindSilentClient, qnetd, "doesn't sent any message", re(`(?:Client (?P<detail>\S+) )?doesn't .* message(?: during (?P<ms>\d{1,9})ms)?`)},
+	{kindClientGone, qnetd, ") disconnect", re(`(?P<detail>cluster \S+, node_id \d+)`)},
 	{kindDaemonDied, systemd, "pacemaker.service: Main process exited", re(`code=(?:killed|dumped)`)},
 	{kindWatchdog, pveHA, textNotStopped, nil},
 
@@ -109,11 +125,12 @@ var filePatterns = []pattern{
 	{kindClientLost, clients, "Lost connection to corosync", nil},
 	{kindClientLost, clients, "_dispatch failed", nil},
 	{kindClientLost, clients, "Can't dispatch ", nil},
+	{kindNoCorosync, daemons, "Could not connect to ", re(`to (?:the )?(?:[Cc]orosync|CPG|Cluster (?:Configuration|Process))`)},
 
 	// corosync.log has the level before the tag. In syslog, corosync, its quorum device, Proxmox VE's HA and dlm have none.
-	{kindError, corosync, "error   [", subsystem},
-	{kindError, corosync, "error [", subsystem},
-	{kindError, corosync, "crit    [", subsystem},
+	{kindError, corosync, "error   [", logfile.Subsystem},
+	{kindError, corosync, "error [", logfile.Subsystem},
+	{kindError, corosync, "crit    [", logfile.Subsystem},
 	{kindError, corosync, "Can't initialize ", nil},
 	{kindError, corosync, "Could not initialize ", nil},
 	{kindError, corosync, "failed to initialize", nil},
@@ -170,7 +187,6 @@ var filePatterns = []pattern{
 	{kindWarning, corosync, "The token was lost in the ", nil},
 	{kindWarning, corosync, "The consensus timeout expired", nil},
 	{kindWarning, corosync, "waiting for quorum device", nil},
-	{kindWarning, corosync, "Waiting for all cluster members", nil},
 	{kindWarning, corosync, "quorum lost, blocking activity", nil},
 	{kindWarning, corosync, "Incrementing problem counter", nil},
 	{kindWarning, corosync, "Invalid packet data", nil},
@@ -180,7 +196,6 @@ var filePatterns = []pattern{
 	{kindWarning, corosync, "Received message corrupted", nil},
 	{kindWarning, corosync, "Denied connection", nil},
 	{kindWarning, corosync, "Unknown node -> we will not deliver", nil},
-	{kindWarning, qnetd, "doesn't sent any message", nil},
 	{kindWarning, corosync, "downlist left_list: ", re(`list: [1-9]`)},
 	{kindWarning, sbd, "health check: UNHEALTHY", nil},
 	{kindWarning, daemons, "uorum lost", nil},
@@ -196,21 +211,21 @@ var filePatterns = []pattern{
 	{kindWarning, pveHA, "=> wait_for_quorum", re(`change (?:slave|master|lost_manager_lock) =>`)},
 
 	// corosync and knet have hundreds of rare errors. Nearly all have one of these words.
-	{kindWarning, corosync, "Unable to ", subsystem},
-	{kindWarning, corosync, "unable to ", subsystem},
-	{kindWarning, corosync, "Could not ", subsystem},
-	{kindWarning, corosync, "Couldn't ", subsystem},
-	{kindWarning, corosync, "Cannot ", subsystem},
-	{kindWarning, corosync, "cannot ", subsystem},
-	{kindWarning, corosync, "Can't ", subsystem},
-	{kindWarning, corosync, "can't ", subsystem},
-	{kindWarning, corosync, "Failed to ", subsystem},
-	{kindWarning, corosync, "failed to ", subsystem},
-	{kindWarning, corosync, "Failure to ", subsystem},
-	{kindWarning, corosync, " failed", subsystem},
-	{kindWarning, corosync, "Ignoring ", subsystem},
-	{kindWarning, corosync, "Discarding", subsystem},
-	{kindWarning, corosync, " error :", subsystem},
+	{kindWarning, corosync, "Unable to ", logfile.Subsystem},
+	{kindWarning, corosync, "unable to ", logfile.Subsystem},
+	{kindWarning, corosync, "Could not ", logfile.Subsystem},
+	{kindWarning, corosync, "Couldn't ", logfile.Subsystem},
+	{kindWarning, corosync, "Cannot ", logfile.Subsystem},
+	{kindWarning, corosync, "cannot ", logfile.Subsystem},
+	{kindWarning, corosync, "Can't ", logfile.Subsystem},
+	{kindWarning, corosync, "can't ", logfile.Subsystem},
+	{kindWarning, corosync, "Failed to ", logfile.Subsystem},
+	{kindWarning, corosync, "failed to ", logfile.Subsystem},
+	{kindWarning, corosync, "Failure to ", logfile.Subsystem},
+	{kindWarning, corosync, " failed", logfile.Subsystem},
+	{kindWarning, corosync, "Ignoring ", logfile.Subsystem},
+	{kindWarning, corosync, "Discarding", logfile.Subsystem},
+	{kindWarning, corosync, " error :", logfile.Subsystem},
 
 	{kindWarning, withLevels, "warning: ", nil},
 	{kindWarning, withLevels, "WARNING: ", nil},
@@ -220,5 +235,5 @@ var filePatterns = []pattern{
 var (
 	fenceFailure = re(`(?:targeting|of) (?P<name>\S+) (?:by|on) .+ for \S+: (?:[Ee]rror|No |Timer|Generic|Connection|Operation)`)
 	unitFailed   = re(`(?i)timed out|failed|repeated too quickly|status=[1-9]`)
-	actionFailed = re(`operation for \S+ on \S+: (?:[Ee]rror|Timed|[Nn]ot |[1-79] )`)
+	actionFailed = re(`operation for (?P<detail>\S+) on \S+: (?:[Ee]rror|Timed|[Nn]ot |[1-79] )`)
 )

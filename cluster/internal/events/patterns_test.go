@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // readLines reads lines of the host a, one second apart.
@@ -93,7 +95,7 @@ func TestLinesThatMeanTroubleButConvictNobody(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			_, message, _ := strings.Cut(line, ": ")
-			expect(t, readLines(t, line), "unknown []", messageOf(message))
+			expect(t, readLines(t, line), "unknown []", logfile.MessageOf(message))
 		})
 	}
 }

@@ -77,7 +77,10 @@ func (a *analysis) timesWithoutQuorum() []Span {
 		}
 		gaps += c.gaps
 		if len(reasons) == len(a.nodes) && gaps <= mostGaps && i+1 < len(changes) {
-			spans = append(spans, Span{c.time, changes[i+1].time})
+			if len(spans) == 0 || spans[len(spans)-1].End.Before(c.time) {
+				spans = append(spans, Span{Start: c.time})
+			}
+			spans[len(spans)-1].End = changes[i+1].time
 		}
 	}
 	return spans
@@ -93,11 +96,13 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	if f.cause == Arbiter {
 		end = end.Add(retryTime)
 	}
+	var last Span
 	for _, s := range noQuorum[sort.Search(len(noQuorum), func(i int) bool { return noQuorum[i].End.After(f.start) }):] {
 		if !s.Start.Before(end) {
 			break
 		}
 		f.noQuorum += earlier(s.End, end).Sub(later(s.Start, f.start))
+		last = s
 	}
 	if f.noQuorum < noise {
 		f.noQuorum = 0
@@ -108,20 +113,49 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 		isCutShort := a.isFromFiles && a.own(node, kindMembers, f.noticed.Add(-slack), never).first() == nil
 		return slices.Contains(f.nodes, node) || own != nil && own.cause == Network || isCutShort
 	})
-	sentence := ""
 	switch {
+	case f.noQuorum > 0 && !last.End.Before(a.now):
+		f.effects = append(f.effects, "The cluster had no quorum from "+later(last.Start, f.start).Format(time.TimeOnly)+" on.")
 	case f.noQuorum > 0:
-		sentence = "The cluster had no quorum for " + describeDuration(f.noQuorum) + "."
+		f.effects = append(f.effects, "The cluster had no quorum for "+describeDuration(f.noQuorum)+".")
 	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
-		sentence = nameOthers(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) })) + " lost quorum."
+		f.effects = append(f.effects, nameOthers(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) }))+" lost quorum.")
 	case len(stayed) > 0:
-		sentence = nameOthers(stayed) + " kept quorum."
+		f.effects = append(f.effects, nameOthers(stayed)+" kept quorum.")
 	case f.what != whatPathCut && !f.isTrouble && f.cause == Network && len(f.nodes) > 1 && !slices.ContainsFunc(f.nodes, lacksQuorum):
-		sentence = "Each side kept quorum: without fencing, that is a split brain."
-	default:
-		return
+		f.effects = append(f.effects, "Each side kept quorum: without fencing, that is a split brain.")
 	}
-	f.effects = append(f.effects, sentence)
+}
+
+// withWaitsForAll adds the times in which wait_for_all withheld quorum for longer than the nodes need to start.
+func (a *analysis) withWaitsForAll(all []*finding) []*finding {
+	sortByStart(all)
+	var waits []*finding
+	var end time.Time
+	for _, e := range a.all(kindWaiting) {
+		if !e.Time.After(end) { // each node logs it with each membership
+			continue
+		}
+		f := &finding{cause: Unknown, affected: a.nodes, start: e.Time, advice: "see why the missing nodes did not start or were not reached"}
+		f.end = a.firstOf(e.Node, e.Time, never, kindQuorumGained, kindStop, kindExit, kindLogEnd, kindStart)
+		end = cmp.Or(f.end, a.now)
+		if f.noQuorum = end.Sub(e.Time); f.noQuorum < joinTime || len(a.around(all, Span{end, end})) > 0 {
+			continue
+		}
+		f.cite(a.own(e.Node, kindWaiting, e.Time, end).last())
+		until := " on"
+		if !f.end.IsZero() {
+			until = " to " + end.Format(time.TimeOnly)
+		}
+		for _, joined := range a.own(e.Node, kindJoined, justAfter(f.evidence[0].Time), end) {
+			f.nodes = sortedSet(append(f.nodes, joined.Peer))
+			f.cite(joined)
+		}
+		f.what = "The cluster had no quorum from " + e.Time.Format(time.TimeOnly) + until + ": with wait_for_all, it waited for " +
+			cmp.Or(problem.AndList(f.nodes), "all nodes")
+		waits = append(waits, f)
+	}
+	return append(all, waits...)
 }
 
 // nameOthers names a few nodes, and counts more.

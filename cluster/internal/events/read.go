@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 )
 
 const (
@@ -44,7 +45,7 @@ func Read(ctx context.Context, v *view.View, nodes map[string]node.Node, s Spec)
 	if s.Nodes, err = c.resolve(v, s.Nodes); err != nil {
 		return nil, err
 	}
-	return tell(c, logs, s), nil
+	return tell(c, parseAll(c, logs), s), nil
 }
 
 func (s Spec) withDefaults(now time.Time) Spec {
@@ -122,11 +123,9 @@ type cluster struct {
 	isFromFiles bool
 }
 
-func newCluster(v *view.View, logs []*nodeLog, now time.Time) *cluster {
-	conf := v.EffectiveConfig()
+func clusterOf(conf corosyncconf.Config, logs []*nodeLog, now time.Time) *cluster {
 	c := &cluster{names: nodeNames{}, links: conf.Links(), gaps: map[string][]Gap{}, now: now}
 	c.token = time.Duration(max(conf.TokenTimeout(), 1000)) * time.Millisecond
-	c.isRingByID = conf.Totem.Transport == "knet"
 	if conf.Quorum.Device != nil {
 		c.arbiter = clean(conf.Quorum.Device.Host)
 	}
@@ -134,6 +133,12 @@ func newCluster(v *view.View, logs []*nodeLog, now time.Time) *cluster {
 		c.nodes, c.gaps[l.node] = append(c.nodes, l.node), l.gaps
 		maps.Copy(c.names, l.names)
 	}
+	return c
+}
+
+func newCluster(v *view.View, logs []*nodeLog, now time.Time) *cluster {
+	c := clusterOf(v.EffectiveConfig(), logs, now)
+	c.isRingByID = v.EffectiveConfig().Totem.Transport == "knet"
 	for _, n := range v.Nodes {
 		if n.Conf != nil {
 			c.names[strconv.FormatUint(uint64(n.Conf.ID), 10)] = n.Name
@@ -156,20 +161,9 @@ func (c *cluster) resolve(v *view.View, asked []string) ([]string, error) {
 }
 
 // tell returns the history that the logs tell.
-func tell(c *cluster, logs []*nodeLog, s Spec) *History {
-	entries := parseAll(c, logs)
-	h := &History{Since: s.Since, Until: s.Until, Events: s.events(entries), Gaps: s.gaps(c)}
-	h.Incidents = c.incidents(asSeries(s.findings(explain(c, entries))))
-	return h
-}
-
-// parseAll returns the events of all logs, oldest first.
-func parseAll(c *cluster, logs []*nodeLog) []*entry {
-	var clocks []*clock
-	for _, l := range logs {
-		clocks = append(clocks, &clock{skew: l.skew, entries: parse(l.node, l.lines, c.names)})
-	}
-	return align(clocks)
+func tell(c *cluster, entries []*entry, s Spec) *History {
+	incidents := c.incidents(asSeries(s.findings(explain(c, entries))))
+	return &History{Since: s.Since, Until: s.Until, Incidents: incidents, Events: s.events(entries), Gaps: s.gaps(c)}
 }
 
 func (s Spec) isAbout(nodes ...string) bool {
@@ -198,6 +192,7 @@ func (s Spec) gaps(c *cluster) []Gap {
 	for _, name := range c.nodes {
 		for _, g := range c.gaps[name] {
 			if g.From, g.To = later(g.From, s.Since), earlier(g.To, s.Until); g.From.Before(g.To) {
+				g.Node = name
 				gaps = append(gaps, g)
 			}
 		}

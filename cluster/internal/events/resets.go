@@ -5,9 +5,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 const whatWatchdog = "{nodes} {was} reset by the watchdog{when}"
+
+// ReasonBreaksOff is the reason of a Gap that is also an Incident, since the machine has booted in it.
+const ReasonBreaksOff = "its log breaks off, and goes on with a boot"
 
 // logEnd follows the last line of a boot.
 func (o *outages) logEnd(e *entry) {
@@ -28,14 +33,11 @@ func (o *outages) logEnd(e *entry) {
 // endsInOrder reports whether a log without a line about a shutdown ends with one all the same. A syslog file ends when
 // its daemon is stopped, and corosync's own when corosync is.
 func (o *outages) endsInOrder(end, armed *entry) bool {
-	if o.own(o.node, kindLoggerEnd, end.Time.Add(-2*slack), end.Time).first() != nil {
-		return true
-	}
 	isStopped := len(o.down) > 0 && o.latest.cause == Stopped && end.Time.Sub(o.latest.start) < shutdownTime
-	if isStopped && o.poweroffBefore(end.Time) != nil {
+	if o.has(o.node, end.Time.Add(-2*slack), end.Time, kindLoggerEnd) || isStopped && o.poweroffBefore(end.Time) != nil {
 		return true
 	}
-	return isStopped && strings.HasPrefix(end.Message, textFileEnd) && armed == nil && !o.isFencedByDevice(o.latest.start, end)
+	return isStopped && strings.HasPrefix(end.Message, logfile.TextFileEnd) && armed == nil && !o.isFencedByDevice(o.latest.start, end)
 }
 
 // reset follows a log that ends without a shutdown and without a last warning.
@@ -51,6 +53,8 @@ func (o *outages) reset(end, armed *entry) {
 		f = o.begin(end, Unknown, "The log of {nodes} breaks off, and goes on with a boot")
 		f.addEffect("Lines may be missing, so it does not show whether that was a reboot, a reset or a power failure.")
 		f.advice = "add the complete log of that time, and those of the other nodes"
+		boot := o.firstOf(o.node, end.Time, never, kindBoot)
+		o.gaps[o.node] = append(o.gaps[o.node], Gap{From: end.Time, To: cmp.Or(boot, o.now), Reason: ReasonBreaksOff})
 	case armed != nil:
 		f = o.begin(end, Unknown, "The log of {nodes} ends without a shutdown{when}, while the watchdog was armed")
 		f.addEffect("Possible causes: a reset by the watchdog, whose last warning seldom reaches the disk; a kernel panic; a power failure.")
@@ -75,7 +79,7 @@ func (o *outages) mayLackLines(end *entry) bool {
 	until := o.own(o.node, kindBoot, end.Time, never).first().at()
 	// A program has seen corosync end, but the log does not have that end.
 	isFiltered := len(o.down) == 0 && o.own(o.node, kindClientLost, end.Time.Add(-shutdownTime), end.Time).first() != nil
-	if end.Message == textCutOff {
+	if end.Message == logfile.TextCutOff {
 		until = earlier(until, end.Time.Add(longSilence))
 	} else if !o.isFromFiles || until.Sub(end.Time) < longSilence && !isFiltered {
 		return false
@@ -133,12 +137,8 @@ func (o *outages) watchdogWarning(end *entry) *entry {
 		return warning
 	}
 	hint := o.own(o.node, kindSBDUnhealthy, from, end.Time).last()
-	if hint == nil {
-		return nil
-	}
-	hasRecovered := slices.ContainsFunc(o.own(o.node, kindSBDHealthy, hint.Time, end.Time),
-		func(e *entry) bool { return e.detail == hint.detail })
-	if hasRecovered || o.isFencedByDevice(hint.Time, end) {
+	isRecovery := func(e *entry) bool { return e.detail == hint.detail }
+	if hint == nil || len(o.own(o.node, kindSBDHealthy, hint.Time, end.Time).where(isRecovery)) > 0 || o.isFencedByDevice(hint.Time, end) {
 		return nil
 	}
 	return hint
@@ -172,7 +172,7 @@ func (o *outages) lastWords(e *entry) {
 	switch {
 	case strings.Contains(e.Message, textPanic):
 		o.begin(e, PowerOrReset, "The kernel of {nodes} panicked{when}").advice = "see the lines after the panic, and /var/crash on " + o.node
-	case strings.Contains(e.Message, textRebooting) && !o.hasEvent(o.node, e.Time.Add(-watchdogTime), justBefore(e.Time)):
+	case strings.Contains(e.Message, textRebooting) && !o.has(o.node, e.Time.Add(-watchdogTime), justBefore(e.Time), anyone):
 		// sbd says the same when another node has fenced this one.
 	case containsAny(e.Message, finalWarnings...) && o.watchdogWarning(e) != nil:
 		o.begin(e, Watchdog, whatWatchdog)

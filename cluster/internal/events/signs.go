@@ -1,9 +1,11 @@
 package events
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/problem"
 )
 
@@ -23,7 +25,8 @@ var signsOfTrouble = []struct {
 	{kindNoLinks, "a node without links", false}, {kindCarrierDown, "a NIC that lost its link", false},
 	{kindSelfFence, "a wait for a node to fence itself", false}, {kindRecovered, "a guest that was recovered", false},
 	{kindOutOfMemory, "an OOM kill", false}, {kindStall, "a stall of the kernel", false},
-	{kindError, "errors", true}, {kindWarning, "warnings", false},
+	{kindNoCorosync, "programs that could not connect to corosync", true}, {kindDeviceFailed, "a fence device that failed", true},
+	{kindWaiting, "a wait for all nodes", false}, {kindError, "errors", true}, {kindWarning, "warnings", false},
 }
 
 // withSigns adds what log files show of trouble, but no rule explains.
@@ -43,9 +46,9 @@ func (a *analysis) withSigns(all []*finding) []*finding {
 		}
 	}
 	var added []*finding
-	for _, ep := range episodesOf(serious) {
+	for _, ep := range episodesOf(logfile.FloodPause, serious) {
 		// Errors also lead up to a failure, and come with the recovery from it.
-		if len(a.around(all, &episode{Span: Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)}})) == 0 {
+		if len(a.around(all, Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)})) == 0 {
 			added = append(added, a.signsWithin(Span{ep.Start.Add(-joinTime), ep.End.Add(joinTime)}))
 		}
 	}
@@ -53,7 +56,7 @@ func (a *analysis) withSigns(all []*finding) []*finding {
 		return append(all, added...)
 	}
 	f := a.signsWithin(Span{})
-	if joined := found(a.all(kindJoined)).last(); joined != nil && a.own(anyone, kindMembers, joined.Time.Add(-slack), never).first() == nil {
+	if joined := a.all(kindJoined).last(); joined != nil && a.own(anyone, kindMembers, joined.Time.Add(-slack), never).first() == nil {
 		f.start, f.end = earlier(f.start, joined.Time), later(f.end, joined.Time)
 		f.addEffect("They end before a new membership is synchronized.")
 		f.cite(joined)
@@ -79,7 +82,17 @@ func (a *analysis) signsWithin(s Span) *finding {
 			f.cite(list.first())
 		}
 	}
-	if len(names) > 0 {
+	switch first := found(f.evidence).first(); {
+	case first == nil:
+	case first.Kind == kindResourceFailed && first.detail != "":
+		where := cmp.Or(first.Peer, first.Node)
+		f.what = "The resource " + first.detail + " failed on " + where + "{when}"
+		f.advice = "see the log of " + first.detail + " on " + where + "; after the repair, run crm_resource --cleanup"
+		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
+	case first.Kind == kindNoCorosync:
+		f.what, f.nodes, f.evidence = "Pacemaker on {nodes} could not connect to corosync{when}", []string{first.Node}, f.evidence[:1]
+		f.advice = "see whether corosync runs; on {nodes}: journalctl -u corosync"
+	default:
 		f.addEffect("They have " + problem.AndList(names) + ".")
 	}
 	if len(a.signsOfKind(kindRetransmit, s)) > 0 {
@@ -91,17 +104,15 @@ func (a *analysis) signsWithin(s Span) *finding {
 // signsOfKind returns the events of a kind within a time, without those that a successful start brings with it.
 func (a *analysis) signsOfKind(kind Kind, s Span) found {
 	return slices.DeleteFunc(slices.Clone(a.own(anyone, kind, s.Start, s.End)), func(e *entry) bool {
-		isUsual := kind == kindNoLinks || kind == kindQuorumLost || kind == kindWarning || kind == kindError && e.program == pmxcfs[0]
+		isUsual := slices.Contains([]Kind{kindNoLinks, kindQuorumLost, kindWaiting, kindNoCorosync, kindWarning}, kind) ||
+			kind == kindError && e.program == pmxcfs[0]
 		return isUsual && a.isJoining(e.Node, e.Time)
 	})
 }
 
 // isJoining reports whether corosync was starting on a node at about a time, and then met other nodes.
 func (a *analysis) isJoining(node string, t time.Time) bool {
-	started := a.own(node, kindStart, t.Add(-joinTime), t.Add(restartTime)).last()
-	if started == nil {
-		return false
-	}
-	members := a.own(node, kindMembers, started.Time, started.Time.Add(joinTime)).last()
+	started := a.own(node, kindStart, t.Add(-joinTime), t.Add(restartTime)).last().at()
+	members := a.own(node, kindMembers, started, started.Add(joinTime)).last()
 	return members != nil && members.count > 1
 }

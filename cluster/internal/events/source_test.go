@@ -19,7 +19,7 @@ func TestAFloodLeavesTheIncidentBeforeIt(t *testing.T) {
 		t.Run(row.message, func(t *testing.T) {
 			text := []byte(caseText(t, "one-path-cut"))
 			at := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-			for range maxCost / lineCost {
+			for range tooManyLines {
 				at = at.Add(time.Second)
 				text = append(at.AppendFormat(text, time.RFC3339), " elm1 "+row.message+"\n"...)
 			}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 func pathCutIn(t *testing.T, layout string) (text string) {
@@ -18,13 +20,15 @@ func pathCutIn(t *testing.T, layout string) (text string) {
 func TestOtherTimeFormats(t *testing.T) {
 	local := time.Date(2026, 3, 2, 10, 14, 0, 0, time.Local)
 	for layout, start := range map[string]time.Time{
-		"2006-01-02 15:04:05 -0700": time.Date(2026, 3, 2, 9, 14, 0, 0, time.UTC),
-		"2006-01-02 15:04:05 UTC":   time.Date(2026, 3, 2, 10, 14, 0, 0, time.UTC),
-		"2006-01-02 15:04:05 MST":   local,
-		"Jan _2 15:04:05 2006":      local,
-		time.ANSIC:                  local,
-		time.UnixDate:               local,
-		"02.01.2006 15:04:05":       local,
+		"2006-01-02 15:04:05 -0700":    time.Date(2026, 3, 2, 9, 14, 0, 0, time.UTC),
+		"2006-01-02 15:04:05 UTC":      time.Date(2026, 3, 2, 10, 14, 0, 0, time.UTC),
+		"2006-01-02 15:04:05 MST":      time.Date(2026, 3, 2, 9, 14, 0, 0, time.UTC),
+		"Jan _2 15:04:05 2006":         local,
+		"Mon Jan _2 15:04:05 CST 2006": local,
+		"2006-01-02 15:04:05 CST":      local,
+		time.ANSIC:                     local,
+		time.UnixDate:                  time.Date(2026, 3, 2, 9, 14, 0, 0, time.UTC),
+		"02.01.2006 15:04:05":          local,
 	} {
 		t.Run(layout, func(t *testing.T) {
 			h := readText(t, pathCutIn(t, layout))
@@ -39,7 +43,7 @@ func TestOtherTimeFormats(t *testing.T) {
 func TestTimesThatAreNotUnderstood(t *testing.T) {
 	const want = "is not understood"
 	for _, layout := range []string{"[  405.000000]", "01/02/06 15:04:05"} {
-		text := pathCutIn(t, layout) + strings.Repeat("\n", pasteSize)
+		text := pathCutIn(t, layout) + strings.Repeat("\n", logfile.PasteSize)
 		_, err := ReadFiles(t.Context(), Files{Paths: []string{"-"}, Stdin: strings.NewReader(text)}, Spec{})
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s alone: got %v", layout, err)

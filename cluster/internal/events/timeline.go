@@ -6,15 +6,12 @@ import (
 	"time"
 )
 
-// anyone stands for any node or peer in a lookup.
+// anyone stands for any node, kind or peer in a lookup.
 const anyone = "\x00"
 
 // timeline finds events by node, kind, peer and time. Lookups take logarithmic time, so that the rules take about
 // linear time however dense the events are.
-type timeline struct {
-	byNode map[string][]*entry
-	byKey  map[lookup][]*entry
-}
+type timeline map[lookup]found
 
 type lookup struct {
 	node string
@@ -22,23 +19,23 @@ type lookup struct {
 	peer string
 }
 
-func newTimeline(entries []*entry) *timeline {
-	t := &timeline{map[string][]*entry{}, map[lookup][]*entry{}}
+func newTimeline(entries []*entry) timeline {
+	t := timeline{}
 	for _, e := range entries {
-		t.byNode[e.Node] = append(t.byNode[e.Node], e)
-		for _, k := range []lookup{{e.Node, e.Kind, e.Peer}, {e.Node, e.Kind, anyone}, {anyone, e.Kind, e.Peer}, {anyone, e.Kind, anyone}} {
-			t.byKey[k] = append(t.byKey[k], e)
+		for _, k := range []lookup{{e.Node, e.Kind, e.Peer}, {e.Node, e.Kind, anyone}, {e.Node, anyone, anyone},
+			{anyone, e.Kind, e.Peer}, {anyone, e.Kind, anyone}} {
+			t[k] = append(t[k], e)
 		}
 	}
 	return t
 }
 
 // all returns the events of a kind, on all nodes.
-func (t *timeline) all(kind Kind) []*entry { return t.byKey[lookup{anyone, kind, anyone}] }
+func (t timeline) all(kind Kind) found { return t[lookup{anyone, kind, anyone}] }
 
 // find returns the events between two times, both included. A zero time sets no limit.
-func (t *timeline) find(node string, kind Kind, peer string, from, to time.Time) found {
-	list := t.byKey[lookup{node, kind, peer}]
+func (t timeline) find(node string, kind Kind, peer string, from, to time.Time) found {
+	list := t[lookup{node, kind, peer}]
 	list = list[sort.Search(len(list), func(i int) bool { return !list[i].Time.Before(from) }):]
 	if to.IsZero() {
 		return list
@@ -47,15 +44,21 @@ func (t *timeline) find(node string, kind Kind, peer string, from, to time.Time)
 }
 
 // own returns events of a node, whatever their peer.
-func (t *timeline) own(node string, kind Kind, from, to time.Time) found {
+func (t timeline) own(node string, kind Kind, from, to time.Time) found {
 	return t.find(node, kind, anyone, from, to)
 }
 
-// hasEvent reports whether a node has logged any event between two times.
-func (t *timeline) hasEvent(node string, from, to time.Time) bool {
-	list := t.byNode[node]
-	i := sort.Search(len(list), func(i int) bool { return !list[i].Time.Before(from) })
-	return i < len(list) && !list[i].Time.After(to)
+// firstOf returns the time of a node's first event of one of the kinds between two times, or zero.
+func (t timeline) firstOf(node string, from, to time.Time, kinds ...Kind) (first time.Time) {
+	for _, kind := range kinds {
+		first = earlier(first, t.own(node, kind, from, to).first().at())
+	}
+	return first
+}
+
+// has reports whether a node has logged an event of one of the kinds between two times.
+func (t timeline) has(node string, from, to time.Time, kinds ...Kind) bool {
+	return !t.firstOf(node, from, to, kinds...).IsZero()
 }
 
 // found is a list of events, oldest first.
@@ -77,9 +80,14 @@ func (f found) last() *entry {
 	return f[len(f)-1]
 }
 
+// where returns the events that fit.
+func (f found) where(fits func(*entry) bool) found {
+	return slices.DeleteFunc(slices.Clone(f), func(e *entry) bool { return !fits(e) })
+}
+
 // withText returns the events whose message contains one of the texts.
 func (f found) withText(texts ...string) found {
-	return slices.DeleteFunc(slices.Clone(f), func(e *entry) bool { return !containsAny(e.Message, texts...) })
+	return f.where(func(e *entry) bool { return containsAny(e.Message, texts...) })
 }
 
 // at returns the time of an event, or zero for nil.

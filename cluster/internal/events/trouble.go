@@ -5,22 +5,24 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // episode is a stretch of time in which nodes complained about the same again and again.
 type episode struct {
 	Span
-	entries []*entry
+	entries found
 	lines   int // that the entries stand for
 }
 
-// episodesOf returns the episodes in events of the same sort, oldest first.
-func episodesOf(lists ...[]*entry) []*episode {
+// episodesOf returns the episodes in events of the same sort, oldest first. A longer pause separates two.
+func episodesOf(pause time.Duration, lists ...found) []*episode {
 	entries := slices.Concat(lists...)
 	slices.SortStableFunc(entries, func(a, b *entry) int { return a.Time.Compare(b.Time) })
 	var all []*episode
 	for _, e := range entries {
-		if len(all) == 0 || e.Time.Sub(all[len(all)-1].End) > floodPause {
+		if len(all) == 0 || e.Time.Sub(all[len(all)-1].End) > pause {
 			all = append(all, &episode{Span: Span{e.Time, e.Time}})
 		}
 		last := all[len(all)-1]
@@ -30,7 +32,7 @@ func episodesOf(lists ...[]*entry) []*episode {
 }
 
 func (ep *episode) of(kind Kind) found {
-	return slices.DeleteFunc(slices.Clone(ep.entries), func(e *entry) bool { return e.Kind != kind })
+	return ep.entries.where(func(e *entry) bool { return e.Kind == kind })
 }
 
 // loggers returns the nodes whose logs have the events.
@@ -45,15 +47,21 @@ func (f found) loggers() []string {
 // quietTime is how long nobody must have complained for trouble to be over. knet probes the MTU every 30 s.
 const quietTime = 45 * time.Second
 
+func (ep *episode) finding(cause Cause, what, advice string) *finding {
+	f := &finding{cause: cause, what: what, advice: advice, start: ep.Start, end: ep.End, affected: ep.entries.loggers()}
+	f.cite(ep.entries...)
+	return f
+}
+
 func (a *analysis) newTrouble(ep *episode, cause Cause, what string) *finding {
-	f := &finding{cause: cause, what: what, start: ep.Start, end: ep.End, affected: found(ep.entries).loggers(), isTrouble: true}
+	f := ep.finding(cause, what, "")
+	f.isTrouble = true
 	if length := ep.End.Sub(ep.Start); length >= time.Second {
 		f.length = length
 	}
 	if !a.isFromFiles && a.now.Sub(ep.End) < quietTime && !slices.Contains(momentaryKinds, ep.entries[0].Kind) {
 		f.end = never
 	}
-	f.cite(ep.entries...)
 	return f
 }
 
@@ -146,10 +154,10 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 		var trouble []*finding
 		lines := a.all(c.kind)
 		if texts := complaintTexts[c.kind]; texts != nil {
-			lines = found(lines).withText(texts...)
+			lines = lines.withText(texts...)
 		}
-		for _, ep := range episodesOf(lines) {
-			if f := a.explainComplaint(c, ep, a.around(all, ep)); f != nil {
+		for _, ep := range episodesOf(logfile.FloodPause, lines) {
+			if f := a.explainComplaint(c, ep, a.around(all, ep.Span)); f != nil {
 				trouble = append(trouble, f)
 			}
 		}
@@ -158,9 +166,9 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 	return all
 }
 
-// around returns the findings that overlap an episode, or nearly do.
-func (a *analysis) around(all byStart, ep *episode) []*finding {
-	from, to := ep.Start.Add(-a.detection()), ep.End.Add(a.detection())
+// around returns the findings that overlap a span, or nearly do.
+func (a *analysis) around(all byStart, s Span) []*finding {
+	from, to := s.Start.Add(-a.detection()), s.End.Add(a.detection())
 	first, _ := slices.BinarySearchFunc(all, from, func(f *finding, t time.Time) int { return f.start.Compare(t) })
 	var near []*finding
 	for _, f := range all[max(first-lookBack, 0):] {
@@ -181,7 +189,7 @@ func (a *analysis) explainComplaint(c complaint, ep *episode, near []*finding) *
 	if !isEnough || isDuringOperation && !c.isOwn || isWarmUp {
 		return nil
 	}
-	witnesses := found(ep.entries).loggers()
+	witnesses := ep.entries.loggers()
 	if slices.Contains(localKinds, c.kind) {
 		near = slices.DeleteFunc(near, func(f *finding) bool {
 			return !slices.ContainsFunc(f.nodes, func(node string) bool { return slices.Contains(witnesses, node) })

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/cluster/internal/logfile"
 )
 
 // repeated returns a line of a node for every ten seconds of a time.
@@ -51,8 +53,8 @@ func onNodes(t *testing.T, name string) *story {
 	for _, l := range caseLines(t, name) {
 		l.host, l.message = strings.Replace(l.host, "elm", "n", 1), strings.ReplaceAll(l.message, "elm", "n")
 		if strings.HasPrefix(l.message, "Linux version") {
-			text += formats["short-unix"](caseLine{last[l.host], l.host, ownProgram, "", textLogEnd})
-			l.program, l.message = ownProgram, textBoot
+			text += formats["short-unix"](caseLine{last[l.host], l.host, logfile.OwnProgram, "", logfile.TextLogEnd})
+			l.program, l.message = logfile.OwnProgram, logfile.TextBoot
 		}
 		text, last[l.host] = text+formats["short-unix"](l), l.time
 	}
@@ -119,7 +121,7 @@ func TestAFencedNodeWithoutItsJournal(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			s := newStory(row.lines + n3Leaves)
 			for _, l := range s.logs {
-				sortLines(l.lines)
+				logfile.Sort(l.lines)
 			}
 			s.logs[2].gaps = []Gap{{Node: "n3", From: time.Unix(0, 0), To: time.Unix(row.begins, 0)}}
 			expect(t, s.tell(Spec{}), row.want, row.says)
@@ -159,8 +161,8 @@ func TestEachPacketFilterIsOneIncident(t *testing.T) {
 			period := s.after(row.fault)
 			for _, l := range s.logs { // the faults came too soon after each other
 				l.lines = slices.DeleteFunc(l.lines, func(x line) bool {
-					isLeftOut := row.without != "" && strings.Contains(x.text, row.without)
-					return isLeftOut || !Span{period.Since, period.Until}.has(x.time) && !strings.Contains(x.text, "QUORUM")
+					isLeftOut := row.without != "" && strings.Contains(x.Text, row.without)
+					return isLeftOut || !Span{period.Since, period.Until}.has(x.Time) && !strings.Contains(x.Text, "QUORUM")
 				})
 			}
 			s.end, s.links = s.end.Add(time.Hour), []int{0, 1}

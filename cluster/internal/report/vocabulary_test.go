@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write words_clusterctl.txt again")
 var quotedPackages = []string{
 	"cluster/internal/ceph", "cluster/internal/companion", "cluster/internal/connect", "cluster/internal/doctor", "cluster/internal/events",
 	"cluster/internal/pacemaker", "cluster/internal/pve", "cluster/internal/status", "cluster/internal/view", "cluster/node",
-	"cluster/operation", "cluster/problem", "corosyncconf", "internal/crm", "internal/secret", "quorum", "ssh",
+	"cluster/internal/logfile", "cluster/operation", "cluster/problem", "corosyncconf", "internal/crm", "internal/secret", "quorum", "ssh",
 }
 
 // stringsOf returns the string literals in the code of a package.

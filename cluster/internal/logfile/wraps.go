@@ -1,9 +1,8 @@
-package events
+package logfile
 
 import (
 	"bytes"
 	"regexp"
-	"strings"
 )
 
 // wrappedLine is a log line with the lines after it that may be its rest. They may also be what somebody wrote about it.
@@ -29,8 +28,8 @@ func (w *wrappedLine) begin(text []byte, width int) {
 }
 
 var (
-	idListEnd = re(`(?:left|joined|message\. *failed|Members)(?:\[\d+\])?:[ \d]*$`)
-	onlyIDs   = re(`^[ \d]*(?:left:[ \d]*)?$`)
+	idListEnd = regexp.MustCompile(`(?:left|joined|message\. *failed|Members)(?:\[\d+\])?:[ \d]*$`)
+	onlyIDs   = regexp.MustCompile(`^[ \d]*(?:left:[ \d]*)?$`)
 )
 
 func (w *wrappedLine) endsWithIDs() bool {
@@ -58,12 +57,12 @@ func (w *wrappedLine) add(next []byte, width int) {
 	w.ends, w.width = append(w.ends, len(w.text)), width
 }
 
-// record joins the parts that are sure, and further ones only if the patterns then understand more.
-func (w *wrappedLine) record(s *searcher) record {
+// record joins the parts that are sure, and further ones only if the filter then understands more.
+func (w *wrappedLine) record(f *Filter) Record {
 	if len(w.ends) == 1 {
-		return parseRecord(w.text)
+		return f.parseRecord(w.text)
 	}
-	var best record
+	var best Record
 	var spaced []byte
 	most, from := -1, 0
 	for i, end := range w.ends {
@@ -72,36 +71,11 @@ func (w *wrappedLine) record(s *searcher) record {
 			continue
 		}
 		for _, text := range [][]byte{spaced, w.text[:end]} { // a mail program wraps in place of a space, a terminal within a word
-			r := parseRecord(text)
-			if count := countMatches(s, r); count > most {
+			r := f.parseRecord(text)
+			if count := f.Rate(r); count > most {
 				best, most = r, count
 			}
 		}
 	}
 	return best
-}
-
-// countMatches returns how much the patterns understand of a record: one for each that matches, and one for each field.
-func countMatches(s *searcher, r record) int {
-	if s.find(r) == nil {
-		return 0
-	}
-	count, text := 0, messageOf(string(r.message))
-	for _, p := range patternsOf(string(r.program)) {
-		if strings.Contains(text, p.text) {
-			count += countFields(p.fields, text)
-		}
-	}
-	return count
-}
-
-func countFields(fields *regexp.Regexp, text string) int {
-	if fields == nil {
-		return 1
-	}
-	count := 0
-	for _, value := range fields.FindStringSubmatch(text) {
-		count += min(len(value), 1)
-	}
-	return count
 }

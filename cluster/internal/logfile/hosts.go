@@ -1,11 +1,11 @@
-package events
+package logfile
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,94 +15,60 @@ import (
 
 // groupByHost returns the sources of each machine that is a node. It leaves out other machines, which a central syslog
 // has too. It also returns what was assumed.
-func groupByHost(sources []*source, listed []corosyncconf.Node) (hosts map[string][]*source, notes []string) {
-	near := newNeighbours(sources)
-	ofFile, hostOf := map[string]string{}, map[*source]string{}
-	isOnlyLog := !slices.ContainsFunc(sources, func(s *source) bool { return s.path != sources[0].path })
+func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[string][]*Source, notes []string) {
+	near, ofFile := newNeighbours(sources), map[string]string{}
+	isOnlyLog := !slices.ContainsFunc(sources, func(s *Source) bool { return s.path != sources[0].path })
+	sources = slices.DeleteFunc(sources, func(s *Source) bool { return s.Host == "" && len(s.Lines) == 0 })
+	var keys []string
 	for _, s := range sources {
-		host := s.host
-		if host == "" && len(s.lines) == 0 {
-			continue
-		}
-		if host == "" && ofFile[s.path] == "" {
-			ofFile[s.path] = clean(cmp.Or(near.hostBeside(s), hostByPath(s.path, listed, isOnlyLog)))
+		if s.Host == "" && ofFile[s.path] == "" {
+			ofFile[s.path] = cmp.Or(near.hostBeside(s), hostByPath(s.path, listed, isOnlyLog))
 			notes = append(notes, fmt.Sprintf("Lines of %s name no host. They are taken to be from %s.", s.path, ofFile[s.path]))
 		}
-		hostOf[s] = clean(cmp.Or(host, ofFile[s.path]))
+		keys = append(keys, hostKey(cmp.Or(s.Host, ofFile[s.path])))
 	}
-	hosts = map[string][]*source{}
-	spellings, fullNames := map[string]string{}, fullNamesOf(slices.Collect(maps.Values(hostOf)))
-	for _, s := range sources {
-		if host := hostOf[s]; host != "" {
-			key := fullNames[hostKey(host)]
-			spellings[key] = cmp.Or(spellings[key], host)
-			hosts[spellings[key]] = append(hosts[spellings[key]], s)
-		}
+	hosts = map[string][]*Source{}
+	spellings, sorted := map[string]string{}, slices.Compact(slices.Sorted(slices.Values(keys)))
+	for i, s := range sources {
+		key := fullName(keys[i], sorted)
+		spellings[key] = Clean(cmp.Or(spellings[key], s.Host, ofFile[s.path]))
+		hosts[spellings[key]] = append(hosts[spellings[key]], s)
 	}
-	isNode := func(host string) bool {
-		return slices.ContainsFunc(hosts[host], func(s *source) bool { return s.isCluster }) ||
-			slices.ContainsFunc(listed, func(n corosyncconf.Node) bool { return node.SameHost(n.Label(), host) })
+	isNode := func(s *Source) bool {
+		host := cmp.Or(s.Host, ofFile[s.path])
+		return s.isCluster || slices.ContainsFunc(listed, func(n corosyncconf.Node) bool { return node.SameHost(n.Label(), host) })
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(hosts)), isNode) { // only the kernel or systemd has logged
-		isNode = func(host string) bool {
-			return slices.ContainsFunc(hosts[host], func(s *source) bool { return len(s.lines)+len(s.boots) > 0 })
-		}
+	if !slices.ContainsFunc(sources, isNode) { // only the kernel or systemd has logged
+		isNode = func(s *Source) bool { return slices.ContainsFunc(s.Lines, func(l Line) bool { return l.Text != "" }) }
 	}
-	maps.DeleteFunc(hosts, func(host string, _ []*source) bool { return !isNode(host) })
+	maps.DeleteFunc(hosts, func(_ string, own []*Source) bool { return !slices.ContainsFunc(own, isNode) })
 	return hosts, notes
 }
 
 func hostKey(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".localdomain") }
 
-// fullNamesOf maps the key of each host to that of its full name: n1 to n1.example.com. A name that begins several full
-// names stays as it is.
-func fullNamesOf(hosts []string) map[string]string {
-	isShort, full := map[string]bool{}, map[string]string{}
-	for _, host := range hosts {
-		for _, short := range shortNamesOf(hostKey(host)) {
-			isShort[short] = true
+// fullName returns n1.example.com for n1, if the sorted names have it. A name that begins several full names stays as it is.
+func fullName(name string, sorted []string) string {
+	full := name
+	for i, _ := slices.BinarySearch(sorted, name+"."); i < len(sorted) && strings.HasPrefix(sorted[i], name+"."); i++ {
+		if !strings.HasPrefix(sorted[i], full+".") {
+			return name
 		}
-	}
-	for _, host := range hosts {
-		key := hostKey(host)
-		if isShort[key] || full[key] != "" {
-			continue
-		}
-		full[key] = key
-		for _, short := range shortNamesOf(key) {
-			if full[short] == "" {
-				full[short] = key
-			} else {
-				full[short] = short
-			}
-		}
+		full = sorted[i]
 	}
 	return full
 }
 
-// shortNamesOf returns a and a.b for a.b.c.
-func shortNamesOf(host string) (names []string) {
-	if _, err := netip.ParseAddr(host); err == nil {
-		return nil
-	}
-	for i, letter := range host {
-		if letter == '.' {
-			names = append(names, host[:i])
-		}
-	}
-	return names
-}
-
 // neighbours finds the host of lines that name none.
 type neighbours struct {
-	named          []*source
+	named          []*Source
 	hasCorosyncLog map[string]bool // by folder, at any depth
 }
 
-func newNeighbours(sources []*source) neighbours {
+func newNeighbours(sources []*Source) neighbours {
 	n := neighbours{hasCorosyncLog: map[string]bool{}}
 	for _, s := range sources {
-		if s.host != "" && (len(s.lines) > 0 || systemLogName.MatchString(path.Base(s.path))) {
+		if s.Host != "" && (len(s.Lines) > 0 || systemLogName.MatchString(path.Base(s.path))) {
 			n.named = append(n.named, s)
 		}
 		for folder := path.Dir(s.path); isCorosyncLog(s.path) && !n.hasCorosyncLog[folder]; folder = path.Dir(folder) {
@@ -114,14 +80,14 @@ func newNeighbours(sources []*source) neighbours {
 
 // hostBeside returns the only host that the same file names. For corosync.log, that may also be the only host in the
 // nearest folder that has any. Otherwise it returns "".
-func (n neighbours) hostBeside(s *source) string {
+func (n neighbours) hostBeside(s *Source) string {
 	for within := s.path; ; within = path.Dir(within) {
 		host := ""
 		for _, other := range n.named {
 			if !n.isWithin(other.path, within) {
 				continue
 			}
-			if host = cmp.Or(host, other.host); !node.SameHost(host, other.host) {
+			if host = cmp.Or(host, other.Host); !node.SameHost(host, other.Host) {
 				return ""
 			}
 		}
@@ -141,12 +107,12 @@ func (n neighbours) isWithin(file, within string) bool {
 func isCorosyncLog(file string) bool { return strings.Contains(path.Base(file), "corosync.log") }
 
 var (
-	systemLogName = re(`^(?:messages|syslog|journal|daemon\.log|pacemaker\.log|ha-log)`)
-	sosreportName = re(`^sosreport-(.+?)(?:-\d{6,})?-(?:\d{4}-\d\d-\d\d|\d{14})`)
+	systemLogName = regexp.MustCompile(`^(?:messages|syslog|journal|daemon\.log|pacemaker\.log|ha-log)`)
+	sosreportName = regexp.MustCompile(`^sosreport-(.+?)(?:-\d{6,})?-(?:\d{4}-\d\d-\d\d|\d{14})`)
 
 	// commonWords are in the paths of all machines, with the numbers and dates of rotated files. crm_report adds
 	// .extract.txt to the name of a log. sos keeps the end of a large one as sos_strings/corosync/var.log.corosync.log.tailed.
-	commonWords = re(`(?:(?:^|[._-])(?:corosync|cluster|var|logs?(?:[.-]\d+)*|txt|old|tar|tgz|gz|bz2|xz|zst|zip|` +
+	commonWords = regexp.MustCompile(`(?:(?:^|[._-])(?:corosync|cluster|var|logs?(?:[.-]\d+)*|txt|old|tar|tgz|gz|bz2|xz|zst|zip|` +
 		`extract|tailed|sos_strings))+(?:$|[._-])`)
 )
 
@@ -158,8 +124,8 @@ func nameIn(part string) string {
 	return strings.Trim(commonWords.ReplaceAllString(part, "-"), "._-")
 }
 
-// unnamedHost stands for a host whose name no file tells.
-const unnamedHost = "this node"
+// UnnamedHost stands for a host whose name no file tells.
+const UnnamedHost = "this node"
 
 // hostByPath names a host after a part of the path that is a node's name, or a sosreport's. If there are other logs to
 // tell it from, the last part that is not the same on all machines will do.
@@ -177,5 +143,5 @@ func hostByPath(file string, listed []corosyncconf.Node, isOnlyLog bool) string 
 			last = cmp.Or(last, name)
 		}
 	}
-	return cmp.Or(last, unnamedHost)
+	return cmp.Or(last, UnnamedHost)
 }

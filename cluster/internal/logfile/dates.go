@@ -1,4 +1,4 @@
-package events
+package logfile
 
 import (
 	"cmp"
@@ -15,32 +15,24 @@ import (
 // logs among the files tell more.
 
 // settleYears moves sources without a year to the year of those that have one. It returns what was assumed.
-func settleYears(sources []*source) []string {
-	var dated Span
-	for _, s := range sources {
-		if s.hasYear && len(s.lines) > 0 {
-			dated = Span{earlier(dated.Start, s.span.Start), later(dated.End, s.span.End)}
-		}
+func settleYears(sources []*Source) []string {
+	open := slices.DeleteFunc(slices.Clone(sources), func(s *Source) bool { return s.isYearSure })
+	if len(open) == 0 {
+		return nil
 	}
+	dated := SpanOf(slices.DeleteFunc(slices.Clone(sources), func(s *Source) bool { return !s.isYearSure || len(s.Lines) == 0 }))
 	near := Span{dated.Start.AddDate(0, -1, 0), dated.End.AddDate(0, 1, 0)}
-	var assumed Span
 	basis := "the dates of the files"
-	for _, s := range sources {
-		if s.hasYear {
-			continue
-		}
-		for years := 0; !dated.End.IsZero() && !s.span.End.AddDate(years, 0, 0).Before(near.Start); years-- {
-			if s.span.Start.AddDate(years, 0, 0).Before(near.End) {
-				s.moveByYears(years)
+	for _, s := range open {
+		for years := 0; !dated.End.IsZero() && !s.End.AddDate(years, 0, 0).Before(near.Start); years-- {
+			if s.Start.AddDate(years, 0, 0).Before(near.End) {
+				s.redate(years, s.zone)
 				basis = "the other logs"
 				break
 			}
 		}
-		assumed = Span{earlier(assumed.Start, s.span.Start), later(assumed.End, s.span.End)}
 	}
-	if assumed.End.IsZero() {
-		return nil
-	}
+	assumed := SpanOf(open)
 	years := fmt.Sprint(assumed.Start.Year())
 	if assumed.End.Year() != assumed.Start.Year() {
 		years += fmt.Sprintf(" to %d", assumed.End.Year())
@@ -51,25 +43,22 @@ func settleYears(sources []*source) []string {
 const zoneLayout = "UTC-07:00"
 
 // settleZones moves the sources without a time zone. It returns what was assumed.
-func settleZones(hosts map[string][]*source) []string {
+func settleZones(sources []*Source, hosts map[string][]*Source) []string {
 	rings := map[string]time.Time{}
 	var stated *time.Location
-	names := slices.Sorted(maps.Keys(hosts))
-	for _, name := range names {
-		for _, s := range hosts[name] {
-			if s.hasZone {
-				addRings(rings, s)
-				stated = cmp.Or(stated, s.statedZone())
-			}
+	for _, s := range sources {
+		if s.hasZone {
+			addRings(rings, s)
+			stated = cmp.Or(stated, s.statedZone())
 		}
 	}
 	byZone := map[string][]string{}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(hosts)) {
 		zone := stated
 		for _, s := range hosts[name] {
 			zone = cmp.Or(s.statedZone(), zone)
 		}
-		open := slices.DeleteFunc(slices.Clone(hosts[name]), func(s *source) bool { return s.hasZone })
+		open := slices.DeleteFunc(slices.Clone(hosts[name]), func(s *Source) bool { return s.hasZone })
 		if len(open) > 0 {
 			assumed := settleZone(open, zone, rings)
 			byZone[assumed] = append(byZone[assumed], name)
@@ -77,7 +66,7 @@ func settleZones(hosts map[string][]*source) []string {
 	}
 	var notes []string
 	if stated != nil {
-		at := hosts[names[0]][0].span.End
+		at := sources[0].End
 		if shown, logged := at.Local().Format(zoneLayout), at.In(stated).Format(zoneLayout); shown != logged {
 			notes = append(notes, fmt.Sprintf("Times are shown in %s, as on this computer. The logs have them in %s.", shown, logged))
 		}
@@ -89,43 +78,34 @@ func settleZones(hosts map[string][]*source) []string {
 }
 
 // statedZone returns nil if the source has no zone or is in UTC, which journalctl also uses on machines in other zones.
-func (s *source) statedZone() *time.Location {
-	if s.latest.offset == 0 {
+func (s *Source) statedZone() *time.Location {
+	if s.last.offset == 0 {
 		return nil
 	}
-	return time.FixedZone("", s.latest.offset)
+	return time.FixedZone("", int(s.last.offset.Seconds()))
 }
 
 // settleZone moves the sources of one host to a zone, and further if the memberships in other logs show that it is
 // wrong. It returns the words for the zone.
-func settleZone(sources []*source, stated *time.Location, rings map[string]time.Time) string {
+func settleZone(sources []*Source, stated *time.Location, rings map[string]time.Time) string {
 	zone, basis := sources[0].zone, "as on this computer"
 	if stated != nil {
 		zone, basis = stated, "as in the other logs"
 	}
-	moveTo := func(zone *time.Location) {
-		for _, s := range sources {
-			s.move(func(t time.Time) time.Time {
-				t = t.In(s.zone)
-				return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone).Local()
-			})
-			s.zone = zone
-		}
-	}
-	moveTo(zone)
 	own := map[string]time.Time{}
 	for _, s := range sources {
+		s.redate(0, zone)
 		addRings(own, s)
 	}
 	if ahead := zoneDifference(own, rings); ahead != 0 {
-		_, offset := sources[0].span.End.In(zone).Zone()
+		_, offset := sources[0].End.In(zone).Zone()
 		zone, basis = time.FixedZone("", offset+int(ahead.Seconds())), "by the memberships in the other logs"
-		moveTo(zone)
 	}
 	for _, s := range sources {
+		s.redate(0, zone)
 		addRings(rings, s)
 	}
-	return sources[0].span.End.In(zone).Format(zoneLayout) + ", " + basis
+	return sources[0].End.In(zone).Format(zoneLayout) + ", " + basis
 }
 
 // zoneDifference returns by how many quarters of an hour most rings are later in one log than in others.
@@ -144,11 +124,11 @@ func zoneDifference(own, others map[string]time.Time) time.Duration {
 }
 
 // addRings adds the ids of the memberships that a source has, with their times.
-func addRings(rings map[string]time.Time, s *source) {
-	for _, l := range s.lines {
-		if _, rest, ok := strings.Cut(l.text, "A new membership ("); ok {
+func addRings(rings map[string]time.Time, s *Source) {
+	for _, l := range s.Lines {
+		if _, rest, ok := strings.Cut(l.Text, "A new membership ("); ok {
 			ring, _, _ := strings.Cut(rest, ")")
-			rings[ring] = cmp.Or(rings[ring], l.time)
+			rings[ring] = cmp.Or(rings[ring], l.Time)
 		}
 	}
 }

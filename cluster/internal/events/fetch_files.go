@@ -1,7 +1,6 @@
 package events
 
 import (
-	"bufio"
 	"context"
 	"encoding/base64"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/node"
 )
 
@@ -37,30 +37,32 @@ func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover
 	if err != nil {
 		return cover, err
 	}
-	c := newCollection(parseZone(answer["zone"].Unchecked(), answer["offset"].Unchecked()), Span{f.Start.Add(f.skew), f.End.Add(f.skew)})
-	var sources []*source
+	period := logfile.Span{Start: f.Start.Add(f.skew), End: f.End.Add(f.skew)}
+	c := logfile.NewCollection(newFileFilter(), parseZone(answer["zone"].Unchecked(), answer["offset"].Unchecked()), period)
+	var sources []*logfile.Source
 	limitEnds := never
 	for _, record := range numbered(answer, "file") {
-		file := c.scanNodeFile(record)
+		file := scanNodeFile(c, record)
 		if !slices.Contains(own, file.path) { // the node may collect the logs of other machines
-			file.sources = slices.DeleteFunc(file.sources, func(s *source) bool { return !f.isOwnHost(s.host) })
+			file.sources = slices.DeleteFunc(file.sources, func(s *logfile.Source) bool { return !f.isOwnHost(s.Host) })
 		}
 		for _, s := range file.sources {
-			if begins := s.span.Start.Add(-f.skew); slices.Contains(own, file.path) {
+			if begins := s.Start.Add(-f.skew); slices.Contains(own, file.path) {
 				cover.corosync = earlier(cover.corosync, begins)
 			} else if slices.Contains(syslogPaths, file.path) {
 				cover.syslog = earlier(cover.syslog, begins)
 			}
-			if file.isCutShort && len(s.lines) > 1 {
-				limitEnds = later(limitEnds, s.lines[1].time) // the first may be that of the file
+			logged := slices.DeleteFunc(slices.Clone(s.Lines), func(l line) bool { return l.Program == logfile.OwnProgram })
+			if file.isCutShort && len(logged) > 1 {
+				limitEnds = later(limitEnds, logged[1].Time) // the first may be that of the file
 			}
 		}
 		sources = append(sources, file.sources...)
 	}
-	if limitEnds = later(limitEnds, c.droppedUntil); limitEnds.After(c.period.Start) {
+	if limitEnds = later(limitEnds, c.DroppedUntil); limitEnds.After(period.Start) {
 		f.addLimitGap(earlier(journalBegins, limitEnds.Add(-f.skew)))
 	}
-	f.addFileLines(mergeSources(sources), journalBegins)
+	f.addFileLines(logfile.Merge(sources), journalBegins)
 	return cover, nil
 }
 
@@ -72,40 +74,40 @@ func (f *fetcher) isOwnHost(host string) bool {
 func (f *fetcher) addFileLines(lines []line, journalBegins time.Time) {
 	var older []line
 	for _, l := range lines {
-		l.time = l.time.Add(-f.skew)
-		isInJournal := !journalBegins.IsZero() && l.time.After(journalBegins)
-		if isInJournal && l.text == textBoot && l.time.Sub(journalBegins) < sameBoot { // syslog starts after the journal
-			l.time, isInJournal = journalBegins, false
+		l.Time = l.Time.Add(-f.skew)
+		isInJournal := !journalBegins.IsZero() && l.Time.After(journalBegins)
+		if isInJournal && l.Text == logfile.TextBoot && l.Time.Sub(journalBegins) < logfile.SameBoot { // syslog starts after the journal
+			l.Time, isInJournal = journalBegins, false
 		}
-		if f.has(l.time) && (!isInJournal || l.program == "" || l.program == corosync[0]) {
+		if f.has(l.Time) && (!isInJournal || l.Program == "" || l.Program == corosync[0]) {
 			older = append(older, l)
 		}
 	}
-	known := knownLines{}
-	known.add(f.lines)
-	f.lines = append(f.lines, known.add(older)...)
+	known := logfile.KnownLines{}
+	known.Add(f.lines)
+	f.lines = append(f.lines, known.Add(older)...)
 }
 
 // nodeFile is a log file of a node, or a rotated copy of it.
 type nodeFile struct {
 	path       string // of the file that is being written
 	isCutShort bool   // it has more lines than were sent
-	sources    []*source
+	sources    []*logfile.Source
 }
 
 // scanNodeFile reads a record of read_log_files in script/events.sh.
-func (c *collection) scanNodeFile(record string) nodeFile {
+func scanNodeFile(c *logfile.Collection, record string) nodeFile {
 	head, rest, _ := strings.Cut(record, "\n")
 	words := strings.SplitN(head, " ", 3)
 	changed, ok := parseSeconds(words[0])
 	if !ok || len(words) < 3 {
 		return nodeFile{}
 	}
-	known := len(c.sources)
+	file := nodeFile{path: words[2], isCutShort: words[1] == "0"}
 	for part := range strings.SplitSeq(rest, "\n\n") {
-		_ = c.scan(bufio.NewReader(strings.NewReader(part)), words[2], changed) // reading a string cannot fail
+		file.sources = append(file.sources, c.Scan(part, changed)...)
 	}
-	return nodeFile{words[2], words[1] == "0", slices.Clone(c.sources[known:])}
+	return file
 }
 
 // parseZone returns the time zone of a node, from its /etc/localtime in base64, or else from the output of `date +%z`.

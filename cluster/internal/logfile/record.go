@@ -1,15 +1,17 @@
-package events
+package logfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
-// record is a line of a log file without its time. The host or the program is empty if the line does not name it.
-type record struct{ host, program, message []byte }
+// Record is a line of a log file without its time. The host or the program is empty if the line does not name it.
+type Record struct{ host, Program, Message []byte }
 
 // parseRecord reads what follows the time. These are the formats:
 //
@@ -19,70 +21,64 @@ type record struct{ host, program, message []byte }
 //	n1 pacemaker-controld [7] (function) text     pacemaker.log
 //	corosync[7]: text                             journalctl --no-hostname
 //	notice [TOTEM ] text                          corosync.log without host names
-func parseRecord(text []byte) record {
+func (f *Filter) parseRecord(text []byte) Record {
 	c := cursor(text)
 	first := c.word()
 	if len(first) > 2 && first[0] == '[' && isDigit(first[1]) {
-		r := record{host: c.word(), program: bytes.TrimSuffix(c.word(), []byte(":"))}
-		if r.message = c; bytes.HasPrefix(r.program, []byte("corosync")) && !bytes.Contains(r.program, []byte("-")) {
-			r.program = r.program[:len("corosync")] // corosync 2 puts no space before the level
+		r := Record{host: c.word(), Program: bytes.TrimSuffix(c.word(), []byte(":"))}
+		if r.Message = c; bytes.HasPrefix(r.Program, []byte("corosync")) && !bytes.Contains(r.Program, []byte("-")) {
+			r.Program = r.Program[:len("corosync")] // corosync 2 puts no space before the level
 		}
 		return r
 	}
 	if len(first) == 0 || first[0] == '[' {
-		return record{message: text}
+		return Record{Message: text}
 	}
 	if first[len(first)-1] == ':' {
-		return recordAfterPrefix(text)
+		return f.recordAfterPrefix(text)
 	}
 	if rest := c; isFacility(rest.word()) {
 		c = rest
 	}
 	if program, ok := c.program(); ok {
-		return record{first, program, c}
+		return Record{first, program, c}
 	}
-	return recordAfterPrefix(text)
+	return f.recordAfterPrefix(text)
 }
 
 // recordAfterPrefix reads a line that begins with words that are not understood. The host is the word before program[pid]:.
-func recordAfterPrefix(text []byte) record {
+func (f *Filter) recordAfterPrefix(text []byte) Record {
 	const mostWords = 8
 	var host []byte
 	c := cursor(text)
 	for range mostWords {
 		rest := c
 		word := c.word()
-		if bytes.HasSuffix(word, []byte("]:")) || isKnownProgram(word) {
+		if name, ok := bytes.CutSuffix(word, []byte(":")); ok && (bytes.HasSuffix(name, []byte("]")) || f.isKnown(name)) {
 			if program, ok := rest.program(); ok {
-				return record{host, program, rest}
+				return Record{host, program, rest}
 			}
 		}
 		switch {
 		case len(word) == 0 || word[len(word)-1] == ':' || isSubsystem(word):
-			return record{message: text}
+			return Record{Message: text}
 		case bytes.ContainsAny(word, ":[]/"): // a part of the time
 			host = nil
 		case !isLevel(word) && !isFacility(word):
 			host = word
 		}
 	}
-	return record{message: text}
+	return Record{Message: text}
 }
 
-// isKnownProgram reports whether a word is like "kernel:" or "crmd:".
-func isKnownProgram(word []byte) bool {
-	name, ok := bytes.CutSuffix(word, []byte(":"))
-	return ok && slices.Contains(knownPrograms, string(name))
-}
+func (f *Filter) isKnown(program []byte) bool { return slices.Contains(f.Programs, string(program)) }
 
-var knownPrograms = slices.Concat(corosync, qdevice, qnetd, withLevels, pveHA, kernel, systemd)
-
-// isAttributed reports whether the line shows which program has logged it: by its name, or by a tag of corosync.
-func (r record) isAttributed() bool { return len(r.program) > 0 || subsystem.Match(r.message) }
+// IsAttributed reports whether the line shows which program has logged it: by its name, or by a tag of corosync.
+func (r Record) IsAttributed() bool { return len(r.Program) > 0 || Subsystem.Match(r.Message) }
 
 // isSubsystem reports whether a word begins a tag of corosync, such as [QUORUM]. Members[2]: after it is no program.
 func isSubsystem(word []byte) bool {
-	return len(word) > 2 && word[0] == '[' && word[2] >= 'A' && word[2] <= 'Z'
+	return len(word) > 2 && word[0] == '[' && isUpper(word[2])
 }
 
 // isFacility reports whether a word is like daemon.notice.
@@ -128,51 +124,55 @@ func (c *cursor) program() (name []byte, ok bool) {
 	return programName(name, pid), ok
 }
 
-var userManager, anyAgent = []byte("systemd --user"), []byte(agents[0])
+// AnyAgent is the program of all lines from the agents of resources and fence devices.
+const AnyAgent = "an agent"
 
-// programName returns the name by which the patterns know a program.
+// unitPrograms has the units that are not named after their program. journalctl -o with-unit prints units.
+var unitPrograms = map[string]string{"init.scope": "systemd", "pve-cluster.service": "pmxcfs", "rsyslog.service": "rsyslogd"}
+
+// programName returns the name by which a Filter knows a program.
 func programName(name, pid []byte) []byte {
 	if len(name) > 0 && name[0] == '/' {
 		name = name[bytes.LastIndexByte(name, '/')+1:]
 	}
 	switch {
 	case string(name) == "systemd" && len(pid) > 0 && string(pid) != "1": // it reaches its shutdown target at every logout
-		return userManager
+		return []byte("systemd --user")
 	case len(name) > 0 && name[0] != '(' && name[len(name)-1] == ')', bytes.HasPrefix(name, []byte("fence_")): // IPaddr2(vip)
-		return anyAgent
+		return []byte(AnyAgent)
+	case len(pid) > 0 && bytes.IndexByte(name, '.') > 0:
+		return []byte(cmp.Or(unitPrograms[string(name)], strings.TrimSuffix(string(name), ".service")))
 	}
 	return name
 }
 
 // parseJSONRecord reads a line of `journalctl -o json`.
-func parseJSONRecord(text []byte) (s stamp, r record, bootID []byte, ok bool) {
+func parseJSONRecord(text []byte) (s stamp, r Record, bootID []byte, ok bool) {
 	micros, err := strconv.ParseInt(string(jsonString(text, `"__REALTIME_TIMESTAMP"`)), 10, 64)
 	if err != nil || micros < 0 {
 		return s, r, nil, false
 	}
-	r = record{jsonString(text, `"_HOSTNAME"`), jsonString(text, `"SYSLOG_IDENTIFIER"`), jsonString(text, `"MESSAGE"`)}
-	if len(r.program) == 0 {
-		r.program = jsonString(text, `"_COMM"`)
+	r = Record{jsonString(text, `"_HOSTNAME"`), jsonString(text, `"SYSLOG_IDENTIFIER"`), jsonString(text, `"MESSAGE"`)}
+	if len(r.Program) == 0 {
+		r.Program = jsonString(text, `"_COMM"`)
 	}
-	r.program = programName(r.program, jsonString(text, `"_PID"`))
+	r.Program = programName(r.Program, jsonString(text, `"_PID"`))
 	s = stampOf(time.UnixMicro(micros))
 	return s, r, jsonString(text, `"_BOOT_ID"`), s.isValid()
 }
 
-// jsonString returns the value of a key in a flat object, or nil if that is no string. Decoding all of each line would
+// jsonString returns the value of a key in a flat object, or nothing if that is no string. Decoding all of each line would
 // take ten times as long.
 func jsonString(object []byte, quotedKey string) []byte {
-	var c cursor
-	for from := 0; ; from++ { // the search is faster without the first quote, which is everywhere
-		at := bytes.Index(object[from:], []byte(quotedKey[1:]))
-		if at < 0 {
+	c := cursor(object)
+	for isKey := false; !isKey; {
+		before, after, ok := bytes.Cut(c, []byte(quotedKey[1:])) // the search is faster without the first quote, which is everywhere
+		if !ok {
 			return nil
 		}
-		from += at
-		c = object[from+len(quotedKey)-1:]
-		if c.skipSpaces(); from > 0 && object[from-1] == '"' && c.skip(':') {
-			break
-		}
+		c = after
+		c.skipSpaces()
+		isKey = bytes.HasSuffix(before, []byte(`"`)) && c.skip(':')
 	}
 	c.skipSpaces()
 	quoted := c
@@ -184,8 +184,6 @@ func jsonString(object []byte, quotedKey string) []byte {
 		return value
 	}
 	var text string
-	if json.NewDecoder(bytes.NewReader(quoted)).Decode(&text) != nil {
-		return nil
-	}
+	_ = json.NewDecoder(bytes.NewReader(quoted)).Decode(&text) // if that fails, the text is empty
 	return []byte(text)
 }

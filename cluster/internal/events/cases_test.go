@@ -1,0 +1,100 @@
+package events
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// inZone makes a zone that of this computer, for one test.
+func inZone(t *testing.T, name string) {
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := time.Local
+	time.Local = zone
+	t.Cleanup(func() { time.Local = before })
+}
+
+// nodesOf returns the nodes that the incidents and gaps name.
+func nodesOf(h *History) (nodes []string) {
+	for _, i := range h.Incidents {
+		nodes = append(nodes, i.Nodes...)
+	}
+	for _, g := range h.Gaps {
+		nodes = append(nodes, g.Node)
+	}
+	return sortedSet(nodes)
+}
+
+func TestLogsAsPeopleSendThem(t *testing.T) {
+	inZone(t, "UTC")
+	for _, row := range []struct{ file, want, nodes, says string }{
+		{"orderly-stop-of-peer.log", "stopped [sql-c]", "sql-c", "do_shutdown of peer"},
+		{"node-without-a-name.log", "unknown [mq2] ongoing", "mq2 mq3", "mq2 was fenced"},
+		{"node-id-changes.log", "stopped [hv3], stopped [hv3] ongoing", "hv3", `gaps \[\]`},
+		{"controller-restarts.log", "crashed [nfs-west]", "nfs-west", "daemon of Pacemaker"},
+		{"resource-moves-after-failure.log", "unknown []", "", "haproxy failed on lb2. Then public-ip .* haproxy was started on lb3"},
+		{"waits-for-last-node.log", "unknown [node 4] no quorum", "node 2 node 3 node 4", "from 07:48:16 to 10:05:58.* waited for node 4"},
+		{"time-of-a-quoted-line.log", "unknown [rack2-n4] ongoing", "rack2-n4", "23:58:17.*23:58:41 rack2-n1: node 'rack2-n4'"},
+		{"year-from-one-file", "frozen [pmx1]", "pmx1", "2023-05-08"},
+		{"fenced-by-hand.log", "fenced [san-b]", "san-b", "stonith_admin on san-a asked for it.* reboot san-b before"},
+		{"fence-device-fails.log", "fenced [wiki3]", "wiki3",
+			"stonith_admin on wiki1.* bmc-wiki3 returned an error: Unable to connect/login.* repair the fence device"},
+		{"quorum-never-returns.log", "fenced [ftp1] no quorum ongoing", "ftp1",
+			"from 16:40:07 on. Then vsftpd was started on ftp2 without quorum"},
+		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop, which was silent for 12.0 s"},
+		{"pacemaker-without-corosync.log", "unknown [ldap2]", "ldap2", `not connect to corosync. \[08:30:02 ldap2: [^:]*info: Could not connect`},
+
+		{"newest-first.log", "crashed [app3]", "app3", "app1 and app2 kept quorum.*read in reverse"},
+		{"cut-by-pager.log", "unknown [kvm-01], unknown [kvm-01]", "kvm-01", "cut off, as by a pager"},
+		{"times-of-a-terminal.log", "frozen [gw1]", "gw1", "09-24 03:35:03"},
+		{"with-unit.log", "crashed [mail3]", "mail3", "signal ABRT"},
+		{"zone-names.log", "crashed [erp3] ongoing", "erp3", "2025-07-16 09:28:30"},
+		{"lines-in-html.txt", "unknown [ora2] ongoing", "ora2", "ora2 was fenced"},
+		{"marked-lines.log", "frozen [crm1]", "crm1 node 2 node 3", "10-06 11:17:52"},
+	} {
+		t.Run(row.file, func(t *testing.T) {
+			b, err := ReadFiles(t.Context(), Files{Paths: []string{"testdata/cases/" + row.file}}, Spec{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			expect(t, b.History, row.want, "")
+			told := fmt.Sprint(b.Incidents, " gaps ", b.Gaps, b.Assumptions)
+			if nodes := strings.Join(nodesOf(b.History), " "); nodes != row.nodes || !re(row.says).MatchString(told) {
+				t.Errorf("got the nodes %q and %s\nwant %q and %q", nodes, told, row.nodes, row.says)
+			}
+		})
+	}
+}
+
+func TestTheEndOfSummerTime(t *testing.T) {
+	for zone, moved := range map[string]*strings.Replacer{
+		"Europe/Berlin":    strings.NewReplacer(),
+		"America/New_York": strings.NewReplacer("Oct 25 02", "Nov  1 01"),
+	} {
+		t.Run(zone, func(t *testing.T) {
+			inZone(t, zone)
+			b := readArchive(t, map[string]string{"log": moved.Replace(caseText(t, "end-of-summer-time"))})
+			expect(t, b.History, "link-down [san-a san-b]", "for 12 minutes")
+		})
+	}
+}
+
+func TestOtherSpellingsOfTheSameTrouble(t *testing.T) {
+	for _, row := range []struct{ lines, want, says string }{
+		{"crmd[1]: notice: crm_update_peer_state: Node (null)[3] - state is now lost (was member)", "unknown [node 3] ongoing", ""},
+		{"crmd[1]: notice: Node <b> state is now lost", "unknown [b] ongoing", ""},
+		{"pacemakerd[1]: crit: Could not connect to Cluster Configuration Database API, error 2", "unknown [a]", "connect to corosync"},
+		{"crmd[1]: notice: Transition 3 action 5 (db_start_0 on b): expected 'ok' but got 'error'", "unknown []", "db failed on b."},
+		{"corosync-qnetd[1]: Client 192.0.2.1:5 doesn't sent any message during 20000ms.", "arbiter []", "dropped 192.0.2.1:5"},
+		{`stonith-ng[1]: error: Operation 'reboot' [5] (call 2 from crmd.7) for host 'b' with device 'ipmi' returned: -201 (Generic error)
+			stonith-ng[1]: error: Operation reboot of b by a for crmd.7@a.1f: Generic error`, "unknown [b]", "repair the fence device ipmi"},
+		{`corosync[1]: [TOTEM ] Initializing transport (Kronosnet).
+			crmd[1]: crit: We were allegedly just fenced by b for b!`, "fenced [a]", "delay corosync's start"},
+	} {
+		t.Run(row.lines, func(t *testing.T) { expect(t, readLines(t, row.lines), row.want, row.says) })
+	}
+}

@@ -1,0 +1,152 @@
+package logfile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"html"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/phrase"
+	"clusterctl/corosyncconf"
+)
+
+// The notes on damaged files.
+const (
+	noteBinary     = "Skipped as binary: {files}."
+	noteCrowded    = "There are too many logs, so some in {files} were not read; each host in each file counts as one."
+	noteCut        = "Lines of {files} are cut off, as by a pager, so causes may be missing. Save the log with journalctl --no-pager."
+	noteDisorder   = "The times in {files} go back: a clock was set back, or lines are out of order."
+	noteReversed   = "The newest line comes first in {files}, so the lines were read in reverse."
+	noteTimeFormat = "The format of times in {files} is not understood; use that of journalctl -o short-iso-precise."
+	noteZoneName   = "The name of the time zone in {files} is ambiguous or unknown; use journalctl -o short-iso-precise."
+)
+
+func (c *Collection) note(sentence, path string) {
+	if paths := c.damage[sentence]; len(paths) == 0 || paths[len(paths)-1] != path {
+		c.damage[sentence] = append(paths, path)
+	}
+}
+
+func (c *Collection) damageNotes() (notes []string) {
+	for _, sentence := range slices.Sorted(maps.Keys(c.damage)) {
+		notes = append(notes, strings.Replace(sentence, "{files}", phrase.ShortList(c.damage[sentence]), 1))
+	}
+	return notes
+}
+
+// maxUTF16Size is stated in docs/dev/log-files.md. Such a file is decoded in memory.
+const maxUTF16Size = 8 << 20
+
+// asUTF8 decodes a file that begins with the byte order mark of UTF-16, as those that PowerShell writes do.
+func asUTF8(r *bufio.Reader) (*bufio.Reader, error) {
+	if mark, _ := r.Peek(2); string(mark) != "\xff\xfe" && string(mark) != "\xfe\xff" {
+		return r, nil
+	}
+	data, err := io.ReadAll(io.LimitReader(r, maxUTF16Size+1))
+	if err != nil {
+		return nil, err
+	}
+	text, savedAs := corosyncconf.Decode(data)
+	if savedAs == "" || len(data) > maxUTF16Size {
+		return nil, errors.New("it is UTF-16, and damaged or larger than 8 MiB; convert it with iconv -c -f UTF-16 -t UTF-8")
+	}
+	return bufio.NewReaderSize(bytes.NewReader(text), r.Size()), nil
+}
+
+var (
+	escapedMark = regexp.MustCompile(`\\([\[\]_*'"<>()#~|.=@-])`)
+	colorCode   = regexp.MustCompile(`\x1b\[[0-9;]*[mK]`)
+	htmlEnd     = regexp.MustCompile(`(?i)(?: *<(?:br ?/?|/[a-z]+)>)+$`)
+	htmlEntity  = regexp.MustCompile(`&(?:gt|lt|quot|apos|nbsp|#\d{2,3}|#x[0-9a-fA-F]{2});`)
+)
+
+// withoutMarkup removes what a line has gained on its way through Markdown, HTML or a terminal with colours.
+func withoutMarkup(text []byte) []byte {
+	const noBreakSpace = "\u00a0"
+	if len(text) == 0 || text[0] == '{' { // JSON has escapes of its own
+		return text
+	}
+	if bytes.IndexByte(text, '\\') >= 0 && bytes.Contains(text, []byte(`\]`)) {
+		text = escapedMark.ReplaceAll(text, []byte("$1"))
+	}
+	if bytes.IndexByte(text, '\x1b') >= 0 {
+		text = colorCode.ReplaceAll(text, nil)
+	}
+	if bytes.HasSuffix(text, []byte(">")) {
+		text = htmlEnd.ReplaceAll(text, nil)
+	}
+	if bytes.IndexByte(text, '&') >= 0 && htmlEntity.Match(text) {
+		text = []byte(html.UnescapeString(string(text)))
+	}
+	if bytes.IndexByte(text, noBreakSpace[0]) >= 0 {
+		text = bytes.ReplaceAll(text, []byte(noBreakSpace), []byte(" "))
+	}
+	return text
+}
+
+// findStamp returns the time of a line and what follows it. Anything may come before the time: the zeros that a crash
+// leaves, quotation marks, the priority of a syslog packet, or what grep prints. But after a word it may be a date in
+// prose, so a host and a program must follow then.
+func (f *Filter) findStamp(text []byte) (at stamp, rest []byte, ok bool) {
+	const longestPrefix = 300
+	if at, rest, ok = cutLastStamp(text); ok {
+		return at, rest, true
+	}
+	text = text[bytes.LastIndexByte(text, 0)+1:]
+	isProse := false
+	for i := range min(bytes.LastIndexAny(text, ":]"), longestPrefix) {
+		if i > 0 && (isLetter(text[i-1]) || isDigit(text[i-1])) {
+			isProse = isProse || isLetter(text[i-1]) && text[i] == ' '
+		} else if at, rest, ok = cutLastStamp(text[i:]); ok {
+			if bytes.ContainsAny(text[:i], closingMarks) {
+				rest = bytes.TrimRight(rest, closingMarks+", ")
+			}
+			return at, rest, !isProse || len(f.parseRecord(rest).host) > 0
+		}
+	}
+	return at, nil, false
+}
+
+// cutLastStamp takes the second of two times, since a terminal may put its own before each line.
+func cutLastStamp(text []byte) (stamp, []byte, bool) {
+	at, rest, ok := cutStamp(text)
+	if logged, after, hasSecond := cutStamp(rest); ok && hasSecond {
+		return logged, after, true
+	}
+	return at, rest, ok
+}
+
+// closingMarks are put around a line, so one before it has its match after it.
+const closingMarks = "\"`*|“”"
+
+// cutEnd matches a message that a pager has cut off. Its group lacks the last word, which may be half of a name or an id.
+var cutEnd = regexp.MustCompile(`^([^<]* )?(?:[^ <=-]?|[^ <]{2,})>$`)
+
+// isClockChange reports whether a step back between two lines may be the end of summer time.
+func isClockChange(step time.Duration) bool { return step > 45*time.Minute && step <= time.Hour }
+
+// isNewestFirst reports whether the times of each host mostly go back at the beginning of a file, as with journalctl -r.
+func (f *Filter) isNewestFirst(head []byte) bool {
+	last, steps := map[string]time.Time{}, map[int]int{}
+	for text := range bytes.Lines(head) {
+		at, r, _, ok := parseJSONRecord(text)
+		if !ok {
+			at, text, ok = f.findStamp(withoutMarkup(text))
+			r = f.parseRecord(text)
+		}
+		if ok {
+			if step := at.time().Sub(cmp.Or(last[string(r.host)], at.time())); !isClockChange(step.Abs()) {
+				steps[cmp.Compare(step, 0)]++
+			}
+			last[string(r.host)] = at.time()
+		}
+	}
+	return steps[-1] > 2*steps[+1]+1
+}
