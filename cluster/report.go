@@ -17,7 +17,8 @@ import (
 
 // ReportSpec is the request of MakeReport.
 type ReportSpec struct {
-	Since     time.Time // the logs are read from here on; zero: seven days ago
+	Since     time.Time // the logs are read from here on; zero: seven days before Until
+	Until     time.Time // and up to here; zero: now
 	Anonymize bool      // replace names and addresses by pseudonyms
 	Version   string    // of the program, for the foot of the page
 }
@@ -49,9 +50,9 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 }
 
 // MakeReportFromFiles is MakeReport for logs in files. The page has the incidents, and the corosync.conf that is among the
-// files. A zero s.Since stands for all of their time. It fails as EventsFromFiles does.
+// files. The zero times of s stand for all of their time. It fails as EventsFromFiles does.
 func (c *Client) MakeReportFromFiles(ctx context.Context, files LogFiles, s ReportSpec) (*ReportPage, error) {
-	b, err := events.ReadFiles(ctx, files, events.Spec{Since: s.Since, All: true})
+	b, err := events.ReadFiles(ctx, files, events.Spec{Since: s.Since, Until: s.Until, All: true})
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +99,10 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	}
 	f.Records, err = report.ReadRecords(ctx, e.nodes)
 	note("", err)
-	period := events.Spec{Since: cmp.Or(s.Since, f.At.AddDate(0, 0, -7)), Until: f.At, All: true}
+	if s.Until.IsZero() || s.Until.After(f.At) {
+		s.Until = f.At
+	}
+	period := events.Spec{Since: cmp.Or(s.Since, s.Until.AddDate(0, 0, -7)), Until: s.Until, All: true}
 	if f.History, err = events.Read(ctx, v, e.nodes, period); err != nil {
 		note("no log could be read: ", err)
 		f.History = &events.History{Since: period.Since, Until: period.Until}

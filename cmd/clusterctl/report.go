@@ -28,7 +28,7 @@ type reportDocument struct {
 }
 
 func (a *app) reportCmd() *cobra.Command {
-	var since string
+	var since, until string
 	var logs []string
 	spec := cluster.ReportSpec{Version: version}
 	c := &cobra.Command{
@@ -64,15 +64,16 @@ Exit code 0: the page was written, whatever it says. 4: no node answers.`,
 			if err := checkLogFiles(c, logs); err != nil {
 				return err
 			}
-			period, err := eventsPeriod(since, "", len(logs) == 0 || c.Flags().Changed("since"), time.Now())
+			period, err := eventsPeriod(since, until, c.Flags().Changed("since"), time.Now())
 			if err != nil {
 				return err
 			}
-			spec.Since = period.Since
+			spec.Since, spec.Until = period.Since, period.Until
 			return a.writeReport(c.Context(), list[0], logs, spec)
 		},
 	}
 	c.Flags().StringVar(&since, "since", "7d", "read the logs since this `time`, as in 24h, 7d or \"2026-01-02 03:00\"")
+	c.Flags().StringVar(&until, "until", "", "read the logs up to this `time`, or so long ago (default: now)")
 	c.Flags().BoolVar(&spec.Anonymize, "anonymize", false, "replace names and addresses by pseudonyms")
 	logFilesFlag(c, &logs)
 	return a.withFenceTestFlag(c)

@@ -104,10 +104,13 @@ func (p *page) clock(t time.Time) string { return t.In(p.zone).Format(time.DateT
 // addSummary adds what a reader should know before all else.
 func (p *page) addSummary() {
 	p.add(`<h1>%s</h1>`, p.title())
+	if p.Status == nil {
+		p.addMainIncidents()
+	}
 	period := fmt.Sprintf("The logs from %s to %s, read from files.", p.clock(p.Since), p.clock(p.Until))
 	tiles := []tile{p.incidentsTile()}
 	if p.Status != nil {
-		period = fmt.Sprintf("The state at %s, and the logs since %s.", p.clock(p.Created), p.clock(p.Since))
+		period = fmt.Sprintf("The state at %s, and the logs from %s to %s.", p.clock(p.Created), p.clock(p.Since), p.clock(p.Until))
 		tiles = append([]tile{p.quorumTile(), p.membersTile(), p.causesTile()}, tiles...)
 	}
 	p.add(`<p class="note">%s Times are in %s.</p>`, period, p.Until.In(p.zone).Format("MST (-07:00)"))
@@ -125,6 +128,45 @@ func (p *page) addSummary() {
 	p.add(`</div>`)
 	for _, text := range p.Missing {
 		p.add(`<p class="missing">This report is incomplete: %s</p>`, text)
+	}
+}
+
+// faults returns the indexes of the unplanned incidents, the gravest first, and of equal ones the newest.
+func (p *page) faults() []int {
+	var losses, failures, others []int
+	for index, i := range slices.Backward(p.Incidents) {
+		switch t := p.toneOf(i); {
+		case t == planned || t == neutral:
+		case i.QuorumLost:
+			losses = append(losses, index)
+		case t == bad && len(i.Nodes) > 0:
+			failures = append(failures, index)
+		default:
+			others = append(others, index)
+		}
+	}
+	return slices.Concat(losses, failures, others)
+}
+
+// addMainIncidents tells the gravest incidents in a few sentences. If nothing has failed, it tells the last one.
+func (p *page) addMainIncidents() {
+	const most = 3
+	shown := p.faults()
+	if len(shown) == 0 {
+		p.add(`<p>The logs show no failure.</p>`)
+		if len(p.Incidents) > 0 {
+			shown = []int{len(p.Incidents) - 1}
+		}
+	}
+	shown = shown[:min(len(shown), most)]
+	slices.Sort(shown)
+	for _, index := range shown {
+		i := p.Incidents[index]
+		p.add(`<p><a href="#incident-%d">%s</a> %s %s <b>What to do:</b> %s</p>`,
+			index+1, p.clock(i.Start), badge(p.toneOf(i), string(i.Cause)), withCommands(i.Message), withCommands(i.Remedy))
+	}
+	if more := len(p.Incidents) - len(shown); more > 0 {
+		p.add(`<p>The logs have <a href="#history">%s</a>.</p>`, problem.CountOf(more, "more incident"))
 	}
 }
 
@@ -183,11 +225,8 @@ func (p *page) causesTile() tile {
 }
 
 func (p *page) incidentsTile() tile {
-	faults, losses := 0, 0
+	faults, losses := len(p.faults()), 0
 	for _, i := range p.Incidents {
-		if toneOf(i.Cause) != planned {
-			faults++
-		}
 		if i.QuorumLost {
 			losses++
 		}
@@ -198,6 +237,8 @@ func (p *page) incidentsTile() tile {
 		return tile{bad, "Incidents", count, fmt.Sprintf("%d with a loss of quorum", losses)}
 	case faults > 0:
 		return tile{warning, "Incidents", count, fmt.Sprintf("%d unplanned; quorum was kept", faults)}
+	case slices.ContainsFunc(p.Incidents, func(i Incident) bool { return p.toneOf(i) == neutral }):
+		return tile{neutral, "Incidents", count, "no failure is known, but logs are missing"}
 	case len(p.Incidents) > 0:
 		return tile{good, "Incidents", count, "all of them planned"}
 	case len(p.Gaps) > 0:
@@ -266,7 +307,7 @@ func (p *page) addHistory() {
 		p.add(`<p>The logs show no incident.</p>`)
 	}
 	for index, i := range p.Incidents {
-		t := toneOf(i.Cause)
+		t := p.toneOf(i)
 		p.add(`<article class="%s" id="incident-%d"><p class="head"><b>#%d</b> %s`, t, index+1, index+1, badge(t, string(i.Cause)))
 		if i.QuorumLost {
 			p.add(`%s`, badge(bad, "quorum lost"))

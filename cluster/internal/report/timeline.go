@@ -24,9 +24,16 @@ const (
 	wholeCluster    = "whole cluster"
 )
 
-// toneOf tells failures of nodes from lesser faults, and from what someone has asked for.
-func toneOf(c events.Cause) tone {
-	switch c {
+// toneOf tells failures of nodes from lesser faults, from what someone has asked for, and from a log that only breaks off.
+func (p *page) toneOf(i Incident) tone {
+	isItsGap := func(g events.Gap) bool {
+		isAtStart := g.From.Equal(i.Start) || g.From.Equal(p.Since) && i.Start.Before(p.Since)
+		return isAtStart && g.Reason == events.ReasonBreaksOff && slices.Contains(i.Nodes, g.Node)
+	}
+	if slices.ContainsFunc(p.Gaps, isItsGap) {
+		return neutral
+	}
+	switch i.Cause {
 	case events.Stopped, events.Reboot, events.Operation:
 		return planned
 	case events.LinkDown, events.Arbiter:
@@ -96,13 +103,15 @@ func (p *page) lanes() []*lane {
 			}
 		}
 		switch {
+		case p.toneOf(i) == neutral:
+			continue // it is drawn as a gap
 		case i.Link != nil:
-			add(linkLane(*i.Link), string(i.Cause), toneOf(i.Cause))
+			add(linkLane(*i.Link), string(i.Cause), p.toneOf(i))
 		case len(i.Nodes) == 0 && !i.QuorumLost:
-			add(cluster, string(i.Cause), toneOf(i.Cause))
+			add(cluster, string(i.Cause), p.toneOf(i))
 		default:
 			for _, name := range i.Nodes {
-				add(laneOf(name, true), string(i.Cause), toneOf(i.Cause))
+				add(laneOf(name, true), string(i.Cause), p.toneOf(i))
 			}
 		}
 		if i.QuorumLost {
