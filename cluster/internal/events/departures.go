@@ -77,9 +77,7 @@ func (f *finding) noteDeparture(d departure) {
 func (f *finding) witness(d departure) {
 	f.noteDeparture(d)
 	f.end = earlier(f.end, d.rejoined) // the witness may have been away itself when the node came back
-	if !slices.Contains(f.witnesses, d.Node) {
-		f.witnesses = append(f.witnesses, d.Node)
-	}
+	f.witnesses = append(f.witnesses, d.Node)
 }
 
 // byOwnLog explains a departure by what the node has logged: a stop, a crash or a pause.

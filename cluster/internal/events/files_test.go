@@ -350,6 +350,9 @@ func TestTheSearcherFindsEachPatternAtEachPosition(t *testing.T) {
 }
 
 func FuzzFiles(f *testing.F) {
+	for _, name := range []string{"newest-first", "cut-by-pager", "marked-lines", "zone-names", "fence-device-fails", "waits-for-last-node"} {
+		f.Add(caseText(f, name))
+	}
 	for _, name := range slices.Sorted(maps.Keys(formats)) {
 		row := cases[len(name)%len(cases)]
 		text := ""

@@ -56,7 +56,7 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		}
 		return c.id != ""
 	})
-	var guesses, undecided []string
+	var guesses, undecided, notes []string
 	for len(open) > 0 {
 		best := map[*idClues][]string{}
 		for _, c := range open {
@@ -86,7 +86,6 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 		}
 		names[id], next.id, taken[id] = next.log.node, id, true
 	}
-	var notes []string
 	if len(guesses) > 0 {
 		notes = append(notes, problem.AndList(guesses)+". The files do not prove that.")
 	}

@@ -86,17 +86,15 @@ func (a *analysis) linkFailureEnd(down *entry) (end time.Time, why string) {
 		end, why = changed, "The link was removed while it was down."
 	}
 	for _, node := range []string{down.Node, down.Peer} {
-		f := a.ofNode[node].latest(a.now, func(f *finding) bool { return f.start.After(down.Time) && a.isGoneForGood(node, f) })
+		f := a.ofNode[node].latest(a.now, func(f *finding) bool {
+			isGoneForGood := f.isOutage && !f.isDropped && f.end.IsZero() || !slices.Contains(a.nodes, node) // stopped since, or removed
+			return f.start.After(down.Time) && isGoneForGood
+		})
 		if f != nil && (end.IsZero() || f.start.Before(end)) {
 			end, why = f.start, "It was still down when "+node+" left the cluster."
 		}
 	}
 	return end, why
-}
-
-// isGoneForGood reports whether a node was removed, or has not run corosync since f.
-func (a *analysis) isGoneForGood(node string, f *finding) bool {
-	return f.isOutage && !f.isDropped && f.end.IsZero() || !slices.Contains(a.nodes, node)
 }
 
 // linkUpAfter returns when a link worked again, or zero. knet does not always log that at both ends.

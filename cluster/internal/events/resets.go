@@ -118,12 +118,9 @@ func (o *outages) watchdogSymptom(end *entry) (*entry, string) {
 func (o *outages) armedWatchdog(end *entry) *entry {
 	const mostLooked = 8
 	armed := o.own(o.node, kindArmed, o.bootBefore(end), end.Time)
-	for _, e := range slices.Backward(armed[max(len(armed)-mostLooked, 0):]) {
-		if !slices.ContainsFunc(o.own(o.node, kindDisarmed, e.Time, end.Time), func(d *entry) bool { return d.program == e.program }) {
-			return e
-		}
-	}
-	return nil
+	return armed[max(len(armed)-mostLooked, 0):].where(func(e *entry) bool {
+		return !slices.ContainsFunc(o.own(o.node, kindDisarmed, e.Time, end.Time), func(d *entry) bool { return d.program == e.program })
+	}).last()
 }
 
 // watchdogWarning returns the line that shows that the watchdog has ended a boot, or nil. Often the last line that

@@ -100,8 +100,7 @@ func (f *Filter) findStamp(text []byte) (at stamp, rest []byte, ok bool) {
 		return at, rest, true
 	}
 	text = text[bytes.LastIndexByte(text, 0)+1:]
-	isProse := false
-	for i := range min(bytes.LastIndexAny(text, ":]"), longestPrefix) {
+	for i, isProse, end := 0, false, lastClock(text[:min(len(text), longestPrefix)]); i < end; i++ {
 		if i > 0 && (isLetter(text[i-1]) || isDigit(text[i-1])) {
 			isProse = isProse || isLetter(text[i-1]) && text[i] == ' '
 		} else if at, rest, ok = cutLastStamp(text[i:]); ok {
@@ -114,11 +113,22 @@ func (f *Filter) findStamp(text []byte) (at stamp, rest []byte, ok bool) {
 	return at, nil, false
 }
 
+// lastClock returns the index of the last thing like a time of day or like the seconds since 1970, or 0. Most text has none.
+func lastClock(text []byte) (last int) {
+	for i := 6; i < len(text); i++ {
+		if text[i] == ':' && text[i-3] == ':' || text[i] == '.' && isDigit(text[i-1]) && isDigit(text[i-4]) && isDigit(text[i-6]) {
+			last = i
+		}
+	}
+	return last
+}
+
 // cutLastStamp takes the second of two times, since a terminal may put its own before each line.
-func cutLastStamp(text []byte) (stamp, []byte, bool) {
-	at, rest, ok := cutStamp(text)
-	if logged, after, hasSecond := cutStamp(rest); ok && hasSecond {
-		return logged, after, true
+func cutLastStamp(text []byte) (at stamp, rest []byte, ok bool) {
+	if at, rest, ok = cutStamp(text); ok {
+		if logged, after, hasSecond := cutStamp(rest); hasSecond {
+			return logged, after, true
+		}
 	}
 	return at, rest, ok
 }

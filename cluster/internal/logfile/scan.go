@@ -115,7 +115,7 @@ func (s *scanner) scanLine(text []byte) {
 		s.release()
 		s.heldStamp, s.isHeld = at, true
 		s.held.begin(rest, width)
-	case bytes.Contains(text, []byte("-- ")) && journalMarker.Match(trimmed):
+	case bytes.HasPrefix(trimmed, []byte("-- ")), bytes.Contains(text, []byte(" --")) && journalMarker.Match(trimmed):
 		s.release()
 		s.scanMarker(trimmed)
 	case s.isHeld && s.held.canGoOnWith(trimmed):

@@ -158,7 +158,7 @@ func (s *Source) move(to func(time.Time) time.Time) {
 	s.Span = Span{Start: to(s.Start)}
 	for i := range s.Lines {
 		s.Lines[i].Time = to(s.Lines[i].Time)
-		s.End = Later(s.End, s.Lines[i].Time)
+		s.End = Later(s.End, s.Lines[i].Time.Truncate(time.Microsecond)) // without what timeOfNext has added
 	}
 	s.End = Later(s.End, to(end))
 }

@@ -128,11 +128,11 @@ func (c *cursor) date(s *stamp) bool {
 	case isDigit(text[0]) && isDigit(text[2]): // not 3月
 		s.hasYear = c.number(&s.year, 4) == 4 && separator() && c.number(&s.month, 2) == 2 && separator() && c.number(&s.day, 2) == 2
 	default:
-		if name := c.word(); c.number(&s.day, 2) > 0 {
+		name, digits := c.word(), c.number(&s.day, 2)
+		if c.year(s); digits > 0 && c.skipSpaces() && len(*c) > 5 && ((*c)[4] == ':' || (*c)[5] == ':') { // monthOf is slow for other words
 			s.month = monthOf(name)
-			c.year(s)
 		}
-		return s.month > 0 && c.skipSpaces()
+		return s.month > 0
 	}
 	return s.hasYear && (c.skip('T') || c.skip('_') || c.skipSpaces())
 }
