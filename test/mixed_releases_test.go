@@ -14,7 +14,10 @@ import (
 //suite:containers 150s
 func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 	t.Parallel()
-	s := fencedSite(t, lab.Options{Nodes: 4, Links: 1, Suite: "bookworm", Upgraded: 2})
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Suite: "bookworm", Upgraded: 2, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})
+	s.onEach("systemctl kill -s KILL pacemaker; systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*")
+	s.must(cli.ExitOK, append(s.create(), "--no-start")...) // pcs refuses to create such a cluster
+	s.startWithNotes()
 	run := func(name string, test func(*site)) {
 		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
 	}
@@ -30,6 +33,7 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 		s.asPredicted("restart", "n1", "n3")
 		s.asPredicted("delnode", "n2")
 		s.must(cli.ExitOK, "add", "n2", "--wait")
+		s.on("n2", "stonith_admin --list-registered | grep -x ' *fence'")
 		s.asPredicted("delnode", "n4")
 	})
 	run("the last old node", func(s *site) {

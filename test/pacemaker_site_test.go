@@ -41,13 +41,21 @@ echo hacluster:secret | chpasswd`)
 		return !slices.ContainsFunc(s.names(), func(n string) bool { return s.on(n, "ss -Hltn sport = :2224") == "" })
 	})
 	s.on("n1", setup+" 2>&1")
+	s.startWithNotes()
+	return s
+}
+
+// startWithNotes starts a stopped cluster with the files of testdata/pacemaker.
+func (s *site) startWithNotes() {
+	t := s.t
+	t.Helper()
 	s.each(func(n *lab.Node) error {
 		_, err := n.Run(t.Context(), "mkdir -p /usr/lib/ocf/resource.d/lab")
 		for name, path := range map[string]string{
 			"fence_note": "/usr/sbin/fence_note", "Note": "/usr/lib/ocf/resource.d/lab/Note", "cib.xml": "/var/lib/pacemaker/cib/cib.xml",
 		} {
 			text, readErr := os.ReadFile("testdata/pacemaker/" + name)
-			err = errors.Join(err, readErr, n.WriteFile(path, text, 0o755))
+			err = errors.Join(err, readErr, n.WriteFile(path, []byte(lab.ListInCIB(s.Nodes(), string(text))), 0o755))
 		}
 		return err
 	})
@@ -59,7 +67,6 @@ systemctl -q disable corosync pacemaker`)
 	}
 	try(s, os.MkdirAll(known, 0o700), os.WriteFile(known+"/prod.ssh_config", []byte(hosts), 0o600))
 	s.must(cli.ExitOK, "start", "--all", "--wait")
-	return s
 }
 
 // fenced returns the nodes for which the fence agent was called.

@@ -95,7 +95,8 @@ func (c trialCluster) startWith(ctx context.Context, l *lab.Lab, cib string) err
 	if c.device != "" {
 		run("qdevice", "add", "q1", "--algorithm", c.device)
 	}
-	onEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml && systemctl -q enable pacemaker")
+	onEach("cd /var/lib/pacemaker/cib && echo '" + lab.ListInCIB(l.Nodes(), cib) +
+		"' >cib.xml && chown hacluster:haclient cib.xml && systemctl -q enable pacemaker")
 	run("start", "--all", "--wait")
 	return err
 }

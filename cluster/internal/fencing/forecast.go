@@ -235,6 +235,11 @@ func (t trial) tryAnyDevice() attempt {
 }
 
 func (t trial) howToAddDevice() string {
+	// The fencer of 3.0.0 ignores the devices if its own node was not in the CIB when they last changed.
+	if i := slices.IndexFunc(t.devices, func(d *device) bool { return d.isFor(t.Target) }); i >= 0 && t.state.IsAtLeast(3, 0) {
+		return "enable " + t.devices[i].ID + ", and let the other nodes run it; if stonith_admin --list-registered still lacks it there, " +
+			"restart pacemaker on them"
+	}
 	return "set up a fence device for " + t.Target + " that the other nodes may run, or add it to pcmk_host_list or pcmk_host_map of one"
 }
 

@@ -28,7 +28,7 @@ func Options(members int) lab.Options {
 }
 
 //go:embed cib.xml
-var cib []byte
+var cib string
 
 // The address of the primary, the data directory and the programs, as in cib.xml.
 const (
@@ -118,7 +118,7 @@ func (c *Cluster) createDatabase(ctx context.Context) error {
 	}
 	errs := []error{runOnEach(ctx, standbys, asPostgres(copyData)), runOnEach(ctx, c.Members[:1], asPostgres("pg_ctl stop"))}
 	for _, n := range c.Members {
-		errs = append(errs, n.WriteFile("/var/lib/pacemaker/cib/cib.xml", cib, 0o600))
+		errs = append(errs, n.WriteFile("/var/lib/pacemaker/cib/cib.xml", []byte(lab.ListInCIB(c.Members, cib)), 0o600))
 		_, err := n.Run(ctx, "chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml && "+asPostgres(becomeStandby, n.Addr(0).String()))
 		errs = append(errs, err)
 	}
