@@ -154,7 +154,7 @@ func (a *app) printFitness(f *cluster.Fitness) error {
 			fmt.Fprintln(a.env.Out)
 		}
 		printHeading(a.env.Out, "Findings")
-		for _, p := range a.foldProblems(f.Findings) {
+		for _, p := range a.foldFindings(f.Findings) {
 			a.printProblem(a.env.Out, p)
 		}
 	}

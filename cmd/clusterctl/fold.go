@@ -71,6 +71,41 @@ func (a *app) foldForecasts(forecasts []cluster.NodeForecast) []cluster.NodeFore
 	}, nil)
 }
 
+// foldNodeLines shortens a warning that continues with a line "NODE: error" for each of many nodes.
+func foldNodeLines(text string) string {
+	lines := strings.Split(text, "\n")
+	folded := []string{lines[0]}
+	cause := func(line string) string { return line[max(0, strings.Index(line, ": ")):] }
+	for _, alike := range cli.GroupBy(lines[1:], cause) {
+		if len(alike) > cli.MostUnfolded {
+			alike = []string{alike[0], fmt.Sprintf("the same on %d more nodes; -v lists them", len(alike)-1)}
+		}
+		folded = append(folded, alike...)
+	}
+	if len(folded) == len(lines) {
+		return text // in its own order
+	}
+	return strings.Join(folded, "\n")
+}
+
+// foldFindings also shortens many warnings of one kind that differ in what was measured.
+func (a *app) foldFindings(ps problem.Problems) problem.Problems {
+	ps = a.foldProblems(ps)
+	var folded problem.Problems
+	for _, alike := range cli.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy) }) {
+		nodes := len(cli.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
+		if a.streams.Folds(nodes) && alike[0].Severity == problem.Warning {
+			alike[0].Message += fmt.Sprintf("; %d nodes have such a warning, and -v lists them", nodes)
+			alike = alike[:1]
+		}
+		folded = append(folded, alike...)
+	}
+	if len(folded) == len(ps) {
+		return ps // in their own order
+	}
+	return folded
+}
+
 // pathState is what a table says of the path from one node to another.
 type pathState struct {
 	from, to string

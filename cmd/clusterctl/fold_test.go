@@ -41,6 +41,17 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 				return cluster.Cause{Code: "disk", Node: name, Message: "full", Evidence: map[bool][]string{true: {"df on n7"}}[differs]}
 			}))[0])
 		}, "n[1-32]: full [disk] | df on n7"},
+		"errors in a warning": {func(a *app) {
+			fmt.Fprint(a.env.Out, foldNodeLines(strings.Join(of32(func(name string, differs bool) string {
+				return name + map[bool]string{true: ": down", false: ": late"}[differs]
+			}), "\n")))
+		}, "n1: late n2: late the same on 29 more nodes; -v lists them n7: down"},
+		"findings": {func(a *app) {
+			a.printFitness(&cluster.Fitness{Findings: of32(func(name string, differs bool) problem.Problem {
+				severity := map[bool]problem.Severity{true: problem.Error, false: problem.Warning}[differs]
+				return problem.Problem{Severity: severity, Node: name, Message: name[1:] + " ms"}
+			})})
+		}, "n1: 1 ms; 31 nodes have such a warning, and -v lists them error n7: 7 ms not fit for a cluster"},
 		"updates": {func(a *app) {
 			printForecasts(a.env.Out, a.foldForecasts(of32(func(name string, differs bool) cluster.NodeForecast {
 				return cluster.NodeForecast{Node: name, Reboot: "always", Skipped: differs}

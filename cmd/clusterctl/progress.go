@@ -77,7 +77,12 @@ func withTurn(s node.Step, text string) string {
 	return s.Turn + ": " + text
 }
 
-func (r *reporter) Warn(text string) { r.p.Warn(text) }
+func (r *reporter) Warn(text string) {
+	if !r.showsSteps {
+		text = foldNodeLines(text)
+	}
+	r.p.Warn(text)
+}
 
 // Wait explains a step that takes long.
 func (r *reporter) Wait(what string) { r.p.Explain(what) }

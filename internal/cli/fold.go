@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-const (
-	mostUnfolded = 12 // up to so many nodes, each has its own line
-	widestFolded = 24 // the longest list in a cell
-)
+// MostUnfolded is the number of nodes up to which each has its own line.
+const MostUnfolded = 12
+
+const widestFolded = 24 // the longest list in a cell
 
 // Folds reports whether output about so many nodes says only once what they have in common.
-func (s *Streams) Folds(nodes int) bool { return nodes > mostUnfolded && !s.Unfolded }
+func (s *Streams) Folds(nodes int) bool { return nodes > MostUnfolded && !s.Unfolded }
 
 // GroupBy puts items with the same key together. The groups are in the order of their first items.
 func GroupBy[T any, K comparable](items []T, key func(T) K) [][]T {

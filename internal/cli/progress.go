@@ -31,6 +31,8 @@ type Task struct {
 	text    string
 	note    string // what it waits for, while it runs
 	started time.Time
+
+	printedNote string // the last note that got a line of its own
 }
 
 const (
@@ -70,14 +72,15 @@ func (t *Task) Update(text string) {
 }
 
 // Explain says what the step that was started last waits for. On a terminal that stands
-// beside the step while it runs, and elsewhere on a line of its own.
+// beside the step while it runs, and elsewhere on a line of its own, which is not repeated.
 func (p *Progress) Explain(note string) {
 	p.applyAndDraw(func() {
 		switch {
 		case len(p.running) == 0 || p.quiet:
 		case p.isLive():
 			p.running[len(p.running)-1].note = Clean(note)
-		default:
+		case p.running[len(p.running)-1].printedNote != note:
+			p.running[len(p.running)-1].printedNote = note
 			p.keepLine("  " + Clean(note))
 		}
 	})

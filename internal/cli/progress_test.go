@@ -224,6 +224,7 @@ func TestProgressExplainsAWaitElsewhere(t *testing.T) {
 	p.Explain("nothing runs yet")
 	step := p.Start("start corosync")
 	p.Explain("waiting for n2, for 20 s at most")
+	p.Explain("waiting for n2, for 20 s at most")
 	step.Done()
 	p.Close()
 	if got, want := out.String(), "  waiting for n2, for 20 s at most\n✓ start corosync\n"; got != want {
