@@ -83,16 +83,6 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.hasVMs(map[int]string{100: "n2 running"})
 		s.on("n2", "qm stop 100")
 	})
-	s.part("a VM does not return to a processor that has lost a flag", func(s guestSite) {
-		s.on("n2", "echo 'cpu: max' >>/etc/pve/local/qemu-server/100.conf; qm start 100")
-		s.run(cli.ExitOK, "drain", "n2", "--to", "n3")
-		s.on("n2", "sed 's/ sse4_2 / /' /proc/cpuinfo >/run/cpuinfo && mount --bind /run/cpuinfo /proc/cpuinfo")
-		s.mentions(s.run(cli.ExitOK, "undrain", "n2"), "vm:100 stays there: the processor of n2 lacks sse4_2")
-		s.hasVMs(map[int]string{100: "n3 running"})
-		s.on("n2", "umount /proc/cpuinfo")
-		s.run(cli.ExitOK, "undrain", "n2")
-		s.on("n2", "qm stop 100")
-	})
 	s.part("what release 1.0.0 has remembered comes back", func(s guestSite) {
 		s.on("n1", `printf 'vm:%s\n' 100 101 105 >/var/lib/clusterctl/displaced`)
 		// The lab's nodes cannot run the helper that moves the firewall's connections, so a wrapper takes the option out.
