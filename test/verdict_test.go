@@ -51,7 +51,7 @@ func (s *site) saysWhyAResourceCannotMove() {
 	reasons := []string{"no other node can run app", "cli-ban-app-on-n1", "n2 is in standby", "db-rule keeps it off n1 and n2"}
 	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n3"), reasons...)
 	s.mentions(s.must(cli.ExitOK, "reboot", "--all", "--dry-run"), reasons...)
-	for _, command := range []string{"reboot --all", "restart n3", "stop n3", "stop n3 --poweroff", "delnode n3"} {
+	for _, command := range []string{"reboot --all", "restart n3", "stop n3", "stop n3 --poweroff", "delnode n3", "separate n3"} {
 		s.mentions(s.must(cli.ExitFailed, append(strings.Fields(command), "--no-outage", "--yes")...), reasons...)
 	}
 	remedies := []string{"crm_resource --clear --resource app --node n1", "crm_standby --node n2 --delete"}
