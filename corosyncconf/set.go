@@ -12,8 +12,8 @@ import (
 // Section.Set puts it.
 //
 // Missing sections are added beside similar ones: an interface with its linknumber (or
-// ringnumber, if the others have that), a logger_subsys with its subsys. A missing node is
-// added only if Set gives it the name or nodeid by which p chooses it.
+// ringnumber, for 2.4 or if the others have that), a logger_subsys with its subsys. A missing
+// node is added only if Set gives it the name or nodeid by which p chooses it.
 //
 // Set fails, and changes nothing, if Section.Set refuses the value, if the nodelist does
 // not have the node, or if p could mean several sections. It also fails if every line for
@@ -164,7 +164,7 @@ func (f *File) selectingKeys(p KeyPath) settings {
 	switch p.section {
 	case "totem.interface":
 		all := mergeSettings(f.sectionsAt(p.section))
-		if _, links := all["linknumber"]; all["ringnumber"] != "" && !links {
+		if _, links := all["linknumber"]; f.editedFor == V24 || all["ringnumber"] != "" && !links {
 			return settings{"ringnumber": p.which}
 		}
 		return settings{"linknumber": p.which}

@@ -220,14 +220,14 @@ func releaseFor(flag string, files ...*corosyncconf.File) corosyncconf.Release {
 	return r
 }
 
-// warnOfGuess says which release is assumed for a file that seems to be for corosync 2. after is what it becomes.
-func (a *app) warnOfGuess(flag string, f *confFile, after *corosyncconf.File) {
+// warnOfGuess says which release is assumed for a file that seems to be for corosync 2. r is that release.
+func (a *app) warnOfGuess(flag string, f *confFile, r corosyncconf.Release) {
 	if flag != "" || f.GuessRelease() != corosyncconf.V24 {
 		return
 	}
 	assumed := "so that release is assumed"
-	if r := after.GuessRelease(); r != corosyncconf.V24 {
-		assumed = "but not with the changes, so " + r.String() + " is assumed"
+	if r != corosyncconf.V24 {
+		assumed = "but the changes do not fit that release, so " + r.String() + " is assumed"
 	}
 	a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "name the release with --for",
 		"%s seems to be for corosync 2.4, %s", f.displayName(), assumed)})

@@ -70,7 +70,7 @@ func (a *app) confDiff(c *cobra.Command, release, old, new string) error {
 	diff := corosyncconf.UnifiedDiff(before.displayName(), after.displayName(), before.Bytes(), after.Bytes())
 	equal := bytes.Equal(before.data, after.data)
 	changes, err := unlessInterrupted(c.Context(), func() ([]corosyncconf.Change, error) {
-		a.warnOfGuess(release, before, after.File)
+		a.warnOfGuess(release, before, after.GuessRelease())
 		return corosyncconf.Compare(before.File, after.File, releaseFor(release, before.File, after.File)), nil
 	})
 	if err != nil {

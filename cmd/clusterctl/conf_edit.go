@@ -176,23 +176,27 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 	var after *corosyncconf.File
 	d, _, err := a.editUntilUsable(ctx, f.Bytes(), func(text []byte) review {
 		after, _ = corosyncconf.Parse(f.displayName(), text) // the findings include its errors
-		r = releaseFor(e.release, f.File, after)
-		var v review
-		v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after,
-			corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, e.force)
-		return v
+		reviewFor := func(r corosyncconf.Release) (v review) {
+			v.problems, v.warnings = newFindings(f.displayName(), true, f.File, after,
+				corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, e.force)
+			return v
+		}
+		r = editForLikelyRelease(e.release, f, func(r corosyncconf.Release) fileEdit {
+			return fileEdit{release: r, after: after, err: reviewFor(r).problems.Err()}
+		}).release
+		return reviewFor(r)
 	})
 	if err != nil {
 		return a.keepDraft(d, err)
 	}
 	if d == nil {
-		after = f.Clone()
+		after, r = f.Clone(), releaseFor(e.release, f.File)
 	} else if version := f.ConfigVersion(); version > 0 {
 		if err := after.SetConfigVersion(version + 1); err != nil {
 			return a.keepDraft(d, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err))
 		}
 	}
-	a.warnOfGuess(e.release, f, after)
+	a.warnOfGuess(e.release, f, r)
 	if err := a.keepDraft(d, a.saveConf(f, after, r)); err != nil || d == nil {
 		return err
 	}

@@ -194,20 +194,17 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 	if err != nil {
 		return err
 	}
-	after, err := unlessInterrupted(c.Context(), func() (*corosyncconf.File, error) {
-		after, err := e.applyToCopy(f)
-		if err != nil {
-			return nil, err
-		}
-		r = releaseFor(e.release, f.File, after)
-		a.warnOfGuess(e.release, f, after)
-		if err := e.checkChanges(r); err != nil {
-			return nil, err
-		}
-		return after, a.checkNewErrors(f, after, r, e.force)
+	edit, err := unlessInterrupted(c.Context(), func() (fileEdit, error) {
+		return editForLikelyRelease(e.release, f, func(r corosyncconf.Release) fileEdit { return e.tryFor(r, f) }), nil
 	})
 	if err != nil {
 		return err
+	}
+	after := edit.after
+	a.warnOfGuess(e.release, f, edit.release)
+	a.printProblems(edit.warnings)
+	if edit.err != nil {
+		return edit.err
 	}
 	if was, is := f.ConfigVersion(), after.ConfigVersion(); is < was {
 		a.printProblems(problem.Problems{{Severity: problem.Warning,
@@ -215,7 +212,32 @@ func (a *app) editConf(c *cobra.Command, e *confEdit) error {
 				f.displayName(), was, is),
 			Remedy: "use a higher one, or leave it out: clusterctl conf set then raises it"}})
 	}
-	return a.saveConf(f, after, r)
+	return a.saveConf(f, after, edit.release)
+}
+
+// fileEdit is an edit of a plain file, as one release judges it.
+type fileEdit struct {
+	release  corosyncconf.Release
+	after    *corosyncconf.File // nil: the changes could not be made
+	warnings problem.Problems
+	err      error // why it is refused
+}
+
+func (e fileEdit) isForCorosync3() bool {
+	return e.after != nil && e.after.GuessRelease() != corosyncconf.V24
+}
+
+// editForLikelyRelease tries an edit for the release that --for names, or else for the file's. A guess alone refuses
+// nothing: 3.1 counts if the edit converts the file, or if only 3.1 accepts it.
+func editForLikelyRelease(flag string, f *confFile, try func(corosyncconf.Release) fileEdit) fileEdit {
+	edit := try(releaseFor(flag, f.File))
+	if flag != "" || edit.release != corosyncconf.V24 || edit.err == nil && !edit.isForCorosync3() {
+		return edit
+	}
+	if newer := try(corosyncconf.V31); newer.err == nil || newer.isForCorosync3() || edit.isForCorosync3() {
+		return newer
+	}
+	return edit
 }
 
 // saveConf writes an edited file. With --dry-run it prints what would be written.
@@ -234,17 +256,14 @@ func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 }
 
 // applyToCopy returns a copy of the file with the changes.
-func (e *confEdit) applyToCopy(f *confFile) (*corosyncconf.File, error) {
+func (e *confEdit) applyToCopy(f *confFile, r corosyncconf.Release) (*corosyncconf.File, error) {
 	if i := slices.IndexFunc(f.errs, func(e *corosyncconf.Error) bool { return e.Code == corosyncconf.CodeSyntax }); i >= 0 && !e.force {
 		return nil, confProblem(problem.CodeConfErrors, "fix it first (see: "+proposal("conf", "check", "--file", f.path)+"), or add --force",
 			"%v: it is not clear what belongs to which section", f.errs[i])
 	}
-	r := releaseFor(e.release, f.File)
-	after, err := e.editedFor(r, f.File)
-	if err == nil && r == corosyncconf.V24 && releaseFor(e.release, after) != r {
-		after, err = e.editedFor(corosyncconf.V31, f.File)
-	}
-	if err != nil {
+	after := f.Clone()
+	after.EditFor(r)
+	if err := e.applyChanges(after); err != nil {
 		return nil, confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	}
 	setsVersion := slices.ContainsFunc(e.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" })
@@ -254,13 +273,6 @@ func (e *confEdit) applyToCopy(f *confFile) (*corosyncconf.File, error) {
 		}
 	}
 	return after, nil
-}
-
-// editedFor returns a copy with the changes, whose new sections have the form of a release.
-func (e *confEdit) editedFor(r corosyncconf.Release, f *corosyncconf.File) (*corosyncconf.File, error) {
-	after := f.Clone()
-	after.EditFor(r)
-	return after, e.applyChanges(after)
 }
 
 // describeChanges returns the changes in words.
@@ -300,15 +312,22 @@ func (e *confEdit) applyChanges(f *corosyncconf.File) error {
 	return nil
 }
 
-// checkNewErrors refuses an edit that causes new errors. It prints new warnings.
-func (a *app) checkNewErrors(f *confFile, after *corosyncconf.File, r corosyncconf.Release, force bool) error {
-	problems, warnings := newFindings(f.displayName(), false, f.File, after, corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}, force)
-	a.printProblems(warnings)
-	if problems == nil {
-		return nil
+// tryFor makes the changes in a copy of the file. It refuses those that cause new errors.
+func (e *confEdit) tryFor(r corosyncconf.Release, f *confFile) fileEdit {
+	after, err := e.applyToCopy(f, r)
+	if err == nil {
+		err = e.checkChanges(r)
 	}
-	return append(problems, problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors,
-		Message: f.displayName() + " was not changed, since the change causes errors", Remedy: "correct the change; --force writes the file with its errors"})
+	if err != nil {
+		return fileEdit{release: r, after: after, err: err}
+	}
+	target := corosyncconf.Target{Release: r, PVE: cluster.InPVE(f.path)}
+	problems, warnings := newFindings(f.displayName(), false, f.File, after, target, e.force)
+	if problems != nil {
+		problems.Add(problem.CodeConfErrors, "", "correct the change; --force writes the file with its errors",
+			"%s was not changed, since the change causes errors", f.displayName())
+	}
+	return fileEdit{release: r, after: after, warnings: warnings, err: problems.Err()}
 }
 
 // newFindings returns the findings that an edit adds. Each has its line number if lines is

@@ -74,7 +74,7 @@ func (a *app) exportConf(ctx context.Context, path, release string) error {
 	if release == "" {
 		r = conf.GuessRelease()
 	}
-	a.warnOfGuess(release, conf, conf.File)
+	a.warnOfGuess(release, conf, conf.GuessRelease())
 	if r != corosyncconf.V31 && !a.json() {
 		fmt.Fprintf(a.env.Out, "# for corosync %s\n", r)
 	}
