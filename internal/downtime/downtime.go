@@ -31,7 +31,7 @@ type Stop struct {
 	IsWholeCluster   bool `json:"whole_cluster,omitempty"`     // no node stays in service, and the admin knows that
 	KeepsResources   bool `json:"keeps_resources,omitempty"`   // Pacemaker is in maintenance mode meanwhile
 	UpdatesPacemaker bool `json:"updates_pacemaker,omitempty"` // the nodes come back with a newer Pacemaker
-	SparesMachine    bool `json:"spares_machine,omitempty"`    // with Maintain: there is no reboot
+	SparesMachine    bool `json:"spares_machine,omitempty"`    // with Maintain or Restart: there is no reboot
 	Options
 
 	Guests []Guest `json:"guests,omitempty"` // those of Proxmox VE that ran on the nodes when the plan was made

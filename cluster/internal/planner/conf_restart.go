@@ -29,7 +29,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
 	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.
 	turn := outofservice.Request{
-		Stop:         downtime.Stop{Purpose: downtime.Restart, KeepsResources: r.keepsResources, Options: r.stopOptions},
+		Stop:         downtime.Stop{Purpose: downtime.Restart, SparesMachine: true, KeepsResources: r.keepsResources, Options: r.stopOptions},
 		UndoRestarts: true, Undone: r.wantAfter(conf),
 	}
 	turn.Undone.Version = 0

@@ -23,6 +23,9 @@ func readGuests(ctx context.Context, v *view.View, stops []downtime.Stop, nodes 
 	return pve.NewSite(v, inventory), err
 }
 
+// leavesGuestsAlone reports whether all guests keep running where they are, including those of HA.
+func leavesGuestsAlone(s downtime.Stop) bool { return s.SparesMachine && !s.Drains() }
+
 // judgeGuests finds the guests of Proxmox VE that cannot move, and the tasks that a plan has to wait for.
 func (j *judge) judgeGuests() {
 	site := j.evidence.Guests
@@ -30,6 +33,11 @@ func (j *judge) judgeGuests() {
 		j.Refusals = append(j.Refusals, site.CheckGuestOptions(j.stop)...)
 	}
 	if site == nil || !isAboutMachines(j.stop) {
+		return
+	}
+	if leavesGuestsAlone(j.stop) {
+		tasks, _ := site.CheckTasks(j.stop.Nodes) // a task needs /etc/pve, but a lock is no obstacle
+		j.Delays = append(j.Delays, tasks...)
 		return
 	}
 	if !j.stop.SparesMachine || j.stop.Migrate {

@@ -85,3 +85,14 @@ func TestApplyPassesItsOptionsToEachPlan(t *testing.T) {
 	_, err := s.planApply(t, link, cluster.ApplySpec{KeepResources: true})
 	mentions(t, link, err, "cannot keep Pacemaker's resources running")
 }
+
+func TestARestartForASettingIsNoOutageOfGuests(t *testing.T) {
+	for _, isHA := range []bool{false, true} {
+		s := newGuestSite(t, "vm:100", "ide2: local:iso/a.iso,media=cdrom", isHA)
+		if _, err := s.plan(t, "conf set --restart", "n2", noOutage); err != nil {
+			t.Errorf("with HA %v: %v", isHA, err)
+		}
+		_, err := s.plan(t, "reboot", "n2", noOutage)
+		mentions(t, "reboot", err, "vm:100")
+	}
+}

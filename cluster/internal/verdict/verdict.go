@@ -258,6 +258,7 @@ func (j *judge) judgeRemoval(n *view.Node) {
 func (j *judge) judgeDrain(n *view.Node) {
 	switch {
 	case !isAboutMachines(j.stop):
+	case j.v.IsPVE() && leavesGuestsAlone(j.stop) && pve.ReadHA(j.v).Err == nil:
 	case j.v.IsPVE():
 		j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, pve.ReadHA(j.v), n.Name, j.stop.Nodes) })
 	case !j.stop.KeepsResources:
