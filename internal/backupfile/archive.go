@@ -43,7 +43,7 @@ type Manifest struct {
 	Format  int       `json:"format"`
 	Cluster string    `json:"cluster"`
 	Created time.Time `json:"created"`
-	Entries int       `json:"entries"` // the files and directories besides the manifest; Marshal sets it
+	Entries int       `json:"entries"` // see countEntries; Marshal sets it
 	Nodes   []Node    `json:"nodes"`   // in the order of the nodelist
 
 	HighestID      uint32   `json:"highest_node_id"` // of all that the cluster has used
@@ -98,7 +98,7 @@ func (m Manifest) NodeByID(id uint32) Node {
 
 // Marshal returns the tar archive. It fails if Parse would.
 func Marshal(m Manifest, files map[string][]byte) ([]byte, error) {
-	m.Format, m.Entries = Format, countEntries(files)
+	m.Format, m.Entries = Format, m.countEntries(files)
 	manifest, err := json.MarshalIndent(m, "", "  ")
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
@@ -196,19 +196,24 @@ func readFiles(archive []byte) (_ map[string][]byte, first error) {
 	}
 }
 
-// countEntries counts the entries without those that are added if somebody packs the files again: directories outside
-// /etc/pve, and at the top the hidden files and the copies of editors.
-func countEntries(files map[string][]byte) (count int) {
+// countEntries counts the entries whose names a backup can have. Others are added if somebody packs the files again.
+func (m Manifest) countEntries(files map[string][]byte) (count int) {
+	nodeDirs := map[string]bool{}
+	for _, n := range m.Nodes {
+		nodeDirs[n.Dir()] = true
+	}
 	for name := range files {
 		isOfPVE := strings.HasPrefix(name, PVEDir) && name != PVEDir
-		if isOfPVE || !strings.HasSuffix(name, "/") && !strayFile.MatchString(name) {
+		parts := nodeFile.FindStringSubmatch(name)
+		if name == ConfName || name == CIBName || isOfPVE || parts != nil && nodeDirs[parts[1]] {
 			count++
 		}
 	}
 	return count
 }
 
-var strayFile = regexp.MustCompile(`^(\.[^/]*|[^/]*(~|\.bak|\.orig|\.old))$`)
+// nodeFile matches the names that script/backup.sh saves: totem.keyfile may be anywhere. Its group is the node's directory.
+var nodeFile = regexp.MustCompile(`^(nodes/[^/]+/)[\w.:@+/-]*[\w.:@+-]$`)
 
 // compareNode fails if only one of corosync.conf and the manifest has been edited.
 func compareNode(listed corosyncconf.Node, n Node) error {
@@ -226,7 +231,7 @@ func compareNode(listed corosyncconf.Node, n Node) error {
 
 // parseFiles parses the files that restore edits, and compares them with the manifest.
 func (a *Archive) parseFiles() (err error) {
-	if count := countEntries(a.Files); count < a.Entries {
+	if count := a.countEntries(a.Files); count < a.Entries {
 		return fmt.Errorf("a file is missing: it has only %d of %d", count, a.Entries)
 	}
 	if a.Conf, err = corosyncconf.Parse(ConfName, a.Files[ConfName]); err != nil {

@@ -202,7 +202,7 @@ func (k *Keyring) Decrypt(r io.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, cmp.Or(keyErr, errDamaged)
 	}
-	return decompressed(archive, MaxSize)
+	return withoutCompression(archive, MaxSize)
 }
 
 type identityFunc func([]*age.Stanza) ([]byte, error)

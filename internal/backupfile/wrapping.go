@@ -29,8 +29,8 @@ func readAtMost(r io.Reader, limit int) ([]byte, error) {
 	return data, nil
 }
 
-// decompressed returns data without its compression, if it has any.
-func decompressed(data []byte, limit int) ([]byte, error) {
+// withoutCompression returns data without its compression, if it has any.
+func withoutCompression(data []byte, limit int) ([]byte, error) {
 	r, err := unpack.Decompress(data, bytes.NewReader(data))
 	switch {
 	case err != nil:
@@ -44,7 +44,7 @@ func decompressed(data []byte, limit int) ([]byte, error) {
 
 // binaryAge returns a file of age without compression and ASCII armor. For any other file, the error says what it is.
 func binaryAge(file []byte) ([]byte, error) {
-	file, err := decompressed(file, maxFileSize)
+	file, err := withoutCompression(file, maxFileSize)
 	if err != nil || bytes.HasPrefix(file, []byte(Magic)) {
 		return file, err
 	}
