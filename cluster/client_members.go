@@ -55,7 +55,7 @@ func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s Sepa
 		return planner.Separate(s, key, v)
 	})
 	if r.Done || r.Committed {
-		r.LeftToDo = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), c.complete)
+		r.LeftToDo = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
 	}
 	return r, err
 }

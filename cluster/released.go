@@ -439,7 +439,7 @@ func LeftToDo(node string, v *View) []string { return planner.LeftToDo(node, v.i
 
 // Deprecated: use Client.Separate.
 func LeftToDoBy(node string, v *View, complete CompleteCommand) []string {
-	return planner.LeftToDoBy(node, v.inner(), complete)
+	return planner.LeftToDoBy(node, v.inner(), false, complete)
 }
 
 // Deprecated: use Client.Start.

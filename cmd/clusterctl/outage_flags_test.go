@@ -56,7 +56,7 @@ type simulatedAdmin struct {
 	role string // for unforeseeableNode; "": the machines answer themselves
 }
 
-func (s simulatedAdmin) expect(code int, line, want string) {
+func (s simulatedAdmin) expect(code int, line, want string) string {
 	s.t.Helper()
 	out, admin := tempFile(s.t), s.w.Admin(1)
 	variables := map[string]string{"XDG_CONFIG_HOME": s.t.TempDir(), "EDITOR": "sed -i s/passive/active/"}
@@ -75,6 +75,7 @@ func (s simulatedAdmin) expect(code int, line, want string) {
 	if got != code || !strings.Contains(text, want) {
 		s.t.Errorf("%s: exit code %d, want %d and %q in:\n%s", line, got, code, want, text)
 	}
+	return text
 }
 
 func TestCommandsThatStopNodesShareTheirFlags(t *testing.T) {
@@ -119,7 +120,9 @@ func TestSeparateTakesTheFlagsOfDelnode(t *testing.T) {
 		n1 := s.w.Machine("n1")
 		n1.SetShared(certificate, "a certificate")
 		key := n1.File(node.KeyPath)
-		s.expect(cli.ExitOK, "separate n3"+flags, "on its own now")
+		if out := s.expect(cli.ExitOK, "separate n3"+flags, "on its own now"); strings.Contains(out, "delnode --purge") == isGiven {
+			t.Errorf("%q: wrong advice on delnode --purge:\n%s", flags, out)
+		}
 		if isKept, isPurged := n1.File(node.KeyPath) == key, n1.Shared(certificate) == ""; isKept != isGiven || isPurged != isGiven {
 			t.Errorf("%q: the key is kept: %v; /etc/pve is purged: %v", flags, isKept, isPurged)
 		}

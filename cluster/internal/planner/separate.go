@@ -44,17 +44,17 @@ func statePaths(n *view.Node) []string {
 // LeftToDo lists what only the admin can do after a node was separated. It is
 // about the things that the node and the cluster still share.
 func LeftToDo(node string, v *view.View) []string {
-	return LeftToDoBy(node, v, func(c problem.Command) problem.Command { return c })
+	return LeftToDoBy(node, v, false, func(c problem.Command) problem.Command { return c })
 }
 
-// LeftToDoBy is LeftToDo with completed commands.
-func LeftToDoBy(name string, v *view.View, complete problem.CompleteCommand) []string {
+// LeftToDoBy is LeftToDo with completed commands. isPurged says that the node is gone from the cluster's /etc/pve.
+func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []string {
 	n := &v.Nodes[v.FindNode(name)]
 	left := []string{
 		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
 	}
 	left[0] += pve.HowToDisableShared(n)
-	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v))
+	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
 	left = append(left,
 		"addresses and names that moved with the cluster's services, and what clients know of them",
 		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",

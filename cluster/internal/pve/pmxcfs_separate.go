@@ -56,7 +56,7 @@ func HowToDisableShared(n *view.Node) string {
 
 // LeftAfterSeparation lists what is left to do on Proxmox VE. The node's /etc/pve is a
 // copy of the cluster's, with everything that belongs to the other nodes.
-func LeftAfterSeparation(n *view.Node, v *view.View) []string {
+func LeftAfterSeparation(n *view.Node, v *view.View, isPurged bool) []string {
 	if n.Facts == nil || n.Facts.PVE == nil {
 		return nil
 	}
@@ -73,12 +73,15 @@ func LeftAfterSeparation(n *view.Node, v *view.View) []string {
 				"what stays on it, remove in the cluster from /etc/pve/nodes/%s, and never give both the same disks",
 				problem.AndList(guests), n.Name))
 	}
+	keys := "keys by which each side logs in to the other: /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts on it"
+	if !isPurged {
+		keys += "; in the cluster: " + problem.ToolCommand("delnode", "--purge", n.Name)
+	}
 	return append(left,
 		"on it, after a look at what is in there: "+ssh.Quote(append([]string{"rm", "-r"}, dirs...)...),
 		"on it: replication and backup jobs of the cluster (/etc/pve/replication.cfg, /etc/pve/jobs.cfg) go on there: remove them",
 		"on it: HA is off; empty /etc/pve/ha/resources.cfg before pve-ha-lrm and pve-ha-crm are started again, or it starts guests of the other nodes",
-		"keys by which each side logs in to the other: /etc/pve/priv/authorized_keys and /etc/pve/priv/known_hosts on it; in the cluster: "+
-			problem.ToolCommand("delnode", "--purge", n.Name),
+		keys,
 	)
 }
 
