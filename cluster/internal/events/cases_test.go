@@ -41,13 +41,19 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 		{"time-of-a-quoted-line.log", "unknown [rack2-n4] ongoing", "rack2-n4", "23:58:17.*23:58:41 rack2-n1: node 'rack2-n4'"},
 		{"year-from-one-file", "frozen [pmx1]", "pmx1", "2023-05-08"},
 		{"fenced-by-hand.log", "fenced [san-b]", "san-b", "stonith_admin on san-a asked for it.* reboot san-b before"},
-		{"fence-device-fails.log", "fenced [wiki3]", "wiki3",
+		{"fence-device-fails.log", "unknown [wiki3]", "wiki3",
 			"stonith_admin on wiki1.* bmc-wiki3 returned an error: Unable to connect/login.* repair the fence device"},
 		{"quorum-never-returns.log", "fenced [ftp1] no quorum ongoing", "ftp1",
 			"from 16:40:07 on. Then vsftpd was started on ftp2 without quorum"},
 		{"log-of-the-arbiter.log", "arbiter []", "", "node 1 of cluster shop, which was silent for 12.0 s"},
 		{"pacemaker-without-corosync.log", "unknown [ldap2]", "ldap2", `not connect to corosync. \[08:30:02 ldap2: [^:]*info: Could not connect`},
+		{"two-pacemakers-without-corosync.log", "unknown [ldap2 ldap3]", "ldap2 ldap3", "on ldap2 and ldap3 could not"},
+		{"resource-fails-and-oom-kill.log", "unknown []", "", "haproxy failed on lb2.* an OOM kill"},
+		{"waits-while-cut-off.log", "unknown [store1]", "node 3 node 4 store1", "store1 had no quorum from 07:48:16 to 10:05:58"},
 
+		{"times-of-a-collector.log", "crashed [app3]", "app3", "2023-04-09 13:09:09"},
+		{"some-hosts-newest-first.log", "crashed [app3]", "app3", "15:14:32.*app1 and app2 kept quorum"},
+		{"fenced-and-cut-by-pager.log", "fenced [san-b]", "san-b", "reboot san-b before.*cut off, as by a pager"},
 		{"newest-first.log", "crashed [app3]", "app3", "app1 and app2 kept quorum.*read in reverse"},
 		{"cut-by-pager.log", "unknown [kvm-01], unknown [kvm-01]", "kvm-01", "cut off, as by a pager"},
 		{"times-of-a-terminal.log", "frozen [gw1]", "gw1", "09-24 03:35:03"},
@@ -96,5 +102,13 @@ func TestOtherSpellingsOfTheSameTrouble(t *testing.T) {
 			crmd[1]: crit: We were allegedly just fenced by b for b!`, "fenced [a]", "delay corosync's start"},
 	} {
 		t.Run(row.lines, func(t *testing.T) { expect(t, readLines(t, row.lines), row.want, row.says) })
+	}
+}
+
+func TestAWaitIsTheClustersOnlyIfNoOtherSideCanHaveQuorum(t *testing.T) {
+	besideQuorum := strings.Replace(caseText(t, "waits-while-cut-off"), "Current votes: 1", "Current votes: 3", 1)
+	half := strings.Replace(caseText(t, "waits-for-last-node"), "Current votes: 3", "Current votes: 2", 1)
+	for _, text := range []string{besideQuorum, half} {
+		expect(t, readText(t, text), "unknown [store1]", "store1 had no quorum")
 	}
 }

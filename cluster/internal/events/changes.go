@@ -36,15 +36,6 @@ func (a *analysis) operationAt(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool { return op.lastsAt(t) })
 }
 
-// operationBehind returns the operation in which a finding began, or nil. A machine that is told to power off begins
-// with that when the operation has ended.
-func (a *analysis) operationBehind(f *finding) *finding {
-	if op := a.operationAt(f.start); op != nil || f.cause != Reboot && f.cause != Stopped {
-		return op
-	}
-	return a.poweroffBefore(f.start)
-}
-
 // poweroffBefore returns the operation that has told machines to power off shortly before a time, or nil.
 func (a *analysis) poweroffBefore(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool {
@@ -75,8 +66,11 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 	var causing []*finding
 	copies := map[*finding]*finding{} // the operations keep their times for operationAt
 	all = slices.DeleteFunc(all, func(f *finding) bool {
-		op := a.operationBehind(f)
-		if op == nil || f.cause != Stopped && f.cause != Reboot && f.what != whatReload {
+		op, isOrderly := a.operationAt(f.start), f.cause == Stopped || f.cause == Reboot
+		if op == nil && isOrderly { // a machine begins to power off when the operation has ended
+			op = a.poweroffBefore(f.start)
+		}
+		if op == nil || !isOrderly && f.what != whatReload {
 			return false
 		}
 		if f.isOutage && f.noticed.IsZero() && takesInNodes(op.what) {

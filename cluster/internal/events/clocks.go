@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -64,17 +65,14 @@ func parseAll(cl *cluster, logs []*nodeLog) []*entry {
 
 func (c *clock) findRings() {
 	c.rings = map[string]time.Time{}
-	var repeated []string
 	for _, e := range c.entries {
 		if t, ok := c.rings[e.ring]; ok && !t.Equal(e.Time) {
-			repeated = append(repeated, e.ring)
+			c.rings[e.ring] = never // the cluster was created again
 		} else if e.ring != "" {
 			c.rings[e.ring] = e.Time
 		}
 	}
-	for _, ring := range repeated { // the cluster was created again
-		delete(c.rings, ring)
-	}
+	maps.DeleteFunc(c.rings, func(_ string, t time.Time) bool { return t.IsZero() })
 }
 
 // shiftTo moves each entry by the offset that the nearest ring shows.

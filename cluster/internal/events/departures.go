@@ -73,8 +73,8 @@ func (f *finding) noteDeparture(d departure) {
 	}
 }
 
-// witness notes that a departure is the effect of f.
-func (f *finding) witness(d departure) {
+// addWitness notes that a departure is the effect of f.
+func (f *finding) addWitness(d departure) {
 	f.noteDeparture(d)
 	f.end = earlier(f.end, d.rejoined) // the witness may have been away itself when the node came back
 	f.witnesses = append(f.witnesses, d.Node)
@@ -95,7 +95,7 @@ func (a *analysis) byOwnLog(d departure) bool {
 	if f.cause == Config && f.lastsAt(d.rejoined) { // a node with an old file joins for a moment
 		d.rejoined = f.end
 	}
-	f.witness(d)
+	f.addWitness(d)
 	return true
 }
 
@@ -122,7 +122,7 @@ func (a *analysis) bySplit(d departure) bool {
 		cmp.Compare(a.nicFaultBefore(d.Peer, d).at().Unix(), a.nicFaultBefore(d.Node, d).at().Unix()))
 	if weight >= 0 {
 		f := a.cutOff(d.Peer, d)
-		f.witness(d)
+		f.addWitness(d)
 		f.cite(reaction, a.own(d.Peer, kindQuorumLost, from, to).first())
 	}
 	if weight <= 0 {
@@ -204,7 +204,7 @@ func (a *analysis) byReset(d departure) bool {
 		}
 		f.start = later(f.start, earlier(d.began(), f.restarted))
 	}
-	f.witness(d)
+	f.addWitness(d)
 	return true
 }
 
@@ -233,7 +233,7 @@ func (a *analysis) byElimination(d departure) bool {
 	default:
 		guess := a.guess(d)
 		f := cmp.Or(a.ongoingAt(d.Peer, d, guess.what), guess)
-		a.add(f).witness(d)
+		a.add(f).addWitness(d)
 	}
 	return true
 }

@@ -131,8 +131,10 @@ func exitFor(t timeline, e *entry) *entry {
 // doubtCutLines takes the cause from findings near lines that are cut off. Most causes also rest on what a log does not say.
 func (a *analysis) doubtCutLines(all []*finding) {
 	for _, f := range all {
-		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0
-		if !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
+		sawItsFencing := f.cause == Fenced && len(a.find(f.nodes[0], kindFenced, "", f.start, f.start.Add(fenceTime))) > 0
+		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0 ||
+			sawItsFencing && len(a.findingsNear(all, Span{f.start.Add(-watchdogTime), f.start})) == 1
+		if a.isFromFiles && !isStated && a.has(anyone, f.start.Add(-watchdogTime), later(f.start, f.end).Add(watchdogTime), kindLineCut) {
 			f.cause, f.advice = Unknown, "save the log again, with whole lines"
 			f.effects = slices.Insert(f.effects, 0, "That is not certain, since lines of that time are cut off.")
 		}

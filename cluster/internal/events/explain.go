@@ -116,9 +116,9 @@ func explain(c *cluster, entries []*entry) []*finding {
 	all = a.withTrouble(append(all, a.unexplainedTokenLosses(all)...))
 	if c.isFromFiles {
 		all = a.withSigns(a.withSilentClients(a.withWaitsForAll(all)))
-		a.doubtCutLines(all)
 	}
 	sortByStart(all)
+	a.doubtCutLines(all)
 	for _, f := range all {
 		a.addQuorumEffect(f, noQuorum)
 	}
@@ -243,7 +243,7 @@ func (a *analysis) unexplainedTokenLosses(known []*finding) (losses []*finding) 
 		return !isNear && (f == nil || f.what != whatPathCut) // then the nodes try again and again
 	})
 	for _, ep := range episodesOf(a.token, unexplained) {
-		f := ep.finding(Unknown, whatTokenLost, adviceMeasure)
+		f := ep.newFinding(Unknown, whatTokenLost, adviceMeasure)
 		f.addEffect("Possible causes: packet loss, a congested network, a wrong MTU, or a short pause of a node.")
 		losses = append(losses, f)
 	}

@@ -57,7 +57,7 @@ func (s *story) tell(spec Spec) *History {
 		c.nodes, c.gaps[l.node] = append(c.nodes, l.node), l.gaps
 	}
 	spec.Until = earlier(spec.Until, s.end)
-	return tell(c, parseAll(c, s.logs), spec)
+	return historyOf(c, parseAll(c, s.logs), spec)
 }
 
 // after returns the time from a planted fault to the next.
@@ -273,8 +273,8 @@ func TestLogFileHasTheZoneAndYearOfTheNode(t *testing.T) {
 		"2025-12-31T12:00:00+01:00 n1 corosync:": "2025-12-31T11:00:00Z",
 	} {
 		c := logfile.NewCollection(newFileFilter(), parseZone("", "+0200"), logfile.Span{})
-		file := scanNodeFile(c, changed+stamp+" [QUORUM] Members[1]: 1")
-		if lines := logfile.Merge(file.sources); len(lines) != 1 || lines[0].Time.UTC().Format(time.RFC3339Nano) != want {
+		_, sources, _ := scanNodeFile(c, changed+stamp+" [QUORUM] Members[1]: 1")
+		if lines := logfile.Merge(sources); len(lines) != 1 || lines[0].Time.UTC().Format(time.RFC3339Nano) != want {
 			t.Errorf("%s: got %v, want %s", stamp, lines, want)
 		}
 	}
@@ -287,7 +287,8 @@ func FuzzLogs(f *testing.F) {
 	f.Add("1 n3 clusterctl: the log of this boot ends\n2 n1 crmd: Peer n3 was terminated (off)\n3 n1 corosync: link: host: 2 link: 1 is down")
 	f.Add("1767225700 0 p\nx\nFeb 29 01:00:00.250 notice [QUORUM] Members[1]: 1")
 	f.Fuzz(func(t *testing.T, text string) {
-		logfile.Merge(scanNodeFile(logfile.NewCollection(newFileFilter(), time.UTC, logfile.Span{}), text).sources)
+		_, sources, _ := scanNodeFile(logfile.NewCollection(newFileFilter(), time.UTC, logfile.Span{}), text)
+		logfile.Merge(sources)
 		parseOperation(text)
 		parseBoots(text)
 		h := newStory(text).tell(Spec{All: true})

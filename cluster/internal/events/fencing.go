@@ -67,8 +67,8 @@ var agentOutput = re(`\[ .*(?:ERROR|Failed): (.+) \]`)
 
 // explainFailedFence adds who asked for a fencing that failed, and what was wrong with the device.
 func (a *analysis) explainFailedFence(f *finding, failed *entry) {
-	if client := a.fenceClient(failed.Peer, failed.Time); client != "" && f.what == whatToBeFencedForNoReason {
-		f.cause, f.what = Fenced, whatToBeFenced+", at the request of "+client
+	if client := a.fenceClient(failed.Peer, failed); client != "" && f.what == whatToBeFencedForNoReason {
+		f.what = whatToBeFenced + ", at the request of " + client
 	}
 	device := a.find(anyone, kindDeviceFailed, failed.Peer, failed.Time.Add(-fenceTime), failed.Time.Add(slack)).last()
 	if device == nil {
@@ -89,12 +89,10 @@ func (a *analysis) explainFailedFence(f *finding, failed *entry) {
 var clientName = re(`(?:for|on behalf of) ([a-z_-]+)\.\d+(?:(?:@| at )([\w-]+))?`)
 
 // fenceClient returns the program and node that asked for a fencing, or "" if that was Pacemaker itself or is not known.
-func (a *analysis) fenceClient(target string, ended time.Time) string {
-	for _, kind := range []Kind{kindFenced, kindFenceFailed} {
-		for _, e := range a.find(anyone, kind, target, ended, ended.Add(slack)) {
-			if m := clientName.FindStringSubmatch(e.Message); m != nil && !slices.Contains(pacemaker, m[1]) {
-				return m[1] + phrase.OrNothing(" on ", a.names.ofHost(m[2]))
-			}
+func (a *analysis) fenceClient(target string, result *entry) string {
+	for _, e := range a.find(anyone, result.Kind, target, result.Time, result.Time.Add(slack)) {
+		if m := clientName.FindStringSubmatch(e.Message); m != nil && !slices.Contains(pacemaker, m[1]) {
+			return m[1] + phrase.OrNothing(" on ", a.names.ofHost(m[2]))
 		}
 	}
 	return ""
@@ -184,8 +182,8 @@ func (a *analysis) fencedMember(target string, request, done, motive *entry) *fi
 		f.cite(a.namelessLossBefore(f.start))
 	case request != nil && request.detail != "":
 		f.addEffect(fmt.Sprintf("It had not left the cluster before; %s gives the reason: %s.", request.Node, request.detail))
-	case done != nil && a.fenceClient(target, done.Time) != "":
-		f.addEffect(a.fenceClient(target, done.Time) + " asked for it.")
+	case done != nil && a.fenceClient(target, done) != "":
+		f.addEffect(a.fenceClient(target, done) + " asked for it.")
 	}
 	if motive != nil && motive.Kind == kindStopFailed {
 		f.addEffect("The resource " + motive.detail + " had failed to stop there.")

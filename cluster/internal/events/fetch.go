@@ -115,29 +115,26 @@ func (f *fetcher) checkLogging() (reason, remedy string) {
 	return "", ""
 }
 
-const keepJournal = "keep the journal across reboots; on the node: mkdir -p /var/log/journal && journalctl --flush"
-
 // checkJournal adds a gap for the time that neither the journal nor a syslog file covers. It fails if the node has no log at all.
 func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersistent bool) error {
 	reason, remedy := "its journal does not go back further", ""
-	fileBegins := earlier(files.corosync, files.syslog)
+	fileBegins, fullLogBegins := earlier(files.corosync, files.syslog), earlier(journalBegins, files.syslog)
 	switch {
-	case !files.syslog.IsZero() && !files.syslog.After(f.Start):
+	case !fullLogBegins.IsZero() && !fullLogBegins.After(f.Start):
 		return nil
 	case journalBegins.IsZero() && f.facts.UID != 0:
 		reason, remedy = "this user may not read its journal", "log in as root, or add --sudo"
 	case journalBegins.IsZero():
 		reason, remedy = "it has no journal", "set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald"
-	case !journalBegins.After(f.Start):
-		return nil
 	case !isPersistent:
-		reason, remedy = "its journal is not persistent, and is lost at each boot", keepJournal
+		reason = "its journal is not persistent, and is lost at each boot"
+		remedy = "keep the journal across reboots; on the node: mkdir -p /var/log/journal && journalctl --flush"
 	}
 	if journalBegins.IsZero() && fileBegins.IsZero() {
 		return &problem.NodeError{Node: f.node, Code: problem.CodeFacts, Remedy: remedy,
 			Err: errors.New(reason + ", and corosync has no log file with timestamps")}
 	}
-	end := earlier(earlier(journalBegins, files.syslog), f.End)
+	end := earlier(fullLogBegins, f.End)
 	if !fileBegins.IsZero() && fileBegins.Before(end.Add(-time.Minute)) {
 		reason += "; corosync's log file was read, which shows neither crashes nor boots"
 	}
@@ -147,7 +144,7 @@ func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersi
 
 func (f *fetcher) addOperations(answer map[string]node.Section) {
 	// Unchecked: there may be no earlier files. A removed node is then shown by its id.
-	for _, record := range numbered(answer, "op") {
+	for _, record := range numberedRecords(answer, "op") {
 		for _, l := range parseOperation(record) {
 			if l.Time = l.Time.Add(-f.skew); !l.Time.After(f.End) { // a rolling upgrade may have begun hours before
 				f.lines = append(f.lines, l)
@@ -161,8 +158,8 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 	}
 }
 
-// numbered returns the records name:0, name:1 and so on.
-func numbered(answer map[string]node.Section, name string) (records []string) {
+// numberedRecords returns the records name:0, name:1 and so on.
+func numberedRecords(answer map[string]node.Section, name string) (records []string) {
 	// Unchecked: the script writes these records itself. A log file that it cannot read covers no time, which leaves a gap.
 	for i := range len(answer) {
 		if s, ok := answer[fmt.Sprintf("%s:%d", name, i)]; ok {
@@ -219,11 +216,10 @@ func (f *fetcher) setting(key string) string {
 	if err != nil || f.facts.Conf.File == nil {
 		return ""
 	}
-	settings, err := f.facts.Conf.File.Get(path)
-	if err != nil || len(settings) == 0 {
-		return ""
+	if settings, err := f.facts.Conf.File.Get(path); err == nil && len(settings) > 0 {
+		return settings[0].Value
 	}
-	return settings[0].Value
+	return ""
 }
 
 // has reports whether t is in the span, or at one of its ends.

@@ -41,23 +41,23 @@ func (f *fetcher) readFiles(ctx context.Context, journalBegins time.Time) (cover
 	c := logfile.NewCollection(newFileFilter(), parseZone(answer["zone"].Unchecked(), answer["offset"].Unchecked()), period)
 	var sources []*logfile.Source
 	limitEnds := never
-	for _, record := range numbered(answer, "file") {
-		file := scanNodeFile(c, record)
-		if !slices.Contains(own, file.path) { // the node may collect the logs of other machines
-			file.sources = slices.DeleteFunc(file.sources, func(s *logfile.Source) bool { return !f.isOwnHost(s.Host) })
+	for _, record := range numberedRecords(answer, "file") {
+		path, ofFile, isCutShort := scanNodeFile(c, record)
+		if !slices.Contains(own, path) { // the node may collect the logs of other machines
+			ofFile = slices.DeleteFunc(ofFile, func(s *logfile.Source) bool { return !f.isOwnHost(s.Host) })
 		}
-		for _, s := range file.sources {
-			if begins := s.Start.Add(-f.skew); slices.Contains(own, file.path) {
+		for _, s := range ofFile {
+			if begins := s.Start.Add(-f.skew); slices.Contains(own, path) {
 				cover.corosync = earlier(cover.corosync, begins)
-			} else if slices.Contains(syslogPaths, file.path) {
+			} else if slices.Contains(syslogPaths, path) {
 				cover.syslog = earlier(cover.syslog, begins)
 			}
 			logged := slices.DeleteFunc(slices.Clone(s.Lines), func(l line) bool { return l.Program == logfile.OwnProgram })
-			if file.isCutShort && len(logged) > 1 {
+			if isCutShort && len(logged) > 1 {
 				limitEnds = later(limitEnds, logged[1].Time) // the first may be that of the file
 			}
 		}
-		sources = append(sources, file.sources...)
+		sources = append(sources, ofFile...)
 	}
 	if limitEnds = later(limitEnds, c.DroppedUntil); limitEnds.After(period.Start) {
 		f.addLimitGap(earlier(journalBegins, limitEnds.Add(-f.skew)))
@@ -88,26 +88,18 @@ func (f *fetcher) addFileLines(lines []line, journalBegins time.Time) {
 	f.lines = append(f.lines, known.Add(older)...)
 }
 
-// nodeFile is a log file of a node, or a rotated copy of it.
-type nodeFile struct {
-	path       string // of the file that is being written
-	isCutShort bool   // it has more lines than were sent
-	sources    []*logfile.Source
-}
-
-// scanNodeFile reads a record of read_log_files in script/events.sh.
-func scanNodeFile(c *logfile.Collection, record string) nodeFile {
+// scanNodeFile reads a record of read_log_files in script/events.sh. A rotated copy has the path of the current file.
+func scanNodeFile(c *logfile.Collection, record string) (path string, sources []*logfile.Source, isCutShort bool) {
 	head, rest, _ := strings.Cut(record, "\n")
 	words := strings.SplitN(head, " ", 3)
 	changed, ok := parseSeconds(words[0])
 	if !ok || len(words) < 3 {
-		return nodeFile{}
+		return "", nil, false
 	}
-	file := nodeFile{path: words[2], isCutShort: words[1] == "0"}
 	for part := range strings.SplitSeq(rest, "\n\n") {
-		file.sources = append(file.sources, c.Scan(part, changed)...)
+		sources = append(sources, c.Scan(part, changed)...)
 	}
-	return file
+	return words[2], sources, words[1] == "0"
 }
 
 // parseZone returns the time zone of a node, from its /etc/localtime in base64, or else from the output of `date +%z`.

@@ -86,7 +86,7 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 		}
 	}
 	s.Until = earlier(s.Until, whole.End)
-	h := tell(c, entries, s)
+	h := historyOf(c, entries, s)
 	if h.Since.IsZero() {
 		h.Since = earlier(whole.Start, h.Until)
 		if len(h.Incidents) > 0 { // a pause begins before its line

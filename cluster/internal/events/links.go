@@ -11,16 +11,10 @@ import (
 	"clusterctl/cluster/internal/phrase"
 )
 
-// linkFailure is a link that failed between some nodes at the same time.
-type linkFailure struct {
-	*finding
-	downs found
-}
-
 // findLinkFailures finds the links that failed while the nodes at both ends stayed members.
 func (a *analysis) findLinkFailures() {
-	var failures []*linkFailure
-	latest := map[int]*linkFailure{}
+	var failures []*finding
+	latest, downs := map[int]*finding{}, map[*finding]found{}
 	for _, e := range a.all(kindLinkDown) {
 		end, why := a.linkFailureEnd(e)
 		if a.isLinkExplained(e, end) {
@@ -28,20 +22,20 @@ func (a *analysis) findLinkFailures() {
 		}
 		f := latest[*e.Link]
 		if f == nil || e.Time.Sub(f.start) > a.token+slack || !f.lastsAt(e.Time) {
-			f = &linkFailure{&finding{cause: LinkDown, link: e.Link, start: e.Time, end: end}, nil}
+			f = &finding{cause: LinkDown, link: e.Link, start: e.Time, end: end}
 			latest[*e.Link], failures = f, append(failures, f)
 		}
-		f.downs = append(f.downs, e)
+		downs[f] = append(downs[f], e)
 		f.extendTo(end)
 		f.addEffect(why)
 		f.cite(e)
 	}
 	for _, f := range failures {
-		if a.locate(f); a.isFromFiles && !a.showsOnlyLinkFailed(f.finding) {
+		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
 			f.cause, f.advice = Unknown, adviceMoreLogs
 			f.addEffect("The logs do not show that both ends kept running. Possible causes: the network, or a node that failed or was stopped.")
 		}
-		a.others = append(a.others, f.finding)
+		a.others = append(a.others, f)
 	}
 }
 
@@ -158,8 +152,8 @@ func (a *analysis) isLinkExplained(down *entry, up time.Time) bool {
 
 // locate finds the node at which a link has failed: the only one whose NIC has a fault, or the only one that all
 // broken paths lead to.
-func (a *analysis) locate(f *linkFailure) {
-	ends, hubs := f.downs.ends(), commonEnds(f.downs)
+func (a *analysis) locate(f *finding, downs found) {
+	ends, hubs := downs.nodesAndPeers(), commonEnds(downs)
 	var nicFaults []*entry
 	for _, node := range ends {
 		if e := a.nicFault(node, f.start.Add(-a.token-slack), f.start.Add(slack)); e != nil {
@@ -206,7 +200,7 @@ func (a *analysis) findArbiterFailures() {
 		pause = logfile.FloodPause
 	}
 	for _, ep := range episodesOf(pause, unexplained) {
-		f := ep.finding(Arbiter, "{nodes} lost the quorum device or its arbiter{when}", "")
+		f := ep.newFinding(Arbiter, "{nodes} lost the quorum device or its arbiter{when}", "")
 		if f.nodes = f.affected; len(f.nodes) > 1 && len(f.nodes) == len(a.nodes) && a.arbiter != "" {
 			f.nodes, f.what = []string{a.arbiter}, "No node reached the arbiter {nodes} (corosync-qnetd){when}"
 		}
@@ -227,7 +221,7 @@ func (a *analysis) withSilentClients(all []*finding) []*finding {
 		}
 		f := &finding{cause: Arbiter, what: "corosync-qnetd dropped " + client + ", which was silent{when}", affected: a.nodes,
 			start: e.Time.Add(-e.length), end: e.Time, length: e.length, advice: "see the log of that node, and check its network to the arbiter"}
-		if f.cite(e, gone); len(a.around(all, Span{f.start, f.end})) == 0 {
+		if f.cite(e, gone); len(a.findingsNear(all, Span{f.start, f.end})) == 0 {
 			drops = append(drops, f)
 		}
 	}

@@ -28,7 +28,7 @@ func (a *analysis) withPacketLoss(all []*finding) []*finding {
 	}
 	var losses []*finding
 	for _, ep := range episodesOf(logfile.FloodPause, a.all(kindRetransmit), a.all(kindMTU), signs) {
-		if f := a.packetLoss(ep, a.around(all, ep.Span)); f != nil {
+		if f := a.packetLoss(ep, a.findingsNear(all, ep.Span)); f != nil {
 			losses = append(losses, f)
 		}
 	}
@@ -43,14 +43,15 @@ var adviceMTU = "give the NICs, bonds, bridges and switch ports of each link the
 
 // packetLoss explains an episode. near has the findings of that time. It returns nil if the episode is no incident of its own.
 func (a *analysis) packetLoss(ep *episode, near []*finding) *finding {
-	deaf, probes, retransmits := ep.of(kindTokenLost).loggers(), ep.of(kindMTU), ep.of(kindRetransmit)
+	deaf := ep.entries.withText(textFailedToReceive).loggers()
+	probes, retransmits := a.own(anyone, kindMTU, ep.Start, ep.End), a.own(anyone, kindRetransmit, ep.Start, ep.End)
 	isSevere := len(deaf)+len(probes) > 0
 	if !isSevere && !losesPings(near) && !a.isFlood(retransmits, near) {
 		return nil
 	}
 	f := a.newTrouble(ep, Network, "corosync had to retransmit messages{when}")
 	f.affected, f.advice = a.nodes, adviceMeasure+"; keep storage, backup and migration traffic off corosync's links"
-	switch f.nodes = a.lossyNodes(ep); {
+	switch f.nodes = a.lossyNodes(ep, retransmits.loggers()); {
 	case len(probes) > 0:
 		f.what, f.nodes, f.advice = "Large packets to or from {nodes} were lost{when}: the MTU is wrong", commonEnds(probes), adviceMTU
 	case len(deaf) > 0:
@@ -132,13 +133,12 @@ func isStuck(retransmits found) bool {
 }
 
 // lossyNodes returns the node whose packets were lost, if the logs convict one. That is the node to which all links
-// lead that went down. Or else it is the only one that asked for retransmits.
-func (a *analysis) lossyNodes(ep *episode) []string {
+// lead that went down. Or else it is the only one that asked for retransmits, which loggers have logged.
+func (a *analysis) lossyNodes(ep *episode, loggers []string) []string {
 	if ends := commonEnds(a.own(anyone, kindLinkDown, ep.Start.Add(-a.token), ep.End.Add(a.detection()))); len(ends) == 1 {
 		return ends
 	}
 	// A node writes the messages that it misses into the token. The next node in the ring logs them, and sends them again.
-	loggers := ep.of(kindRetransmit).loggers()
 	if len(loggers) != 1 || a.has(loggers[0], ep.Start, ep.End, kindLeft) {
 		return nil
 	}
@@ -179,13 +179,13 @@ func commonEnds(entries found) []string {
 	isMissing := func(node string) bool {
 		return slices.ContainsFunc(entries, func(e *entry) bool { return e.Node != node && e.Peer != node })
 	}
-	if common := slices.DeleteFunc(entries.ends(), isMissing); len(common) > 0 {
+	if common := slices.DeleteFunc(entries.nodesAndPeers(), isMissing); len(common) > 0 {
 		return common
 	}
-	return entries.ends()
+	return entries.nodesAndPeers()
 }
 
-func (f found) ends() (nodes []string) {
+func (f found) nodesAndPeers() (nodes []string) {
 	for _, e := range f {
 		nodes = append(nodes, e.Node, cmp.Or(e.Peer, e.Node))
 	}

@@ -145,12 +145,11 @@ func (o *outages) stop(e *entry) {
 
 // exit follows the end of corosync's process with an error or by a signal.
 func (o *outages) exit(e *entry) {
-	const runningStatus = "status=18/" // COROSYNC_DONE_ALREADY_RUNNING
 	// These are COROSYNC_DONE_LOGCONFIGREAD and COROSYNC_DONE_MAINCONFIGREAD.
 	isRefused := containsAny(e.detail, "status=7/", "status=8/")
 	complaint := o.own(o.node, kindBadConfig, e.Time.Add(-2*slack), e.Time.Add(slack)).first()
 	kill := o.own(o.node, kindOutOfMemory, e.Time.Add(-restartTime), e.Time.Add(slack)).last()
-	isLocked := strings.Contains(e.detail, runningStatus)
+	isLocked := strings.Contains(e.detail, "status=18/") // COROSYNC_DONE_ALREADY_RUNNING
 	switch {
 	case isLocked && o.isRunning(o.node, justBefore(e.Time)): // a second corosync has ended
 	case isLocked:

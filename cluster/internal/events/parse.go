@@ -41,7 +41,7 @@ const echoTime = 100 * time.Millisecond
 // parse returns the events in the log of a node. It ignores lines that match no pattern.
 func parse(nodeName string, lines []line, names nodeNames) []*entry {
 	var entries []*entry
-	lastSeen, ofProgram := map[string]time.Time{}, map[string][]*pattern{}
+	lastSeen, ofProgram := map[string]time.Time{}, map[string][]pattern{}
 	for _, l := range lines {
 		program, text := l.Program, logfile.MessageOf(l.Text)
 		last, isSeen := lastSeen[text]
@@ -51,7 +51,7 @@ func parse(nodeName string, lines []line, names nodeNames) []*entry {
 			l.Program = corosync[0]
 		}
 		if ofProgram[l.Program] == nil {
-			ofProgram[l.Program] = patternsOf(l.Program)
+			ofProgram[l.Program] = slices.DeleteFunc(slices.Clone(patterns), func(p pattern) bool { return !p.isFrom(l.Program) })
 		}
 		before := len(entries)
 		for _, p := range ofProgram[l.Program] {

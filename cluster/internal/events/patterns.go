@@ -325,8 +325,8 @@ func (p *pattern) isVague() bool { return p.isLastResort() && len(p.text) <= len
 // isPersistent reports whether each such line counts, but a fault that lasts makes a flood of them.
 func (p *pattern) isPersistent() bool { return p.kind == kindArbiterLost || p.kind == kindTokenLate }
 
-// class says how such lines are kept when files are read.
-func (p *pattern) class() *logfile.Class {
+// fileClass says how such lines are kept when files are read.
+func (p *pattern) fileClass() *logfile.Class {
 	isOfSystem := slices.Contains([]string{kernel[0], systemd[0], logind[0], syslog[0]}, p.programs[0])
 	return &logfile.Class{
 		IsOfCluster:  !isOfSystem && p.kind != kindClientGone || containsAny(p.text, "corosync", "Corosync", "pacemaker", "Pacemaker"),
@@ -340,15 +340,6 @@ func (p *pattern) class() *logfile.Class {
 // isFrom reports whether the program logs such a line. In corosync's log file, a line may name no program.
 func (p *pattern) isFrom(program string) bool {
 	return slices.Contains(p.programs, program) || program == "" && p.programs[0] != logfile.OwnProgram
-}
-
-func patternsOf(program string) (all []*pattern) {
-	for i := range patterns {
-		if patterns[i].isFrom(program) {
-			all = append(all, &patterns[i])
-		}
-	}
-	return all
 }
 
 // filter is what a node needs to select the lines of the patterns: see script/events.sh.

@@ -49,7 +49,7 @@ var filePatterns = []pattern{
 	{kindSyncLeft, corosync, "] Sync left[", re(`left\[\d+\]:(?P<each>(?: \d+)+)`)},
 	{kindNoLinks, corosync, " has no active links", re(`host: (?P<peer>\d+) has no`)},
 	{kindBestLink, corosync, " best link: ", re(`host: (?P<peer>\d+) \S+ best link: (?P<link>\d)`)},
-	{kindWaiting, corosync, "Waiting for all cluster members", nil},
+	{kindWaiting, corosync, "Waiting for all cluster members", re(`members(?:\. Current votes: (?P<detail>.*))?`)},
 	{kindLineCut, ownLines, logfile.TextLineCut, nil},
 	{kindPeerLost, daemons, "state is now lost", peerState},
 	{kindPeerLost, pacemaker, "Stonith/shutdown of ", re(`of (?:node )?(?P<name>\S+) (?:was )?not`)},

@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sort"
 	"time"
@@ -136,26 +137,44 @@ func (a *analysis) withWaitsForAll(all []*finding) []*finding {
 		if !e.Time.After(end) { // each node logs it with each membership
 			continue
 		}
-		f := &finding{cause: Unknown, affected: a.nodes, start: e.Time, advice: "see why the missing nodes did not start or were not reached"}
-		f.end = a.firstOf(e.Node, e.Time, never, kindQuorumGained, kindStop, kindExit, kindLogEnd, kindStart)
-		end = cmp.Or(f.end, a.now)
-		if f.noQuorum = end.Sub(e.Time); f.noQuorum < joinTime || len(a.around(all, Span{end, end})) > 0 {
-			continue
+		over := a.firstOf(e.Node, e.Time, never, kindQuorumGained, kindStop, kindExit, kindLogEnd, kindStart)
+		if end = cmp.Or(over, a.now); end.Sub(e.Time) >= joinTime && len(a.findingsNear(all, Span{end, end})) == 0 {
+			waits = append(waits, a.explainWait(e, over))
 		}
-		f.cite(a.own(e.Node, kindWaiting, e.Time, end).last())
-		until := " on"
-		if !f.end.IsZero() {
-			until = " to " + end.Format(time.TimeOnly)
-		}
-		for _, joined := range a.own(e.Node, kindJoined, justAfter(f.evidence[0].Time), end) {
-			f.nodes = sortedSet(append(f.nodes, joined.Peer))
-			f.cite(joined)
-		}
-		f.what = "The cluster had no quorum from " + e.Time.Format(time.TimeOnly) + until + ": with wait_for_all, it waited for " +
-			cmp.Or(problem.AndList(f.nodes), "all nodes")
-		waits = append(waits, f)
 	}
 	return append(all, waits...)
+}
+
+// explainWait blames the missing nodes only if they cannot have had quorum themselves. end is zero if the wait lasts.
+func (a *analysis) explainWait(first *entry, end time.Time) *finding {
+	last, waiting := a.own(first.Node, kindWaiting, first.Time, end).last(), a.own(anyone, kindWaiting, first.Time, end).loggers()
+	f := &finding{cause: Unknown, affected: a.nodes, start: first.Time, end: end, evidence: []*entry{last}}
+	until := " on"
+	if !end.IsZero() {
+		until = " to " + end.Format(time.TimeOnly)
+	}
+	lack := " had no quorum from " + first.Time.Format(time.TimeOnly) + until + ": with wait_for_all, "
+	hadQuorum := func(node string) bool {
+		return !slices.Contains(waiting, node) && a.isRunning(node, first.Time) && a.isQuorate(node, first.Time)
+	}
+	if !waitsWithMajority(last) || slices.ContainsFunc(a.nodes, hadQuorum) {
+		f.nodes, f.what = waiting, "{nodes}"+lack+"corosync waited for the other nodes"
+		f.advice = "see whether the other nodes ran; if so, check the network and firewall of {nodes}"
+		return f
+	}
+	for _, joined := range a.own(first.Node, kindJoined, justAfter(last.Time), end) {
+		f.nodes = sortedSet(append(f.nodes, joined.Peer))
+		f.cite(joined)
+	}
+	f.what = "The cluster" + lack + "it waited for " + cmp.Or(problem.AndList(f.nodes), "all nodes")
+	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time), "see why the missing nodes did not start or were not reached"
+	return f
+}
+
+func waitsWithMajority(e *entry) bool {
+	var votes, expected int
+	_, err := fmt.Sscanf(e.detail, "%d expected_votes: %d", &votes, &expected)
+	return err == nil && 2*votes > expected
 }
 
 // nameOthers names a few nodes, and counts more.

@@ -45,7 +45,7 @@ func Read(ctx context.Context, v *view.View, nodes map[string]node.Node, s Spec)
 	if s.Nodes, err = c.resolve(v, s.Nodes); err != nil {
 		return nil, err
 	}
-	return tell(c, parseAll(c, logs), s), nil
+	return historyOf(c, parseAll(c, logs), s), nil
 }
 
 func (s Spec) withDefaults(now time.Time) Spec {
@@ -160,8 +160,8 @@ func (c *cluster) resolve(v *view.View, asked []string) ([]string, error) {
 	return names, ps.Err()
 }
 
-// tell returns the history that the logs tell.
-func tell(c *cluster, entries []*entry, s Spec) *History {
+// historyOf returns the history that the logs tell.
+func historyOf(c *cluster, entries []*entry, s Spec) *History {
 	incidents := c.incidents(asSeries(s.findings(explain(c, entries))))
 	return &History{Since: s.Since, Until: s.Until, Incidents: incidents, Events: s.events(entries), Gaps: s.gaps(c)}
 }

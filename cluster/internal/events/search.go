@@ -31,7 +31,7 @@ func hashGroup(b []byte) uint16 { return uint16(binary.LittleEndian.Uint32(b) * 
 func newFileFilter() logfile.Filter {
 	s := &searcher{candidates: make([][]candidate, 1), odd: logfile.Class{IsFlood: true}}
 	for i := range patterns {
-		class := patterns[i].class()
+		class := patterns[i].fileClass()
 		for offset := 0; offset < searchStep && !patterns[i].isFrom(logfile.OwnProgram); offset++ {
 			slot := &s.slots[hashGroup([]byte(patterns[i].text[offset:]))]
 			if *slot == 0 {
@@ -78,8 +78,8 @@ func (s *searcher) rate(r logfile.Record) (count int) {
 		return 0
 	}
 	text := logfile.MessageOf(string(r.Message))
-	for _, p := range patternsOf(string(r.Program)) {
-		if isMatch := strings.Contains(text, p.text); isMatch && p.fields == nil {
+	for _, p := range patterns {
+		if isMatch := p.isFrom(string(r.Program)) && strings.Contains(text, p.text); isMatch && p.fields == nil {
 			count++
 		} else if isMatch {
 			count += len(slices.DeleteFunc(p.fields.FindStringSubmatch(text), func(value string) bool { return value == "" }))

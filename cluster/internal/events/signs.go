@@ -48,7 +48,7 @@ func (a *analysis) withSigns(all []*finding) []*finding {
 	var added []*finding
 	for _, ep := range episodesOf(logfile.FloodPause, serious) {
 		// Errors also lead up to a failure, and come with the recovery from it.
-		if len(a.around(all, Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)})) == 0 {
+		if len(a.findingsNear(all, Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)})) == 0 {
 			added = append(added, a.signsWithin(Span{ep.Start.Add(-joinTime), ep.End.Add(joinTime)}))
 		}
 	}
@@ -90,10 +90,15 @@ func (a *analysis) signsWithin(s Span) *finding {
 		f.advice = "see the log of " + first.detail + " on " + where + "; after the repair, run crm_resource --cleanup"
 		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
 	case first.Kind == kindNoCorosync:
-		f.what, f.nodes, f.evidence = "Pacemaker on {nodes} could not connect to corosync{when}", []string{first.Node}, f.evidence[:1]
+		f.what, f.nodes = "Pacemaker on {nodes} could not connect to corosync{when}", a.signsOfKind(first.Kind, s).loggers()
+		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
 		f.advice = "see whether corosync runs; on {nodes}: journalctl -u corosync"
 	default:
 		f.addEffect("They have " + problem.AndList(names) + ".")
+		names = nil
+	}
+	if names = slices.DeleteFunc(names, func(name string) bool { return name == "warnings" }); len(names) > 1 {
+		f.addEffect("The logs also have " + problem.AndList(names[1:]) + ".")
 	}
 	if len(a.signsOfKind(kindRetransmit, s)) > 0 {
 		f.addEffect("A few retransmits are normal; many mean packet loss, a congested network or an overloaded node.")

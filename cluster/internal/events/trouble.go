@@ -31,13 +31,8 @@ func episodesOf(pause time.Duration, lists ...found) []*episode {
 	return all
 }
 
-func (ep *episode) of(kind Kind) found {
-	return ep.entries.where(func(e *entry) bool { return e.Kind == kind })
-}
-
 // loggers returns the nodes whose logs have the events.
-func (f found) loggers() []string {
-	var nodes []string
+func (f found) loggers() (nodes []string) {
 	for _, e := range f {
 		nodes = append(nodes, e.Node)
 	}
@@ -47,14 +42,14 @@ func (f found) loggers() []string {
 // quietTime is how long nobody must have complained for trouble to be over. knet probes the MTU every 30 s.
 const quietTime = 45 * time.Second
 
-func (ep *episode) finding(cause Cause, what, advice string) *finding {
+func (ep *episode) newFinding(cause Cause, what, advice string) *finding {
 	f := &finding{cause: cause, what: what, advice: advice, start: ep.Start, end: ep.End, affected: ep.entries.loggers()}
 	f.cite(ep.entries...)
 	return f
 }
 
 func (a *analysis) newTrouble(ep *episode, cause Cause, what string) *finding {
-	f := ep.finding(cause, what, "")
+	f := ep.newFinding(cause, what, "")
 	f.isTrouble = true
 	if length := ep.End.Sub(ep.Start); length >= time.Second {
 		f.length = length
@@ -157,7 +152,7 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 			lines = lines.withText(texts...)
 		}
 		for _, ep := range episodesOf(logfile.FloodPause, lines) {
-			if f := a.explainComplaint(c, ep, a.around(all, ep.Span)); f != nil {
+			if f := a.explainComplaint(c, ep, a.findingsNear(all, ep.Span)); f != nil {
 				trouble = append(trouble, f)
 			}
 		}
@@ -166,8 +161,8 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 	return all
 }
 
-// around returns the findings that overlap a span, or nearly do.
-func (a *analysis) around(all byStart, s Span) []*finding {
+// findingsNear returns the findings that overlap a span, or nearly do.
+func (a *analysis) findingsNear(all byStart, s Span) []*finding {
 	from, to := s.Start.Add(-a.detection()), s.End.Add(a.detection())
 	first, _ := slices.BinarySearchFunc(all, from, func(f *finding, t time.Time) int { return f.start.Compare(t) })
 	var near []*finding

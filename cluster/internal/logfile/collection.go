@@ -50,8 +50,8 @@ type tallyKey struct {
 	text string // only with IsDistinct
 }
 
-// keep adds a line to a source, and makes room if that is used up.
-func (c *Collection) keep(s *Source, class *Class, l Line) {
+// keepLine adds a line to a source, and makes room if that is used up.
+func (c *Collection) keepLine(s *Source, class *Class, l Line) {
 	const mostTallies = 2000
 	key := tallyKey{class, l.Text}
 	if !class.IsDistinct || len(c.tallies) >= mostTallies && c.tallies[key] == nil {
@@ -67,12 +67,12 @@ func (c *Collection) keep(s *Source, class *Class, l Line) {
 		return
 	}
 	s.Lines = append(s.Lines, l)
-	if c.charge(l); c.cost > maxCost {
+	if c.addCost(l); c.cost > maxCost {
 		c.makeRoom()
 	}
 }
 
-func (c *Collection) charge(l Line) {
+func (c *Collection) addCost(l Line) {
 	c.cost += lineCost + len(l.Text)
 	l.tally.cost += lineCost + len(l.Text)
 }
@@ -84,7 +84,7 @@ func (c *Collection) isDropped(l Line) bool {
 func (c *Collection) makeRoom() {
 	if !c.isNarrowed {
 		c.isNarrowed = true
-		c.drop()
+		c.dropLines()
 	}
 	for c.cost > maxCost*3/4 {
 		onlyFrequent := c.markFrequent()
@@ -92,7 +92,7 @@ func (c *Collection) makeRoom() {
 		if c.DroppedUntil = Later(c.DroppedUntil, median); !onlyFrequent {
 			c.AllDroppedUntil = median
 		}
-		c.drop()
+		c.dropLines()
 	}
 }
 
@@ -127,8 +127,8 @@ func (c *Collection) medianTime(onlyFrequent bool) time.Time {
 	return times[len(times)/2]
 }
 
-// drop removes the lines for which isDropped holds.
-func (c *Collection) drop() {
+// dropLines removes the lines for which isDropped holds.
+func (c *Collection) dropLines() {
 	c.cost = 0
 	for _, t := range c.tallies {
 		t.cost = 0
@@ -139,7 +139,7 @@ func (c *Collection) drop() {
 			s.Lines = append([]Line(nil), s.Lines...)
 		}
 		for _, l := range s.Lines {
-			c.charge(l)
+			c.addCost(l)
 		}
 	}
 }

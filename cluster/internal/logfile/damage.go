@@ -28,7 +28,7 @@ const (
 	noteZoneName   = "The name of the time zone in {files} is ambiguous or unknown; use journalctl -o short-iso-precise."
 )
 
-func (c *Collection) note(sentence, path string) {
+func (c *Collection) noteDamage(sentence, path string) {
 	if paths := c.damage[sentence]; len(paths) == 0 || paths[len(paths)-1] != path {
 		c.damage[sentence] = append(paths, path)
 	}
@@ -123,14 +123,20 @@ func lastClock(text []byte) (last int) {
 	return last
 }
 
-// cutLastStamp takes the second of two times, since a terminal may put its own before each line.
+// cutLastStamp takes the second of two times, since a terminal or a collector may put its own before each line. If the two
+// agree, the first tells the year and the zone.
 func cutLastStamp(text []byte) (at stamp, rest []byte, ok bool) {
-	if at, rest, ok = cutStamp(text); ok {
-		if logged, after, hasSecond := cutStamp(rest); hasSecond {
-			return logged, after, true
-		}
+	at, rest, ok = cutStamp(text)
+	logged, after, hasSecond := cutStamp(rest)
+	if !hasSecond {
+		return at, rest, ok
 	}
-	return at, rest, ok
+	completed := logged
+	completed.dating, completed.year, completed.offset = at.dating, cmp.Or(logged.year, at.year), at.offset
+	if !logged.hasZone && completed.time().Sub(at.time()).Abs() < time.Minute {
+		return completed, after, true
+	}
+	return logged, after, true
 }
 
 // closingMarks are put around a line, so one before it has its match after it.
@@ -142,21 +148,26 @@ var cutEnd = regexp.MustCompile(`^([^<]* )?(?:[^ <=-]?|[^ <]{2,})>$`)
 // isClockChange reports whether a step back between two lines may be the end of summer time.
 func isClockChange(step time.Duration) bool { return step > 45*time.Minute && step <= time.Hour }
 
-// isNewestFirst reports whether the times of each host mostly go back at the beginning of a file, as with journalctl -r.
-func (f *Filter) isNewestFirst(head []byte) bool {
-	last, steps := map[string]time.Time{}, map[int]int{}
-	for text := range bytes.Lines(head) {
-		at, r, _, ok := parseJSONRecord(text)
-		if !ok {
-			at, text, ok = f.findStamp(withoutMarkup(text))
-			r = f.parseRecord(text)
-		}
-		if ok {
-			if step := at.time().Sub(cmp.Or(last[string(r.host)], at.time())); !isClockChange(step.Abs()) {
+func (f *Filter) timeAndHost(line []byte) (t time.Time, host string, ok bool) {
+	at, r, _, ok := parseJSONRecord(line)
+	if !ok {
+		at, line, ok = f.findStamp(withoutMarkup(line))
+		r = f.parseRecord(line)
+	}
+	return at.time(), string(r.host), ok
+}
+
+// orderOf reports whether the times in a text mostly go back, as with journalctl -r. A host's trend is positive if its own rise.
+func (f *Filter) orderOf(text []byte) (isNewestFirst bool, trends map[string]int) {
+	last, steps, trends := map[string]time.Time{}, map[int]int{}, map[string]int{}
+	for line := range bytes.Lines(text) {
+		if t, host, ok := f.timeAndHost(line); ok {
+			if step := t.Sub(cmp.Or(last[host], t)); !isClockChange(step.Abs()) {
 				steps[cmp.Compare(step, 0)]++
+				trends[host] += cmp.Compare(step, 0)
 			}
-			last[string(r.host)] = at.time()
+			last[host] = t
 		}
 	}
-	return steps[-1] > 2*steps[+1]+1
+	return steps[-1] > 2*steps[+1]+1, trends
 }

@@ -26,7 +26,7 @@ func settleYears(sources []*Source) []string {
 	for _, s := range open {
 		for years := 0; !dated.End.IsZero() && !s.End.AddDate(years, 0, 0).Before(near.Start); years-- {
 			if s.Start.AddDate(years, 0, 0).Before(near.End) {
-				s.redate(years, s.zone)
+				s.setYearAndZone(years, s.zone)
 				basis = "the other logs"
 				break
 			}
@@ -94,7 +94,7 @@ func settleZone(sources []*Source, stated *time.Location, rings map[string]time.
 	}
 	own := map[string]time.Time{}
 	for _, s := range sources {
-		s.redate(0, zone)
+		s.setYearAndZone(0, zone)
 		addRings(own, s)
 	}
 	if ahead := zoneDifference(own, rings); ahead != 0 {
@@ -102,7 +102,7 @@ func settleZone(sources []*Source, stated *time.Location, rings map[string]time.
 		zone, basis = time.FixedZone("", offset+int(ahead.Seconds())), "by the memberships in the other logs"
 	}
 	for _, s := range sources {
-		s.redate(0, zone)
+		s.setYearAndZone(0, zone)
 		addRings(rings, s)
 	}
 	return sources[0].End.In(zone).Format(zoneLayout) + ", " + basis

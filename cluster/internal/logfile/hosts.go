@@ -25,7 +25,7 @@ func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[strin
 			ofFile[s.path] = cmp.Or(near.hostBeside(s), hostByPath(s.path, listed, isOnlyLog))
 			notes = append(notes, fmt.Sprintf("Lines of %s name no host. They are taken to be from %s.", s.path, ofFile[s.path]))
 		}
-		keys = append(keys, hostKey(cmp.Or(s.Host, ofFile[s.path])))
+		keys = append(keys, strings.TrimSuffix(strings.ToLower(cmp.Or(s.Host, ofFile[s.path])), ".localdomain"))
 	}
 	hosts = map[string][]*Source{}
 	spellings, sorted := map[string]string{}, slices.Compact(slices.Sorted(slices.Values(keys)))
@@ -44,8 +44,6 @@ func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[strin
 	maps.DeleteFunc(hosts, func(_ string, own []*Source) bool { return !slices.ContainsFunc(own, isNode) })
 	return hosts, notes
 }
-
-func hostKey(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".localdomain") }
 
 // fullName returns n1.example.com for n1, if the sorted names have it. A name that begins several full names stays as it is.
 func fullName(name string, sorted []string) string {

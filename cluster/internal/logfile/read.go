@@ -67,7 +67,7 @@ func (c *Collection) Read(ctx context.Context, paths []string, stdin io.Reader) 
 
 func (r *Files) noteFailure(path string, err error) {
 	if len(r.damage) < mostNotes {
-		r.note(fmt.Sprintf("{files} could not be read to its end: %v.", err), path)
+		r.noteDamage(fmt.Sprintf("{files} could not be read to its end: %v.", err), path)
 	}
 }
 
@@ -87,7 +87,7 @@ func (r *Files) readFile(f unpack.File) (err error) {
 	case bytes.HasPrefix(head, []byte("LPKSHHRH")):
 		return errors.New("it is a binary journal; convert it with journalctl --file FILE -o short-iso-precise")
 	case isBinary(head[:min(len(head), 512)]):
-		r.note(noteBinary, f.Path)
+		r.noteDamage(noteBinary, f.Path)
 		return nil
 	case strings.Contains(path.Base(f.Path), "corosync") && strings.HasSuffix(f.Path, ".conf"):
 		return r.readConf(f, s.isFound)
@@ -136,11 +136,11 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 	case len(hosts) == 0 && !isUndated:
 		return r.Logs(listed, true)
 	case len(hosts) == 0:
-		return nil, nil, r.refuse("the files have no log line that matters to a cluster")
+		return nil, nil, r.errorWithNotes("the files have no log line that matters to a cluster")
 	case len(hosts) > MaxHosts:
 		return nil, nil, fmt.Errorf("the files have logs of more than %d nodes", MaxHosts)
 	case isApart && !r.OnlyPastes:
-		return nil, nil, r.refuse("the logs of several hosts cannot be compared without their times")
+		return nil, nil, r.errorWithNotes("the logs of several hosts cannot be compared without their times")
 	case isApart:
 		notes = slices.Insert(notes, 0, "The lines of each host are read separately.")
 	}
@@ -153,7 +153,7 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 	for i, host := range slices.Sorted(maps.Keys(hosts)) {
 		log := &Source{Host: host, Lines: Merge(hosts[host]), Span: SpanOf(hosts[host])}
 		if isApart { // by an hour, so that nothing on two hosts seems to happen at the same moment
-			log.move(func(t time.Time) time.Time { return t.Add(-time.Duration(i) * time.Hour) })
+			log.moveTimes(func(t time.Time) time.Time { return t.Add(-time.Duration(i) * time.Hour) })
 		}
 		log.Lines = slices.DeleteFunc(log.Lines, func(l Line) bool { return !r.period.has(l.Time) })
 		logs = append(logs, log)
@@ -161,6 +161,6 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 	return logs, notes, nil
 }
 
-func (r *Files) refuse(reason string) error {
+func (r *Files) errorWithNotes(reason string) error {
 	return errors.New(Clean(strings.Join(append([]string{reason}, r.damageNotes()...), "; ")))
 }

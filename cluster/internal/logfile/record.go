@@ -88,11 +88,7 @@ func isFacility(word []byte) bool {
 }
 
 func isLevel(word []byte) bool {
-	switch string(word) {
-	case "emerg", "alert", "crit", "err", "error", "warn", "warning", "notice", "info", "debug":
-		return true
-	}
-	return false
+	return slices.Contains([]string{"emerg", "alert", "crit", "err", "error", "warn", "warning", "notice", "info", "debug"}, string(word))
 }
 
 // program reads a word. If that names a program, it also skips the process id and the function.

@@ -26,9 +26,7 @@ type scanner struct {
 	isBoot    bool // journalctl has marked that the next line is the first of a boot
 
 	// The last line with a time is held back, since a mail program or a terminal may have wrapped it.
-	heldStamp stamp
-	held      wrappedLine
-	isHeld    bool
+	held wrappedLine
 }
 
 type sourceKey struct {
@@ -49,7 +47,7 @@ func (s *scanner) scan(r *bufio.Reader) error {
 	s.byKey = map[sourceKey]*Source{}
 	defer s.finish()
 	head, _ := r.Peek(32 << 10) // the loop meets the error again
-	if s.filter.isNewestFirst(head) {
+	if isNewestFirst, _ := s.filter.orderOf(head); isNewestFirst {
 		return s.scanReversed(r)
 	}
 	lineEnd := byte('\n')
@@ -69,28 +67,40 @@ func (s *scanner) scan(r *bufio.Reader) error {
 	}
 }
 
-// scanReversed reads a file from its last line to its first. It holds the file in memory.
+// scanReversed reads a file from its last line to its first, except for the hosts that are in order. It holds the file in memory.
 func (s *scanner) scanReversed(r io.Reader) error {
-	s.note(noteReversed, s.path)
+	s.noteDamage(noteReversed, s.path)
 	data, err := io.ReadAll(io.LimitReader(r, maxCost))
 	if len(data) == maxCost {
 		err = errors.New("only the newest 32 MiB of a reversed log are read; reverse it with tac")
 	}
-	for end := len(data); end > 0; {
-		start := bytes.LastIndexByte(data[:end-1], '\n') + 1
-		s.scanLine(data[start:end])
-		s.release() // the next line came before this one, so it is not its rest
+	_, trends := s.filter.orderOf(data)
+	reversed, isInOrder := data[:0], false
+	for line := range bytes.Lines(data) {
+		if _, host, ok := s.filter.timeAndHost(line); ok {
+			isInOrder = trends[host] > 0
+		}
+		if isInOrder {
+			s.scanLine(line)
+		} else {
+			reversed = append(reversed, line...)
+		}
+	}
+	for end := len(reversed); end > 0; {
+		start := bytes.LastIndexByte(reversed[:end-1], '\n') + 1
+		s.addHeldLine() // this line is not the rest of the one that was read before it
+		s.scanLine(reversed[start:end])
 		end = start
 	}
 	return err
 }
 
 func (s *scanner) finish() {
-	s.release()
+	s.addHeldLine()
 	for _, source := range s.byKey {
 		source.isYearSure = source.hasYear || s.hasHeader
 		if source.finish(s.notAfter); source.isCluster && source.hasOddZone {
-			s.note(noteZoneName, s.path)
+			s.noteDamage(noteZoneName, s.path)
 		}
 	}
 	if len(s.byKey) > MaxHosts { // another sort of log, in which the word after the time is no host
@@ -106,22 +116,21 @@ func (s *scanner) scanLine(text []byte) {
 	}
 	trimmed := bytes.TrimSpace(text)
 	if bytes.HasPrefix(trimmed, []byte("{")) {
-		s.release()
+		s.addHeldLine()
 		s.scanJSON(trimmed)
 		return
 	}
 	switch at, rest, hasTime := s.filter.findStamp(text); {
 	case hasTime && !bytes.HasPrefix(rest, []byte("-- ")):
-		s.release()
-		s.heldStamp, s.isHeld = at, true
-		s.held.begin(rest, width)
+		s.addHeldLine()
+		s.held.begin(at, rest, width)
 	case bytes.HasPrefix(trimmed, []byte("-- ")), bytes.Contains(text, []byte(" --")) && journalMarker.Match(trimmed):
-		s.release()
+		s.addHeldLine()
 		s.scanMarker(trimmed)
-	case s.isHeld && s.held.canGoOnWith(trimmed):
+	case len(s.held.ends) > 0 && s.held.canGoOnWith(trimmed):
 		s.held.add(text, width)
 	default:
-		s.release()
+		s.addHeldLine()
 		s.scanUndated(trimmed[:min(len(trimmed), maxLine)])
 	}
 }
@@ -159,7 +168,7 @@ func (s *scanner) scanUndated(text []byte) {
 		return
 	}
 	if someTime.Match(text) {
-		s.note(noteTimeFormat, s.path)
+		s.noteDamage(noteTimeFormat, s.path)
 	}
 	if s.madeUp.End.Sub(s.madeUp.Start) < mostUndated*step {
 		s.madeUp = Span{cmp.Or(s.madeUp.Start, s.notAfter), cmp.Or(s.madeUp.End, s.notAfter).Add(step)}
@@ -169,11 +178,11 @@ func (s *scanner) scanUndated(text []byte) {
 	}
 }
 
-// release adds the line that is held.
-func (s *scanner) release() {
-	if s.isHeld {
-		s.isHeld = false
-		s.add(s.heldStamp, s.held.record(&s.filter))
+// addHeldLine adds the line that is held.
+func (s *scanner) addHeldLine() {
+	if len(s.held.ends) > 0 {
+		s.add(s.held.at, s.held.joinedRecord(&s.filter))
+		s.held.ends = s.held.ends[:0]
 	}
 }
 
@@ -204,27 +213,27 @@ func (s *scanner) add(at stamp, r Record) {
 	if source == nil {
 		return
 	}
-	source.advance(at, s.notAfter)
+	source.advanceTo(at, s.notAfter)
 	t := source.step.End
 	if s.latest = Later(s.latest, t); source.Host != "" && len(source.Lines) == 0 && !at.hasZone && isClockChange(s.latest.Sub(t)) {
-		s.keep(source, damageClass, OwnLine(s.latest, "")) // only the lines before it show that summer time has ended
+		s.keepLine(source, damageClass, OwnLine(s.latest, "")) // only the lines before it show that summer time has ended
 	}
 	if !at.isMadeUp && (s.isBoot || string(r.Program) == "kernel" && isKernelBanner(r.Message)) {
 		s.addBoot(source)
 	} else if source.isCluster && source.step.Start.Unix()-t.Unix() > 60 {
-		s.note(noteDisorder, s.path)
-		s.keep(source, damageClass, OwnLine(source.step.Start, "")) // redate has to see the step
-		s.keep(source, damageClass, OwnLine(t, ""))
+		s.noteDamage(noteDisorder, s.path)
+		s.keepLine(source, damageClass, OwnLine(source.step.Start, "")) // setYearAndZone has to see the step
+		s.keepLine(source, damageClass, OwnLine(t, ""))
 	}
 	if bytes.HasSuffix(r.Message, []byte(">")) && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
-		s.note(noteCut, s.path)
+		s.noteDamage(noteCut, s.path)
 		if r.Message = cutEnd.ReplaceAll(r.Message, []byte("$1>")); len(r.Message) < tellingLength {
-			s.keep(source, damageClass, OwnLine(t, TextLineCut))
+			s.keepLine(source, damageClass, OwnLine(t, TextLineCut))
 		}
 	}
 	if class := s.classOf(&r); class != nil && (at.isMadeUp || !source.extendsFlood(class, t)) {
 		text := string(r.Message[:min(len(r.Message), maxLine)])
-		s.keep(source, class, Line{Time: t, Program: string(r.Program), Text: text, IsPasted: s.isPaste})
+		s.keepLine(source, class, Line{Time: t, Program: string(r.Program), Text: text, IsPasted: s.isPaste})
 	}
 }
 
@@ -238,9 +247,9 @@ func (s *scanner) addBoot(source *Source) {
 		return
 	}
 	if !off.Start.IsZero() {
-		s.keep(source, bootClass, OwnLine(off.Start, TextFileEnd))
+		s.keepLine(source, bootClass, OwnLine(off.Start, TextFileEnd))
 	}
-	s.keep(source, bootClass, OwnLine(off.End, TextBoot))
+	s.keepLine(source, bootClass, OwnLine(off.End, TextBoot))
 	source.booted = off.End
 }
 
@@ -258,7 +267,7 @@ func (s *scanner) sourceOf(host []byte, at stamp) *Source {
 	const longestHost = 253
 	s.current = s.byKey[sourceKey{string(host), at.dating}]
 	if s.current == nil && len(s.sources) >= maxSources {
-		s.note(noteCrowded, s.path)
+		s.noteDamage(noteCrowded, s.path)
 	} else if s.current == nil && len(host) <= longestHost {
 		s.current = &Source{path: s.path, Host: string(host), dating: at.dating, zone: s.zone}
 		s.sources, s.byKey[sourceKey{string(host), at.dating}] = append(s.sources, s.current), s.current

@@ -53,8 +53,8 @@ const (
 	bootSilence = 5 * time.Second
 )
 
-// advance notes the time of the next line. Its year follows from the line before, or from when the file was written.
-func (s *Source) advance(at stamp, notAfter time.Time) {
+// advanceTo notes the time of the next line. Its year follows from the line before, or from when the file was written.
+func (s *Source) advanceTo(at stamp, notAfter time.Time) {
 	switch {
 	case at.hasYear:
 	case s.last.month == 0:
@@ -125,7 +125,7 @@ func (s *Source) finish(notAfter time.Time) {
 	for !s.hasYear && s.End.AddDate(years, 0, 0).After(notAfter.AddDate(0, 0, 1)) {
 		years--
 	}
-	s.redate(years, s.zone)
+	s.setYearAndZone(years, s.zone)
 }
 
 // onClockOf returns when the clocks of a zone show what t does, some years later.
@@ -133,11 +133,11 @@ func onClockOf(zone *time.Location, t time.Time, years int) time.Time {
 	return time.Date(t.Year()+years, t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone)
 }
 
-// redate moves a source by years, and to a zone unless it has one. At the end of summer time the clocks show an hour
+// setYearAndZone moves a source by years, and to a zone unless it has one. At the end of summer time the clocks show an hour
 // twice. A line then gets the first of its two times that keeps the order.
-func (s *Source) redate(years int, zone *time.Location) {
+func (s *Source) setYearAndZone(years int, zone *time.Location) {
 	var previous time.Time
-	s.move(func(t time.Time) time.Time {
+	s.moveTimes(func(t time.Time) time.Time {
 		if s.hasZone {
 			return t.UTC().AddDate(years, 0, 0).Local()
 		}
@@ -152,8 +152,8 @@ func (s *Source) redate(years int, zone *time.Location) {
 	s.zone = zone
 }
 
-// move changes all times, in the order of the file.
-func (s *Source) move(to func(time.Time) time.Time) {
+// moveTimes changes all times, in the order of the file.
+func (s *Source) moveTimes(to func(time.Time) time.Time) {
 	end := s.End
 	s.Span = Span{Start: to(s.Start)}
 	for i := range s.Lines {

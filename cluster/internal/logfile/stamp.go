@@ -50,8 +50,8 @@ func (c *cursor) skip(b byte) bool {
 	return true
 }
 
-// take reads the bytes that fit.
-func (c *cursor) take(fits func(byte) bool) []byte {
+// takeWhile reads the bytes that fit.
+func (c *cursor) takeWhile(fits func(byte) bool) []byte {
 	rest, end := *c, 0
 	for end < len(rest) && fits(rest[end]) {
 		end++
@@ -61,7 +61,7 @@ func (c *cursor) take(fits func(byte) bool) []byte {
 }
 
 // skipSpaces reports whether there were any.
-func (c *cursor) skipSpaces() bool { return len(c.take(isSpace)) > 0 }
+func (c *cursor) skipSpaces() bool { return len(c.takeWhile(isSpace)) > 0 }
 
 // number reads up to most digits into value, and returns how many there were.
 func (c *cursor) number(value *int, most int) (digits int) {
@@ -76,7 +76,7 @@ func (c *cursor) number(value *int, most int) (digits int) {
 
 // word reads up to the next space, and skips the spaces.
 func (c *cursor) word() []byte {
-	word := c.take(func(b byte) bool { return !isSpace(b) })
+	word := c.takeWhile(func(b byte) bool { return !isSpace(b) })
 	c.skipSpaces()
 	return word
 }
@@ -100,13 +100,15 @@ func cutStamp(text []byte) (s stamp, rest []byte, ok bool) {
 	}
 	if isDigit(text[0]) && text[10] == '.' {
 		ok = c.unixTime(&s)
-	} else if ok = c.date(&s) && c.timeOfDay(&s); ok {
-		c.zone(&s, isFull)
-		c.year(&s)
+	} else if ok = c.readDate(&s) && c.timeOfDay(&s); ok {
+		c.readZone(&s, isFull)
+		c.readYear(&s)
 	}
 	c.skip(']')
-	ok = ok && (c.skipSpaces() || len(c) == 0) && s.isValid()
-	return s, c, ok
+	if ok && (c.skipSpaces() || len(c) == 0) && s.isValid() {
+		return s, c, true
+	}
+	return s, nil, false
 }
 
 func (s stamp) isValid() bool {
@@ -114,13 +116,13 @@ func (s stamp) isValid() bool {
 }
 
 func (c *cursor) unixTime(s *stamp) bool {
-	seconds, _ := strconv.ParseInt(string(c.take(isDigit)), 10, 64)
-	*s = stampOf(time.Unix(seconds, 0).Add(c.fraction()))
+	seconds, _ := strconv.ParseInt(string(c.takeWhile(isDigit)), 10, 64)
+	*s = stampOf(time.Unix(seconds, 0).Add(c.readFraction()))
 	return seconds >= 1e9
 }
 
-// date also skips what separates the date from the time of day.
-func (c *cursor) date(s *stamp) bool {
+// readDate also skips what separates the date from the time of day.
+func (c *cursor) readDate(s *stamp) bool {
 	separator := func() bool { return c.skip('-') || c.skip('/') }
 	switch text := *c; {
 	case text[2] == '.' && text[5] == '.':
@@ -129,7 +131,7 @@ func (c *cursor) date(s *stamp) bool {
 		s.hasYear = c.number(&s.year, 4) == 4 && separator() && c.number(&s.month, 2) == 2 && separator() && c.number(&s.day, 2) == 2
 	default:
 		name, digits := c.word(), c.number(&s.day, 2)
-		if c.year(s); digits > 0 && c.skipSpaces() && len(*c) > 5 && ((*c)[4] == ':' || (*c)[5] == ':') { // monthOf is slow for other words
+		if c.readYear(s); digits > 0 && c.skipSpaces() && len(*c) > 5 && ((*c)[4] == ':' || (*c)[5] == ':') { // monthOf is slow for other words
 			s.month = monthOf(name)
 		}
 		return s.month > 0
@@ -137,8 +139,8 @@ func (c *cursor) date(s *stamp) bool {
 	return s.hasYear && (c.skip('T') || c.skip('_') || c.skipSpaces())
 }
 
-// year reads a year that is a word of its own, if the stamp has none yet.
-func (c *cursor) year(s *stamp) {
+// readYear reads a year that is a word of its own, if the stamp has none yet.
+func (c *cursor) readYear(s *stamp) {
 	rest, year := *c, 0
 	isYear := !s.hasYear && rest.skipSpaces() && rest.number(&year, 4) == 4 && year >= 1970 && year < 2200
 	if isYear && len(rest) > 0 && (rest[0] == ' ' || rest[0] == ']') {
@@ -153,8 +155,8 @@ var zoneHours = map[string]time.Duration{
 	"EDT": -4, "EST": -5, "MDT": -6, "MST": -7, "PDT": -7,
 }
 
-// zone reads an offset or the name of a zone, if one follows. Unless the format always has one, a name may be the host's.
-func (c *cursor) zone(s *stamp, isExpected bool) {
+// readZone reads an offset or the name of a zone, if one follows. Unless the format always has one, a name may be the host's.
+func (c *cursor) readZone(s *stamp, isExpected bool) {
 	rest, hours, minutes := *c, 0, 0
 	rest.skip(' ')
 	if isBehind := rest.skip('-'); (isBehind || rest.skip('+')) && rest.number(&hours, 2) == 2 {
@@ -164,10 +166,10 @@ func (c *cursor) zone(s *stamp, isExpected bool) {
 			s.offset = -s.offset
 		}
 		*c, s.hasZone = rest, true
-	} else if name := rest.take(isUpper); len(name) > 0 && (len(rest) == 0 || isSpace(rest[0]) || rest[0] == ']') {
+	} else if name := rest.takeWhile(isUpper); len(name) > 0 && (len(rest) == 0 || isSpace(rest[0]) || rest[0] == ']') {
 		offset, isKnown := zoneHours[string(name)]
 		hadYear := s.hasYear
-		if rest.year(s); isExpected || s.hasYear != hadYear || isKnown && (hadYear || offset == 0) {
+		if rest.readYear(s); isExpected || s.hasYear != hadYear || isKnown && (hadYear || offset == 0) {
 			*c, s.offset, s.hasZone, s.hasOddZone = rest, offset*time.Hour, isKnown, !isKnown
 		}
 	}
@@ -176,11 +178,11 @@ func (c *cursor) zone(s *stamp, isExpected bool) {
 func (c *cursor) timeOfDay(s *stamp) bool {
 	var hour, minute, second int
 	ok := c.number(&hour, 2) > 0 && c.skip(':') && c.number(&minute, 2) == 2 && c.skip(':') && c.number(&second, 2) == 2
-	s.clock = time.Duration(hour*3600+minute*60+second)*time.Second + c.fraction()
+	s.clock = time.Duration(hour*3600+minute*60+second)*time.Second + c.readFraction()
 	return ok && hour < 24 && minute < 60 && second <= 60
 }
 
-func (c *cursor) fraction() time.Duration {
+func (c *cursor) readFraction() time.Duration {
 	nanos := 0
 	if c.skip('.') || c.skip(',') {
 		for digits := c.number(&nanos, 9); digits < 9; digits++ {

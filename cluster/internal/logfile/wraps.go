@@ -7,8 +7,9 @@ import (
 
 // wrappedLine is a log line with the lines after it that may be its rest. They may also be what somebody wrote about it.
 type wrappedLine struct {
+	at     stamp
 	text   []byte
-	ends   []int // of its parts in text
+	ends   []int // of its parts in text; none: there is no line
 	sure   int   // how many parts the widths show to belong together
 	width  int   // of the last part, as it is in the file
 	widest int   // of all lines with a time so far
@@ -22,8 +23,8 @@ const (
 	quotationWidth                = 4
 )
 
-func (w *wrappedLine) begin(text []byte, width int) {
-	w.text = append(w.text[:0], text[:min(len(text), maxLine)]...)
+func (w *wrappedLine) begin(at stamp, text []byte, width int) {
+	w.at, w.text = at, append(w.text[:0], text[:min(len(text), maxLine)]...)
 	w.ends, w.sure, w.width, w.widest = append(w.ends[:0], len(w.text)), 1, width, max(w.widest, width)
 }
 
@@ -57,8 +58,8 @@ func (w *wrappedLine) add(next []byte, width int) {
 	w.ends, w.width = append(w.ends, len(w.text)), width
 }
 
-// record joins the parts that are sure, and further ones only if the filter then understands more.
-func (w *wrappedLine) record(f *Filter) Record {
+// joinedRecord joins the parts that are sure, and further ones only if the filter then understands more.
+func (w *wrappedLine) joinedRecord(f *Filter) Record {
 	if len(w.ends) == 1 {
 		return f.parseRecord(w.text)
 	}

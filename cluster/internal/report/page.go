@@ -131,8 +131,8 @@ func (p *page) addSummary() {
 	}
 }
 
-// faults returns the indexes of the unplanned incidents, the gravest first, and of equal ones the newest.
-func (p *page) faults() []int {
+// unplannedIncidents returns the indexes of the unplanned incidents, the gravest first, and of equal ones the newest.
+func (p *page) unplannedIncidents() []int {
 	var losses, failures, others []int
 	for index, i := range slices.Backward(p.Incidents) {
 		switch t := p.toneOf(i); {
@@ -151,8 +151,15 @@ func (p *page) faults() []int {
 // addMainIncidents tells the gravest incidents in a few sentences. If nothing has failed, it tells the last one.
 func (p *page) addMainIncidents() {
 	const most = 3
-	shown := p.faults()
-	if len(shown) == 0 {
+	shown := p.unplannedIncidents()
+	switch breakOff := slices.IndexFunc(p.Incidents, p.isBreakOff); {
+	case len(shown) > 0:
+	case breakOff >= 0:
+		p.add(`<p>A node may have failed: its log breaks off.</p>`)
+		shown = []int{breakOff}
+	case len(p.Missing) > 0:
+		p.add(`<p>The logs do not show what happened in this period.</p>`)
+	default:
 		p.add(`<p>The logs show no failure.</p>`)
 		if len(p.Incidents) > 0 {
 			shown = []int{len(p.Incidents) - 1}
@@ -169,6 +176,8 @@ func (p *page) addMainIncidents() {
 		p.add(`<p>The logs have <a href="#history">%s</a>.</p>`, problem.CountOf(more, "more incident"))
 	}
 }
+
+func (p *page) isBreakOff(i Incident) bool { return p.toneOf(i) == neutral }
 
 // tile is one figure of the summary.
 type tile struct {
@@ -225,7 +234,7 @@ func (p *page) causesTile() tile {
 }
 
 func (p *page) incidentsTile() tile {
-	faults, losses := len(p.faults()), 0
+	faults, losses := len(p.unplannedIncidents()), 0
 	for _, i := range p.Incidents {
 		if i.QuorumLost {
 			losses++
@@ -237,11 +246,11 @@ func (p *page) incidentsTile() tile {
 		return tile{bad, "Incidents", count, fmt.Sprintf("%d with a loss of quorum", losses)}
 	case faults > 0:
 		return tile{warning, "Incidents", count, fmt.Sprintf("%d unplanned; quorum was kept", faults)}
-	case slices.ContainsFunc(p.Incidents, func(i Incident) bool { return p.toneOf(i) == neutral }):
+	case slices.ContainsFunc(p.Incidents, p.isBreakOff):
 		return tile{neutral, "Incidents", count, "no failure is known, but logs are missing"}
 	case len(p.Incidents) > 0:
 		return tile{good, "Incidents", count, "all of them planned"}
-	case len(p.Gaps) > 0:
+	case len(p.Gaps) > 0, p.Status == nil && len(p.Missing) > 0:
 		return tile{neutral, "Incidents", "None", "in the logs that could be read"}
 	}
 	return tile{good, "Incidents", "None", "in this period"}

@@ -99,6 +99,9 @@ func New(f Findings, anonymize bool) (*Report, error) {
 	} else if len(f.Conf) > 0 {
 		r.Confs = []Conf{{[]string{}, withoutSecrets(string(f.Conf))}}
 	}
+	if f.View == nil && len(f.History.Events)+len(r.Incidents) == 0 {
+		r.Missing = append(r.Missing, "the files have no line about the cluster in this time.")
+	}
 	for i, c := range r.Causes {
 		r.Causes[i].Command = strings.Trim(c.Command, "`")
 	}
