@@ -139,6 +139,7 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 	if err != nil {
 		return nil, err
 	}
+	e.view.inner().EachReached(c.noteReached)
 	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().LookAtArbiter)
 	return e, nil
 }

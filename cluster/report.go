@@ -37,7 +37,6 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
-	e.view.inner().EachReached(c.noteReached)
 	outlook := e.lookAhead(ctx)
 	end := c.startReading("read the logs")
 	f := e.findings(ctx, s, outlook)

@@ -69,6 +69,8 @@ func (a *app) completeForNode(c problem.Command) problem.Command {
 	jump := a.ssh.Jump
 	if way, ok := a.detourTo(node.HostOf(c.Login)); ok {
 		c.Login, c.Port, jump = way.login, way.port, way.jump
+	} else {
+		c.Login = a.loginFor(c.Login)
 	}
 	for _, file := range a.ssh.Identities {
 		c.Options = append(c.Options, "-i", file)

@@ -5,22 +5,27 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/node"
+	"clusterctl/ssh"
 )
 
 // noteAddress notes at which address a node was reached.
 func (a *app) noteAddress(name, address string) {
-	if a.reachedAt == nil {
-		a.reachedAt = map[string]string{}
-	}
 	if address != "" {
-		a.reachedAt[name] = address
+		a.reachedAt.Store(name, address)
 	}
+}
+
+// notedAddress returns "" for a node that was not reached.
+func (a *app) notedAddress(name string) string {
+	noted, _ := a.reachedAt.Load(name)
+	address, _ := noted.(string)
+	return address
 }
 
 // hostFor returns what to write after -H to reach a node. That is its name, or the address at
 // which it was reached if the name leads elsewhere.
 func (a *app) hostFor(name string) string {
-	address := a.reachedAt[name]
+	address := a.notedAddress(name)
 	if address == "" || len(a.dialers) == 0 {
 		return name
 	}
@@ -29,6 +34,25 @@ func (a *app) hostFor(name string) string {
 		return name
 	}
 	return address
+}
+
+// loginFor returns user@NAME with the address at which the node was reached, unless the admin's ssh_config leads there.
+// ssh does not read the saved cluster, which may be the only place that knows it.
+func (a *app) loginFor(login string) string {
+	user, name, _ := node.CutLast(login, "@")
+	host := node.HostOf(a.notedAddress(name))
+	if host == "" || host == name {
+		return login
+	}
+	own, err := ssh.NewDialer(ssh.Options{Home: homeDir(), ConfigFiles: a.ownSSHConfigs()})
+	if err != nil {
+		return login
+	}
+	defer own.Close()
+	if own.Effective(name).HostName == host {
+		return login
+	}
+	return user + "@" + host
 }
 
 // detour is how a proposed command reaches a node that was reached through another member.

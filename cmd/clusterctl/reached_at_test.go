@@ -1,8 +1,11 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 )
 
@@ -22,6 +25,21 @@ func TestANodeIsNamedByTheWayThatLedToIt(t *testing.T) {
 	} {
 		if got := a.withFlags(proposal("-H", node, "op", "undo")); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestAnSSHCommandUsesOnlyNamesThatSSHKnows(t *testing.T) {
+	a := &app{sshConfig: filepath.Join(t.TempDir(), "config")}
+	if err := os.WriteFile(a.sshConfig, []byte("Host n2\nHostName 10.0.0.2\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a.noteAddress("n1", "root@n1:22")
+	a.noteAddress("n2", "root@10.0.0.2:22")
+	a.noteAddress("n3", "root@10.0.0.3:22")
+	for name, want := range map[string]string{"n1": "root@n1", "n2": "root@n2", "n3": "root@10.0.0.3"} {
+		if got := a.complete(problem.Command{Script: "true", Login: "root@" + name}).Login; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

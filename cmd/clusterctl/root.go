@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -65,7 +66,7 @@ type app struct {
 	sshConfig        string
 
 	dialers   []*ssh.Dialer
-	reachedAt map[string]string // how nodes were reached, by name
+	reachedAt sync.Map // how nodes were reached, by name; add connects in the background
 	answers   ssh.Answers
 
 	resumeFlags []string // what op resume must be given again if the run pauses
@@ -352,18 +353,7 @@ func (a *app) newDialer(ctx context.Context, jump string, hostKeys func(string) 
 		opts.ConnectTimeout = a.connect
 	}
 	opts.Home = homeDir()
-	opts.ConfigFiles = extra
-	if a.sshConfig != "" {
-		opts.ConfigFiles = append(opts.ConfigFiles, a.sshConfig)
-	} else {
-		home := homeDir()
-		for _, file := range []string{filepath.Join(home, ".ssh", "config"), "/etc/ssh/ssh_config"} {
-			// A file that --ssh-config names must exist. These files need not.
-			if _, err := os.Stat(file); err == nil {
-				opts.ConfigFiles = append(opts.ConfigFiles, file)
-			}
-		}
-	}
+	opts.ConfigFiles = append(extra, a.ownSSHConfigs()...)
 	if a.knownHosts != "" {
 		opts.KnownHosts = []string{a.knownHosts}
 	} else {
@@ -381,6 +371,19 @@ func (a *app) newDialer(ctx context.Context, jump string, hostKeys func(string) 
 	}
 	a.dialers = append(a.dialers, d)
 	return d, nil
+}
+
+// ownSSHConfigs returns the files that the admin's ssh reads. A file that --ssh-config names must exist; the others need not.
+func (a *app) ownSSHConfigs() (files []string) {
+	if a.sshConfig != "" {
+		return []string{a.sshConfig}
+	}
+	for _, file := range []string{filepath.Join(homeDir(), ".ssh", "config"), "/etc/ssh/ssh_config"} {
+		if _, err := os.Stat(file); err == nil {
+			files = append(files, file)
+		}
+	}
+	return files
 }
 
 // contacts returns the place where this account keeps how the nodes of known clusters are
