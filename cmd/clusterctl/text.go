@@ -55,8 +55,10 @@ func (a *app) printProblem(w io.Writer, p problem.Problem) {
 		style = cli.Warn
 	}
 	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
-	if p.Remedy != "" {
-		fmt.Fprint(w, a.streams.Paragraph("         -> ", p.Remedy))
+	head := "         -> "
+	for line := range strings.Lines(p.Remedy) {
+		fmt.Fprint(w, a.streams.Paragraph(head, strings.TrimSuffix(line, "\n")))
+		head = "          | "
 	}
 }
 
