@@ -135,13 +135,20 @@ bench-peers: setup build ## times beside pcs
 bench-upgrade: setup build ## times beside an ssh loop
 	$(GO) run ./internal/dev/bench --upgrade
 
+.PHONY: bench-queue bench-growth
+bench-queue: setup build ## eight adds at once, one by one, and by pcs
+	$(GO) run ./internal/dev/bench -n 1 --queue
+
+bench-growth: setup build ## processor time per node, on 4 and on 16 nodes
+	$(GO) run ./internal/dev/bench --growth
+
 # What a client of PostgreSQL sees during an upgrade, beside a loop of pcs node standby; a quarter of an hour.
 NODES ?= 2
 bench-postgres: setup build ## what a client of PostgreSQL sees during an upgrade
 	$(GO) run ./internal/dev/bench -n 1 --postgres $(NODES)
 
 # Emptying a node of Proxmox VE beside pvenode migrateall; it needs the tree of test-pve. Then plans for 1,000 guests.
-bench-pve: setup ## times beside pvenode migrateall
+bench-pve: setup ## times beside pvenode migrateall and pvecm delnode
 	$(GO) test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
 	$(GO) test -run '^$$' -bench ThousandGuests ./cluster/internal/verdict
 

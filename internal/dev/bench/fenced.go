@@ -16,7 +16,7 @@ import (
 	"clusterctl/ssh"
 )
 
-// This file has the cluster with Pacemaker and fencing on which --peers and --upgrade measure.
+// This file has the cluster with Pacemaker and fencing on which --peers, --queue and --upgrade measure.
 
 var pcsPackages = []string{"pacemaker", "pacemaker-cli-utils", "pcs"}
 
@@ -74,24 +74,33 @@ func (b *bench) buildFenced(ctx context.Context) error {
 	if err := errors.Join(b.runPcs(ctx, b.pcsSetup()...), b.copyTestdata(), b.rememberMembers()); err != nil {
 		return err
 	}
-	if err := b.runOnEach(ctx, b.members(), "chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml"); err != nil {
+	return b.startCluster(ctx, b.usualState())
+}
+
+const cibPath = "/var/lib/pacemaker/cib/cib.xml"
+
+// startCluster starts the nodes with the CIB that was copied to them, and waits for a state.
+func (b *bench) startCluster(ctx context.Context, want endState) error {
+	if err := b.runOnEach(ctx, b.Nodes()[:want.nodes], "chown hacluster:haclient "+cibPath); err != nil {
 		return err
 	}
 	if err := b.runCommand(ctx, "start", "--all"); err != nil {
 		return err
 	}
-	_, err := b.awaitState(ctx, b.usualState())
+	_, err := b.awaitState(ctx, want)
 	return err
 }
 
 func (b *bench) copyTestdata() error {
-	var errs []error
+	agent, err := os.ReadFile(testdata + "fence_note")
+	withAllPlugs := strings.Replace(string(agent), "n1 n2 n3 n4", strings.Join(nodeNames(b.Nodes()), " "), 1)
+	errs := []error{err}
 	for _, n := range b.Nodes() {
-		errs = append(errs, n.CopyIn(testdata+"fence_note", "/usr/sbin/fence_note"),
+		errs = append(errs, n.WriteFile("/usr/sbin/fence_note", []byte(withAllPlugs), 0o755),
 			n.CopyIn(testdata+"Note", "/usr/lib/ocf/resource.d/lab/Note"))
 	}
 	for _, n := range b.members() {
-		errs = append(errs, n.CopyIn(testdata+"cib.xml", "/var/lib/pacemaker/cib/cib.xml"))
+		errs = append(errs, n.CopyIn(testdata+"cib.xml", cibPath))
 	}
 	return errors.Join(errs...)
 }

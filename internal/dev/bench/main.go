@@ -32,8 +32,10 @@ func main() {
 	flag.BoolVar(&o.peers, "peers", false, "measure beside pcs, with Pacemaker and fencing")
 	flag.Func("rows", "with -peers, only these `groups` of rows, such as status,nodes", o.chooseRows)
 	flag.BoolVar(&o.upgrade, "upgrade", false, "measure a rolling upgrade beside an ssh loop")
+	flag.BoolVar(&o.queue, "queue", false, "measure eight adds at once, one by one, and by pcs")
+	flag.BoolVar(&o.growth, "growth", false, "measure the processor time per node, on 4 and on 16 nodes")
 	flag.IntVar(&o.postgres, "postgres", 0, "measure what a client sees during an upgrade of PostgreSQL on 2 or 3 `nodes`, beside pcs")
-	flag.BoolVar(&o.verbose, "v", false, "show the progress that clusterctl prints")
+	flag.BoolVar(&o.verbose, "v", false, "show what clusterctl prints")
 	flag.StringVar(&o.json, "json", "", "also write the results to a `file`, as JSON")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -49,6 +51,7 @@ type options struct {
 	postgres          int // the number of nodes; 0: another benchmark
 	tool, suite, json string
 	peers, upgrade    bool
+	queue, growth     bool
 	rows              []string // none: all
 	verbose           bool
 }
@@ -65,9 +68,14 @@ func (o *options) chooseRows(list string) error {
 	return nil
 }
 
+func (o *options) labOptions(nodes int, packages ...string) lab.Options {
+	return lab.Options{Name: fmt.Sprintf("bench-%d", os.Getpid()), Nodes: nodes, Packages: packages, Suite: o.suite, Log: logf}
+}
+
 func runBench(ctx context.Context, o options) (err error) {
-	if isDatabase := o.postgres == 2 || o.postgres == 3; o.peers == o.upgrade && !isDatabase {
-		return errors.New("give one of -peers, -upgrade, -postgres 2 and -postgres 3")
+	modes := []bool{o.peers, o.upgrade, o.queue, o.growth, o.postgres == 2 || o.postgres == 3}
+	if first := slices.Index(modes, true); first < 0 || slices.Contains(modes[first+1:], true) {
+		return errors.New("give one of -peers, -upgrade, -queue, -growth, -postgres 2 and -postgres 3")
 	}
 	if o.repetitions < 1 {
 		return fmt.Errorf("-n %d: use 1 or more", o.repetitions)
@@ -78,13 +86,18 @@ func runBench(ctx context.Context, o options) (err error) {
 	if o.postgres > 0 {
 		return measureDatabases(ctx, o)
 	}
+	if o.growth {
+		return measureGrowth(ctx, o)
+	}
 	startup, err := measureStartup(ctx, o.tool)
 	if err != nil {
 		return err
 	}
-	with := lab.Options{Name: fmt.Sprintf("bench-%d", os.Getpid()), Nodes: 3, Packages: pcsPackages, Suite: o.suite, Log: logf}
+	with := o.labOptions(3, pcsPackages...)
 	if o.peers {
 		with.Nodes = 4
+	} else if o.queue {
+		with.Nodes += newcomers
 	}
 	l, err := lab.Up(ctx, with)
 	if err != nil {
@@ -99,9 +112,12 @@ func runBench(ctx context.Context, o options) (err error) {
 
 // measureAll measures what the options ask for, and prints the results.
 func (b *bench) measureAll(ctx context.Context) (err error) {
-	if b.peers {
+	switch {
+	case b.peers:
 		err = b.measurePeers(ctx)
-	} else {
+	case b.queue:
+		err = b.byTurns(ctx, b.measureOnboarding, clusterctl, oneByOne, pcs)
+	default:
 		err = b.measureUpgrades(ctx)
 	}
 	if err != nil {
@@ -141,6 +157,7 @@ type side string
 
 const (
 	clusterctl side = "clusterctl"
+	oneByOne   side = "one by one" // clusterctl, but each run after the last has ended
 	floor      side = "floor"
 	pcs        side = "pcs"
 )
@@ -229,7 +246,7 @@ func (b *bench) runCommand(ctx context.Context, args ...string) error {
 	out, log, err := b.runToolWithErrors(ctx, b.tool, append(args, "-v")...)
 	b.addTraffic(parseAsked(log))
 	if b.verbose {
-		fmt.Fprint(os.Stderr, log)
+		fmt.Fprint(os.Stderr, log, out)
 	}
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, out)

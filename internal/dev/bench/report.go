@@ -92,7 +92,7 @@ type traffic struct {
 
 // sidesOf returns all sides that did an operation, clusterctl first.
 func sidesOf[T any](by map[side]T) []side {
-	all := []side{clusterctl, floor, pcs}
+	all := []side{clusterctl, oneByOne, floor, pcs}
 	return slices.DeleteFunc(all, func(s side) bool { _, ok := by[s]; return !ok })
 }
 
