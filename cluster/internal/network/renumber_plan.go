@@ -84,8 +84,7 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		for _, m := range n.moves {
 			r.moves[m.old.Addr()] = m.new.Addr()
 		}
-		n.prepare(&r.ps, r.accepted)
-		if n.movesTo.IsValid() {
+		if n.prepare(&r.ps); n.movesTo.IsValid() {
 			moving = append(moving, n.Node)
 		}
 	}
@@ -158,7 +157,6 @@ func (r *renumbering) planAdding() (steps []node.Step) {
 func (r *renumbering) planRemoving() (steps []node.Step) {
 	for i, n := range r.nodes {
 		if n.byHand != nil {
-			n.warnOfOldAddresses(&r.ps)
 			continue
 		}
 		var removed []op.AddressChange
