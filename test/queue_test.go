@@ -58,7 +58,7 @@ func (s *site) joinAtOnce(runs ...*exec.Cmd) {
 		}
 		all.Wait()
 	}, three...)
-	if q := s.goodStatus().Quorum; int(q.TotalVotes) != len(s.names()) {
+	if q := s.goodStatus().Quorum; q.TotalVotes != len(s.names()) {
 		t.Errorf("quorum: %+v", q)
 	}
 	s.hasOutput("n1", "grep nodeid /etc/corosync/corosync.conf | sort -u | wc -l", strconv.Itoa(len(s.names())))

@@ -15,7 +15,9 @@ import (
 func TestNodePVEVMsDoNotReturnToALesserProcessor(t *testing.T) {
 	s := newGuestSite(t, nil)
 	s.on("n2", disklessVM(100)+" --cpu max --start 1 && "+disklessVM(101)+" --cpu max --start 1 && ha-manager add vm:101")
-	s.await("HA has the VM", func() bool { return strings.Contains(s.on("n1", "cat /etc/pve/ha/manager_status; true"), `"running":1`) })
+	s.await("HA has the VM", func() bool {
+		return strings.Contains(s.on("n1", "cat /etc/pve/ha/manager_status; true"), `"running":1`)
+	})
 	s.mentions(s.run(cli.ExitFailed, "drain", "n2", "--to", "n3"), "may move vm:101 to n1")
 	s.run(cli.ExitOK, "drain", "n2", "--to", "n3", "--accept", "ha-guest:vm:101")
 

@@ -44,9 +44,9 @@ func (unforeseeableNode) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm
 	return nil, errors.New("no forecast")
 }
 
-func (unforeseeableNode) RunScript(context.Context, ssh.Command) ([]byte, error) {
+func (unforeseeableNode) RunScript(ctx context.Context, _ ssh.Command) ([]byte, error) {
 	return []byte(nodetest.Section("cib", 0, "<configuration/>") + nodetest.Section("unit", 0, "LoadState=loaded") +
-		nodetest.EmptySections(nodetest.GuestSections+" hostname lines end")), nil
+		nodetest.EmptySections(nodetest.GuestSections+" hostname lines end")), ctx.Err()
 }
 
 // simulatedAdmin types commands for a simulated cluster.

@@ -89,9 +89,10 @@ func mergeBoots(sources []*Source) []Span {
 	for _, s := range sources {
 		var last time.Time
 		for _, l := range s.Lines {
-			if l.Text == TextFileEnd {
+			switch l.Text {
+			case TextFileEnd:
 				last = l.Time
-			} else if l.Text == TextBoot {
+			case TextBoot:
 				all, last = append(all, Span{last, l.Time.Truncate(time.Microsecond)}), time.Time{} // before the other lines of that second
 			}
 		}
