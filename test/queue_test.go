@@ -171,7 +171,9 @@ func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
 		run.wantEnd(t, cli.ExitOK, "")
 	}
 	s.must(cli.ExitOK, "add", "n5", "--if-missing")
-	s.healthy()
+	if q := s.goodStatus().Quorum; q.TotalVotes != 11 { // the nodes have joined in any order
+		t.Errorf("quorum: %+v", q)
+	}
 }
 
 //suite:pve
