@@ -57,10 +57,12 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 			own = cmp.Or(own, n.FeatureSet)
 		}
 	}
-	if own == "" {
-		return
-	}
-	if theirs := oldestFeatureSet(members, nil); compareSets(own, theirs) < 0 {
+	switch theirs := oldestFeatureSet(members, nil); {
+	case theirs == "" || own == "" && !f.Units["pacemaker"].Loaded:
+	case own == "":
+		ps.Warn(problem.CodeNotKnown, f.Node, "run pacemakerd --features there, and compare it with the members",
+			"it is not known whether pacemaker can join: pacemakerd --features gives no feature set there, and the members have %s", theirs)
+	case compareSets(own, theirs) < 0:
 		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node, "install there the members' version of pacemaker",
 			"pacemaker could not join: it has feature set %s there, and the members have %s", own, theirs))
 	}
