@@ -73,38 +73,38 @@ linters:
             - {pkg: clusterctl/cluster/internal/doctor, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/events, desc: imports point down}
         below-network:
-          files: ["**/cluster/internal/{netcheck,planner,status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{netcheck,planner,status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/network, desc: imports point down}
         below-netcheck:
-          files: ["**/cluster/internal/{planner,status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{planner,status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/netcheck, desc: imports point down}
         below-planner:
-          files: ["**/cluster/internal/{status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{status,verdict,outofservice,companion,pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/planner, desc: imports point down}
         below-status:
-          files: ["**/cluster/internal/{verdict,outofservice,companion,pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{verdict,outofservice,companion,pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/status, desc: imports point down}
         below-verdict:
-          files: ["**/cluster/internal/{companion,pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{companion,pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/verdict, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/outofservice, desc: imports point down}
         below-companion:
-          files: ["**/cluster/internal/{pacemaker,pve,ceph,machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{pacemaker,pve,ceph,machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/companion, desc: imports point down}
         below-workloads:
-          files: ["**/cluster/internal/{machine,search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{machine,bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/pacemaker, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/pve, desc: imports point down}
             - {pkg: clusterctl/cluster/internal/ceph, desc: imports point down}
         below-machine:
-          files: ["**/cluster/internal/{search,view,phrase}/*.go", "!$test"]
+          files: ["**/cluster/internal/{bootnet,search,view,phrase}/*.go", "!$test"]
           deny:
             - {pkg: clusterctl/cluster/internal/machine, desc: imports point down}
         below-view:

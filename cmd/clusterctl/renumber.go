@@ -28,7 +28,7 @@ goes last. With knet, resources and guests keep running. A node that is cut off
 rolls back by itself after 30 seconds, and the others follow.
 
 Where clusterctl cannot edit /etc/network/interfaces, as with NetworkManager or
-netplan, it says which address to add, and does the rest.
+netplan, it says how to add and remove the addresses, and does the rest.
 
 It searches /etc, the CIB, the files of resources and the open connections, and
 refuses what would break a resource, a mount, the next boot or your login. If a

@@ -75,6 +75,7 @@ put_devices
 run addrs ip -o addr show up
 run links ip -o link show
 put_boot_config
+look_at_boot_network
 if [ -x /usr/bin/pmxcfs ]; then
   run datacenter timeout -s KILL 3 cat /etc/pve/datacenter.cfg
 fi

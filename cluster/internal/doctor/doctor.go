@@ -90,6 +90,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findRisks,
 		(*diagnosis).findLogFaults,
 		(*diagnosis).findVoteRisks,
+		(*diagnosis).findUnsavedAddresses,
 		(*diagnosis).findBondFaults,
 		(*diagnosis).findFailedTools,
 		(*diagnosis).findSharedNICs,

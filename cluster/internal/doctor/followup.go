@@ -5,20 +5,22 @@ import (
 	"slices"
 	"sync"
 
+	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/op"
 )
 
-// followUp has the answers to what doctor asks only after it has seen a symptom, or Pacemaker.
+// followUp has the answers to what doctor asks after its first look, mostly because of a symptom.
 type followUp struct {
 	arbiter    *node.Arbiter // nil: it was not asked, or does not answer
 	arbiterErr error         // why it does not answer
 	paths      []*peerPath   // from nodes to the peers that they have lost
 	lastChange *node.Entry   // the operation that wrote the corosync.conf that runs, if that was overwritten
 
-	pacemaker pacemaker.Examination
+	pacemaker    pacemaker.Examination
+	bootNetworks map[string]bootnet.Config // by node
 }
 
 // arbiterReader connects to the host of a quorum device, and reads its state.
@@ -32,12 +34,22 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 		wg.Go(func() { asked.arbiter, asked.arbiterErr = readArbiter(ctx, v.ArbiterTarget()) })
 	}
 	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
+	asked.bootNetworks = bootnet.Read(ctx, answering(v), nodes)
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
 	}
 	wg.Wait()
 	return diagnose(v, asked)
+}
+
+func answering(v *view.View) (names []string) {
+	for _, n := range v.Nodes {
+		if n.Facts != nil {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // findChangeTo returns the operation that activated a config_version, or nil if the node's journal

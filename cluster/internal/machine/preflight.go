@@ -12,7 +12,7 @@ import (
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
 // corosync would be stopped and could not start again. It changes nothing. newcomers are the machines
-// that become nodes. v is nil for a new cluster.
+// that become nodes. v is nil for a new cluster. Warnings become notes of the plan.
 func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*node.Facts, nodes map[string]node.Node) error {
 	var machines []view.Node
 	for _, f := range newcomers {
@@ -44,5 +44,6 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	if ps := slices.Concat(found...); len(ps) > 0 {
 		return ps
 	}
+	warnOfUnsavedAddresses(ctx, p, machines, nodes)
 	return nil
 }

@@ -68,7 +68,8 @@ func (p *Path) withValue(value float64) node.Trouble {
 // Check is a check in progress.
 type Check struct {
 	spec      Spec
-	names     []string // the nodes that answered
+	cluster   *view.View // nil: the nodes are no cluster yet
+	names     []string   // the nodes that answered
 	facts     map[string]*node.Facts
 	surveys   map[string]*Survey
 	links     []checkLink
@@ -135,6 +136,7 @@ func OfNodes(s Spec, facts []*node.Facts, unreached problem.Problems) *Check {
 // OfCluster begins a check of the cluster's own nodes and links.
 func OfCluster(s Spec, v *view.View) *Check {
 	c := newCheck(s, v.ReachedFacts())
+	c.cluster = v
 	conf := v.EffectiveConfig()
 	c.transport, c.device = conf.Totem.Transport, conf.Quorum.Device
 	for _, n := range v.Nodes {

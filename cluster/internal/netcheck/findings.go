@@ -36,6 +36,11 @@ func (c *Check) Result() *Result {
 		if s == nil {
 			continue
 		}
+		var rings []netip.Addr
+		for _, l := range c.links {
+			rings = append(rings, l.addrs[name])
+		}
+		s.Boot.Warn(&ps, c.machine(name), rings...)
 		for _, f := range s.inFile {
 			ps.Warn(problem.CodeInterfaces, name, f.Remedy, "%s: %s", node.InterfacesPath, f.Message)
 		}
@@ -117,6 +122,20 @@ func (c *Check) findNames(ps *problem.Problems) {
 				"its name is not the same everywhere: %s", problem.AndList(texts))
 		}
 	}
+}
+
+// machine returns how the command in a remedy reaches a node.
+func (c *Check) machine(name string) *view.Node {
+	if c.cluster != nil {
+		return c.cluster.Node(name)
+	}
+	n := &view.Node{Name: name}
+	for _, target := range machine.Targets(c.spec.Nodes) {
+		if target.Name == name {
+			n.Reach = target
+		}
+	}
+	return n
 }
 
 func (c *Check) allFacts() []*node.Facts {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/interfaces"
@@ -50,6 +51,7 @@ type Survey struct {
 	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
 	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
 	WithSources *interfaces.Reading   // that file together with those that it names
+	Boot        bootnet.Config
 	failedTools []error
 	bondFaults  []node.BondFault
 	firstNames  map[string]string // of interfaces, by their alternative names
@@ -112,6 +114,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...))
 	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(r.Text("links", "ip link"))
 	s.parseInterfaces([]byte(text("interfaces")))
+	s.Boot = bootnet.Parse(sec)
 	s.failedTools = r.Failures
 	return s
 }

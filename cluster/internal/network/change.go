@@ -180,6 +180,7 @@ func PlanChange(s Change, v *view.View, networks []Host) (*node.Plan, error) {
 		return nil, ps
 	}
 	t := task{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage, force: s.Force}
+	t.byHand = func(c *nodeChange) string { return c.howToAddByHand(s, v) }
 	return planNetworks(v, t, networks, func(c *nodeChange) error {
 		if c.Pending != nil && !s.Stage {
 			return c.refuseForPending()
@@ -245,6 +246,8 @@ type task struct {
 	confirm time.Duration // how long a node waits for clusterctl before it returns to its old network
 	stage   bool          // only write the new files to PendingPath
 	force   bool          // new errors in the files are only warnings
+
+	byHand func(*nodeChange) string // the remedy for a node with another network manager; may be nil
 }
 
 // chooseNetworks returns the nodes whose networks a command may change, as yet without a change.

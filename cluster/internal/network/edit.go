@@ -465,8 +465,11 @@ func (c *nodeChange) pickAddress(s Change, v *view.View, kind interfaces.Kind) (
 	case !s.Network.IsValid():
 		return netip.Prefix{}, nil
 	case s.Network.Addr() != s.Network.Masked().Addr():
-		old := c.read(c.file).Interface(s.Name)
-		isInner := kind == interfaces.Bridge && len(s.Ports) == 0 && (old == nil || len(old.Ports) == 0)
+		isInner := kind == interfaces.Bridge && len(s.Ports) == 0
+		if isInner {
+			old := c.read(c.file).Interface(s.Name)
+			isInner = old == nil || len(old.Ports) == 0
+		}
 		if !isInner && len(s.Nodes) != 1 {
 			return netip.Prefix{}, fmt.Errorf("%s is an address, and all nodes would have it: give a network, as in %s",
 				s.Network, s.Network.Masked())

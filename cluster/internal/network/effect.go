@@ -29,6 +29,9 @@ type nodeChange struct {
 // prepare makes the new file of a node, and returns what is wrong with it. change edits it.
 func (c *nodeChange) prepare(t task, change func(*nodeChange) error) problem.Problems {
 	if err := c.makeFile(change); err != nil {
+		if c.Manager != "" && t.byHand != nil {
+			err = c.refuse(t.byHand(c), "%w", err)
+		}
 		return problem.Problems{c.asProblem(err)}
 	}
 	c.findChanged()

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/interfaces"
+	"clusterctl/internal/accept"
 )
 
 // addressMove is one address of a node, and the one that replaces it.
@@ -116,6 +117,9 @@ func (n *renumberedNode) isOwnAddress(a netip.Addr, isFirst bool) bool {
 			return true
 		}
 	}
+	if n.survey.Boot.IsStatic(a) {
+		return true
+	}
 	configured := n.configuredAddresses()
 	return configured[a] || isFirst && (n.CheckSupported() != nil || len(configured) == 0 || a == n.loginAddress())
 }
@@ -189,26 +193,24 @@ func (n *Host) hasAddress(a netip.Addr) bool {
 }
 
 // prepare makes the node's files, and adds to ps what is wrong with its moves.
-func (n *renumberedNode) prepare(ps *problem.Problems) {
+func (n *renumberedNode) prepare(ps *problem.Problems, accepted *accept.List) {
 	n.byHand = n.makeFiles()
 	for _, m := range n.moves {
 		n.gained = append(n.gained, deviceAddress{m.new, m.device})
 		if m.old.Addr() == n.loginAddress() && !n.view.Local {
 			n.movesTo = m.new.Addr()
 		}
-		check := n.checkMove
-		if n.byHand != nil {
-			check = n.checkAddedByHand
-			ps.Warn(problem.CodeLeftToDo, n.Node, "afterwards, remove it"+m.describeGateway(", and make %s the default gateway"),
-				"%s keeps the old address %s", m.device, m.old)
-		}
-		if err := check(m); err != nil {
+	}
+	if n.byHand != nil {
+		n.checkAddedByHand(ps, accepted)
+		return
+	}
+	for _, m := range n.moves {
+		if err := n.checkMove(m); err != nil {
 			*ps = append(*ps, n.asProblem(err))
 		}
 	}
-	if n.byHand == nil {
-		*ps = append(*ps, n.checkFaults(task{}, false)...)
-	}
+	*ps = append(*ps, n.checkFaults(task{}, false)...)
 }
 
 // describeGateway formats the new gateway; "" if it stays.
@@ -263,15 +265,6 @@ func (n *renumberedNode) findStanza(m addressMove) (string, error) {
 		return "", fmt.Errorf("the default route of %s is not as %s says", i.Name, InterfacesPath)
 	}
 	return i.Name, n.checkNotSourced([]string{i.Name})
-}
-
-// checkAddedByHand refuses a node that clusterctl cannot edit, until the admin has added the new address.
-func (n *renumberedNode) checkAddedByHand(m addressMove) error {
-	if n.hasAddress(m.new.Addr()) {
-		return nil
-	}
-	return n.refuse(fmt.Sprintf("add %s to %s yourself, beside the old address and so that it outlasts a reboot; then run this again",
-		m.new, m.device), "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
 }
 
 // checkMove refuses a move that would harm what runs on the node.

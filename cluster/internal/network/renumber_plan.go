@@ -84,7 +84,8 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		for _, m := range n.moves {
 			r.moves[m.old.Addr()] = m.new.Addr()
 		}
-		if n.prepare(&r.ps); n.movesTo.IsValid() {
+		n.prepare(&r.ps, r.accepted)
+		if n.movesTo.IsValid() {
 			moving = append(moving, n.Node)
 		}
 	}
@@ -157,6 +158,7 @@ func (r *renumbering) planAdding() (steps []node.Step) {
 func (r *renumbering) planRemoving() (steps []node.Step) {
 	for i, n := range r.nodes {
 		if n.byHand != nil {
+			n.warnOfOldAddresses(&r.ps)
 			continue
 		}
 		var removed []op.AddressChange

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
@@ -62,6 +63,8 @@ type Evidence struct {
 	Guests    *pve.Site
 	Accepted  *accept.List
 
+	BootNetworks map[string]bootnet.Config // by node
+
 	// IsDuringRun is set if the plan is under way. It has begun maintenance mode by then.
 	IsDuringRun bool
 	// Before is Pacemaker's state from before that plan, and Announced has the outages that the admin has accepted.
@@ -91,6 +94,7 @@ func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
 		}
 		j.judgeDrain(n)
 		j.judgeCeph(n)
+		j.judgeBootAddresses(n)
 	}
 	j.judgeGuests()
 	j.judgeResources()

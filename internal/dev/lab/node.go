@@ -106,7 +106,7 @@ func (n *Node) bootCommand() (*exec.Cmd, error) {
 	}
 	cmd := n.lab.commandIn(context.Background(), n.nodeGroup(), "/bin/sh", "-c", bootScript, "sh", n.name, n.diskPath("root"), shared)
 	// ifupdown writes to /proc/sys/net, and leaves bridges down where it cannot. Proxmox VE, in a layer, does so for a guest's NIC.
-	if n.lab.options.hasIfupdown() || n.lab.options.Layer != "" {
+	if n.lab.options.hasIfupdown() || n.lab.options.hasManager() || n.lab.options.Layer != "" {
 		cmd.Env = append(cmd.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network")
 	}
 	return cmd, nil

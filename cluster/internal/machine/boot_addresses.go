@@ -1,0 +1,52 @@
+package machine
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/bootnet"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// warnOfUnsavedAddresses notes in a plan which of its new ring addresses will be gone after the next boot.
+func warnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.Node, nodes map[string]node.Node) {
+	entries := plannedEntries(p)
+	gained := map[string][]netip.Addr{}
+	for _, n := range machines {
+		present := bootnet.RingAddresses(&n)
+		n.Conf = entries[n.Name]
+		for _, a := range bootnet.RingAddresses(&n) {
+			if !slices.Contains(present, a) && node.HasAddress(n.Facts, a) && !p.Notes.HasCode(problem.CodeAddressAtBoot, n.Name) {
+				gained[n.Name] = append(gained[n.Name], a)
+			}
+		}
+	}
+	configs := bootnet.Read(ctx, slices.Sorted(maps.Keys(gained)), nodes)
+	for _, n := range machines {
+		configs[n.Name].Warn(&p.Notes, &n, gained[n.Name]...)
+	}
+}
+
+// plannedEntries returns the nodelist of the last corosync.conf that a plan writes, by name.
+func plannedEntries(p *node.Plan) map[string]*corosyncconf.Node {
+	var text []byte
+	for _, s := range p.Steps {
+		for _, o := range s.Do.Ops {
+			if (o.Path == node.ConfPath || o.Path == node.PVEConfPath) && p.Blobs[o.Blob] != nil {
+				text = p.Blobs[o.Blob]
+			}
+		}
+	}
+	entries := map[string]*corosyncconf.Node{}
+	if f, err := corosyncconf.Parse(node.ConfPath, text); err == nil {
+		for _, n := range f.Config().Nodes {
+			entries[n.Label()] = &n
+		}
+	}
+	return entries
+}
