@@ -71,7 +71,8 @@ type Facts struct {
 	obstacles []obstacle // files that cannot be replaced
 	isLate    bool       // a tool timed out
 
-	HostsInvitations bool // new machines may connect to it with the line of an invitation
+	HostsInvitations  bool // new machines may connect to it with the line of an invitation
+	HasNetworkManager bool // NetworkManager has run since the boot, or netplan has files
 }
 
 // UsedIDs holds the highest node id that a cluster has used. It also holds the
@@ -252,6 +253,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.SBDDisk = len(f.SBDSettings.Disks) > 0
 	f.Holder = parseHolder(sec["holder"].uncheckedBytes())
 	_, f.HostsInvitations = sec["invitations"]
+	_, f.HasNetworkManager = sec["network-manager"]
 	f.Signs = parseSigns(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)

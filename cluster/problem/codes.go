@@ -234,7 +234,7 @@ func CodeTable() []CodeInfo {
 		{CodeNetwork, Refused, "the interfaces of a node cannot be changed like this"},
 		{CodeNameInUse, Refused, "a resource, a mount, the next boot or the login depends on the name that a node would lose"},
 		{CodeNameAtBoot, Refused, "something sets a node's host name or writes its /etc/hosts at boot, such as cloud-init"},
-		{CodeAddressAtBoot, Refused, "NetworkManager or netplan will not give a node its ring address at the next boot"},
+		{CodeAddressAtBoot, Refused, "NetworkManager or netplan will not, or may not, give a node its ring address at the next boot"},
 		{CodeAddressInUse, Refused, "a resource, a mount, the next boot or the login depends on an address that a node would lose"},
 		{CodeSearchFailed, Refused, "the search for an old name or address failed or timed out on a node"},
 		{CodeLockout, Refused, "with the new addresses, the firewall would lock out this computer or other nodes"},

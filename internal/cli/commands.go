@@ -14,7 +14,7 @@ var (
 	proposedProgram = regexp.MustCompile(`^(clusterctl|ssh|ssh-keygen|ssh-copy-id|sudo|sh|systemctl|journalctl|hostnamectl|` +
 		`timedatectl|sysctl|mv|cp|rm|mkdir|touch|chmod|chown|sed|echo|kill|apt-get|dnf|zypper|nft|ip6?tables|firewall-cmd|ufw|ip|` +
 		`pcs|crm|crm_\w+|cibadmin|stonith_admin|corosync-\w+tool|corosync-cmapctl|corosync-\w+-\w+|` +
-		`subscription-manager|SUSEConnect|pvecm|pvesm|pvesr|pmxcfs|ha-manager|qm|pct|ceph)$`)
+		`nmcli|netplan|subscription-manager|SUSEConnect|pvecm|pvesm|pvesr|pmxcfs|ha-manager|qm|pct|ceph)$`)
 	shellWord = regexp.MustCompile(`^(?:'[^']*'|"[^"]*"|\\.|[^ ])+`)
 
 	// sentenceWords show that the sentence continues after a command.

@@ -8,14 +8,6 @@ look_at_boot() {
   fi
 }
 
-# may_run_cloud_init: it turns itself off at a boot at which it finds no data source.
-may_run_cloud_init() {
-  [[ -e /etc/cloud/cloud.cfg && ! -e /etc/cloud/cloud-init.disabled ]] || return
-  has_program cloud-init || return
-  ! grep -qsw cloud-init=disabled /proc/cmdline || return
-  [[ ! -e /run/cloud-init/disabled || -e /var/lib/cloud/instance ]] || compgen -G '/var/lib/cloud/seed/*' >/dev/null
-}
-
 # list_boot_lines: prints the lines about the host name or /etc/hosts from what runs at boot, and from the scripts that it calls.
 list_boot_lines() {
   local found scripts user_data=/var/lib/cloud/instance/cloud-config.txt files=(

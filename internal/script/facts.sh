@@ -149,6 +149,9 @@ file keyowed /var/lib/clusterctl/keyowed
 [ ! -e /var/lib/clusterctl/displaced ] || file displaced /var/lib/clusterctl/displaced
 ! glob_matches /etc/systemd/system/*.service.d/clusterctl-parked.conf || put parked 0 ''
 ! glob_matches /var/lib/clusterctl/invite/*/key || put invitations 0 ''
+if [ -d /run/NetworkManager ] || glob_matches /etc/netplan/*.yaml; then
+  put network-manager 0 ''
+fi
 put_companion_files
 put_lock_holder
 read_tool corosync

@@ -1,6 +1,7 @@
 package bootnet
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -8,65 +9,176 @@ import (
 	"strings"
 
 	"clusterctl/cluster/internal/view"
-	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 )
 
 // Change is a change of a device's addresses. A zero field changes nothing.
 type Change struct {
-	Device      string
-	Add, Remove netip.Prefix
-	Gateway     netip.Addr // the new default gateway
+	Device                 string
+	Add, Remove            netip.Prefix
+	OldGateway, NewGateway netip.Addr // of the default route
 }
 
-// HowTo returns a remedy that ends with the command which makes changes, now and for the next boot. task says in words what
-// that does. It returns "" if there is no such command.
+var errNoManager = errors.New("neither NetworkManager nor netplan configures it")
+
+// HowTo returns a task, followed by the command that makes its changes, now and for the next boot. Where no command is known
+// to be safe, it gives the reason instead.
+//
+// The command saves the settings, and changes the running system with ip. It never makes a manager apply its settings to a
+// device in use, because that removes the addresses that it does not know, such as floating ones.
 func (c Config) HowTo(n *view.Node, task string, changes ...Change) string {
-	var saving, activating, dropped []string
+	commands, err := c.commandsFor(changes)
+	switch {
+	case errors.Is(err, errNoManager):
+		return task
+	case err != nil:
+		return task + noCommand(err)
+	}
+	if slices.ContainsFunc(changes, c.mayReturn) {
+		task += " (and reboot the node before you reuse an old address: until then, systemd-networkd restores it after a loss of carrier)"
+	}
+	return task + ": " + commandOn(n, commands)
+}
+
+// mayReturn reports whether a change removes an address that systemd-networkd still has in the settings that it has loaded.
+func (c Config) mayReturn(change Change) bool {
+	return change.Remove.IsValid() && c.networkd[change.Device].NetworkFile != ""
+}
+
+func noCommand(reason error) string {
+	return fmt.Sprintf(" (no command is offered, because %v)", reason)
+}
+
+// commandsFor saves all changes first, so that nothing happens to the running system if that fails.
+func (c Config) commandsFor(changes []Change) ([]string, error) {
+	if c.err != nil {
+		return nil, fmt.Errorf("its settings are not known: %w", c.err)
+	}
+	var saving, running []string
 	left := len(changes)
 	for _, d := range c.devices {
 		own := slices.DeleteFunc(slices.Clone(changes), func(change Change) bool { return change.Device != d.Name })
-		m := c.managerOf(d)
-		if len(own) == 0 || m == nil {
+		if len(own) == 0 {
 			continue
 		}
-		commands := m.save(d, own)
-		if len(commands) == 0 || slices.ContainsFunc(own, c.removesForeign) {
-			return ""
+		commands, start, err := c.save(d, own)
+		if err != nil {
+			return nil, err
 		}
-		command, affectsAll := m.activate(d)
-		saving, activating, left = append(saving, commands...), append(activating, command), left-len(own)
-		for _, other := range c.devices {
-			if other.Name == d.Name || affectsAll && isInCharge(m, other) {
-				dropped = append(dropped, c.foreignAddresses(other)...)
+		saving, left = append(saving, commands...), left-len(own)
+		if commands = []string{start}; start == "" {
+			if commands, err = c.changeRunning(d, own); err != nil {
+				return nil, err
 			}
 		}
+		running = append(running, commands...)
 	}
 	if left > 0 {
-		return ""
+		return nil, errNoManager
 	}
-	if len(dropped) > 0 {
-		slices.Sort(dropped)
-		task += fmt.Sprintf(" (this also removes %s, so first move floating addresses to another node, and make others permanent)",
-			problem.AndList(slices.Compact(dropped)))
-	}
-	return task + ": " + commandOn(n, append(saving, slices.Compact(activating)...))
+	return append(saving, running...), nil
 }
 
-// removesForeign reports whether a change removes an address that DHCP or a script would bring back.
-func (c Config) removesForeign(change Change) bool {
-	_, a := c.find(change.Remove.Addr())
-	return change.Remove.IsValid() && !c.IsStatic(a.Local) && (a.Dynamic || slices.Contains(c.others, a.Local))
+// save returns the commands that store changes to a device, and its setup's start.
+func (c Config) save(d device, changes []Change) (commands []string, start string, err error) {
+	setups := c.setupsOf(d)
+	switch {
+	case len(setups) == 0:
+		return nil, "", errNoManager
+	case len(setups) > 1:
+		return nil, "", fmt.Errorf("%s all configure %s", sourcesOf(setups, " and "), d.Name)
+	case d.Master != "":
+		return nil, "", fmt.Errorf("%s is a port of %s", d.Name, d.Master)
+	case setups[0].doubt != "":
+		return nil, "", errors.New(setups[0].doubt)
+	}
+	s := setups[0]
+	if err := c.checkAddresses(d, s, changes); err != nil {
+		return nil, "", err
+	}
+	commands, err = s.save(changes)
+	return commands, s.start, err
 }
 
-// foreignAddresses returns those that a manager removes when it applies its settings, because they are not its own.
-func (c Config) foreignAddresses(d device) (all []string) {
-	for _, a := range d.Addresses {
-		if a.Local.IsGlobalUnicast() && !a.Dynamic && !c.IsStatic(a.Local) {
-			all = append(all, a.Local.String())
+// checkAddresses allows changes only to static addresses, and only where the saved ones are in use.
+func (c Config) checkAddresses(d device, s setup, changes []Change) error {
+	kept := slices.Clone(s.addresses)
+	for _, change := range changes {
+		if _, a := c.find(change.Add.Addr()); a.isLeased { // the server may lease it to another machine
+			return fmt.Errorf("%s is a lease", a.Local)
+		}
+		kept = slices.DeleteFunc(kept, func(a netip.Addr) bool { return a == change.Add.Addr() || a == change.Remove.Addr() })
+	}
+	if i := slices.IndexFunc(kept, func(a netip.Addr) bool { return !d.has(a) }); i >= 0 {
+		return fmt.Errorf("%s has %s, which is not in use", s.source, kept[i])
+	}
+	for _, change := range changes {
+		switch old := change.Remove.Addr(); {
+		case !change.Remove.IsValid():
+		case !slices.Contains(s.addresses, old):
+			return fmt.Errorf("%s is not in %s", old, s.source)
+		case c.others[old] != "":
+			return fmt.Errorf("%s has %s too", c.others[old], old)
+		case !slices.ContainsFunc(kept, func(a netip.Addr) bool { return a.BitLen() == old.BitLen() }):
+			return fmt.Errorf("%s would have no address left", s.source)
+		case change.NewGateway.IsValid() && s.leases4 && old.Is4():
+			return fmt.Errorf("%s also uses DHCP, which may bring a gateway", s.source)
 		}
 	}
-	return all
+	return nil
+}
+
+// changeRunning returns the commands that make changes to the running system.
+func (c Config) changeRunning(d device, changes []Change) (commands []string, err error) {
+	name := quote(d.Name)
+	if !slices.Contains(d.Flags, "UP") {
+		commands = append(commands, "ip link set dev "+name+" up")
+	}
+	for _, change := range changes {
+		if change.Add.IsValid() {
+			commands = append(commands, fmt.Sprintf("ip address add %s dev %s", change.Add, name))
+		}
+		if change.NewGateway.IsValid() {
+			metric, err := c.metricOfGateway(d, change.OldGateway)
+			if err != nil {
+				return nil, err
+			}
+			commands = append(commands, fmt.Sprintf("ip route replace default via %s dev %s metric %d", change.NewGateway, name, metric))
+		}
+		if !change.Remove.IsValid() {
+			continue
+		}
+		switch neighbours := d.neighboursOf(change.Remove); {
+		case len(neighbours) > 1:
+			return nil, fmt.Errorf("%s has further addresses in %s, one of which would become the primary one", d.Name, change.Remove.Masked())
+		case len(neighbours) == 1: // or Linux removes the secondary address with the primary one
+			commands = append(commands, "sysctl -qw "+quote("net/ipv4/conf/"+d.Name+"/promote_secondaries=1"))
+		}
+		commands = append(commands, fmt.Sprintf("ip address del %s dev %s", change.Remove, name))
+	}
+	return commands, nil
+}
+
+// neighboursOf returns the other IPv4 addresses of a device in the same subnet.
+func (d device) neighboursOf(p netip.Prefix) []address {
+	return slices.DeleteFunc(slices.Clone(d.Addresses), func(a address) bool {
+		return !a.Local.Is4() || a.Local == p.Addr() || a.prefix().Masked() != p.Masked()
+	})
+}
+
+// metricOfGateway returns the metric of a default route. `ip route replace` finds the route by that alone.
+func (c Config) metricOfGateway(d device, gateway netip.Addr) (int, error) {
+	i := slices.IndexFunc(c.routes, func(r route) bool { return r.Dev == d.Name && r.Gateway == gateway })
+	if i < 0 {
+		return 0, fmt.Errorf("%s has no plain default route via %s", d.Name, gateway)
+	}
+	for j, other := range c.routes {
+		isOtherFamily := other.Gateway.IsValid() && other.Gateway.BitLen() != gateway.BitLen()
+		if j != i && other.Metric == c.routes[i].Metric && !isOtherFamily {
+			return 0, errors.New("several default routes have the same metric")
+		}
+	}
+	return c.routes[i].Metric, nil
 }
 
 func commandOn(n *view.Node, commands []string) string {

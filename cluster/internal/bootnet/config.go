@@ -7,11 +7,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
@@ -20,55 +22,44 @@ import (
 
 // Config is the network of a node at its next boot. The zero Config is that of a node with neither program.
 type Config struct {
-	managers []manager // netplan comes first, because it may write NetworkManager's profiles
 	devices  []device
-	others   []netip.Addr // those that ifupdown, systemd-networkd or a script may configure
-	err      error        // why the rest is not known
+	routes   []route // the default routes
+	netplan  netplan
+	nm       networkManager
+	networkd map[string]networkdLink // by device
+
+	others        map[netip.Addr]string // the file with which ifupdown, systemd-networkd or a script may configure an address
+	hasDHCPClient bool                  // one that is a program of its own, such as dhclient
+	cloudInit     map[string]bool       // the files that cloud-init may write again, and whether they were edited since the boot
+
+	err error // why none of this is known
 }
 
-// manager is NetworkManager or netplan.
-type manager interface {
-	// setupOf returns what a device gets at boot. isKnown is false if the manager has no settings for it.
-	setupOf(d device) (s setup, isKnown bool)
-	// save returns the commands that store a change; none if there is no simple way.
-	save(d device, changes []Change) []string
-	// activate returns the command that applies what is stored, and whether it also reconfigures the other devices.
-	activate(d device) (command string, affectsAll bool)
-}
-
-// setup is what a device gets at boot.
+// setup is what a device may get at boot: a profile of NetworkManager, or a definition of netplan.
 type setup struct {
 	source           string // such as "netplan's ethernets.eno1"
-	obstacle         string // why the device gets nothing
+	files            []string
 	addresses        []netip.Addr
 	leases4, leases6 bool
+	obstacle         string // why the device certainly gets none of this
+	doubt            string // why it may get something else
+
+	// save returns the commands that store changes and leave the running system alone. Its error says why there are none.
+	save func(changes []Change) ([]string, error)
+	// start is the command that brings an unused NIC up with what is stored. If it is "", ip changes the running system.
+	start string
 }
 
-// device is an interface as `ip -j -d addr` shows it.
-type device struct {
-	Name     string `json:"ifname"`
-	AltNames []string
-	MAC      string `json:"address"`
-	PermAddr string
-	LinkType string `json:"link_type"`
-	LinkInfo struct {
-		Kind string `json:"info_kind"`
+func (s setup) leases(a netip.Addr) bool { return a.Is4() && s.leases4 || a.Is6() && s.leases6 }
+
+// Read reads those of the machines whose facts show NetworkManager or netplan. The others cost no round trip.
+func Read(ctx context.Context, machines []view.Node, nodes map[string]node.Node) map[string]Config {
+	var names []string
+	for _, n := range machines {
+		if n.Facts != nil && n.Facts.HasNetworkManager {
+			names = append(names, n.Name)
+		}
 	}
-	Addresses []address `json:"addr_info"`
-}
-
-type address struct {
-	Local     netip.Addr
-	PrefixLen int
-	Dynamic   bool // it comes from DHCP or a router
-}
-
-func (d device) isNIC() bool {
-	return d.LinkType == "ether" && (d.LinkInfo.Kind == "" || d.LinkInfo.Kind == "veth")
-}
-
-// Read reads those of the named nodes that were reached.
-func Read(ctx context.Context, names []string, nodes map[string]node.Node) map[string]Config {
 	all := map[string]Config{}
 	var mu sync.Mutex
 	_ = node.Each(names, func(name string) error { // each Config has its own error
@@ -78,8 +69,10 @@ func Read(ctx context.Context, names []string, nodes map[string]node.Node) map[s
 		}
 		out, runErr := shell.RunScript(ctx, ssh.Command{Script: script.Named("boot-network"), Args: []string{"look_at_boot_network"}})
 		sec, err := node.ParseSections(out)
-		c := Parse(sec)
-		c.err = cmp.Or(runErr, err, c.err)
+		c := Config{err: cmp.Or(runErr, err)}
+		if c.err == nil {
+			c = Parse(sec)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		all[name] = c
@@ -88,86 +81,114 @@ func Read(ctx context.Context, names []string, nodes map[string]node.Node) map[s
 	return all
 }
 
+type reader = script.Reader[node.Section]
+
+// noMatch is the exit status of grep and compgen when they find nothing.
+const noMatch = 1
+
 // Parse reads the sections of script/boot_network.sh.
 func Parse(sec map[string]node.Section) Config {
-	var c Config
 	r := script.NewReader(sec)
-	if !r.Has("boot-devices") {
-		return c
+	if !r.Has("boot-user") {
+		return Config{}
 	}
-	plan, err := parseNetplan(r.Optional("netplan", "netplan get"))
-	if json.Unmarshal([]byte(r.Text("boot-devices", "ip addr")), &c.devices) != nil {
-		err = errors.New("ip addr prints no JSON")
+	if r.Text("boot-user", "bash") != "0" {
+		return Config{err: errors.New("only root can read the network settings")}
 	}
-	c.others = addressesIn(r.Text("boot-others", "grep"))
-	for _, m := range []manager{plan, parseNetworkManager(r)} {
-		if slices.ContainsFunc(c.devices, func(d device) bool { return isInCharge(m, d) }) {
-			c.managers = append(c.managers, m)
+	const processHasExited = 2
+	c := Config{
+		nm:            parseNetworkManager(r),
+		netplan:       parseNetplan(r),
+		networkd:      parseNetworkd(r),
+		others:        parseOthers(r.Text("boot-others", "grep")),
+		hasDHCPClient: r.Text("boot-dhcp-clients", "grep", noMatch, processHasExited) != "",
+		cloudInit:     map[string]bool{},
+	}
+	for line := range strings.Lines(r.Optional("boot-cloud-init", "the search for cloud-init's files")) {
+		state, path, _ := strings.Cut(strings.TrimSpace(line), " ")
+		c.cloudInit[path] = state == "edited"
+	}
+	decodeJSON(r, "boot-devices", "ip -json", &c.devices)
+	for _, name := range []string{"boot-routes4", "boot-routes6"} {
+		var routes []route
+		if json.Unmarshal([]byte(sec[name].Unchecked()), &routes) == nil { // without routes, no command changes a gateway
+			c.routes = append(c.routes, routes...)
 		}
 	}
-	if err := cmp.Or(r.Err(), err); err != nil {
+	if err := r.Err(); err != nil {
 		return Config{err: err}
 	}
+	c.relateDevices()
 	return c
 }
 
-func isInCharge(m manager, d device) bool {
-	_, isKnown := m.setupOf(d)
-	return isKnown
+func decodeJSON(r *reader, section, tool string, into any) {
+	if json.Unmarshal([]byte(r.Text(section, tool)), into) != nil {
+		noteNotUnderstood(r, tool)
+	}
 }
 
-// managerOf returns the manager that has settings for a device. A NIC without any belongs to the node's first manager.
-// Other devices, such as a VPN's, are made by programs that also give them their addresses: for those it returns nil.
-func (c Config) managerOf(d device) manager {
-	for _, m := range c.managers {
-		if isInCharge(m, d) {
-			return m
+// noteNotUnderstood leaves the parser's error out, because that might quote a secret.
+func noteNotUnderstood(r *reader, tool string) {
+	r.Failures = append(r.Failures, fmt.Errorf("%s: its output is not understood", tool))
+}
+
+// parseOthers reads lines of PATH:WORDS.
+func parseOthers(text string) map[netip.Addr]string {
+	files := map[netip.Addr]string{}
+	for line := range strings.Lines(text) {
+		path, words, _ := strings.Cut(line, ":")
+		for _, a := range addressesIn(words + " " + strings.ReplaceAll(words, ":", " ")) { // the kernel's ip= has colons
+			files[a] = path
 		}
 	}
-	isSetUpByOthers := slices.ContainsFunc(d.Addresses, func(a address) bool {
-		return a.Dynamic && a.Local.Is4() || slices.Contains(c.others, a.Local)
-	})
-	if len(c.managers) > 0 && d.isNIC() && !isSetUpByOthers {
-		return c.managers[0]
+	return files
+}
+
+// setupsOf returns all that a device may get at boot. It returns nothing for a device of another program.
+func (c Config) setupsOf(d device) []setup {
+	if all := c.savedSetupsOf(d); len(all) > 0 || c.belongsToOthers(d) {
+		return all
+	}
+	switch {
+	case c.nm.manages(d) && slices.ContainsFunc(c.devices, func(other device) bool { return len(c.nm.setupsOf(other)) > 0 }):
+		return []setup{c.nm.blankSetup(d)}
+	case slices.ContainsFunc(c.devices, func(other device) bool { return len(c.netplan.definitionsOf(other)) > 0 }):
+		return []setup{c.netplan.blankSetup(d)}
 	}
 	return nil
 }
 
-// find returns an address as the node has it now, and its device.
-func (c Config) find(a netip.Addr) (device, address) {
-	for _, d := range c.devices {
-		for _, own := range d.Addresses {
-			if own.Local == a {
-				return d, own
+func (c Config) savedSetupsOf(d device) []setup {
+	all := append(c.netplan.setupsOf(d, c.networkd[d.Name]), c.nm.setupsOf(d)...)
+	for i, s := range all {
+		for _, file := range s.files {
+			isEdited, isCloudInits := c.cloudInit[file]
+			if isEdited {
+				all[i].doubt = fmt.Sprintf("%s was edited, and cloud-init may write it again", file)
 			}
-		}
-	}
-	return device{}, address{}
-}
-
-// IsStatic reports whether one of the node's addresses is in the settings of NetworkManager or netplan.
-func (c Config) IsStatic(a netip.Addr) bool {
-	d, _ := c.find(a)
-	m := c.managerOf(d)
-	if m == nil {
-		return false
-	}
-	s, _ := m.setupOf(d)
-	return slices.Contains(s.addresses, a)
-}
-
-// addressesIn returns the addresses in a list, without their prefix lengths.
-func addressesIn(list string) (all []netip.Addr) {
-	for _, word := range strings.Fields(list) {
-		if a := addressOf(word); a.IsValid() {
-			all = append(all, a)
+			if isCloudInits {
+				all[i].save = cannotSave("cloud-init may write %s again", file)
+			}
 		}
 	}
 	return all
 }
 
-func addressOf(prefix string) netip.Addr {
-	text, _, _ := strings.Cut(prefix, "/")
-	a, _ := netip.ParseAddr(strings.TrimSpace(text))
-	return a
+func cannotSave(format string, args ...any) func([]Change) ([]string, error) {
+	return func([]Change) ([]string, error) { return nil, fmt.Errorf(format, args...) }
+}
+
+// belongsToOthers reports whether another program sets up a device for which neither manager has settings. A device that is
+// no NIC, such as a VPN's, gets its addresses from the program that makes it.
+func (c Config) belongsToOthers(d device) bool {
+	return !d.isNIC() || c.networkd[d.Name].NetworkFile != "" || slices.ContainsFunc(d.Addresses, func(a address) bool {
+		return a.Local.Is4() && (a.isLeased || c.hasDHCPClient) || c.others[a.Local] != ""
+	})
+}
+
+// IsStatic reports whether one of the node's addresses is in the settings of NetworkManager or netplan.
+func (c Config) IsStatic(a netip.Addr) bool {
+	d, _ := c.find(a)
+	return slices.ContainsFunc(c.savedSetupsOf(d), func(s setup) bool { return slices.Contains(s.addresses, a) })
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
@@ -14,9 +15,10 @@ import (
 
 // Loss says that a node will not have an address after its next boot, or that this is not known.
 type Loss struct {
-	Message string
-	Advice  string
-	Command string // it changes only the stored settings; "": there is none
+	IsCertain bool
+	Message   string
+	Advice    string
+	Command   string // it changes only the saved settings; "": there is none
 }
 
 func (l Loss) remedy() string {
@@ -44,21 +46,28 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 	if c.err != nil && len(addresses) > 0 {
 		return []Loss{{
 			Message: fmt.Sprintf("it is not known which addresses it has after the next boot: %v", c.err),
-			Advice:  "run that tool there as root to see why",
+			Advice:  "check yourself that its ring addresses are in the saved network settings",
 		}}
 	}
 	for _, a := range addresses {
 		d, own := c.find(a)
-		reason := c.whyLost(d, own)
-		if reason == "" {
+		setups := c.setupsOf(d)
+		if !a.IsGlobalUnicast() || !slices.ContainsFunc(setups, func(s setup) bool { return !s.restores(own) }) {
 			continue
 		}
-		l := Loss{
-			Message: fmt.Sprintf("its address %s will be gone after the next boot: %s", a, reason),
-			Advice:  "make it permanent",
+		l := Loss{Advice: "make sure that the saved network settings have it"}
+		if doubt := c.doubtAbout(d, own, setups); doubt != "" {
+			l.Message = fmt.Sprintf("it is not known whether it has the address %s after the next boot: %s", a, doubt)
+			losses = append(losses, l)
+			continue
 		}
-		if !own.Dynamic { // the server may lease it to another machine
-			l.Command = commandOn(n, c.managerOf(d).save(d, []Change{{Add: netip.PrefixFrom(a, own.PrefixLen)}}))
+		l.IsCertain, l.Advice = true, "make it permanent"
+		l.Message = fmt.Sprintf("its address %s will be gone after the next boot: %s", a,
+			cmp.Or(setups[0].obstacle, "it is not in "+sourcesOf(setups, " or ")))
+		if saving, _, err := c.save(d, []Change{{Add: own.prefix()}}); err != nil {
+			l.Advice += noCommand(err)
+		} else {
+			l.Command = commandOn(n, saving)
 		}
 		losses = append(losses, l)
 	}
@@ -72,23 +81,55 @@ func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr
 	}
 }
 
-// Refuse adds the Losses to ps as refusals that --accept overrides.
+// Refuse adds the certain Losses to ps as refusals that --accept overrides, and the others as warnings.
 func (c Config) Refuse(ps *problem.Problems, accepted *accept.List, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
-		accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy()+"\n", "%s", l.Message)
+		if l.IsCertain {
+			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy()+"\n", "%s", l.Message)
+		} else {
+			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+		}
 	}
 }
 
-// whyLost returns "" for an address that comes back. A DHCP server is trusted to give the same one again.
-func (c Config) whyLost(d device, a address) string {
-	m := c.managerOf(d)
-	if m == nil || slices.Contains(c.others, a.Local) || !a.Local.IsGlobalUnicast() {
-		return ""
+// restores reports whether an address is sure to come back. A DHCP server is trusted to give the same one again.
+func (s setup) restores(a address) bool {
+	return s.obstacle == "" && s.doubt == "" && (slices.Contains(s.addresses, a.Local) || a.isLeased && s.leases(a.Local))
+}
+
+// mayBeLease reports whether an address that looks as if it was added by hand may be an infinite lease. A device has at most
+// one lease of IPv4.
+func (s setup) mayBeLease(d device, a address) bool {
+	return s.leases(a.Local) && !a.isLeased && !slices.Contains(s.addresses, a.Local) && (a.Local.Is6() || !d.hasLease(a.Local))
+}
+
+// doubtAbout returns why an address may come back although one of the setups lacks it. It returns "" if the loss is certain.
+func (c Config) doubtAbout(d device, a address, setups []setup) string {
+	for _, s := range setups {
+		switch {
+		case s.doubt != "":
+			return s.doubt
+		case s.restores(a):
+			return fmt.Sprintf("%s all configure %s, and not all of them have the address", sourcesOf(setups, " and "), d.Name)
+		case s.mayBeLease(d, a):
+			return fmt.Sprintf("it is not in %s, but may be a lease that never expires", s.source)
+		}
 	}
-	s, isKnown := m.setupOf(d)
-	isLeased := a.Dynamic && (!isKnown || a.Local.Is4() && s.leases4 || a.Local.Is6() && s.leases6)
-	if s.obstacle == "" && (isLeased || slices.Contains(s.addresses, a.Local)) {
-		return ""
+	switch lacking := "it is not in " + sourcesOf(setups, " or "); {
+	case c.others[a.Local] != "":
+		return fmt.Sprintf("%s, but %s may add it", lacking, c.others[a.Local])
+	case a.isLeased && (c.hasDHCPClient || a.Local.Is6()):
+		return lacking + ", but another program may get the lease"
+	case len(c.cloudInit) > 0:
+		return lacking + ", but cloud-init may write other settings"
 	}
-	return cmp.Or(s.obstacle, "it is not in "+s.source)
+	return ""
+}
+
+func sourcesOf(setups []setup, separator string) string {
+	var sources []string
+	for _, s := range setups {
+		sources = append(sources, s.source)
+	}
+	return strings.Join(sources, separator)
 }

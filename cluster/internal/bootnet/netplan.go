@@ -17,8 +17,9 @@ import (
 
 // netplan is the merged configuration that `netplan get` prints: see netplan(5).
 type netplan struct {
-	renderer    string
 	definitions []definition
+	filesWith   map[string][]string // the files that have a key
+	isRecent    bool                // it has version 0.106 or later
 }
 
 // definition is the settings of one device.
@@ -35,27 +36,44 @@ type definition struct {
 	Routes             []map[string]any
 }
 
-var errNetplan = errors.New("netplan get: its output is not understood") // the parser's error might quote a secret
+func (def definition) key() string { return def.kind + "." + strings.ReplaceAll(def.id, ".", `\.`) }
 
-func parseNetplan(text string) (*netplan, error) {
-	var file struct{ Network map[string]yaml.Node }
-	if strings.TrimSpace(text) != "" && yaml.Unmarshal([]byte(text), &file) != nil {
-		return &netplan{}, errNetplan
-	}
-	m := &netplan{renderer: file.Network["renderer"].Value}
-	for _, kind := range strings.Fields("ethernets bonds bridges vlans tunnels vrfs wifis dummy-devices virtual-ethernets") {
-		for pair := range slices.Chunk(file.Network[kind].Content, 2) {
-			def := definition{kind: kind, id: pair[0].Value}
-			if def.id == "renderer" {
-				continue
-			}
-			if len(pair) < 2 || pair[1].Decode(&def) != nil {
-				return m, errNetplan
-			}
-			m.definitions = append(m.definitions, def)
+func parseNetplan(r *reader) netplan {
+	m := netplan{filesWith: map[string][]string{}, isRecent: r.Optional("netplan-recent", "bash", noMatch) != ""}
+	for line := range strings.Lines(r.Optional("netplan-keys", "grep in netplan's files")) {
+		file, key, _ := strings.Cut(line, ":")
+		if key = strings.Trim(key, "\"': \t\r\n"); !slices.Contains(m.filesWith[key], file) {
+			m.filesWith[key] = append(m.filesWith[key], file)
 		}
 	}
-	return m, nil
+	var err error
+	if m.definitions, err = parseDefinitions(r.Optional("netplan", "netplan get")); err != nil {
+		noteNotUnderstood(r, "netplan get")
+	}
+	return m
+}
+
+func parseDefinitions(text string) (all []definition, err error) {
+	var file struct{ Network map[string]yaml.Node }
+	if strings.TrimSpace(text) == "" {
+		return nil, nil
+	}
+	if err := yaml.Unmarshal([]byte(text), &file); err != nil {
+		return nil, err
+	}
+	for _, kind := range slices.Sorted(maps.Keys(file.Network)) {
+		section := file.Network[kind]
+		for i := 0; i+1 < len(section.Content); i += 2 {
+			def := definition{kind: kind, id: section.Content[i].Value, Renderer: file.Network["renderer"].Value}
+			if settings := section.Content[i+1]; settings.Kind == yaml.MappingNode {
+				if err := settings.Decode(&def); err != nil {
+					return nil, err
+				}
+				all = append(all, def)
+			}
+		}
+	}
+	return all, nil
 }
 
 // matches takes a match by driver for granted.
@@ -74,19 +92,8 @@ func (def definition) matches(d device) bool {
 	return isHardware && hasMAC && (def.Match.Name == "" || hasName(def.Match.Name) || def.SetName == d.Name)
 }
 
-// definitionOf returns the definition of a device, or an empty one for a NIC. Of several that match, it prefers the one
-// whose addresses are in use.
-func (m *netplan) definitionOf(d device) (found definition, isFound bool) {
-	found = definition{kind: "ethernets", id: d.Name}
-	isInUse := func(entry any) bool {
-		return slices.ContainsFunc(d.Addresses, func(a address) bool { return a.Local == addressOfEntry(entry) })
-	}
-	for _, def := range m.definitions {
-		if def.matches(d) && (!isFound || slices.ContainsFunc(def.Addresses, isInUse)) {
-			found, isFound = def, true
-		}
-	}
-	return found, isFound
+func (m netplan) definitionsOf(d device) []definition {
+	return slices.DeleteFunc(slices.Clone(m.definitions), func(def definition) bool { return !def.matches(d) })
 }
 
 func addressOfEntry(entry any) netip.Addr {
@@ -97,82 +104,133 @@ func addressOfEntry(entry any) netip.Addr {
 	return addressOf(fmt.Sprint(entry))
 }
 
-func (m *netplan) setupOf(d device) (setup, bool) {
-	def, isKnown := m.definitionOf(d)
-	s := setup{source: "netplan's settings for " + d.Name, leases4: def.DHCP4, leases6: true}
+// setupsOf returns the definitions that match a device. Of several, systemd-networkd uses the first, and tells us which that is.
+func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
+	for _, def := range m.definitionsOf(d) {
+		s := m.setupOf(d, def)
+		if path.Base(link.NetworkFile) == "10-netplan-"+def.id+".network" {
+			return []setup{s}
+		}
+		if link.NetworkFile != "" {
+			s.doubt = fmt.Sprintf("systemd-networkd configures %s from %s, and not from %s", d.Name, link.NetworkFile, s.source)
+		}
+		all = append(all, s)
+	}
+	id, isGenerated := strings.CutPrefix(strings.TrimSuffix(path.Base(link.NetworkFile), ".network"), "10-netplan-")
+	if len(all) > 0 || !isGenerated {
+		return all
+	}
+	s := m.blankSetup(d) // the definition was edited or removed, and that was not applied
+	if slices.ContainsFunc(m.definitions, func(def definition) bool { return def.id == id }) {
+		s.doubt = fmt.Sprintf("netplan's definition %s no longer seems to match %s", id, d.Name)
+	} else if !d.isNIC() {
+		s.save = cannotSave("netplan no longer defines %s", d.Name)
+	}
+	return []setup{s}
+}
+
+func (m netplan) setupOf(d device, def definition) setup {
+	s := setup{source: "netplan's " + def.key(), files: m.filesWith[def.id], leases4: def.DHCP4, leases6: true}
 	for _, entry := range def.Addresses {
 		s.addresses = append(s.addresses, addressOfEntry(entry))
 	}
-	if def.ActivationMode != "" {
-		s.obstacle = "netplan's activation-mode leaves " + d.Name + " down"
+	if slices.ContainsFunc(s.files, func(file string) bool { return strings.HasPrefix(file, "/run/") }) {
+		s.doubt = s.source + " has settings in /run/netplan, which a boot empties"
 	}
-	return s, isKnown
+	if def.ActivationMode != "" {
+		s.doubt = fmt.Sprintf("%s has activation-mode %s, so only another program can bring it up", s.source, def.ActivationMode)
+	}
+	switch isPattern := def.Match != nil && def.Match.MACAddress == "" && def.Match.Name != d.Name; {
+	case !m.isRecent:
+		s.save = cannotSave("this netplan is older than 0.106, so edit %s", s.source)
+	case len(s.files) != 1 || path.Dir(s.files[0]) != "/etc/netplan": // netplan set can then leave files that it rejects at boot
+		s.save = cannotSave("%s is not in exactly one file of /etc/netplan", s.source)
+	case isPattern:
+		s.save = cannotSave("%s may match other NICs too", s.source)
+	case def.Renderer == "NetworkManager":
+		s.save = cannotSave("%s is rendered by NetworkManager", s.source)
+	default:
+		s.save = netplanEditor{def, strings.TrimSuffix(path.Base(s.files[0]), ".yaml")}.save
+	}
+	return s
+}
+
+// blankSetup is that of a NIC without a definition, which gets a file of its own.
+func (m netplan) blankSetup(d device) setup {
+	s := setup{source: "netplan's settings", save: netplanEditor{definition{kind: "ethernets", id: d.Name}, "90-" + d.Name}.save}
+	switch {
+	case !m.isRecent:
+		s.save = cannotSave("this netplan is older than 0.106, so write a file for %s in /etc/netplan", d.Name)
+	case len(m.filesWith[d.Name]) > 0:
+		s.save = cannotSave("netplan has a definition called %s, which does not match that NIC", d.Name)
+	}
+	return s
+}
+
+// netplanEditor writes the commands that change a definition in one file. Without --origin-hint, netplan rewrites all files.
+type netplanEditor struct {
+	definition
+	origin string // the name of the file, without .yaml
 }
 
 // set returns the command that adds to a list, or removes a setting if value is nil.
-func (def definition) set(key string, value any) string {
-	return "netplan set " + quote(def.kind+"."+strings.ReplaceAll(def.id, ".", `\.`)+"."+key+"="+flowYAML(value))
+func (e netplanEditor) set(key string, value any) string {
+	return "netplan set --origin-hint " + quote(e.origin) + " " + quote(e.key()+"."+key+"="+flowYAML(value))
 }
 
 // replace needs two commands: netplan appends to a list, and version 0.106 crashes on a second gateway.
-func (def definition) replace(key string, value any) []string {
-	return []string{def.set(key, nil), def.set(key, value)}
+func (e netplanEditor) replace(key string, value any) []string {
+	return []string{e.set(key, nil), e.set(key, value)}
 }
 
-func (m *netplan) save(d device, changes []Change) (commands []string) {
-	def, isKnown := m.definitionOf(d)
-	isTaken := !isKnown && slices.ContainsFunc(m.definitions, func(other definition) bool { return other.id == def.id })
-	isShared := def.Match != nil && def.Match.MACAddress == "" && def.SetName == "" && def.Match.Name != d.Name
-	if isTaken || isShared { // the address would go to other NICs
-		return nil
-	}
-	if def.ActivationMode != "" {
-		commands = append(commands, def.set("activation-mode", nil))
-	}
+func (e netplanEditor) save(changes []Change) (commands []string, err error) {
 	var added []any
-	kept := slices.Clone(def.Addresses)
+	kept := slices.Clone(e.Addresses)
 	for _, c := range changes {
-		if c.Add.IsValid() {
+		isSaved := slices.ContainsFunc(kept, func(entry any) bool { return addressOfEntry(entry) == c.Add.Addr() })
+		if c.Add.IsValid() && !isSaved {
 			added = append(added, c.Add.String())
 		}
-		kept = slices.DeleteFunc(kept, func(entry any) bool { return addressOfEntry(entry) == c.Remove.Addr() })
-		if c.Gateway.IsValid() {
-			commands = append(commands, def.replaceGateway(c.Gateway)...)
+		if c.Remove.IsValid() {
+			kept = slices.DeleteFunc(kept, func(entry any) bool { return addressOfEntry(entry) == c.Remove.Addr() })
+		}
+		if c.NewGateway.IsValid() {
+			replacing, err := e.replaceGateway(c.OldGateway, c.NewGateway)
+			if err != nil {
+				return nil, err
+			}
+			commands = append(commands, replacing...)
 		}
 	}
-	if len(kept) < len(def.Addresses) || len(added) == 0 {
-		return append(commands, def.replace("addresses", append(kept, added...))...)
+	switch {
+	case len(kept) < len(e.Addresses):
+		commands = append(commands, e.replace("addresses", append(kept, added...))...)
+	case len(added) > 0:
+		commands = append(commands, e.set("addresses", added))
 	}
-	return append(commands, def.set("addresses", added))
+	return commands, nil
 }
 
-func (def definition) replaceGateway(gateway netip.Addr) []string {
-	if gateway.Is4() && def.Gateway4 != "" || gateway.Is6() && def.Gateway6 != "" {
-		return def.replace("gateway"+familyOf(gateway), gateway.String())
+var errGatewayNotSaved = errors.New("its default gateway is not the one in the saved settings")
+
+func (e netplanEditor) replaceGateway(old, next netip.Addr) ([]string, error) {
+	if addressOf(e.Gateway4) == old || addressOf(e.Gateway6) == old {
+		return e.replace("gateway"+familyOf(old), next.String()), nil
 	}
 	var routes []any
-	isReplaced := false
-	for _, route := range def.Routes {
+	err := errGatewayNotSaved
+	for _, route := range e.Routes {
 		to := fmt.Sprint(route["to"])
-		isDefault := (to == "default" || strings.HasSuffix(to, "/0")) && route["table"] == nil
-		if isDefault && !isReplaced && addressOfEntry(route["via"]).BitLen() == gateway.BitLen() {
-			route, isReplaced = maps.Clone(route), true
-			route["via"] = gateway.String()
+		if isDefault := to == "default" || strings.HasSuffix(to, "/0"); isDefault && addressOfEntry(route["via"]) == old {
+			if route["table"] != nil || route["from"] != nil {
+				return nil, errors.New("its default route has a table or a source address")
+			}
+			route, err = maps.Clone(route), nil
+			route["via"] = next.String()
 		}
 		routes = append(routes, route)
 	}
-	if !isReplaced {
-		routes = append(routes, map[string]any{"to": "default", "via": gateway.String()})
-	}
-	return def.replace("routes", routes)
-}
-
-// activate avoids netplan apply where it can, because that also restarts services and renames devices.
-func (m *netplan) activate(d device) (string, bool) {
-	if def, _ := m.definitionOf(d); cmp.Or(def.Renderer, m.renderer) == "NetworkManager" {
-		return "netplan apply", true
-	}
-	return "netplan generate && networkctl reload", true
+	return e.replace("routes", routes), err
 }
 
 var plainScalar = regexp.MustCompile(`^[\w./]+$`)

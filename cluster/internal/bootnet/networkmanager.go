@@ -7,220 +7,243 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"clusterctl/cluster/node"
-	"clusterctl/internal/script"
 )
 
 type networkManager struct {
-	isEnabled bool
-	loaded    []profile // as the daemon has them now
-	saved     []profile // as it reads them at boot
+	isDisabled bool // it runs, but does not start at boot
+	devices    map[string]nmDevice
+	loaded     []loadedProfile
+	saved      []profile
 }
 
-// profile is a connection profile: see nm-settings-nmcli(5) and nm-settings-keyfile(5).
-type profile struct {
-	path      string
-	activeOn  string            // a device
-	settings  map[string]string // such as ipv4.method
-	addresses []netip.Addr
+// nmDevice is a device as `nmcli device show` shows it.
+type nmDevice struct {
+	state      int
+	isExternal bool     // another program has set it up, and the active profile only mirrors that
+	available  []string // the UUIDs of the profiles that fit it
+	leases     []netip.Addr
 }
 
-func (p profile) uuid() string { return p.settings["connection.uuid"] }
-func (p profile) name() string { return p.settings["connection.id"] }
+// The states of a device: see NMDeviceState in nm-dbus-types(7).
+const (
+	stateUnmanaged = 10
+	stateConnected = 100
+)
 
-func (p profile) autoconnects() bool {
-	return !slices.Contains([]string{"no", "false", "0"}, p.settings["connection.autoconnect"])
-}
+// defaultPriority marks the DHCP profile that NetworkManager makes at each boot for a NIC that has none.
+const defaultPriority = "-999"
 
-func (p profile) method(family string) string {
-	return cmp.Or(p.settings["ipv"+family+".method"], "auto")
-}
+// loadedProfile is a profile as the daemon has it now.
+type loadedProfile struct{ uuid, activeOn, priority, path string }
 
-func (p profile) priority() int {
-	priority, _ := strconv.Atoi(p.settings["connection.autoconnect-priority"])
-	return priority
-}
-
-func (p profile) isFor(d device) bool {
-	return d.Name != "" && cmp.Or(p.settings["connection.interface-name"], p.activeOn) == d.Name
-}
-
-// isSaved reports whether a loaded profile outlasts a boot without a keyfile: it comes from an ifcfg file, or from netplan.
-func (p profile) isSaved() bool {
-	return strings.HasPrefix(p.path, "/etc/sysconfig/network") || strings.Contains(p.path, "/system-connections/netplan-")
-}
-
-func parseNetworkManager(r *script.Reader[node.Section]) *networkManager {
+func parseNetworkManager(r *reader) networkManager {
 	const notEnabled = 1
 	state := r.Optional("nm-enabled", "systemctl is-enabled", notEnabled)
-	m := &networkManager{
-		isEnabled: state != "disabled" && state != "masked",
-		loaded:    parseLoadedProfiles(r.Optional("nm-list", "nmcli"), r.Optional("nm-profiles", "nmcli")),
-		saved:     parseKeyfiles(r.Optional("nm-files", "grep in NetworkManager's profiles")),
+	m := networkManager{
+		isDisabled: state == "disabled" || state == "masked",
+		devices:    parseNMDevices(r.Optional("nm-devices", "nmcli device show")),
 	}
-	for _, p := range m.loaded {
-		if slices.ContainsFunc(m.saved, func(s profile) bool { return s.path == p.path }) { // other files with its UUID are copies
-			m.saved = slices.DeleteFunc(m.saved, func(s profile) bool { return s.uuid() == p.uuid() && s.path != p.path })
-		} else if p.isSaved() {
-			m.saved = append(m.saved, p)
+	for line := range strings.SplitSeq(r.Optional("nm-profiles", "nmcli connection show"), "\n") {
+		if f := strings.SplitN(line, ":", 4); len(f) == 4 {
+			m.loaded = append(m.loaded, loadedProfile{f[0], f[1], f[2], f[3]})
 		}
-		for i, s := range m.saved {
-			if s.path == p.path || s.uuid() == p.uuid() {
-				m.saved[i].activeOn = p.activeOn
+	}
+	files := parseProfiles(r.Optional("nm-files", "grep in NetworkManager's profiles"))
+	for _, p := range files {
+		isCopy := p.isIfcfg() // one that is not loaded has a suffix such as .bak, or belongs to the network scripts
+		for _, l := range m.loaded {
+			if l.path == p.path {
+				p.uuid, isCopy = l.uuid, false // a file need not have a UUID
+				break
 			}
+			if l.uuid == p.uuid {
+				isCopy = slices.ContainsFunc(files, func(other profile) bool { return other.path == l.path })
+			}
+		}
+		if !isCopy {
+			m.saved = append(m.saved, p)
 		}
 	}
 	return m
 }
 
-// parseLoadedProfiles reads lines of UUID:DEVICE:PATH, and paragraphs of SETTING:VALUE.
-func parseLoadedProfiles(list, details string) (all []profile) {
-	byUUID := map[string]map[string]string{}
-	for paragraph := range strings.SplitSeq(details, "\n\n") {
-		settings := map[string]string{}
-		for line := range strings.SplitSeq(paragraph, "\n") {
-			key, value, _ := strings.Cut(line, ":")
-			settings[key] = value
+// parseNMDevices reads lines of FIELD:VALUE.
+func parseNMDevices(text string) map[string]nmDevice {
+	all, name := map[string]nmDevice{}, ""
+	for line := range strings.SplitSeq(text, "\n") {
+		field, value, _ := strings.Cut(line, ":")
+		field, _, _ = strings.Cut(field, "[")
+		if field == "GENERAL.DEVICE" {
+			name = value
 		}
-		byUUID[settings["connection.uuid"]] = settings
-	}
-	for line := range strings.SplitSeq(list, "\n") {
-		if fields := strings.SplitN(line, ":", 3); len(fields) == 3 {
-			s := byUUID[fields[0]]
-			all = append(all, profile{fields[2], fields[1], s, addressesIn(s["ipv4.addresses"] + " " + s["ipv6.addresses"])})
+		d := all[name]
+		switch first, rest, _ := strings.Cut(value, " "); {
+		case field == "GENERAL.STATE":
+			d.state, _ = strconv.Atoi(first)
+			d.isExternal = strings.Contains(rest, "externally")
+		case field == "CONNECTIONS.AVAILABLE-CONNECTIONS":
+			d.available = append(d.available, first)
+		case field == "DHCP4.OPTION" && first == "ip_address", field == "DHCP6.OPTION" && first == "ip6_address":
+			d.leases = append(d.leases, addressesIn(rest)...)
 		}
-	}
-	return all
-}
-
-// parseKeyfiles reads files that each follow a line with their path.
-func parseKeyfiles(text string) (all []profile) {
-	section := ""
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		key, value, _ := strings.Cut(line, "=")
-		switch last := len(all) - 1; {
-		case strings.HasPrefix(line, "/"):
-			all = append(all, profile{path: line, settings: map[string]string{}})
-		case strings.HasPrefix(line, "["):
-			section = strings.Trim(line, "[]")
-		case last < 0:
-		case strings.HasPrefix(section, "ipv") && strings.HasPrefix(key, "address"): // a gateway may follow the address
-			all[last].addresses = append(all[last].addresses, addressOf(strings.NewReplacer(",", "/", ";", "/").Replace(value)))
-		default:
-			all[last].settings[section+"."+strings.TrimSpace(key)] = strings.TrimSpace(value)
-		}
+		all[name] = d
 	}
 	return all
 }
 
-// startsAtBoot reports whether a profile connects automatically, or has a port that does.
-func (m *networkManager) startsAtBoot(p profile) bool {
-	return p.autoconnects() || slices.ContainsFunc(m.saved, func(port profile) bool {
-		controller := cmp.Or(port.settings["connection.controller"], port.settings["connection.master"])
-		return port.autoconnects() && controller != "" && (controller == p.uuid() || controller == p.settings["connection.interface-name"])
-	})
+func (m networkManager) manages(d device) bool { return m.devices[d.Name].state > stateUnmanaged }
+
+func (m networkManager) isConnected(d device) bool { return m.devices[d.Name].state == stateConnected }
+
+// activeOn returns the profile with which NetworkManager has set a device up; the zero value if there is none.
+func (m networkManager) activeOn(name string) loadedProfile {
+	i := slices.IndexFunc(m.loaded, func(l loadedProfile) bool { return l.activeOn == name })
+	if i < 0 || m.devices[name].isExternal {
+		return loadedProfile{}
+	}
+	return m.loaded[i]
 }
 
-// bootProfile returns the profile that a device gets at boot. Among equal priorities, the one that was used last wins.
-func (m *networkManager) bootProfile(d device) (best profile, isFound bool) {
+func (l loadedProfile) isFromNetplan() bool {
+	return strings.HasPrefix(l.path, "/run/NetworkManager/system-connections/netplan-")
+}
+
+// setupsOf returns the active profile of a device as it is saved, and those that may take its place at boot. Among profiles
+// of equal priority, the one that was used last wins. Profiles that netplan generates are left to netplan.
+func (m networkManager) setupsOf(d device) (all []setup) {
+	if !m.manages(d) {
+		return nil
+	}
+	active := m.activeOn(d.Name)
+	var own profile
+	switch i := slices.IndexFunc(m.saved, func(p profile) bool { return active.uuid != "" && p.uuid == active.uuid }); {
+	case i >= 0:
+		own = m.saved[i]
+		all = append(all, m.setupOf(d, own))
+	case active.uuid == "", active.priority == defaultPriority && !m.isConnected(d): // a spare NIC asks for DHCP in vain
+	case active.isFromNetplan():
+		own.autoconnects = true
+	default:
+		all = append(all, unsavedSetup(d, active))
+	}
 	for _, p := range m.saved {
-		isBetter := !isFound || p.priority() > best.priority() || p.priority() == best.priority() && p.activeOn == d.Name
-		if p.isFor(d) && isBetter && m.startsAtBoot(p) {
-			best, isFound = p, true
+		fits := cmp.Or(p.device, d.Name) == d.Name && (p.device != "" || slices.Contains(m.devices[d.Name].available, p.uuid))
+		if fits && p.autoconnects && (!own.autoconnects || p.priority > own.priority) {
+			all = append(all, m.setupOf(d, p))
 		}
 	}
-	return best, isFound
+	return all
 }
 
-// presentProfile returns the loaded profile that is active on a device, or else one that names it.
-func (m *networkManager) presentProfile(d device) (found profile, isFound bool) {
-	for _, p := range m.loaded {
-		if p.isFor(d) && (!isFound || p.activeOn == d.Name) {
-			found, isFound = p, true
-		}
+// unsavedSetup is that of an active profile without a file.
+func unsavedSetup(d device, active loadedProfile) setup {
+	s := setup{source: "NetworkManager's profile for " + d.Name, leases4: true, leases6: true}
+	s.save = cannotSave("%s has no file", s.source)
+	if active.priority != defaultPriority {
+		s.doubt = s.source + " is not saved" // the initrd or a plug-in may make it again
 	}
-	return found, isFound
+	return s
 }
 
-func (m *networkManager) setupOf(d device) (setup, bool) {
-	p, starts := m.bootProfile(d)
-	if !starts {
-		i := slices.IndexFunc(m.saved, func(p profile) bool { return p.isFor(d) })
-		if i < 0 {
-			// The profile of a device that another program has set up does not connect automatically.
-			unsaved, exists := m.presentProfile(d)
-			return setup{source: "a saved profile of NetworkManager", leases4: true, leases6: true}, exists && unsaved.autoconnects()
-		}
-		p = m.saved[i]
-	}
+func (m networkManager) setupOf(d device, p profile) setup {
 	s := setup{
-		source: fmt.Sprintf("NetworkManager's saved profile %q", p.name()), addresses: p.addresses,
-		leases4: p.method("4") == "auto", leases6: slices.Contains([]string{"auto", "dhcp", "ignore"}, p.method("6")),
+		source: p.path, files: []string{p.path}, addresses: p.addresses,
+		leases4: p.methods["4"] == "auto", leases6: slices.Contains([]string{"auto", "dhcp", "ignore"}, p.methods["6"]),
+		save: func(changes []Change) ([]string, error) { return m.modify(d, p, changes) },
+	}
+	if d.isUnused() {
+		s.start = "nmcli connection up uuid " + quote(p.uuid)
 	}
 	switch {
-	case !m.isEnabled:
+	case m.isDisabled && p.isIfcfg():
+		s.doubt = "NetworkManager does not start at boot" // the network scripts read the same file
+	case m.isDisabled:
 		s.obstacle = "NetworkManager does not start at boot"
-	case !starts:
-		s.obstacle = s.source + " does not connect automatically"
+	case !p.autoconnects && d.standsAlone():
+		s.obstacle = p.path + " has autoconnect turned off"
+	case !p.autoconnects:
+		s.doubt = p.path + " has autoconnect turned off" // a port or a child may start it
+	case len(d.ports) > 0 && !slices.ContainsFunc(d.ports, m.startsAtBoot):
+		s.doubt = fmt.Sprintf("no port of %s has a saved profile that connects automatically", d.Name)
 	}
-	return s, true
+	return s
 }
 
-func (m *networkManager) save(d device, changes []Change) []string {
-	p, exists := m.presentProfile(d)
-	command := "nmcli connection modify " + m.selector(p)
-	if !exists {
-		if !d.isNIC() {
-			return nil
-		}
-		command = fmt.Sprintf("nmcli connection add type ethernet con-name %[1]s ifname %[1]s", quote(d.Name))
+func (m networkManager) startsAtBoot(port string) bool {
+	active := m.activeOn(port)
+	return active.isFromNetplan() || slices.ContainsFunc(m.saved, func(p profile) bool { return p.uuid == active.uuid && p.autoconnects })
+}
+
+// modify returns the commands that change a saved profile. They do not reapply it, which would remove floating addresses.
+func (m networkManager) modify(d device, p profile, changes []Change) ([]string, error) {
+	isConnected := m.activeOn(d.Name).uuid == p.uuid && m.isConnected(d)
+	switch {
+	case !slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return l.uuid == p.uuid && l.path == p.path }):
+		return nil, fmt.Errorf("NetworkManager has not loaded %s, or has temporary changes to it", p.path)
+	case p.isPort:
+		return nil, fmt.Errorf("%s makes %s a port", p.path, d.Name)
+	case p.device == "" && !p.isIfcfg() && !isConnected:
+		return nil, fmt.Errorf("%s may be for another NIC", p.path)
+	case !isConnected && !d.isUnused():
+		return nil, fmt.Errorf("%s is in use, but not connected with %s", d.Name, p.path)
 	}
-	if rival, starts := m.bootProfile(d); !starts || rival.activeOn != d.Name {
-		command += " connection.autoconnect yes"
-		if starts && rival.uuid() != p.uuid() {
-			command += fmt.Sprintf(" connection.autoconnect-priority %d", rival.priority()+1)
-		}
+	settings, err := settingsFor(d, p, changes)
+	if !p.autoconnects {
+		settings += " connection.autoconnect yes"
 	}
+	var commands []string
+	if settings != "" {
+		commands = append(commands, "nmcli connection modify uuid "+quote(p.uuid)+settings)
+	}
+	if m.isDisabled {
+		commands = append(commands, "systemctl enable NetworkManager")
+	}
+	return commands, err
+}
+
+// blankSetup is that of a NIC without a profile that connects automatically. It gets a new one.
+func (m networkManager) blankSetup(d device) setup {
+	name := d.Name + "-static"
+	s := setup{source: "any profile of NetworkManager that connects automatically"}
+	s.save = func(changes []Change) ([]string, error) {
+		if slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return strings.Contains(l.path, name) }) {
+			return nil, fmt.Errorf("there is a profile called %s already", name)
+		}
+		isIdle := !slices.ContainsFunc(m.loaded, func(l loadedProfile) bool { return l.activeOn == d.Name })
+		if isIdle && !d.isUnused() { // NetworkManager would activate the new profile at once
+			return nil, fmt.Errorf("%s is in use, and has no profile", d.Name)
+		}
+		settings, err := settingsFor(d, profile{}, changes)
+		return []string{fmt.Sprintf("nmcli connection add type ethernet con-name %s ifname %s%s", quote(name), quote(d.Name), settings)}, err
+	}
+	if d.isUnused() {
+		s.start = "nmcli connection up id " + quote(name)
+	}
+	return s
+}
+
+// settingsFor returns the arguments of nmcli that make changes to a profile, each after a space.
+func settingsFor(d device, p profile, changes []Change) (settings string, err error) {
 	for _, c := range changes {
-		if c.Add.IsValid() {
-			family := familyOf(c.Add.Addr())
-			hasLease := slices.ContainsFunc(d.Addresses, func(a address) bool { return a.Dynamic && familyOf(a.Local) == family })
-			if method := p.method(family); method != "manual" && (!hasLease || method == "ignore") { // or it would wait for DHCP, and fail
-				command += fmt.Sprintf(" ipv%s.method manual", family)
+		if a := c.Add.Addr(); c.Add.IsValid() && !slices.Contains(p.addresses, a) {
+			switch method := p.methods[familyOf(a)]; {
+			case method == "manual", method == "auto" && d.hasLease(a):
+			case method == "", method == "disabled" && a.Is4(), d.isUnused():
+				settings += fmt.Sprintf(" ipv%s.method manual", familyOf(a))
+			default: // another method could drop addresses, and DHCP without a lease could make the profile fail
+				return "", fmt.Errorf("%s has ipv%s.method %s, and no lease", p.path, familyOf(a), method)
 			}
-			command += fmt.Sprintf(" +ipv%s.addresses %s", family, c.Add)
+			settings += fmt.Sprintf(" +ipv%s.addresses %s", familyOf(a), c.Add)
 		}
 		if c.Remove.IsValid() {
-			command += fmt.Sprintf(" -ipv%s.addresses %s", familyOf(c.Remove.Addr()), c.Remove)
+			settings += fmt.Sprintf(" -ipv%s.addresses %s", familyOf(c.Remove.Addr()), c.Remove)
 		}
-		if c.Gateway.IsValid() {
-			command += fmt.Sprintf(" ipv%s.gateway %s", familyOf(c.Gateway), c.Gateway.WithZone(""))
+		if c.NewGateway.IsValid() {
+			if !slices.Contains(p.gateways, c.OldGateway) {
+				return "", errGatewayNotSaved
+			}
+			settings += fmt.Sprintf(" ipv%s.gateway %s", familyOf(c.NewGateway), c.NewGateway)
 		}
 	}
-	if !m.isEnabled {
-		return []string{command, "systemctl enable NetworkManager"}
-	}
-	return []string{command}
-}
-
-// selector returns the words by which nmcli finds a profile. Names need not be unique.
-func (m *networkManager) selector(p profile) string {
-	if slices.ContainsFunc(m.loaded, func(other profile) bool { return other.name() == p.name() && other.uuid() != p.uuid() }) {
-		return "uuid " + quote(p.uuid())
-	}
-	return "id " + quote(p.name())
-}
-
-func (m *networkManager) activate(d device) (string, bool) {
-	p, exists := m.presentProfile(d)
-	isInUse := slices.ContainsFunc(d.Addresses, func(a address) bool { return a.Local.IsGlobalUnicast() })
-	switch {
-	case !exists:
-		return "nmcli connection up id " + quote(d.Name), false
-	case p.activeOn == d.Name && (isInUse || !d.isNIC()): // this takes nothing down
-		return "nmcli device reapply " + quote(d.Name), false
-	}
-	return "nmcli connection up " + m.selector(p), false
+	return settings, nil
 }

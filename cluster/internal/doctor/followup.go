@@ -34,22 +34,13 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 		wg.Go(func() { asked.arbiter, asked.arbiterErr = readArbiter(ctx, v.ArbiterTarget()) })
 	}
 	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
-	asked.bootNetworks = bootnet.Read(ctx, answering(v), nodes)
+	asked.bootNetworks = bootnet.Read(ctx, v.Nodes, nodes)
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
 	}
 	wg.Wait()
 	return diagnose(v, asked)
-}
-
-func answering(v *view.View) (names []string) {
-	for _, n := range v.Nodes {
-		if n.Facts != nil {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }
 
 // findChangeTo returns the operation that activated a config_version, or nil if the node's journal

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 	"slices"
 
@@ -15,6 +14,9 @@ import (
 
 // warnOfUnsavedAddresses notes in a plan which of its new ring addresses will be gone after the next boot.
 func warnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.Node, nodes map[string]node.Node) {
+	if !slices.ContainsFunc(machines, func(n view.Node) bool { return n.Facts.HasNetworkManager }) {
+		return
+	}
 	entries := plannedEntries(p)
 	gained := map[string][]netip.Addr{}
 	for _, n := range machines {
@@ -26,8 +28,9 @@ func warnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.N
 			}
 		}
 	}
-	configs := bootnet.Read(ctx, slices.Sorted(maps.Keys(gained)), nodes)
-	for _, n := range machines {
+	gaining := slices.DeleteFunc(slices.Clone(machines), func(n view.Node) bool { return len(gained[n.Name]) == 0 })
+	configs := bootnet.Read(ctx, gaining, nodes)
+	for _, n := range gaining {
 		configs[n.Name].Warn(&p.Notes, &n, gained[n.Name]...)
 	}
 }

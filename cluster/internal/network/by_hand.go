@@ -1,7 +1,6 @@
 package network
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"reflect"
@@ -29,9 +28,8 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems, accepted *accept
 	if len(missing) == 0 {
 		return
 	}
-	task := "add " + problem.AndList(texts) + " yourself"
-	remedy := cmp.Or(n.survey.Boot.HowTo(n.view, task+", then run this again", missing...),
-		task+", beside the old address and so that it outlasts a reboot; then run this again")
+	remedy := n.survey.Boot.HowTo(n.view, "before you run this again, add "+problem.AndList(texts)+
+		" yourself, beside the old address and so that it outlasts a reboot", missing...)
 	ps.Add(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
 }
 
@@ -46,12 +44,12 @@ func (n *renumberedNode) warnOfOldAddresses(ps *problem.Problems) {
 	for _, m := range n.moves {
 		change := bootnet.Change{Device: m.device, Remove: m.old}
 		if m.newGateway != m.gateway {
-			change.Gateway = m.newGateway
+			change.OldGateway, change.NewGateway = m.gateway, m.newGateway
 		}
 		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s keeps the old address %s", m.device, m.old))
 		task += m.describeGateway(", and make %s the default gateway")
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, cmp.Or(n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), task), "%s", problem.AndList(texts))
+	ps.Warn(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
 }
 
 // atNewLogin returns the node as SSH reaches it afterwards. A session at the old address would hang when that is removed.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"context"
+	"slices"
 
 	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/view"
@@ -15,14 +16,15 @@ func mayReboot(s downtime.Stop) bool {
 	return s.Purpose == downtime.Shutdown || s.Purpose == downtime.Maintain && !s.SparesMachine
 }
 
-func readBootNetworks(ctx context.Context, stops []downtime.Stop, nodes map[string]node.Node) map[string]bootnet.Config {
+func readBootNetworks(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[string]node.Node) map[string]bootnet.Config {
 	var names []string
 	for _, s := range stops {
 		if mayReboot(s) || s.Purpose == downtime.PowerOff && !s.IsWholeCluster {
 			names = append(names, s.Nodes...)
 		}
 	}
-	return bootnet.Read(ctx, names, nodes)
+	staysUp := func(n view.Node) bool { return !slices.Contains(names, n.Name) }
+	return bootnet.Read(ctx, slices.DeleteFunc(slices.Clone(v.Nodes), staysUp), nodes)
 }
 
 // judgeBootAddresses refuses to reboot a node that would come back without a ring address. A power-off may be urgent, so it

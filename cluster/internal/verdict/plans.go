@@ -153,7 +153,7 @@ func gather(ctx context.Context, v *view.View, stops []downtime.Stop, nodes map[
 	if err != nil {
 		return nil, err
 	}
-	networks := readBootNetworks(ctx, stops, nodes)
+	networks := readBootNetworks(ctx, v, stops, nodes)
 	var all []Evidence
 	for _, f := range pacemaker.ForecastStops(ctx, v, stops, nodes) {
 		all = append(all, Evidence{Resources: f, Machines: machines, Guests: guests, BootNetworks: networks})
