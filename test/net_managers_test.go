@@ -1,0 +1,134 @@
+//go:build linux && node
+
+package test
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+//suite:containers 60s
+func TestNodeUnderNetworkManager(t *testing.T) {
+	t.Parallel()
+	followsPrintedCommands(t, (*lab.Node).UseNetworkManager,
+		"nmcli connection add type ethernet con-name dhcp ifname link1 ipv6.method ignore && nmcli connection up dhcp")
+}
+
+//suite:containers 60s
+func TestNodeUnderNetplan(t *testing.T) {
+	t.Parallel()
+	followsPrintedCommands(t, (*lab.Node).UseNetplan,
+		"netplan set --origin-hint 60-dhcp 'ethernets.link1={dhcp4: true, link-local: []}' && netplan generate && networkctl reload")
+}
+
+// followsPrintedCommands takes bare machines through a cluster's life. The admin changes their networks only with the
+// commands that clusterctl prints. useDHCP makes link1 ask for a lease.
+func followsPrintedCommands(t *testing.T, useManager func(*lab.Node, context.Context, netip.Addr) error, useDHCP string) {
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Bare: true, Packages: lab.ManagerPackages()})
+	s.knowOnlyAddresses()
+	s.each(func(n *lab.Node) error { return useManager(n, t.Context(), netip.MustParseAddr("10.99.10.1")) })
+	const n1, n2, n3 = "n1,ssh=10.99.0.11", "n2,ssh=10.99.0.12", "n3,ssh=10.99.0.13"
+
+	s.warnsOfBoot("", s.shows(cli.ExitOK, "--yes", "prepare", n1, n2, n3))
+	s.warnsOfBoot("", s.shows(cli.ExitOK, "create", "prod", n1, n2, "--link", "10.99.10.0/24"))
+	s.warnsOfBoot("", s.shows(cli.ExitOK, "add", n3))
+
+	// On link1, n1 gets its address from the printed command, n2 has a lease that never expires, and n3 has it from ip.
+	s.runsPrinted(1, s.shows(cli.ExitFailed, "net", "add", "link1", "10.99.11.0/24", "--node", "n1"))
+	s.on("n1", "dnsmasq --port=0 --no-ping --interface=link1 --dhcp-range=10.99.11.12,10.99.11.12,infinite --dhcp-option=3 --leasefile-ro")
+	s.on("n2", useDHCP)
+	s.await("the lease", func() bool { return strings.Contains(s.on("n2", "ip address show link1"), "10.99.11.12/") })
+	s.on("n3", "ip link set link1 up && ip address add 10.99.11.13/24 dev link1")
+	s.awaitWhole(1)
+
+	// No command may disturb a floating address, or a device that is built on the NIC.
+	s.onEach(`set -e; ip address add 10.99.40.9/32 dev link0; ip address add 10.99.41.9/32 dev mgmt0
+ip link add child link link0 type macvlan; ip address add 10.99.42.9/32 dev child; ip link set child up`)
+	s.onEach("systemd-run -q -u changes -p StandardOutput=file:/run/changes ip -o monitor address link")
+	watchers := s.watch(s.names()...)
+
+	s.warnsOfBoot("10.99.11.13", s.shows(cli.ExitOK, "--yes", "link", "add", "1", "10.99.11.0/24"))
+	s.warnsOfBoot("10.99.11.13", s.ctl("check", "--quick"))
+	s.warnsOfBoot("10.99.11.13", s.shows(cli.ExitFailed, "--yes", "reboot", "n3"))
+	s.shows(cli.ExitOK, "reboot", "n3", "--dry-run", "--accept", "address-at-boot:n3")
+	r := s.shows(cli.ExitBad, "doctor")
+	s.warnsOfBoot("10.99.11.13", r)
+	s.runsPrinted(1, r)
+
+	// The ring moves to another network and gateway. The login of n2 moves within its subnet.
+	renumber := []string{"--yes", "renumber", "10.99.10.0/24=10.99.20.0/24", "10.99.0.12=10.99.0.22", "--gateway", "10.99.20.1"}
+	s.runsPrinted(3, s.shows(cli.ExitFailed, renumber...))
+	r = s.shows(cli.ExitOK, renumber...)
+	s.warnsOfBoot("", r)
+	s.runsPrinted(3, r)
+	s.hasOnlyNewAddresses()
+	for name, changes := range s.readEach("cat /run/changes") {
+		if !strings.Contains(changes, "Deleted") {
+			t.Errorf("%s: ip monitor has missed the removal of the old address:\n%s", name, changes)
+		}
+		if lost := disturbance.FindAllString(changes, -1); lost != nil {
+			t.Errorf("%s was disturbed: %q", name, lost)
+		}
+	}
+	for _, w := range watchers {
+		w.whole(t, 3)
+	}
+
+	s.warnsOfBoot("", s.shows(cli.ExitOK, "--yes", "reboot", "n2", "n3", "--healthy-for", "1s"))
+	s.hasOnlyNewAddresses()
+	s.healthy()
+	for _, c := range s.causes() {
+		if c.Code == problem.CodeAddressAtBoot {
+			t.Errorf("doctor: %+v", c)
+		}
+	}
+}
+
+var (
+	bootWarning    = regexp.MustCompile(`address\s+(\S+)\s+will\s+be\s+gone|after\s+the\s+next\s+boot`)
+	managerCommand = regexp.MustCompile(`(?m)ssh \S+ '?(nmcli|netplan) .*$`)
+	// disturbance matches the lines of ip monitor in which a link goes down, or an address other than the old ones goes.
+	disturbance = regexp.MustCompile(`(?m)^.*(Deleted.* 10\.99\.(11|20|4\d)\.|Deleted.* 10\.99\.0\.(11|13|22)/|state DOWN).*$`)
+)
+
+// warnsOfBoot checks that a run says of one address that it will be gone, and has no other doubts. "" is no address.
+func (s *site) warnsOfBoot(address string, r result) {
+	s.t.Helper()
+	text := regexp.MustCompile(`gone\s+after\s+the\s+next\s+boot`).ReplaceAllString(r.err+r.out, "gone")
+	found := bootWarning.FindAllStringSubmatch(text, -1)
+	if (address == "") != (found == nil) || slices.ContainsFunc(found, func(m []string) bool { return m[1] != address || address == "" }) {
+		s.t.Errorf("want a warning only of %q: %v", address, r)
+	}
+}
+
+// runsPrinted runs the commands for NetworkManager or netplan that a run has printed, as an admin pastes them.
+func (s *site) runsPrinted(want int, r result) {
+	s.t.Helper()
+	commands := slices.Compact(slices.Sorted(slices.Values(managerCommand.FindAllString(r.err+r.out, -1))))
+	if len(commands) != want {
+		s.t.Errorf("want %d commands, got %q", want, commands)
+	}
+	for _, line := range commands {
+		if out, err := s.Command(s.t.Context(), "sh", "-c", line).CombinedOutput(); err != nil {
+			s.t.Errorf("%s: %v: %s", line, err, out)
+		}
+	}
+}
+
+func (s *site) hasOnlyNewAddresses() {
+	s.t.Helper()
+	const script = `ip -o -4 address show scope global | awk '$4 !~ /32$/ {print $4}' | sort; ip route show default | cut -d' ' -f3`
+	for i, login := range []string{"11", "22", "13"} {
+		want := fmt.Sprintf("10.99.0.%s/24 10.99.11.%[2]d/24 10.99.20.%[2]d/24 10.99.20.1", login, 11+i)
+		s.hasOutput(s.names()[i], script, want)
+	}
+}
