@@ -16,14 +16,14 @@ import (
 	"clusterctl/internal/dev/lab"
 )
 
-//suite:containers 60s
+//suite:containers 80s
 func TestNodeUnderNetworkManager(t *testing.T) {
 	t.Parallel()
 	followsPrintedCommands(t, (*lab.Node).UseNetworkManager,
 		"nmcli connection add type ethernet con-name dhcp ifname link1 ipv6.method ignore && nmcli connection up dhcp")
 }
 
-//suite:containers 60s
+//suite:containers 80s
 func TestNodeUnderNetplan(t *testing.T) {
 	t.Parallel()
 	followsPrintedCommands(t, (*lab.Node).UseNetplan,

@@ -23,6 +23,7 @@ var notWritten = strings.Fields(`
 	/run/corosync.pid /run/pve-cluster.pid /run/qemu-server /run/reboot-required /run/watchdog-mux.active
 	/var/crash /var/lib/ceph /var/lib/dpkg /var/lib/linstor /var/lib/pcsd /var/log
 	/etc/apache2 /etc/httpd /etc/fstab /etc/lvm /etc/my.cnf /etc/mysql /etc/postgresql /etc/samba /etc/sysconfig/network
+	/etc/NetworkManager /run/NetworkManager /run/netplan
 	/run/cloud-init /var/lib/cloud /var/lib/pgsql /var/spool/cron`)
 
 var absolutePath = regexp.MustCompile(`(?:^|[^\w.}/*$])(/(?:etc|var|run|root)/[\w./*-]*\w)`)
