@@ -60,7 +60,7 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 			s.awaitCause(cluster.CodeDiskFull, says)
 			s.on("n3", "rm "+dir+"/filler")
 		}
-		s.on("n3", "mount --bind -o ro /var/lib/corosync /var/lib/corosync")
+		s.mountReadOnly("n3", "/var/lib/corosync")
 		s.do(strings.SplitAfter(s.awaitCause(problem.CodeNotWritable, "/var/lib/corosync is read-only").Remedy, "read-only: ")[1])
 		s.awaitNoCause()
 	})
@@ -99,4 +99,12 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 		s.must(cli.ExitOK, "qdevice", "add", "q1", "--algorithm", "lms")
 		s.voting(nodes...)
 	})
+}
+
+// mountReadOnly puts a directory of a node on a read-only file system. That is a tmpfs,
+// because Debian 13's mount cannot remount the overlay that is a lab node's disk.
+func (s *site) mountReadOnly(node, dir string) {
+	s.t.Helper()
+	s.on(node, strings.ReplaceAll(`copy=$(mktemp -d) && cp -a DIR/. "$copy" &&
+		mount -t tmpfs -o size=64m,mode=755 tmpfs DIR && cp -a "$copy"/. DIR && mount -o remount,ro DIR`, "DIR", dir))
 }

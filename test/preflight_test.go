@@ -63,7 +63,7 @@ func TestNodePreflight(t *testing.T) {
 
 	// Files that cannot be replaced.
 	s.on("n1", `cd /etc/corosync && mv corosync.conf real && ln -s real corosync.conf`)
-	s.on("n2", `mount --bind -o ro /etc/corosync /etc/corosync`)
+	s.mountReadOnly("n2", "/etc/corosync")
 	s.on("n3", `mount --bind /etc/corosync/corosync.conf /etc/corosync/corosync.conf`)
 	for _, command := range []string{"conf set totem.token 2000", "conf set totem.token 2000 --dry-run"} {
 		s.refusesUnchanged(command, "symbolic link", "read-only file system", "mount point")

@@ -143,7 +143,9 @@ func TestNodeRenameSearchesAndProves(t *testing.T) {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	rename := []string{"rename", "n3", "db3", "--yes", "--accept", "name-in-use:/srv/app.conf"}
-	s.mentions(s.shows(cli.ExitFailed, rename...), "not configured")
+	failed := s.shows(cli.ExitFailed, rename...)
+	failed.err = strings.ToLower(failed.err) // Pacemaker 3 starts its reasons with a capital letter
+	s.mentions(failed, "the start of app failed on db3 (not configured)")
 	s.hasOutput("n3", "uname -n; crm_node -n; ls /run/note-*", "n3 n3 /run/note-app /run/note-db")
 	s.onEach("getent hosts n3 && ! grep db3 /etc/hosts")
 

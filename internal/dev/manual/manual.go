@@ -14,8 +14,9 @@ var varying = regexp.MustCompile(strings.Join([]string{
 	`(\b[A-Z][a-z]{2} \d+ )?\d\d:\d\d:\d\d( n\d:)?`, // a time, and the node that logged it first
 	`\(for [\w. ]+\)`,
 	`\(\d+\.[0-9a-f]+\)|Ring ID: \S+`,
-	`handle \d+`, // of a rule in nftables
-	`-> n\d`,     // where Pacemaker moves a resource
+	`handle \d+`,       // of a rule in nftables
+	`member 3\.1\.\d+`, // the corosync of the nodes' Debian release
+	`-> n\d`,           // where Pacemaker moves a resource
 }, "|"))
 
 // stepTime follows a step only if that took long.
