@@ -20,13 +20,13 @@ import (
 	"clusterctl/internal/dev/manual"
 )
 
-// More of what is done to a cluster while it runs, on the next Debian release.
+// More of what is done to a cluster while it runs.
 //
 //suite:containers 100s
 //suite:runs conf unset, conf restore, conf edit, separate
 func TestNodeMoreChanges(t *testing.T) {
 	t.Parallel()
-	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"}), []namedChange{
+	changesInTurn(newSite(t, lab.Options{Nodes: 3, Links: 2}), []namedChange{
 		{"conf restore", (*site).restoresKeys},
 		{"conf edit", (*site).looksAndEdits},
 		{"conf sync of a node that was stopped", (*site).syncsStopped},

@@ -18,7 +18,7 @@ import (
 //suite:containers 50s
 func TestNodeCreateFailsOnANode(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"})
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
 	n3 := s.Node("n3")
 	for _, tt := range []struct {
 		name   string

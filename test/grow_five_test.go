@@ -19,7 +19,7 @@ import (
 //suite:containers 90s
 func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 5, Links: 2, Suite: "trixie"})
+	s := newSite(t, lab.Options{Nodes: 5, Links: 2})
 	s.must(cli.ExitOK, s.createOf(three...)...)
 	comments := s.byHand(three...)
 	s.failedAdds()

@@ -17,7 +17,7 @@ import (
 //suite:containers 50s
 func TestNodeKeyRotateWithALateNode(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, lab.Options{Nodes: 3, Links: 2, Suite: "trixie"})
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
 	s.must(cli.ExitOK, append(s.create(), "--token", "3000")...) // n3 is to be late, not lost
 	names := s.names()
 	old := s.key(names...)

@@ -61,9 +61,9 @@ func (s *site) stoppedInOrder() {
 
 // pacemakerSite is a lab with a cluster of n1, n2 and n3, on which pacemaker has a resource of its own, as it has
 // on n4. On machines as Debian leaves them, each runs it already, by itself.
-func pacemakerSite(t *testing.T, suite string) *site {
+func pacemakerSite(t *testing.T) *site {
 	t.Helper()
-	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Suite: suite, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})
 	s.must(cli.ExitOK, s.createOf(three...)...)
 	s.awaitJoined(three...)
 	s.joined(three...)
@@ -84,7 +84,7 @@ func (s *site) resources(node string) string {
 //suite:containers 140s
 func TestNodePacemakerComesAndGoes(t *testing.T) {
 	t.Parallel()
-	s := pacemakerSite(t, "trixie")
+	s := pacemakerSite(t)
 	t.Run("a failed add", func(t *testing.T) {
 		s := &site{s.Lab, t, s.home}
 		s.on("n4", `mkdir -p /run/systemd/system/pacemaker.service.d && printf '[Service]\nExecStartPre=/bin/grep -q debian /etc/corosync/corosync.conf\n' \
