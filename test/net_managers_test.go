@@ -71,6 +71,7 @@ ip link add child link link0 type macvlan; ip address add 10.99.42.9/32 dev chil
 	s.warnsOfBoot("", r)
 	s.runsPrinted(3, r)
 	s.hasOnlyNewAddresses()
+	s.onEach(`! grep -sF 10.99.10. /run/systemd/network/*netplan*`) // what systemd-networkd reads when it restarts
 	for name, changes := range s.readEach("cat /run/changes") {
 		if !strings.Contains(changes, "Deleted") {
 			t.Errorf("%s: ip monitor has missed the removal of the old address:\n%s", name, changes)

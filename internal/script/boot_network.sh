@@ -70,7 +70,24 @@ print_netplan() {
   if [[ -z $text && $(with_time_limit netplan get 2>&1) == *@([Ee]rror|failed|Invalid)* ]]; then
     return 1
   fi
-  printf '%s\n' "$text"
+  drop_netplan_secrets <<<"$text"
+}
+
+# drop_netplan_secrets: keeps the values of only those settings of a device that clusterctl reads. Others have keys and passwords.
+drop_netplan_secrets() {
+  local line is_needed=yes setting='^ {6}([^ -][^:]*):'
+  local needed='^(match|set-name|activation-mode|renderer|dhcp4|gateway[46]|addresses|routes)$'
+  while IFS= read -r line; do
+    if [[ $line != '      '* ]]; then
+      is_needed=yes
+    elif [[ $line =~ $setting ]]; then
+      local key=${BASH_REMATCH[1]}
+      is_needed=''
+      [[ ! $key =~ $needed ]] || is_needed=yes
+      [ -n "$is_needed" ] || printf '      %s:\n' "$key"
+    fi
+    [ -z "$is_needed" ] || printf '%s\n' "$line"
+  done
 }
 
 # list_netplan_keys: prints PATH:KEY: for each key in netplan's files. netplan does not tell which file defines a device.
@@ -85,12 +102,13 @@ list_netplan_keys() {
 # list_cloud_init_files: prints the network files that cloud-init may write again, each after "original" or "edited".
 list_cloud_init_files() {
   local path setting='^network:\s*(\{\s*)?"?config"?:\s*"?disabled'
+  local status=/run/cloud-init/status.json # cloud-init last wrote that at the end of this boot, if it ran
   ! grep -qszP "(?m)$setting" /etc/cloud/cloud.cfg{,.d/*.cfg} || return 0
   ! grep -qsw network-config=disabled /proc/cmdline || return 0
   for path in /etc/netplan/*cloud-init*.yaml /etc/NetworkManager/system-connections/cloud-init-* /etc/sysconfig/network-scripts/ifcfg-*; do
     [ -f "$path" ] || continue
     [[ $path != */ifcfg-* ]] || grep -q cloud-init "$path" || continue
-    if [ "$path" -nt /run/cloud-init/status.json ]; then # cloud-init last wrote that at the end of this boot
+    if [[ -e $status && $path -nt $status ]]; then
       printf 'edited %s\n' "$path"
     else
       printf 'original %s\n' "$path"

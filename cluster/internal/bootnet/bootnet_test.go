@@ -142,6 +142,7 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 		"a script":             {netplan, netplanRing, []edit{notInNetplan, add("boot-others", "\n/etc/rc.local:10.99.10.12")}, unknown, "rc.local may add"},
 		"an edit of its file":  {netplan, netplanRing, []edit{add("boot-cloud-init", "edited /etc/netplan/50-lab.yaml")}, unknown, "cloud-init may write"},
 		"not from cloud-init":  {netplan, netplanRing, []edit{notInNetplan, cloudInit}, unknown, "cloud-init may write"},
+		"a VLAN made by hand":  {netplan, "10.99.30.12", []edit{replace("boot-devices", "macvlan", "vlan")}, unknown, "has settings for mv0"},
 		"a file in /run":       {netplan, netplanRing, []edit{add("netplan-keys", "\n/run/netplan/a.yaml:link0:")}, unknown, "/run/netplan"},
 		"an overriding file":   {netplan, netplanRing, []edit{replace("networkd", "10-netplan-link0", "05-own")}, unknown, "05-own.network"},
 		"a stronger rival":     {nm, nmRing, []edit{add("nm-files", rival+"autoconnect-priority=3")}, unknown, "/etc/rival all configure"},
@@ -162,7 +163,7 @@ func TestOnlyACertainLossIsRefused(t *testing.T) {
 		"a spare NIC":          {nm, "10.99.12.11", []edit{hasAddress("link2", "10.99.12.11")}, lost, "connection add .* 10.99.12.11/24$"},
 		"beside a lease":       {nm, "10.99.11.5", with(nmLease, alsoHas("10.99.11.100", "10.99.11.5")), lost, `modify uuid \S+ \+ipv4.addresses`},
 		"DHCP was turned off":  {nm, "10.99.11.100", with(nmLease, replace("nm-files", "=auto", "=disabled")), lost, `is a lease\)$`},
-		"not in netplan":       {netplan, netplanRing, []edit{notInNetplan}, lost, `netplan set --origin-hint 50-lab "ethernets.link0.addresses=.10.99.10.12/24."$`},
+		"not in netplan":       {netplan, netplanRing, []edit{notInNetplan}, lost, `netplan set --origin-hint 50-lab "ethernets.link0.addresses=.10.99.10.12/24." &&`},
 		"a deleted definition": {netplan, netplanRing, []edit{replace("netplan", "link0:", "link9:")}, lost, "not in netplan's settings"},
 		"another MAC address": {
 			netplan, netplanRing, []edit{replace("netplan", "link0:", "$0\n      match: {macaddress: 'aa:00:00:00:00:01'}")}, unknown, "no longer seems to match",
@@ -215,6 +216,7 @@ func netplanHas(address string) []edit {
 
 func TestCommandsOnlySaveAndUseIP(t *testing.T) {
 	const modify, set, running = "nmcli connection modify uuid UUID", "netplan set --origin-hint 50-lab ", " && ip address add 10.99.20.5/24 dev "
+	const generate = " && netplan generate"
 	for name, c := range map[string]struct {
 		sample string
 		edits  []edit
@@ -239,16 +241,17 @@ func TestCommandsOnlySaveAndUseIP(t *testing.T) {
 			nm, []edit{replace("nm-profiles", `(?m)^[^:]*:link0`, "$$(a):link0")}, adding("link0"),
 			"nmcli connection modify uuid '$(a)' +ipv4.addresses 10.99.20.5/24" + running + "link0",
 		},
-		"netplan": {netplan, nil, adding("link0"), set + `"ethernets.link0.addresses=[10.99.20.5/24]"` + running + "link0"},
+		"netplan": {netplan, nil, adding("link0"), set + `"ethernets.link0.addresses=[10.99.20.5/24]"` + generate + running + "link0"},
 		"netplan's spare NIC": {
 			netplan, []edit{cloudInit}, adding("link2"),
-			`netplan set --origin-hint 90-link2 "ethernets.link2.addresses=[10.99.20.5/24]" && ip link set dev link2 up` + running + "link2",
+			`netplan set --origin-hint 90-link2 "ethernets.link2.addresses=[10.99.20.5/24]"` + generate +
+				" && ip link set dev link2 up" + running + "link2",
 		},
 		"netplan's routes": {
 			netplan, netplanHas("10.99.20.5"), leaving(netplanRing),
 			set + "ethernets.link0.routes=null && " + set + `"ethernets.link0.routes=[{to: default, via: 10.99.20.1}]" && ` +
-				set + "ethernets.link0.addresses=null && " + set + `"ethernets.link0.addresses=[10.99.20.5/24]" && ` +
-				"ip route replace default via 10.99.20.1 dev link0 metric 0 && ip address del 10.99.10.12/24 dev link0",
+				set + "ethernets.link0.addresses=null && " + set + `"ethernets.link0.addresses=[10.99.20.5/24]"` + generate +
+				" && ip route replace default via 10.99.20.1 dev link0 metric 0 && ip address del 10.99.10.12/24 dev link0",
 		},
 	} {
 		for _, release := range releases {
@@ -257,8 +260,9 @@ func TestCommandsOnlySaveAndUseIP(t *testing.T) {
 			if !strings.HasSuffix(got, ": "+c.want) {
 				t.Errorf("%s on %s:\nwant %s\ngot  %s", name, release, c.want, got)
 			}
-			if mayReturn := c.sample == netplan && c.change.Remove.IsValid(); strings.Contains(got, "loss of carrier") != mayReturn {
-				t.Errorf("%s on %s: the warning that the old address may return: %s", name, release, got)
+			mayBeUndone := c.change.Remove.IsValid() || c.sample == netplan && c.change.Device == "link0"
+			if strings.Contains(got, "loss of carrier") != mayBeUndone {
+				t.Errorf("%s on %s: the warning that the change may be undone: %s", name, release, got)
 			}
 		}
 	}
@@ -272,24 +276,25 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 		change bootnet.Change
 		want   string
 	}{
-		"a lease goes":         {nm, nmLease, removing("link1", "10.99.11.100"), "is not in /etc"},
-		"netplan's lease goes": {netplan, netplanLease, removing("link1", "10.99.11.100"), "is not in netplan's"},
-		"DHCP without a lease": {nm, []edit{replace("nm-devices", "ip_address", "other")}, adding("link1"), "no lease"},
-		"a port":               {nm, []edit{isPort}, adding("link2"), "a port of bond0"},
-		"netplan's port":       {netplan, []edit{isPort}, adding("link2"), "a port of bond0"},
-		"the last address":     {nm, nil, removing("link0", nmRing), "no address left"},
-		"a floating neighbour": {nm, with(nmHas("10.99.10.5"), alsoHas(nmRing, "10.99.10.99")), removing("link0", nmRing), "primary"},
-		"a temporary edit":     {nm, []edit{replace("nm-profiles", ringFile, "/run/link0")}, adding("link0"), "temporary"},
-		"an unsaved gateway":   {nm, with(nmHas("10.99.20.5"), replace("nm-files", "10.99.10.13", "")), leaving(nmRing), "gateway"},
-		"two default routes":   {nm, with(nmHas("10.99.20.5"), replace("boot-routes4", `^\[`, `[{"metric":100},`)), leaving(nmRing), "same metric"},
-		"cloud-init's profile": {nm, []edit{add("boot-cloud-init", "original "+ringFile)}, adding("link0"), "cloud-init"},
-		"cloud-init's file":    {netplan, []edit{cloudInit}, adding("link0"), "cloud-init"},
-		"two files":            {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:link0:")}, adding("link0"), "exactly one file"},
-		"an old netplan":       {netplan, []edit{fail("netplan-recent", 1)}, adding("link0"), "older than"},
-		"a pattern":            {netplan, []edit{replace("netplan", "link0:", "$0\n      match: {name: 'l*0'}")}, adding("link0"), "other NICs"},
-		"another renderer":     {renderer, nil, adding("link2"), "rendered by NetworkManager"},
-		"both configure it":    {renderer, ownProfile, adding("link2"), "all configure"},
-		"a failing tool":       {nm, []edit{fail("nm-profiles", 8)}, adding("link0"), "not known"},
+		"a lease goes":             {nm, nmLease, removing("link1", "10.99.11.100"), "is not in /etc"},
+		"netplan's lease goes":     {netplan, netplanLease, removing("link1", "10.99.11.100"), "is not in netplan's"},
+		"DHCP without a lease":     {nm, []edit{replace("nm-devices", "ip_address", "other")}, adding("link1"), "no lease"},
+		"a port":                   {nm, []edit{isPort}, adding("link2"), "a port of bond0"},
+		"netplan's port":           {netplan, []edit{isPort}, adding("link2"), "a port of bond0"},
+		"the last address":         {nm, nil, removing("link0", nmRing), "no address left"},
+		"a floating neighbour":     {nm, with(nmHas("10.99.10.5"), alsoHas(nmRing, "10.99.10.99")), removing("link0", nmRing), "primary"},
+		"a temporary edit":         {nm, []edit{replace("nm-profiles", ringFile, "/run/link0")}, adding("link0"), "temporary"},
+		"an unsaved gateway":       {nm, with(nmHas("10.99.20.5"), replace("nm-files", "10.99.10.13", "")), leaving(nmRing), "gateway"},
+		"two default routes":       {nm, with(nmHas("10.99.20.5"), replace("boot-routes4", `^\[`, `[{"metric":100},`)), leaving(nmRing), "same metric"},
+		"cloud-init's profile":     {nm, []edit{add("boot-cloud-init", "original "+ringFile)}, adding("link0"), "cloud-init"},
+		"cloud-init's file":        {netplan, []edit{cloudInit}, adding("link0"), "cloud-init"},
+		"two files":                {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:link0:")}, adding("link0"), "exactly one file"},
+		"a neighbour in two files": {netplan, []edit{add("netplan-keys", "\n/etc/netplan/b.yaml:mgmt0:")}, adding("link0"), "would delete"},
+		"an old netplan":           {netplan, []edit{fail("netplan-recent", 1)}, adding("link0"), "older than"},
+		"a pattern":                {netplan, []edit{replace("netplan", "link0:", "$0\n      match: {name: 'l*0'}")}, adding("link0"), "other NICs"},
+		"another renderer":         {renderer, nil, adding("link2"), "rendered by NetworkManager"},
+		"both configure it":        {renderer, ownProfile, adding("link2"), "all configure"},
+		"a failing tool":           {nm, []edit{fail("nm-profiles", 8)}, adding("link0"), "not known"},
 		"an idle parent": {
 			nm, []edit{replace("boot-devices", `"link":"link0"`, `"link":"link2"`), replace("nm-profiles", ":link2:", "::")}, adding("link2"), "in use",
 		},

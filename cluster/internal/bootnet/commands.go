@@ -34,15 +34,16 @@ func (c Config) HowTo(n *view.Node, task string, changes ...Change) string {
 	case err != nil:
 		return task + noCommand(err)
 	}
-	if slices.ContainsFunc(changes, c.mayReturn) {
-		task += " (and reboot the node before you reuse an old address: until then, systemd-networkd restores it after a loss of carrier)"
+	if slices.ContainsFunc(changes, c.mayBeUndone) {
+		task += " (and reboot the node soon: until then, its network manager may undo that, for example after a loss of carrier)"
 	}
 	return task + ": " + commandOn(n, commands)
 }
 
-// mayReturn reports whether a change removes an address that systemd-networkd still has in the settings that it has loaded.
-func (c Config) mayReturn(change Change) bool {
-	return change.Remove.IsValid() && c.networkd[change.Device].NetworkFile != ""
+// mayBeUndone reports whether a change differs from the settings that a manager has applied, in a way that it may correct.
+// Both managers put a removed address back. Only systemd-networkd removes an added one.
+func (c Config) mayBeUndone(change Change) bool {
+	return change.Remove.IsValid() || c.networkd[change.Device].NetworkFile != ""
 }
 
 func noCommand(reason error) string {

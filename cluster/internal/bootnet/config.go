@@ -150,10 +150,14 @@ func (c Config) setupsOf(d device) []setup {
 	if all := c.savedSetupsOf(d); len(all) > 0 || c.belongsToOthers(d) {
 		return all
 	}
+	hasProfiles := slices.ContainsFunc(c.devices, func(other device) bool { return len(c.nm.setupsOf(other)) > 0 })
+	hasDefinitions := slices.ContainsFunc(c.devices, func(other device) bool { return len(c.netplan.definitionsOf(other)) > 0 })
 	switch {
-	case c.nm.manages(d) && slices.ContainsFunc(c.devices, func(other device) bool { return len(c.nm.setupsOf(other)) > 0 }):
+	case !d.isNIC() && (hasProfiles || hasDefinitions):
+		return []setup{{source: "the saved network settings", doubt: "neither NetworkManager nor netplan has settings for " + d.Name}}
+	case c.nm.manages(d) && hasProfiles:
 		return []setup{c.nm.blankSetup(d)}
-	case slices.ContainsFunc(c.devices, func(other device) bool { return len(c.netplan.definitionsOf(other)) > 0 }):
+	case hasDefinitions:
 		return []setup{c.netplan.blankSetup(d)}
 	}
 	return nil
@@ -179,10 +183,10 @@ func cannotSave(format string, args ...any) func([]Change) ([]string, error) {
 	return func([]Change) ([]string, error) { return nil, fmt.Errorf(format, args...) }
 }
 
-// belongsToOthers reports whether another program sets up a device for which neither manager has settings. A device that is
-// no NIC, such as a VPN's, gets its addresses from the program that makes it.
+// belongsToOthers reports whether another program sets up a device for which neither manager has settings. An unusual
+// device, such as a VPN's, gets its addresses from the program that makes it.
 func (c Config) belongsToOthers(d device) bool {
-	return !d.isNIC() || c.networkd[d.Name].NetworkFile != "" || slices.ContainsFunc(d.Addresses, func(a address) bool {
+	return !d.isUsuallyManaged() || c.networkd[d.Name].NetworkFile != "" || slices.ContainsFunc(d.Addresses, func(a address) bool {
 		return a.Local.Is4() && (a.isLeased || c.hasDHCPClient) || c.others[a.Local] != ""
 	})
 }

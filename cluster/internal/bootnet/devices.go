@@ -94,6 +94,11 @@ func (d device) isNIC() bool {
 	return d.LinkType == "ether" && (d.LinkInfo.Kind == "" || d.LinkInfo.Kind == "veth")
 }
 
+// isUsuallyManaged reports whether a device is of a kind that admins define in their network settings.
+func (d device) isUsuallyManaged() bool {
+	return d.isNIC() || d.LinkType == "infiniband" || slices.Contains([]string{"vlan", "bond", "bridge", "team"}, d.LinkInfo.Kind)
+}
+
 // standsAlone reports whether a device is a NIC on which no other device is built.
 func (d device) standsAlone() bool { return d.isNIC() && d.Master == "" && !d.hasChildren }
 

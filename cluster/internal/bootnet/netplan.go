@@ -145,6 +145,8 @@ func (m netplan) setupOf(d device, def definition) setup {
 		s.save = cannotSave("this netplan is older than 0.106, so edit %s", s.source)
 	case len(s.files) != 1 || path.Dir(s.files[0]) != "/etc/netplan": // netplan set can then leave files that it rejects at boot
 		s.save = cannotSave("%s is not in exactly one file of /etc/netplan", s.source)
+	case m.hasSplitDefinition(s.files[0]):
+		s.save = cannotSave("%s has a device that is in another file too, and netplan set would delete its settings", s.files[0])
 	case isPattern:
 		s.save = cannotSave("%s may match other NICs too", s.source)
 	case def.Renderer == "NetworkManager":
@@ -153,6 +155,13 @@ func (m netplan) setupOf(d device, def definition) setup {
 		s.save = netplanEditor{def, strings.TrimSuffix(path.Base(s.files[0]), ".yaml")}.save
 	}
 	return s
+}
+
+// hasSplitDefinition reports whether a file has a part of a definition, and another file has more of it.
+func (m netplan) hasSplitDefinition(file string) bool {
+	return slices.ContainsFunc(m.definitions, func(def definition) bool {
+		return len(m.filesWith[def.id]) > 1 && slices.Contains(m.filesWith[def.id], file)
+	})
 }
 
 // blankSetup is that of a NIC without a definition, which gets a file of its own.
@@ -208,7 +217,7 @@ func (e netplanEditor) save(changes []Change) (commands []string, err error) {
 	case len(added) > 0:
 		commands = append(commands, e.set("addresses", added))
 	}
-	return commands, nil
+	return append(commands, "netplan generate"), nil // or a restart of systemd-networkd brings the old settings back
 }
 
 var errGatewayNotSaved = errors.New("its default gateway is not the one in the saved settings")
