@@ -276,7 +276,7 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 	options := 0
 	for line := range strings.Lines(l.files[file]) {
 		f := strings.Fields(line)
-		if len(f) > 3 && !strings.HasPrefix(f[0], "#") && (slices.Contains(f, l.keys[node]) || f[len(f)-1] == "root@"+node) {
+		if len(f) > 2 && !isKeyType(f[0]) && !strings.HasPrefix(f[0], "#") && (slices.Contains(f, l.keys[node]) || f[len(f)-1] == "root@"+node) {
 			options++
 		}
 	}
@@ -286,16 +286,20 @@ func (l *Leftovers) authorizedKeys(file, node string) {
 	}
 	l.removeLines(file, node, "its key in authorized_keys", func(line string) bool {
 		f := strings.Fields(line)
-		if len(f) != 3 || !strings.HasPrefix(f[0], "ssh-") && !strings.HasPrefix(f[0], "ecdsa-") {
-			return false // the line has options, or no comment
+		if len(f) < 2 || !isKeyType(f[0]) {
+			return false // the line has options
 		}
 		for name, key := range l.keys {
 			if key == f[1] && !slices.Contains(l.names, name) {
 				return false
 			}
 		}
-		return f[1] == l.keys[node] || f[2] == "root@"+node
+		return f[1] == l.keys[node] || len(f) == 3 && f[2] == "root@"+node
 	})
+}
+
+func isKeyType(word string) bool {
+	return strings.HasPrefix(word, "ssh-") || strings.HasPrefix(word, "ecdsa-")
 }
 
 // removeLines removes the lines of a file for which out is true.

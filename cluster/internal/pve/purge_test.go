@@ -307,6 +307,19 @@ func TestPurgeLeavesKeysThatOthersHave(t *testing.T) {
 	}
 }
 
+func TestPurgeRemovesTheNodesKeyWhateverItsComment(t *testing.T) {
+	w := left(t)
+	const others = "ssh-rsa A1\n"
+	w.Machine("n1").SetShared("priv/authorized_keys", others+"ssh-rsa A3\nssh-rsa A3 root on n3\n")
+	v := w.View(t)
+	v.Nodes[2].Facts.PVE.Key = "A3"
+	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, v)
+	w.MustRun(t, p, err)
+	if got := w.Machine("n1").Shared("priv/authorized_keys"); got != others {
+		t.Errorf("authorized_keys: %q", got)
+	}
+}
+
 func TestPurgeIsForProxmoxVE(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 3)
 	_, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t))
