@@ -328,7 +328,7 @@ func CodeTable() []CodeInfo {
 		{CodeDeviceSilent, Finding, "the quorum device does not vote on a node, or something can keep it from voting"},
 		{CodeUnfinished, Finding, "an operation was interrupted and is neither finished nor undone"},
 		{CodeRunning, Finding, "an operation is going on"},
-		{CodeEditedConfig, Finding, "a node listed in corosync.conf belongs to no or another cluster"},
+		{CodeEditedConfig, Finding, "a machine is not in the nodelist, or a node has the default corosync.conf or another cluster's"},
 		{CodeReinstalled, Finding, "a node was reinstalled: it has nothing of the cluster"},
 		{CodeOldAddress, Finding, "corosync uses an address that the name in corosync.conf no longer stands for"},
 		{CodeBehind, Finding, "a node came up with an older corosync.conf than the others run, and so exited or stays apart"},
