@@ -73,6 +73,7 @@ look_at_guests() {
   run mapped ask_about_mapped_devices
   run shared-kinds ask_shared_storage_kinds
   run storage timeout -s KILL 5 grep -E '^pve[^/]*-storage' /etc/pve/.rrd
+  run clock date +%s
   run qemu /usr/bin/kvm --version
   run cpu sed '/^$/q' /proc/cpuinfo
   run threads grep -c '^processor' /proc/cpuinfo

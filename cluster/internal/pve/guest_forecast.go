@@ -10,13 +10,15 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/downtime"
+	"clusterctl/internal/failure"
 )
 
 // Forecast says what becomes of the guests that run on the nodes of a stop.
 type Forecast struct {
 	Guests []downtime.Guest
-	// Doubts are about moves that HA makes all the same: they may fail, or harm the guest or its new node.
+	// Doubts are warnings, and errors for a node that gets more guests from HA than it has memory for.
 	Doubts problem.Problems
+	Risks  []failure.Risk // a guest may fail or lose a device, depending on what HA does
 }
 
 // Place chooses a node for each guest of a stop that is to migrate, among preferred if possible. It returns the stop
@@ -91,12 +93,16 @@ func (p *placement) placeHAGuests(name string) {
 		running[g.ID] = g
 	}
 	for _, managed := range p.HA.GuestsOn(name) {
-		if managed.State != "started" || managed.Target != "" || len(online) == 0 { // CheckDrain refuses a node that is alone
-			continue
+		g, isRunning := running[managed.ID]
+		switch g.ID = managed.ID; {
+		case managed.Target != "" || len(online) == 0: // CheckDrain refuses a node that is alone
+		case managed.State == "started":
+			p.Guests = append(p.Guests, p.placeHAGuest(g, name, online))
+		case isRunning && (managed.IsFrozen() || managed.State == "error"):
+			fate := p.moving(g, name)
+			fate.IsHA = true
+			p.Guests = append(p.Guests, staying(fate, downtime.Stuck, "it runs, and HA has it in the state "+managed.State))
 		}
-		g := running[managed.ID]
-		g.ID = managed.ID
-		p.Guests = append(p.Guests, p.placeHAGuest(g, name, online))
 	}
 }
 
@@ -120,12 +126,18 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) d
 	if len(fit) == 0 {
 		return staying(fate, downtime.Stuck, strings.Join(reasons, "; "))
 	}
-	if len(reasons) > 0 {
-		p.Doubts.Warn(problem.CodeHAGuest, from, "an HA rule can keep it from there",
-			"HA may choose a node to which %s cannot migrate: %s", g.ID, strings.Join(reasons, "; "))
+	_, onTheWay := p.fitting(g, from, p.stopoversOfHA(g.ID, from, p.stop.Nodes), true)
+	if reasons = append(reasons, onTheWay...); len(reasons) > 0 {
+		p.Risks = append(p.Risks, failure.Risk{
+			Code: problem.CodeNotKnown, Subject: g.ID, IsUnknown: true, Remedy: "an HA rule can keep it from there",
+			Message: fmt.Sprintf("HA may choose a node to which %s cannot migrate: %s", g.ID, strings.Join(reasons, "; ")),
+		})
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
-		p.Doubts.Warn(problem.CodeHAGuest, from, "", "HA moves %s without its device %s", g.ID, g.Devices[i].Key)
+		p.Risks = append(p.Risks, failure.Risk{
+			Code: problem.CodeGuests, Subject: g.ID, Remedy: howToFreeOfDevice,
+			Message: fmt.Sprintf("HA moves %s without its device %s", g.ID, g.Devices[i].Key),
+		})
 	}
 	likely := p.roomiest(fit)
 	if p.free[likely] -= g.Needs; p.free[likely] < 0 {

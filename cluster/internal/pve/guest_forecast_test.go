@@ -21,7 +21,7 @@ const storages = "dir: local\n\tpath /var/lib/vz\n\nnfs: nas\n\tserver nas\n\nzf
 func hostOf(name string, own texts) *Host {
 	all := texts{
 		"memory": "MemTotal: 20971520 kB\nMemAvailable: 9437184 kB\n", "qemu": "QEMU emulator version 10.0.2 (pve-qemu-kvm_10.0.2-4)",
-		"cpu": skylake, "interfaces": "eno1\nvmbr0",
+		"cpu": skylake, "interfaces": "eno1\nvmbr0", "storage": "pve-storage-9.0/" + name + "/local:1:9:1",
 	}
 	maps.Copy(all, own)
 	sections := map[string]node.Section{}
@@ -61,7 +61,7 @@ func siteOf(t testing.TB, files texts, hosts ...texts) *Site {
 	for i, entry := range conf.Config().Nodes {
 		inventory[entry.Name] = hostOf(entry.Name, hosts[i])
 		v.Nodes = append(v.Nodes, view.Node{Name: entry.Name, Conf: &entry, Facts: &node.Facts{
-			Node: entry.Name, Units: map[string]node.Unit{"corosync": {Active: "active"}},
+			Node: entry.Name, Units: map[string]node.Unit{"corosync": {Active: "active"}, LrmUnit: {Active: "active"}, CrmUnit: {Active: "active"}},
 			Runtime: &node.Runtime{Quorum: quorum.Status{Quorate: true, NodeID: entry.ID, Members: members}},
 			PVE:     &node.PVE{Mounted: true, Writable: true, Files: shared, Homes: map[string][]string{}, Peers: []node.PVEPeer{{}}},
 		}})
@@ -199,8 +199,15 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 		if got := fates(f.Guests); got[len("vm:1 "):] != c.want {
 			t.Errorf("%q, %q: got %q, want %q", c.file, c.files, got, c.want)
 		}
-		if len(f.Doubts) == 0 != (c.doubt == "") || c.doubt != "" && !strings.Contains(f.Doubts[0].Message, c.doubt) {
-			t.Errorf("%q: the doubts are %v, want %q", c.file, f.Doubts, c.doubt)
+		var doubts string
+		for _, risk := range f.Risks {
+			doubts += risk.Message
+		}
+		if err := f.Doubts.Err(); err != nil {
+			doubts += err.Error()
+		}
+		if doubts == "" != (c.doubt == "") || !strings.Contains(doubts, c.doubt) {
+			t.Errorf("%q: the doubts are %q, want %q", c.file, doubts, c.doubt)
 		}
 	}
 }

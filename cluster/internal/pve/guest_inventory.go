@@ -38,6 +38,7 @@ type Host struct {
 	mtus           map[string]int // by interface
 	sharedKinds    []string       // of storage; only a node with plugins of other vendors is asked
 	storageReports storageReports
+	now            int64 // by the node's clock
 
 	ha          haAnswer
 	replication replicationState

@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -11,10 +12,11 @@ import (
 
 // readEquipment reads the sections about what only some nodes have.
 func (h *Host) readEquipment(sec map[string]node.Section, name string) {
-	h.cpu.usableTypes = parseUsableTypes(sec["cpu-types"].Unchecked())       // without it, no type counts as proven
-	h.FreeMemory += shrinkableARC(sec["arc"].Unchecked())                    // a node without ZFS lacks the file
-	h.sharedKinds = strings.Fields(sec["shared-kinds"].Unchecked())          // without it, a plugin's storage counts as local
-	h.storageReports = parseStorageReports(sec["storage"].Unchecked(), name) // pvestatd may not have reported yet
+	h.cpu.usableTypes = parseUsableTypes(sec["cpu-types"].Unchecked())               // without it, no type counts as proven
+	h.FreeMemory += shrinkableARC(sec["arc"].Unchecked())                            // a node without ZFS lacks the file
+	h.sharedKinds = strings.Fields(sec["shared-kinds"].Unchecked())                  // without it, a plugin's storage counts as local
+	h.storageReports = parseStorageReports(sec["storage"].Unchecked(), name)         // pvestatd may not have reported yet
+	h.now, _ = strconv.ParseInt(strings.TrimSpace(sec["clock"].Unchecked()), 10, 40) // without it, any report counts as recent
 	h.mtus = map[string]int{}
 	for line := range strings.Lines(sec["mtus"].Unchecked()) { // grep fails if a guest's NIC has just gone
 		file, mtu, _ := strings.Cut(line, ":")
@@ -72,6 +74,12 @@ func (r storageReports) isInactive(storage string) bool {
 		}
 	}
 	return false
+}
+
+// areOld reports whether pvestatd has no recent round at all. It is stopped then, or hangs on a dead mount.
+func (r storageReports) areOld(now int64) bool {
+	const twoMinutes = 120
+	return !slices.ContainsFunc(slices.Collect(maps.Values(r)), func(seen int64) bool { return seen+twoMinutes >= now })
 }
 
 // mappedDevices is what Proxmox VE answers about a VM with resource mappings. Devices are named by their keys.

@@ -130,6 +130,10 @@ func (d *guestDoubts) checkStorage(v Volume) {
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
 		d.add("see pvesm status there", "%s needs the storage %s, which is not active on %s", id, v.Storage, phrase.ShortList(names))
 	}
+	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.areOld(h.now) }); len(names) > 0 && st.isShared {
+		d.add("see systemctl status pvestatd and pvesm status there",
+			"%s needs the storage %s, whose state pvestatd does not report on %s", id, v.Storage, phrase.ShortList(names))
+	}
 }
 
 func (d *guestDoubts) mayChangeVendor() bool {

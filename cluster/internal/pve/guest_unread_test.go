@@ -58,6 +58,8 @@ func TestWhatIsNotKnownAboutAGuest(t *testing.T) {
 		{file: "vm:1\nscsi0: nas:a", n2: reports("pve-storage-9.0/n2/nas:990:9:1")},
 		{file: "vm:1\nscsi0: nas:a", n2: reports("pve-storage-9.0/n2/nas:900:9:1"), want: "not active on n2"},
 		{file: "vm:1\nscsi0: nas:a", n2: reports(""), want: "not active on n2"},
+		{file: "vm:1\nscsi0: nas:a", n2: texts{"storage": ""}, want: "pvestatd does not report on n2"},
+		{file: "vm:1\nscsi0: nas:a", n2: texts{"storage": "pve-storage-9.0/n2/nas:990:9:1", "clock": "1200"}, want: "does not report on n2"},
 		{file: "vm:1\ncpu: custom-mine,flags=+hv-evmcs"},
 		{file: "vm:1\ncpu: Nehalem", n2: older},
 		{file: "vm:1\ncpu: Haswell", n2: older, want: "missing on n2"},

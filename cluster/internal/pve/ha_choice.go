@@ -17,6 +17,18 @@ func (s *Site) ChoicesOfHA(id string, online []string) (choices []string, rule s
 	return choices, ""
 }
 
+// stopoversOfHA returns the leaving nodes to which HA may move a guest on its way. They enter maintenance mode one after the other.
+func (s *Site) stopoversOfHA(id, from string, leaving []string) (stopovers []string) {
+	for gone := slices.Index(leaving, from) + 1; gone < len(leaving); gone++ {
+		for _, name := range s.rules.choices(s.HA, id, s.onlineWithout(leaving[:gone])) {
+			if slices.Contains(leaving, name) && !slices.Contains(stopovers, name) {
+				stopovers = append(stopovers, name)
+			}
+		}
+	}
+	return stopovers
+}
+
 // choices follows select_service_node of Manager.pm up to the point where the load decides. HA does not fall back on
 // nodes of a lower priority if other guests block the best ones.
 func (r haRules) choices(ha HAState, id string, online []string) []string {

@@ -59,7 +59,7 @@ func (s *Site) AddRecovery(e *failure.Effects, members []string, sides []failure
 	r.addDoubts()
 	r.lost = view.Without(members, running)
 	r.targets = s.recoveryNodes(r.lost, r.online)
-	r.recoverAll(len(quorate) > 0)
+	r.recoverAll(quorate)
 	r.addOtherFailedJobs(r.lost)
 }
 
@@ -96,7 +96,8 @@ func (r *recovery) addDoubts() {
 }
 
 // recoverAll goes through the guests of the lost nodes in the order of HA's master.
-func (r *recovery) recoverAll(hasQuorum bool) {
+func (r *recovery) recoverAll(quorate []string) {
+	hasMaster := slices.ContainsFunc(quorate, func(name string) bool { return !r.isStoppedOn(name, CrmUnit) })
 	var recovered []string
 	guests := map[string]RunningGuest{}
 	for _, name := range r.lost {
@@ -108,8 +109,10 @@ func (r *recovery) recoverAll(hasQuorum bool) {
 		switch i := r.HA.findGuest(id); {
 		case i < 0:
 			r.addStoppedGuest(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
-		case !hasQuorum:
+		case len(quorate) == 0:
 			r.AddConsequence(id, "HA recovers nothing without quorum")
+		case !hasMaster:
+			r.addStoppedGuest(id, "pve-ha-crm runs on no other node", "start it there: systemctl enable --now pve-ha-crm")
 		case r.HA.Disarm != "":
 			r.addStoppedGuest(id, "HA is disarmed", "arm it: ha-manager crm-command arm-ha")
 		case r.HA.Guests[i].State != "started":
@@ -209,6 +212,9 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
 		return missing, "give all nodes the storage, bridges and processor that it needs, or keep the guest off that node with an HA rule"
 	}
+	if s.isStoppedOn(name, LrmUnit) { // HA chooses such a node too, and freezes the guest there
+		return "pve-ha-lrm does not run on " + name, "start it there: systemctl enable --now pve-ha-lrm"
+	}
 	for _, v := range s.LocalVolumes(g.GuestConfig) {
 		switch {
 		case v.InSnapshot || v.IsUnused:
@@ -225,6 +231,12 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string
 		return "it uses " + g.Devices[i].Key + " of its node", howToFreeOfDevice
 	}
 	return "", ""
+}
+
+// isStoppedOn reports whether a node has answered that a unit does not run.
+func (s *Site) isStoppedOn(name, unit string) bool {
+	f := s.v.Node(name).Facts
+	return f != nil && !f.Units[unit].Running()
 }
 
 // FindGuest returns the running guest with a MAC address, or else with the name or address of a host, and its node.

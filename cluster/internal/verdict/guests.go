@@ -53,7 +53,7 @@ func (j *judge) judgeGuests() {
 		}
 	}
 	risks, warnings := site.MigrationRisks(forecast.Guests, j.stop.Nodes)
-	j.addRisks(risks)
+	j.addRisks(append(forecast.Risks, risks...))
 	j.Warnings = append(j.Warnings, warnings...)
 	unmoved := map[string][]string{}
 	for _, g := range forecast.Guests {

@@ -3,6 +3,7 @@ package whatif_test
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,7 @@ func newPVESite(t *testing.T, nodes int) *pveSite {
 		"interfaces": "vmbr0", "memory": "MemAvailable: 8388608 kB", "connection": "0 0 192.0.2.1:40000 192.0.2.9:5403",
 		"neighbours":        "192.0.2.9 dev vmbr0 lladdr bc:24:11:00:00:09 REACHABLE",
 		"replication":       `{"100":{"local/n1":{"last_sync":9400,"fail_count":0},"local/n3":{"last_sync":9900}}}`,
+		"storage":           "pve-storage-9.0/n1/pool:1:9:1\npve-storage-9.0/n3/pool:1:9:1",
 		"replication-clock": "10000", "replication-units": "active\ninactive", "datasets": "tank\ntank/vm-100-disk-1",
 		"ha-rules": `{"rules":{"pin":{"type":"node-affinity","nodes":{"n2":{"priority":0}},"resources":{"vm:100":1},"strict":1}}}`,
 	}}
@@ -64,6 +66,16 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 			s.records[record] = text
 		}
 	}
+	stop := func(unit string, nodes ...string) func(*pveSite) {
+		return func(s *pveSite) {
+			edit := s.edit
+			s.edit = func(f *node.Facts) {
+				if edit(f); slices.Contains(nodes, f.Node) {
+					f.Units[unit] = node.Unit{Loaded: true, Active: "inactive"}
+				}
+			}
+		}
+	}
 	withArbiter := func(mac string) func(*pveSite) {
 		return func(s *pveSite) {
 			s.withDevice(t, "ffsplit")
@@ -89,6 +101,9 @@ func TestWhatProxmoxVESurvives(t *testing.T) {
 			s.records["neighbours"] = "192.0.2.6 dev vmbr0 lladdr bc:24:11:00:00:06 REACHABLE"
 			s.guest += "ipconfig0: ip=192.0.2.9/28,gw=192.0.2.14"
 		}, []string{"the arbiter is the guest vm:100 on n2"}},
+		{"no HA master", 3, stop("pve-ha-crm", "n1", "n3"), []string{"node n2: no", "pve-ha-crm runs on no other node"}},
+		{"one HA master", 3, stop("pve-ha-crm", "n1"), nil},
+		{"a node without pve-ha-lrm", 3, stop("pve-ha-lrm", "n1"), []string{"node n2: no", "pve-ha-lrm does not run on n1"}},
 		{"a local disk", 3, replicate(), []string{"node n2: no", "its local disk tank:vm-100-disk-1 is not replicated to n1"}},
 		{"a replica on one node of two", 3, replicate("n1"), []string{"node n2: unknown", "HA may also choose n3"}},
 		{"a replication job that is disabled", 3, func(s *pveSite) {

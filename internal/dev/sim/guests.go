@@ -97,6 +97,7 @@ func (h *haManager) describeGuests(m *Machine, sections map[string]string) {
 		sections[name] = ""
 	}
 	sections["memory"], sections["qemu"] = "MemTotal: 9000000 kB\nMemAvailable: 8000000 kB", "10.0"
+	sections["clock"], sections["storage"] = "1", "pve-storage-9.0/"+m.name+"/local:1:9:1"
 	for _, g := range h.plainGuestsOn(m) {
 		sections["configurations"] += g.file() + ":memory: 512\n"
 		if g.isTied {
