@@ -222,6 +222,8 @@ migrate_guest() { # GUEST NODE
       call_migrate "$1" "$2"
       return
     fi
+    change=$(print_missing_replica "$1" "$2") || fail '/etc/pve/replication.cfg cannot be read' || return
+    [ -z "$change" ] || fail "$change" || return # the job is newer than the plan
   fi
   migrate_with_receipt "$1" "$2" "$state"
 }
@@ -230,6 +232,7 @@ migrate_guest() { # GUEST NODE
 print_missing_replica() { # GUEST NODE: says so if the guest has replication jobs, and none of them involves the node
   timeout -s KILL 10 find /etc/pve/ -maxdepth 1 -name replication.cfg -exec awk -v job="^${1#*:}-" -v node="$2" '
     /^[a-z]+:/ { is_own = $2 ~ job; jobs += is_own }
+    is_own && $1 == "remove_job" { jobs-- }
     is_own && ($1 == "target" || $1 == "source") && $2 == node { found = 1 }
     END { if (jobs && !found) print "it is replicated, but not to " node }' {} +
 }

@@ -28,6 +28,8 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 			"this has crashed since its migration, or was shut down from inside: vm:100\n" + left + "it was running, and is stopped now\nstopped on n2"},
 		"replicated elsewhere": {away + `printf 'local: 100-0\n\ttarget n3\n' >/etc/pve/replication.cfg; ` + back,
 			left + "it is replicated, but not to n1\nrunning on n2"},
+		"replicated elsewhere since the plan": {`printf 'local: 100-0\n\ttarget n3\n' >/etc/pve/replication.cfg; ` +
+			"send n1 migrate 'vm:100=n2 away' 2>&1 | grep -o 'not to n2'; cat running; exit", "not to n2\nn1"},
 		"its replication cannot be read": {away + "ln -s gone /etc/pve/replication.cfg; " + back + " 2>&1 | grep -o 'cannot be read'; cat running; exit",
 			"cannot be read\nn2"},
 		"replaced before its turn": {"echo 'meta: ctime=9999999999' >/etc/pve/nodes/n1/qemu-server/100.conf; " + shutDown,

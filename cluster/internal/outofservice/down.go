@@ -57,6 +57,9 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 		return nil, nil
 	}
 	first := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), op.Drain())...))
+	if first.Asks == nil && b.usesHA(n) { // a replicated guest may have arrived while the plan waited
+		first.Asks = &b.Stop
+	}
 	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(op.Undrain(op.ByThisOperation)))
 	last := b.step("drained", node.ClassPrepare, "wait until the "+work+" have left %s", wait...)
 	phase := first.What + ", and move its " + work + " away"

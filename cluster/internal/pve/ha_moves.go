@@ -23,7 +23,7 @@ func (s *Site) CheckMoves(stop downtime.Stop, guests []downtime.Guest, accepted 
 		if g.IsHA {
 			managed = append(managed, g.ID)
 			targets, _ = s.ChoicesOfHA(g.ID, online)
-			s.checkReplicasOfHA(&ps, g, targets, accepted)
+			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...), accepted)
 			s.checkTargetsOfHA(&ps, g, targets, stop.To, accepted)
 		}
 		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {

@@ -13,7 +13,7 @@ import (
 func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 	isShutdown := j.stop.Purpose == downtime.Shutdown
 	if isShutdown && !j.stop.Migrate && site.ShutdownPolicy() != "migrate" {
-		j.judgeShutdownPolicy(site)
+		j.judgeShutdownPolicy(site, forecast)
 		return pve.Forecast{Guests: slices.DeleteFunc(forecast.Guests, func(g downtime.Guest) bool { return g.IsHA })}
 	}
 	if !isShutdown && !j.stop.Drains() {
@@ -32,9 +32,11 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 }
 
 // judgeShutdownPolicy makes an outage of the guests that HA stops when their node goes down without a drain.
-func (j *judge) judgeShutdownPolicy(site *pve.Site) {
+func (j *judge) judgeShutdownPolicy(site *pve.Site, forecast pve.Forecast) {
 	for _, name := range j.stop.Nodes {
-		guests := pve.GuestIDs(slices.DeleteFunc(site.HA.Started(), func(g pve.Guest) bool { return g.Node != name }))
+		guests := pve.GuestIDs(slices.DeleteFunc(site.HA.GuestsOn(name), func(g pve.Guest) bool {
+			return g.State != "started" && !slices.ContainsFunc(forecast.Guests, func(running downtime.Guest) bool { return running.ID == g.ID })
+		}))
 		if len(guests) > 0 {
 			j.addOutage(guests, problem.CodeGuests, name, "to keep them running, migrate them first: "+problem.ToolCommand("drain", name),
 				"with shutdown_policy=%s, HA shuts its guests down if the machine goes down: %s", site.ShutdownPolicy(), problem.AndList(guests))

@@ -1,6 +1,13 @@
 package verdict_test
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/op"
+)
 
 func (s *site) share(file, text string) {
 	for _, m := range s.Machines() {
@@ -20,9 +27,7 @@ func TestHAGuestsOutliveAShutdownOnlyWithThePolicyMigrate(t *testing.T) {
 }
 
 func TestHAMustNotChooseANodeWithoutTheReplica(t *testing.T) {
-	s := newGuestSite(t, "vm:100", "scsi0: tank:vm-100-disk-0", true)
-	s.share("storage.cfg", "zfspool: tank\n\tpool tank\n")
-	s.share("replication.cfg", "local: 100-0\n\ttarget n3\n")
+	s := newReplicatedSite(t)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
 		_, err := s.plan(t, command, "n2", asUsual)
 		mentions(t, command, err, "HA may move vm:100 to n1, where it has no replica", "--accept no-replica:vm:100")
@@ -32,4 +37,56 @@ func TestHAMustNotChooseANodeWithoutTheReplica(t *testing.T) {
 	if p, err := s.plan(t, "drain", "n2", asUsual); err != nil || p.Stops[0].Guests[0].To != "n3" {
 		t.Errorf("with a group: %+v, %v", p, err)
 	}
+}
+
+// newReplicatedSite has an HA guest on n2, whose only replica is on n3.
+func newReplicatedSite(t *testing.T) *site {
+	t.Helper()
+	s := newGuestSite(t, "vm:100", "scsi0: tank:vm-100-disk-0", true)
+	s.share("storage.cfg", "zfspool: tank\n\tpool tank\n")
+	s.share("replication.cfg", "local: 100-0\n\ttarget n3\n")
+	return s
+}
+
+func TestHAMustNotChooseANodeWithoutTheReplicaThatIsDrainedLater(t *testing.T) {
+	_, err := newReplicatedSite(t).client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
+	mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+}
+
+func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newReplicatedSite(t)
+		s.share("replication.cfg", "")
+		s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+			switch o.Kind {
+			case op.KindMarkDrained:
+				s.share("replication.cfg", "local: 100-0\n\ttarget n3\n")
+			case op.KindDrain:
+				t.Error("maintenance mode has begun")
+			}
+			return nil
+		}
+		_, err := s.client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2"}})
+		mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+	})
+}
+
+func TestARunningGuestThatHADoesNotMoveIsNotOverlooked(t *testing.T) {
+	for _, state := range []string{"freeze", "error"} {
+		s := newGuestSite(t, "vm:100", "memory: 16", true)
+		s.share("ha/manager_status", `{"node_status":{"n1":"online","n2":"online","n3":"online"},`+
+			`"service_status":{"vm:100":{"node":"n2","state":"`+state+`"}}}`)
+		mentions(t, "ok-to-stop", s.okToStop(t, "n2"), "vm:100")
+		for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
+			_, err := s.plan(t, command, "n2", asUsual)
+			mentions(t, command, err, "it runs, and HA has it in the state "+state)
+		}
+	}
+}
+
+func TestANodeThatHAMayChooseInVainIsNoPlainYes(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "net0: bridge=vmbr1", true)
+	s.sections["n3"] = map[string]string{"interfaces": "vmbr1"}
+	s.share("datacenter.cfg", "ha: shutdown_policy=migrate\n")
+	mentions(t, "ok-to-stop", s.okToStop(t, "n2").Err(), "n1 lacks the bridge vmbr1")
 }

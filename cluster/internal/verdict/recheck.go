@@ -55,8 +55,8 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 }
 
 // askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
-// A move that is under way is only a warning. Nodes that stay down are no turn of a rolling run, and need only their successors.
-// A power-off also needs Ceph's consent.
+// A move that is under way is only a warning. Nodes that stay down are no turn of a rolling run, and need only their successors
+// and replicas. A power-off also needs Ceph's consent.
 func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s downtime.Stop, nodes map[string]node.Node) error {
 	var ps problem.Problems
 	for _, name := range s.Nodes {
@@ -78,7 +78,7 @@ func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s 
 	if !s.ComesBack() {
 		isOther := func(p problem.Problem) bool {
 			isCephRefusal := p.Code == problem.CodeCeph && s.Purpose == downtime.PowerOff
-			return p.Code != problem.CodeNoSuccessor && !isCephRefusal
+			return p.Code != problem.CodeNoSuccessor && p.Code != problem.CodeNoReplica && !isCephRefusal
 		}
 		d = Verdict{Refusals: slices.DeleteFunc(d.Refusals, isOther), Awaited: d.Awaited}
 	}
