@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
+	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -81,6 +82,9 @@ type Task struct {
 
 	// Forecasts say what Upgrade or Reboot does to each node, in the order of their turns.
 	Forecasts []NodeForecast
+
+	place   *queue.Place // nil if the task does not wait for others
+	attempt queue.Attempt
 }
 
 // Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
@@ -176,6 +180,7 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 }
 
 func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {
+	t.attempt.IsPlanned = true
 	if c.Approve == nil {
 		return true, nil
 	}

@@ -31,9 +31,13 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 	if !ifMissing && c.LockTimeout <= 0 { // otherwise only the cluster can say which machines to connect to, and when
 		early = c.lookInBackground(ctx, s)
 	}
+	typed := slices.Clone(s.Nodes)
 	place := c.newPlace()
 	place.Leads = true
 	t, err := c.tryInTurn(ctx, place, seeds, func(t *Task, nodes map[string]node.Node) error {
+		if early == nil {
+			copy(s.Nodes, typed) // an earlier attempt may have renamed them
+		}
 		wanted, newMachines := s, early
 		if ifMissing {
 			missing, ps := s.Present(t.View)

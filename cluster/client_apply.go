@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -62,9 +61,9 @@ func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) 
 	switch {
 	case s.CheckOnly:
 	case len(seeds) > 0:
-		c.awaitOthers(ctx, seeds)
+		_ = c.newPlace().AwaitOthers(ctx, seeds)
 	default:
-		c.awaitOthers(ctx, machine.Targets(desired.Specs(s.File.inner.Nodes)))
+		_ = c.newPlace().AwaitOthers(ctx, machine.Targets(desired.Specs(s.File.inner.Nodes)))
 	}
 	r, err := apply.Forecast(ctx, seeds, apply.Request{
 		File: s.File.inner, Accept: c.Accept,
@@ -170,12 +169,5 @@ func (a *Application) stoppedAt(i int, err error) error {
 	}
 	stood := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
 		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), phrase.OrNothing("; ", operation.Stood(err)))
-	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
-		open.Stood = stood
-		return err
-	}
-	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
-		err = undone.Cause
-	}
-	return &operation.UndoneError{Cause: err, Stood: stood}
+	return withStood(err, stood)
 }

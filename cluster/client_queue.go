@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 )
 
 // attempt plans a change for the cluster in t, and carries it out. Its caller closes the nodes.
@@ -16,31 +19,61 @@ func (c *Client) newPlace() *queue.Place {
 	return &queue.Place{Deadline: time.Now().Add(c.LockTimeout), Look: c.Connector.inner().Look, Close: CloseAll, Tell: c.reporter().Warn}
 }
 
-// whenFree makes a change when no other one is running: see LockTimeout.
+// repeat calls try with a new task until it ends for another reason than another run: see LockTimeout.
+func repeat(ctx context.Context, place *queue.Place, try func(*Task) error) (*Task, error) {
+	stood := "" // what earlier attempts have left
+	for {
+		t := &Task{place: place}
+		err := try(t)
+		_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
+		if err != nil && !t.Done && !t.Committed && !isOpen && place.MayTryAgain(ctx, t.attempt, err) {
+			if left := operation.Stood(err); left != "" {
+				stood = left
+			}
+			continue
+		}
+		place.Leave()
+		if err != nil && stood != "" {
+			err = withStood(err, cmp.Or(operation.Stood(err), stood))
+		}
+		return t, err
+	}
+}
+
+// withStood returns err with another text for what stays.
+func withStood(err error, stood string) error {
+	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
+		open.Stood = stood
+		return err
+	}
+	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
+		err = undone.Cause
+	}
+	return &operation.UndoneError{Cause: err, Stood: stood}
+}
+
+// whenFree makes a change when no other one is running.
 func (c *Client) whenFree(ctx context.Context, seeds []node.PlanNode, change attempt) (*Task, error) {
 	return c.tryInTurn(ctx, c.newPlace(), seeds, change)
 }
 
 func (c *Client) tryInTurn(ctx context.Context, place *queue.Place, seeds []node.PlanNode, change attempt) (*Task, error) {
-	for {
-		t := &Task{}
+	return repeat(ctx, place, func(t *Task) error {
 		nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) { return place.AwaitTurn(ctx, seeds) })
-		if err == nil {
-			err = change(t, nodes)
+		defer CloseAll(nodes)
+		if err != nil {
+			return err
 		}
-		CloseAll(nodes)
-		isRefused := err != nil && t.View != nil && t.Plan == nil
-		wasDisturbed := isRefused && place.WasDisturbed(ctx, seeds, t.View.inner())
-		if place.Leave(); err == nil || t.Done || t.Committed || !wasDisturbed && !place.MayTryAgain(ctx, err) {
-			return t, err
-		}
-	}
+		return change(t, nodes)
+	})
 }
 
-// awaitOthers is for tasks that read the cluster in a way of their own. They also report what keeps it from being read.
-func (c *Client) awaitOthers(ctx context.Context, seeds []node.PlanNode) {
-	if c.LockTimeout > 0 && len(seeds) > 0 {
-		_, nodes, _ := c.newPlace().AwaitTurn(ctx, seeds)
-		CloseAll(nodes)
-	}
+// afterOthers is tryInTurn for tasks that read the nodes in a way of their own. They also report what keeps them from being read.
+func afterOthers(ctx context.Context, place *queue.Place, seeds []node.PlanNode, try func(*Task) error) (*Task, error) {
+	return repeat(ctx, place, func(t *Task) error {
+		if err := place.AwaitOthers(ctx, seeds); err != nil {
+			return err
+		}
+		return try(t)
+	})
 }

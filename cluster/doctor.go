@@ -82,34 +82,46 @@ const mostLooks = 5
 // nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
 // not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
-	c.awaitOthers(ctx, seeds)
+	place := c.newPlace()
 	tried := map[string]bool{}
 	keyOf := func(cause Cause) string { return string(cause.Code) + cause.Command }
 	for looks := 1; ; {
-		e, err := c.examine(ctx, seeds)
-		if err != nil {
+		var cause *Cause
+		var last *Diagnosis
+		var canContinue bool
+		_, err := afterOthers(ctx, place, seeds, func(t *Task) error {
+			cause = nil
+			e, err := c.examine(ctx, seeds)
+			if err != nil {
+				return err
+			}
+			defer CloseAll(e.nodes)
+			i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[keyOf(cause)] })
+			if i < 0 {
+				last = e.conclude(ctx)
+				return nil
+			}
+			if cause = &e.causes[i]; hooks.Begin != nil {
+				hooks.Begin(*cause)
+			}
+			canContinue, err = e.fix(ctx, t, cause)
+			return err
+		})
+		if last != nil {
+			if hooks.End != nil {
+				hooks.End(last)
+			}
+			return last.Causes, context.Cause(ctx)
+		}
+		if cause == nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[keyOf(cause)] })
-		if i < 0 {
-			d := e.conclude(ctx)
-			CloseAll(e.nodes)
-			if hooks.End != nil {
-				hooks.End(d)
-			}
-			return d.Causes, context.Cause(ctx)
-		}
-		if hooks.Begin != nil {
-			hooks.Begin(e.causes[i])
-		}
-		canContinue, err := e.fix(ctx, &e.causes[i])
-		CloseAll(e.nodes)
 		hasChanged := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeChanged })
 		if hasChanged && looks < mostLooks { // the membership can still change soon after a failure
 			looks++
 			continue
 		}
-		tried[keyOf(e.causes[i])] = true
+		tried[keyOf(*cause)] = true
 		if err != nil && (!canContinue || ctx.Err() != nil) {
 			return nil, err
 		}
@@ -172,8 +184,8 @@ func (e *examination) completedCauses() []Cause {
 
 // fix fixes one cause if that is approved. After an error, canContinue says whether other causes
 // may still be fixed.
-func (e *examination) fix(ctx context.Context, cause *Cause) (canContinue bool, err error) {
-	t := &Task{View: e.view}
+func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContinue bool, err error) {
+	t.View = e.view
 	if t.Operation, t.Undoes = cause.Operation(); t.Operation != nil {
 		err = e.client.endOperation(ctx, t, e.nodes)
 		if left, ok := errors.AsType[*operation.UnfinishedOpError](err); ok && t.Undoes && left.NotRestored {

@@ -60,36 +60,33 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 			return c.Connector.PlanDevice(ctx, s, v, nodes)
 		})
 	}
-	c.awaitOthers(ctx, seeds)
-	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		return t, err
-	}
-	defer func() { CloseAll(nodes) }()
+	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) error { return c.prepareAndAddDevice(ctx, t, s, nodes) })
+}
+
+func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec, nodes map[string]node.Node) error {
 	host, arbiter, err := c.Connector.inner().OpenArbiter(ctx, s.Host)
 	if err != nil {
-		return t, err
+		return err
 	}
 	defer func() { _ = host.Close() }()
 	v := t.View.inner()
 	bare := prepare.ForDevice(v, nodes, arbiter.Facts, host)
 	if err := c.lookAtEquipment(ctx, bare); err != nil {
-		return t, err
+		return err
 	}
 	members := connect.LookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
 	p, err := bare.PlanDevice(v, arbiter, members)
 	if err != nil {
-		return t, err
+		return err
 	}
 	if t.Plan, err = planner.AddDevice(s, v, arbiter, members); err != nil {
-		return t, err
+		return err
 	}
 	if !p.IsNeeded() {
 		t.Plan = p.ShowIn(t.Plan) // with its warnings
-		return t, c.carryOut(ctx, t, nodes)
+		return c.carryOut(ctx, t, nodes)
 	}
-	return t, c.carryOutPrepared(ctx, t, p, nodes, func() (err error) {
+	return c.carryOutPrepared(ctx, t, p, nodes, func() (err error) {
 		t.Plan, err = c.Connector.PlanDevice(ctx, s, t.View, nodes)
 		return err
 	})
@@ -184,13 +181,17 @@ func (c *Client) carryOutPrepared(
 	if err := c.runChange(func() error { return p.Run(ctx, c.executor(), command+" (preparation only)") }); err != nil {
 		return err
 	}
+	t.attempt.Prepared = p.Nodes()
 	err := planAgain()
-	if err == nil {
+	if err != nil {
+		t.attempt.IsPlanned = t.View == nil // without members, only this run has been at work
+	} else {
 		t.Plan.Command = command
 		err = c.execute(ctx, t, nodes)
 	}
 	if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); err == nil || isOpen {
 		return err
 	}
+	t.attempt.Cause = err
 	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing its ports)", err) })
 }

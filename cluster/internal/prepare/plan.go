@@ -157,6 +157,9 @@ func undoingOps(ops []node.Op) []node.Op {
 // IsNeeded reports whether there is anything to do.
 func (p *Preparation) IsNeeded() bool { return len(p.plan.Steps) > 0 }
 
+// Nodes returns the names of the machines that it changes.
+func (p *Preparation) Nodes() []string { return p.plan.ChangedNodes() }
+
 // ShowIn returns a copy of plan that begins with the steps and warnings of the preparation. It
 // is for approval and --dry-run: these steps have no operations.
 func (p *Preparation) ShowIn(plan *node.Plan) *node.Plan {

@@ -4,6 +4,7 @@ package queue
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,13 +31,28 @@ type Place struct {
 	Close func(map[string]node.Node)
 	Tell  func(text string)
 
-	head node.Node // the connection that makes this run the head of the queue
-	told string
+	head  node.Node // the connection that makes this run the head of the queue
+	told  string
+	seeds []node.PlanNode
+	basis *view.View // what the seeds showed when the attempt began; nil: nothing
+}
+
+// Attempt is how far an attempt at a change has come.
+type Attempt struct {
+	// IsPlanned is set when the plan goes to be approved. Until then, any error may come from another run's half-done work.
+	IsPlanned bool
+	// Reopens is set if it resumes or undoes an operation. What has changed since that began stays changed.
+	Reopens bool
+	// Prepared names the nodes that it has changed, and kept locked, before its plan.
+	Prepared []string
+	// Cause is its error before the preparation was rolled back, or nil.
+	Cause error
 }
 
 // AwaitTurn reads the cluster when no other run works on it, or when the deadline has come. An interrupted or paused
 // operation holds no lock, so nothing waits for it. The caller closes the nodes, and calls Leave.
 func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	p.seeds, p.basis = seeds, nil
 	var members []node.PlanNode
 	for {
 		v, nodes, err := p.Look(ctx, seeds)
@@ -46,6 +62,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 		n := p.findObstacle(v, nodes)
 		if n == nil || p.isOver(ctx) || err != nil && n.Facts.Holder == nil {
 			if err == nil {
+				p.basis = v
 				return v, nodes, nil
 			}
 			p.Close(nodes)
@@ -63,6 +80,15 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 			return nil, nil, context.Cause(ctx)
 		}
 	}
+}
+
+// AwaitOthers is AwaitTurn for a caller that reads the nodes itself. It fails only if ctx ends.
+func (p *Place) AwaitOthers(ctx context.Context, seeds []node.PlanNode) error {
+	if len(seeds) > 0 && !p.isOver(ctx) {
+		_, nodes, _ := p.AwaitTurn(ctx, seeds)
+		p.Close(nodes)
+	}
+	return context.Cause(ctx)
 }
 
 func (p *Place) isOver(ctx context.Context) bool {
@@ -165,15 +191,22 @@ func (p *Place) Leave() {
 	}
 }
 
-// MayTryAgain reports whether a change has not begun because another run came first, and there is time left. It then pauses.
-func (p *Place) MayTryAgain(ctx context.Context, err error) bool {
-	_, wasUndone := errors.AsType[*operation.UndoneError](err)
-	_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
+// MayTryAgain reports whether an attempt has failed because of another run, before its plan began, and there is time left.
+// The run has then left its place.
+func (p *Place) MayTryAgain(ctx context.Context, a Attempt, err error) bool {
+	if p.isOver(ctx) {
+		return false
+	}
+	wasDisturbed := !a.IsPlanned && p.wasDisturbed(ctx, a.Prepared)
+	if p.Leave(); wasDisturbed {
+		return true
+	}
+	err = cmp.Or(a.Cause, err)
 	problems := problem.ProblemsOf(err)
 	i := slices.IndexFunc(problems, func(found problem.Problem) bool {
-		return found.Node != "" && (found.Code == problem.CodeHeld || found.Code == problem.CodeChanged)
+		return found.Node != "" && (found.Code == problem.CodeHeld || found.Code == problem.CodeChanged && !a.Reopens)
 	})
-	if i < 0 || wasUndone || isOpen || p.isOver(ctx) {
+	if _, hadBegun := errors.AsType[*operation.UndoneError](err); i < 0 || hadBegun {
 		return false
 	}
 	p.tell(problems[i].Node + ": " + problems[i].Message)
@@ -181,17 +214,18 @@ func (p *Place) MayTryAgain(ctx context.Context, err error) bool {
 	return true
 }
 
-// WasDisturbed reports whether another run has changed the cluster since v was read, or is doing so, and there is time left.
-// v may then show that run half done, which is no reason to refuse.
-func (p *Place) WasDisturbed(ctx context.Context, seeds []node.PlanNode, v *view.View) bool {
-	if p.isOver(ctx) {
+// wasDisturbed reports whether another run has changed a node since the attempt began, or is doing so. It leaves out those
+// that the attempt has changed itself.
+func (p *Place) wasDisturbed(ctx context.Context, own []string) bool {
+	if p.basis == nil {
 		return false
 	}
-	now, nodes, err := p.Look(ctx, seeds)
+	now, nodes, err := p.Look(ctx, p.seeds)
 	p.Close(nodes)
 	return err == nil && slices.ContainsFunc(now.Nodes, func(n view.Node) bool {
-		was := v.Node(n.Name)
-		return n.Facts != nil && (n.Facts.Holder != nil || was == nil || was.Facts != nil && !isSameState(was.Facts, n.Facts))
+		was := p.basis.Node(n.Name)
+		return n.Facts != nil && !slices.Contains(own, n.Name) &&
+			(n.Facts.Holder != nil || was == nil || was.Facts != nil && !isSameState(was.Facts, n.Facts))
 	})
 }
 
