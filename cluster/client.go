@@ -100,33 +100,36 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error 
 func (c *Client) Create(ctx context.Context, s CreateSpec) (*Task, error) {
 	s.LinkMode, s.TwoNode = cmp.Or(s.LinkMode, "passive"), cmp.Or(s.TwoNode, "auto")
 	s.CryptoCipher, s.CryptoHash = cmp.Or(s.CryptoCipher, "aes256"), cmp.Or(s.CryptoHash, "sha256")
-	t := &Task{}
+	return c.whenFreeByName(ctx, s.Nodes, func(t *Task) error { return c.create(ctx, t, s) })
+}
+
+func (c *Client) create(ctx context.Context, t *Task, s CreateSpec) error {
 	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, s.Names())
 	defer func() { CloseAll(m.Nodes) }()
 	end(err)
 	if err != nil {
-		return t, err
+		return err
 	}
 	t.Facts = m.Facts
 	targets := machine.Targets(s.Nodes) // by the names that were typed
 	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
-		return t, ps
+		return ps
 	}
 	if s.IfMissing {
 		if isPresent, ps := s.Present(m.Facts); isPresent || len(ps) > 0 {
-			return t, asError(ps)
+			return asError(ps)
 		}
 	}
 	key, err := NewKey(node.KeySize)
 	if err != nil {
-		return t, err
+		return err
 	}
 	bare := prepare.ForCorosync(t.Facts, m.Nodes)
 	if s.Pacemaker {
 		bare.NeedPacemaker()
 	}
-	return t, c.carryOutOnBare(ctx, t, bare, s.Names(), m.Nodes, func(facts []*node.Facts) (*node.Plan, error) {
+	return c.carryOutOnBare(ctx, t, bare, s.Names(), m.Nodes, func(facts []*node.Facts) (*node.Plan, error) {
 		plan, err := planner.Create(s, facts, key)
 		if err != nil {
 			return nil, err

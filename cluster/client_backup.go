@@ -56,7 +56,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	if r.Key, err = local.KeyOrNew(s.NewKey); err != nil {
 		return t, err
 	}
-	names, hosts, targets := machine.NodeNames(r.Nodes), CreateSpec{Nodes: r.Nodes}.Names(), machine.Targets(r.Nodes)
+	targets := machine.Targets(r.Nodes)
 	var saved []backupfile.Node
 	for i, n := range r.Nodes {
 		saved = append(saved, a.NodeByID(n.ID))
@@ -64,6 +64,15 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 			targets[i].Addresses = append(targets[i].Addresses, view.Without(oldAddresses(saved[i]), []string{n.Name})...)
 		}
 	}
+	return c.whenMachinesAreFree(ctx, targets, func(t *Task) error {
+		again := *r // an attempt fills it in
+		return c.restore(ctx, t, &again, saved, targets)
+	})
+}
+
+// restore builds the cluster on the targets. saved has what the backup knows of each.
+func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, saved []backupfile.Node, targets []node.PlanNode) error {
+	names, hosts := machine.NodeNames(r.Nodes), CreateSpec{Nodes: r.Nodes}.Names()
 	end := c.start("connect to " + problem.NamesOrCount(names))
 	nodes, err := c.Connector.inner().All(ctx, targets)
 	defer CloseAll(nodes)
@@ -75,22 +84,22 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	}
 	end(err)
 	if err != nil {
-		return t, err
+		return err
 	}
 	if err := c.checkOldNodesGone(ctx, r, t.Facts, nodes); err != nil {
-		return t, err
+		return err
 	}
 	if host, hasDevice := r.ArbiterHost(); hasDevice {
 		if r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host); err != nil && (ctx.Err() != nil || !isSilent(err)) {
-			return t, err
+			return err
 		}
 	}
-	if r.Handover, err = pacemaker.ReadSavedHandover(ctx, a, saved, t.Facts, nodes); err != nil {
-		return t, err
+	if r.Handover, err = pacemaker.ReadSavedHandover(ctx, r.Backup, saved, t.Facts, nodes); err != nil {
+		return err
 	}
 	bare := prepare.ForCorosync(t.Facts, nodes)
-	bare.FollowBackup(a, r.HasArbiter())
-	return t, c.carryOutOnBare(ctx, t, bare, hosts, nodes, func(facts []*node.Facts) (*node.Plan, error) {
+	bare.FollowBackup(r.Backup, r.HasArbiter())
+	return c.carryOutOnBare(ctx, t, bare, hosts, nodes, func(facts []*node.Facts) (*node.Plan, error) {
 		plan, err := r.Restore(facts)
 		if err != nil {
 			return nil, err

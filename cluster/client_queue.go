@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -65,6 +67,43 @@ func (c *Client) tryInTurn(ctx context.Context, place *queue.Place, seeds []node
 			return err
 		}
 		return change(t, nodes)
+	})
+}
+
+// whenMachinesAreFree is afterOthers for machines that need not be in a cluster.
+func (c *Client) whenMachinesAreFree(ctx context.Context, targets []node.PlanNode, try func(*Task) error) (*Task, error) {
+	place := c.newPlace()
+	place.Look = c.lookAtEach
+	return afterOthers(ctx, place, targets, try)
+}
+
+// lookAtEach reads machines for the queue. The view has nothing but their facts.
+func (c *Client) lookAtEach(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	nodes, err := c.Connector.All(ctx, targets)
+	if err != nil {
+		return nil, nodes, err
+	}
+	var names []string
+	for _, target := range targets {
+		names = append(names, target.Name)
+	}
+	facts, err := AllFacts(ctx, nodes, names, nil)
+	if err != nil {
+		return nil, nodes, err
+	}
+	v := &view.View{}
+	for i, target := range targets {
+		v.Nodes = append(v.Nodes, view.Node{Name: target.Name, Reach: target, Facts: facts[i]})
+	}
+	return v, nodes, nil
+}
+
+// whenFreeByName is whenMachinesAreFree for the nodes of a request. OwnNames renames them, so each attempt gets the typed names back.
+func (c *Client) whenFreeByName(ctx context.Context, specs []NodeSpec, try func(*Task) error) (*Task, error) {
+	typed := slices.Clone(specs)
+	return c.whenMachinesAreFree(ctx, machine.Targets(typed), func(t *Task) error {
+		copy(specs, typed)
+		return try(t)
 	})
 }
 

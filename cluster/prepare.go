@@ -23,33 +23,36 @@ type PrepareSpec struct {
 // Prepare makes machines fit to be nodes: corosync is installed, and its ports are open in
 // the firewall that is active. What is there already is left as it is.
 func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
-	t := &Task{}
+	return c.whenFreeByName(ctx, s.Nodes, func(t *Task) error { return c.prepareAlone(ctx, t, s) })
+}
+
+func (c *Client) prepareAlone(ctx context.Context, t *Task, s PrepareSpec) error {
 	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
 	m, err := c.lookAtMachines(ctx, s.Nodes, CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names())
 	defer func() { CloseAll(m.Nodes) }()
 	end(err)
 	if err != nil {
-		return t, err
+		return err
 	}
 	t.Facts = m.Facts
 	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
-		return t, ps
+		return ps
 	}
 	bare := prepare.ForCorosync(m.Facts, m.Nodes)
 	if err := c.lookAtEquipment(ctx, bare); err != nil {
-		return t, err
+		return err
 	}
 	p, err := bare.PlanAlone(s.Nodes, s.Links)
 	if err != nil {
-		return t, err
+		return err
 	}
 	t.Plan = p.ShowIn(&node.Plan{})
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.IsNeeded() {
-		return t, err
+		return err
 	}
 	err = c.runChange(func() error { return p.Run(ctx, c.executor(), cmp.Or(t.Plan.Command, "clusterctl prepare")) })
 	t.Done = err == nil
-	return t, err
+	return err
 }
 
 // AddDevice gives the cluster of the seeds a quorum device. With PrepareFirst, its programs
