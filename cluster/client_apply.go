@@ -3,12 +3,15 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/internal/apply"
 	"clusterctl/cluster/internal/desired"
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/queue"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -24,8 +27,8 @@ type ApplySpec struct {
 	KeepResources bool // Pacemaker's resources keep running where they are during a restart
 	NoOutage      bool // refuse if a resource or guest would stay down
 
-	// Review is called once with all plans, if there are any, before the first one runs. If it
-	// returns false or an error, nothing is changed. It may be nil.
+	// Review is called with all plans, if there are any, before the first one runs. If it returns false or an error,
+	// none of them runs. It is called again if they are made anew: see Client.LockTimeout. It may be nil.
 	Review func(ctx context.Context, a *Application) (bool, error)
 }
 
@@ -58,37 +61,93 @@ type AppliedPlan struct {
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
 // ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
-	switch {
-	case s.CheckOnly:
-	case len(seeds) > 0:
-		_ = c.newPlace().AwaitOthers(ctx, seeds)
-	default:
-		_ = c.newPlace().AwaitOthers(ctx, machine.Targets(desired.Specs(s.File.inner.Nodes)))
+	place := c.newPlace()
+	place.Look = c.lookAtClusterOrEach
+	once := *c
+	once.LockTimeout = 0 // a single plan does not wait: the others would be out of date then
+	run := &applyRun{client: &once, spec: s, seeds: seeds, result: &Application{}}
+	_, err := repeat(ctx, place, func(t *Task) error { return run.try(ctx, t) })
+	if err != nil {
+		err = run.result.stoppedAt(run.done, err)
 	}
-	r, err := apply.Forecast(ctx, seeds, apply.Request{
+	return run.result, err
+}
+
+// applyRun is what the attempts of one Apply share.
+type applyRun struct {
+	client *Client
+	spec   ApplySpec
+	seeds  []node.PlanNode
+	result *Application
+	done   int // how many plans of the result were carried out
+}
+
+// try makes the plans that are still needed, and carries them out. t stands for the plan that has run last.
+func (r *applyRun) try(ctx context.Context, t *Task) error {
+	if err := r.awaitOthers(ctx, t.place); err != nil {
+		return err
+	}
+	forecast, err := r.client.forecastApply(ctx, r.seeds, r.spec)
+	a := newApplication(forecast)
+	if r.done == 0 {
+		r.result = a
+	} else if err == nil {
+		r.result.Plans, r.result.Warnings = slices.Concat(r.result.Plans[:r.done], a.Plans), a.Warnings
+	}
+	if err != nil || len(a.Plans) == 0 {
+		return err
+	}
+	if r.spec.Review != nil {
+		t.attempt.IsPlanned = true
+		if isApproved, err := r.spec.Review(ctx, a); err != nil || !isApproved {
+			return err
+		}
+	}
+	for i, p := range a.Plans {
+		if i > 0 {
+			r.seeds = p.forecast.Seeds // the plan before may have removed a seed
+			t.place.LookAgain(ctx, r.seeds)
+		}
+		t.attempt, err = r.client.runApplied(ctx, p, forecast.File)
+		if err != nil {
+			t.Committed = p.Committed
+			return apply.ExplainFlags(err, p.forecast.Step)
+		}
+		if !p.Done && !p.Committed { // Approve has declined it
+			break
+		}
+		r.done++
+	}
+	return nil
+}
+
+func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
+	switch {
+	case r.spec.CheckOnly:
+		return nil
+	case len(r.seeds) > 0:
+		return place.AwaitOthers(ctx, r.seeds)
+	}
+	return place.AwaitOthers(ctx, machine.Targets(desired.Specs(r.spec.File.inner.Nodes)))
+}
+
+// lookAtClusterOrEach is lookAtEach if the targets show no cluster. Another run may be creating it.
+func (c *Client) lookAtClusterOrEach(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	v, nodes, err := c.Connector.inner().Look(ctx, targets)
+	if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeNoCluster }) {
+		return v, nodes, err
+	}
+	CloseAll(nodes)
+	return c.lookAtEach(ctx, targets)
+}
+
+func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*apply.Result, error) {
+	return apply.Forecast(ctx, seeds, apply.Request{
 		File: s.File.inner, Accept: c.Accept,
 		Options:   desired.Options{Prune: s.Prune, Restart: s.Restart, KeepResources: s.KeepResources, NoOutage: s.NoOutage},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
 		Connector: c.Connector.inner(), Reading: c.startReading, Reached: c.noteReached,
 	})
-	a := newApplication(r)
-	if err != nil || len(a.Plans) == 0 {
-		return a, err
-	}
-	if s.Review != nil {
-		if isApproved, err := s.Review(ctx, a); err != nil || !isApproved {
-			return a, err
-		}
-	}
-	for i, p := range a.Plans {
-		if err := c.runApplied(ctx, p, r.File); err != nil {
-			return a, a.stoppedAt(i, apply.ExplainFlags(err, p.forecast.Step))
-		}
-		if !p.Done && !p.Committed { // Approve has declined it
-			break
-		}
-	}
-	return a, nil
 }
 
 func newApplication(r *apply.Result) *Application {
@@ -104,9 +163,9 @@ func newApplication(r *apply.Result) *Application {
 }
 
 // runApplied makes a plan again for the real cluster, and carries it out if it is still what was approved.
-func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.File) error {
+func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.File) (queue.Attempt, error) {
 	if ctx.Err() != nil {
-		return context.Cause(ctx)
+		return queue.Attempt{}, context.Cause(ctx)
 	}
 	checked := *c
 	if len(p.Plan.Stops) == 0 {
@@ -117,6 +176,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 			var ps problem.Problems
 			ps.Add(problem.CodeChanged, "", "run apply again, to see the plans for the cluster as it is now",
 				"the plan to %s is no longer the one that was shown: %s", p.What, deviation)
+			t.attempt.IsPlanned = false // nobody was asked
 			return false, ps
 		}
 		if file.Device != nil && t.View.inner().HasDevice() && t.Plan.Arbiter.Name == file.Device.Spec().Address {
@@ -128,7 +188,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	if t.Plan != nil {
 		p.Task = t
 	}
-	return err
+	return t.attempt, err
 }
 
 // callFor makes the call that the command of a plan would make.

@@ -91,6 +91,16 @@ func (p *Place) AwaitOthers(ctx context.Context, seeds []node.PlanNode) error {
 	return context.Cause(ctx)
 }
 
+// LookAgain is called between two changes of one attempt, so that the first does not count as that of another run.
+func (p *Place) LookAgain(ctx context.Context, seeds []node.PlanNode) {
+	if p.seeds, p.basis = seeds, nil; !p.isOver(ctx) {
+		v, nodes, err := p.Look(ctx, seeds)
+		if p.Close(nodes); err == nil {
+			p.basis = v
+		}
+	}
+}
+
 func (p *Place) isOver(ctx context.Context) bool {
 	return ctx.Err() != nil || !time.Now().Before(p.Deadline)
 }
