@@ -18,19 +18,21 @@ type Invitation = invite.Invitation
 // the new machine. All members must answer. p is the clusterctl that the host runs then.
 // With dryRun it only checks whether the members could do it.
 func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *Program, dryRun bool) (line string, err error) {
-	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
-	if err != nil {
-		return "", err
-	}
-	defer CloseAll(nodes)
+	_, err = c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+		line, err = c.invite(ctx, t, nodes, inv, p, dryRun)
+		return err
+	})
+	return line, err
+}
+
+func (c *Client) invite(ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *Program, dryRun bool) (string, error) {
 	logins, err := invite.ReadLogins(ctx, t.View.inner(), nodes)
 	inv.ID, inv.Cluster, inv.Host = strings.ToLower(rand.Text()[:10]), t.View.Conf.Config().Totem.ClusterName, logins.Host()
 	if err != nil || dryRun {
 		return "", err
 	}
 	end := c.start("prepare " + problem.AndList(t.View.inner().Names()))
-	line, err = invite.Begin(ctx, inv, logins, nodes, p)
+	line, err := invite.Begin(ctx, inv, logins, nodes, p)
 	end(err)
 	if err != nil {
 		return "", node.JoinErrors(err, c.endInvitation(context.WithoutCancel(ctx), inv, t.View))

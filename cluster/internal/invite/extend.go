@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -15,23 +16,29 @@ import (
 // Extend lets the hosts of the open invitations log in to members that have just joined. Their lines would not work
 // otherwise. v is the cluster before that. It leaves out the invitation with the id spent.
 func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string]node.Node, spent string) error {
-	var ps problem.Problems
-	for _, host := range v.Nodes {
-		if host.Facts == nil || !host.Facts.HostsInvitations {
-			continue
+	// v may be older than an invitation, since making one takes no lock. So the members are asked again.
+	open, errs := make([][]Invitation, len(v.Nodes)), make([]error, len(v.Nodes))
+	var wg sync.WaitGroup
+	for i, host := range v.Nodes {
+		if host.Facts != nil && host.Facts.PVE == nil && !slices.Contains(joined, host.Name) {
+			wg.Go(func() { open[i], errs[i] = List(ctx, map[string]node.Node{host.Name: nodes[host.Name]}, "") })
 		}
-		if err := extendFrom(ctx, host, joined, nodes, spent); err != nil {
+	}
+	wg.Wait()
+	var ps problem.Problems
+	for i, host := range v.Nodes {
+		err := errs[i]
+		if others := slices.DeleteFunc(open[i], func(i Invitation) bool { return i.ID == spent }); len(others) > 0 {
+			err = extendFrom(ctx, host, others, joined, nodes)
+		}
+		if err != nil && (host.Facts.HostsInvitations || !errors.Is(err, errNoShell)) {
 			ps.Add(problem.CodeLogin, host.Name, "make new lines: "+problem.ToolCommand("invite"), "its open invitations may no longer work: %v", err)
 		}
 	}
 	return ps.Err()
 }
 
-func extendFrom(ctx context.Context, host view.Node, joined []string, nodes map[string]node.Node, spent string) error {
-	open, err := List(ctx, map[string]node.Node{host.Name: nodes[host.Name]}, "")
-	if open = slices.DeleteFunc(open, func(i Invitation) bool { return i.ID == spent }); len(open) == 0 {
-		return err
-	}
+func extendFrom(ctx context.Context, host view.Node, open []Invitation, joined []string, nodes map[string]node.Node) error {
 	now, err := nodes[host.Name].Facts(ctx, nil) // the addresses come from a member, and not from the new machine
 	if err != nil || now.Conf.File == nil {
 		return cmp.Or(err, errors.New("its corosync.conf cannot be read"))
