@@ -182,12 +182,13 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	return err
 }
 
-func (c *Client) approve(ctx context.Context, t *Task) (bool, error) {
+func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {
 	t.attempt.IsPlanned = true
 	if c.Approve == nil {
 		return true, nil
 	}
-	return c.Approve(ctx, t)
+	t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
+	return isApproved, err
 }
 
 // execute carries out the plan of a task.

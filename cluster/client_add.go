@@ -33,7 +33,9 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 	}
 	typed := slices.Clone(s.Nodes)
 	place := c.newPlace()
+	self := c.executor()
 	place.Leads = true
+	place.Who = node.Holder{Command: "clusterctl add " + strings.Join(machine.NodeNames(s.Nodes), " "), User: self.User, Host: self.Host}
 	t, err := c.tryInTurn(ctx, place, seeds, func(t *Task, nodes map[string]node.Node) error {
 		if early == nil {
 			copy(s.Nodes, typed) // an earlier attempt may have renamed them
@@ -76,7 +78,9 @@ func (c *Client) addMachines(
 ) error {
 	end := c.start("connect to " + strings.Join(machine.NodeNames(s.Nodes), ", "))
 	key, keyErr := planner.SharedKey(ctx, t.View.inner(), nodes)
-	m, err := newMachines()
+	var m connect.Machines
+	var err error
+	t.place.Briefly(func() { m, err = newMachines() })
 	defer func() { CloseAll(m.Nodes) }()
 	if err = cmp.Or(err, keyErr); err != nil {
 		end(err)

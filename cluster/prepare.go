@@ -180,6 +180,9 @@ func (c *Client) carryOutPrepared(
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err
 	}
+	if p.Installs() {
+		t.place.Leave()
+	}
 	command := t.Plan.Command
 	if err := c.runChange(func() error { return p.Run(ctx, c.executor(), command+" (preparation only)") }); err != nil {
 		return err

@@ -1,5 +1,6 @@
 # Waits a moment for other runs of clusterctl, and prints "free" if none is left. Else it prints who holds the node's lock,
 # if anybody does. With the argument "lead", free also means that this shell is the head of the queue, as long as it lives.
+# The second argument then says who that is, as for lock.sh. It is printed to those who wait behind it.
 await_others() {
   local journal=/var/lib/clusterctl
   if [ -e "$journal/lock" ] && ! flock -s -w 1 "$journal/lock" true; then
@@ -10,7 +11,11 @@ await_others() {
     (umask 077 && mkdir -p "$journal") || return
     : 8<"$journal" || return # if exec failed to open it, the shell might exit
     exec 8<"$journal"
-    flock -w 1 8 || return 0
+    if ! flock -w 1 8; then
+      cat "$journal/head" 2>/dev/null
+      return 0
+    fi
+    (umask 077 && TZ=UTC0 printf '%s,"since":"%(%FT%TZ)T"}\n' "$2" -1 >"$journal/head")
   fi
   echo free
 }
@@ -18,5 +23,5 @@ await_others() {
 if [ "$1" = unlock ]; then
   exec 9<&- # see lock.sh
 else
-  await_others "$1"
+  await_others "$@"
 fi

@@ -160,6 +160,11 @@ func (p *Preparation) IsNeeded() bool { return len(p.plan.Steps) > 0 }
 // Nodes returns the names of the machines that it changes.
 func (p *Preparation) Nodes() []string { return p.plan.ChangedNodes() }
 
+// Installs reports whether it runs a package manager, which can take minutes.
+func (p *Preparation) Installs() bool {
+	return slices.ContainsFunc(p.plan.Steps, func(s node.Step) bool { return op.TraitsOf(s.Do.Ops...).Has(op.RunsPackageManager) })
+}
+
 // ShowIn returns a copy of plan that begins with the steps and warnings of the preparation. It
 // is for approval and --dry-run: these steps have no operations.
 func (p *Preparation) ShowIn(plan *node.Plan) *node.Plan {

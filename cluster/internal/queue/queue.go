@@ -10,6 +10,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/cluster/internal/view"
@@ -25,16 +26,18 @@ import (
 type Place struct {
 	Deadline time.Time
 	// Leads makes runs that come at the same time plan one after the other. Without it, all but one would plan in vain.
-	// It is not for a run that may stop to ask a question.
+	// Whatever may stop to ask a question must then be called through Briefly.
 	Leads bool
+	Who   node.Holder // what others are told while this run is the head
 	Look  func(context.Context, []node.PlanNode) (*view.View, map[string]node.Node, error)
 	Close func(map[string]node.Node)
 	Tell  func(text string)
 
-	head  node.Node // the connection that makes this run the head of the queue
-	told  string
-	seeds []node.PlanNode
-	basis *view.View // what the seeds showed when the attempt began; nil: nothing
+	head    node.Node // the connection that makes this run the head of the queue
+	isAside bool      // it was slow, and does not lead again in this attempt
+	told    string
+	seeds   []node.PlanNode
+	basis   *view.View // what the seeds showed when the attempt began; nil: nothing
 }
 
 // Attempt is how far an attempt at a change has come.
@@ -52,12 +55,12 @@ type Attempt struct {
 // AwaitTurn reads the cluster when no other run works on it, or when the deadline has come. An interrupted or paused
 // operation holds no lock, so nothing waits for it. The caller closes the nodes, and calls Leave.
 func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	p.seeds, p.basis = seeds, nil
+	p.seeds, p.basis, p.isAside = seeds, nil, false
 	var members []node.PlanNode
 	for {
-		v, nodes, err := p.Look(ctx, seeds)
+		v, nodes, err := p.look(ctx, seeds)
 		if err != nil && members != nil && !p.isOver(ctx) { // the other run may be rebooting the seed
-			v, nodes, _ = p.Look(ctx, members) // err says enough
+			v, nodes, _ = p.look(ctx, members) // err says enough
 		}
 		n := p.findObstacle(v, nodes)
 		if n == nil || p.isOver(ctx) || err != nil && n.Facts.Holder == nil {
@@ -76,7 +79,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 		delete(nodes, n.Name)
 		p.Close(nodes)
 		p.Leave()
-		if p.waitOn(ctx, kept, n.Facts.Holder, p.Leads && n == oldestMember(v)); ctx.Err() != nil {
+		if p.waitOn(ctx, kept, n.Facts.Holder, p.Leads && !p.isAside && n == oldestMember(v)); ctx.Err() != nil {
 			return nil, nil, context.Cause(ctx)
 		}
 	}
@@ -101,6 +104,12 @@ func (p *Place) LookAgain(ctx context.Context, seeds []node.PlanNode) {
 	}
 }
 
+// look may ask about the host key of a member that has just joined.
+func (p *Place) look(ctx context.Context, seeds []node.PlanNode) (v *view.View, nodes map[string]node.Node, err error) {
+	p.Briefly(func() { v, nodes, err = p.Look(ctx, seeds) })
+	return v, nodes, err
+}
+
 func (p *Place) isOver(ctx context.Context) bool {
 	return ctx.Err() != nil || !time.Now().Before(p.Deadline)
 }
@@ -122,7 +131,7 @@ func (p *Place) findObstacle(v *view.View, nodes map[string]node.Node) *view.Nod
 	}
 	oldest := oldestMember(v)
 	held := slices.IndexFunc(v.Nodes, func(n view.Node) bool { return n.Facts != nil && n.Facts.Holder != nil && nodes[n.Name] != nil })
-	switch mustLead := p.Leads && p.head == nil && oldest != nil && nodes[oldest.Name] != nil; {
+	switch mustLead := p.Leads && !p.isAside && p.head == nil && oldest != nil && nodes[oldest.Name] != nil; {
 	case mustLead && (held < 0 || oldest.Facts.Holder != nil):
 		return oldest
 	case held >= 0:
@@ -139,7 +148,7 @@ func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, le
 		p.tell(holder.String())
 	}
 	for !p.isOver(ctx) {
-		out, err := ask(ctx, n, leads)
+		out, err := p.ask(ctx, n, leads)
 		if err != nil {
 			p.Leads = p.Leads && node.LostConnection(err) // a login that is not root, say: the plan will name that
 			pause(ctx)
@@ -160,16 +169,20 @@ func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, le
 	_ = n.Close()
 }
 
-func ask(ctx context.Context, n node.Node, leads bool) ([]byte, error) {
+func (p *Place) ask(ctx context.Context, n node.Node, leads bool) ([]byte, error) {
 	shell, ok := n.(remote.Shell)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	mode := "follow"
+	args := []string{"follow"}
 	if leads {
-		mode = "lead"
+		who, err := json.Marshal(map[string]string{"command": p.Who.Command, "user": p.Who.User, "host": p.Who.Host})
+		if err != nil {
+			return nil, err
+		}
+		args = []string{"lead", strings.TrimSuffix(string(who), "}")}
 	}
-	return shell.RunScript(ctx, ssh.Command{Script: queueScript, Args: []string{mode}, InShell: true})
+	return shell.RunScript(ctx, ssh.Command{Script: queueScript, Args: args, InShell: true})
 }
 
 // Unlock releases the lock of a node whose connection stays open for the next attempt. That attempt reports a failure.
@@ -193,9 +206,27 @@ func pause(ctx context.Context) {
 	}
 }
 
-// Leave lets the next run go ahead.
+// patience is how long the head may keep others waiting with one call of Briefly.
+const patience = 3 * time.Second
+
+// Briefly calls f, which may ask a person or dial a machine that is off. If that takes long, the next run goes ahead.
+// To leave in any case would make all others plan in vain, although most calls ask nobody. p may be nil.
+func (p *Place) Briefly(f func()) {
+	if p == nil || p.head == nil {
+		f()
+		return
+	}
+	head := p.head
+	timer := time.AfterFunc(patience, func() { _ = head.Close() })
+	f()
+	if !timer.Stop() {
+		p.head, p.isAside = nil, true
+	}
+}
+
+// Leave lets the next run go ahead. p may be nil.
 func (p *Place) Leave() {
-	if p.head != nil {
+	if p != nil && p.head != nil {
 		_ = p.head.Close()
 		p.head = nil
 	}
@@ -230,7 +261,7 @@ func (p *Place) wasDisturbed(ctx context.Context, own []string) bool {
 	if p.basis == nil {
 		return false
 	}
-	now, nodes, err := p.Look(ctx, p.seeds)
+	now, nodes, err := p.look(ctx, p.seeds)
 	p.Close(nodes)
 	return err == nil && slices.ContainsFunc(now.Nodes, func(n view.Node) bool {
 		was := p.basis.Node(n.Name)
