@@ -50,6 +50,16 @@ func (w *bareWorld) has(machine, words string) bool {
 	return slices.ContainsFunc(w.done[machine], func(c string) bool { return strings.Contains(c, words) })
 }
 
+// isOpen reports whether corosync's ports were opened on the machine, and not closed since.
+func (w *bareWorld) isOpen(machine string) (isOpen bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, command := range w.done[machine] {
+		isOpen = command == ufwOpen || isOpen && command != ufwClose
+	}
+	return isOpen
+}
+
 func (n *bareNode) Equipment(_ context.Context, packages []string) (*node.Equipment, error) {
 	out := nodetest.Section("os", 0, cmp.Or(n.w.os[n.Name()], "ID=debian\nVERSION_ID=12\n")) + nodetest.Section("extension", 1, "") + nodetest.Section("synchronized", 0, "yes") + nodetest.Section("ufw", 0, "Status: active")
 	for _, p := range packages {
@@ -59,7 +69,7 @@ func (n *bareNode) Equipment(_ context.Context, packages []string) (*node.Equipm
 		}
 		out += nodetest.Section("program:"+p, status, "")
 	}
-	if n.w.has(n.Name(), ufwOpen) {
+	if n.w.isOpen(n.Name()) {
 		out += nodetest.Section("ufwrules", 0, "ufw allow from 10.0.0.0/24 to any port 5404:5412 proto udp")
 	}
 	return node.ParseEquipment([]byte(out + nodetest.Section("end", 0, "")))

@@ -128,6 +128,7 @@ func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 		paste(),
 		s.startWaiting("add n3", "conf", "set", "totem.token", "4000", "--lock-timeout", "2m"),
 		s.startWaiting("add n3", "conf", "set", "logging.timestamp", "hires", "--lock-timeout", "2m"),
+		s.startWaiting("add n3", "-H", "n2", "invite", "--lock-timeout", "2m"),
 	}
 	s.on("n3", "touch /run/go")
 	try(s, first.Wait())
