@@ -59,7 +59,8 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		if err := c.addMachines(ctx, t, wanted, nodes, newMachines); err != nil || !t.Done {
 			return err
 		}
-		for _, p := range asWarnings(invite.Extend(ctx, t.View.inner(), machine.NodeNames(wanted.Nodes), nodes, invitation)) {
+		expectsOthers := c.LockTimeout > 0
+		for _, p := range asWarnings(invite.Extend(ctx, t.View.inner(), machine.NodeNames(wanted.Nodes), nodes, invitation, expectsOthers)) {
 			c.warn(p)
 		}
 		return nil

@@ -25,7 +25,9 @@ func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitat
 	return line, err
 }
 
-func (c *Client) invite(ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *Program, dryRun bool) (string, error) {
+func (c *Client) invite(
+	ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *Program, dryRun bool,
+) (string, error) {
 	logins, err := invite.ReadLogins(ctx, t.View.inner(), nodes)
 	inv.ID, inv.Cluster, inv.Host = strings.ToLower(rand.Text()[:10]), t.View.Conf.Config().Totem.ClusterName, logins.Host()
 	if err != nil || dryRun {

@@ -15,12 +15,14 @@ import (
 
 // Extend lets the hosts of the open invitations log in to members that have just joined. Their lines would not work
 // otherwise. v is the cluster before that. It leaves out the invitation with the id spent.
-func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string]node.Node, spent string) error {
-	// v may be older than an invitation, since making one takes no lock. So the members are asked again.
+//
+// v may be older than an invitation, since making one takes no lock. So with asksAll, it does not rely on v for who has any.
+// That costs a round trip on each member.
+func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string]node.Node, spent string, asksAll bool) error {
 	open, errs := make([][]Invitation, len(v.Nodes)), make([]error, len(v.Nodes))
 	var wg sync.WaitGroup
 	for i, host := range v.Nodes {
-		if host.Facts != nil && host.Facts.PVE == nil && !slices.Contains(joined, host.Name) {
+		if host.Facts != nil && (host.Facts.HostsInvitations || asksAll && host.Facts.PVE == nil) && !slices.Contains(joined, host.Name) {
 			wg.Go(func() { open[i], errs[i] = List(ctx, map[string]node.Node{host.Name: nodes[host.Name]}, "") })
 		}
 	}

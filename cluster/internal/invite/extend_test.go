@@ -34,7 +34,7 @@ func TestAnInvitationThatIsNewerThanTheViewIsExtended(t *testing.T) {
 	host := &member{answers: map[string]string{"list": `{"id":"new","host":"n1"}`, "extend": "ssh-ed25519 AAAA\n"}}
 	joined := &member{answers: map[string]string{"login": "22\nssh-ed25519 BBBB\n"}}
 	v := &view.View{Nodes: []view.Node{{Name: "n1", Facts: &node.Facts{}}, {Name: "n2", Facts: &node.Facts{}}}} // n2 returns
-	err := invite.Extend(t.Context(), v, []string{"n2"}, map[string]node.Node{"n1": host, "n2": joined}, "")
+	err := invite.Extend(t.Context(), v, []string{"n2"}, map[string]node.Node{"n1": host, "n2": joined}, "", true)
 	if err != nil || !slices.Equal(host.called, []string{"list", "extend"}) || !slices.Equal(joined.called, []string{"login", "admit"}) {
 		t.Errorf("n1 ran %q, and n2 %q: %v", host.called, joined.called, err)
 	}
