@@ -103,7 +103,8 @@ func TestARunDoesNotTakeItsOwnPreparationForAnotherRun(t *testing.T) {
 		c.LockTimeout = time.Minute
 		w.fail = func(machine, command string) error {
 			if command == aptInstall && machine == "n2" { // the second plan refuses this
-				w.Machine(machine).SetFile(cluster.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\nnodelist {\n\tnode {\n\t\tring0_addr: 10.0.0.2\n\t\tnodeid: 1\n\t}\n}\n")
+				w.Machine(machine).SetFile(cluster.ConfPath, "totem {\n\tversion: 2\n\tcluster_name: old\n}\n"+
+					"nodelist {\n\tnode {\n\t\tring0_addr: 10.0.0.2\n\t\tnodeid: 1\n\t}\n}\n")
 			}
 			return nil
 		}
@@ -281,6 +282,27 @@ func TestRestoreWaits(t *testing.T) {
 	})
 }
 
+func TestAddDeviceWithPreparationTriesAgain(t *testing.T) {
+	w, c := bareCluster(t)
+	other, logins, connect := *c, 0, c.Connector.Connect
+	c.LockTimeout = time.Minute
+	c.Connector = &cluster.Connector{Connect: func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+		if p.Name != "q1" {
+			return connect(ctx, p)
+		}
+		if logins++; logins == 1 {
+			if _, err := other.Add(ctx, fromN1, addSpec("n3"), false); err != nil {
+				t.Error(err)
+			}
+		}
+		return nil, errors.ErrUnsupported
+	}}
+	_, err := c.AddDevice(t.Context(), fromN1, cluster.DeviceSpec{Host: node.PlanNode{Name: "q1", Addresses: []string{"q1"}}})
+	if logins != 2 || err == nil || !w.Machine("n3").Active("corosync") {
+		t.Errorf("%d attempts: %v", logins, err)
+	}
+}
+
 func TestFixWaitsWheneverItMeetsAnotherRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, c := runningCluster(t)
@@ -325,12 +347,13 @@ func TestApplyPlansAnewWhenItsTurnComes(t *testing.T) {
 		other := *c
 		c.LockTimeout = time.Minute
 		var reviewed []int
-		a, err := c.Apply(t.Context(), fromN1, cluster.ApplySpec{File: file, Review: func(ctx context.Context, a *cluster.Application) (_ bool, err error) {
+		review := func(ctx context.Context, a *cluster.Application) (_ bool, err error) {
 			if reviewed = append(reviewed, len(a.Plans)); len(reviewed) == 1 {
 				_, err = other.Add(ctx, fromN1, addSpec("n4"), false)
 			}
 			return true, err
-		}})
+		}
+		a, err := c.Apply(t.Context(), fromN1, cluster.ApplySpec{File: file, Review: review})
 		if err != nil || !slices.Equal(reviewed, []int{2, 1}) || len(a.Plans) != 1 {
 			t.Errorf("reviews of %v plans, %d in the result: %v", reviewed, len(a.Plans), err)
 		}
