@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // Add adds nodes to the cluster that the seeds belong to. The nodes of the request
@@ -35,7 +36,8 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 	place := c.newPlace()
 	self := c.executor()
 	place.Leads = true
-	place.Who = node.Holder{Command: "clusterctl add " + strings.Join(machine.NodeNames(s.Nodes), " "), User: self.User, Host: self.Host}
+	command := problem.Command{Args: append([]string{"add"}, machine.NodeNames(s.Nodes)...)}
+	place.Who = node.Holder{Command: command.String(), User: self.User, Host: self.Host}
 	t, err := c.tryInTurn(ctx, place, seeds, func(t *Task, nodes map[string]node.Node) error {
 		if early == nil {
 			copy(s.Nodes, typed) // an earlier attempt may have renamed them
