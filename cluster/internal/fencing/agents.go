@@ -61,6 +61,12 @@ func familyOf(agent string) family {
 	return family{}
 }
 
+// IsOnlyAnAid reports whether an agent switches nothing off, and only helps another one in the same fencing topology.
+func IsOnlyAnAid(agent string) bool {
+	kind := familyOf(agent).kind
+	return kind == crashDump || kind == heuristic
+}
+
 // isQuick reports whether the device speaks IPMI or SNMP. These answer at once or never.
 func (f family) isQuick() bool { return f.tool == ipmitool || f.tool == "snmpset" }
 

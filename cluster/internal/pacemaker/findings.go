@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/internal/fencing"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -102,9 +103,11 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 		"fencing (STONITH) is enabled, but there is no working fence device: after a node failure no resource is recovered")
 }
 
-// hasFenceDevice reports whether some fence device is neither disabled nor down.
+// hasFenceDevice reports whether some device that can fence is neither disabled nor down.
 func hasFenceDevice(s *crm.State) bool {
-	return slices.ContainsFunc(s.Resources, func(r crm.Resource) bool { return r.IsFenceDevice() && !r.Disabled && !isDown(s, r) })
+	return slices.ContainsFunc(s.Resources, func(r crm.Resource) bool {
+		return r.IsFenceDevice() && !fencing.IsOnlyAnAid(strings.TrimPrefix(r.Agent, "stonith:")) && !r.Disabled && !isDown(s, r)
+	})
 }
 
 // isDown reports whether a resource has failed, and has not recovered on any node.

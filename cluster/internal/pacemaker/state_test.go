@@ -188,6 +188,7 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 		{"recovered", failure, ""},
 		{"not recovered", func(f *cluster.Facts) { failure(f); f.Pacemaker.Resources[0].Nodes = nil }, problem.CodeResource},
 		{"no device", noDevice, problem.CodeCannotFence},
+		{"only kdump", func(f *cluster.Facts) { f.Pacemaker.Resources[1].Agent = "stonith:fence_kdump" }, problem.CodeCannotFence},
 		{"not joined", func(f *cluster.Facts) { f.Pacemaker.Nodes[1].Online = false }, problem.CodePacemaker},
 		{"a former node", knows("4", "member"), problem.CodePacemaker},
 		{"a former node without fencing", func(f *cluster.Facts) { knows("4", "member")(f); f.Pacemaker.Fencing = false }, ""},
