@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -220,8 +221,10 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 	if _, err := cluster.PlanConf(spec(base), seen); err != nil {
 		return err
 	}
-	d, agreed, err := a.editUntilUsable(ctx, base, func(text []byte) review {
+	hideKey, restoreKey := inlineKeyReplacers(seen.Conf)
+	d, agreed, err := a.editUntilUsable(ctx, []byte(hideKey.Replace(string(base))), func(draft []byte) review {
 		var v review
+		text := []byte(restoreKey.Replace(string(draft)))
 		wanted, _ := corosyncconf.Parse(name, text) // the findings include its errors
 		if v.problems, v.warnings = newFindings(name, true, seen.Conf, wanted, seen.Target(), false); len(v.problems) > 0 {
 			return v
@@ -252,7 +255,7 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 	}
 	text := base
 	if d != nil {
-		text = d.Text
+		text = []byte(restoreKey.Replace(string(d.Text)))
 	}
 	replace := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
 		return c.ReplaceConf(ctx, seeds, base, spec(text))
@@ -267,4 +270,16 @@ func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
 		d.Remove()
 	}
 	return err
+}
+
+// inlineKeyReplacers keep totem.key out of a draft, which is a file on the admin's disk.
+func inlineKeyReplacers(conf *corosyncconf.File) (hide, restore *strings.Replacer) {
+	var hidden, restored []string
+	for i, totem := range conf.Root().Sections("totem") {
+		if key, _ := totem.Get("key"); key != "" {
+			placeholder := fmt.Sprintf("(key-%d-stays-on-the-nodes)", i+1)
+			hidden, restored = append(hidden, key, placeholder), append(restored, placeholder, key)
+		}
+	}
+	return strings.NewReplacer(hidden...), strings.NewReplacer(restored...)
 }
