@@ -64,7 +64,7 @@ only while the arbiter is up.`,
 				return usageText("%q names no host: write it as [user@]host[:port]", list[0])
 			}
 			s.Host = node.PlanNode{Name: host, Addresses: []string{list[0]}}
-			s.Address = cmp.Or(s.Address, host)
+			s.Address, s.IsTLSSet = cmp.Or(s.Address, host), c.Flags().Changed("tls")
 			if err := s.Check(); err != nil {
 				return err
 			}

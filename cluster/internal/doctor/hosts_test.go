@@ -220,6 +220,10 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 			if err != nil || len(p.Steps) != 2 || !slices.Equal(p.Steps[0].Do.Nodes, []string{"n1", "n2"}) {
 				t.Errorf("the command does not renew the certificates and restart the daemons: %v, %+v", err, p)
 			}
+			spec.TLS, spec.IsTLSSet = "off", true
+			if _, err := cluster.PlanDevice(spec, v, tt.arbiter, seen); err == nil || !strings.Contains(err.Error(), "TLS mode") {
+				t.Errorf("with another TLS mode: %v", err)
+			}
 		})
 	}
 }

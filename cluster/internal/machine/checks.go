@@ -44,7 +44,7 @@ func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
 func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 	for _, path := range slices.Sorted(maps.Keys(f.FreeKB)) {
 		if free := f.FreeKB[path]; free < least {
-			ps.Add(problem.CodeDiskFull, name, "make room", "%s has only %d KiB left", path, free)
+			ps.Add(problem.CodeDiskFull, name, fmt.Sprintf("free at least %d MiB there", least/1024), "%s has only %d KiB left", path, free)
 		}
 	}
 }

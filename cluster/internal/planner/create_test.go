@@ -303,7 +303,7 @@ func TestCreateRefuses(t *testing.T) {
 		{"no systemd", spec, edit(2, func(f *cluster.Facts) { f.Systemd = false }),
 			cluster.CodeNoSystemd, "n2: the machine is not run by systemd; use a machine that is run by systemd"},
 		{"a full disk", spec, edit(2, func(f *cluster.Facts) { f.FreeKB["/etc"] = 12 }),
-			cluster.CodeDiskFull, "n2: /etc has only 12 KiB left; make room"},
+			cluster.CodeDiskFull, "n2: /etc has only 12 KiB left; free at least 4 MiB there"},
 		{"Proxmox VE beside others", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true} }),
 			cluster.CodeLayout, "n2 is Proxmox VE, n1 and n3 are not; make a cluster of one kind"},
 		{"pmxcfs that does not run", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{} }),
@@ -390,6 +390,9 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 		{"another id", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes[0].ID = 7 }, false, "n1: its node id is 1, not 7"},
 		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false, "n1: its links are"},
 		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false, "the transport is knet, not udpu"},
+		{"another link mode", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.LinkMode = "active" }, false, "the link mode is passive, not active"},
+		{"two_node", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.TwoNode = "yes" }, false, "two_node is not as"},
+		{"another priority", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Priorities = map[int]int{1: 9} }, false, "link 1 is 1, not 9"},
 		{"one node more than asked", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes = s.Nodes[:2] }, false, "n3: it is in the cluster, and was not named"},
 		{"not running", func(_ *cluster.CreateSpec, f []*cluster.Facts) { f[2].Runtime = nil }, false, "n3: it is not up and quorate"},
 	}

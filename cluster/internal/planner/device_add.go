@@ -24,6 +24,7 @@ type DeviceSpec struct {
 	TLS       string        // required, on or off
 	Force     bool          // also where the cluster gains nothing by it
 	IfMissing bool          // a device that is there as asked is fine; what nodes lack for it is added
+	IsTLSSet  bool          // with IfMissing, the device must have this TLS mode too
 }
 
 // Check refuses what no cluster can have. It asks no node.
@@ -93,7 +94,11 @@ func (s DeviceSpec) untestedAddress(v *view.View, arbiter *node.Arbiter) string 
 func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember) (*node.Plan, error) {
 	var ps problem.Problems
 	d := v.Conf.Config().Quorum.Device
-	for _, is := range [][3]string{{"address", d.Host, s.Address}, {"algorithm", d.Algorithm, s.Algorithm}} {
+	compared := [][3]string{{"address", d.Host, s.Address}, {"algorithm", d.Algorithm, s.Algorithm}}
+	if s.IsTLSSet {
+		compared = append(compared, [3]string{"TLS mode", d.TLS, s.TLS})
+	}
+	for _, is := range compared {
 		if is[1] != is[2] {
 			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
 				"the %s of its quorum device is %s, not %s", is[0], is[1], is[2])

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -81,6 +82,27 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 		}
 	}
 	s.checkSameTotem(ps, have.Totem)
+	s.checkSameChoices(ps, have)
+}
+
+// checkSameChoices compares the settings that count only if the request has another value than the default.
+func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Config) {
+	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
+	if cmp.Or(s.LinkMode, "passive") != "passive" && have.Totem.LinkMode != s.LinkMode {
+		differs("the link mode is %s, not %s", have.Totem.LinkMode, s.LinkMode)
+	}
+	if s.TwoNode == "yes" && !have.Quorum.TwoNode || s.TwoNode == "no" && have.Quorum.TwoNode {
+		differs("two_node is not as --two-node %s asks", s.TwoNode)
+	}
+	priorities := map[int]int{}
+	for _, i := range have.Interfaces {
+		priorities[i.Number] = i.Priority
+	}
+	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
+		if is, want := max(priorities[link], 1), max(s.Priorities[link], 1); is != want {
+			differs("the priority of link %d is %d, not %d", link, is, want)
+		}
+	}
 }
 
 // checkSameTotem refuses a request for other settings than the cluster has.
