@@ -143,6 +143,19 @@ func (ms Machines) planFor(conf corosyncconf.Config) (*Preparation, error) {
 // packages. These are the figures of Debian 12.
 const corosyncSize = 64 * 1024
 
+// checkHasNoCluster refuses to install corosync or Pacemaker where their packages would start them in a cluster.
+func (m *bareMachine) checkHasNoCluster(ps *problem.Problems) {
+	switch name := m.facts.Node; {
+	case !m.facts.Conf.IsOfCluster():
+	case m.facts.Runtime != nil:
+		ps.Add(problem.CodeOtherCluster, name, "install pacemaker there yourself, or first remove the node from that cluster",
+			"corosync runs there in a cluster, which pacemaker would join when it is installed")
+	default:
+		ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"),
+			"it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
+	}
+}
+
 // checkFit refuses a machine that cannot be prepared, and warns of what prepare does not change.
 func (m *bareMachine) checkFit(ps *problem.Problems) {
 	name, e := m.facts.Node, m.equipment
@@ -155,10 +168,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 			if lacksPacemaker {
 				room = pacemakerSize
 			}
-			if m.facts.Conf.IsOfCluster() {
-				ps.Add(problem.CodeOtherCluster, name, "rename it there: "+ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"),
-					"it still has the %s of an earlier cluster, with which corosync would start when it is installed", node.ConfPath)
-			}
+			m.checkHasNoCluster(ps)
 		}
 		machine.CheckRoom(ps, m.facts, name, room)
 		if e.Distribution == nil {
