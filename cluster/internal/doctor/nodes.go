@@ -37,7 +37,7 @@ func (d *diagnosis) findHeldNodes() {
 		}) {
 			continue
 		}
-		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds",
+		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds, or when its step has ended",
 			"another clusterctl holds it").
 			addEvidence(n.Facts.Holder.String()).asWarning()
 	}
