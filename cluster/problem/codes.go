@@ -242,7 +242,7 @@ func CodeTable() []CodeInfo {
 		{CodeNameTaken, Refused, "a cluster name that stands for another cluster in this account"},
 		{CodeDifferent, Refused, "the cluster exists already and is not as asked"},
 		{CodeOtherCluster, Refused, "a node that carries the configuration of another cluster"},
-		{CodeLiveMember, Refused, "a node that is running as a member of another cluster"},
+		{CodeLiveMember, Refused, "a node that is still a running member, of this cluster or another"},
 		{CodeLeftToDo, Refused, "something is left that only the admin can do, such as pcs host auth for a new node"},
 		{CodeBadBackup, Refused, "a backup that is damaged, truncated, too large or not of clusterctl, or that cannot be decrypted"},
 		{CodeAfterRestore, Finding, "what restore leaves to the admin, such as starting resources and guests"},
