@@ -85,10 +85,10 @@ func (g Guest) Describe(comesBack bool) string {
 	return name + " is shut down"
 }
 
-// NoWayBackError names guests that must not migrate back to their node. The others still do.
-type NoWayBackError struct {
+// UnsafeReturnError names guests that must not migrate back to their node. The others still do.
+type UnsafeReturnError struct {
 	Guests []string
 	Err    error
 }
 
-func (e *NoWayBackError) Error() string { return e.Err.Error() }
+func (e *UnsafeReturnError) Error() string { return e.Err.Error() }

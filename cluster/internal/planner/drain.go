@@ -32,7 +32,7 @@ func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error
 func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	p, stop := beginDrain(&ps, s, v, downtime.Undrain, "undrain")
-	pve.CheckWayBack(&ps, v, stop.Nodes, nil)
+	pve.CheckReturnsOfHA(&ps, v, stop.Nodes, nil)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 // checkReturnOfGuests is for a start, which ends any drain that the admin has not asked for.
 func checkReturnOfGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	if n.Facts.IsDrained && !n.Facts.IsDrainedByHand {
-		pve.CheckWayBack(ps, v, []string{n.Name}, nil)
+		pve.CheckReturnsOfHA(ps, v, []string{n.Name}, nil)
 	}
 }
 

@@ -50,9 +50,9 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 		"HA may move %s to %s, where it has no replica; that can break its replication", g.ID, problem.OrList(without))
 }
 
-// CheckWayBack refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
+// CheckReturnsOfHA refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
 // if the job was created after the drain. With an inventory, it also compares the processors.
-func CheckWayBack(ps *problem.Problems, v *view.View, nodes []string, inventory Inventory) {
+func CheckReturnsOfHA(ps *problem.Problems, v *view.View, nodes []string, inventory Inventory) {
 	if !v.IsQuorate() { // no job can be changed, and the nodes are needed
 		return
 	}

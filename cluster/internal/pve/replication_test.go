@@ -29,7 +29,7 @@ func TestHAMustNotReturnAGuestToANodeWithoutItsReplica(t *testing.T) {
 	const away = `{"node_status":{"n1":"maintenance"},"service_status":{"vm:1":{"node":"n2","state":"started","maintenance_node":"n1"}}}`
 	for job, want := range map[string]int{"target n1": 0, "target n3": 1, "target n3\n\tdisable 1": 0} {
 		var ps problem.Problems
-		CheckWayBack(&ps, siteOf(t, texts{managerStatusFile: away, "replication.cfg": "local: 1-0\n\t" + job}, nil, nil, nil).v, []string{"n1"}, nil)
+		CheckReturnsOfHA(&ps, siteOf(t, texts{managerStatusFile: away, "replication.cfg": "local: 1-0\n\t" + job}, nil, nil, nil).v, []string{"n1"}, nil)
 		if len(ps) != want {
 			t.Errorf("%q: got %v", job, ps)
 		}
@@ -39,7 +39,7 @@ func TestHAMustNotReturnAGuestToANodeWithoutItsReplica(t *testing.T) {
 func TestAPriorityAlsoDrawsAGuestBack(t *testing.T) {
 	for nodes, want := range map[string]int{"n1:2,n2": 1, "n1,n2": 0} {
 		var ps problem.Problems
-		CheckWayBack(&ps, siteOf(t, texts{
+		CheckReturnsOfHA(&ps, siteOf(t, texts{
 			managerStatusFile: strings.Replace(twoHAGuests, "online", "maintenance", 1), "replication.cfg": "local: 2-0\n\ttarget n3",
 			haRulesFile: "node-affinity: a\n\tresources vm:2\n\tnodes " + nodes,
 		}, nil, nil, nil).v, []string{"n1"}, nil)

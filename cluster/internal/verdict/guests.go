@@ -90,16 +90,16 @@ func (j *judge) howToMigrate(name string) string {
 	return "to keep them running, migrate them first: " + problem.ToolCommand("drain", name)
 }
 
-// checkWayBack returns a downtime.NoWayBackError if an act would bring VMs back to a processor on which they could crash.
+// checkGuestReturns returns a downtime.UnsafeReturnError if an act would bring VMs back to a processor on which they could crash.
 // It refuses an act that would let HA do so, or break a replication.
-func checkWayBack(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
+func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
 	inventory, err := pve.ReadInventory(ctx, v, nodes)
 	if err != nil {
 		return err
 	}
 	var ps problem.Problems
 	if act.HasOp(op.KindUndrain) {
-		pve.CheckWayBack(&ps, v, act.Nodes, inventory)
+		pve.CheckReturnsOfHA(&ps, v, act.Nodes, inventory)
 		return ps.Err()
 	}
 	var guests []string
@@ -114,5 +114,5 @@ func checkWayBack(ctx context.Context, v *view.View, act node.Act, nodes map[str
 	if len(guests) == 0 {
 		return nil
 	}
-	return &downtime.NoWayBackError{Guests: guests, Err: ps}
+	return &downtime.UnsafeReturnError{Guests: guests, Err: ps}
 }

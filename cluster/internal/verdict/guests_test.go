@@ -102,7 +102,7 @@ func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 	}
 }
 
-func TestMaintenanceModeLastsIfAVMCouldCrashOnItsWayBack(t *testing.T) {
+func TestMaintenanceModeLastsIfAVMCouldCrashAfterItsReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newGuestSite(t, "vm:100", "cpu: host", true)
 		s.sections["n1"], s.sections["n2"]["cpu"] = map[string]string{"cpu": "flags: sse"}, "flags: sse rtm"

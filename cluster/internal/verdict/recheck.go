@@ -43,7 +43,7 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	case s.Asks != nil:
 		return r.askAgain(ctx, v, p, *s.Asks, nodes)
 	case s.Compares == nil:
-		return checkWayBack(ctx, v, s.Do, nodes)
+		return checkGuestReturns(ctx, v, s.Do, nodes)
 	}
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)

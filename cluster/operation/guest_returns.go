@@ -11,7 +11,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// A node, or a guest's replication, may change while the guest is away. So the way back is checked just before it is taken.
+// A node, or a guest's replication, may change while the guest is away. So each guest is checked just before it returns.
 
 // withSafeReturns takes the guests that must stay where they are out of an act that migrates guests back. HA cannot be
 // told that, so an act that ends its maintenance mode is refused.
@@ -20,7 +20,7 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 	case r.Recheck == nil || len(act.Nodes) == 0:
 		return act, nil
 	case act.HasOp(op.KindUndrain) && r.involvesHA():
-		return act, r.askAboutWayBack(ctx, act, r.names()...)
+		return act, r.recheckReturns(ctx, act, r.names()...)
 	case !act.HasOp(op.KindMigrateGuests):
 		return act, nil
 	}
@@ -28,8 +28,8 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 	if back.Way != op.Back || len(back.Moves) == 0 {
 		return act, nil
 	}
-	err := r.askAboutWayBack(ctx, act, act.Nodes[0], back.Moves[0].To)
-	hindered, isHindered := errors.AsType[*downtime.NoWayBackError](err)
+	err := r.recheckReturns(ctx, act, act.Nodes[0], back.Moves[0].To)
+	hindered, isHindered := errors.AsType[*downtime.UnsafeReturnError](err)
 	if !isHindered {
 		return act, err
 	}
@@ -45,8 +45,8 @@ func (r *run) involvesHA() bool {
 	})
 }
 
-// askAboutWayBack asks once more if a connection was lost.
-func (r *run) askAboutWayBack(ctx context.Context, act node.Act, names ...string) (err error) {
+// recheckReturns asks once more if a connection was lost.
+func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string) (err error) {
 	for range 2 {
 		err = r.Recheck(ctx, r.entry.Plan, node.Step{Do: act}, r.connectedNodes(ctx, names...))
 		lost := node.LostNodes(err)
