@@ -60,15 +60,39 @@ func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string)
 	return err
 }
 
-// withSafeReturns is that of the run. If the check itself fails, a rollback still ends the maintenance mode, and leaves
-// the other guests to undrain.
-func (u *undoing) withSafeReturns(ctx context.Context, act node.Act) (node.Act, error) {
+// withSafeReturns is that of the run. If the check refuses or fails, the rollback goes on without the act, since later acts
+// may have guests to start. The guests stay where they run, and undrain brings them back.
+func (u *undoing) withSafeReturns(ctx context.Context, act node.Act) node.Act {
 	act, err := u.run.withSafeReturns(ctx, act)
-	if _, isRefused := errors.AsType[problem.Problems](err); err == nil || isRefused {
-		return act, err
+	if err == nil {
+		return act
 	}
-	if u.run.warnOf("warning: the way back of the guests was not checked: ", err); !act.HasOp(op.KindUndrain) {
-		act.Nodes = nil
+	if act.HasOp(op.KindUndrain) {
+		for _, name := range act.Nodes {
+			u.keptInMaintenance[name] = err
+		}
+	} else {
+		u.run.warnOf("warning: the guests stay where they are, because they could not be checked: ", err)
 	}
-	return act, nil
+	act.Nodes = nil
+	return act
+}
+
+// findKeptMaintenance finds the nodes that the rollback has left in HA's maintenance mode.
+func (c *comparison) findKeptMaintenance() {
+	for _, name := range c.plan.NodeNames() {
+		err, format := c.keptInMaintenance[name], "it is still in maintenance mode: %s"
+		if !c.states[name].isDrained {
+			continue
+		}
+		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
+			format = "it is still in maintenance mode, because HA's guests could not be checked before their return: %s"
+		}
+		for _, p := range problem.ProblemsOf(err) {
+			if p.Node != "" && p.Node != name {
+				p.Message = p.Node + ": " + p.Message
+			}
+			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), format, p.Message)
+		}
+	}
 }

@@ -47,6 +47,7 @@ func compareStates(u *undoState, id string, states map[string]nodeState) []diffe
 	}
 	c.findMaintenanceMode()
 	c.findStandby()
+	c.findKeptMaintenance()
 	return c.found
 }
 

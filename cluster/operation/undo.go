@@ -85,7 +85,7 @@ func (u *undoing) describeLeftOut(step node.Step) string {
 
 func (r *run) newUndoing(last int, late []string) *undoing {
 	plan := r.entry.Plan
-	state := undoState{plan: plan, last: last, logs: r.logs, late: late, leftOut: map[string]bool{}}
+	state := undoState{plan: plan, last: last, logs: r.logs, late: late, leftOut: map[string]bool{}, keptInMaintenance: map[string]error{}}
 	u := &undoing{run: r, grace: r.grace() + plan.TrialTime(), undoState: state}
 	if r.logs != nil {
 		for _, name := range r.unreadNodes() {
@@ -258,10 +258,7 @@ func (u *undoing) leaveOut(err error) {
 
 // carryOut has the nodes of an act carry it out.
 func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act, seen sighting) error {
-	act, err := u.withSafeReturns(ctx, act)
-	if err != nil {
-		return err
-	}
+	act = u.withSafeReturns(ctx, act)
 	isUnjoined := func(nodeName string) bool { return slices.Contains(u.unjoined, nodeName) }
 	do := func(nodeName string, ops []node.Op) error {
 		n, err := u.run.connectFor(ctx, nodeName, ops)

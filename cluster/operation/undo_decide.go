@@ -24,6 +24,8 @@ type undoState struct {
 	noQuorum bool                   // a wait for quorum was in vain, because no node has it
 
 	mayBeInStandby []string // the nodes on which the rollback has failed to undo PCMK_node_start_state
+
+	keptInMaintenance map[string]error // by node, why HA must not move its guests back
 }
 
 // presentNodes returns the nodes that take part in the rollback.

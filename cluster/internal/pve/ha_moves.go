@@ -2,6 +2,7 @@ package pve
 
 import (
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
@@ -53,20 +54,38 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g downtime.Guest, choices
 // CheckReturnsOfHA refuses to end the maintenance mode of nodes to which HA would return a guest without its replica. That happens
 // if the job was created after the drain. With an inventory, it also compares the processors.
 func CheckReturnsOfHA(ps *problem.Problems, v *view.View, nodes []string, inventory Inventory) {
-	if !v.IsQuorate() { // no job can be changed, and the nodes are needed
-		return
-	}
 	s := NewSite(v, nil)
+	for _, r := range s.returnsOfHA(nodes) {
+		s.checkReturn(ps, r.guest, r.to, inventory)
+	}
+}
+
+// MayHAReturnAVM reports whether HA may migrate a VM to one of the nodes when their maintenance mode ends.
+func MayHAReturnAVM(v *view.View, nodes []string) bool {
+	return slices.ContainsFunc(NewSite(v, nil).returnsOfHA(nodes), func(r haReturn) bool { return strings.HasPrefix(r.guest.ID, "vm:") })
+}
+
+// haReturn is a move that HA may make when a node leaves maintenance mode.
+type haReturn struct {
+	guest Guest
+	to    string
+}
+
+func (s *Site) returnsOfHA(nodes []string) (returns []haReturn) {
+	if !s.v.IsQuorate() { // no job can be changed, and the nodes are needed
+		return nil
+	}
 	returning := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !s.HA.IsInMaintenance(name) })
 	online := append(s.onlineWithout(nil), returning...)
 	for _, g := range s.HA.Started() {
 		choices := s.rules.asWritten(g.ID).choices(s.HA, g.ID, online)
 		for _, name := range returning {
 			if slices.Contains(choices, name) && !slices.Contains(choices, g.Node) && !s.staysAway(g.ID) {
-				s.checkReturn(ps, g, name, inventory)
+				returns = append(returns, haReturn{g, name})
 			}
 		}
 	}
+	return returns
 }
 
 func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory Inventory) {

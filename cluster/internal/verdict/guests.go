@@ -93,15 +93,14 @@ func (j *judge) howToMigrate(name string) string {
 // checkGuestReturns returns a downtime.UnsafeReturnError if an act would bring VMs back to a processor on which they could crash.
 // It refuses an act that would let HA do so, or break a replication.
 func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
+	if act.HasOp(op.KindUndrain) {
+		return checkReturnsOfHA(ctx, v, act.Nodes, nodes)
+	}
 	inventory, err := pve.ReadInventory(ctx, v, nodes)
 	if err != nil {
 		return err
 	}
 	var ps problem.Problems
-	if act.HasOp(op.KindUndrain) {
-		pve.CheckReturnsOfHA(&ps, v, act.Nodes, inventory)
-		return ps.Err()
-	}
 	var guests []string
 	for _, move := range op.MigrationOf(act.Ops[0]).Moves {
 		if reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To); reason != "" {
@@ -115,4 +114,17 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		return nil
 	}
 	return &downtime.UnsafeReturnError{Guests: guests, Err: ps}
+}
+
+// checkReturnsOfHA reads the inventory only if a VM returns. A container restarts, so its processor may change.
+func checkReturnsOfHA(ctx context.Context, v *view.View, undrained []string, nodes map[string]node.Node) (err error) {
+	var inventory pve.Inventory
+	if pve.MayHAReturnAVM(v, undrained) {
+		if inventory, err = pve.ReadInventory(ctx, v, nodes); err != nil {
+			return err
+		}
+	}
+	var ps problem.Problems
+	pve.CheckReturnsOfHA(&ps, v, undrained, inventory)
+	return ps.Err()
 }

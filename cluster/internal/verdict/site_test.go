@@ -36,6 +36,7 @@ type site struct {
 	simulateErr error
 	guests      map[string]string            // what runs on the machines of Proxmox VE, by node
 	sections    map[string]map[string]string // more of their answers, by node
+	guestsErr   error                        // why the guests cannot be read
 	cephRefusal map[string]string            // by the nodes that have a monitor; "": it may stop
 	cephKeyless string                       // a node that cannot ask Ceph
 	cephCalls   atomic.Int32
@@ -174,6 +175,9 @@ func (n siteNode) SimulatePacemaker(_ context.Context, phases []crm.Phase) ([]*c
 
 // RunScript answers the scripts that only read: the machine's guests and Ceph, and that corosync could start again.
 func (n siteNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
+	if c.Script == script.Named("guests-look") && n.s.guestsErr != nil {
+		return nil, n.s.guestsErr
+	}
 	records := map[string]string{"guests": n.s.guests[n.Name()], "unit": "LoadState=loaded", "end": "", "yes": ""}
 	records["memory"], records["interfaces"] = "MemTotal: 9000000 kB\nMemAvailable: 8000000 kB", "vmbr0"
 	maps.Copy(records, n.s.sections[n.Name()])
