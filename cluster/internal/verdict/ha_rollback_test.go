@@ -106,3 +106,23 @@ func TestARollbackEndsMaintenanceModeOnlyIfHAMayMoveItsGuestsBack(t *testing.T) 
 		})
 	}
 }
+
+// After a failed migration HA calls the VM started, and confirms only in its next round that it runs.
+func TestAVMThatHAHasYetToConfirmWasNotDown(t *testing.T) {
+	for _, c := range []struct {
+		guest, entry string
+		wasDown      bool
+	}{
+		{"vm:100", `{"node":"n2","state":"started"}`, false},
+		{"vm:100", `{"node":"n2","state":"started","failed_nodes":["n1"]}`, true},
+		{"ct:200", `{"node":"n2","state":"started"}`, true}, // it is shut down for a migration
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newFailingDrain(t, c.guest)
+			err := d.run(t, func() { d.setHA("maintenance", c.entry) })
+			if got := strings.Contains(err.Error(), "runs again on n2, after an outage of"); got != c.wasDown {
+				t.Errorf("%s with %s: %v", c.guest, c.entry, err)
+			}
+		})
+	}
+}
