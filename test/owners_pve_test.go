@@ -97,6 +97,18 @@ chmod +x /usr/local/sbin/qm`)
 }
 
 //suite:pve
+func TestNodePVEDelnodeForgetsTheGuestsOfADrain(t *testing.T) {
+	s := newGuestSite(t, map[int]string{100: "n2", 101: "n3"})
+	s.run(cli.ExitOK, "drain", "n2", "--to", "n1")
+	s.run(cli.ExitOK, "drain", "n3", "--to", "n1")
+	s.run(cli.ExitOK, "--yes", "delnode", "n2")
+	s.hasOutput("n1", "ls /etc/pve/priv/clusterctl", "vm:101")
+	s.on("n2", "test ! -e /var/lib/clusterctl/displaced")
+	s.run(cli.ExitOK, "undrain", "n3")
+	s.hasVMs(map[int]string{100: "n1 running", 101: "n3 running"})
+}
+
+//suite:pve
 func TestNodePVEARebootLooksAgain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1"})
 	s.on("n1", strings.Replace(s.prepareVM("n1", 103, sharedStorage), "--start 1", "", 1))

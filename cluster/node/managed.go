@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 )
 
 // managedPaths returns what the Path of an operation may name, as patterns for path.Match.
@@ -14,7 +15,7 @@ import (
 // script/managed.sh, which refuses all others.
 func managedPaths() []string {
 	paths := []string{
-		ConfPath, KeyPath, CertificatePath, OwedPath, CIBPath,
+		ConfPath, KeyPath, CertificatePath, OwedPath, op.DisplacedPath, CIBPath,
 		EventTrackingPath, strings.ReplaceAll(RingIDPath, "%v", "*"),
 		PVEDatacenterPath, InterfacesPath, IPv6Path, hosts.Path, "/etc/hostname",
 		"/etc/pacemaker/authkey", "/etc/default/sbd", "/etc/sysconfig/sbd", "/etc/corosync/uidgid.d/*",

@@ -20,6 +20,7 @@ const (
 	KindCheckGuestsAlive   Kind = "aliveguests"
 	KindRunGuests          Kind = "runguests"
 	KindRunNotedGuests     Kind = "reviveguests"
+	KindForgetHomes        Kind = "forgethomes"
 )
 
 var guestKinds = table{
@@ -43,6 +44,7 @@ var guestKinds = table{
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
+	KindForgetHomes:    {file: "guest_ops.sh", checkName: checkGuestWords, limit: pveLimit},
 	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 }
@@ -105,6 +107,19 @@ func RunDisplacedGuests() Op { return Op{Kind: KindRunNotedGuests, Name: "any"} 
 // RunsDisplacedGuests reports whether RunDisplacedGuests has made the Op.
 func RunsDisplacedGuests(o Op) bool {
 	return o.Kind == KindRunNotedGuests && strings.HasPrefix(o.Name, "any")
+}
+
+// DisplacedPath is where a node lists the guests that it wants back.
+const DisplacedPath = JournalDir + "/displaced"
+
+// ForgetHomes takes the ids of removed nodes out of all receipts. A receipt whose guest came from one of them is dropped,
+// unless the guest is among those that other nodes still list.
+func ForgetHomes(ids []uint32, stillListed []string) Op {
+	words := make([]string, len(ids))
+	for i, id := range ids {
+		words[i] = fmt.Sprint(id)
+	}
+	return Op{Kind: KindForgetHomes, Name: join(append(words, stillListed...))}
 }
 
 // GuestsOf returns the guests that the constructor of an Op was given, such as vm:100.

@@ -219,14 +219,17 @@ func (d *deleting) removeRunningNodes() error {
 	return nil
 }
 
-// cleanUp has Pacemaker forget the nodes, and purges them from /etc/pve. The removal is a commit point before either, and
-// before a change of the key: a node that came back then would lack its attributes in Pacemaker.
+// cleanUp has Pacemaker forget the nodes, drops their receipts, and purges them from /etc/pve. The removal is a commit point
+// before all that, and before a change of the key: a node that came back then would lack its attributes in Pacemaker.
 func (d *deleting) cleanUp() error {
 	var gone []corosyncconf.Node
 	for _, n := range d.leaving() {
 		gone = append(gone, *n.Conf)
 	}
 	steps := pacemaker.Forget(d.v, gone)
+	if r := d.roll; len(r.members) > 0 && r.votesAfter(r.conf.Config(), r.members).Tally().Quorate {
+		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), r.members[0].Name)...)
+	}
 	if d.spec.Purge {
 		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
 	}
@@ -432,6 +435,11 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 			conf = node.PlannedFile{Path: node.ConfPath, Hash: node.Absent}.TakeBack(d.plan.ConfFile(d.roll.conf).Hash)
 		}
 		undo := append(undoLockOutOps(d.v, conf), stateBack...)
+		if pve.WantsGuestsBack(n) { // or it would claim them if it joined again
+			aside := op.MoveAside(op.DisplacedPath)
+			aside.Node = n.Name
+			step.Do.Ops, undo = append(step.Do.Ops, aside), append(undo, op.RestoreFile(op.DisplacedPath))
+		}
 		if n.Facts.IsParked {
 			release := outofservice.ReleaseOp()
 			release.Node = n.Name

@@ -16,7 +16,7 @@ import (
 // Proxmox VE's guests outside HA, and the operations of script/guest_ops.sh and guest_jobs.sh.
 
 const (
-	displacedPath = cluster.JournalDir + "/displaced"
+	displacedPath = op.DisplacedPath
 	byHandPath    = drainedPath + "-by-hand"
 )
 
