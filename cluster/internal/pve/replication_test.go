@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -84,6 +85,44 @@ func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 		}
 		if warnings, _ := s.CheckMoves(migrateN1, s.Place(migrateN1, nil).Guests, nil); len(warnings) != len(e.Harms) {
 			t.Errorf("with %s, a drain says %v", want, warnings)
+		}
+	}
+}
+
+// The samples are from three nodes with ZFS 2.3.9, on which VM 100 was replicated between n1 and n3.
+func TestReplicationOfRealZFSThroughADrainAndAFailover(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/ha/replication-zfs.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var samples map[string]texts
+	if err := json.Unmarshal(recorded, &samples); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ on, want string }{
+		"first run": {"n1", "[vm:100: n1 -> n3 (replica 1 min old)] [] []"},
+		"no common snapshot": {"n1", "[vm:100: n1 -> n3 (replica 7 min old)] [] [the replication job 100-0 to n3 fails, " +
+			"and the replica is 7 min old: No common base snapshot on volume(s) tank:vm-100-disk-0]"},
+		"drained":             {"n3", "[vm:100: n3 -> n1 (replica 2 min old)] [] []"},
+		"run after the drain": {"n3", "[vm:100: n3 -> n1 (replica 1 min old)] [] []"},
+		"undrained":           {"n1", "[vm:100: n1 -> n3 (replica 2 min old)] [] []"},
+		// The job has yet to turn around.
+		"failed over": {"n3", "[] [{vm:100 its local disk tank:vm-100-disk-0 is not replicated to n1}] []"},
+	} {
+		sample := samples[name]
+		files := texts{
+			haGroupsFile: "group: pair\n\tnodes n1,n3\n\trestricted 1\n", haResourcesFile: "vm: 100\n\tgroup pair\n",
+			managerStatusFile: strings.Replace(twoHAGuests, `"vm:1":{"node":"n1"`, `"vm:100":{"node":"`+c.on+`"`, 1),
+			"replication.cfg": sample["replication.cfg"],
+		}
+		const datasets = "tank\ntank/vm-100-disk-0"
+		hosts := map[string]texts{"n1": {"datasets": datasets}, "n3": {"datasets": datasets}}
+		maps.Copy(hosts[c.on], running("vm:100\nvirtio0: tank:vm-100-disk-0,size=1M"))
+		maps.Copy(hosts[c.on], sample)
+		hosts[c.on]["replication-units"] = "active\ninactive"
+		e := lose(siteOf(t, files, hosts["n1"], nil, hosts["n3"]), c.on)
+		if got := fmt.Sprint(e.Moves, e.Stops, e.Harms); got != c.want || len(e.Unknown) > 0 {
+			t.Errorf("%s: got %s, want %s; not known: %v", name, got, c.want, e.Unknown)
 		}
 	}
 }
