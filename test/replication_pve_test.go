@@ -25,7 +25,9 @@ sed -i 's/if -b /if -f /; s/host_device/file/' PVE/Storage/ZFSPoolPlugin.pm
 sed -i 's/if (defined($src_bitmap))/if (0)/' PVE/QemuServer/BlockJob.pm
 echo 'package Proxmox::RS::CalendarEvent; sub new { bless {} } sub compute_next_event { 1 } 1' >Proxmox/RS/CalendarEvent.pm
 systemctl restart pve-ha-lrm
-systemctl -q is-active pvescheduler || systemd-run -q --unit pvescheduler sleep infinity`)
+printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/pvescheduler.service
+systemctl daemon-reload
+systemctl restart pvescheduler`)
 	s.on("n1", "pvesm add zfspool tank --pool tank --content images")
 }
 
