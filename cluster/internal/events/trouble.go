@@ -76,8 +76,6 @@ func isOfNetwork(f *finding) bool { return f.cause == Network || f.cause == Link
 func isOfConfig(f *finding) bool  { return f.cause == Config || f.cause == Operation }
 func isOfArbiter(f *finding) bool { return f.cause == Arbiter }
 
-func isWatchdogReset(f *finding) bool { return f.what == whatWatchdog }
-
 func explainsUnfedWatchdog(f *finding) bool {
 	return slices.Contains([]Cause{Watchdog, Fenced, Frozen, Reboot}, f.cause) || f.isFenced && f.cause != Unknown
 }
@@ -125,7 +123,7 @@ var complaints = []complaint{
 		"check the storage and its paths (multipath -ll), and compare their timeouts with those of sbd -d DEVICE dump",
 		func(*finding) bool { return false }},
 	{kindDisksLost, 1, Watchdog, true, "sbd lost most of its disks on {nodes}{when}: if quorum is lost too, the node is reset",
-		adviceSBDDisk, isWatchdogReset},
+		adviceSBDDisk, func(f *finding) bool { return f.what == whatWatchdog }},
 	{kindDiskLost, 1, Unknown, true, "sbd could not read a disk on {nodes}{when}", adviceSBDDisk,
 		func(f *finding) bool { return f.cause == Watchdog }},
 	{kindWatchdog, 1, Watchdog, true, "The watchdog of {nodes} was not fed{when}: if that lasts until its timeout, the node is reset", "",
