@@ -233,7 +233,7 @@ func (n *Node) Run(ctx context.Context, script string) (string, error) {
 	if n.PID() == 0 {
 		return "", fmt.Errorf("%s: run a command: it is off", n.name)
 	}
-	return runForOutput(n.Command(ctx, "/bin/sh", "-c", script), n.name+": "+strings.TrimSpace(script))
+	return captureOutput(n.Command(ctx, "/bin/sh", "-c", script), n.name+": "+strings.TrimSpace(script), runWithoutStopping)
 }
 
 // ReadFile reads a file of the node, which may be off or frozen. Symbolic links with absolute targets are not followed.

@@ -45,6 +45,9 @@ func TestNodesAnswerByName(t *testing.T) {
 				if got := runForOutput(t, l.Command(t.Context(), "ssh", "admin@"+n.Name(), "id -un; sudo id -un")); got != "admin\nroot\n" {
 					t.Errorf("%s: as admin: got %q", n.Name(), got)
 				}
+				if got := run(t, n, "kill -STOP $$; echo continued"); got != "continued\n" { // as in a shutdown of the node
+					t.Errorf("%s: a stopped command: got %q", n.Name(), got)
+				}
 			}
 		})
 	}

@@ -77,12 +77,34 @@ func inProcessGroup(cmd *exec.Cmd) *exec.Cmd {
 // runForOutput runs cmd and returns what it wrote to standard output. The error of one that fails begins with what, which says
 // in short what the command was for, and ends with the last lines that it wrote.
 func runForOutput(cmd *exec.Cmd, what string) (string, error) {
+	return captureOutput(cmd, what, (*exec.Cmd).Run)
+}
+
+func captureOutput(cmd *exec.Cmd, what string, run func(*exec.Cmd) error) (string, error) {
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
+	if err := run(cmd); err != nil {
 		return out.String(), fmt.Errorf("%s: %w%s", what, err, lastLines(errs.String()+out.String()))
 	}
 	return out.String(), nil
+}
+
+// runWithoutStopping sends a command SIGCONT every second. A node that shuts down stops all its processes for a moment, and
+// nsenter then stops too. It would never reap its child, and the node could not end.
+func runWithoutStopping(cmd *exec.Cmd) error {
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(time.Second):
+			_ = cmd.Process.Signal(syscall.SIGCONT) // it may just have ended
+		}
+	}
 }
 
 // lastLines is the end of what a command wrote, as an error message continues with it.
