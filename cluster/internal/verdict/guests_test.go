@@ -167,7 +167,7 @@ func BenchmarkThousandGuests(b *testing.B) {
 		for i := range guests {
 			name, file := fmt.Sprint("n", 1+i%16), fmt.Sprintf("qemu-server/%d.conf", 100+i)
 			if s.sections[name] == nil {
-				s.sections[name] = map[string]string{}
+				s.sections[name] = map[string]string{"storage": "pve-storage-9.0/" + name + "/nas:1:9:1"}
 			}
 			s.guests[name] += fmt.Sprintf("vm:%d\n", 100+i)
 			for _, line := range []string{"memory: 128", "cpu: host", "name: web", "net0: virtio=BC:24:11:87:C9:50,bridge=vmbr0", "scsi0: nas:a,size=9G"} {
