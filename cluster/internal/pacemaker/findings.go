@@ -68,10 +68,15 @@ func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
 	for _, n := range on.Facts.Pacemaker.Nodes {
 		id, err := strconv.ParseUint(n.ID, 10, 32)
 		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
-			ps.Warn(problem.CodePacemaker, "", "if it has left for good and runs no resources: "+view.CommandOnNode(on, "crm_node --force -R "+n.ID),
+			ps.Warn(problem.CodePacemaker, "", "if it has left for good and runs no resources, "+howToForget(on, n),
 				"pacemaker still knows node id %d (%s), which corosync.conf does not list, and may fence it", id, n.Name)
 		}
 	}
+}
+
+// howToForget is the remedy for a former node. crm_node reports success even if a busy controller has missed its message.
+func howToForget(on *view.Node, former crm.Node) string {
+	return "repeat this until crm_node -l no longer lists it: " + view.CommandOnNode(on, "crm_node --force -R "+former.ID)
 }
 
 func diagnoseFencing(ps *problem.Problems, on *view.Node) {

@@ -23,7 +23,7 @@ func NameOf(v *view.View, n *view.Node) string {
 func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte, from, to string) crm.Renaming {
 	for _, other := range Contact(v).Facts.Pacemaker.Nodes {
 		if other.Name != NameOf(v, n) && (strings.EqualFold(other.Name, to) || strings.EqualFold(other.Name, from)) {
-			ps.Add(problem.CodeBadName, "", "if that node is gone for good: crm_node --force -R "+other.ID,
+			ps.Add(problem.CodeBadName, "", "if that node is gone for good, "+howToForget(Contact(v), other),
 				"pacemaker has another node called %s", other.Name)
 		}
 	}
