@@ -46,6 +46,8 @@ type Manifest struct {
 	Entries int       `json:"entries"` // see countEntries; Marshal sets it
 	Nodes   []Node    `json:"nodes"`   // in the order of the nodelist
 
+	FileNames []string `json:"files,omitempty"` // Marshal sets them; a backup of 1.0 has only their number
+
 	HighestID      uint32   `json:"highest_node_id"` // of all that the cluster has used
 	HighestVersion uint64   `json:"highest_config_version"`
 	Enabled        []string `json:"enabled_units"`         // those that start at boot on any node
@@ -98,7 +100,7 @@ func (m Manifest) NodeByID(id uint32) Node {
 
 // Marshal returns the tar archive. It fails if Parse would.
 func Marshal(m Manifest, files map[string][]byte) ([]byte, error) {
-	m.Format, m.Entries = Format, m.countEntries(files)
+	m.Format, m.Entries, m.FileNames = Format, m.countEntries(files), slices.Sorted(maps.Keys(files))
 	manifest, err := json.MarshalIndent(m, "", "  ")
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
@@ -115,7 +117,7 @@ func Marshal(m Manifest, files map[string][]byte) ([]byte, error) {
 		}
 	}
 	add(manifestName, append(manifest, '\n'))
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	for _, name := range m.FileNames {
 		add(name, files[name])
 	}
 	if err = errors.Join(err, w.Close()); err == nil {
@@ -231,6 +233,11 @@ func compareNode(listed corosyncconf.Node, n Node) error {
 
 // parseFiles parses the files that restore edits, and compares them with the manifest.
 func (a *Archive) parseFiles() (err error) {
+	for _, name := range a.FileNames {
+		if _, exists := a.Files[name]; !exists {
+			return fmt.Errorf("a file is missing: %q", name)
+		}
+	}
 	if count := a.countEntries(a.Files); count < a.Entries {
 		return fmt.Errorf("a file is missing: it has only %d of %d", count, a.Entries)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,13 +52,16 @@ func entries(archive []byte) map[string]string {
 
 // The programs tar and age have made the samples. Every later version must read them.
 func TestFormat1IsReadAndWritten(t *testing.T) {
+	fieldAddedSince := regexp.MustCompile(`\n  "files": \[[^]]*\],`)
 	for name, isPVE := range map[string]bool{"format1-pacemaker.age": false, "format1-pve.age": true} {
 		_, archive := sample(t, name)
 		a := must(backupfile.Parse(archive))
 		if n := a.NodeByID(3); a.Cluster != "prod" || n.Links[0].String() != "192.0.2.2/24" || a.IsPVE() != isPVE || (a.CIB == nil) != isPVE {
 			t.Errorf("%s: %+v", name, a.Manifest)
 		}
-		if diff := cmp.Diff(entries(archive), entries(must(backupfile.Marshal(a.Manifest, a.Files)))); diff != "" {
+		written := entries(must(backupfile.Marshal(a.Manifest, a.Files)))
+		written["manifest.json"] = fieldAddedSince.ReplaceAllString(written["manifest.json"], "")
+		if diff := cmp.Diff(entries(archive), written); diff != "" {
 			t.Errorf("%s (-sample +written):\n%s", name, diff)
 		}
 	}

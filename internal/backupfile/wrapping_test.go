@@ -112,6 +112,20 @@ func TestBackupsThatPeopleHaveHandled(t *testing.T) {
 	}
 }
 
+func TestAStrayFileOfANodeHidesNoMissingFile(t *testing.T) {
+	_, archive := sample(t, "format1-pacemaker.age")
+	a := must(backupfile.Parse(archive))
+	files := entries(must(backupfile.Marshal(a.Manifest, a.Files)))
+	files["nodes/n1/etc/hosts.bak"] = ""
+	if _, err := backupfile.Parse(packed("./", files)); err != nil {
+		t.Error(err)
+	}
+	delete(files, backupfile.CIBName)
+	if _, err := backupfile.Parse(packed("./", files)); err == nil || !strings.Contains(err.Error(), `missing: "cib.xml"`) {
+		t.Errorf("got %v, want the name of the CIB", err)
+	}
+}
+
 func TestKeysThatWereSavedOnWindows(t *testing.T) {
 	k, recipients := keyring(t), &backupfile.Recipients{}
 	for name, add := range map[string]func(string) error{
