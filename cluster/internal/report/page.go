@@ -131,12 +131,12 @@ func (p *page) addSummary() {
 	}
 }
 
-// unplannedIncidents returns the indexes of the unplanned incidents, the gravest first, and of equal ones the newest.
-func (p *page) unplannedIncidents() []int {
+// graveIncidents returns the indexes of the incidents that were unplanned or cost quorum, the gravest first, and of equal ones the newest.
+func (p *page) graveIncidents() []int {
 	var losses, failures, others []int
 	for index, i := range slices.Backward(p.Incidents) {
 		switch t := p.toneOf(i); {
-		case t == planned || t == neutral:
+		case t == neutral, t == planned && !i.QuorumLost:
 		case i.QuorumLost:
 			losses = append(losses, index)
 		case t == bad && len(i.Nodes) > 0:
@@ -151,7 +151,7 @@ func (p *page) unplannedIncidents() []int {
 // addMainIncidents tells the gravest incidents in a few sentences. If nothing has failed, it tells the last one.
 func (p *page) addMainIncidents() {
 	const most = 3
-	shown := p.unplannedIncidents()
+	shown := p.graveIncidents()
 	switch breakOff := slices.IndexFunc(p.Incidents, p.isBreakOff); {
 	case len(shown) > 0:
 	case breakOff >= 0:
@@ -234,7 +234,7 @@ func (p *page) causesTile() tile {
 }
 
 func (p *page) incidentsTile() tile {
-	faults, losses := len(p.unplannedIncidents()), 0
+	faults, losses := len(p.graveIncidents()), 0
 	for _, i := range p.Incidents {
 		if i.QuorumLost {
 			losses++
@@ -245,7 +245,7 @@ func (p *page) incidentsTile() tile {
 	case losses > 0:
 		return tile{bad, "Incidents", count, fmt.Sprintf("%d with a loss of quorum", losses)}
 	case faults > 0:
-		return tile{warning, "Incidents", count, fmt.Sprintf("%d unplanned; quorum was kept", faults)}
+		return tile{warning, "Incidents", count, fmt.Sprintf("%d unplanned; no loss of quorum is known", faults)}
 	case slices.ContainsFunc(p.Incidents, p.isBreakOff):
 		return tile{neutral, "Incidents", count, "no failure is known, but logs are missing"}
 	case len(p.Incidents) > 0:
