@@ -156,8 +156,12 @@ type runningJSON struct {
 
 // confGetCluster prints what is set in the cluster's file. It warns of nodes that have another
 // value in their file, or run with another one.
-func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) error {
+func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, release string) error {
 	v, err := a.look(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := a.releaseOf(v, release)
 	if err != nil {
 		return err
 	}
@@ -185,7 +189,7 @@ func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) er
 		if len(slices.Compact(effective)) == 1 { // all nodes agree
 			return confProblem(problem.CodeNotSet, "corosync runs with "+effective[0], "%s is not set in %s", path, name)
 		}
-		return notSet(name, *path, v.Release())
+		return notSet(name, *path, r)
 	}
 	if a.json() {
 		return cli.JSON(a.env.Out, confGetDocument{Settings: settingsJSON(values.Settings), Files: files})

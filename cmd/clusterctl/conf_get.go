@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) confGetCmd() *cobra.Command {
-	var file string
+	var file, release string
 	c := &cobra.Command{
 		Use:   "get [PATH]",
 		Short: "Print values from corosync.conf, on the cluster or in a file",
@@ -41,24 +41,28 @@ Exit code 1: the key is not set.`,
 				}
 				path = &p
 			}
+			if _, err := parseRelease(release); err != nil {
+				return err
+			}
 			if file == "" {
-				return a.confGetCluster(c.Context(), path)
+				return a.confGetCluster(c.Context(), path, release)
 			}
 			f, err := a.readConf(c.Context(), file)
 			if err != nil {
 				return err
 			}
-			return a.confGet(f, path)
+			return a.confGet(f, path, releaseFor(release, f.File))
 		},
 	}
 	fileFlag(c, &file)
+	releaseFlag(c, &release)
 	return c
 }
 
 // badPath returns the error for a path, or for a value at a path, that makes no sense.
 func badPath(err error) error { return confProblem(problem.CodeBadPath, "", "%v", err) }
 
-func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath) error {
+func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Release) error {
 	a.warnOfErrors(f)
 	found, err := settingsAt(f.File, path)
 	switch {
@@ -67,7 +71,7 @@ func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath) error {
 	case err != nil:
 		return confProblem(problem.CodeConfEdit, "", "%s: %v", f.displayName(), err)
 	case path != nil && len(found) == 0:
-		return notSet(f.displayName(), *path, f.GuessRelease())
+		return notSet(f.displayName(), *path, r)
 	case a.json():
 		return cli.JSON(a.env.Out, settingsDocument{Settings: settingsJSON(found)})
 	}

@@ -240,12 +240,27 @@ func editForLikelyRelease(flag string, f *confFile, try func(corosyncconf.Releas
 	return edit
 }
 
+// warnOfUnfinishedConversion warns if an edit for corosync 3 leaves a file of corosync 2 with errors for both.
+func (a *app) warnOfUnfinishedConversion(f *confFile, after *corosyncconf.File, r corosyncconf.Release) {
+	if r == corosyncconf.V24 || f.GuessRelease() != corosyncconf.V24 {
+		return
+	}
+	isError := func(f corosyncconf.Finding) bool { return f.Severity == corosyncconf.Bad }
+	added := corosyncconf.Worse(f.File, after, corosyncconf.Target{Release: corosyncconf.V24})
+	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
+		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfErrors, "",
+			"take the change back, or convert the file: "+proposal("conf", "check", "--for", r.String(), "--file", f.path),
+			"%s has errors for corosync %s, and now for 2.4 too: %s", f.displayName(), r, added[i].Message)})
+	}
+}
+
 // saveConf writes an edited file. With --dry-run it prints what would be written.
 func (a *app) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Release) error {
 	if f.savedAs != "" && !bytes.Equal(after.Bytes(), f.Bytes()) {
 		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: fmt.Sprintf("%s is saved as %s, which corosync does not read: with the change it becomes UTF-8", f.displayName(), f.savedAs)}})
 	}
+	a.warnOfUnfinishedConversion(f, after, r)
 	if a.dryRun {
 		return a.printDryEdit(f, after, r)
 	}
