@@ -2,6 +2,8 @@ package events
 
 import (
 	"fmt"
+	"mime/quotedprintable"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +78,62 @@ func TestLogsAsPeopleSendThem(t *testing.T) {
 	}
 }
 
+func TestOtherDamageToTheSameLog(t *testing.T) {
+	inZone(t, "UTC")
+	lines := strings.Split(strings.TrimSpace(caseText(t, "newest-first")), "\n")
+	slices.Reverse(lines)
+	each := func(change func(number int, line string) string) (text string) {
+		for i, line := range lines {
+			text += change(i+1, line) + "\n"
+		}
+		return text
+	}
+	var mail strings.Builder
+	encoder := quotedprintable.NewWriter(&mail)
+	fmt.Fprint(encoder, strings.Join(lines, "\n"))
+	encoder.Close()
+	want := readText(t, strings.Join(lines, "\n"))
+	for name, text := range map[string]string{
+		"line numbers":     each(func(number int, line string) string { return fmt.Sprint(number, "\n", line) }),
+		"one line of HTML": strings.Join(lines, "<br>"),
+		"Ansible's output": `    "stdout": "` + strings.Join(lines, `\n`) + `",`,
+		"quoted-printable": strings.ReplaceAll(mail.String(), "=3D", "="),
+		"a level":          each(func(_ int, line string) string { return line[:21] + "INFO " + line[21:] }),
+		"a facility":       each(func(_ int, line string) string { return line[:21] + "daemon notice " + line[21:] }),
+	} {
+		got := readText(t, text)
+		if fault := compareDamaged(want, got, ""); fault != "" || got.Incidents[0].Message != want.Incidents[0].Message {
+			t.Errorf("%s: %s: got %v, want %v", name, fault, got.Incidents, want.Incidents)
+		}
+	}
+}
+
+func TestLinesOfSystemctlStatusAreCut(t *testing.T) {
+	h := readLines(t, `corosync[1]: [KNET  ] link: host: 2 link: 0 is down
+		corosync[1]: [TOTEM ] Token has not been rece...4237 ms`)
+	if len(h.Incidents) != 1 || h.Incidents[0].Cause != Unknown || !strings.Contains(fmt.Sprint(h.Assumptions), "cut off") {
+		t.Errorf("got %v and %v", h.Incidents, h.Assumptions)
+	}
+}
+
+func TestOnlyShortStepsBackReverseALog(t *testing.T) {
+	const down, up = " a corosync[1]: [KNET  ] link: host: 2 link: 1 is down\n", " a corosync[1]: [KNET  ] rx: host: 2 link: 1 is up\n"
+	rotated := ""
+	for _, at := range []string{"syslog:Oct 27 03:00:10", "syslog.1:Oct 20 03:00:10", "syslog.2:Oct 13 03:00:10"} {
+		rotated += at + down + at + up
+	}
+	expect(t, readText(t, rotated), "link-down [a node 2]", "failed 3 times, about every 7 days. The longest lasted 0.0 s")
+	expect(t, readText(t, "Oct 27 03:00:50"+up+"Oct 27 03:00:10"+down), "link-down [a node 2]", "failed for 40.0 s")
+}
+
+func TestADaemonThatIsRespawnedIsNoDeparture(t *testing.T) {
+	text := caseText(t, "controller-restarts")
+	exited := re(`terminated with signal.*`).ReplaceAllString(text, "exited with status 1 (Error occurred)")
+	for _, text := range []string{exited, strings.ReplaceAll(text, "19:26:48 nfs-east", "19:26:52 nfs-east")} {
+		expect(t, readText(t, text), "crashed [nfs-west]", "daemon of Pacemaker")
+	}
+}
+
 func TestTheEndOfSummerTime(t *testing.T) {
 	for zone, moved := range map[string]*strings.Replacer{
 		"Europe/Berlin":    strings.NewReplacer(),
@@ -93,8 +151,14 @@ func TestOtherSpellingsOfTheSameTrouble(t *testing.T) {
 	for _, row := range []struct{ lines, want, says string }{
 		{"crmd[1]: notice: crm_update_peer_state: Node (null)[3] - state is now lost (was member)", "unknown [node 3] ongoing", ""},
 		{"crmd[1]: notice: Node <b> state is now lost", "unknown [b] ongoing", ""},
+		{"crmd[1]: notice: Node <b>db2</b> state is now lost", "unknown [db2] ongoing", ""},
 		{"pacemakerd[1]: crit: Could not connect to Cluster Configuration Database API, error 2", "unknown [a]", "connect to corosync"},
 		{"crmd[1]: notice: Transition 3 action 5 (db_start_0 on b): expected 'ok' but got 'error'", "unknown []", "db failed on b."},
+		{`crmd[1]: notice: Result of monitor operation for db on remote1: not running
+			crmd[1]: notice: Result of start operation for db on remote2: ok`, "unknown []", "failed on remote1. Then db was started on remote2"},
+		{`pacemaker-fenced[1]: notice: Client stonith_admin.5 wants to fence (reboot) b using any device
+			pacemaker-fenced[1]: notice: Operation 'reboot' targeting b by 10.0.0.1 for stonith_admin.5@10.0.0.1: OK (complete)`,
+			"fenced [b]", "stonith_admin on 10.0.0.1 asked for it"},
 		{"corosync-qnetd[1]: Client 192.0.2.1:5 doesn't sent any message during 20000ms.", "arbiter []", "dropped 192.0.2.1:5"},
 		{`stonith-ng[1]: error: Operation 'reboot' [5] (call 2 from crmd.7) for host 'b' with device 'ipmi' returned: -201 (Generic error)
 			stonith-ng[1]: error: Operation reboot of b by a for crmd.7@a.1f: Generic error`, "unknown [b]", "repair the fence device ipmi"},

@@ -80,10 +80,10 @@ var damages = []struct {
 		})
 	}},
 	{"pager", "cut off", func(s *savedLog) {
-		width := 80 + s.IntN(60)
+		width, mark := 80+s.IntN(60), pick(s.Rand, ">", "> ", "$")
 		s.change(func(_ caseLine, text string) string {
 			if len(text) > width {
-				return text[:width-1] + ">"
+				return text[:width-1] + mark
 			}
 			return text
 		})
@@ -98,7 +98,7 @@ var damages = []struct {
 		})
 	}},
 	{"markup", "", func(s *savedLog) {
-		form := pick(s.Rand, "%s<br>", "%s<br />", "<p>%s</p>", `"%s",`, "**%s**", "`%s`", "| %s |", "“%s”")
+		form := pick(s.Rand, "%s<br>", "%s<br />", "<p>%s</p>", `<span class="line">%s</span>`, `"%s",`, "**%s**", "`%s`", "| %s |", "“%s”")
 		s.change(func(_ caseLine, text string) string { return fmt.Sprintf(form, text) })
 	}},
 	{"newest first", "", func(s *savedLog) {

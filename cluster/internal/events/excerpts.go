@@ -36,13 +36,12 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 		case kindPeerLost:
 			// The name for an id may be unknown, so any departure that corosync has logged counts. And a daemon of Pacemaker
 			// also loses a node on which only that daemon has died.
-			to := e.Time.Add(2 * slack)
-			isLogged := t.has(e.Node, e.Time.Add(-noticeTime), to, kindLeft, kindLost, kindSyncLeft)
-			if isLogged || t.has(e.Peer, e.Time.Add(-2*slack), to, kindDaemonDied) {
+			from, to := e.Time.Add(-noticeTime), e.Time.Add(2*slack)
+			if t.has(e.Node, from, to, kindLeft, kindLost, kindSyncLeft) || t.has(e.Peer, from, to, kindDaemonDied) {
 				continue
 			}
 			left := standIn(e, kindLeft, e.Peer)
-			if down := t.find(e.Node, kindLinkDown, e.Peer, e.Time.Add(-noticeTime), e.Time).last(); down != nil {
+			if down := t.find(e.Node, kindLinkDown, e.Peer, from, e.Time).last(); down != nil {
 				left.Time = earlier(e.Time, down.Time.Add(c.token))
 			}
 		case kindLeaving: // the node that is stopped logs it too

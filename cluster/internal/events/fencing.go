@@ -86,7 +86,7 @@ func (a *analysis) explainFailedFence(f *finding, failed *entry) {
 }
 
 // clientName matches the client in the result of a fencing. Its node may follow.
-var clientName = re(`(?:for|on behalf of) ([a-z_-]+)\.\d+(?:(?:@| at )([\w-]+))?`)
+var clientName = re(`(?:for|on behalf of) ([a-z_-]+)\.\d+(?:(?:@| at )(\d+(?:\.\d+){3}|[\w-]+))?`)
 
 // fenceClient returns the program and node that asked for a fencing, or "" if that was Pacemaker itself or is not known.
 func (a *analysis) fenceClient(target string, result *entry) string {
@@ -180,10 +180,10 @@ func (a *analysis) fencedMember(target string, request, done, motive *entry) *fi
 	case a.isFromFiles && motive == nil && (request == nil || !hasReason(request)) && a.namelessLossBefore(f.start) != nil:
 		f.cause, f.what = Unknown, f.what+", after the cluster had lost the token or a node; no log tells why"
 		f.cite(a.namelessLossBefore(f.start))
+	case done != nil && (request == nil || !hasReason(request)) && a.fenceClient(target, done) != "":
+		f.addEffect(a.fenceClient(target, done) + " asked for it.")
 	case request != nil && request.detail != "":
 		f.addEffect(fmt.Sprintf("It had not left the cluster before; %s gives the reason: %s.", request.Node, request.detail))
-	case done != nil && a.fenceClient(target, done) != "":
-		f.addEffect(a.fenceClient(target, done) + " asked for it.")
 	}
 	if motive != nil && motive.Kind == kindStopFailed {
 		f.addEffect("The resource " + motive.detail + " had failed to stop there.")
@@ -251,11 +251,11 @@ func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 // startsBeside says which resources were started or promoted on other nodes than one.
 func (a *analysis) startsBeside(target string, from, to time.Time) (moves []string) {
 	for _, e := range slices.Concat(a.own(anyone, kindStarted, from, to), a.own(anyone, kindPromoted, from, to)) {
-		move := e.detail + " was " + strings.TrimPrefix(string(e.Kind), "resource-") + " on " + e.Node
+		move := e.detail + " was " + strings.TrimPrefix(string(e.Kind), "resource-") + " on " + cmp.Or(e.Peer, e.Node)
 		if a.has(e.Node, never, e.Time, kindQuorumLost) && !a.isQuorate(e.Node, e.Time) {
 			move += " without quorum"
 		}
-		if e.Node != target && !slices.Contains(moves, move) {
+		if cmp.Or(e.Peer, e.Node) != target && !slices.Contains(moves, move) {
 			moves = append(moves, move)
 		}
 	}

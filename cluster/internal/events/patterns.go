@@ -287,7 +287,7 @@ var nodePatterns = []pattern{
 var (
 	fenceResult = re(`(?:targeting|of) (?P<name>\S+) (?:by|on) \S+ for (?P<detail>\S+(?: at \S+)?): OK`)
 	peerState   = re(`Node (?P<name>[^ \[]+)(?:\[\d+\] -)? state is now `)
-	actionDone  = re(`operation for (?P<detail>\S+) on \S+: (?:ok|OK|0 \(ok\))`)
+	actionDone  = re(`operation for (?P<detail>\S+) on (?P<name>\S+): (?:ok|OK|0 \(ok\))`)
 )
 
 const (

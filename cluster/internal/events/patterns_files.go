@@ -95,9 +95,7 @@ var filePatterns = []pattern{
 	{kindStopFailed, pacemaker, "_stop_0) on ", re(`\((?P<detail>\S+)_stop_0\) on (?P<name>\S+) failed`)},
 	{kindStopFailed, pacemaker, "_stop_0 on ", re(`\((?P<detail>\S+)_stop_0 on (?P<name>[^)]+)\): expected 'ok' but got`)},
 	{kindStopFailed, pacemaker, "_stop_0: ", re(`Operation (?P<detail>\S+)_stop_0: (?:Timed Out|unknown error) \(node=(?P<name>[^,]+)`)},
-	{kindResourceFailed, pacemaker, "Result of start operation for ", actionFailed},
-	{kindResourceFailed, pacemaker, "Result of promote operation for ", actionFailed},
-	{kindResourceFailed, pacemaker, "Result of monitor operation for ", actionFailed},
+	{kindResourceFailed, pacemaker, "Result of ", actionFailed},
 	{kindResourceFailed, pacemaker, " but got '", re(`(?P<detail>[^ (]*)_(?:start_0|promote_0|monitor_[1-9]\d*) on (?P<name>\w\S*)?`)},
 	{kindResourceFailed, pveHA, "unable to start service", nil},
 	{kindResourceFailed, pveHA, " failed (exit code ", nil},
@@ -118,6 +116,7 @@ var filePatterns = []pattern{
 	{kindSilentClient, qnetd, "doesn't sent any message", re(`(?:Client (?P<detail>\S+) )?doesn't .* message(?: during (?P<ms>\d{1,9})ms)?`)},
 	{kindClientGone, qnetd, ") disconnect", re(`(?P<detail>cluster \S+, node_id \d+)`)},
 	{kindDaemonDied, systemd, "pacemaker.service: Main process exited", re(`code=(?:killed|dumped)`)},
+	{kindDaemonDied, manager, "Respawning ", nil},
 	{kindWatchdog, pveHA, textNotStopped, nil},
 
 	{kindClientLost, clients, "Connection to the CPG API failed", nil},
@@ -156,8 +155,7 @@ var filePatterns = []pattern{
 	{kindError, qdevice, "Failed to initialize the ", nil},
 	{kindError, qdevice, "Lost connection with heuristics worker", nil},
 	{kindError, qdevice, "Disconnecting from server", nil},
-	{kindError, qdevice, "Can't ", nil},
-	{kindError, qnetd, "Can't ", nil},
+	{kindError, slices.Concat(qdevice, qnetd), "Can't ", nil},
 	{kindError, pveHA, "got unexpected error", nil},
 	{kindError, pveHA, "node needs to be fenced", nil},
 	{kindError, pveHA, "' to 'fence'", nil},
@@ -167,7 +165,6 @@ var filePatterns = []pattern{
 	{kindError, dlm, "fence request ", nil},
 	{kindError, dlm, " wait for fencing", nil},
 	{kindError, systemd, "Failed to start Pacemaker", nil},
-	{kindError, systemd, "Failed to start pacemaker.service", nil},
 	{kindError, systemd, "Dependency failed for Pacemaker", nil},
 	{kindError, systemd, "Dependency failed for Corosync", nil},
 	{kindError, systemd, "corosync.service", unitFailed},
@@ -220,7 +217,6 @@ var filePatterns = []pattern{
 	{kindWarning, corosync, "Can't ", logfile.Subsystem},
 	{kindWarning, corosync, "can't ", logfile.Subsystem},
 	{kindWarning, corosync, "Failed to ", logfile.Subsystem},
-	{kindWarning, corosync, "failed to ", logfile.Subsystem},
 	{kindWarning, corosync, "Failure to ", logfile.Subsystem},
 	{kindWarning, corosync, " failed", logfile.Subsystem},
 	{kindWarning, corosync, "Ignoring ", logfile.Subsystem},
@@ -235,5 +231,5 @@ var filePatterns = []pattern{
 var (
 	fenceFailure = re(`(?:targeting|of) (?P<name>\S+) (?:by|on) .+ for \S+: (?:[Ee]rror|No |Timer|Generic|Connection|Operation)`)
 	unitFailed   = re(`(?i)timed out|failed|repeated too quickly|status=[1-9]`)
-	actionFailed = re(`operation for (?P<detail>\S+) on \S+: (?:[Ee]rror|Timed|[Nn]ot |[1-79] )`)
+	actionFailed = re(`(?:start|promote|monitor) operation for (?P<detail>\S+) on (?P<name>\S+): (?:[Ee]rror|Timed|[Nn]ot |[1-79] )`)
 )

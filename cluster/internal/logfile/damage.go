@@ -61,15 +61,15 @@ func asUTF8(r *bufio.Reader) (*bufio.Reader, error) {
 }
 
 var (
-	escapedMark = regexp.MustCompile(`\\([\[\]_*'"<>()#~|.=@-])`)
-	colorCode   = regexp.MustCompile(`\x1b\[[0-9;]*[mK]`)
-	htmlEnd     = regexp.MustCompile(`(?i)(?: *<(?:br ?/?|/[a-z]+)>)+$`)
-	htmlEntity  = regexp.MustCompile(`&(?:gt|lt|quot|apos|nbsp|#\d{2,3}|#x[0-9a-fA-F]{2});`)
+	escapedMark  = regexp.MustCompile(`\\([\[\]_*'"<>()#~|.=@-])`)
+	colorCode    = regexp.MustCompile(`\x1b\[[0-9;]*[mK]`)
+	htmlTags     = regexp.MustCompile(`(?i)<(?:b|i|u|em|strong|span|font|mark)\b[^>]*>([^<]*)</[a-z]+>|(?: *<(?:br ?/?|/[a-z]+)>)+$`)
+	writtenBreak = regexp.MustCompile(`(?:<br ?/?>|\\n)([\w -]{6,15}\d:\d\d:\d\d)`) // before a time, in HTML or Ansible's output
+	htmlEntity   = regexp.MustCompile(`&(?:gt|lt|quot|apos|nbsp|#\d{2,3}|#x[0-9a-fA-F]{2});`)
 )
 
 // withoutMarkup removes what a line has gained on its way through Markdown, HTML or a terminal with colours.
 func withoutMarkup(text []byte) []byte {
-	const noBreakSpace = "\u00a0"
 	if len(text) == 0 || text[0] == '{' { // JSON has escapes of its own
 		return text
 	}
@@ -79,14 +79,14 @@ func withoutMarkup(text []byte) []byte {
 	if bytes.IndexByte(text, '\x1b') >= 0 {
 		text = colorCode.ReplaceAll(text, nil)
 	}
-	if bytes.HasSuffix(text, []byte(">")) {
-		text = htmlEnd.ReplaceAll(text, nil)
+	if bytes.IndexByte(text, '<') >= 0 && (bytes.HasSuffix(text, []byte(">")) || bytes.Contains(text, []byte("</"))) {
+		text = htmlTags.ReplaceAll(text, []byte("$1"))
 	}
 	if bytes.IndexByte(text, '&') >= 0 && htmlEntity.Match(text) {
 		text = []byte(html.UnescapeString(string(text)))
 	}
-	if bytes.IndexByte(text, noBreakSpace[0]) >= 0 {
-		text = bytes.ReplaceAll(text, []byte(noBreakSpace), []byte(" "))
+	if noBreakSpace := []byte("\u00a0"); bytes.IndexByte(text, noBreakSpace[0]) >= 0 {
+		text = bytes.ReplaceAll(text, noBreakSpace, []byte(" "))
 	}
 	return text
 }
@@ -142,8 +142,8 @@ func cutLastStamp(text []byte) (at stamp, rest []byte, ok bool) {
 // closingMarks are put around a line, so one before it has its match after it.
 const closingMarks = "\"`*|“”"
 
-// cutEnd matches a message that a pager has cut off. Its group lacks the last word, which may be half of a name or an id.
-var cutEnd = regexp.MustCompile(`^([^<]* )?(?:[^ <=-]?|[^ <]{2,})>$`)
+// cutEnd matches a message that a pager, an editor or systemctl has cut. Its group lacks the cut word, which may be half of a name.
+var cutEnd = regexp.MustCompile(`^([^<]* )?(?:(?:[^ <=-]?|[^ <]{2,})[>$] *|[^ <]*\w(?:\.\.\.|…)\w.*)$`)
 
 // isClockChange reports whether a step back between two lines may be the end of summer time.
 func isClockChange(step time.Duration) bool { return step > 45*time.Minute && step <= time.Hour }
@@ -162,12 +162,12 @@ func (f *Filter) orderOf(text []byte) (isNewestFirst bool, trends map[string]int
 	last, steps, trends := map[string]time.Time{}, map[int]int{}, map[string]int{}
 	for line := range bytes.Lines(text) {
 		if t, host, ok := f.timeAndHost(line); ok {
-			if step := t.Sub(cmp.Or(last[host], t)); !isClockChange(step.Abs()) {
+			if step := t.Sub(cmp.Or(last[host], t)); step.Abs() <= 45*time.Minute { // longer ones may lead to an older file, or to winter time
 				steps[cmp.Compare(step, 0)]++
 				trends[host] += cmp.Compare(step, 0)
 			}
 			last[host] = t
 		}
 	}
-	return steps[-1] > 2*steps[+1]+1, trends
+	return steps[-1] > 2*steps[+1], trends
 }

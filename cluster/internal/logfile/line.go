@@ -4,6 +4,7 @@ package logfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -88,12 +89,7 @@ type Span struct{ Start, End time.Time }
 func (s Span) has(t time.Time) bool { return !t.Before(s.Start) && !t.After(s.End) }
 
 // Later returns the later of two times.
-func Later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
+func Later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // Earlier returns the earlier of two times. Zero stands for none.
 func Earlier(a, b time.Time) time.Time {

@@ -64,7 +64,7 @@ func (f *Filter) recordAfterPrefix(text []byte) Record {
 			return Record{Message: text}
 		case bytes.ContainsAny(word, ":[]/"): // a part of the time
 			host = nil
-		case !isLevel(word) && !isFacility(word):
+		case !isLevel(bytes.ToLower(word)) && !isFacility(word) && (host == nil || string(word) != "daemon" && string(word) != "kern"):
 			host = word
 		}
 	}

@@ -15,15 +15,16 @@ import (
 // scanner reads a log file into sources, one for each host in it.
 type scanner struct {
 	*Collection
-	path      string
-	notAfter  time.Time // the file was written by then. That tells the year
-	latest    time.Time // of all lines so far
-	hasHeader bool      // journalctl has stated notAfter
-	byKey     map[sourceKey]*Source
-	current   *Source
-	isFound   bool // it is in a folder or an archive, so it may be the log of any program
-	isPaste   bool
-	isBoot    bool // journalctl has marked that the next line is the first of a boot
+	path       string
+	notAfter   time.Time // the file was written by then. That tells the year
+	latest     time.Time // of all lines so far
+	hasHeader  bool      // journalctl has stated notAfter
+	byKey      map[sourceKey]*Source
+	current    *Source
+	isFound    bool // it is in a folder or an archive, so it may be the log of any program
+	isPaste    bool
+	isBoot     bool // journalctl has marked that the next line is the first of a boot
+	hasNumbers bool // a web page has put the number of each line on a line of its own
 
 	// The last line with a time is held back, since a mail program or a terminal may have wrapped it.
 	held wrappedLine
@@ -54,8 +55,11 @@ func (s *scanner) scan(r *bufio.Reader) error {
 	if bytes.Count(head, []byte("\r")) > 2*bytes.Count(head, []byte("\n"))+1 {
 		lineEnd = '\r'
 	}
-	for {
+	for hasWrittenBreaks := writtenBreak.Match(head) && !bytes.Contains(head, []byte("__REALTIME")); ; {
 		text, err := r.ReadSlice(lineEnd)
+		if hasWrittenBreaks {
+			text = writtenBreak.ReplaceAll(text, []byte("\n$1"))
+		}
 		for line := range bytes.Lines(text) {
 			s.scanLine(line)
 		}
@@ -127,6 +131,8 @@ func (s *scanner) scanLine(text []byte) {
 	case bytes.HasPrefix(trimmed, []byte("-- ")), bytes.Contains(text, []byte(" --")) && journalMarker.Match(trimmed):
 		s.addHeldLine()
 		s.scanMarker(trimmed)
+	case (s.hasNumbers || len(s.held.ends) == 0) && len(trimmed) > 0 && isDigit(trimmed[0]) && onlyIDs.Match(trimmed):
+		s.hasNumbers = true
 	case len(s.held.ends) > 0 && s.held.canGoOnWith(trimmed):
 		s.held.add(text, width)
 	default:
@@ -225,7 +231,7 @@ func (s *scanner) add(at stamp, r Record) {
 		s.keepLine(source, damageClass, OwnLine(source.step.Start, "")) // setYearAndZone has to see the step
 		s.keepLine(source, damageClass, OwnLine(t, ""))
 	}
-	if bytes.HasSuffix(r.Message, []byte(">")) && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
+	if (s.isPaste || bytes.ContainsAny(r.Message[max(0, len(r.Message)-3):], ">$")) && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
 		s.noteDamage(noteCut, s.path)
 		if r.Message = cutEnd.ReplaceAll(r.Message, []byte("$1>")); len(r.Message) < tellingLength {
 			s.keepLine(source, damageClass, OwnLine(t, TextLineCut))

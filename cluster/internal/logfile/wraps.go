@@ -50,6 +50,9 @@ func (w *wrappedLine) canGoOnWith(next []byte) bool {
 }
 
 func (w *wrappedLine) add(next []byte, width int) {
+	if text, isSoftBreak := bytes.CutSuffix(w.text, []byte("=")); isSoftBreak && w.width > 72 && w.width <= 76 { // of quoted-printable
+		w.text, w.ends = text, w.ends[:len(w.ends)-1]
+	}
 	isAtMargin := max(w.widest, width) <= mostWrapWidth && w.widthWith(bytes.TrimSpace(next)) > w.widest-quotationWidth
 	if w.endsWithIDs() || isAtMargin && w.sure == len(w.ends) {
 		w.sure = len(w.ends) + 1
