@@ -105,6 +105,8 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	run("beside sbd, a stop of all and a failed pacemaker", func(s *site) {
 		s.onEach(idleSBD)
 		s.must(cli.ExitOK, "restart", "--all", "--keep-resources", "--dry-run")
+		// This agent stops faster than a busy node asks for its shutdown, and app would then start there. So it waits for all nodes.
+		s.on("n3", `touch /run/hang-app; systemd-run -q sh -c "until crm_simulate -RL | grep -q 'Stop  *app'; do sleep 0.5; done; rm /run/hang-app"`)
 		s.mentions(s.asPredicted("stop", "--all", "--yes"), "app: stops on n3")
 		s.must(cli.ExitOK, "start", "--all", "--wait")
 		s.on("n2", `systemctl stop pacemaker; mkdir /run/systemd/system/pacemaker.service.d
