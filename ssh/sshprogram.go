@@ -83,6 +83,7 @@ func (d *Dialer) programArgs(dest, jump string) (args []string, err error) {
 	// A dead connection is noticed as soon as by the client here. Nothing is asked: there is no terminal. Forwardings would fail,
 	// for each shell would try to make the same.
 	args = []string{"-T", "-o", "ClearAllForwardings=yes", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2", "-o", "ConnectTimeout=" + strconv.Itoa(max(1, int(d.dialTimeout(dest).Seconds())))}
+	args = append(args, "-o", "ForwardAgent=no") // ClearAllForwardings leaves the agent alone
 	if !d.readsStandardFiles() && len(d.opts.ConfigFiles) > 0 {
 		file, err := d.oneConfigFile()
 		if err != nil {
