@@ -25,8 +25,8 @@ or if a file was edited on one node only. Files that are replaced are kept as
 .bak.
 
 If no node has quorum, or the right file is on one node, name that node with
---from. Every node then gets its file under a new config_version, and the
-members reload.`,
+--from. Every node then gets its file. If the members have to reload for that,
+the file gets a new config_version.`,
 		Example: `  # n3 was offline during a change: give it the file, then start it
   clusterctl conf sync && clusterctl start n3
   # the file of n1 is the right one

@@ -110,16 +110,36 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 		ps.Add(problem.CodeNotQuorate, "", remedy, "no partition is quorate, so nothing says whose corosync.conf is right")
 		return nil
 	}
-	switch len(sy.runs) {
+	runs := slices.Concat(sy.runs, sy.rivalsWithQuorum())
+	switch len(runs) {
 	case 1:
-		return sy.runs[0].Facts.Conf.File
+		return runs[0].Facts.Conf.File
 	case 0:
 		ps.Add(problem.CodeConfigPending, "", remedy, "no member has the corosync.conf that it runs: every file was changed since")
 	default:
 		ps.Add(problem.CodeConfigDrift, "", remedy,
-			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
+			"%s and %s have different files under the config_version that they run", runs[0].Name, runs[1].Name)
 	}
 	return nil
+}
+
+// rivalsWithQuorum returns the nodes of other partitions with quorum that have another file under the same config_version.
+// With two_node, both sides of a split have quorum.
+func (sy *syncing) rivalsWithQuorum() (rivals []*view.Node) {
+	if len(sy.runs) == 0 {
+		return nil
+	}
+	own := sy.runs[0].Facts.Conf
+	for _, p := range sy.parts[1:] {
+		for _, n := range p.Seen {
+			c := n.Facts.Conf
+			hasOtherFile := view.IsRunningOwnFile(n.Facts) && c.Hash != own.Hash && c.File.ConfigVersion() == own.File.ConfigVersion()
+			if hasOtherFile && p.IsQuorate() {
+				rivals = append(rivals, n)
+			}
+		}
+	}
+	return rivals
 }
 
 // fileOf returns the corosync.conf of a node, given by its name or id. It returns nil if that

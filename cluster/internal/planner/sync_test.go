@@ -172,6 +172,22 @@ func TestSyncDoesNotGuess(t *testing.T) {
 	}
 }
 
+func TestSyncDoesNotChooseBetweenTwoSidesWithQuorum(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
+	w.Trouble = nil // it is a split brain
+	w.Machine("n2").Side(1)
+	w.Settle()
+	w.WriteConf(edited(t, w.Machine("n2").Running(), 0), "n2")
+	w.Machine("n2").Reload()
+	_, err := cluster.PlanSync(cluster.SyncSpec{}, w.ViewWithoutQuorum(), clustertest.Key)
+	if err == nil || !strings.Contains(err.Error(), "n1 and n2 have different files") {
+		t.Errorf("got %v", err)
+	}
+	if _, err := cluster.PlanSync(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key); err != nil {
+		t.Errorf("with --from: %v", err)
+	}
+}
+
 func TestSyncDoesNotReloadWhatAReloadDoesNotDo(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").SetFile(cluster.ConfPath, strings.Replace(edited(t, w.Machine("n1").Running(), 2), "token: 5000", "link_mode: active", 1))
