@@ -139,6 +139,7 @@ func TestNodeNetworks(t *testing.T) {
 	}
 	s.must(cli.ExitOK, "net", "check")
 	s.failsAndReturns("link 0 of corosync uses", "net", "set", "vmbr0", "10.99.78.0/24")
+	s.refusesToCutOffDRBD("net", "set", "link2", "10.99.78.0/24")
 	s.must(cli.ExitOK, "net", "set", "link2", "10.99.78.0/24")
 	s.onEach("ip -o -4 addr show dev link2 | grep -F 10.99.78.")
 	s.must(cli.ExitOK, "net", "remove", "link2")
@@ -146,4 +147,15 @@ func TestNodeNetworks(t *testing.T) {
 	for _, w := range watchers {
 		w.unbroken(t)
 	}
+}
+
+// refusesToCutOffDRBD connects n2 to DRBD's port on n1, over link2. Both ends must refuse the change.
+func (s *site) refusesToCutOffDRBD(args ...string) {
+	server, client := s.Node("n1").Addr(2).String(), s.Node("n2").Addr(2).String()
+	s.on("n1", "systemd-run -q -u replica systemd-socket-activate -l "+server+":7788 -a --inetd cat")
+	s.on("n2", "systemd-run -q -u replica bash -c 'until cat </dev/tcp/"+server+"/7788; do sleep 0.1; done'")
+	s.await("n2 is connected", func() bool { return s.on("n1", "ss -Htn state established sport = :7788") != "" })
+	s.mentions(s.must(cli.ExitFailed, args...), "storage use its address "+server, "storage use its address "+client)
+	s.on("n2", "systemctl stop replica")
+	s.on("n1", "systemctl stop replica")
 }

@@ -56,9 +56,20 @@ put_boot_config() {
 }
 
 put_storage_connections() {
-  local nfs='dport = :2049' smb='dport = :445' iscsi='dport = :3260' nvme='dport = :4420'
+  local nfs='dport = :2049' smb='dport = :445' iscsi='dport = :3260' nvme='dport = :4420' nbd='dport = :10809'
+  local drbd='( dport >= :7788 and dport <= :7799 )'
   local ceph='dport = :3300 or dport = :6789 or ( dport >= :6800 and dport <= :7300 )'
-  run storage ss -Htn state established "( $nfs or $smb or $iscsi or $nvme or $ceph )"
+  local both_ways="$nfs or $iscsi or $nvme or $nbd or $drbd"
+  run storage ss -Htn state established "( $smb or $ceph or $both_ways or ${both_ways//dport/sport} )"
+  run mountsources list_mount_sources
+}
+
+# list_mount_sources: prints the addresses from which the node reaches the servers of its mounts. NFS closes an idle connection.
+list_mount_sources() {
+  local server
+  sed -nE 's/^\S+ \S+ \S+ \S*,addr=([^, ]+).*/\1/p' /proc/mounts | sort -u | while read -r server; do
+    ip -o route get "$server" | sed -nE 's/.* src (\S+).*/\1/p'
+  done
 }
 
 put_library_versions() {

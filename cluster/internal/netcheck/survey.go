@@ -109,6 +109,11 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 			s.Storage[a.Addr().Unmap().WithZone("")] = true
 		}
 	}
+	for f := range RowsOf(text("mountsources"), 1) { // ip fails for a server without a route, which needs no address
+		if a, err := netip.ParseAddr(f[0]); err == nil {
+			s.Storage[a] = true
+		}
+	}
 	datacenter := r.Optional("datacenter", "read datacenter.cfg", 1) // it need not exist
 	s.Migration, _ = netip.ParsePrefix(pve.ParseDatacenter([]byte(datacenter)).ReadMigration().Network)
 	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...))

@@ -23,6 +23,7 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 	}{
 		"link 0 of corosync uses":     {"eno1", nil}, // corosync.conf has a name for it
 		"connections to storage":      {"eno2", []string{"storage", "0 0 10.0.7.1:700 10.0.7.9:2049\n"}},
+		"storage use its address":     {"eno2", []string{"mountsources", "10.0.7.1\n"}},
 		"migrations use":              {"eno2", []string{"datacenter", "migration: secure,network=10.0.7.0/24\n"}},
 		"clusterctl reaches the node": {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
 		"read by a source line":       {"eno2", []string{"interfaces", clustertest.TwoCards + "iface eno2 inet6 manual\n"}},
