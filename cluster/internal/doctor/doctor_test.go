@@ -243,7 +243,7 @@ var faults = []fault{
 		f.PVE.Conf, f.PVE.Version = cluster.FileState{Hash: cluster.Absent}, 0
 	}}, code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 'systemctl stop pve-cluster; mkdir -p /var/lib/pve-cluster/aside && mv /var/lib/pve-cluster/config.db* /var/lib/pve-cluster/aside; systemctl start pve-cluster'"},
 	{name: "pmxcfs that was started by itself", pve: true, plant: func(w *clustertest.World) { w.Machine("n2").Part() },
-		code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 'pkill --ns $$ -x pmxcfs; systemctl restart pve-cluster'"},
+		code: cluster.CodePmxcfs, node: "n2", shows: "another /etc/pve"}, // the remedy may lose changes, so it is no safe command
 	{name: "pmxcfs that cannot be written", pve: true, facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.PVE.Writable = false }},
 		code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 systemctl restart pve-cluster"},
 	{name: "files that are newer than the one in /etc/pve", pve: true, plant: func(w *clustertest.World) {

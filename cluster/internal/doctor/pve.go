@@ -42,9 +42,9 @@ func (d *diagnosis) findPmxcfsFaults() {
 				"systemctl stop pve-cluster; mkdir -p "+dir+"/aside && mv "+dir+"/config.db* "+dir+"/aside; systemctl start pve-cluster")
 		case n.Facts.HasLonePmxcfs():
 			tells(d.add(rankHung, problem.CodePmxcfs, n,
-				"stop it, and start its unit, which joins the others; what was changed on this node alone may be lost, or reach all nodes",
+				"save what was changed in /etc/pve on this node alone, since it may be lost, or reach all nodes; then run there: "+node.RejoinPmxcfs,
 				"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve"),
-				"local mode").command = view.CommandOnNode(n, node.RejoinPmxcfs)
+				"local mode")
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
 				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, restart pmxcfs",
