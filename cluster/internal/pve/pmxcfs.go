@@ -113,7 +113,7 @@ func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
 		}
 		checkDatabase(j, ps, f)
 		if f != source {
-			checkNoGuests(ps, f)
+			checkNoGuests(ps, f, source)
 			checkNoStrayGuests(ps, f, source)
 			warnOfLostKeys(ps, f, source)
 		}
@@ -183,9 +183,14 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
-func checkNoGuests(ps *problem.Problems, f *node.Facts) {
+func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
+	remedy := "move them to the cluster by backup and restore, or make this node the first one"
+	if wasMember := source != nil && source.PVE != nil && f.PVE.CA != "" && f.PVE.CA == source.PVE.CA; wasMember {
+		remedy = "its /etc/pve is an old copy of the cluster's, and these guests may run on other nodes by now: " +
+			"do not start or restore a guest that the cluster has; save the local disks that you need, and reinstall the node"
+	}
 	if n := len(f.PVE.Guests); n > 0 {
-		ps.Add(problem.CodeGuests, f.Node, "move them to the cluster by backup and restore, or make this node the first one",
+		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
 			problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
 	}

@@ -37,6 +37,21 @@ func TestAddRefusesGuestsInTheDirectoryOfAnotherName(t *testing.T) {
 	}
 }
 
+// HA may have recovered the guests of a former member, so a restore would run them twice.
+func TestAddDoesNotAdviseToRestoreTheGuestsOfAFormerMember(t *testing.T) {
+	for authority, want := range map[string]string{"the cluster's": "do not start or restore", "its own": "by backup and restore"} {
+		w := clustertest.WithPVE(t, 2, 3)
+		w.Machine("n1").SetShared("pve-root-ca.pem", "the cluster's")
+		w.Machine("n3").SetShared("pve-root-ca.pem", authority)
+		joining := w.Facts()[2:]
+		joining[0].PVE.Guests = []string{"100"}
+		s := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}
+		if _, err := cluster.PlanAdd(s, w.View(t), joining, clustertest.Key); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}
+
 func TestDoctorFindsGuestsOfNoNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n2/qemu-server/100.conf", "memory: 512\n")
