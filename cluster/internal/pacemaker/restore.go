@@ -3,6 +3,7 @@ package pacemaker
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,6 +143,7 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 				"%s is in the backup, but is not restored", dir)
 		}
 	}
+	warnOfServiceSettings(ps, a)
 	if slices.Contains(a.Packages, "pcs") {
 		ps.Warn(problem.CodeAfterRestore, "", "on each node: passwd hacluster && systemctl enable --now pcsd; then on one: "+
 			ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...), "pcs does not know the new machines")
@@ -150,4 +152,18 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 		"restore their data, and check that the fence devices reach the new machines; then on a node: "+
 			"crm_resource --cleanup && crm_attribute --name maintenance-mode --delete",
 		"resources stay stopped: Pacemaker is in maintenance mode, in which it starts nothing and fences no node")
+}
+
+// variableWithValue matches a line that gives a variable of Pacemaker or corosync a value.
+var variableWithValue = regexp.MustCompile(`(?m)^[ \t]*(?:export )?(?:PCMK|COROSYNC)_\w+=["']?[^"'\s]`)
+
+// warnOfServiceSettings names the environment files that a backup has settings in. They may not fit the new machines.
+func warnOfServiceSettings(ps *problem.Problems, a *backupfile.Archive) {
+	for _, path := range []string{"default/pacemaker", "sysconfig/pacemaker", "default/corosync-qdevice", "sysconfig/corosync-qdevice"} {
+		hasSettings := func(n backupfile.Node) bool { return variableWithValue.Match(a.Files[n.Dir()+"etc/"+path]) }
+		if i := slices.IndexFunc(a.Nodes, hasSettings); i >= 0 {
+			ps.Warn(problem.CodeAfterRestore, "", "unpack "+a.Nodes[i].Dir()+"etc/"+path+" with age and tar, and copy the settings that you need",
+				"/etc/%s is in the backup, but is not restored", path)
+		}
+	}
 }
