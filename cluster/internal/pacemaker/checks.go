@@ -123,6 +123,14 @@ func WarnOfLoneRestart(ps *problem.Problems, v *view.View, n *view.Node) {
 	}
 }
 
+// WarnOfGainedQuorum is WarnOfStartupFencing for members that get quorum without the other nodes.
+func WarnOfGainedQuorum(ps *problem.Problems, v *view.View, members []node.Member) {
+	mayFence := func(name string) bool { return v.Node(name).Facts.Fencing != node.FencingOff }
+	if slices.ContainsFunc(RunningOn(v, node.MemberNames(members)), mayFence) {
+		warnOfUnseen(ps, v, v.NodesWithout(members))
+	}
+}
+
 func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 	const fences = "if fencing is enabled, pacemaker fences %s once it has quorum, because it cannot know what runs there (startup-fencing)"
 	var stopped, silent []string
@@ -168,11 +176,10 @@ func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 // CheckDisconnection refuses to disconnect a node for a moment if it could be fenced although pacemaker stops there first.
 // isAllAtRisk is set if all nodes may lose quorum. It returns false if it has refused.
 func CheckDisconnection(ps *problem.Problems, n *view.Node, isAllAtRisk bool) bool {
-	stop := problem.ToolCommand("stop", n.Name)
-	if isAllAtRisk {
-		stop = problem.ToolCommand("stop", "--all")
+	remedy := "add a second link first; or run " + problem.ToolCommand("stop", n.Name) + " before the change, and start again after it"
+	if isAllAtRisk { // net changes nothing in a cluster that is stopped
+		remedy = "add a second link first; or run " + problem.ToolCommand("stop", "--all") + ", change the network by hand, and start again"
 	}
-	remedy := "add a second link first; or run " + stop + " before the change, and start again after it"
 	switch {
 	case n.Facts.Units["sbd"].Running():
 		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link there, and sbd may then reset the node")

@@ -62,6 +62,14 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	}
 }
 
+// WarnOfNewClusterName warns that what uses dlm has the name of the cluster on its disks.
+func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
+	if len(activeMembersWith(v, usesDLM)) > 0 {
+		ps.Warn(problem.CodeResource, "", "stop them first, and write the name "+name+" to their disks; for GFS2, see locktable in man tunegfs2",
+			"dlm runs: GFS2, OCFS2 and shared volume groups have the old cluster name on disk, and do not start under a new one")
+	}
+}
+
 // WarnOfIdleSBD warns that a restart of corosync on these nodes starts an sbd that does not run yet.
 // Debian enables sbd when it installs it.
 func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {

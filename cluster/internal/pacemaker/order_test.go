@@ -130,6 +130,32 @@ func TestAStartWarnsOfStartupFencing(t *testing.T) {
 	}
 }
 
+func TestExpectedWarnsOfFencing(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 3)
+	w.Trouble = nil
+	for _, name := range []string{"n2", "n3"} {
+		w.Machine(name).Stop("pacemaker")
+		w.Machine(name).Stop("corosync")
+	}
+	for fencing, want := range map[node.Fencing]bool{node.FencingOn: true, node.FencingOff: false} {
+		v := w.ViewWithoutQuorum()
+		v.Nodes[0].Facts.Fencing = fencing
+		if p, err := cluster.PlanExpected(1, v); warnsOf(t, "pacemaker fences n2 and n3 once it has quorum", p, err) != want {
+			t.Errorf("fencing %v: %v", fencing, p.Notes)
+		}
+	}
+}
+
+func TestANewClusterNameWarnsOfGFS2(t *testing.T) {
+	rename := clustertest.SetPath(t, "totem.cluster_name", "other")
+	rename.Restart = true
+	for want, v := range map[bool]*cluster.View{true: withResources(t, runDLMClone), false: withResources(t, func(*cluster.Facts) {})} {
+		if p, err := cluster.PlanConf(rename, v); warnsOf(t, "have the old cluster name on disk", p, err) != want {
+			t.Errorf("with dlm %v: %v", want, p.Notes)
+		}
+	}
+}
+
 func TestCreateStartsThePacemakerThatItWaitsFor(t *testing.T) {
 	for _, wait := range []bool{false, true} {
 		facts, s := clustertest.ThreeMachines(), clustertest.Request("n1", "n2", "n3")

@@ -112,12 +112,8 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.KeepResources {
-		kept, err := pacemaker.KeepResources(v, &plan.Notes, r.restarted)
-		if err != nil {
-			return nil, err
-		}
-		plan.Steps = slices.Concat(kept.Before, kept.Idle, plan.Steps, kept.After)
+	if err := r.planMaintenanceMode(v); err != nil {
+		return nil, err
 	}
 	if r.isRolling {
 		plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
@@ -265,6 +261,9 @@ func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 	was, is := v.Conf.Config().Totem, wanted.Totem
 	if is.Transport == "udp" && (was.Transport != "udp" || was.ClusterName != is.ClusterName) {
 		warnOfMulticast(ps, is.ClusterName)
+	}
+	if was.ClusterName != is.ClusterName {
+		pacemaker.WarnOfNewClusterName(ps, v, is.ClusterName)
 	}
 	if is.RRPMode == "active" && was.RRPMode != "active" && node.OldestRelease(v.ReachedFacts()) == corosyncconf.V24 {
 		ps.Warn(problem.CodeVersion, "", "use passive", "rrp_mode active is not supported by corosync's authors")

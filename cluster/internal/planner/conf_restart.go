@@ -110,3 +110,16 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	r.conf, r.restarted = c.conf, names
 	return nil
 }
+
+// planMaintenanceMode makes the steps so far run in Pacemaker's maintenance mode, if resources are to keep running.
+func (r *rollout) planMaintenanceMode(v *view.View) error {
+	if !r.keepsResources {
+		return nil
+	}
+	kept, err := pacemaker.KeepResources(v, &r.plan.Notes, r.restarted)
+	if err != nil {
+		return err
+	}
+	r.plan.Steps = slices.Concat(kept.Before, kept.Idle, r.plan.Steps, kept.After)
+	return nil
+}

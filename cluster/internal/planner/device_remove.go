@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/companion"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -75,6 +76,7 @@ func (r *rollout) planNoDevice() error {
 	r.planChange(c)
 	r.noRollback = ""
 	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {
+		pacemaker.WarnOfGainedQuorum(&r.plan.Notes, r.view, r.members)
 		want := r.wantAfter(r.conf)
 		want.Quorate = true
 		r.addSteps(node.Step{

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -72,6 +73,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
 		p.Notes.Warn(problem.CodeExpected, "", "make sure that "+problem.AndList(v.NodesWithout(members))+" cannot be running as a second cluster",
 			"votes of nodes that are offline are no longer waited for")
+	}
+	if after.Quorate && !q.Quorate {
+		pacemaker.WarnOfGainedQuorum(&p.Notes, v, members)
 	}
 	want := func(expected int, quorate bool) *node.Want {
 		return &node.Want{Members: members, Expected: expected, Quorate: quorate, Deadline: view.FormTime(len(members))}
