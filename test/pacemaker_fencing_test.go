@@ -140,3 +140,24 @@ systemctl daemon-reload; ! systemctl start pacemaker`)
 		}
 	})
 }
+
+// With udpu a link moves by a restart of all nodes.
+//
+//suite:containers 90s
+func TestNodeALinkMovesUnderRunningResources(t *testing.T) {
+	t.Parallel()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})
+	s.must(cli.ExitOK, "stop", "--all", "--yes")
+	s.onEach(`sed -i -e '/ring1_addr\|crypto_/d' -e 's/transport: knet/transport: udpu/' /etc/corosync/corosync.conf`)
+	s.must(cli.ExitOK, "start", "--all", "--wait")
+	before := s.resourceLog()
+	move := []string{"link", "set", "0", s.Net(1).String(), "--restart", "--yes"}
+	s.mentions(s.must(cli.ExitFailed, append(move, "--no-outage")...), "the whole cluster would stop")
+	s.asPredicted(append(move, "--keep-resources")...)
+	if state := s.status().Pacemaker; state.Maintenance || !slices.Equal(before, s.resourceLog()) {
+		t.Errorf("%+v\n%q", state, s.resourceLog())
+	}
+	if got := s.on("n3", "corosync-cfgtool -s"); !strings.Contains(got, s.Node("n3").Addr(1).String()) {
+		t.Errorf("n3 does not use its new address:\n%s", got)
+	}
+}

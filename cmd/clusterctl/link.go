@@ -20,7 +20,7 @@ type linkOptions struct {
 	network   string
 	priority  int
 	port      int
-	restart   bool
+	restartOptions
 }
 
 func (a *app) linkCmd() *cobra.Command {
@@ -49,17 +49,18 @@ func (o *linkOptions) addFlags(a *app, c *cobra.Command) {
 	f.StringArrayVar(&o.addresses, "address", nil, "the address of one node, as `NODE=ADDR`; repeat it for more nodes")
 	f.IntVar(&o.priority, "priority", 0, "0 to 255; in passive mode the link with the highest priority is used")
 	f.IntVar(&o.port, "port", 0, "UDP port of the link")
-	o.restartFlag(c)
+	o.addRestartFlags(a, c)
 	completeFlag(c, "address", a.completeAddresses)
 }
 
-func (o *linkOptions) restartFlag(c *cobra.Command) {
-	c.Flags().BoolVar(&o.restart, "restart", false, "allow a change that stops all nodes: with corosync 2, udpu and udp")
+func (o *linkOptions) addRestartFlags(a *app, c *cobra.Command) {
+	a.addRestartFlags(c, &o.restartOptions)
+	c.Flag("restart").Usage = "allow a change that stops all nodes: with corosync 2, udpu and udp"
 }
 
 // toLinkChange returns the change that the flags and the arguments N [CIDR] ask for.
 func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.LinkChange, error) {
-	l := cluster.LinkChange{Addrs: map[string]string{}, Restart: o.restart}
+	l := cluster.LinkChange{Addrs: map[string]string{}, Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
 	var err error
 	if _, err := netip.ParsePrefix(list[0]); err == nil {
 		remedy := proposal("link", "list") + " shows the numbers"
@@ -179,7 +180,7 @@ connects all members. With corosync 2 it takes --restart; see link add.`,
 			return a.linkChange(c.Context(), (*cluster.Client).RemoveLink, l)
 		},
 	}
-	o.restartFlag(c)
+	o.addRestartFlags(a, c)
 	return c
 }
 

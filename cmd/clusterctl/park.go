@@ -19,13 +19,13 @@ func (a *app) parkCmd() *cobra.Command {
 		Short: "Take nodes out of service for a long time",
 		Long: `Drain nodes, take their votes, stop them, and keep corosync from starting there,
 also after a reboot. It asks for confirmation, and needs --yes in a script.
-Proxmox VE's guests migrate as with drain; those that cannot are shut down.
+Proxmox VE's guests migrate or shut down as with drain.
 
 The cluster then behaves as if it had only the other nodes. status shows a
 parked node and exits with 0, --all skips it, and no command waits for it. If
 two voting nodes are left, they get the same settings as after delnode.
 
-start NODE brings a parked node back, whatever has changed meanwhile. It gets
+start NODE brings a parked node back, even if the cluster has changed. It gets
 the current corosync.conf and key, joins, and then gets its vote.`,
 		Example: `  # drain a node, and switch it off until it is needed
   clusterctl park n3 --poweroff

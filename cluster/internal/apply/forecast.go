@@ -20,7 +20,6 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/accept"
-	"clusterctl/internal/downtime"
 )
 
 // Request is what apply was asked for, and how it reaches the nodes.
@@ -152,7 +151,7 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		p := &Plan{Step: s, View: f.view, Seeds: reachedMembers(f.view)}
 		err := f.plan(ctx, p, c)
 		if err == nil {
-			err = f.checkStops(ctx, p)
+			err = verdict.Enforce(ctx, f.view, p.Plan, f.nodes, accept.New(f.Accept...), func(string) {})
 		}
 		if err == nil {
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)
@@ -169,19 +168,6 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		}
 	}
 	return nil, refusals
-}
-
-// checkStops asks whether the nodes of a plan may stop. The options also hold for links, whose planners do not have them.
-func (f *forecaster) checkStops(ctx context.Context, p *Plan) error {
-	for i, stop := range p.Plan.Stops {
-		p.Plan.Stops[i].NoOutage = f.Options.NoOutage
-		stopsResources := stop.Purpose != downtime.Leave && !stop.KeepsResources && len(pacemaker.RunningOn(f.view, stop.Nodes)) > 0
-		if f.Options.KeepResources && stopsResources {
-			return problem.Problems{problem.New(problem.Error, problem.CodeResource, "", "leave out --keep-resources",
-				"the plan to %s cannot keep Pacemaker's resources running", p.Step.What)}
-		}
-	}
-	return verdict.Enforce(ctx, f.view, p.Plan, f.nodes, accept.New(f.Accept...), func(string) {})
 }
 
 // plan calls the planner of a step.

@@ -30,6 +30,11 @@ func (o Options) confStep(what string, edit func(*corosyncconf.File) error) Step
 	return Step{Kind: SetConf, What: what, Conf: spec}
 }
 
+// linkRequest returns the request for a link, with only these options.
+func (o Options) linkRequest(link int) planner.LinkChange {
+	return planner.LinkChange{Number: link, Restart: o.Restart, KeepResources: o.KeepResources, NoOutage: o.NoOutage}
+}
+
 // Difference is one thing in which a cluster differs from its file.
 type Difference struct {
 	Path  string `json:"path"`  // in the file, such as nodes.n1.votes or conf.totem.token
@@ -220,7 +225,7 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 	}
 	if len(silent) > 0 {
 		what := "remove " + problem.NamesOrCount(silent) + ", which " + phrase.SingularOrPlural(len(silent), "does", "do") + " not answer"
-		dead = []Step{{Kind: RemoveNodes, What: what, Delete: planner.DeleteSpec{Nodes: silent, Offline: true}}}
+		dead = []Step{{Kind: RemoveNodes, What: what, Delete: planner.DeleteSpec{Nodes: silent, Offline: true, NoOutage: c.options.NoOutage}}}
 	}
 	if len(answering) > 0 {
 		spec := planner.DeleteSpec{Nodes: answering, NoOutage: c.options.NoOutage}

@@ -47,7 +47,7 @@ func (c *Comparison) compareLinks() []Step {
 			}
 		case c.options.Prune:
 			c.differ(fmt.Sprint("links.", link), what, "", "%s is not in the file", what)
-			remove = append(remove, Step{Kind: RemoveLink, What: "remove " + what, Link: planner.LinkChange{Number: link, Restart: c.options.Restart}})
+			remove = append(remove, Step{Kind: RemoveLink, What: "remove " + what, Link: c.options.linkRequest(link)})
 		default:
 			c.Kept.Warn(problem.CodeDifferent, "", "add it to the file, or remove it with --prune", "the file does not list %s", what)
 		}
@@ -139,7 +139,8 @@ func (c *Comparison) wantedPort(link int) *int {
 
 // linkChange returns the request that gives a link its port, and if asked its addresses.
 func (c *Comparison) linkChange(link int, withAddresses bool) planner.LinkChange {
-	s := planner.LinkChange{Number: link, Port: c.wantedPort(link), Restart: c.options.Restart}
+	s := c.options.linkRequest(link)
+	s.Port = c.wantedPort(link)
 	value, _ := c.file.setting(linkPath(link, "knet_link_priority"))
 	if priority, err := strconv.Atoi(value); err == nil && c.config.Totem.Transport == "knet" && c.view.IsQuorate() {
 		s.Priority = &priority

@@ -24,6 +24,8 @@ type LinkChange struct {
 	Priority *int              // knet_link_priority; nil: unchanged
 	Port     *int              // mcastport; nil: unchanged
 	Restart  bool              // allow a change that stops corosync on all nodes
+
+	KeepResources, NoOutage bool // as in ConfSpec
 }
 
 // AddLink plans to add a link to a running cluster. One write gives every node its
@@ -194,6 +196,7 @@ type linkPlan struct {
 func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int) *linkPlan {
 	l := &linkPlan{LinkChange: s, v: v, conf: v.EffectiveConfig(), release: node.OldestRelease(v.ReachedFacts())}
 	l.base, l.r = v.Conf, newRollout(v, v.NewPlan(), rollouts)
+	l.r.keepsResources, l.r.stopOptions.NoOutage = s.KeepResources, s.NoOutage
 	if err := machine.CheckLinkNumber(s.Number); err != nil {
 		ps.Add(problem.CodeBadLink, "", "use a number from 0 to 7", "%s", err)
 	}
@@ -212,6 +215,7 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	CheckReadyIgnoringAddresses(v, &found, false)
 	if givesAddresses := s.Network.IsValid() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
 		l.rebuild, l.hot = true, false
+		s.checkKeepableApart(ps, v, v.Names())
 		found = slices.DeleteFunc(found, func(p problem.Problem) bool {
 			return p.Code == problem.CodeNotQuorate || p.Code == problem.CodePartition
 		})
@@ -384,7 +388,10 @@ func (l *linkPlan) planFullRestart(what string, f *corosyncconf.File, addrs map[
 	if l.rebuild {
 		return l.r.planRebuild(what, f)
 	}
-	return l.r.planFullRestart(what, f, false)
+	if err := l.r.planFullRestart(what, f, false); err != nil {
+		return err
+	}
+	return l.r.planMaintenanceMode(l.v)
 }
 
 // planReachTest plans a test: every node checks whether it reaches the addresses that conf

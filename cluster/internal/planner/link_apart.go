@@ -7,9 +7,11 @@ import (
 
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/outofservice"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/downtime"
 )
@@ -35,13 +37,14 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	if len(apart) == 0 {
 		return plan(s, v, nil)
 	}
-	stop := downtime.Stop{Purpose: downtime.Rejoin, Nodes: apart}
+	stop := downtime.Stop{Purpose: downtime.Rejoin, Nodes: apart, Options: downtime.Options{NoOutage: s.NoOutage}}
 	back := &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.Names()))}
 	steps := outofservice.For(v, outofservice.Request{Stop: stop, ID: "apart", Back: back})
 	p, err := plan(s, withStopped(v, apart), steps.Down())
 	if err != nil {
 		return nil, err
 	}
+	s.checkKeepableApart(&p.Notes, v, apart)
 	verdict.Add(&p.Notes, v, p, stop)
 	if err := p.Notes.Err(); err != nil {
 		return nil, err
@@ -49,6 +52,14 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	p.RelyOn(v.ReachedFacts()...)
 	p.Steps = append(p.Steps, steps.Up()...)
 	return p, nil
+}
+
+// checkKeepableApart refuses to keep resources during the restart of nodes that are cut off. Maintenance mode would be set
+// on only one side of the split.
+func (s LinkChange) checkKeepableApart(ps *problem.Problems, v *view.View, restarted []string) {
+	if s.KeepResources && len(pacemaker.RunningOn(v, restarted)) > 0 {
+		ps.Add(problem.CodeResource, "", "leave out --keep-resources", "Pacemaker's resources cannot keep running, since nodes are cut off")
+	}
 }
 
 // separatedBy lists the nodes whose corosync runs apart from the cluster and which get

@@ -187,3 +187,20 @@ func TestANodeThatMovesToAnotherNetworkAlone(t *testing.T) {
 		t.Errorf("got %v, want %s", p.Notes, want)
 	}
 }
+
+func TestResourcesAreNotKeptOnNodesThatAreCutOff(t *testing.T) {
+	for _, apart := range [][]string{{"n2"}, {"n1", "n2", "n3"}} {
+		w := clustertest.Running(t, 3, 3, clustertest.OneLink)
+		w.Trouble = nil // nodes lose quorum
+		for _, m := range w.Machines() {
+			if err := m.Pace(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.Unplug(apart...)
+		_, err := cluster.PlanLinkSet(cluster.LinkChange{Network: clustertest.Network1, Restart: true, KeepResources: true}, w.ViewWithoutQuorum())
+		if err == nil || !strings.Contains(err.Error(), "cannot keep running, since nodes are cut off") {
+			t.Errorf("without %v: got %v", apart, err)
+		}
+	}
+}

@@ -82,8 +82,9 @@ func TestApplyPassesItsOptionsToEachPlan(t *testing.T) {
 	if _, err := s.planApply(t, setting, cluster.ApplySpec{NoOutage: true}, string(problem.CodeResource)); err != nil {
 		t.Errorf("with --accept: %v", err)
 	}
-	_, err := s.planApply(t, link, cluster.ApplySpec{KeepResources: true})
-	mentions(t, link, err, "cannot keep Pacemaker's resources running")
+	if p, err := s.planApply(t, link, cluster.ApplySpec{KeepResources: true}); err != nil || p.Steps[0].ID != "maintain" {
+		t.Errorf("got %+v, %v", p, err)
+	}
 }
 
 func TestARestartForASettingIsNoOutageOfGuests(t *testing.T) {
