@@ -6,28 +6,15 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"clusterctl/internal/printable"
 )
-
-// Nodes are other machines, and what they send may be meant to harm. A terminal obeys control
-// characters. It does not show format characters, which reverse or hide the text beside them. So
-// neither kind is written to a terminal.
-
-// isUnsafe reports whether a terminal does something else with r than to show it.
-func isUnsafe(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
 
 // Clean makes text from anywhere fit for one line of a terminal. Characters that are not shown,
 // but could move the cursor or do worse, become "?".
-func Clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if isUnsafe(r) {
-			return '?'
-		}
-		return r
-	}, text)
-}
+func Clean(text string) string { return printable.Line(text) }
 
 // Lines is Clean for text of several lines. All lines but the first are marked, so that none
 // looks like a line of clusterctl's own.
@@ -57,7 +44,7 @@ func (c *cleaner) Write(p []byte) (int, error) {
 		text = append(c.rest, p...)
 		c.rest = nil
 	}
-	if bytes.ContainsFunc(text, func(r rune) bool { return r == utf8.RuneError || isUnsafe(r) && r != '\n' && r != '\t' }) {
+	if bytes.ContainsFunc(text, func(r rune) bool { return r == utf8.RuneError || printable.IsUnsafe(r) && r != '\n' && r != '\t' }) {
 		text = c.cleanText(text)
 	}
 	if _, err := c.to.Write(text); err != nil {
@@ -79,7 +66,7 @@ func (c *cleaner) cleanText(text []byte) []byte {
 		case invalid && !utf8.FullRune(text):
 			c.rest = bytes.Clone(text)
 			return out
-		case invalid || isUnsafe(r) && r != '\n' && r != '\t':
+		case invalid || printable.IsUnsafe(r) && r != '\n' && r != '\t':
 			out = append(out, '?')
 		default:
 			out = append(out, text[:size]...)
@@ -115,7 +102,7 @@ func underlyingWriter(w io.Writer) io.Writer {
 // escapeJSON writes characters that a terminal must not get as \u escapes. In a JSON document
 // they occur only in strings, whose values stay the same.
 func escapeJSON(doc []byte) []byte {
-	unsafe := func(r rune) bool { return isUnsafe(r) && r != '\n' }
+	unsafe := func(r rune) bool { return printable.IsUnsafe(r) && r != '\n' }
 	if !bytes.ContainsFunc(doc, unsafe) {
 		return doc
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"clusterctl/cluster/internal/phrase"
 )
 
 // loneRun is the time from a start of corosync until it met another node or ended.
@@ -70,7 +72,7 @@ func (a *analysis) explainLoneRun(run *loneRun) *finding {
 		if before.end = started; before.cause == Stopped && !before.isDropped && f.start.Sub(before.start) < joinTime {
 			before.isDropped = true
 			f.start, f.noticed, f.witnesses = before.start, before.noticed, before.witnesses
-			f.addEffect("That began with a restart, for which it was stopped for " + describeDuration(started.Sub(before.start)) + ".")
+			f.addEffect("That began with a restart, for which it was stopped for " + phrase.Duration(started.Sub(before.start)) + ".")
 			f.cite(before.evidence...)
 		}
 	}

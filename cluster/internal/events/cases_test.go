@@ -98,6 +98,7 @@ func TestOtherDamageToTheSameLog(t *testing.T) {
 		"one line of HTML": strings.Join(lines, "<br>"),
 		"Ansible's output": `    "stdout": "` + strings.Join(lines, `\n`) + `",`,
 		"quoted-printable": strings.ReplaceAll(mail.String(), "=3D", "="),
+		"AM and PM":        re(` 15(:\d\d:\d\d) `).ReplaceAllString(strings.Join(lines, "\n"), " 03$1 PM "),
 		"a level":          each(func(_ int, line string) string { return line[:21] + "INFO " + line[21:] }),
 		"a facility":       each(func(_ int, line string) string { return line[:21] + "daemon notice " + line[21:] }),
 	} {
@@ -174,5 +175,34 @@ func TestAWaitIsTheClustersOnlyIfNoOtherSideCanHaveQuorum(t *testing.T) {
 	half := strings.Replace(caseText(t, "waits-for-last-node"), "Current votes: 3", "Current votes: 2", 1)
 	for _, text := range []string{besideQuorum, half} {
 		expect(t, readText(t, text), "unknown [store1]", "store1 had no quorum")
+	}
+}
+
+func TestLinesThatAreCutWithoutAMark(t *testing.T) {
+	inZone(t, "UTC")
+	for _, name := range []string{"fenced-by-hand", "fence-device-fails", "node-without-a-name", "quorum-never-returns"} {
+		text := caseText(t, name)
+		sound := readText(t, text)
+		for width := 80; width <= 110; width++ {
+			cut := re(fmt.Sprintf(`(?m)^(.{%d}).+`, width)).ReplaceAllString(text, "$1")
+			if fault := compareDamaged(sound, readText(t, cut), "cut off"); fault != "" {
+				t.Errorf("%s, cut at column %d: %s", name, width, fault)
+			}
+		}
+	}
+}
+
+func TestWholeLinesAreNotTakenForCut(t *testing.T) {
+	for _, lines := range soundLogs(t) {
+		for _, excerpt := range append(slices.Collect(slices.Chunk(lines, 12)), lines) {
+			text := ""
+			for _, l := range excerpt {
+				text += l.short()
+			}
+			b, err := ReadFiles(t.Context(), Files{Paths: []string{"-"}, Stdin: strings.NewReader(text)}, Spec{})
+			if err == nil && strings.Contains(fmt.Sprint(b.Assumptions), "cut off") {
+				t.Errorf("%v:\n%s", b.Assumptions, text)
+			}
+		}
 	}
 }

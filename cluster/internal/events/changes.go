@@ -106,8 +106,7 @@ func (a *analysis) findReloads() {
 	for _, e := range a.all(kindReload) {
 		if last == nil || e.Time.Sub(last.start) > slack || e.Node == last.evidence[0].Node {
 			last = &finding{cause: Config, nodes: []string{e.Peer}, affected: a.nodes, what: whatReload, start: e.Time, end: e.Time,
-				advice: problem.ToolCommand("conf", "history") + " lists the versions that are kept"}
-			last.cite(e)
+				advice: problem.ToolCommand("conf", "history") + " lists the versions that are kept", evidence: []*entry{e}}
 			a.others = append(a.others, last)
 		}
 	}

@@ -46,10 +46,10 @@ func (f *finding) makeSeries(list []*finding) {
 		f.effects = last.effects
 	}
 	if longest > 0 {
-		f.addEffect("The longest lasted " + describeDuration(longest) + ".")
+		f.addEffect("The longest lasted " + phrase.Duration(longest) + ".")
 	}
 	if f.cause == Frozen && departures > 0 {
-		f.addEffect("It left the cluster " + times(departures) + ".")
+		f.addEffect("It left the cluster " + phrase.Times(departures) + ".")
 	}
 }
 
@@ -80,7 +80,7 @@ func (c *cluster) message(f *finding) string {
 	isAway := f.isOutage || !f.noticed.IsZero()
 	it := phrase.SingularOrPlural(len(f.nodes), "It", "They")
 	if f.failedStarts > 1 && f.repeats == nil {
-		sentences = append(sentences, "The start failed "+times(f.failedStarts)+".")
+		sentences = append(sentences, "The start failed "+phrase.Times(f.failedStarts)+".")
 	}
 	switch {
 	case f.repeats != nil:
@@ -113,28 +113,15 @@ func (f *finding) sentence() string {
 			pauses[i] = f.repeats[i+1].Start.Sub(f.repeats[i].Start)
 		}
 		slices.Sort(pauses)
-		when = fmt.Sprintf(" %d times, about every %s", n, describeDuration(pauses[len(pauses)/2]))
+		when = fmt.Sprintf(" %d times, about every %s", n, phrase.Duration(pauses[len(pauses)/2]))
 		if n == 2 {
-			when = fmt.Sprintf(" 2 times, %s apart", describeDuration(pauses[0]))
+			when = fmt.Sprintf(" 2 times, %s apart", phrase.Duration(pauses[0]))
 		}
 	} else if f.length > 0 {
-		when = " for " + describeDuration(f.length)
+		when = " for " + phrase.Duration(f.length)
 	}
 	was := phrase.SingularOrPlural(len(f.nodes), "was", "were")
 	return strings.NewReplacer("{nodes}", problem.AndList(f.nodes), "{was}", was, "{when}", when).Replace(f.what) + "."
-}
-
-// describeDuration returns a duration as the messages have it: "14.7 s", "8 minutes".
-func describeDuration(d time.Duration) string {
-	switch {
-	case d < 100*time.Second:
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%.0f minutes", d.Minutes())
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%.0f hours", d.Hours())
-	}
-	return fmt.Sprintf("%.0f days", d.Hours()/24)
 }
 
 var adviceMeasure = problem.ToolCommand("check") + " measures latency, loss and MTU"

@@ -151,8 +151,7 @@ func (a *analysis) add(f *finding) *finding {
 // addTo adds a finding to those of a node, unless it is among them.
 func (a *analysis) addTo(node string, f *finding) {
 	list := a.ofNode[node]
-	at, _ := slices.BinarySearchFunc(list, justAfter(f.start), func(o *finding, t time.Time) int { return o.start.Compare(t) })
-	if !slices.Contains(list[max(at-lookBack, 0):at], f) {
+	if at := list.countUntil(f.start); !slices.Contains(list[max(at-lookBack, 0):at], f) {
 		a.ofNode[node] = slices.Insert(list, at, f)
 	}
 }

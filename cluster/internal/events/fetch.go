@@ -87,7 +87,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	unlogged, remedy := f.checkLogging()
 	var files fileCover
 	if strings.Count(text, "\n") >= f.limit && len(f.lines) > 0 {
-		f.addLimitGap(f.lines[0].Time)
+		f.addLimitGap(f.lines[0].Time, problem.ToolCommand("events", "--until", f.lines[0].Time.Format(time.RFC3339))+" shows what was before")
 		boots = slices.DeleteFunc(boots, func(l line) bool { return l.Time.Add(-f.skew).Before(f.lines[0].Time) })
 	} else if journalBegins.IsZero() || journalBegins.After(f.Start) || unlogged != "" {
 		if files, err = f.readFiles(ctx, journalBegins); err != nil {
@@ -192,9 +192,8 @@ func (f *fetcher) addFailureGap(status string) {
 		Remedy: "look for a damaged journal file; on the node: journalctl --verify"})
 }
 
-func (f *fetcher) addLimitGap(end time.Time) {
-	f.addGap(end, fmt.Sprintf("left out: only the last %d lines that matter to the cluster are read", f.limit),
-		problem.ToolCommand("events", "--until", end.Format(time.RFC3339))+" shows what was before")
+func (f *fetcher) addLimitGap(end time.Time, remedy string) {
+	f.addGap(end, fmt.Sprintf("left out: only the last %d lines that matter to the cluster are read", f.limit), remedy)
 }
 
 func (f *fetcher) run(ctx context.Context, args []string) (map[string]node.Section, error) {

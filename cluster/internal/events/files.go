@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/logfile"
+	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 )
@@ -184,5 +185,5 @@ func (c *cluster) settleToken(entries []*entry, hasConf bool) []string {
 			c.token, lost[e.Node] = max(c.token, waited*5/6), never // the consensus timeout is 1.2 times as long
 		}
 	}
-	return []string{"No corosync.conf is among the files. The token timeout is taken to be " + describeDuration(c.token) + "."}
+	return []string{"No corosync.conf is among the files. The token timeout is taken to be " + phrase.Duration(c.token) + "."}
 }

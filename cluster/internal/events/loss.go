@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/logfile"
+	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/problem"
 )
 
@@ -206,9 +207,9 @@ func (f *finding) includeParts(parts []*finding) {
 		}
 	}
 	if counts[LinkDown] > 0 {
-		f.addEffect("A link went down " + times(counts[LinkDown]) + ".")
+		f.addEffect("A link went down " + phrase.Times(counts[LinkDown]) + ".")
 	}
 	if counts[Network] > 0 {
-		f.addEffect(fmt.Sprintf("The cluster fell apart %s, and lost %s.", times(counts[Network]), problem.AndList(sortedSet(left))))
+		f.addEffect(fmt.Sprintf("The cluster fell apart %s, and lost %s.", phrase.Times(counts[Network]), problem.AndList(sortedSet(left))))
 	}
 }

@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,11 +10,12 @@ import (
 
 	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/printable"
 )
 
 type line = logfile.Line
 
-var earlier, later, clean = logfile.Earlier, logfile.Later, logfile.Clean
+var earlier, later, clean = logfile.Earlier, logfile.Later, printable.Line
 
 // entry is an Event with what the rules need beside it.
 type entry struct {
@@ -165,12 +167,7 @@ func (e *entry) peerID() string {
 
 // ofHost returns the name of the node that another program calls host.
 func (n nodeNames) ofHost(host string) string {
-	var alike []string
-	for _, name := range n {
-		if node.SameHost(name, host) {
-			alike = append(alike, name)
-		}
-	}
+	alike := slices.DeleteFunc(slices.Collect(maps.Values(n)), func(name string) bool { return !node.SameHost(name, host) })
 	if len(alike) == 0 || slices.Contains(alike, host) {
 		return host
 	}

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/problem"
 )
 
@@ -118,7 +119,7 @@ func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
 	case f.noQuorum > 0 && !last.End.Before(a.now):
 		f.effects = append(f.effects, "The cluster had no quorum from "+later(last.Start, f.start).Format(time.TimeOnly)+" on.")
 	case f.noQuorum > 0:
-		f.effects = append(f.effects, "The cluster had no quorum for "+describeDuration(f.noQuorum)+".")
+		f.effects = append(f.effects, "The cluster had no quorum for "+phrase.Duration(f.noQuorum)+".")
 	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
 		f.effects = append(f.effects, nameOthers(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) }))+" lost quorum.")
 	case len(stayed) > 0:

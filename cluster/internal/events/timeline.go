@@ -111,9 +111,14 @@ type byStart []*finding
 // lookBack is how many findings that began before a time are searched for one that still lasts.
 const lookBack = 8
 
+// countUntil returns how many findings began at or before t.
+func (list byStart) countUntil(t time.Time) int {
+	return sort.Search(len(list), func(i int) bool { return list[i].start.After(t) })
+}
+
 // latest returns the last finding that began at or before t and fits, or nil.
 func (list byStart) latest(t time.Time, fits func(*finding) bool) *finding {
-	end := sort.Search(len(list), func(i int) bool { return list[i].start.After(t) })
+	end := list.countUntil(t)
 	for _, f := range slices.Backward(list[max(end-lookBack, 0):end]) {
 		if fits(f) {
 			return f

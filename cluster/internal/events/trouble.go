@@ -1,7 +1,6 @@
 package events
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -162,17 +161,9 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 // findingsNear returns the findings that overlap a span, or nearly do.
 func (a *analysis) findingsNear(all byStart, s Span) []*finding {
 	from, to := s.Start.Add(-a.detection()), s.End.Add(a.detection())
-	first, _ := slices.BinarySearchFunc(all, from, func(f *finding, t time.Time) int { return f.start.Compare(t) })
-	var near []*finding
-	for _, f := range all[max(first-lookBack, 0):] {
-		if f.start.After(to) {
-			break
-		}
-		if f.lastsAt(from) && !f.isDropped {
-			near = append(near, f)
-		}
-	}
-	return near
+	begun := all[:all.countUntil(to)]
+	near := slices.Clone(begun[max(begun.countUntil(justBefore(from))-lookBack, 0):])
+	return slices.DeleteFunc(near, func(f *finding) bool { return !f.lastsAt(from) || f.isDropped })
 }
 
 func (a *analysis) explainComplaint(c complaint, ep *episode, near []*finding) *finding {
@@ -199,12 +190,4 @@ func (a *analysis) explainComplaint(c complaint, ep *episode, near []*finding) *
 		f.nodes = witnesses
 	}
 	return f
-}
-
-// times returns "once" or "3 times".
-func times(count int) string {
-	if count == 1 {
-		return "once"
-	}
-	return fmt.Sprintf("%d times", count)
 }

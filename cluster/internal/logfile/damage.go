@@ -145,8 +145,30 @@ const closingMarks = "\"`*|“”"
 // cutEnd matches a message that a pager, an editor or systemctl has cut. Its group lacks the cut word, which may be half of a name.
 var cutEnd = regexp.MustCompile(`^([^<]* )?(?:(?:[^ <=-]?|[^ <]{2,})[>$] *|[^ <]*\w(?:\.\.\.|…)\w.*)$`)
 
+// cutWidth returns the width at which the lines of a text are cut, or 0. That shows even without a mark: three different
+// messages are hardly ever the widest together, unless they are wrapped and go on in the next line.
+func cutWidth(text []byte) (widest int) {
+	spacings, isWrapped, previous := map[[2]int]bool{}, false, 0
+	for line := range bytes.Lines(text) {
+		if line = withoutMarkup(bytes.TrimRight(line, "\r\n")); lastClock(line) == 0 {
+			isWrapped = isWrapped || previous == widest && len(line) > 0
+		} else if len(line) > widest {
+			widest, spacings, isWrapped = len(line), map[[2]int]bool{}, false
+		}
+		if previous = len(line); previous == widest {
+			spacings[[2]int{bytes.Count(line, []byte(" ")), bytes.LastIndexByte(line, ' ')}] = true // the same for other names and numbers
+		}
+	}
+	if isWrapped || len(spacings) < 3 {
+		return 0
+	}
+	return widest
+}
+
+const longStep = 45 * time.Minute // a longer step back may lead to an older file, or to winter time
+
 // isClockChange reports whether a step back between two lines may be the end of summer time.
-func isClockChange(step time.Duration) bool { return step > 45*time.Minute && step <= time.Hour }
+func isClockChange(step time.Duration) bool { return step > longStep && step <= time.Hour }
 
 func (f *Filter) timeAndHost(line []byte) (t time.Time, host string, ok bool) {
 	at, r, _, ok := parseJSONRecord(line)
@@ -162,7 +184,7 @@ func (f *Filter) orderOf(text []byte) (isNewestFirst bool, trends map[string]int
 	last, steps, trends := map[string]time.Time{}, map[int]int{}, map[string]int{}
 	for line := range bytes.Lines(text) {
 		if t, host, ok := f.timeAndHost(line); ok {
-			if step := t.Sub(cmp.Or(last[host], t)); step.Abs() <= 45*time.Minute { // longer ones may lead to an older file, or to winter time
+			if step := t.Sub(cmp.Or(last[host], t)); step.Abs() <= longStep {
 				steps[cmp.Compare(step, 0)]++
 				trends[host] += cmp.Compare(step, 0)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/printable"
 )
 
 // groupByHost returns the sources of each machine that is a node. It leaves out other machines, which a central syslog
@@ -31,7 +32,7 @@ func groupByHost(sources []*Source, listed []corosyncconf.Node) (hosts map[strin
 	spellings, sorted := map[string]string{}, slices.Compact(slices.Sorted(slices.Values(keys)))
 	for i, s := range sources {
 		key := fullName(keys[i], sorted)
-		spellings[key] = Clean(cmp.Or(spellings[key], s.Host, ofFile[s.path]))
+		spellings[key] = printable.Line(cmp.Or(spellings[key], s.Host, ofFile[s.path]))
 		hosts[spellings[key]] = append(hosts[spellings[key]], s)
 	}
 	isNode := func(s *Source) bool {

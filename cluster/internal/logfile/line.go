@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
+	"clusterctl/internal/printable"
 	"clusterctl/internal/secret"
 )
 
@@ -66,21 +66,11 @@ var Subsystem = regexp.MustCompile(`\[[A-Z]{2,6} *\] `)
 
 // MessageOf returns a text without what corosync writes before its tag, without passwords, and with single spaces.
 func MessageOf(text string) string {
-	text = secret.InLog(Clean(strings.Join(strings.Fields(text[:min(len(text), maxLine)]), " ")))
+	text = secret.InLog(printable.Line(strings.Join(strings.Fields(text[:min(len(text), maxLine)]), " ")))
 	if at := Subsystem.FindStringIndex(text); at != nil {
 		return strings.Replace(text[at[0]:], " ]", "]", 1)
 	}
 	return text
-}
-
-// Clean replaces what a terminal would not just show, and what is not UTF-8.
-func Clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r > '~' && (r == unicode.ReplacementChar || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)) || r < ' ' {
-			return '?'
-		}
-		return r
-	}, text)
 }
 
 // Span is a stretch of time.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/printable"
 	"clusterctl/internal/unpack"
 )
 
@@ -162,5 +163,5 @@ func (r *Files) Logs(listed []corosyncconf.Node, isUndated bool) (logs []*Source
 }
 
 func (r *Files) errorWithNotes(reason string) error {
-	return errors.New(Clean(strings.Join(append([]string{reason}, r.damageNotes()...), "; ")))
+	return errors.New(printable.Line(strings.Join(append([]string{reason}, r.damageNotes()...), "; ")))
 }

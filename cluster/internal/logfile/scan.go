@@ -48,6 +48,7 @@ func (s *scanner) scan(r *bufio.Reader) error {
 	s.byKey = map[sourceKey]*Source{}
 	defer s.finish()
 	head, _ := r.Peek(32 << 10) // the loop meets the error again
+	s.held.cutWidth = cutWidth(head)
 	if isNewestFirst, _ := s.filter.orderOf(head); isNewestFirst {
 		return s.scanReversed(r)
 	}

@@ -179,6 +179,11 @@ func (c *cursor) timeOfDay(s *stamp) bool {
 	var hour, minute, second int
 	ok := c.number(&hour, 2) > 0 && c.skip(':') && c.number(&minute, 2) == 2 && c.skip(':') && c.number(&second, 2) == 2
 	s.clock = time.Duration(hour*3600+minute*60+second)*time.Second + c.readFraction()
+	if isPM := bytes.HasPrefix(*c, []byte(" PM ")); hour <= 12 && (isPM || bytes.HasPrefix(*c, []byte(" AM "))) {
+		if *c, s.clock = (*c)[len(" PM"):], s.clock%(12*time.Hour); isPM {
+			s.clock += 12 * time.Hour
+		}
+	}
 	return ok && hour < 24 && minute < 60 && second <= 60
 }
 

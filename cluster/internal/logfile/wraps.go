@@ -13,6 +13,8 @@ type wrappedLine struct {
 	sure   int   // how many parts the widths show to belong together
 	width  int   // of the last part, as it is in the file
 	widest int   // of all lines with a time so far
+
+	cutWidth int // 0: the lines of the file are whole
 }
 
 const (
@@ -64,6 +66,9 @@ func (w *wrappedLine) add(next []byte, width int) {
 // joinedRecord joins the parts that are sure, and further ones only if the filter then understands more.
 func (w *wrappedLine) joinedRecord(f *Filter) Record {
 	if len(w.ends) == 1 {
+		if w.width == w.cutWidth && w.widest == w.cutWidth && !cutEnd.Match(w.text) {
+			w.text = append(w.text, '>') // as a pager marks it
+		}
 		return f.parseRecord(w.text)
 	}
 	var best Record
