@@ -92,6 +92,12 @@ func TestAnonymizeKeepsWhatTheClusterSoftwareSays(t *testing.T) {
 	}
 }
 
+func TestAnonymizeReplacesTheGuestOfAReplicationJob(t *testing.T) {
+	if got := anonymizedLines(t, findingsOf("", "n1"), "the replication job 4711-0 fails: pvesr run --id 4711-0")[0]; strings.Contains(got, "4711") {
+		t.Error(got)
+	}
+}
+
 func TestAnonymizeReplacesAGuestIfANodeIsCalledVM(t *testing.T) {
 	if got := anonymizedLines(t, findingsOf("", "vm"), "vm:101 runs on vm")[0]; got != "vm:1 runs on node-1" {
 		t.Error(got)

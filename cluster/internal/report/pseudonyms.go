@@ -126,7 +126,7 @@ func (p *pseudonyms) replace(text string) string {
 
 var (
 	dottedWords = regexp.MustCompile(`^[\w-]{1,63}(?:\.[\w-]{1,63})+`)
-	guestForm   = regexp.MustCompile(`^((?:vm|ct|vmid|guest|container|qemu|lxc|qm[a-z]*|vz[a-z]*)[ :/=_-])(\d{3,9})` + wordEnd)
+	guestForm   = regexp.MustCompile(`^((?:vm|ct|vmid|guest|container|job|--id|qemu|lxc|qm[a-z]*|vz[a-z]*)[ :/=_-])(\d{3,9})` + wordEnd)
 )
 
 // replaceWords is replace for a text without addresses.
