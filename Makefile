@@ -76,10 +76,11 @@ test-release: ## everything that has to pass before a release; hours
 
 # The tests that need no root and no lab. The simulator runs a sample of its schedules, which each commit chooses anew.
 # lint runs go vet. Some packages mostly wait, so one more runs than there are processors.
+# The compiler and most tests make much garbage and keep little, hence GOGC.
 SIM_FIRST ?= $(COMMIT_NUMBER)
 unit: ## the tests that need no root and no lab
 	@echo "simulator: the first seed, and the offset of the single faults, is $(SIM_FIRST); make unit SIM_FIRST=$(SIM_FIRST) repeats them"
-	SIM_FIRST=$(SIM_FIRST) $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
+	GOGC=400 SIM_FIRST=$(SIM_FIRST) $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
 race: ## some of those with the race detector

@@ -36,7 +36,7 @@ func (s *site) prepared() map[string]string {
 
 // Machines that have only sshd, behind a packet filter, become a cluster.
 //
-//suite:containers 20s short
+//suite:containers 20s
 //suite:runs prepare
 func TestNodePrepareBareMachines(t *testing.T) {
 	t.Parallel()
