@@ -208,13 +208,21 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 	}
 	// New nodes may stop if that costs nothing. Only the rest of the rollback may bring quorum back.
 	costsVotes := slices.ContainsFunc(left.Nodes, seen.isRunning) && seen.hasQuorum(u.presentNodes()...)
-	if err == nil && whole.StopsVoters() && (costsVotes || !stopsNewVoters(whole)) { // also if nobody waits for the effect of what is left
+	isFree := !costsVotes && stopsNewVoters(whole) || u.rejoinsStoppedNodes(left, seen)
+	if err == nil && whole.StopsVoters() && !isFree { // also if nobody waits for the effect of what is left
 		err = checkVotesWithout(whole, seen)
 	}
 	if err == nil && len(left.Carry) > 0 && left.Want != nil {
 		err = seen.checkLinkLoss(left.Carry, left.Want.Members)
 	}
 	return err
+}
+
+// rejoinsStoppedNodes reports whether an act restarts only nodes that are stopped, while another one runs. That costs no vote,
+// and the other node may need them for its quorum.
+func (u *undoState) rejoinsStoppedNodes(act node.Act, seen sighting) bool {
+	mayRun := func(name string) bool { return !seen.isStopped(name) }
+	return actHas(act, op.RestartsUnit) && !slices.ContainsFunc(act.Nodes, mayRun) && slices.ContainsFunc(u.presentNodes(), seen.isRunning)
 }
 
 // areMembersLeftOut reports whether all of these nodes are left out, while a node that answers still sees one as a member.

@@ -22,6 +22,9 @@ func (c *reconciling) reconcileFile(change Change) {
 	isConf := change.Path == node.ConfPath
 	wouldLowerVersion := isConf && c.Undoes && c.wasMember(change.Node) && versionOf(change.Now.Text) > 0
 	hasNothingToUndo := c.Undoes && change.Base.Hash == change.Before.Hash && change.Path != node.PVEConfPath
+	if isConf && c.Undoes && !c.wasMember(change.Node) {
+		c.skipLowerVersions(change)
+	}
 	switch {
 	case len(ops) == 0:
 		return
@@ -48,6 +51,17 @@ func (c *reconciling) reconcileFile(change Change) {
 		})
 	}
 	c.result.Kept = append(c.result.Kept, change)
+}
+
+// skipLowerVersions spares a new node the files through which the others were rolled back, if it has a higher config_version.
+// It keeps its corosync.conf until the rollback has stopped it, and gives it the file from before.
+func (c *reconciling) skipLowerVersions(change Change) {
+	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
+		if installsConf(o) && o.Blob != change.Before.Hash && versionOf(c.Plan.Blobs[o.Blob]) < versionOf(change.Now.Text) {
+			return nil
+		}
+		return []node.Op{o}
+	})
 }
 
 // resultOf returns the hash of the file after an Op.
