@@ -87,6 +87,9 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	c.stayed = node.MemberNames(stayed)
 	c.reloadBack = r.reloadAct(stayed, c.back.Hash, seen, append(regainOps(to, back), expectFewer(to, back)...)...)
 	c.reloadBack.Carry = carryingLinks(stayed, r.linksAfter, r.linksBefore)
+	if old := c.old.Config().Links(); len(old) == 1 && len(stayed) > 1 && len(c.conf.Config().Links()) > 1 {
+		c.reloadBack.Carry = old // also if it was down for a moment when the plan was made
+	}
 
 	r.conf, r.linksBefore = c.conf, r.linksAfter
 	return c, nil
