@@ -30,6 +30,7 @@ var failedPairs = []uint64{
 	163,        // nodes with most of the votes were not removed, although votes can be taken in steps
 	270,        // the last node got its single vote after the others had left, and lost quorum for a moment
 	1255,       // on Proxmox VE, a rollback without quorum leaves /etc/pve to conf sync
+	1444,       // an edit by hand needs op undo --force
 	1885, 1939, // a new node with three votes was refused, although votes can be given in steps
 }
 
@@ -273,9 +274,10 @@ func (a *applier) repair() {
 	a.Mend()
 	time.Sleep(200 * time.Second) // of the simulated clock: faults pass, and what was cut off ends
 	isOpen := func(m *sim.Machine) bool { return len(m.Open()) > 0 }
-	isSyncAdvised := false
+	isSyncAdvised, isForceAdvised := false, false
 	for round := 0; round < 3 && slices.ContainsFunc(a.Machines(), isOpen); round++ {
 		c, ctx := a.newClient()
+		c.Overwrite = isForceAdvised
 		verb, end := "undo", c.Undo
 		if round == 0 && a.rng.IntN(2) == 0 {
 			verb, end = "resume", c.Resume
@@ -285,6 +287,7 @@ func (a *applier) repair() {
 		a.t.Logf("%s: op %s from %s: %v", a.Now(), verb, from, err)
 		a.count("op " + verb)
 		isSyncAdvised = strings.Contains(fmt.Sprint(err), "conf sync")
+		isForceAdvised = isForceAdvised || strings.Contains(fmt.Sprint(err), "--force") // after an edit that cannot be kept
 	}
 	isStopped := func(m *sim.Machine) bool { return m.File(cluster.ConfPath) != "" && m.Running() == "" }
 	if slices.ContainsFunc(a.Machines(), isStopped) {
