@@ -42,6 +42,21 @@ cat "$ASKED"`
 	}
 }
 
+func TestAnOldFailureDoesNotHideAFailedStart(t *testing.T) {
+	const status = `<node_state id="1" uname="n1">
+<nvpair id="a" name="fail-count-db#monitor_10000" value="1"/>
+<nvpair id="b" name="fail-count-db#start_0" value="INFINITY"/>`
+	code := script.Named("resource_proof.sh") + `
+ENTRY=$1
+echo "$2" >"$ENTRY/resources"
+list_new_failures <<<"$3"`
+	for before, want := range map[string]string{"n1 db monitor": "n1 db start\n", "n1 db stop": ""} {
+		if got := string(nodetest.RunScript(t, code, nil, t.TempDir(), before, status)); got != want {
+			t.Errorf("after %q: got %q, want %q", before, got, want)
+		}
+	}
+}
+
 func TestCrmMonBefore203IsAskedWithItsOwnOption(t *testing.T) {
 	old := map[string]string{"crm_mon": `[ "$1" = --as-xml ] || { echo usage >&2; exit 64; }; echo "<crm_mon/>"`}
 	if got := string(nodetest.RunScript(t, script.Named("facts_pacemaker.sh")+"print_pacemaker 30", old)); got != "<crm_mon/>\n" {

@@ -80,9 +80,10 @@ list_failures() {
     / name="fail-count-/{G;s/.* name="fail-count-([^"#]*)#([a-z_]*)_[0-9]*".*\n(.*)/\3 \1 \2/p}'
 }
 
-# list_new_failures: leaves out the resources that had failed on that node before the operation.
+# list_new_failures: leaves out the actions that had failed on that node before the operation, and resources whose stop had.
 list_new_failures() {
-  list_failures | awk 'FILENAME == ARGV[1] { known[$1, $2] = 1; next } !known[$1, $2]' "$ENTRY/resources" -
+  list_failures | awk 'FILENAME == ARGV[1] { known[$1, $2, $3] = 1; next }
+    !known[$1, $2, $3] && !known[$1, $2, "stop"]' "$ENTRY/resources" -
 }
 
 # longest_interval: reads the status, and prints the longest interval of a monitor that is at most 30 seconds.
