@@ -215,7 +215,7 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	CheckReadyIgnoringAddresses(v, &found, false)
 	if givesAddresses := s.Network.IsValid() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
 		l.rebuild, l.hot = true, false
-		s.checkKeepableApart(ps, v, v.Names())
+		s.checkKeepableApart(ps, v, l.r.nodes)
 		found = slices.DeleteFunc(found, func(p problem.Problem) bool {
 			return p.Code == problem.CodeNotQuorate || p.Code == problem.CodePartition
 		})

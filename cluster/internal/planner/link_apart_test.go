@@ -197,7 +197,9 @@ func TestResourcesAreNotKeptOnNodesThatAreCutOff(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		w.Unplug(apart...)
+		if w.Unplug(apart...); len(apart) == 3 {
+			w.Machine("n3").Crash()
+		}
 		_, err := cluster.PlanLinkSet(cluster.LinkChange{Network: clustertest.Network1, Restart: true, KeepResources: true}, w.ViewWithoutQuorum())
 		if err == nil || !strings.Contains(err.Error(), "cannot keep running, since nodes are cut off") {
 			t.Errorf("without %v: got %v", apart, err)
