@@ -110,15 +110,19 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 		ps.Add(problem.CodeNotQuorate, "", remedy, "no partition is quorate, so nothing says whose corosync.conf is right")
 		return nil
 	}
-	runs := slices.Concat(sy.runs, sy.rivalsWithQuorum())
-	switch len(runs) {
+	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
+		ps.Add(problem.CodeConfigDrift, "", "end the split first; then "+remedy,
+			"%s and %s have different files under the same config_version, and each has quorum", sy.runs[0].Name, rivals[0].Name)
+		return nil
+	}
+	switch len(sy.runs) {
 	case 1:
-		return runs[0].Facts.Conf.File
+		return sy.runs[0].Facts.Conf.File
 	case 0:
 		ps.Add(problem.CodeConfigPending, "", remedy, "no member has the corosync.conf that it runs: every file was changed since")
 	default:
 		ps.Add(problem.CodeConfigDrift, "", remedy,
-			"%s and %s have different files under the config_version that they run", runs[0].Name, runs[1].Name)
+			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
 	}
 	return nil
 }

@@ -183,8 +183,11 @@ func TestSyncDoesNotChooseBetweenTwoSidesWithQuorum(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "n1 and n2 have different files") {
 		t.Errorf("got %v", err)
 	}
-	if _, err := cluster.PlanSync(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key); err != nil {
-		t.Errorf("with --from: %v", err)
+	w.Machine("n2").Side(0)
+	w.Settle()
+	p, err := cluster.PlanSync(cluster.SyncSpec{From: "n2"}, w.ViewWithoutQuorum(), clustertest.Key)
+	if w.MustRun(t, p, err); !strings.Contains(w.Machine("n1").File(cluster.ConfPath), "token: 5000") {
+		t.Error("after the remedy, n1 lacks the file of n2")
 	}
 }
 
