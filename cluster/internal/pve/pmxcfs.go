@@ -185,15 +185,31 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // that of a node that joins.
 func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
 	remedy := "move them to the cluster by backup and restore, or make this node the first one"
-	if wasMember := source != nil && source.PVE != nil && f.PVE.CA != "" && f.PVE.CA == source.PVE.CA; wasMember {
-		remedy = "its /etc/pve is an old copy of the cluster's, and these guests may run on other nodes by now: " +
-			"do not start or restore a guest that the cluster has; save the local disks that you need, and reinstall the node"
+	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
+		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now: do not start or restore these copies; " +
+			"back up the guests and disks that the cluster lacks, and reinstall the node"
 	}
 	if n := len(f.PVE.Guests); n > 0 {
 		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
 			problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
 	}
+}
+
+// guestsMovedFrom returns the guests that a former member still lists, but that the cluster has on other nodes.
+func guestsMovedFrom(f, source *node.Facts) (ids []string) {
+	if source == nil || source.PVE == nil || source.PVE.CA != f.PVE.CA {
+		return nil
+	}
+	for name := range source.PVE.Homes {
+		for _, file := range guestFiles(source.PVE, name) {
+			if id := guestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // warnOfLostKeys warns of login keys that stop working on a node when it joins.

@@ -39,15 +39,20 @@ func TestAddRefusesGuestsInTheDirectoryOfAnotherName(t *testing.T) {
 
 // HA may have recovered the guests of a former member, so a restore would run them twice.
 func TestAddDoesNotAdviseToRestoreTheGuestsOfAFormerMember(t *testing.T) {
-	for authority, want := range map[string]string{"the cluster's": "do not start or restore", "its own": "by backup and restore"} {
+	for _, tt := range []struct{ authority, home, want string }{
+		{"the cluster's", "n1", "the cluster has 100 on other nodes by now"},
+		{"the cluster's", "n3", "by backup and restore"},
+		{"its own", "n1", "by backup and restore"},
+	} {
 		w := clustertest.WithPVE(t, 2, 3)
+		w.Machine("n1").SetShared("nodes/"+tt.home+"/qemu-server/100.conf", "memory: 512\n")
 		w.Machine("n1").SetShared("pve-root-ca.pem", "the cluster's")
-		w.Machine("n3").SetShared("pve-root-ca.pem", authority)
+		w.Machine("n3").SetShared("pve-root-ca.pem", tt.authority)
 		joining := w.Facts()[2:]
 		joining[0].PVE.Guests = []string{"100"}
 		s := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}}
-		if _, err := cluster.PlanAdd(s, w.View(t), joining, clustertest.Key); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+		if _, err := cluster.PlanAdd(s, w.View(t), joining, clustertest.Key); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%v, want %q", err, tt.want)
 		}
 	}
 }
