@@ -193,6 +193,10 @@ func TestLinesThatAreCutWithoutAMark(t *testing.T) {
 }
 
 func TestWholeLinesAreNotTakenForCut(t *testing.T) {
+	lines := strings.SplitAfter(caseText(t, "resource-moves-after-failure"), "\n")
+	if table := readText(t, strings.Join(lines[7:], "")); strings.Contains(fmt.Sprint(table.Assumptions), "cut off") {
+		t.Errorf("the scheduler's table has rows of one width: %v", table.Assumptions)
+	}
 	for _, lines := range soundLogs(t) {
 		for _, excerpt := range append(slices.Collect(slices.Chunk(lines, 12)), lines) {
 			text := ""
@@ -205,4 +209,13 @@ func TestWholeLinesAreNotTakenForCut(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestALoneSurvivorIsNotTakenForThePackagesCorosync(t *testing.T) {
+	h := readText(t, `Dec 20 08:00:00 n2 corosync[10]: [QUORUM] Members[2]: 1 2
+Dec 20 10:00:00 n1 corosync[10]: [TOTEM ] Initializing transport (Kronosnet).
+Dec 20 10:00:00 n1 corosync[10]: [QUORUM] Members[1]: 1
+Dec 20 10:00:01 n1 corosync[10]: [QUORUM] This node is within the primary component and will provide service.
+Dec 20 12:00:00 n1 systemd[1]: corosync.service: Main process exited, code=killed, status=11/SEGV`)
+	expect(t, h, "crashed [n1] ongoing", "signal SEGV")
 }

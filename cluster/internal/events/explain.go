@@ -162,13 +162,13 @@ func (a *analysis) troubleOf(node string, t time.Time, before, after time.Durati
 }
 
 // withoutDefaultRuns removes the events of a corosync that ran on its package's own file, before the node joined.
-// Such a corosync has quorum as soon as it starts, and never meets another node.
+// Such a corosync has quorum as soon as it starts, and has never met another node. A crash counts in any case.
 func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
 	runOf, started, isDefault := map[*entry]*entry{}, map[string]*entry{}, map[*entry]bool{}
-	hasMet := map[*entry]bool{}
+	isReal := map[*entry]bool{}
 	for _, e := range entries {
 		if e.Kind == kindStart {
-			started[e.Node] = e
+			started[e.Node], isReal[e] = e, isReal[started[e.Node]]
 		}
 		run := started[e.Node]
 		switch {
@@ -176,12 +176,12 @@ func withoutDefaultRuns(c *cluster, entries []*entry) []*entry {
 			continue
 		case e.Kind == kindQuorumGained && e.Time.Sub(run.Time) < 2*time.Second:
 			isDefault[run] = len(c.nodes) > 1
-		case e.count > 1 || e.Kind == kindLeft || e.Kind == kindLinkUp && !strings.Contains(e.Message, textResetMTU):
-			hasMet[run] = true
+		case e.count > 1 || e.Kind == kindLeft || e.Kind == kindExit || e.Kind == kindLinkUp && !strings.Contains(e.Message, textResetMTU):
+			isReal[run] = true
 		}
 		runOf[e] = run
 	}
-	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return isDefault[runOf[e]] && !hasMet[runOf[e]] })
+	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return isDefault[runOf[e]] && !isReal[runOf[e]] })
 }
 
 // mergeSimultaneous makes one finding of those in which the same happened to several nodes at once.

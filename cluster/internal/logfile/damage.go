@@ -156,7 +156,7 @@ func cutWidth(text []byte) (widest int) {
 			widest, spacings, isWrapped = len(line), map[[2]int]bool{}, false
 		}
 		if previous = len(line); previous == widest {
-			spacings[[2]int{bytes.Count(line, []byte(" ")), bytes.LastIndexByte(line, ' ')}] = true // the same for other names and numbers
+			spacings[[2]int{len(bytes.Fields(line)), bytes.LastIndexByte(line, ' ')}] = true // the same for other names and numbers
 		}
 	}
 	if isWrapped || len(spacings) < 3 {
