@@ -71,3 +71,16 @@ func TestNodePrepareBareMachines(t *testing.T) {
 		t.Errorf("the second run has changed something (-before +after):\n%s", diff)
 	}
 }
+
+// A bare machine that joins a cluster with a quorum device gets corosync-qdevice.
+//
+//suite:containers 45s
+func TestNodePrepareBesideAQuorumDevice(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Bare: true, Arbiter: true})
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(0).String(), "--prepare")
+	s.must(cli.ExitOK, "qdevice", "add", "q1", "--prepare")
+	s.must(cli.ExitOK, "add", "n3", "n4", "--prepare")
+	s.on("n4", "systemctl is-active corosync-qdevice")
+	s.must(cli.ExitOK, "status")
+}

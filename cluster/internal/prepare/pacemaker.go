@@ -15,7 +15,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// FollowMembers makes the machines need Pacemaker and sbd too, if the members of v run them. v is
+// FollowMembers makes the machines need Pacemaker, sbd and corosync-qdevice too, if the members of v run them. v is
 // nil for a new cluster. It comes before Look.
 func (ms Machines) FollowMembers(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
 	if v == nil {
@@ -32,6 +32,9 @@ func (ms Machines) FollowMembers(ctx context.Context, v *view.View, nodes map[st
 		}
 		if pacemaker.MembersRunSBD(v.WithoutMachines(joining...)) && !m.facts.Units["sbd"].Loaded {
 			m.packages = append(m.packages, "sbd")
+		}
+		if v.HasDevice() && !m.facts.Units[companion.QdeviceUnit].Loaded {
+			m.packages = append(m.packages, companion.QdeviceUnit)
 		}
 	}
 	return err
