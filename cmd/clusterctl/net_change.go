@@ -218,7 +218,7 @@ func (a *app) netChange(ctx context.Context, s cluster.NetworkChange) error {
 // changeNetworks makes a call that changes the nodes' networks. name is the interface, if it is
 // about one, and done what to print at the end.
 func (a *app) changeNetworks(ctx context.Context, name, done string, call clientCall[*cluster.Task]) error {
-	t, err := callCluster(ctx, a, call, nil)
+	t, err := callCluster(ctx, a, call, a.askAboutStranded)
 	if hasChanged(t) {
 		a.printProblems(a.addressBook(nil).NoteMoves(ctx, t.Plan))
 	}

@@ -34,6 +34,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		for _, c := range group {
 			trials = append(trials, c.planTrial(p, confirm, earlier))
 			earlier = append(earlier, c)
+			c.warnOfPendingFile(ps)
 		}
 		var checks []node.Op
 		if len(group[0].touched) > 0 && slices.Contains(atRisk, group[0].Node) {
@@ -66,6 +67,14 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		steps = append(steps, outofservice.CompareSteps(v)...)
 	}
 	return steps
+}
+
+// warnOfPendingFile warns that a rollback leaves the changes waiting. Proxmox VE activates them at boot, without a trial.
+func (c *nodeChange) warnOfPendingFile(ps *problem.Problems) {
+	if c.Pending != nil && c.view.Facts.PVE != nil {
+		ps.Warn(problem.CodeLeftToDo, c.Node, "after a rollback, correct or remove that file",
+			"if the change is rolled back, %s stays, and the next boot activates it", PendingPath)
+	}
 }
 
 // forgetFloatingAddresses leaves in the plan's baselines the addresses that a rollback has to restore:

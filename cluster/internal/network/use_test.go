@@ -120,3 +120,16 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 		})
 	}
 }
+
+func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
+	networks := clustertest.FirstNetwork(t, "pending", clustertest.TwoCards+"\tmtu 1400\n")
+	for isPVE, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
+		p, err := cluster.PlanNetworkFile(cluster.NetworkFile{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, w.View(t), networks)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(p.Notes.Error(), "the next boot activates it") != isPVE {
+			t.Errorf("on Proxmox VE %v: %v", isPVE, p.Notes)
+		}
+	}
+}
