@@ -31,7 +31,8 @@ func (a *app) drillCmd() *cobra.Command {
 ` + failureForms + `
 
 The nodes drop the cluster's packets with nftables; SSH stays open. A node that
-is cut off keeps running until the cluster fences it, which it does for real.
+is cut off keeps running until it is fenced; a cluster with fencing does that
+for real.
 
 drill shows the forecast, and asks. It refuses a cluster that is not healthy,
 and a failure that it may not survive. The nodes end the fault by themselves,
