@@ -408,9 +408,8 @@ func (r *renaming) planPacemaker() []node.Step {
 	}
 	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have rebooted by then.
 	hostname.Undo = slices.Concat([]node.Act{stop}, hostname.Undo, []node.Act{back, restart})
-	if len(editors) == 1 { // if the editor was down for a while, the node's own CIB is the newer one, and wins when it joins
-		hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: back.Ops, Soft: true})
-	}
+	// If the node was cut off, or the editors were down, the node's own CIB may be the newer one. It wins when the node joins.
+	hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: back.Ops, Soft: true})
 	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
 	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
 	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
