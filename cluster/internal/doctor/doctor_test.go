@@ -534,3 +534,15 @@ func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorDoesNotAdviseExpectedBesideADeadArbiter(t *testing.T) {
+	w := clustertest.Running(t, 2, 2, nil)
+	p, err := w.PlanDevice(t, nil)
+	w.MustRun(t, p, err)
+	w.Trouble, w.ArbiterDead = nil, true
+	w.Lose("n2")
+	told := clustertest.Describe(cluster.Diagnose(w.ExaminedView(t)))
+	if strings.Contains(told, "n1 expected 1") || !strings.Contains(told, "-H n1 qdevice remove --host-gone") {
+		t.Error(told)
+	}
+}

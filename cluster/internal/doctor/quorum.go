@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/quorum"
 )
@@ -128,6 +129,10 @@ func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []stri
 		text = "bring back " + problem.OrList(lost)
 	}
 	last := problem.ToolCommand("-H", d.parts[0].Seen[0].Name, "expected", strconv.Itoa(q.Total))
+	if d.v.HasDevice() && !node.HasDeviceVote(q) { // corosync always expects the device's vote, so expected would be refused
+		text += ", or repair the quorum device"
+		last = "switch the arbiter off too, and run " + problem.ToolCommand("-H", d.parts[0].Seen[0].Name, "qdevice", "remove", "--host-gone")
+	}
 	if code == problem.CodeWaiting {
 		last = view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1")
 	}
