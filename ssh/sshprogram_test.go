@@ -91,7 +91,7 @@ func TestTheProgramSSHDoesNotForwardTheAgent(t *testing.T) {
 	config, used := filepath.Join(dir, "config"), filepath.Join(dir, "used")
 	write(t, config, "ForwardAgent yes\n")
 	program := ssh.Quote("sh", "-c", `ssh -G "$@" >"$0"; exit 255`, used)
-	_, err := newDialer(t, ssh.Options{Program: program, ConfigFiles: []string{config}}).Dial(t.Context(), ssh.Target{Name: "127.0.0.1"})
+	_, err := newDialer(t, ssh.Options{Program: program, ConfigFiles: []string{config}}).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{"127.0.0.1"}})
 	dialError(t, err, ssh.StageTCP)
 	if settings, err := os.ReadFile(used); err != nil || !strings.Contains(string(settings), "\nforwardagent no\n") {
 		t.Errorf("ssh would use %s, %v", settings, err)
