@@ -157,7 +157,8 @@ func TestNodeALinkMovesUnderRunningResources(t *testing.T) {
 	if state := s.status().Pacemaker; state.Maintenance || !slices.Equal(before, s.resourceLog()) {
 		t.Errorf("%+v\n%q", state, s.resourceLog())
 	}
-	if got := s.on("n3", "corosync-cfgtool -s"); !strings.Contains(got, s.Node("n3").Addr(1).String()) {
+	s.must(cli.ExitOK, "status")
+	if got := s.on("n3", "ss -Hlun sport = :5405"); !strings.Contains(got, s.Node("n3").Addr(1).String()) {
 		t.Errorf("n3 does not use its new address:\n%s", got)
 	}
 }
