@@ -197,6 +197,7 @@ func (b *bench) measureCommand(name string, args []string) (c cost, err error) {
 	}
 	cmd := exec.Command("sh", append([]string{"-c", `ulimit -n 1024 && exec "$0" "$@"`, b.tool}, args...)...)
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "SSH_") }), "HOME="+b.dir, "XDG_CONFIG_HOME="+b.dir)
+	cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=") // Go's defaults, as users have them
 	out, err := os.Create(filepath.Join(cmp.Or(b.keep, b.dir), fmt.Sprintf("%s-%d.txt", strings.ReplaceAll(name, " ", "-"), b.nodes)))
 	if err != nil {
 		return cost{}, err
