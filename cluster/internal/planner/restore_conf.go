@@ -82,7 +82,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
 			ps.Warn(problem.CodeAfterRestore, "", "to add it later: "+problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR"),
-				"link %d is left out: no machine has an address in its network, and none was given", link)
+				"link %d is left out: each machine has either no address in its network or several, and none was given", link)
 			err = errors.Join(err, dropLink(v.Conf, link))
 		}
 	}
