@@ -73,6 +73,7 @@ and --votes N.`,
 			if err := a.checkNameGiven(c.Context(), args[0], args[1:]); err != nil {
 				return err
 			}
+			o.spec.IsLinkModeSet = c.Flags().Changed("link-mode")
 			return a.createCluster(c.Context(), o)
 		},
 	}

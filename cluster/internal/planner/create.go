@@ -350,6 +350,8 @@ type CreateSpec struct {
 	Force        bool
 	IfMissing    bool
 
+	IsLinkModeSet bool // with IfMissing, the cluster must have this link mode even if it is the default
+
 	edit func(*corosyncconf.File) error // see WithEdit
 
 	// adaptToPVE sets these.

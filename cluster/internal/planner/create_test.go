@@ -377,6 +377,14 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 		}
 		return facts
 	}
+	activeLinks := func(isModeSet bool) func(*cluster.CreateSpec, []*cluster.Facts) {
+		return func(s *cluster.CreateSpec, facts []*cluster.Facts) {
+			s.IsLinkModeSet = isModeSet
+			for _, f := range facts {
+				clustertest.Carrying(strings.Replace(conf, "link_mode: passive", "link_mode: active", 1))(f)
+			}
+		}
+	}
 	tests := []struct {
 		name  string
 		edit  func(*cluster.CreateSpec, []*cluster.Facts)
@@ -391,6 +399,8 @@ func TestIfMissingKnowsAClusterThatIsAsAsked(t *testing.T) {
 		{"other links", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Links = s.Links[:1] }, false, "n1: its links are"},
 		{"another transport", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Transport = "udpu"; s.Links = s.Links[:1] }, false, "the transport is knet, not udpu"},
 		{"another link mode", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.LinkMode = "active" }, false, "the link mode is passive, not active"},
+		{"the default link mode, by name", activeLinks(true), false, "the link mode is active, not passive"},
+		{"any link mode", activeLinks(false), true, ""},
 		{"two_node", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.TwoNode = "yes" }, false, "two_node is not as"},
 		{"another priority", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Priorities = map[int]int{1: 9} }, false, "link 1 is 1, not 9"},
 		{"one node more than asked", func(s *cluster.CreateSpec, _ []*cluster.Facts) { s.Nodes = s.Nodes[:2] }, false, "n3: it is in the cluster, and was not named"},

@@ -85,11 +85,11 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 	s.checkSameChoices(ps, have)
 }
 
-// checkSameChoices compares the settings that count only if the request has another value than the default.
+// checkSameChoices compares the settings that count only if the request has chosen a value.
 func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Config) {
 	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
-	if cmp.Or(s.LinkMode, "passive") != "passive" && have.Totem.LinkMode != s.LinkMode {
-		differs("the link mode is %s, not %s", have.Totem.LinkMode, s.LinkMode)
+	if is, want := cmp.Or(have.Totem.LinkMode, "passive"), cmp.Or(s.LinkMode, "passive"); is != want && (s.IsLinkModeSet || want != "passive") {
+		differs("the link mode is %s, not %s", is, want)
 	}
 	if s.TwoNode == "yes" && !have.Quorum.TwoNode || s.TwoNode == "no" && have.Quorum.TwoNode {
 		differs("two_node is not as --two-node %s asks", s.TwoNode)
