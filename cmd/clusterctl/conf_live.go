@@ -26,7 +26,8 @@ or if a file was edited on one node only. Files that are replaced are kept as
 
 If no node has quorum, or the right file is on one node, name that node with
 --from. Every node then gets its file. If the members have to reload for that,
-the file gets a new config_version.`,
+or a stopped cluster has two files of that version, the file gets a new
+config_version.`,
 		Example: `  # n3 was offline during a change: give it the file, then start it
   clusterctl conf sync && clusterctl start n3
   # the file of n1 is the right one

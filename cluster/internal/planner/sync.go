@@ -36,7 +36,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	if truth == nil {
 		return nil, ps
 	}
-	truth, err := sy.abovePVEConf(truth)
+	truth, err := sy.withOwnVersion(truth)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
-		ps.Add(problem.CodeConfigDrift, "", "end the split first; then "+remedy,
+		ps.Add(problem.CodeConfigDrift, "", "end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
 			"%s and %s have different files under the same config_version, and each has quorum", sy.runs[0].Name, rivals[0].Name)
 		return nil
 	}
@@ -290,11 +290,23 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 	ps.Report(!u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes), p)
 }
 
-// abovePVEConf returns the configuration that the nodes get. Normally that is truth. If a
-// companion would replace it by the file that it has itself, it is truth under a higher
+// isVersionAmbiguous reports whether a node of a stopped cluster has another file under the config_version of truth.
+// An offline node could join with that file. On Proxmox VE, the file in /etc/pve decides what a version stands for.
+func (sy *syncing) isVersionAmbiguous(truth *corosyncconf.File) bool {
+	version, hash := truth.ConfigVersion(), node.Hash(truth.Bytes())
+	if sy.mainPartition() != nil || sy.view.IsPVE() || version == 0 {
+		return false
+	}
+	return slices.ContainsFunc(sy.view.ReachedFacts(), func(f *node.Facts) bool {
+		return f.Conf.File != nil && f.Conf.File.ConfigVersion() == version && f.Conf.Hash != hash
+	})
+}
+
+// withOwnVersion returns the configuration that the nodes get. Normally that is truth. If its version
+// is ambiguous, or pmxcfs would replace it by the file that it has itself, it is truth under a higher
 // version.
-func (sy *syncing) abovePVEConf(truth *corosyncconf.File) (*corosyncconf.File, error) {
-	if !pve.HasNewerConf(sy.view, truth) {
+func (sy *syncing) withOwnVersion(truth *corosyncconf.File) (*corosyncconf.File, error) {
+	if !pve.HasNewerConf(sy.view, truth) && !sy.isVersionAmbiguous(truth) {
 		return truth, nil
 	}
 	above := truth.Clone()

@@ -288,3 +288,26 @@ func TestHistoryTellsWhoWroteWhat(t *testing.T) {
 		t.Error("a version that never was is found")
 	}
 }
+
+func TestSyncOfAStoppedClusterGivesAnEditedFileItsOwnVersion(t *testing.T) {
+	for written, want := range map[uint64]uint64{1: 2, 7: 7} {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Trouble = func(string) {} // the cluster is stopped and edited by hand
+		old := w.Machine("n1").Running()
+		for _, m := range w.Machines() {
+			m.Stop("corosync")
+		}
+		w.Lose("n3")
+		w.Machine("n1").SetFile(cluster.ConfPath, edited(t, old, written))
+		p, err := cluster.PlanSync(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
+		w.MustRun(t, p, err)
+		for _, name := range []string{"n1", "n2"} {
+			if got := w.Machine(name).File(cluster.ConfPath); got != edited(t, old, want) {
+				t.Errorf("%s lacks the edited file as version %d:\n%s", name, want, got)
+			}
+		}
+		if p, err = cluster.PlanSync(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key); err != nil || len(p.Steps) > 0 {
+			t.Errorf("a second sync: %v, %+v", err, p)
+		}
+	}
+}
