@@ -34,10 +34,11 @@ back, such as retransmits or a flapping link. They do not change the exit code;
 see clusterctl events.
 
 --fix carries out the safe fixes, one after the other, and asks before each. It
-can start nodes, give them the cluster's corosync.conf, enable corosync at boot,
-finish or undo an operation, and correct the mode of the key and the expected
-votes. If corosync starts on no node because of its file, all nodes get the last
-good one. What was fixed stays fixed, even if a later fix fails.
+can start or restart nodes, add reinstalled ones again, give them the cluster's
+corosync.conf, enable corosync at boot, finish or undo an operation, and correct
+the mode of the key and the expected votes. If corosync starts on no node
+because of its file, all nodes get the last good one. What was fixed stays
+fixed, even if a later fix fails.
 
 Exit code 0: no cause was found. 3: there is one. 4: no node answers.`,
 		Example: `  # what is wrong, and what to do

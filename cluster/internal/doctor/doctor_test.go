@@ -535,14 +535,25 @@ func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
 	}
 }
 
-func TestDoctorDoesNotAdviseExpectedBesideADeadArbiter(t *testing.T) {
-	w := clustertest.Running(t, 2, 2, nil)
-	p, err := w.PlanDevice(t, nil)
-	w.MustRun(t, p, err)
-	w.Trouble, w.ArbiterDead = nil, true
-	w.Lose("n2")
-	told := clustertest.Describe(cluster.Diagnose(w.ExaminedView(t)))
-	if strings.Contains(told, "n1 expected 1") || !strings.Contains(told, "-H n1 qdevice remove --host-gone") {
-		t.Error(told)
+func TestDoctorCountsTheVoteOfADeadArbiter(t *testing.T) {
+	const removal = "then: switch the arbiter off too, and run clusterctl -H n1 qdevice remove --host-gone"
+	for _, tt := range []struct {
+		nodes      int
+		lost, want string
+	}{
+		{2, "n2", removal},
+		{4, "n3 n4", "then: clusterctl -H n1 expected 3"},
+		{4, "n2 n3 n4", removal + "; if quorum is still missing: clusterctl -H n1 expected 1"},
+	} {
+		w := clustertest.Running(t, tt.nodes, tt.nodes, nil)
+		p, err := w.PlanDevice(t, nil)
+		w.MustRun(t, p, err)
+		w.Trouble, w.ArbiterDead = nil, true
+		for name := range strings.FieldsSeq(tt.lost) {
+			w.Lose(name)
+		}
+		if told := clustertest.Describe(cluster.Diagnose(w.ExaminedView(t))); !strings.Contains(told, tt.want) {
+			t.Errorf("%+v: %s", tt, told)
+		}
 	}
 }

@@ -107,6 +107,16 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 	}
 }
 
+func TestDoctorDoesNotCallAChangeOfTheLastLinkSafe(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Machine("n3").Plug(false, 1)
+	w.Settle()
+	v := w.ExaminedView(t)
+	s := v.Nodes[2].Facts.Signs
+	s.Interfaces[0].MTU, s.HasIfupdown2, s.InterfacesFile = 1400, true, []byte("iface eth0 inet manual\n\tmtu 1400\n")
+	clustertest.WantCause(t, cluster.Diagnose(v), cluster.CodeMTU, "", "may cut the node off for a moment: clusterctl net set eth0")
+}
+
 // ifupdown cannot change an interface that is in use, so net set would refuse.
 func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"clusterctl/cluster/internal/network"
@@ -89,5 +90,8 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 		c.remedy += fmt.Sprintf(`; the command lasts until a reboot, so also write "mtu %d" for %s into %s`, want, name, network.InterfacesPath)
 	default:
 		c.command = problem.ToolCommand("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
+		if !slices.ContainsFunc(d.v.ConnectedLinks(d.v.RunningMembers(nil)), func(other int) bool { return other != link }) {
+			c.remedy, c.command = c.remedy+"; no other link works, so this may cut the node off for a moment: "+c.command, ""
+		}
 	}
 }

@@ -128,11 +128,10 @@ func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []stri
 	} else if len(lost) > 0 {
 		text = "bring back " + problem.OrList(lost)
 	}
-	last := problem.ToolCommand("-H", d.parts[0].Seen[0].Name, "expected", strconv.Itoa(q.Total))
-	if d.v.HasDevice() && !node.HasDeviceVote(q) { // corosync always expects the device's vote, so expected would be refused
-		text += ", or repair the quorum device"
-		last = "switch the arbiter off too, and run " + problem.ToolCommand("-H", d.parts[0].Seen[0].Name, "qdevice", "remove", "--host-gone")
+	if d.v.HasDevice() && !node.HasDeviceVote(q) {
+		text += ", or find out why the quorum device does not vote"
 	}
+	last := d.howToForceQuorum(q)
 	if code == problem.CodeWaiting {
 		last = view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1")
 	}
@@ -142,6 +141,21 @@ func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []stri
 	}
 	return text + "; if that is impossible: make sure that " + problem.AndList(gone) + " " + phrase.SingularOrPlural(len(gone), "is", "are") +
 		" switched off, because two clusters at once destroy data, and then: " + last
+}
+
+// howToForceQuorum returns the commands that give the main partition quorum. corosync expects the votes of a quorum device
+// even while it does not vote.
+func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
+	host, least := d.parts[0].Seen[0].Name, q.Total
+	expect := func(votes int) string { return problem.ToolCommand("-H", host, "expected", strconv.Itoa(votes)) }
+	if d.v.HasDevice() && !node.HasDeviceVote(q) {
+		least += d.conf.DeviceVotes()
+	}
+	if least == q.Total || q.Total > least/2 {
+		return expect(least)
+	}
+	text := "switch the arbiter off too, and run " + problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")
+	return text + "; if quorum is still missing: " + expect(q.Total)
 }
 
 // findExpectedVotes finds expected votes at run time that differ from the file's. corosync
