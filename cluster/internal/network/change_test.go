@@ -76,6 +76,8 @@ func TestNetworksArePlanned(t *testing.T) {
 			strings.NewReplacer("ports eno1", "ports eno2", "stp off", "stp on", "fd 0", "fd 2").Replace(bridged) + "\niface eno2 inet manual\n"},
 		"a bridge that knows VLANs": {bridged, cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr0", VLANs: true}, one,
 			bridged + "\tbridge-vlan-aware yes\n\tbridge-vids 2-4094\n"},
+		"a bridge keeps its list of VLANs": {bridged + "\tbridge-vids 10 20\n", cluster.NetworkChange{Action: cluster.SetInterface, Name: "vmbr0", VLANs: true}, one,
+			bridged + "\tbridge-vids 10 20\n\tbridge-vlan-aware yes\n"},
 		"another address on a free network, with the gateway": {plainNetwork + "\nauto eno2\niface eno2 inet static\n\taddress 10.0.7.@/24\n", cluster.NetworkChange{Action: cluster.SetInterface, Name: "eno2",
 			Network: netip.MustParsePrefix("10.0.8.0/24"), Gateway: netip.MustParseAddr("10.0.8.254")}, one,
 			strings.Replace(plainNetwork, "\tgateway 10.0.0.254\n", "", 1) + "\nauto eno2\niface eno2 inet static\n\taddress 10.0.8.@/24\n\tgateway 10.0.8.254\n"},

@@ -107,7 +107,7 @@ func (c *nodeChange) edits(s Change, v *view.View) ([]interfaces.Edit, error) {
 		}
 		edits = append(edits, edit)
 	}
-	main.Set, main.Add = append(main.Set, kindOptions(s, kind)...), commandOptions(s.Run)
+	main.Set, main.Add = append(main.Set, kindOptions(s, kind, file.Interface(s.Name))...), commandOptions(s.Run)
 	if mac := c.inheritedMAC(s); mac != "" {
 		main.Set = append(main.Set, interfaces.Option{Name: "hwaddress", Value: mac})
 		if kind == interfaces.Bond {
@@ -354,8 +354,8 @@ func mtuEdits(s Change, file *reading) []interfaces.Edit {
 }
 
 // kindOptions returns the options that bridges and bonds have. A new interface gets the usual
-// ones.
-func kindOptions(s Change, kind interfaces.Kind) []interfaces.Option {
+// ones; old is nil then.
+func kindOptions(s Change, kind interfaces.Kind, old *interfaces.Interface) []interfaces.Option {
 	var set []interfaces.Option
 	option := func(name, value string) { set = append(set, interfaces.Option{Name: name, Value: value}) }
 	isNew := s.Action == AddInterface
@@ -371,6 +371,8 @@ func kindOptions(s Change, kind interfaces.Kind) []interfaces.Option {
 		}
 		if s.VLANs {
 			option("bridge-vlan-aware", "yes")
+		}
+		if s.VLANs && (old == nil || old.Value("bridge-vids") == "") {
 			option("bridge-vids", "2-4094")
 		}
 	case interfaces.Bond:

@@ -61,7 +61,7 @@ func (c *nodeChange) replacePort(file *reading, name string, others []string) er
 			edits = append(edits, mtuEdits(s, file)...)
 		}
 		s.Ports = slices.Replace(slices.Clone(master.Ports), at, at+1, others...)
-		edit := interfaces.Edit{Name: master.Name, Family: familyOf(&master), Set: kindOptions(s, master.Kind)}
+		edit := interfaces.Edit{Name: master.Name, Family: familyOf(&master), Set: kindOptions(s, master.Kind, &master)}
 		// Its MAC address may be that of the old port.
 		if d := c.FindDevice(master.Name); d != nil && d.MAC != "" && master.Value("hwaddress") == "" {
 			edit.Set = append(edit.Set, interfaces.Option{Name: "hwaddress", Value: d.MAC})
