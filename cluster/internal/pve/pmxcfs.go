@@ -186,8 +186,8 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
 	remedy := "move them to the cluster by backup and restore, or make this node the first one"
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
-		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now: do not start or restore these copies; " +
-			"back up the guests and disks that the cluster lacks, and reinstall the node"
+		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
+			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
 	}
 	if n := len(f.PVE.Guests); n > 0 {
 		ps.Add(problem.CodeGuests, f.Node, remedy,
@@ -198,7 +198,7 @@ func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
 
 // guestsMovedFrom returns the guests that a former member still lists, but that the cluster has on other nodes.
 func guestsMovedFrom(f, source *node.Facts) (ids []string) {
-	if source == nil || source.PVE == nil || source.PVE.CA != f.PVE.CA {
+	if source == nil || source.PVE == nil || f.PVE.CA == "" || source.PVE.CA != f.PVE.CA {
 		return nil
 	}
 	for name := range source.PVE.Homes {
