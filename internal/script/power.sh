@@ -39,7 +39,13 @@ op_poweroff() { # only in the boot that it has noted: a node that has been switc
   read -r boot_id </proc/sys/kernel/random/boot_id || return 1
   { read -r noted_id <"$ENTRY/boot"; } 2>/dev/null
   [[ -z $noted_id || $noted_id == "$boot_id" ]] || return 0
-  is_unit_up clusterctl-poweroff || check_guests_unchanged || return 1
+  if ! is_unit_up clusterctl-poweroff; then
+    # Only a drained node of Proxmox VE has this file. As long as it is a member, HA can give it guests again.
+    if [ -e "$ENTRY/last-guests" ] && is_unit_up corosync; then
+      check_drained || return 1
+    fi
+    check_guests_unchanged || return 1
+  fi
   write_lines "$ENTRY/boot" "$boot_id" || return 1
   after_disconnect poweroff || return 1
 }

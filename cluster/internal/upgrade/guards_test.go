@@ -131,6 +131,23 @@ systemctl() { echo inactive; }; crm_node() { echo n2; }
 	}
 }
 
+func TestADrainedNodeWithHAGuestsAgainIsNotPoweredOff(t *testing.T) {
+	const drained = `echo 'running: vm:102' >"$ENTRY/last-guests"`
+	for name, c := range map[string]struct{ state, guestOn, want string }{
+		"still drained":     {drained, "n1", "poweroff\n"},
+		"the guest is back": {drained, "n2", "it is no longer drained"},
+		"parked":            {drained + "; is_unit_up() { false; }", "n2", "poweroff\n"},
+		"the whole cluster": {":", "n2", "poweroff\n"},
+	} {
+		got := runOps(t, fmt.Sprintf(`is_pve() { true; }; is_unit_up() { [ "$1" = corosync ]; }
+list_running_guests() { :; }; list_guest_tasks() { :; }; read_ha() { ha_node=n2 ha_status='guest vm:102 started %s -'; }
+%s; op_poweroff 2>&1; true`, c.guestOn, c.state))
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
 func TestNoRebootIfAGuestOrATaskHasBegunSinceTheLastCheck(t *testing.T) {
 	for _, c := range []struct{ guests, tasks, want string }{
 		{"vm:10", "", "reboot\n"},

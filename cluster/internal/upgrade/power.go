@@ -24,6 +24,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	if !s.All {
 		plan.Stops[0] = pve.NewSite(v, surveys.inventory()).Place(plan.Stops[0], nil)
 		request.Guests, request.Parallel = plan.Stops[0].Guests, plan.Stops[0].Parallel
+		warnOfGuestsOnStoppedNodes(&plan.Notes, view.Without(names, request.Nodes), request.Guests)
 	}
 	var down outofservice.Steps
 	if len(request.Nodes) > 0 {
@@ -43,6 +44,16 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)
 	return plan, nil
+}
+
+// warnOfGuestsOnStoppedNodes says that these guests are left to the machine's own shutdown. The steps for guests need quorum.
+func warnOfGuestsOnStoppedNodes(ps *problem.Problems, stopped []string, guests []downtime.Guest) {
+	for _, name := range stopped {
+		if slices.ContainsFunc(guests, func(g downtime.Guest) bool { return g.From == name }) {
+			ps.Warn(problem.CodeGuests, name, "first run "+problem.ToolCommand("start", name),
+				"corosync does not run there, so its guests may be forced off, and clusterctl will not start them again")
+		}
+	}
 }
 
 // shutDownGuests returns the step that shuts the guests outside HA down while quorum holds. A failure

@@ -76,6 +76,17 @@ func TestAGuestOutsideHAMovesOnlyOnRequestAndRunsAfterwards(t *testing.T) {
 	}
 }
 
+func TestAPowerOffPromisesNothingForTheGuestsOfAStoppedNode(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 1024", false)
+	s.Machine("n2").Stop("corosync")
+	s.Settle()
+	p, err := s.plan(t, "stop --poweroff", "n2", downtime.Options{Migrate: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mentions(t, "stop --poweroff", p.Notes, "vm:100 cannot move", "will not start them again", "start n2")
+}
+
 func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 	for flags, wantMoves := range map[string]int{"sse rtm": 1, "sse": 0} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,11 +12,12 @@ import (
 // HA does not try to move.
 func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 	isShutdown := j.stop.Purpose == downtime.Shutdown
-	if isShutdown && !j.stop.Migrate && site.ShutdownPolicy() != "migrate" {
-		j.judgeShutdownPolicy(site, forecast)
-		return pve.Forecast{Guests: slices.DeleteFunc(forecast.Guests, func(g downtime.Guest) bool { return g.IsHA })}
-	}
-	if !isShutdown && !j.stop.Drains() {
+	switch {
+	case isShutdown && !j.stop.Migrate && site.ShutdownPolicy() != "migrate":
+		return j.judgeStayingHAGuests(site, forecast, "with shutdown_policy="+site.ShutdownPolicy()+", HA shuts its guests down")
+	case j.stop.Purpose == downtime.StayOff:
+		return j.judgeStayingHAGuests(site, forecast, "HA freezes its guests there, so no other node starts them")
+	case !isShutdown && !j.stop.Drains():
 		return forecast
 	}
 	ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
@@ -31,15 +32,16 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 	return forecast
 }
 
-// judgeShutdownPolicy makes an outage of the guests that HA stops when their node goes down without a drain.
-func (j *judge) judgeShutdownPolicy(site *pve.Site, forecast pve.Forecast) {
+// judgeStayingHAGuests makes an outage of the HA guests whose node goes down without a drain, and returns the forecast for the others.
+func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reason string) pve.Forecast {
 	for _, name := range j.stop.Nodes {
 		guests := pve.GuestIDs(slices.DeleteFunc(site.HA.GuestsOn(name), func(g pve.Guest) bool {
 			return g.State != "started" && !slices.ContainsFunc(forecast.Guests, func(running downtime.Guest) bool { return running.ID == g.ID })
 		}))
 		if len(guests) > 0 {
 			j.addOutage(guests, problem.CodeGuests, name, "to keep them running, migrate them first: "+problem.ToolCommand("drain", name),
-				"with shutdown_policy=%s, HA shuts its guests down if the machine goes down: %s", site.ShutdownPolicy(), problem.AndList(guests))
+				"%s if the machine goes down: %s", reason, problem.AndList(guests))
 		}
 	}
+	return pve.Forecast{Guests: slices.DeleteFunc(forecast.Guests, func(g downtime.Guest) bool { return g.IsHA })}
 }

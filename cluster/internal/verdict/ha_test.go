@@ -26,6 +26,21 @@ func TestHAGuestsOutliveAShutdownOnlyWithThePolicyMigrate(t *testing.T) {
 	}
 }
 
+func TestStopWithoutOutageIsRefusedForHAGuests(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", true)
+	for _, policy := range []string{"conditional", "migrate"} {
+		s.share("datacenter.cfg", "ha: shutdown_policy="+policy+"\n")
+		_, err := s.plan(t, "stop", "n2", noOutage)
+		mentions(t, policy, err, "HA freezes its guests", "vm:100", "drain n2")
+	}
+	if _, err := s.plan(t, "stop", "n2", asUsual); err != nil {
+		t.Errorf("without the flag: %v", err)
+	}
+	if _, err := s.plan(t, "stop", "n3", noOutage); err != nil {
+		t.Errorf("a node without guests: %v", err)
+	}
+}
+
 func TestHAMustNotChooseANodeWithoutTheReplica(t *testing.T) {
 	s := newReplicatedSite(t)
 	for _, command := range []string{"reboot", "stop --poweroff", "drain", "park"} {
@@ -49,8 +64,10 @@ func newReplicatedSite(t *testing.T) *site {
 }
 
 func TestHAMustNotChooseANodeWithoutTheReplicaThatIsDrainedLater(t *testing.T) {
-	_, err := newReplicatedSite(t).client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
-	mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+	synctest.Test(t, func(t *testing.T) {
+		_, err := newReplicatedSite(t).client(nil).Drain(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n2", "n1"}})
+		mentions(t, "drain", err, "HA may move vm:100 to n1, where it has no replica")
+	})
 }
 
 func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
