@@ -126,6 +126,10 @@ func (c *cluster) readEvidence(
 			}
 		case Split:
 			dead = append(dead, pve.FindResets(c.v, left))
+		default:
+			if reset := pve.FindResets(c.v, left); len(failures) == 1 && len(reset) > 0 { // that list asks about each node anyway
+				dead = append(dead, reset)
+			}
 		}
 	}
 	if c.v.IsPVE() {

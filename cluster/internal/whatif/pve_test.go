@@ -155,6 +155,9 @@ func TestCephCountsForANodeThatItsWatchdogResets(t *testing.T) {
 	for _, failure := range []string{"node n2", "split n2"} {
 		mentions(t, lines(s.whatIf(t, failure)), ": no", "not enough monitors")
 	}
+	s.Machine("n2").Plug(false, 1)
+	s.Settle()
+	mentions(t, lines(s.whatIf(t, "link 0")), ": no", "not enough monitors")
 }
 
 func TestTheGuestsOfANodeThatIsNoMemberAreLeftOut(t *testing.T) {
