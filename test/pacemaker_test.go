@@ -38,7 +38,7 @@ func (s *site) checkDependents(node, want string) {
 
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
 //
-//suite:containers 170s short
+//suite:containers 170s
 //suite:runs restart, drain, undrain
 func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
