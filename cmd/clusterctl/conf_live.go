@@ -25,9 +25,9 @@ or if a file was edited on one node only. Files that are replaced are kept as
 .bak.
 
 If no node has quorum, or the right file is on one node, name that node with
---from. Every node then gets its file. If the members have to reload for that,
-or a stopped cluster has two files of that version, the file gets a new
-config_version.`,
+--from. Every node then gets its file. The file gets a new config_version if the
+members have to reload it. In a stopped cluster, it gets one if a node that
+answers could start with a different file of the same version.`,
 		Example: `  # n3 was offline during a change: give it the file, then start it
   clusterctl conf sync && clusterctl start n3
   # the file of n1 is the right one

@@ -290,15 +290,19 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 	ps.Report(!u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes), p)
 }
 
-// isVersionAmbiguous reports whether a node of a stopped cluster has another file under the config_version of truth.
+// isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the config_version of truth.
 // An offline node could join with that file. On Proxmox VE, the file in /etc/pve decides what a version stands for.
 func (sy *syncing) isVersionAmbiguous(truth *corosyncconf.File) bool {
 	version, hash := truth.ConfigVersion(), node.Hash(truth.Bytes())
 	if sy.mainPartition() != nil || sy.view.IsPVE() || version == 0 {
 		return false
 	}
-	return slices.ContainsFunc(sy.view.ReachedFacts(), func(f *node.Facts) bool {
-		return f.Conf.File != nil && f.Conf.File.ConfigVersion() == version && f.Conf.Hash != hash
+	return slices.ContainsFunc(sy.view.Nodes, func(n view.Node) bool {
+		if n.Conf == nil || n.Facts == nil || n.Facts.Conf.File == nil {
+			return false
+		}
+		c := n.Facts.Conf
+		return c.File.ConfigVersion() == version && c.Hash != hash && c.Err == nil && view.FirstRefusal(c.File, n.Facts) == nil
 	})
 }
 

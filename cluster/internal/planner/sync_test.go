@@ -311,3 +311,18 @@ func TestSyncOfAStoppedClusterGivesAnEditedFileItsOwnVersion(t *testing.T) {
 		}
 	}
 }
+
+// A new version would leave offline nodes behind, although none could have joined with the broken file.
+func TestSyncOfAStoppedClusterRepairsABrokenFileUnderItsVersion(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Trouble = func(string) {} // the cluster is stopped and edited by hand
+	good := w.Machine("n1").Running()
+	for _, m := range w.Machines() {
+		m.Stop("corosync")
+	}
+	w.Machine("n2").SetFile(cluster.ConfPath, strings.Replace(edited(t, good, 0), "token: 5000", "token: soon", 1))
+	p, err := cluster.PlanSync(cluster.SyncSpec{From: "n1"}, w.ViewWithoutQuorum(), clustertest.Key)
+	if w.MustRun(t, p, err); w.Machine("n2").File(cluster.ConfPath) != good {
+		t.Errorf("n2 has:\n%s", w.Machine("n2").File(cluster.ConfPath))
+	}
+}
