@@ -59,7 +59,7 @@ put_storage_connections() {
   local nfs='dport = :2049' smb='dport = :445' iscsi='dport = :3260' nvme='dport = :4420' nbd='dport = :10809'
   local drbd='( dport >= :7788 and dport <= :7799 )'
   local ceph='dport = :3300 or dport = :6789 or ( dport >= :6800 and dport <= :7300 )'
-  [ ! -d /var/lib/linstor.d ] || drbd='( dport >= :7000 and dport <= :7999 )' # LINSTOR's range
+  [ ! -e /proc/drbd ] || drbd='( dport >= :7000 and dport <= :7999 and dport != :7630 )' # LINSTOR's range, without Hawk's port
   local both_ways="$nfs or $iscsi or $nvme or $nbd or $drbd"
   run storage ss -Htn state established "( $smb or $ceph or $both_ways or ${both_ways//dport/sport} )"
   run mountsources list_mount_sources
