@@ -24,7 +24,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	if !s.All {
 		plan.Stops[0] = pve.NewSite(v, surveys.inventory()).Place(plan.Stops[0], nil)
 		request.Guests, request.Parallel = plan.Stops[0].Guests, plan.Stops[0].Parallel
-		warnOfGuestsOnStoppedNodes(&plan.Notes, view.Without(names, request.Nodes), request.Guests)
+		warnOfGuestsWithoutQuorum(&plan.Notes, v, names, request)
 	}
 	var down outofservice.Steps
 	if len(request.Nodes) > 0 {
@@ -46,12 +46,16 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	return plan, nil
 }
 
-// warnOfGuestsOnStoppedNodes says that these guests are left to the machine's own shutdown. The steps for guests need quorum.
-func warnOfGuestsOnStoppedNodes(ps *problem.Problems, stopped []string, guests []downtime.Guest) {
-	for _, name := range stopped {
-		if slices.ContainsFunc(guests, func(g downtime.Guest) bool { return g.From == name }) {
-			ps.Warn(problem.CodeGuests, name, "first run "+problem.ToolCommand("start", name),
-				"corosync does not run there, so its guests may be forced off, and clusterctl will not start them again")
+// warnOfGuestsWithoutQuorum says where guests are left to the machine's own shutdown. The steps for guests need quorum.
+func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []string, r outofservice.Request) {
+	const effect = ", so its guests may be forced off, and clusterctl will not start them again"
+	for _, name := range names {
+		switch {
+		case !slices.ContainsFunc(r.Guests, func(g downtime.Guest) bool { return g.From == name }):
+		case !slices.Contains(r.Nodes, name):
+			ps.Warn(problem.CodeGuests, name, "first run "+problem.ToolCommand("start", name), "corosync does not run there"+effect)
+		case !v.IsQuorate():
+			ps.Warn(problem.CodeGuests, name, "bring quorum back first", "it has no quorum"+effect)
 		}
 	}
 }

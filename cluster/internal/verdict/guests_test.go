@@ -87,6 +87,19 @@ func TestAPowerOffPromisesNothingForTheGuestsOfAStoppedNode(t *testing.T) {
 	mentions(t, "stop --poweroff", p.Notes, "vm:100 cannot move", "will not start them again", "start n2")
 }
 
+func TestAPowerOffPromisesNothingForGuestsWithoutQuorum(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 1024", false)
+	s.Trouble = nil
+	s.Machine("n1").Stop("corosync")
+	s.Machine("n3").Stop("corosync")
+	s.Settle()
+	p, err := s.plan(t, "stop --poweroff", "n2", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mentions(t, "stop --poweroff", p.Notes, "it has no quorum", "will not start them again")
+}
+
 func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 	for flags, wantMoves := range map[string]int{"sse rtm": 1, "sse": 0} {
 		synctest.Test(t, func(t *testing.T) {
