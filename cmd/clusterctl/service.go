@@ -15,6 +15,9 @@ import (
 	"clusterctl/internal/op"
 )
 
+// forceSkipsTasks continues the help for --force of stop and restart.
+const forceSkipsTasks = ", or Proxmox VE runs a task, which can leave a migrating VM paused"
+
 func (a *app) startCmd() *cobra.Command {
 	s := cluster.ServiceSpec{}
 	c := &cobra.Command{
@@ -106,6 +109,7 @@ it is confirmed, Ctrl-C does not cancel it.`,
 	}
 	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
+	c.Flag("force").Usage += forceSkipsTasks
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)
@@ -148,6 +152,7 @@ stops or moves: pacemaker is in maintenance mode meanwhile, and fences no node.`
 	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "Pacemaker's resources keep running where they are")
 	addPromoteTimeoutFlag(c, &s.PromoteTimeout)
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
+	c.Flag("force").Usage += forceSkipsTasks
 	return c
 }
 
@@ -191,7 +196,7 @@ func (a *app) changeServices(ctx context.Context, verb string, s cluster.Service
 	}
 	nodes := []string{}
 	for _, n := range t.View.Nodes { // in the order of the cluster
-		touched := func(s node.Step) bool { return slices.Contains(s.Do.Nodes, n.Name) && !isPacemakerWide(s) }
+		touched := func(s node.Step) bool { return slices.Contains(s.Do.Nodes, n.Name) && !isClusterWide(s) }
 		if t.Done && slices.ContainsFunc(t.Plan.Steps, touched) {
 			nodes = append(nodes, n.Name)
 		}
@@ -214,7 +219,8 @@ func (a *app) changeServices(ctx context.Context, verb string, s cluster.Service
 	return err
 }
 
-// isPacemakerWide reports whether a step waits for Pacemaker or sets its mode, which changes no node's services.
-func isPacemakerWide(s node.Step) bool {
-	return s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
+// isClusterWide reports whether a step waits for Proxmox VE's tasks or for Pacemaker, or sets Pacemaker's mode. That
+// changes no node's services.
+func isClusterWide(s node.Step) bool {
+	return s.Do.HasOp(op.KindAwaitTasks) || s.Do.One && (s.Do.HasOp(op.KindAwaitIdle) || s.Do.HasOp(op.KindSetMaintenance))
 }

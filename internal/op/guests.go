@@ -51,11 +51,17 @@ var guestKinds = table{
 
 const guestRemedy = "start it with qm start or pct start, which show the reason"
 
-// AwaitTasks waits for the tasks that involve a node, except those that are known to be harmless.
-func AwaitTasks(node string) Op { return Op{Kind: KindAwaitTasks, Name: node} }
+// AwaitTasks waits for the tasks that involve the nodes, except those that are known to be harmless.
+func AwaitTasks(nodes []string) Op { return Op{Kind: KindAwaitTasks, Name: join(nodes)} }
 
-// AwaitedNodeOf returns the argument of AwaitTasks.
-func AwaitedNodeOf(o Op) string { return o.Name }
+// AwaitMigrations is AwaitTasks for migrations alone.
+func AwaitMigrations(nodes []string) Op { return Op{Kind: KindAwaitTasks, Name: join(nodes), N: 1} }
+
+// AwaitsOnlyMigrations reports whether AwaitMigrations has made the Op.
+func AwaitsOnlyMigrations(o Op) bool { return o.Kind == KindAwaitTasks && o.N == 1 }
+
+// AwaitedNodesOf returns the argument of AwaitTasks.
+func AwaitedNodesOf(o Op) []string { return strings.Fields(o.Name) }
 
 // AdoptGuests writes receipts for the guests that release 1.0.0 has remembered. It comes before other guests leave or return.
 // Other members list the visitors, so this node remembers those only until the operation ends.

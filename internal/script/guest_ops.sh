@@ -8,10 +8,11 @@ op_awaittasks() {
 }
 
 # shellcheck disable=SC2154 # read_ha sets ha_node
-describe_guest_task() { # prints a task that involves one of the nodes in $name
+describe_guest_task() { # prints a task that involves one of the nodes in $name; if $n is 1, only a migration
   local kind number target
   read_ha
   while read -r kind number target; do
+    [[ $n != 1 || $kind == *migrate* ]] || continue
     if is_listed "$ha_node" "$name" || is_listed "$target" "$name" || [[ $kind == *migrate && $target == - ]]; then
       echo "the task $kind ${number#-} is still running" | tr -s ' '
       return

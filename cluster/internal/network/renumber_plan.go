@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/accept"
+	"clusterctl/internal/downtime"
 	"clusterctl/internal/hosts"
 	"clusterctl/internal/op"
 )
@@ -230,7 +231,8 @@ func (r *renumbering) planNames() []node.Step {
 		names = append(names, s.Do.Nodes...)
 	}
 	stopHA, startHA := outofservice.HAAround(r.v, names) // its watchdog would reset a node whose pmxcfs does not return
-	return slices.Concat(stopHA, edit, restarts, startHA)
+	migrations := outofservice.TaskSteps(r.v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: names})
+	return slices.Concat(stopHA, migrations, edit, restarts, startHA)
 }
 
 // planMigration returns the step that moves Proxmox VE's migration network along, if nodes leave it.

@@ -35,14 +35,6 @@ func guestIDs(guests []downtime.Guest) []string {
 	return ids
 }
 
-// awaitTasks takes all members, because only the source of a migration knows of it.
-func (b builder) awaitTasks(name string) node.Step {
-	step := b.step(name, node.ClassPrepare, "wait for the tasks that involve %s",
-		op.AwaitTasks(b.Nodes[0]))
-	step.Do.Nodes = node.MemberNames(b.v.RunningMembers(nil))
-	return step
-}
-
 // noteGuests comes before anything moves. Its undo brings the guests back.
 func (b builder) noteGuests() []node.Step {
 	if !b.tendsGuests() {

@@ -38,7 +38,9 @@ type Request struct {
 // nodes do not have that part, or if the purpose leaves it alone.
 type Steps struct {
 	Drain         []node.Step // resources and guests move away, while everything still runs
+	Tasks         []node.Step // Proxmox VE's tasks end while HA still runs, because that can take hours
 	StopHA        []node.Step // HA needs quorum to release its watchdog
+	LateTasks     []node.Step // the tasks that have begun since
 	StopPacemaker []node.Step // the others fence a node whose corosync stops before its Pacemaker
 	StopCorosync  []node.Step // the votes are counted now, because the steps above can take minutes
 
@@ -54,12 +56,12 @@ type Steps struct {
 
 // Down returns the steps that take the nodes out of service.
 func (s Steps) Down() []node.Step {
-	return slices.Concat(s.Drain, s.StopHA, s.StopPacemaker, s.StopCorosync)
+	return slices.Concat(s.Drain, s.Tasks, s.StopHA, s.LateTasks, s.StopPacemaker, s.StopCorosync)
 }
 
 // Restart returns the steps of one turn between those of HAAround.
 func (s Steps) Restart() []node.Step {
-	return slices.Concat(s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)
+	return slices.Concat(s.LateTasks, s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)
 }
 
 // Up returns the steps that bring them back.
@@ -81,7 +83,9 @@ func For(v *view.View, r Request) Steps {
 		return Steps{Undrain: b.eachNode(builder.endAnyDrain)}
 	}
 	if r.Purpose != downtime.Start {
+		s.Tasks = b.protectTasks("tasks")
 		s.StopHA = b.stopHA()
+		s.LateTasks = b.protectTasks("late-tasks")
 		s.StopPacemaker = b.stopPacemaker()
 		s.StopCorosync = b.stopCorosync()
 	}

@@ -168,7 +168,7 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 // at that, there is nothing to roll back.
 func (d *deleting) moveWorkAway() error {
 	steps := outofservice.For(d.v, outofservice.Request{Stop: d.spec.stopOf(d.leaving()), ID: "leaving"})
-	d.roll.addSteps(slices.Concat(steps.StopHA, steps.StopPacemaker)...)
+	d.roll.addSteps(slices.Concat(steps.Tasks, steps.StopHA, steps.LateTasks, steps.StopPacemaker)...)
 	return nil
 }
 

@@ -80,7 +80,9 @@ func planRollingRestart(
 		return rollingRestart{}
 	}
 	roll := rollingRestart{turns: pacemaker.BeforeRollingRestart(v)}
-	roll.stopHA, roll.startHA = outofservice.HAAround(v, view.NamesOf(nodes))
+	turn.Nodes = view.NamesOf(nodes)
+	roll.stopHA, roll.startHA = outofservice.HAAround(v, turn.Nodes)
+	roll.stopHA = append(outofservice.TaskSteps(v, turn.Stop), roll.stopHA...)
 	quorate, members, deadline := v.IsQuorate(), v.RunningMembers(nil), view.FormTime(len(v.Names()))
 	turn.IsTurn, turn.IsWholeCluster = true, len(v.Names()) == 1
 	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}

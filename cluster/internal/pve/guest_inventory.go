@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -113,6 +114,13 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 		return nil
 	})
 	return inventory, err
+}
+
+// GuestsAtHome returns the guests whose files belong to these nodes, running or not. The cluster must have guests.
+func GuestsAtHome(v *view.View, nodes []string) []string {
+	homes := homesOf(haContact(v).Facts.PVE)
+	maps.DeleteFunc(homes, func(_, home string) bool { return !slices.Contains(nodes, home) })
+	return slices.Sorted(maps.Keys(homes))
 }
 
 // homesOf returns for each guest the node that has its file.

@@ -148,6 +148,16 @@ list_running_guests() { :; }; list_guest_tasks() { :; }; read_ha() { ha_node=n2 
 	}
 }
 
+func TestAWaitForMigrationsIgnoresBackups(t *testing.T) {
+	for want, wait := range map[string]node.Op{"vzdump": op.AwaitTasks([]string{"n2"}), "qmigrate 10": op.AwaitMigrations([]string{"n2"})} {
+		got := runOps(t, fmt.Sprintf(`read_ha() { ha_node=n2; }; list_guest_tasks() { echo vzdump - -; echo qmigrate 10 n1; }
+name=%s n=%d; describe_guest_task`, wait.Name, wait.N))
+		if got != "the task "+want+" is still running\n" {
+			t.Errorf("%+v: got %q", wait, got)
+		}
+	}
+}
+
 func TestNoRebootIfAGuestOrATaskHasBegunSinceTheLastCheck(t *testing.T) {
 	for _, c := range []struct{ guests, tasks, want string }{
 		{"vm:10", "", "reboot\n"},

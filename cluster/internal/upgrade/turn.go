@@ -61,6 +61,7 @@ func (t turn) allSteps(everyNode []string) []node.Step {
 		storage.Ask,
 		s.Drain,
 		s.StopHA,
+		s.LateTasks,
 		view.InPhase("stop "+units, slices.Concat(s.StopPacemaker, s.StopCorosync)...),
 		t.update(),
 		storage.BeforeReboot,

@@ -115,7 +115,8 @@ func (h *haManager) isBackingUp(m *Machine) bool {
 }
 
 func (sh *shell) opAwaitTasks(o cluster.Op) error {
-	if op.AwaitedNodeOf(o) == sh.m.name && !sh.waitUntil(time.Minute, func() bool { return !sh.w.ha.isBackingUp(sh.m) }) {
+	awaitsBackup := slices.Contains(op.AwaitedNodesOf(o), sh.m.name) && !op.AwaitsOnlyMigrations(o)
+	if awaitsBackup && !sh.waitUntil(time.Minute, func() bool { return !sh.w.ha.isBackingUp(sh.m) }) {
 		return node.ErrPending
 	}
 	return sh.takeQuickStep()

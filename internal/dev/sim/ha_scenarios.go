@@ -47,6 +47,7 @@ func haScenarios() []Scenario {
 	noDevice := ofTwo("restart-no-device", restart)
 	noDevice.Device, noDevice.Refused = "", true
 	mixed := haSetup{guestsOn: "n1 n3", othersOn: "n1 n2 n3 n3 n3!"}
+	busy := haSetup{guestsOn: "n1", othersOn: "n1 n2", backupOn: "n3"}
 	byHand := with("drain", Drain("n3"), mixed)
 	byHand.drains = true
 	return []Scenario{
@@ -66,6 +67,7 @@ func haScenarios() []Scenario {
 		with("restart-disarmed", restart, haSetup{guestsOn: "n1 n3", earlier: "disarm-ha ignore"}),
 		with("delnode-idle", Remove("n3"), haSetup{guestsOn: "n1 n2"}),
 		with("delnode-draining", Remove("n3"), haSetup{guestsOn: "n1 n3", queued: drain}),
+		with("restart-backup", restart, busy), with("delnode-backup", Remove("n3"), busy),
 	}
 }
 

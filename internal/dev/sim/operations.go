@@ -543,6 +543,9 @@ func (sh *shell) stopUnit(name string) error {
 		sh.hasStoppedPacemaker = true
 	}
 	if name == "corosync" && sh.m.corosync != nil {
+		if sh.w.ha.isBackingUp(sh.m) {
+			sh.w.reportTrouble("corosync is stopped on %s during a backup", sh.m.name)
+		}
 		if sh.m.Armed() && (sh.w.ha == nil || sh.m.pve.joined) { // alone, pmxcfs needs no corosync
 			sh.w.reportTrouble("corosync is stopped on %s, whose watchdog is held", sh.m.name)
 		}

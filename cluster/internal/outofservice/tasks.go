@@ -1,0 +1,68 @@
+package outofservice
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
+)
+
+// TaskSteps returns Steps.Tasks, for a plan that uses HAAround.
+func TaskSteps(v *view.View, stop downtime.Stop) []node.Step {
+	return builder{v: v, Request: Request{Stop: stop}}.protectTasks("tasks")
+}
+
+// protectTasks waits for Proxmox VE's tasks before /etc/pve may become read-only. A live migration would then leave its VM
+// paused on both nodes, and other tasks leave their guests locked. A node must not leave with a guest that has just arrived.
+func (b builder) protectTasks(name string) []node.Step {
+	if !pve.HasGuests(b.v) {
+		return nil
+	}
+	isWritable := func(n *view.Node) bool { return view.IsActive(n) && n.Facts.PVE != nil && n.Facts.PVE.Writable }
+	b.Nodes = b.nodesWhere(isWritable)
+	wait, isNeeded := b.chooseTaskWait(name)
+	if !isNeeded || len(b.Nodes) == 0 {
+		return nil
+	}
+	wait.Do.Nodes = slices.DeleteFunc(wait.Do.Nodes, func(member string) bool { return !isWritable(b.v.Node(member)) })
+	if b.Purpose != downtime.Leave || b.IsWholeCluster {
+		return []node.Step{wait}
+	}
+	check := b.step(name+"-guests", node.ClassPrepare, "check that no guest has arrived on %s",
+		op.CheckNoOtherGuests(pve.GuestsAtHome(b.v, b.Nodes)))
+	return view.InPhase(wait.What, wait, check)
+}
+
+// chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so it
+// delays neither a stop of the whole cluster, whose UPS may be running empty, nor a change that leaves corosync running.
+func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
+	switch b.Purpose {
+	case downtime.Restart:
+		return b.awaitTasks(name), !b.Force
+	case downtime.StayOff, downtime.Leave:
+		isNeeded = !b.Force || b.Purpose == downtime.Leave
+		if b.IsWholeCluster {
+			return b.awaitMigrations(name), isNeeded
+		}
+		return b.awaitTasks(name), isNeeded
+	}
+	return b.awaitMigrations(name), b.Purpose == downtime.Disconnect || b.Updates
+}
+
+func (b builder) awaitTasks(name string) node.Step {
+	return b.stepOnMembers(name, "wait for the tasks that involve %s", op.AwaitTasks(b.Nodes))
+}
+
+func (b builder) awaitMigrations(name string) node.Step {
+	return b.stepOnMembers(name, "wait for the migrations that involve %s", op.AwaitMigrations(b.Nodes))
+}
+
+// stepOnMembers takes all members, because only the source of a migration knows of it.
+func (b builder) stepOnMembers(name, format string, wait node.Op) node.Step {
+	step := b.step(name, node.ClassPrepare, format, wait)
+	step.Do.Nodes = node.MemberNames(b.v.RunningMembers(nil))
+	return step
+}

@@ -1,0 +1,60 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+)
+
+//suite:pve
+func TestNodePVECorosyncStopsOnlyAfterAMigration(t *testing.T) {
+	s := newGuestSite(t, map[int]string{100: "n1"})
+	// The hook holds a migration on its target until clusterctl waits for it, or has stopped a corosync.
+	s.onEach(`install -D /dev/stdin /var/lib/vz/snippets/slow <<'END'
+#!/bin/sh
+[ "$2" = post-start ] || exit 0
+touch /run/held
+until find /var/lib/clusterctl/op -name log -newer /run/held -exec cat {} + | grep -q tasks; do
+	corosync-quorumtool | grep -q '^Nodes: *3' || break
+	sleep 0.5
+done
+rm /run/held
+END`)
+	s.on("n1", "echo 'hookscript: local:snippets/slow' >>/etc/pve/local/qemu-server/100.conf")
+
+	s.part("stop of the source", func(s guestSite) {
+		if r := s.duringMigration("n1", "n2", cli.ExitOK, "stop", "n1"); r.out != "stopped: n1\n" {
+			s.t.Error(r)
+		}
+		s.run(cli.ExitOK, "start", "n1")
+	})
+	s.part("restart of the target", func(s guestSite) {
+		s.duringMigration("n2", "n1", cli.ExitOK, "restart", "n1")
+	})
+	s.part("stop of all nodes", func(s guestSite) {
+		s.duringMigration("n1", "n2", cli.ExitOK, "--yes", "stop", "--all")
+		s.run(cli.ExitOK, "start", "--all")
+	})
+	s.part("delnode does not strand the guest that has arrived", func(s guestSite) {
+		s.mentions(s.duringMigration("n2", "n3", cli.ExitPartial, "delnode", "n3"), "since the plan was made: vm:100")
+		s.on("n3", "sed -i /^hookscript/d /etc/pve/local/qemu-server/100.conf && qm migrate 100 n1 --online")
+		s.run(cli.ExitOK, "--yes", "op", "resume")
+		s.isPVECluster("n1", "n2")
+		s.allAtHome()
+	})
+}
+
+// duringMigration runs clusterctl while the owner of VM 100 migrates it, and checks that the VM arrives.
+func (s guestSite) duringMigration(from, to string, code int, args ...string) result {
+	s.t.Helper()
+	s.on(from, fmt.Sprintf("systemd-run -q -u migration qm migrate 100 %s --online", to))
+	s.await("the migration is held", func() bool { return s.on(to, "find /run -maxdepth 1 -name held") != "" })
+	r := s.run(code, args...)
+	s.await("the migration ends", func() bool { return !strings.HasPrefix(s.on(from, "systemctl is-active migration || true"), "active") })
+	s.keptRunning(to, s.vms[100])
+	return r
+}
