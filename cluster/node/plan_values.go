@@ -167,12 +167,12 @@ func (p *Plan) TrialTime() time.Duration {
 	return longest
 }
 
-// ChangedNodes returns the nodes that carry out a step, in the order of the steps.
+// ChangedNodes returns the nodes that carry out a step, in the order of the steps. A wait for Proxmox VE's tasks does not count.
 func (p *Plan) ChangedNodes() []string {
 	var names []string
 	for _, s := range p.Steps {
 		for _, name := range s.Do.Nodes {
-			if !slices.Contains(names, name) {
+			if !slices.Contains(names, name) && !s.Do.HasOp(op.KindAwaitTasks) {
 				names = append(names, name)
 			}
 		}

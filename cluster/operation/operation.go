@@ -259,6 +259,9 @@ func (o *Operation) firstOpen() int {
 		if i == o.lastBegun() && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
 			return i - 1 // the answer that another node got from Ceph may be days old
 		}
+		if i == o.lastBegun() && s.Do.HasOp(op.KindStopUnit) {
+			return firstOfGuestChecks(o.entry.Plan.Steps[:i]) // a migration may have begun since
+		}
 		if i == o.lastBegun() {
 			return i // the last step that was begun: perhaps nobody waited for its effect
 		}
@@ -271,6 +274,16 @@ func (o *Operation) firstOpen() int {
 		}
 	}
 	return len(o.entry.Plan.Steps)
+}
+
+// firstOfGuestChecks returns the index from which the steps only look at Proxmox VE's tasks and guests.
+func firstOfGuestChecks(steps []node.Step) int {
+	for i, s := range slices.Backward(steps) {
+		if !s.Do.HasOp(op.KindAwaitTasks) && !s.Do.HasOp(op.KindCheckNoOtherGuests) && !s.Do.HasOp(op.KindCheckNoNewGuests) {
+			return i + 1
+		}
+	}
+	return 0
 }
 
 // Stood returns the commit point that Undo would keep, or "". See Step.Stands.

@@ -16,7 +16,7 @@ import (
 )
 
 // forceSkipsTasks continues the help for --force of stop and restart.
-const forceSkipsTasks = ", or Proxmox VE runs a task, which can leave a migrating VM paused"
+const forceSkipsTasks = "do not wait for Proxmox VE's tasks, which can leave a migrating VM paused"
 
 func (a *app) startCmd() *cobra.Command {
 	s := cluster.ServiceSpec{}
@@ -109,7 +109,7 @@ it is confirmed, Ctrl-C does not cancel it.`,
 	}
 	c.Flags().BoolVar(&powerOff, "poweroff", false, "move resources and HA guests away, then switch the machines off; asks first")
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
-	c.Flag("force").Usage += forceSkipsTasks
+	c.Flag("force").Usage += "; without --poweroff, " + forceSkipsTasks
 	addMigrateFlags(c, &s.Migrate, &s.WithLocalDisks)
 	addParallelFlag(c, &s.Parallel)
 	a.addGuestFlags(c, &s.GuestOptions)
@@ -152,7 +152,7 @@ stops or moves: pacemaker is in maintenance mode meanwhile, and fences no node.`
 	c.Flags().BoolVar(&s.KeepResources, "keep-resources", false, "Pacemaker's resources keep running where they are")
 	addPromoteTimeoutFlag(c, &s.PromoteTimeout)
 	a.addOutageFlags(c, &s.NoOutage, &s.Force)
-	c.Flag("force").Usage += forceSkipsTasks
+	c.Flag("force").Usage += "; " + forceSkipsTasks
 	return c
 }
 

@@ -14,6 +14,7 @@ const (
 	KindAwaitTasks         Kind = "awaittasks"
 	KindMigrateGuests      Kind = "migrate"
 	KindCheckNoOtherGuests Kind = "onlyguests"
+	KindCheckNoNewGuests   Kind = "nonewguests"
 	KindNoteGuests         Kind = "noteguests"
 	KindAdoptGuests        Kind = "adoptguests"
 	KindStopGuests         Kind = "stopguests"
@@ -26,7 +27,7 @@ const (
 var guestKinds = table{
 	KindAwaitTasks: {
 		file: "guest_ops.sh", checkName: checkGuestWords, pendingLimit: migrationLimit,
-		remedy: "pvenode task list --source active shows it",
+		limit: moveLimit, remedy: "pvenode task list --source active shows it",
 	},
 	KindMigrateGuests: {
 		file: "guest_jobs.sh", flags: StaysOpen, checkName: checkGuestWords, pendingLimit: migrationLimit,
@@ -34,6 +35,9 @@ var guestKinds = table{
 	},
 	KindCheckNoOtherGuests: {
 		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "migrate it, or shut it down",
+	},
+	KindCheckNoNewGuests: {
+		file: "guest_ops.sh", checkName: checkGuestWords, remedy: "migrate it to a node that stays",
 	},
 	KindCheckGuestsAlive: {
 		file: "guest_ops.sh", flags: StaysOpen, checkName: checkGuestWords, remedy: "start it there, unless its owner wants it off",
@@ -71,6 +75,9 @@ func AdoptGuests(visitors []string) Op { return Op{Kind: KindAdoptGuests, Name: 
 func CheckNoOtherGuests(guests []string) Op {
 	return Op{Kind: KindCheckNoOtherGuests, Name: join(guests)}
 }
+
+// CheckNoNewGuests refuses if the node has other guests than these, running or not.
+func CheckNoNewGuests(guests []string) Op { return Op{Kind: KindCheckNoNewGuests, Name: join(guests)} }
 
 // forReboot makes an Op depend on whether updates require a reboot.
 const forReboot = "for-reboot"

@@ -13,7 +13,8 @@ describe_guest_task() { # prints a task that involves one of the nodes in $name;
   read_ha
   while read -r kind number target; do
     [[ $n != 1 || $kind == *migrate* ]] || continue
-    if is_listed "$ha_node" "$name" || is_listed "$target" "$name" || [[ $kind == *migrate && $target == - ]]; then
+    [ "$kind" != startall ] || is_pve_writable || continue # it waits for quorum
+    if is_listed "$ha_node" "$name" || is_listed "$target" "$name" || [[ $kind == *migrate* && $target == - ]]; then
       echo "the task $kind ${number#-} is still running" | tr -s ' '
       return
     fi
@@ -60,6 +61,13 @@ op_onlyguests() {
   [ -z "$guests" ] || fail "someone has started this there, or moved it there, since the plan was made: $(on_one_line "$guests")" || return
   running=$(keep_listed "$running" "$allowed $(list_ha_guests_here)")
   write_lines "$ENTRY/last-guests" "running: $(on_one_line "$running")" || return 1 # for check_guests_unchanged
+}
+
+op_nonewguests() { # op_vacant looks after the guests of HA
+  local guests
+  guests=$(list_own_guests) || return 1
+  guests=$(drop_listed "$guests" "$name $(list_ha_guests_here)")
+  [ -z "$guests" ] || fail "this would be stranded there, and has arrived since the plan was made: $(on_one_line "$guests")" || return
 }
 
 list_ha_guests_here() {

@@ -280,9 +280,9 @@ func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
 		first = append(slices.Clone(first), op.StopUnit(pacemaker.Unit))
 	}
 	if len(first) == 0 {
-		return []node.Act{last}
+		return append(migrationActs(v, nodes), last)
 	}
-	return []node.Act{node.ActOn(nodes, first...), last}
+	return append(migrationActs(v, nodes), node.ActOn(nodes, first...), last)
 }
 
 // StopUnitsOps stop corosync and its companions at once, without any check. They are for nodes that carry no work yet.

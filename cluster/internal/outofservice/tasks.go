@@ -28,12 +28,31 @@ func (b builder) protectTasks(name string) []node.Step {
 		return nil
 	}
 	wait.Do.Nodes = slices.DeleteFunc(wait.Do.Nodes, func(member string) bool { return !isWritable(b.v.Node(member)) })
-	if b.Purpose != downtime.Leave || b.IsWholeCluster {
+	if !b.GivesUpVotes() || b.IsWholeCluster {
 		return []node.Step{wait}
 	}
-	check := b.step(name+"-guests", node.ClassPrepare, "check that no guest has arrived on %s",
-		op.CheckNoOtherGuests(pve.GuestsAtHome(b.v, b.Nodes)))
-	return view.InPhase(wait.What, wait, check)
+	check := op.CheckNoOtherGuests(nil)
+	if b.Purpose == downtime.Leave {
+		check = op.CheckNoNewGuests(pve.GuestsAtHome(b.v, b.Nodes))
+	}
+	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no guest has arrived on %s", check))
+}
+
+// MigrationSteps wait for the migrations that involve nodes, before something that must go on even if the wait fails.
+func MigrationSteps(v *view.View, nodes []string) []node.Step {
+	steps := TaskSteps(v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: nodes})
+	for i := range steps {
+		steps[i].Do.Soft = true
+	}
+	return steps
+}
+
+// migrationActs are MigrationSteps for a rollback.
+func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
+	for _, step := range MigrationSteps(v, nodes) {
+		acts = append(acts, step.Do)
+	}
+	return acts
 }
 
 // chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so it
@@ -42,8 +61,8 @@ func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 	switch b.Purpose {
 	case downtime.Restart:
 		return b.awaitTasks(name), !b.Force
-	case downtime.StayOff, downtime.Leave:
-		isNeeded = !b.Force || b.Purpose == downtime.Leave
+	case downtime.StayOff, downtime.Leave, downtime.Park:
+		isNeeded = !b.Force || b.GivesUpVotes()
 		if b.IsWholeCluster {
 			return b.awaitMigrations(name), isNeeded
 		}

@@ -279,7 +279,7 @@ func (b builder) rollback() []node.Act {
 	case b.UndoRestarts:
 		ops := append(pve.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
 		restart := node.Act{Nodes: b.Nodes, Ops: ops, Want: b.Undone, Leave: b.ids()}
-		return append([]node.Act{restart}, pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true)...)
+		return slices.Concat(migrationActs(b.v, b.Nodes), []node.Act{restart}, pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true))
 	}
 	return nil
 }

@@ -168,7 +168,7 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 // at that, there is nothing to roll back.
 func (d *deleting) moveWorkAway() error {
 	steps := outofservice.For(d.v, outofservice.Request{Stop: d.spec.stopOf(d.leaving()), ID: "leaving"})
-	d.roll.addSteps(slices.Concat(steps.Tasks, steps.StopHA, steps.LateTasks, steps.StopPacemaker)...)
+	d.roll.addSteps(slices.Concat(steps.Tasks, steps.StopHA, steps.StopPacemaker)...)
 	return nil
 }
 
@@ -402,7 +402,8 @@ func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) 
 	}
 	request.Gone, request.Undone = gone, &back
 	request.KeepsVotes = !force && slices.ContainsFunc(d.roll.conf.Config().Nodes, isVoting)
-	d.roll.addSteps(outofservice.For(d.v, request).StopCorosync...)
+	steps := outofservice.For(d.v, request)
+	d.roll.addSteps(slices.Concat(steps.LateTasks, steps.StopCorosync)...)
 }
 
 // lockOut plans that the nodes cannot return on their own. Nothing is started

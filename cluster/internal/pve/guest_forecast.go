@@ -263,7 +263,7 @@ func (s *Site) CheckTasks(nodes []string) (tasks, locks problem.Problems) {
 			continue
 		}
 		for _, t := range h.Tasks {
-			if goesDown || slices.Contains(nodes, t.Target) || t.Target == "" && strings.HasSuffix(t.Kind, "migrate") {
+			if goesDown || slices.Contains(nodes, t.Target) || t.Target == "" && strings.Contains(t.Kind, "migrate") {
 				tasks.Add(problem.CodeGuests, name, "wait until it has ended", "the task %s is running", strings.TrimSpace(t.Kind+" "+t.Number))
 			}
 		}

@@ -93,7 +93,7 @@ func runOps(t *testing.T, code string) string {
 	const setup = `ENTRY=${ASKED%/*} name=''; after_disconnect() { echo "$1"; }; sync() { :; }; sleep() { :; }
 `
 	stubs := map[string]string{"systemctl": "exit 1", "systemd-run": "exit 1"}
-	return string(nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh"), stubs, "eval", setup+code))
+	return string(nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh", "guest_ops.sh"), stubs, "eval", setup+code))
 }
 
 func TestCephIsAskedAgainAtTheReboot(t *testing.T) {
@@ -148,12 +148,25 @@ list_running_guests() { :; }; list_guest_tasks() { :; }; read_ha() { ha_node=n2 
 	}
 }
 
-func TestAWaitForMigrationsIgnoresBackups(t *testing.T) {
-	for want, wait := range map[string]node.Op{"vzdump": op.AwaitTasks([]string{"n2"}), "qmigrate 10": op.AwaitMigrations([]string{"n2"})} {
-		got := runOps(t, fmt.Sprintf(`read_ha() { ha_node=n2; }; list_guest_tasks() { echo vzdump - -; echo qmigrate 10 n1; }
-name=%s n=%d; describe_guest_task`, wait.Name, wait.N))
-		if got != "the task "+want+" is still running\n" {
-			t.Errorf("%+v: got %q", wait, got)
+func TestWhichTasksAreAwaited(t *testing.T) {
+	tasks, migrations := op.AwaitTasks([]string{"n2"}), op.AwaitMigrations([]string{"n2"})
+	for _, c := range []struct {
+		wait      node.Op
+		on, task  string
+		isAwaited bool
+	}{
+		{tasks, "n2", "vzdump - -", true},
+		{tasks, "n1", "vzdump - -", false},
+		{tasks, "n2", "startall - -", false},
+		{migrations, "n2", "vzdump - -", false},
+		{migrations, "n1", "qmigrate 10 n2", true},
+		{migrations, "n1", "qmigrate 10 n3", false},
+		{migrations, "n1", "migrateall - -", true},
+	} {
+		got := runOps(t, fmt.Sprintf(`read_ha() { ha_node=%s; }; list_guest_tasks() { echo %s; }; is_pve_writable() { false; }
+name=%s n=%d; describe_guest_task`, c.on, c.task, c.wait.Name, c.wait.N))
+		if strings.Contains(got, "is still running") != c.isAwaited {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

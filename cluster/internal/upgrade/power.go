@@ -35,11 +35,13 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	off := outofservice.MachineStep(v, request, "power off %s", op.PowerOff())
 	plan.Steps = append(down.Down(), lastChecks...)
 	if s.All && v.IsPVE() {
+		var migrations []node.Step
 		if s.Within == 0 && pve.HasGuests(v) {
+			migrations = outofservice.MigrationSteps(v, names)
 			plan.Notes.Warn(problem.CodeGuests, "", "shut slow guests down first",
 				"even without a deadline, Proxmox VE forces a guest off after 180s, or its own down=; under HA after 60s")
 		}
-		plan.Steps = slices.Concat(
+		plan.Steps = slices.Concat(migrations,
 			shutDownGuests(names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names), down.StopPacemaker, down.StopCorosync)
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)

@@ -156,7 +156,7 @@ func TestWhatCannotMoveIsAnOutage(t *testing.T) {
 
 func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "memory: 16", false)
-	for _, command := range []string{"stop", "restart", "restart --all", "conf set --restart", "delnode", "separate"} {
+	for _, command := range []string{"stop", "restart", "restart --all", "conf set --restart", "delnode", "separate", "park"} {
 		p, err := s.plan(t, command, "n2", asUsual)
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
@@ -166,12 +166,27 @@ func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 		}
 		var awaited []string
 		for _, step := range p.Steps {
-			if step.Do.HasOp(op.KindAwaitTasks) {
+			switch {
+			case step.Do.HasOp(op.KindAwaitTasks):
 				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
-			} else if strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes) {
+			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
 				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
+			case !strings.HasPrefix(step.What, "check that no guest"):
+				awaited = nil
 			}
 		}
+	}
+}
+
+func TestAResumedStopLooksAtTheTasksAgain(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	p, err := s.plan(t, "stop", "n2", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clustertest.KillAtStep(t, s.World, p, "n2", "stop")
+	if left := s.OnlyOperation(t).Left(false); stepWith(left, op.KindAwaitTasks) != 0 {
+		t.Errorf("steps: %+v", left.Steps)
 	}
 }
 

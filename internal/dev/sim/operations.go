@@ -214,6 +214,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindAwaitCephClean:    withCeph((*shell).opAwaitCephClean),
 	op.KindWarnOfOldCeph:     (*shell).opNothing, // only warns
 
+	op.KindCheckNoNewGuests:   (*shell).opCheckNoOtherGuests,
 	op.KindAwaitTasks:         (*shell).opAwaitTasks,
 	op.KindNoteGuests:         (*shell).opNothing, // only journals of release 1.0.0 have it
 	op.KindAdoptGuests:        (*shell).opNothing, // ... and only its lists lack receipts
