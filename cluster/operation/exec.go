@@ -112,7 +112,7 @@ type run struct {
 	services    *serviceWatch
 	recovery    *recovery // nil until a step fails, or Undo begins
 	migratedAt  time.Time // when guests outside HA last began to move, or else when the run began
-	repeatsUpTo int       // if the run repeats a drain: the index of the last step that an earlier run began
+	repeatsUpTo int       // if the run repeats a drain or a wait: the index of the last step that an earlier run began
 
 	awaited       atomic.Value // the string that a wait for pacemaker has reported last; several nodes may wait at once
 	fenced        sync.Map     // has the names of the nodes that pacemaker has fenced during this run
@@ -211,7 +211,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if err := r.resumeWithForeignChanges(ctx, o.firstOpen(), o.lastBegun()); err != nil {
 		return err
 	}
-	if o.givenBack() >= 0 {
+	if o.givenBack() >= 0 || o.isAtUnfinishedStop() {
 		r.repeatsUpTo = o.lastBegun()
 	}
 	return r.runSteps(ctx, o.firstOpen())

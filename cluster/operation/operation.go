@@ -259,7 +259,7 @@ func (o *Operation) firstOpen() int {
 		if i == o.lastBegun() && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
 			return i - 1 // the answer that another node got from Ceph may be days old
 		}
-		if i == o.lastBegun() && s.Do.HasOp(op.KindStopUnit) {
+		if i == o.lastBegun() && o.isAtUnfinishedStop() {
 			return firstOfGuestChecks(o.entry.Plan.Steps[:i]) // a migration may have begun since
 		}
 		if i == o.lastBegun() {
@@ -274,6 +274,18 @@ func (o *Operation) firstOpen() int {
 		}
 	}
 	return len(o.entry.Plan.Steps)
+}
+
+// isAtUnfinishedStop reports whether the last step that was begun has yet to stop a unit, and follows a wait for tasks.
+func (o *Operation) isAtUnfinishedStop() bool {
+	steps, last := o.entry.Plan.Steps, o.lastBegun()
+	if last < 0 || !steps[last].Do.HasOp(op.KindStopUnit) || firstOfGuestChecks(steps[:last]) == last {
+		return false
+	}
+	isDue := func(name string) bool {
+		return !slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: steps[last].ID})
+	}
+	return slices.ContainsFunc(steps[last].Do.Nodes, isDue)
 }
 
 // firstOfGuestChecks returns the index from which the steps only look at Proxmox VE's tasks and guests.

@@ -131,6 +131,9 @@ func (u *undoing) withLostNodes(err error) error {
 func (u *undoing) undoStep(ctx context.Context, step node.Step) error {
 	for i, act := range step.Undo {
 		what, name := "undo: "+step.What, actName(step, i)
+		if act.HasOp(op.KindAwaitTasks) && u.restartsNothing(step.Undo[i+1:]) {
+			continue
+		}
 		if err := u.guardUndrain(ctx, act); err != nil {
 			return err
 		}

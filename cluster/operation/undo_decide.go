@@ -53,6 +53,9 @@ func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.
 		// could tell what became of a lost node.
 		act.Nodes = slices.DeleteFunc(act.Nodes, seen.isRunning)
 	}
+	if act.HasOp(op.KindAwaitTasks) && !seen.hasQuorum(op.AwaitedNodesOf(act.Ops[0])...) {
+		act.Ops = nil // their /etc/pve is read-only already
+	}
 	act.Nodes = u.nodesToRestart(name, act)
 	if actHas(act, op.NeedsQuorum) && !seen.hasQuorum(act.Nodes...) {
 		act.Soft = true // without quorum /etc/pve cannot be written; conf sync does it later
@@ -156,6 +159,14 @@ func (u *undoState) nodesToRestart(name string, act node.Act) []string {
 	i := slices.IndexFunc(u.plan.Steps, func(s node.Step) bool { return s.ID == step })
 	return slices.DeleteFunc(nodes, func(nodeName string) bool {
 		return i > u.last || u.logs != nil && !slices.Contains(u.logs[nodeName], node.Note{Phase: node.Doing, Step: step})
+	})
+}
+
+// restartsNothing reports whether the first of the acts is a restart for a turn that has not begun.
+func (u *undoState) restartsNothing(acts []node.Act) bool {
+	return len(acts) > 0 && slices.ContainsFunc(acts[0].Ops, func(o node.Op) bool {
+		isRequired := func(s node.Step) bool { return s.ID == op.RequiredStepOf(o) }
+		return o.Kind == op.KindRestartUnit && slices.IndexFunc(u.plan.Steps, isRequired) > u.last
 	})
 }
 

@@ -231,8 +231,8 @@ func (r *renumbering) planNames() []node.Step {
 		names = append(names, s.Do.Nodes...)
 	}
 	stopHA, startHA := outofservice.HAAround(r.v, names) // its watchdog would reset a node whose pmxcfs does not return
-	migrations := outofservice.TaskSteps(r.v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: names})
-	return slices.Concat(stopHA, migrations, edit, restarts, startHA)
+	waits := outofservice.For(r.v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Disconnect, Nodes: names}, ID: "names"})
+	return slices.Concat(waits.Tasks, stopHA, waits.LateTasks, edit, restarts, startHA)
 }
 
 // planMigration returns the step that moves Proxmox VE's migration network along, if nodes leave it.

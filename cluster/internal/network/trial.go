@@ -28,6 +28,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 	links := v.ConnectedLinks(v.RunningMembers(nil))
 	atRisk := checkDisconnections(v, ps, p, changes, links)
 	steps, startHA := outofservice.HAAround(v, atRisk)
+	steps = append(outofservice.TaskSteps(v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: atRisk}), steps...)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []op.Trial

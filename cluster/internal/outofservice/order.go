@@ -83,9 +83,9 @@ func For(v *view.View, r Request) Steps {
 		return Steps{Undrain: b.eachNode(builder.endAnyDrain)}
 	}
 	if r.Purpose != downtime.Start {
-		s.Tasks = b.protectTasks("tasks")
+		s.Tasks = b.protectTasks(earlyTasks)
 		s.StopHA = b.stopHA()
-		s.LateTasks = b.protectTasks("late-tasks")
+		s.LateTasks = b.protectTasks(lateTasks)
 		s.StopPacemaker = b.stopPacemaker()
 		s.StopCorosync = b.stopCorosync()
 	}

@@ -10,9 +10,12 @@ import (
 	"clusterctl/internal/op"
 )
 
+// The names of the waits before and after HA stops.
+const earlyTasks, lateTasks = "tasks", "late-tasks"
+
 // TaskSteps returns Steps.Tasks, for a plan that uses HAAround.
 func TaskSteps(v *view.View, stop downtime.Stop) []node.Step {
-	return builder{v: v, Request: Request{Stop: stop}}.protectTasks("tasks")
+	return builder{v: v, Request: Request{Stop: stop}}.protectTasks(earlyTasks)
 }
 
 // protectTasks waits for Proxmox VE's tasks before /etc/pve may become read-only. A live migration would then leave its VM
@@ -56,10 +59,14 @@ func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
 }
 
 // chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so it
-// delays neither a stop of the whole cluster, whose UPS may be running empty, nor a change that leaves corosync running.
+// does not delay a restart for which HA is off already, a stop of the whole cluster, whose UPS may be running empty, or a
+// change that leaves corosync running.
 func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 	switch b.Purpose {
 	case downtime.Restart:
+		if name == lateTasks {
+			return b.awaitMigrations(name), !b.Force
+		}
 		return b.awaitTasks(name), !b.Force
 	case downtime.StayOff, downtime.Leave, downtime.Park:
 		isNeeded = !b.Force || b.GivesUpVotes()

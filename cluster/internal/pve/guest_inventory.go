@@ -119,7 +119,9 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 // GuestsAtHome returns the guests whose files belong to these nodes, running or not. The cluster must have guests.
 func GuestsAtHome(v *view.View, nodes []string) []string {
 	homes := homesOf(haContact(v).Facts.PVE)
-	maps.DeleteFunc(homes, func(_, home string) bool { return !slices.Contains(nodes, home) })
+	maps.DeleteFunc(homes, func(_, home string) bool {
+		return !slices.ContainsFunc(nodes, func(name string) bool { return name == home || node.IsHostname(v.Node(name).Facts.Hostname, home) })
+	})
 	return slices.Sorted(maps.Keys(homes))
 }
 

@@ -154,51 +154,6 @@ func TestWhatCannotMoveIsAnOutage(t *testing.T) {
 	}
 }
 
-func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
-	s := newGuestSite(t, "vm:100", "memory: 16", false)
-	for _, command := range []string{"stop", "restart", "restart --all", "conf set --restart", "delnode", "separate", "park"} {
-		p, err := s.plan(t, command, "n2", asUsual)
-		if err != nil {
-			t.Fatalf("%s: %v", command, err)
-		}
-		if first := p.Steps[0].Do; !first.HasOp(op.KindAwaitTasks) || len(first.Nodes) != 3 {
-			t.Errorf("%s begins with %+v", command, first)
-		}
-		var awaited []string
-		for _, step := range p.Steps {
-			switch {
-			case step.Do.HasOp(op.KindAwaitTasks):
-				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
-			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
-				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
-			case !strings.HasPrefix(step.What, "check that no guest"):
-				awaited = nil
-			}
-		}
-	}
-}
-
-func TestAResumedStopLooksAtTheTasksAgain(t *testing.T) {
-	s := newGuestSite(t, "vm:100", "memory: 16", false)
-	p, err := s.plan(t, "stop", "n2", asUsual)
-	if err != nil {
-		t.Fatal(err)
-	}
-	clustertest.KillAtStep(t, s.World, p, "n2", "stop")
-	if left := s.OnlyOperation(t).Left(false); stepWith(left, op.KindAwaitTasks) != 0 {
-		t.Errorf("steps: %+v", left.Steps)
-	}
-}
-
-func TestAStuckTaskDoesNotPreventARestartWithForce(t *testing.T) {
-	s := newGuestSite(t, "vm:100", "memory: 16", false)
-	for _, command := range []string{"stop", "restart"} {
-		if p, err := s.plan(t, command, "n2", downtime.Options{Force: true}); err != nil || stepWith(p, op.KindAwaitTasks) >= 0 {
-			t.Errorf("%s: %+v, %v", command, p, err)
-		}
-	}
-}
-
 func TestAMachineGoesDownOnlyAfterItsTasks(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "lock: backup", false)
 	_, err := s.plan(t, "stop --poweroff", "n2", asUsual)

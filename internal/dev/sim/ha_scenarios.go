@@ -34,7 +34,7 @@ func haScenarios() []Scenario {
 	add := with("add", Add("n4"), haSetup{guestsOn: "n1 n3"})
 	addTarget := with("add-target", Add("n4"), haSetup{guestsOn: "n1 n3", newcomer: "n4"})
 	add.Machines, addTarget.Machines = 4, 4
-	stopAll := with("conf-set-stop-all", ConfSet("totem", "netmtu", "1400"), haSetup{guestsOn: "n1 n3"})
+	stopAll := with("conf-set-stop-all", ConfSet("totem", "netmtu", "1400"), haSetup{guestsOn: "n1 n3", othersOn: "n2"})
 	stopAll.Stops = true
 	target := with("delnode-target", Remove("n3"), haSetup{guestsOn: "n1", queued: towards})
 	lateTarget := with("delnode-late-target", Remove("n3"), haSetup{guestsOn: "n1", late: towards})
@@ -67,7 +67,7 @@ func haScenarios() []Scenario {
 		with("restart-disarmed", restart, haSetup{guestsOn: "n1 n3", earlier: "disarm-ha ignore"}),
 		with("delnode-idle", Remove("n3"), haSetup{guestsOn: "n1 n2"}),
 		with("delnode-draining", Remove("n3"), haSetup{guestsOn: "n1 n3", queued: drain}),
-		with("restart-backup", restart, busy), with("delnode-backup", Remove("n3"), busy),
+		with("conf-set-rolling-backup", ConfSet("totem", "link_mode", "active"), busy), with("delnode-backup", Remove("n3"), busy),
 	}
 }
 

@@ -1,0 +1,91 @@
+package verdict_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/internal/downtime"
+	"clusterctl/internal/op"
+)
+
+func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	for _, command := range []string{"stop", "restart", "restart --all", "conf set --restart", "delnode", "separate", "park"} {
+		p, err := s.plan(t, command, "n2", asUsual)
+		if err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+		if first := p.Steps[0].Do; !first.HasOp(op.KindAwaitTasks) || len(first.Nodes) != 3 {
+			t.Errorf("%s begins with %+v", command, first)
+		}
+		var awaited []string
+		for _, step := range p.Steps {
+			switch {
+			case step.Do.HasOp(op.KindAwaitTasks):
+				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
+			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
+				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
+			case !strings.HasPrefix(step.What, "check that no guest"):
+				awaited = nil
+			}
+		}
+	}
+}
+
+func TestAStuckTaskDoesNotPreventARestartWithForce(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	for _, command := range []string{"stop", "restart"} {
+		if p, err := s.plan(t, command, "n2", downtime.Options{Force: true}); err != nil || stepWith(p, op.KindAwaitTasks) >= 0 {
+			t.Errorf("%s: %+v, %v", command, p, err)
+		}
+	}
+}
+
+func TestAResumedStopWaitsForTasksAgainAndIsUndoneIfThatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newGuestSite(t, "vm:100", "memory: 16", false)
+		p, err := s.plan(t, "stop", "n2", asUsual)
+		if err != nil {
+			t.Fatal(err)
+		}
+		clustertest.KillAtStep(t, s.World, p, "n2", "stop")
+		s.Machine("n2").Stop("corosync")
+		s.FailWith(func() {}) // n1 takes part only in the wait
+		err = s.Executor().Resume(t.Context(), s.OnlyOperation(t), s.Nodes())
+		if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
+			t.Fatalf("got %v", err)
+		}
+		if !s.Machine("n2").Active("corosync") {
+			t.Error("corosync stays off on n2")
+		}
+	})
+}
+
+func TestARollbackWaitsOnlyForTheMigrationsOfNodesThatItRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newGuestSite(t, "vm:100", "memory: 16", false)
+		p, err := s.plan(t, "conf set --restart", "", asUsual)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var awaited []string
+		s.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+			if n.Step == "late-tasks-2" {
+				return errors.New("it broke")
+			}
+			if n.Phase != node.Doing && o.Kind == op.KindAwaitTasks {
+				awaited = append(awaited, op.AwaitedNodesOf(o)...)
+			}
+			return nil
+		}
+		if err := s.Executor().Run(t.Context(), p, s.Nodes()); err == nil || !slices.Equal(awaited, p.Stops[0].Nodes) {
+			t.Errorf("it waited for %v, and ended with %v", awaited, err)
+		}
+	})
+}
