@@ -176,6 +176,8 @@ func (b builder) stopCorosyncOps() []node.Op {
 		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
 		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
+	case b.Force: // otherwise Steps.LateTasks has stopped HA again
+		return slices.Concat(pve.StopAgainOnEachOps(b.v, b.Nodes), pve.WatchdogCheckOps(b.v), []node.Op{op.StopUnit("corosync")})
 	}
 	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
 }

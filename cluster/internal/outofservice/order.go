@@ -40,7 +40,7 @@ type Steps struct {
 	Drain         []node.Step // resources and guests move away, while everything still runs
 	Tasks         []node.Step // Proxmox VE's tasks end while HA still runs, because that can take hours
 	StopHA        []node.Step // HA needs quorum to release its watchdog
-	LateTasks     []node.Step // the tasks that have begun since
+	LateTasks     []node.Step // the tasks that have begun since; HA stops again if a node has rebooted
 	StopPacemaker []node.Step // the others fence a node whose corosync stops before its Pacemaker
 	StopCorosync  []node.Step // the votes are counted now, because the steps above can take minutes
 

@@ -32,6 +32,9 @@ func (b builder) protectTasks(name string) []node.Step {
 	}
 	wait.Do.Nodes = slices.DeleteFunc(wait.Do.Nodes, func(member string) bool { return !isWritable(b.v.Node(member)) })
 	if !b.GivesUpVotes() || b.IsWholeCluster {
+		if name == lateTasks && !b.keepsCorosync() { // the wait outlasts a reboot, after which HA runs again
+			wait.Do.Ops = append(pve.StopAgainOnEachOps(b.v, b.Nodes), wait.Do.Ops...)
+		}
 		return []node.Step{wait}
 	}
 	check := op.CheckNoOtherGuests(nil)
@@ -41,7 +44,7 @@ func (b builder) protectTasks(name string) []node.Step {
 	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no guest has arrived on %s", check))
 }
 
-// MigrationSteps wait for the migrations that involve nodes, before something that must go on even if the wait fails.
+// MigrationSteps wait for the migrations that involve nodes, before steps that must run even if the wait fails.
 func MigrationSteps(v *view.View, nodes []string) []node.Step {
 	steps := TaskSteps(v, downtime.Stop{Purpose: downtime.Disconnect, Nodes: nodes})
 	for i := range steps {
@@ -58,9 +61,11 @@ func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
 	return acts
 }
 
-// chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so it
-// does not delay a restart for which HA is off already, a stop of the whole cluster, whose UPS may be running empty, or a
-// change that leaves corosync running.
+// chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so
+// these wait only for migrations:
+//   - a restart for which HA is off already
+//   - a stop of the whole cluster, whose UPS may be running empty
+//   - a change that leaves corosync running
 func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 	switch b.Purpose {
 	case downtime.Restart:
@@ -86,7 +91,7 @@ func (b builder) awaitMigrations(name string) node.Step {
 	return b.stepOnMembers(name, "wait for the migrations that involve %s", op.AwaitMigrations(b.Nodes))
 }
 
-// stepOnMembers takes all members, because only the source of a migration knows of it.
+// stepOnMembers takes all members, because a migration is a task only on its source node.
 func (b builder) stepOnMembers(name, format string, wait node.Op) node.Step {
 	step := b.step(name, node.ClassPrepare, format, wait)
 	step.Do.Nodes = node.MemberNames(b.v.RunningMembers(nil))

@@ -30,6 +30,11 @@ func StopAgainOps(v *view.View, nodes []string) []node.Op {
 	return stopHAOps()
 }
 
+// StopAgainOnEachOps is StopAgainOps for a step that other nodes carry out too.
+func StopAgainOnEachOps(v *view.View, nodes []string) []node.Op {
+	return stopHAOpsOn(nodesRunning(v, nodes, LrmUnit, CrmUnit))
+}
+
 // WatchdogCheckOps returns the operation that fails on a node whose watchdog would reset it without quorum.
 func WatchdogCheckOps(v *view.View) []node.Op {
 	if !v.IsPVE() {
@@ -129,12 +134,14 @@ func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 
 // stopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
 func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
+	return stopHAOpsOn(slices.DeleteFunc(nodesToStopHAOn(j), func(name string) bool { return !slices.Contains(nodes, name) }))
+}
+
+func stopHAOpsOn(nodes []string) []node.Op {
 	var ops []node.Op
-	for _, name := range nodesToStopHAOn(j) {
+	for _, name := range nodes {
 		for _, o := range stopHAOps() {
-			if slices.Contains(nodes, name) {
-				ops = append(ops, o.On(name))
-			}
+			ops = append(ops, o.On(name))
 		}
 	}
 	return ops

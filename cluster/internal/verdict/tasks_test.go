@@ -28,7 +28,7 @@ func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 		for _, step := range p.Steps {
 			switch {
 			case step.Do.HasOp(op.KindAwaitTasks):
-				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
+				awaited = op.AwaitedNodesOf(step.Do.Ops[len(step.Do.Ops)-1])
 			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
 				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
 			case !strings.HasPrefix(step.What, "check that no guest"):
@@ -63,6 +63,21 @@ func TestAResumedStopWaitsForTasksAgainAndIsUndoneIfThatFails(t *testing.T) {
 		}
 		if !s.Machine("n2").Active("corosync") {
 			t.Error("corosync stays off on n2")
+		}
+	})
+}
+
+func TestAResumeAtTheCheckOfGuestsWaitsForTasksAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newGuestSite(t, "vm:100", "memory: 16", false)
+		p, err := s.plan(t, "delnode", "n2", asUsual)
+		if err != nil {
+			t.Fatal(err)
+		}
+		check := slices.IndexFunc(p.Steps, func(step node.Step) bool { return strings.HasPrefix(step.ID, "late-tasks-guests") })
+		clustertest.KillAtStep(t, s.World, p, "n2", p.Steps[check].ID)
+		if next := s.OnlyOperation(t).Left(false).Steps[0]; !next.Do.HasOp(op.KindAwaitTasks) {
+			t.Errorf("it resumes with %q", next.What)
 		}
 	})
 }
