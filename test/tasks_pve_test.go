@@ -35,8 +35,21 @@ END`)
 	s.part("restart of the target", func(s guestSite) {
 		s.duringMigration("n2", "n1", cli.ExitOK, "restart", "n1")
 	})
+	s.part("a list of tasks that cannot be read", func(s guestSite) {
+		s.on("n1", "cd /var/log/pve/tasks && mv active saved && mkdir active")
+		s.mentions(s.run(cli.ExitFailed, "stop", "n1"), "/var/log/pve/tasks/active")
+		s.on("n1", "cd /var/log/pve/tasks && rmdir active && mv saved active && systemctl is-active corosync")
+	})
+	s.part("stop of a source that has got another host name", func(s guestSite) {
+		s.holdMigration("n1", "n3")
+		s.on("n1", "hostname other")
+		s.run(cli.ExitOK, "stop", "n1")
+		s.awaitArrival("n1", "n3")
+		s.on("n1", "hostname n1")
+		s.run(cli.ExitOK, "start", "n1")
+	})
 	s.part("stop of all nodes", func(s guestSite) {
-		s.duringMigration("n1", "n2", cli.ExitOK, "--yes", "stop", "--all")
+		s.duringMigration("n3", "n2", cli.ExitOK, "--yes", "stop", "--all")
 		s.run(cli.ExitOK, "start", "--all")
 	})
 	s.part("delnode does not strand the guest that has arrived", func(s guestSite) {
@@ -51,10 +64,20 @@ END`)
 // duringMigration runs clusterctl while the owner of VM 100 migrates it, and checks that the VM arrives.
 func (s guestSite) duringMigration(from, to string, code int, args ...string) result {
 	s.t.Helper()
+	s.holdMigration(from, to)
+	r := s.run(code, args...)
+	s.awaitArrival(from, to)
+	return r
+}
+
+func (s guestSite) holdMigration(from, to string) {
+	s.t.Helper()
 	s.on(from, fmt.Sprintf("systemd-run -q -u migration qm migrate 100 %s --online", to))
 	s.await("the migration is held", func() bool { return s.on(to, "find /run -maxdepth 1 -name held") != "" })
-	r := s.run(code, args...)
+}
+
+func (s guestSite) awaitArrival(from, to string) {
+	s.t.Helper()
 	s.await("the migration ends", func() bool { return !strings.HasPrefix(s.on(from, "systemctl is-active migration || true"), "active") })
 	s.keptRunning(to, s.vms[100])
-	return r
 }

@@ -9,16 +9,20 @@ op_awaittasks() {
 
 # shellcheck disable=SC2154 # read_ha sets ha_node
 describe_guest_task() { # prints a task that involves one of the nodes in $name; if $n is 1, only a migration
-  local kind number target
-  read_ha
+  local tasks kind number target is_involved=false
+  tasks=$(list_guest_tasks) || return
+  [ -n "$tasks" ] || return 0
+  if ! read_nodes 2>/dev/null || is_listed "$ha_node" "$name"; then # a host that the nodelist does not name may be any node
+    is_involved=true
+  fi
   while read -r kind number target; do
     [[ $n != 1 || $kind == *migrate* ]] || continue
     [ "$kind" != startall ] || is_pve_writable || continue # it waits for quorum
-    if is_listed "$ha_node" "$name" || is_listed "$target" "$name" || [[ $kind == *migrate* && $target == - ]]; then
+    if "$is_involved" || is_listed "$target" "$name" || [[ $kind == *migrate* && $target == - ]]; then
       echo "the task $kind ${number#-} is still running" | tr -s ' '
       return
     fi
-  done < <(list_guest_tasks)
+  done <<<"$tasks"
 }
 
 list_guests_outside_ha() { # those that run on this node
@@ -232,9 +236,10 @@ describe_start_at_boot() {
 
 # clear_migration_lock GUEST: for the lock that a migration leaves if its node dies. One that is about to end gets a minute.
 clear_migration_lock() {
-  local program=qm deadline=$((SECONDS + 60))
+  local tasks program=qm deadline=$((SECONDS + 60))
   while [ "$(print_setting "$1" lock)" = migrate ]; do
-    [[ $(list_guest_tasks) != *"migrate ${1#*:} "* ]] || return 0 # it is leaving
+    tasks=$(list_guest_tasks) || return
+    [[ $tasks != *"migrate ${1#*:} "* ]] || return 0 # it is leaving
     if [ "$SECONDS" -ge "$deadline" ]; then
       [[ $1 == vm:* ]] || program=pct
       "$program" unlock "${1#*:}" >&2 </dev/null

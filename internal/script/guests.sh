@@ -42,8 +42,9 @@ ask_vm_states() {
 # list_guest_tasks: prints the kind, the guest's number or a dash, and the target node or a dash of each task that is not
 # known to be harmless. A task's name has its process id, and its log is in the folder of the last digit of its start time.
 list_guest_tasks() {
-  local task is_saved pid ticks started kind number target
-  [ -r /var/log/pve/tasks/active ] || return 0
+  local active task is_saved pid ticks started kind number target
+  [ -e /var/log/pve/tasks/active ] || return 0
+  active=$(cat /var/log/pve/tasks/active) || return
   while read -r task is_saved _; do
     IFS=: read -r _ _ pid ticks started kind number _ <<<"$task"
     [[ $is_saved == 0 && $pid:$ticks =~ ^[0-9A-F]+:[0-9A-F]+$ ]] || continue
@@ -59,7 +60,7 @@ list_guest_tasks() {
       echo "$kind ${number:--} -"
       ;;
     esac
-  done </var/log/pve/tasks/active
+  done <<<"$active"
 }
 
 is_same_process() { # PID START-TICKS: after a crash, another process may have the id of a task

@@ -65,7 +65,7 @@ after_disconnect() {
 check_guests_unchanged() {
   local allowed guest task
   allowed=$(cat "$ENTRY/last-guests" 2>/dev/null) || return 0
-  task=$(list_guest_tasks) # first, or a start that ends in between would be missed
+  task=$(list_guest_tasks) || return # first, or a start that ends in between would be missed
   for guest in $(list_running_guests); do
     [[ "$allowed " == *" $guest "* ]] || fail "$guest runs there now; migrate it or shut it down before you resume" || return
   done

@@ -157,13 +157,16 @@ func TestWhichTasksAreAwaited(t *testing.T) {
 	}{
 		{tasks, "n2", "vzdump - -", true},
 		{tasks, "n1", "vzdump - -", false},
+		{tasks, "renamed", "vzdump - -", true},
+		{tasks, "n2", "", false},
 		{tasks, "n2", "startall - -", false},
 		{migrations, "n2", "vzdump - -", false},
 		{migrations, "n1", "qmigrate 10 n2", true},
 		{migrations, "n1", "qmigrate 10 n3", false},
 		{migrations, "n1", "migrateall - -", true},
 	} {
-		got := runOps(t, fmt.Sprintf(`read_ha() { ha_node=%s; }; list_guest_tasks() { echo %s; }; is_pve_writable() { false; }
+		got := runOps(t, fmt.Sprintf(`read_nodes() { ha_node=%s; is_listed "$ha_node" "n1 n2 n3"; }
+list_guest_tasks() { echo %s; }; is_pve_writable() { false; }
 name=%s n=%d; describe_guest_task`, c.on, c.task, c.wait.Name, c.wait.N))
 		if strings.Contains(got, "is still running") != c.isAwaited {
 			t.Errorf("%+v: got %q", c, got)
