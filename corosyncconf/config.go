@@ -349,6 +349,11 @@ type settings map[string]string
 // mergeSettings returns the settings directly in sections that corosync merges.
 func mergeSettings(sections []*Section) settings {
 	m := settings{}
+	m.addFrom(sections) // apart, so that this function is inlined and the map stays on the stack
+	return m
+}
+
+func (m settings) addFrom(sections []*Section) {
 	for _, s := range sections {
 		for l := range s.directLines() {
 			if l.kind == option {
@@ -356,7 +361,6 @@ func mergeSettings(sections []*Section) settings {
 			}
 		}
 	}
-	return m
 }
 
 // settingsAt returns the merged settings of all sections with the path.

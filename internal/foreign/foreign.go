@@ -178,11 +178,12 @@ func (r Rest) changeOf(name, path string, f File) Change {
 			c.Base = c.Before
 		}
 	}
+	now := withoutVersion(path, c.Now.Text)
 	distance := func(base Content) int {
 		if !c.Now.isText() {
 			return 0
 		}
-		return linediff.Distance(withoutVersion(path, base.Text), withoutVersion(path, c.Now.Text))
+		return linediff.Distance(withoutVersion(path, base.Text), now)
 	}
 	for _, o := range r.begunOps(c) {
 		left := r.content(o.Blob)

@@ -34,10 +34,12 @@ type editedFile struct {
 
 // withoutEdits returns a file without the lines that the admin has added.
 func withoutEdits(text string) string {
-	lines := slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
-		return line == editedComment || strings.Contains(line, mergeableKey+": 13") || strings.Contains(line, conflictKey+": 10013")
+	return uneditedTexts.of(text, func() string {
+		lines := slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
+			return line == editedComment || strings.Contains(line, mergeableKey+": 13") || strings.Contains(line, conflictKey+": 10013")
+		})
+		return strings.Join(lines, "")
 	})
-	return strings.Join(lines, "")
 }
 
 func hasEdit(text string) bool { return withoutEdits(text) != text }

@@ -540,7 +540,7 @@ func (w *World) rememberEntry(e cluster.Entry) {
 	text, err := json.Marshal(e)
 	read := &cluster.Entry{}
 	if err == nil {
-		err = json.Unmarshal(text, read)
+		err = read.UnmarshalJSON(text)
 	}
 	if err != nil {
 		panic(err)

@@ -7,6 +7,7 @@ var (
 	knownScenarios = sync.OnceValue(Scenarios)
 	foundingConfs  remembered // by the name of the scenario
 	contents       remembered // a corosync.conf without its version, by the whole text
+	uneditedTexts  remembered // a file without the edits by hand, by the whole text
 )
 
 // remembered keeps texts for as long as the process runs. It is safe for concurrent use.
@@ -22,4 +23,10 @@ func (r *remembered) get(key string, compute func() (string, error)) (string, er
 		r.texts.Store(key, text)
 	}
 	return text, err
+}
+
+// of is get for a text that can always be computed.
+func (r *remembered) of(key string, compute func() string) string {
+	text, _ := r.get(key, func() (string, error) { return compute(), nil })
+	return text
 }
