@@ -130,11 +130,11 @@ func (w *World) judgeVersionAfterEdit(m *Machine, c *config) {
 	}
 }
 
-// wasShownConflict reports whether a refusal has shown the edit of a file, or with "" of any file. The admin then
-// uses --force.
-func (p *player) wasShownConflict(path string) bool {
+// wasShownConflict reports whether a refusal has shown the edit of a file, or with "" of any file, and has given
+// this advice.
+func (p *player) wasShownConflict(path, advice string) bool {
 	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
-		return strings.Contains(said.Remedy, "--force") && strings.Contains(said.Message, path) && (hasEdit(said.Message) || strings.Contains(said.Message+"\n", editedComment))
+		return strings.Contains(said.Remedy, advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message) || strings.Contains(said.Message+"\n", editedComment))
 	})
 }
 
@@ -152,7 +152,7 @@ func (p *player) judgeEdits(ctx context.Context) {
 				text = p.all[0].File(edited.path)
 			}
 		}
-		if !hasEdit(text) && (!hasCopy || !p.wasShownConflict(edited.path)) {
+		if !hasEdit(text) && (!hasCopy || !p.wasShownConflict(edited.path, "--force")) {
 			p.Trouble("the edit of " + edited.path + " is lost on " + m.name)
 		}
 		if edited.path != cluster.ConfPath {

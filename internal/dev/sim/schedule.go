@@ -609,7 +609,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		verb = "undo"
 	}
 	x := a.newExecutor(conn)
-	x.Overwrite = p.wasShownConflict("")
+	x.Overwrite = p.wasShownConflict("", "op "+verb+" --force")
 	if verb == "undo" {
 		p.done = false
 		err = x.Undo(ctx, o, nodes)
