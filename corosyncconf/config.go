@@ -349,7 +349,7 @@ type settings map[string]string
 // mergeSettings returns the settings directly in sections that corosync merges.
 func mergeSettings(sections []*Section) settings {
 	m := settings{}
-	m.addFrom(sections) // apart, so that this function is inlined and the map stays on the stack
+	m.addFrom(sections) // a separate function, so that this one is inlined and the map can stay on the stack
 	return m
 }
 

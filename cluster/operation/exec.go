@@ -211,7 +211,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if err := r.resumeWithForeignChanges(ctx, o.firstOpen(), o.lastBegun()); err != nil {
 		return err
 	}
-	if o.givenBack() >= 0 || o.isAtUnfinishedStop() {
+	if o.givenBack() >= 0 || o.countStaleGuards() > 0 {
 		r.repeatsUpTo = o.lastBegun()
 	}
 	return r.runSteps(ctx, o.firstOpen())

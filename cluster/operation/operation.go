@@ -260,11 +260,8 @@ func (o *Operation) firstOpen() int {
 		if i == last && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
 			return i - 1 // the answer that another node got from Ceph may be days old
 		}
-		if i == last && o.isAtUnfinishedStop() {
-			return firstOfGuestChecks(o.entry.Plan.Steps[:i]) // a migration may have begun since
-		}
 		if i == last {
-			return i // the last step that was begun: perhaps nobody waited for its effect
+			return i - o.countStaleGuards() // the last step that was begun is repeated: perhaps nobody waited for its effect
 		}
 		if s.Do.Soft && i < last {
 			continue // if it has failed, the operation has continued without it
@@ -275,33 +272,6 @@ func (o *Operation) firstOpen() int {
 		}
 	}
 	return len(o.entry.Plan.Steps)
-}
-
-// isAtUnfinishedStop reports whether the last step that was begun follows a wait for tasks, and either checks the guests or
-// has yet to stop a unit.
-func (o *Operation) isAtUnfinishedStop() bool {
-	steps, last := o.entry.Plan.Steps, o.lastBegun()
-	if last < 0 || firstOfGuestChecks(steps[:last]) == last {
-		return false
-	}
-	isDue := func(name string) bool {
-		return !slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: steps[last].ID})
-	}
-	return checksGuests(steps[last]) || steps[last].Do.HasOp(op.KindStopUnit) && slices.ContainsFunc(steps[last].Do.Nodes, isDue)
-}
-
-func checksGuests(s node.Step) bool {
-	return s.Do.HasOp(op.KindCheckNoOtherGuests) || s.Do.HasOp(op.KindCheckNoNewGuests)
-}
-
-// firstOfGuestChecks returns the index from which the steps only look at Proxmox VE's tasks and guests.
-func firstOfGuestChecks(steps []node.Step) int {
-	for i, s := range slices.Backward(steps) {
-		if !s.Do.HasOp(op.KindAwaitTasks) && !checksGuests(s) {
-			return i + 1
-		}
-	}
-	return 0
 }
 
 // Stood returns the commit point that Undo would keep, or "". See Step.Stands.

@@ -16,7 +16,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	step, last := r.entry.Plan.Steps[failed], max(failed, r.repeatsUpTo)
 	r.recovery = r.newRecovery(ctx)
 	r.recovery.giveBack(ctx, failed, cause)
-	if r.pausesAt(failed) || r.recovery.isUnsafe {
+	if r.pausesAt(failed) || isGuard(step) && r.pausesAt(last) || r.recovery.isUnsafe {
 		return r.pausedError(step, r.recovery.explain(cause))
 	}
 	if ctx.Err() != nil {

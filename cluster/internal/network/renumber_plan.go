@@ -232,7 +232,7 @@ func (r *renumbering) planNames() []node.Step {
 	}
 	stopHA, startHA := outofservice.HAAround(r.v, names) // its watchdog would reset a node whose pmxcfs does not return
 	waits := outofservice.For(r.v, outofservice.Request{Stop: downtime.Stop{Purpose: downtime.Disconnect, Nodes: names}, ID: "names"})
-	return slices.Concat(waits.Tasks, stopHA, waits.LateTasks, edit, restarts, startHA)
+	return slices.Concat(waits.Tasks, stopHA, waits.LateTasks, waits.StopHAAgain, edit, restarts, startHA)
 }
 
 // planMigration returns the step that moves Proxmox VE's migration network along, if nodes leave it.

@@ -49,7 +49,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			if slices.Contains(atRisk, c.Node) {
 				cut := downtime.Stop{Purpose: downtime.Disconnect, Nodes: []string{c.Node}}
 				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1), IsTurn: true})
-				stop, start = slices.Concat(around.LateTasks, around.StopPacemaker), around.StartServices
+				stop, start = slices.Concat(around.LateTasks, around.StopHAAgain, around.StopPacemaker), around.StartServices
 			}
 			if c.movesTo.IsValid() {
 				keep.What = fmt.Sprintf("reconnect to %s at %s, and keep the new network", c.Node, c.movesTo)

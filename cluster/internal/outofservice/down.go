@@ -96,6 +96,18 @@ func (b builder) stopHA() []node.Step {
 	return nil
 }
 
+// stopHAAgain is a step of its own, because HA needs quorum to stop, and several nodes may stop corosync at once. The check of
+// the watchdog is not enough: HA takes it some seconds after a boot. Nodes that have given up their votes do this in stopCorosyncOps.
+func (b builder) stopHAAgain() []node.Step {
+	if b.keepsCorosync() || b.GivesUpVotes() && !b.IsWholeCluster {
+		return nil
+	}
+	if b.Nodes = pve.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
+		return nil
+	}
+	return []node.Step{b.step("ha-off", node.ClassPrepare, "make sure that HA is still off on %s", pve.ReleaseWatchdogOps(b.v)...)}
+}
+
 func (b builder) stopMasterOps() []node.Op {
 	runsMaster := func(n *view.Node) bool { return n.Facts.Units[pve.CrmUnit].Running() }
 	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
@@ -176,8 +188,6 @@ func (b builder) stopCorosyncOps() []node.Op {
 		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
 		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
-	case b.Force: // otherwise Steps.LateTasks has stopped HA again
-		return slices.Concat(pve.StopAgainOnEachOps(b.v, b.Nodes), pve.WatchdogCheckOps(b.v), []node.Op{op.StopUnit("corosync")})
 	}
 	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
 }

@@ -40,7 +40,8 @@ type Steps struct {
 	Drain         []node.Step // resources and guests move away, while everything still runs
 	Tasks         []node.Step // Proxmox VE's tasks end while HA still runs, because that can take hours
 	StopHA        []node.Step // HA needs quorum to release its watchdog
-	LateTasks     []node.Step // the tasks that have begun since; HA stops again if a node has rebooted
+	LateTasks     []node.Step // the tasks that have begun since
+	StopHAAgain   []node.Step // a node may have rebooted since StopHA, and HA starts at boot
 	StopPacemaker []node.Step // the others fence a node whose corosync stops before its Pacemaker
 	StopCorosync  []node.Step // the votes are counted now, because the steps above can take minutes
 
@@ -56,12 +57,12 @@ type Steps struct {
 
 // Down returns the steps that take the nodes out of service.
 func (s Steps) Down() []node.Step {
-	return slices.Concat(s.Drain, s.Tasks, s.StopHA, s.LateTasks, s.StopPacemaker, s.StopCorosync)
+	return slices.Concat(s.Drain, s.Tasks, s.StopHA, s.LateTasks, s.StopHAAgain, s.StopPacemaker, s.StopCorosync)
 }
 
 // Restart returns the steps of one turn between those of HAAround.
 func (s Steps) Restart() []node.Step {
-	return slices.Concat(s.LateTasks, s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)
+	return slices.Concat(s.LateTasks, s.StopHAAgain, s.StopPacemaker, s.StopCorosync, s.StartCorosync, s.StartServices)
 }
 
 // Up returns the steps that bring them back.
@@ -86,6 +87,7 @@ func For(v *view.View, r Request) Steps {
 		s.Tasks = b.protectTasks(earlyTasks)
 		s.StopHA = b.stopHA()
 		s.LateTasks = b.protectTasks(lateTasks)
+		s.StopHAAgain = b.stopHAAgain()
 		s.StopPacemaker = b.stopPacemaker()
 		s.StopCorosync = b.stopCorosync()
 	}

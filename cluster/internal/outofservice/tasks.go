@@ -32,9 +32,6 @@ func (b builder) protectTasks(name string) []node.Step {
 	}
 	wait.Do.Nodes = slices.DeleteFunc(wait.Do.Nodes, func(member string) bool { return !isWritable(b.v.Node(member)) })
 	if !b.GivesUpVotes() || b.IsWholeCluster {
-		if name == lateTasks && !b.keepsCorosync() { // the wait outlasts a reboot, after which HA runs again
-			wait.Do.Ops = append(pve.StopAgainOnEachOps(b.v, b.Nodes), wait.Do.Ops...)
-		}
 		return []node.Step{wait}
 	}
 	check := op.CheckNoOtherGuests(nil)
@@ -63,7 +60,7 @@ func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
 
 // chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so
 // these wait only for migrations:
-//   - a restart for which HA is off already
+//   - the second wait of a restart, during which HA is off
 //   - a stop of the whole cluster, whose UPS may be running empty
 //   - a change that leaves corosync running
 func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {

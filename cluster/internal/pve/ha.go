@@ -30,9 +30,14 @@ func StopAgainOps(v *view.View, nodes []string) []node.Op {
 	return stopHAOps()
 }
 
-// StopAgainOnEachOps is StopAgainOps for a step that other nodes carry out too.
-func StopAgainOnEachOps(v *view.View, nodes []string) []node.Op {
-	return stopHAOpsOn(nodesRunning(v, nodes, LrmUnit, CrmUnit))
+// NodesThatMayArm returns those of the nodes on which HA runs and may take the watchdog. It never does where HA is not in use.
+func NodesThatMayArm(v *view.View, nodes []string) []string {
+	isArmed := func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
+	nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit)
+	if len(nodes) == 0 || !slices.ContainsFunc(v.ReachedFacts(), isArmed) && len(ReadHA(v).Guests) == 0 {
+		return nil
+	}
+	return nodes
 }
 
 // WatchdogCheckOps returns the operation that fails on a node whose watchdog would reset it without quorum.
@@ -134,14 +139,12 @@ func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 
 // stopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
 func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
-	return stopHAOpsOn(slices.DeleteFunc(nodesToStopHAOn(j), func(name string) bool { return !slices.Contains(nodes, name) }))
-}
-
-func stopHAOpsOn(nodes []string) []node.Op {
 	var ops []node.Op
-	for _, name := range nodes {
+	for _, name := range nodesToStopHAOn(j) {
 		for _, o := range stopHAOps() {
-			ops = append(ops, o.On(name))
+			if slices.Contains(nodes, name) {
+				ops = append(ops, o.On(name))
+			}
 		}
 	}
 	return ops

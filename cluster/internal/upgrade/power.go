@@ -41,8 +41,8 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 			plan.Notes.Warn(problem.CodeGuests, "", "shut slow guests down first",
 				"even without a deadline, Proxmox VE forces a guest off after 180s, or its own down=; under HA after 60s")
 		}
-		plan.Steps = slices.Concat(migrations,
-			shutDownGuests(names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names), down.StopPacemaker, down.StopCorosync)
+		plan.Steps = slices.Concat(migrations, shutDownGuests(names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
+			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)
 	return plan, nil

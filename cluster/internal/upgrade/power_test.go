@@ -48,7 +48,7 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 	want := []string{
 		"stopall on n2", "quiet pve-ha-lrm on n1,n2,n3",
 		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopha on n1,n2,n3", // a node may have rebooted
-		"stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
+		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
 	}
 	if !slices.Equal(order, want) || len(p.Notes) > 0 {
 		t.Errorf("got %q with the warnings %v", order, p.Notes)

@@ -28,10 +28,10 @@ func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 		for _, step := range p.Steps {
 			switch {
 			case step.Do.HasOp(op.KindAwaitTasks):
-				awaited = op.AwaitedNodesOf(step.Do.Ops[len(step.Do.Ops)-1])
+				awaited = op.AwaitedNodesOf(step.Do.Ops[0])
 			case strings.HasPrefix(step.What, "stop corosync") && !slices.Equal(awaited, step.Do.Nodes):
 				t.Errorf("%s: %q follows a wait for %v", command, step.What, awaited)
-			case !strings.HasPrefix(step.What, "check that no guest"):
+			case !strings.HasPrefix(step.What, "check that no guest") && !strings.HasPrefix(step.ID, "ha-off"):
 				awaited = nil
 			}
 		}
@@ -80,6 +80,28 @@ func TestAResumeAtTheCheckOfGuestsWaitsForTasksAgain(t *testing.T) {
 			t.Errorf("it resumes with %q", next.What)
 		}
 	})
+}
+
+func TestAResumedStopStopsHAAgain(t *testing.T) {
+	for _, options := range []downtime.Options{asUsual, {Force: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newGuestSite(t, "vm:100", "memory: 16", true)
+			n2 := s.Machine("n2")
+			n2.Guard()
+			p, err := s.plan(t, "stop", "n2", options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			clustertest.KillAtStep(t, s.World, p, "n2", "stop")
+			n2.Guard() // as a reboot does
+			if err := s.Executor().Resume(t.Context(), s.OnlyOperation(t), s.Nodes()); err != nil {
+				t.Fatal(err)
+			}
+			if n2.Armed() || n2.Active("corosync") {
+				t.Errorf("the watchdog is held: %v; corosync runs: %v", n2.Armed(), n2.Active("corosync"))
+			}
+		})
+	}
 }
 
 func TestARollbackWaitsOnlyForTheMigrationsOfNodesThatItRestarts(t *testing.T) {
