@@ -46,8 +46,8 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 	var mode, work string
 	var wait []node.Op
 	switch {
-	case b.usesHA(n):
-		mode, work, wait = "maintenance mode", "HA guests", []node.Op{op.AwaitHASettled()}
+	case b.usesHA(n): // without quorum, as after a boot, HA is at rest although its guests have not left
+		mode, work, wait = "maintenance mode", "HA guests", []node.Op{op.AwaitWritable(), op.AwaitHASettled()}
 	case pacemaker.Runs(n.Facts):
 		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
 		if b.Updates {
