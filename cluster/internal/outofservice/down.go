@@ -188,6 +188,8 @@ func (b builder) stopCorosyncOps() []node.Op {
 		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
 		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
+	case b.IsTurn && len(b.stopHAAgain()) > 0: // the node may also reboot while the verdict is asked; the others keep quorum
+		return append(pve.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
 	}
 	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
 }
