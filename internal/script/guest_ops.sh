@@ -7,12 +7,14 @@ op_awaittasks() {
   while_connected wait_while describe_guest_task
 }
 
+# describe_guest_task: prints a task that involves one of the nodes in $name; if $n is 1, only a migration.
 # shellcheck disable=SC2154 # read_nodes sets ha_node
-describe_guest_task() { # prints a task that involves one of the nodes in $name; if $n is 1, only a migration
+describe_guest_task() {
   local tasks kind number target is_involved=false
   tasks=$(list_guest_tasks) || return
   [ -n "$tasks" ] || return 0
-  if ! read_nodes 2>/dev/null || is_listed "$ha_node" "$name"; then # a host that is not found in the nodelist may be any node
+  # A host that is not found in the nodelist may be any node.
+  if ! read_nodes 2>/dev/null || is_listed "$ha_node" "$name"; then
     is_involved=true
   fi
   while read -r kind number target; do

@@ -50,8 +50,8 @@ list_guest_tasks() {
     [[ $is_saved == 0 && $pid:$ticks =~ ^[0-9A-F]+:[0-9A-F]+$ ]] || continue
     is_same_process $((16#$pid)) $((16#$ticks)) || continue
     case $kind in
-    vncproxy | vncshell | spiceproxy | spiceshell | termproxy) ;; # a console stays open for as long as its user likes
-    aptupdate) ;;                                                 # it only fetches the lists of packages
+    # A console stays open for as long as its user likes, and aptupdate only fetches the lists of packages.
+    vncproxy | vncshell | spiceproxy | spiceshell | termproxy | aptupdate) ;;
     qmigrate | vzmigrate)
       target=$(sed -n "s/.*starting migration of .* to node '\([^']*\)'.*/\1/p" "/var/log/pve/tasks/${started: -1}/$task" 2>/dev/null)
       echo "$kind ${number:--} ${target:--}"
