@@ -48,7 +48,7 @@ var guestKinds = table{
 	},
 	KindNoteGuests:     {file: "guest_ops.sh", checkName: checkGuestWords, isRetired: true},
 	KindAdoptGuests:    {file: "guest_ops.sh", checkName: checkGuestWords},
-	KindForgetHomes:    {file: "guest_ops.sh", checkName: checkGuestWords, limit: pveLimit},
+	KindForgetHomes:    {file: "guest_homes.sh", checkName: checkGuestWords, limit: pveLimit},
 	KindRunGuests:      {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 	KindRunNotedGuests: {file: "guest_ops.sh", checkName: checkGuestWords, limit: moveLimit, remedy: guestRemedy},
 }

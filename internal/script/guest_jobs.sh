@@ -137,7 +137,8 @@ run_job() {
     done
     [ ! -e "$MIGRATIONS/stop" ] || break
     began=$(date +%s)
-    if { read_nodes && read_guest "$guest" && "$work" "$guest" "${1#*=}"; } >"$MIGRATIONS/$guest.log" 2>&1 </dev/null; then
+    if { check_tasks_readable && read_nodes && read_guest "$guest" &&
+      "$work" "$guest" "${1#*=}"; } >"$MIGRATIONS/$guest.log" 2>&1 </dev/null; then
       : >"$MIGRATIONS/$guest.done"
       break
     fi

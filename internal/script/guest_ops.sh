@@ -1,4 +1,4 @@
-# The Ops for Proxmox VE's guests outside HA, except those of guest_jobs.sh; internal/op/guests.go says what they do.
+# The Ops for Proxmox VE's guests outside HA, except those of guest_jobs.sh and guest_homes.sh; see internal/op/guests.go.
 # Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh pmxcfs.sh updates.sh
 
 # --- Before the guests leave ---
@@ -224,6 +224,7 @@ note_running() { # GUEST
 
 describe_task_of() { # GUESTS: only tasks of those that are down are in the way
   local guest
+  check_tasks_readable || return
   for guest in $(drop_listed "$1" "$(list_running_guests)"); do
     if is_guest_busy "$guest"; then
       echo "a task is still working on $guest"
@@ -248,25 +249,5 @@ clear_migration_lock() {
       return
     fi
     sleep 1
-  done
-}
-
-# --- After a node has left the cluster ---
-
-op_forgethomes() {
-  local ids guest homes files
-  ids=$(tr ' ' '\n' <<<"$name" | grep -xE '[0-9]+' | paste -s -d '|')
-  [ -e "$RECEIPTS" ] || return 0
-  op_writable || return 1
-  files=$(timeout -s KILL 60 grep -rlE "[ ,]($ids)(,[0-9]+)*\$" "$RECEIPTS")
-  [ "$?" -le 1 ] || fail "$RECEIPTS cannot be read (systemctl status pve-cluster)" || return
-  for guest in $(list_guests_in - <<<"${files//"$RECEIPTS/"/}"); do
-    read_guest "$guest" || return 1
-    homes=$(tr , '\n' <<<"$receipt_homes" | grep -vxE "$ids" | paste -s -d ,)
-    if [ -z "$homes" ] || { is_listed "${receipt_homes%%,*}" "$name" && ! is_listed "$guest" "$name"; }; then
-      drop_receipt "$guest" || return 1
-    else
-      guest_identity=$receipt_identity write_receipt "$guest" "$receipt_places" "$receipt_state" "$homes" "$receipt_since" || return 1
-    fi
   done
 }

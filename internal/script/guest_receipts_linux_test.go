@@ -32,6 +32,10 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 			"send n1 migrate 'vm:100=n2 away' 2>&1 | grep -o 'not to n2'; cat running; exit", "not to n2\nn1"},
 		"its replication cannot be read": {away + "ln -s gone /etc/pve/replication.cfg; " + back + " 2>&1 | grep -o 'cannot be read'; cat running; exit",
 			"cannot be read\nn2"},
+		"its tasks cannot be read before a shutdown": {"mkdir -p n1/tasks/active; send n1 stopguests vm:100 2>&1 | grep -o tasks/active | uniq; cat running; exit",
+			"tasks/active\nn1"},
+		"its tasks cannot be read before a start": {shutDown + "mkdir n1/tasks/active; send n1 reviveguests any 2>/dev/null || echo refused; cat running; exit",
+			"refused"},
 		"replaced before its turn": {"echo 'meta: ctime=9999999999' >/etc/pve/nodes/n1/qemu-server/100.conf; " + shutDown,
 			left + "another guest has its id now\nrunning on n1"},
 		"its home is removed":                {away + "send n2 forgethomes 1; rm n1/displaced", "running on n2"},
@@ -51,7 +55,7 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			code := script.Change("guest_ops.sh", "guest_jobs.sh") + string(standIns) + c.events + "\nsend n1 reviveguests any; print_result; true"
+			code := script.Change("guest_ops.sh", "guest_jobs.sh", "guest_homes.sh") + string(standIns) + c.events + "\nsend n1 reviveguests any; print_result; true"
 			inDir := strings.NewReplacer("/etc/pve", dir+"/etc/pve", "/var/l", dir+"/var/l", "/run/", dir+"/run/")
 			cmd := exec.CommandContext(t.Context(), "bash", "-c", inDir.Replace(code), "bash", "true")
 			cmd.Dir = dir

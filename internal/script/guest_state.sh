@@ -33,6 +33,11 @@ print_setting() { # GUEST KEY: the sections of snapshots do not count
   timeout -s KILL 10 sed -n "/^\[/q; s/^$2: *//p" "/etc/pve/local/$(print_guest_file "$1")" 2>/dev/null
 }
 
+# is_guest_busy says no if the tasks cannot be read, so that nothing waits for ever. Call this before a guest is touched.
+check_tasks_readable() {
+  list_guest_tasks >/dev/null
+}
+
 is_guest_busy() { # GUEST: the backup of several guests names none
   local tasks
   tasks=$(list_guest_tasks)
