@@ -35,6 +35,18 @@ END`)
 	s.part("restart of the target", func(s guestSite) {
 		s.duringMigration("n2", "n1", cli.ExitOK, "restart", "n1")
 	})
+	s.part("a resume after corosync has started again", func(s guestSite) {
+		s.on("n1", `mkdir -p /run/systemd/system/corosync.service.d && cd /run/systemd/system/corosync.service.d &&
+printf '[Service]\nExecStopPost=sleep 1\n' >slow.conf && systemctl daemon-reload`) // clusterctl is killed before its next step
+		s.killAt("n1", "doing stop", "stop", "n1")
+		s.on("n1", "grep -q ' did stop$' /var/lib/clusterctl/op/*/log && systemctl start corosync")
+		s.await("n1 can write to /etc/pve", func() bool { return s.on("n1", "touch /etc/pve/probe && rm /etc/pve/probe && echo yes; true") == "yes\n" })
+		s.duringMigration("n1", "n2", cli.ExitOK, "--yes", "op", "resume")
+		s.run(cli.ExitOK, "start", "n1")
+	})
+	s.part("restart of the source", func(s guestSite) {
+		s.duringMigration("n2", "n1", cli.ExitOK, "restart", "n2")
+	})
 	s.part("a list of tasks that cannot be read", func(s guestSite) {
 		s.on("n1", "cd /var/log/pve/tasks && mv active saved && mkdir active")
 		s.mentions(s.run(cli.ExitFailed, "stop", "n1"), "/var/log/pve/tasks/active")

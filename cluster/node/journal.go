@@ -122,8 +122,13 @@ func describeTrial(noted, unit string) string {
 	case state == "returning":
 		return "it is returning to its old network: " + reason
 	}
-	return "it is trying the new network"
+	return trialIsRunning
 }
+
+const trialIsRunning = "it is trying the new network"
+
+// IsTryingNetwork reports whether the node returns to its old network soon, unless the new one is confirmed.
+func (e Entry) IsTryingNetwork() bool { return e.Trial == trialIsRunning }
 
 // Touched reports whether the operation may have changed anything on the node.
 func (e Entry) Touched() bool { return len(e.Log) > 0 }

@@ -43,6 +43,7 @@ type Operation struct {
 	missing []string       // nodes that answer, and do not have the operation in their journals
 	damaged []string       // nodes whose entry cannot be read, except for its log
 	members *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
+	found   foundState
 }
 
 // Operations combines the journals of the nodes into operations, oldest first.
@@ -59,6 +60,7 @@ func Operations(facts []*node.Facts) []*Operation {
 	var ops []*Operation
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		if o := operationOf(id, byID[id], running[id]); o != nil {
+			o.found = foundStateOf(facts, byID[id])
 			ops = append(ops, o)
 		}
 	}
@@ -255,7 +257,7 @@ func (o *Operation) firstOpen() int {
 	last := o.lastBegun()
 	for i, s := range o.entry.Plan.Steps {
 		if i == last && i > 0 && s.Do.HasOp(op.KindKeepNetwork) {
-			return i - 1 // the node may have returned to its old network, and then tries the new one again
+			return i - 1 - o.countStaleGuards() // the node may have returned to its old network, and then tries the new one again
 		}
 		if i == last && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
 			return i - 1 // the answer that another node got from Ceph may be days old

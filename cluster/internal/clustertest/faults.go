@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/schema"
 )
 
 const OpID = "20260102T030405-00ff"
@@ -39,6 +40,33 @@ func KillAtStep(t *testing.T, w *World, p *cluster.Plan, victim, step string) {
 	nodes := w.Nodes()
 	_ = w.Executor().Run(t.Context(), p, nodes)
 	w.NewAdmin()
+}
+
+// StepsLeftAfter returns the ids of the steps that a resume carries out, if the plan was interrupted right after a step.
+// It gives facts the journals for that.
+func StepsLeftAfter(t *testing.T, p *cluster.Plan, last string, facts []*cluster.Facts) (ids []string) {
+	t.Helper()
+	end := slices.IndexFunc(p.Steps, func(s cluster.Step) bool { return s.ID == last })
+	if end < 0 {
+		t.Fatalf("the plan has no step %s", last)
+	}
+	entry := cluster.Entry{Schema: schema.Journal, ID: OpID, Plan: p}
+	for _, step := range p.Steps[:end+1] {
+		entry.Log = append(entry.Log, cluster.Note{Phase: cluster.Did, Step: step.ID})
+	}
+	for _, f := range facts {
+		if slices.Contains(p.NodeNames(), f.Node) {
+			f.Ops = []cluster.Entry{entry}
+		}
+	}
+	o := cluster.Operations(facts)[0]
+	if err := o.Check(); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range o.Left(false).Steps {
+		ids = append(ids, step.ID)
+	}
+	return ids
 }
 
 // DieAt has the admin die when a step is done on a machine. What other machines

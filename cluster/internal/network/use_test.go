@@ -133,3 +133,25 @@ func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAResumeStopsHAAgainUnlessTheTrialIsStillRunning(t *testing.T) {
+	w := clustertest.WithHAGuests(t)
+	p, err := cluster.PlanConf(cluster.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
+	w.MustRun(t, p, err)
+	w.Machine("n1").Guard()
+	s := onFirstNode(cluster.SetInterface, "eno1")
+	s.MTU = 9000
+	if p, err = cluster.PlanNetwork(s, w.View(t), clustertest.FirstNetwork(t)); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []string{"try-1", "keep-1"} {
+		facts := w.Facts()
+		if got := clustertest.StepsLeftAfter(t, p, step, facts); !slices.Contains(got, "ha-off-1") {
+			t.Errorf("after %s: %q", step, got)
+		}
+		facts[0].Ops[0].Trial = "it is trying the new network"
+		if got := cluster.Operations(facts)[0].Left(false).Steps[0]; got.ID != "try-1" {
+			t.Errorf("after %s, the trial has to wait for %s", step, got.ID)
+		}
+	}
+}

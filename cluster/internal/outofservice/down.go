@@ -105,7 +105,11 @@ func (b builder) stopHAAgain() []node.Step {
 	if b.Nodes = pve.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
 		return nil
 	}
-	return []node.Step{b.step("ha-off", node.ClassPrepare, "make sure that HA is still off on %s", pve.ReleaseWatchdogOps(b.v)...)}
+	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still off on %s", pve.ReleaseWatchdogOps(b.v)...)
+	if b.IsTurn && b.Purpose != downtime.Disconnect { // the verdict may wait, and HA should be off before the votes are counted
+		step.Asks = b.question()
+	}
+	return []node.Step{step}
 }
 
 func (b builder) stopMasterOps() []node.Op {
@@ -188,7 +192,7 @@ func (b builder) stopCorosyncOps() []node.Op {
 		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
 		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
-	case b.IsTurn && len(b.stopHAAgain()) > 0: // the node may also reboot while the verdict is asked; the others keep quorum
+	case b.IsTurn && len(pve.NodesThatMayArm(b.v, b.Nodes)) > 0: // the node may also reboot after stopHAAgain; the others keep quorum
 		return append(pve.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
 	}
 	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))

@@ -34,7 +34,7 @@ func StopAgainOps(v *view.View, nodes []string) []node.Op {
 func NodesThatMayArm(v *view.View, nodes []string) []string {
 	isArmed := func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
 	nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit)
-	if len(nodes) == 0 || !slices.ContainsFunc(v.ReachedFacts(), isArmed) && len(ReadHA(v).Guests) == 0 {
+	if len(nodes) == 0 || !slices.ContainsFunc(v.ReachedFacts(), isArmed) && !ReadHA(v).MayHaveGuests() {
 		return nil
 	}
 	return nodes

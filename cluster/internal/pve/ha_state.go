@@ -36,6 +36,9 @@ type HAState struct {
 	Err        error // why manager_status cannot be read
 }
 
+// MayHaveGuests reports whether HA manages guests, or its state is not known.
+func (ha HAState) MayHaveGuests() bool { return len(ha.Guests) > 0 || ha.Err != nil }
+
 // HANode is a node as the HA master sees it.
 type HANode struct {
 	State            string // online, maintenance, unknown, fence or gone

@@ -259,7 +259,7 @@ func FindCaveat(v *view.View) string {
 	switch ha := ReadHA(v); {
 	case ha.Disarm != "":
 		return "HA is disarmed"
-	case ha.Err == nil && len(ha.Guests) == 0 && HasGuests(v):
+	case !ha.MayHaveGuests() && HasGuests(v):
 		return "HA manages no guest"
 	}
 	return ""

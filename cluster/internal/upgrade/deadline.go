@@ -72,7 +72,7 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
 	reset := ""
-	if ha := pve.ReadHA(v); len(ha.Guests) > 0 || ha.Err != nil {
+	if pve.ReadHA(v).MayHaveGuests() {
 		reset = "; if HA is armed there, its watchdog resets it a minute after it has lost quorum, and its guests are not shut down"
 	}
 	for _, n := range chosen {

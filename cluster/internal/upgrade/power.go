@@ -83,7 +83,7 @@ func shutDownGuests(names []string, surveys Surveys) []node.Step {
 // All nodes take part, because a guest may move until HA has stopped.
 func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node.Step {
 	ha := pve.ReadHA(v)
-	if len(ha.Guests) == 0 && ha.Err == nil {
+	if !ha.MayHaveGuests() {
 		return nil
 	}
 	if ha.Disarm != "" {
@@ -92,7 +92,7 @@ func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node
 	}
 	return []node.Step{{
 		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
-		// HA runs again if the nodes have booted before an op resume.
+		// HA runs again on a node that has rebooted.
 		Do:     node.Act{Nodes: names, Ops: []node.Op{op.CheckWatchdogReleased(), op.StopFrozenGuests()}, Soft: true},
 		Stands: "HA is stopped, and its guests stay off until it is started again",
 	}}

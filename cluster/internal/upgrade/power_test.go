@@ -77,3 +77,19 @@ func TestAnUnreadableHAStatusIsNotTakenForNoGuests(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAResumedPowerOffShutsDownTheGuestsThatABootHasStarted(t *testing.T) {
+	for _, step := range []string{"ha-lrm", "ha-guests", "ha-off", "stop"} {
+		p, facts := powerOffAll(t, ""), clustertest.WithHAGuests(t).Facts()
+		if got := clustertest.StepsLeftAfter(t, p, step, facts); !slices.Contains(got, "guests") {
+			t.Errorf("after %s: %q", step, got)
+		}
+	}
+}
+
+func TestAPowerOffIsNotRepeatedOnMachinesThatAreOnAgain(t *testing.T) {
+	got := clustertest.StepsLeftAfter(t, powerOffAll(t, ""), "poweroff", clustertest.WithHAGuests(t).Facts())
+	if got[0] != "poweroff" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/pve"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/internal/downtime"
@@ -125,4 +127,49 @@ func TestARollbackWaitsOnlyForTheMigrationsOfNodesThatItRestarts(t *testing.T) {
 			t.Errorf("it waited for %v, and ended with %v", awaited, err)
 		}
 	})
+}
+
+func TestAResumeWaitsForTasksIfCorosyncRunsAgain(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	p, err := s.plan(t, "stop", "n2", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := clustertest.StepsLeftAfter(t, p, "stop", s.Facts()); !slices.Contains(got, "late-tasks") {
+		t.Errorf("corosync runs again: %q", got)
+	}
+	s.Machine("n2").Stop("corosync")
+	if got := clustertest.StepsLeftAfter(t, p, "stop", s.Facts()); slices.Contains(got, "late-tasks") {
+		t.Errorf("corosync is still off: %q", got)
+	}
+}
+
+func TestARestartStopsHAAgainAfterTheVerdictAndBeforeTheVotesAreCounted(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", true)
+	s.Machine("n2").Guard()
+	p, err := s.plan(t, "restart", "n2", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(p.Steps, func(step node.Step) bool { return step.Asks != nil })
+	if first := p.Steps[i]; !first.Do.HasOp(op.KindStopHAService) || len(first.Do.Leave) > 0 {
+		t.Errorf("the verdict is asked before %q", first.What)
+	}
+}
+
+func TestHAIsStoppedAgainIfItsStateCannotBeRead(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	if err := s.Machine("n2").Start(pve.CrmUnit); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		status string
+		want   []string
+	}{{"{}", nil}, {"{", []string{"n2"}}} {
+		s.share("ha/manager_status", c.status)
+		v := s.View(t)
+		if got := pve.NodesThatMayArm(&view.View{Conf: v.Conf, Nodes: v.Nodes}, []string{"n2"}); !slices.Equal(got, c.want) {
+			t.Errorf("%q: got %q", c.status, got)
+		}
+	}
 }
