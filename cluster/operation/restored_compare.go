@@ -48,6 +48,7 @@ func compareStates(u *undoState, id string, states map[string]nodeState) []diffe
 	c.findMaintenanceMode()
 	c.findStandby()
 	c.findKeptMaintenance()
+	c.findNoout()
 	return c.found
 }
 

@@ -302,6 +302,9 @@ func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act,
 				u.mayBeInStandby = append(u.mayBeInStandby, nodeName)
 				mu.Unlock()
 			}
+			if err != nil && act.HasOp(op.KindClearNoout) { // such an act has one node
+				u.failedNooutActs = append(u.failedNooutActs, name)
+			}
 			err = u.run.warnInstead(ctx, err)
 		}
 		return node.WrapStepError(nodeName, what, err)

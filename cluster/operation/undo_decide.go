@@ -25,6 +25,8 @@ type undoState struct {
 
 	mayBeInStandby []string // the nodes on which the rollback has failed to undo PCMK_node_start_state
 
+	failedNooutActs []string // the names of the acts that have failed to clear Ceph's noout
+
 	keptInMaintenance map[string]error // by node, why HA must not move its guests back
 }
 

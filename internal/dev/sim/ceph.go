@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
 )
 
@@ -216,10 +217,17 @@ func (m *Machine) judgeCephStop(asked time.Duration) {
 	}
 }
 
-// judgeNoout reports a flag that is left, because Ceph would never replace that OSD.
+// wasToldToClearNoout reports whether a rollback has failed, and named the command that clears the flag of an OSD.
+func (p *player) wasToldToClearNoout(m *Machine) bool {
+	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
+		return said.Code == problem.CodeNotRestored && strings.HasSuffix(said.Remedy, "ceph osd unset-group noout "+m.osd.name)
+	})
+}
+
+// judgeNoout reports a flag that is left without the admin's knowledge, because Ceph would never replace that OSD.
 func (p *player) judgeNoout() {
 	for _, m := range p.all {
-		if m.osd != nil && m.osd.hasNoout {
+		if m.osd != nil && m.osd.hasNoout && !p.wasToldToClearNoout(m) {
 			p.Trouble("noout is left on " + m.osd.name)
 		}
 	}
