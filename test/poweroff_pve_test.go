@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 
 	"clusterctl/internal/cli"
@@ -14,28 +15,44 @@ import (
 func TestNodePVEAResumedPowerOffShutsGuestsDown(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n2"})
 	s.on("n1", "ha-manager add vm:100")
-	s.on("n2", "qm set 101 --onboot 1")
+	s.on("n2", "qm set 101 --onboot 1 --startup up=900") // the boot is still starting guests at the resume
 	awaitHA := func() {
 		s.await("HA manages VM 100", func() bool {
 			return s.on("n1", "test -e /run/watchdog-mux.active && ha-manager status | grep 'vm:100 (n1, started)'; true") != ""
 		})
 	}
-	boot := func(n *lab.Node) error { return n.Boot(t.Context()) }
 	awaitHA()
 
-	s.killAt("n1", "doing ha-guests", "--yes", "stop", "--all", "--poweroff", "--within", "0")
+	s.killAt("n1", "do ha-guests", "--yes", "stop", "--all", "--poweroff", "--within", "0")
 	s.each(func(n *lab.Node) error { return n.Kill(t.Context()) }) // the UPS has run empty
-	s.each(boot)
+	var boots sync.WaitGroup
+	for _, name := range []string{"n1", "n2", "n3"} {
+		boots.Go(func() { _ = s.Node(name).Boot(t.Context()) }) // that of n2 does not finish
+	}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		s.await(name+" has quorum", func() bool {
+			_, err := s.Node(name).Run(t.Context(), "systemctl is-active ssh && corosync-quorumtool")
+			return err == nil
+		})
+	}
 	awaitHA()
 	for id, name := range s.homes {
 		s.await("the VM has started", func() bool { return s.on(name, fmt.Sprintf("qm status %d", id)) == "status: running\n" })
 		s.awaitCounting(name, id)
 	}
 
+	s.hasOutput("n2", "systemctl is-active pve-guests; true", "activating")
+	s.on("n2", `qm set 101 --delete startup && install -D -m 644 /dev/stdin /run/systemd/system/corosync.service.d/note.conf <<'END'
+[Service]
+ExecStopPost=-sh -c 'systemctl is-active pve-guests >/root/at-stop'
+END
+systemctl daemon-reload`)
 	s.onEach("touch /root/resumed")
 	s.run(cli.ExitOK, "--yes", "op", "resume")
 	s.await("all nodes are off", func() bool { return s.Node("n1").PID()+s.Node("n2").PID()+s.Node("n3").PID() == 0 })
-	s.each(boot)
+	boots.Wait()
+	s.each(func(n *lab.Node) error { return n.Boot(t.Context()) })
+	s.hasOutput("n2", "cat /root/at-stop", "failed")
 	for id, name := range s.homes {
 		find := fmt.Sprintf("find /var/log/pve/tasks -name '*:qmshutdown:%d:*' -newer /root/resumed -exec cat {} +", id)
 		if log := s.on(name, find); log != "TASK OK\n" {

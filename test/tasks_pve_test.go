@@ -38,9 +38,11 @@ END`)
 	s.part("a resume after corosync has started again", func(s guestSite) {
 		s.on("n1", `mkdir -p /run/systemd/system/corosync.service.d && cd /run/systemd/system/corosync.service.d &&
 printf '[Service]\nExecStopPost=sleep 1\n' >slow.conf && systemctl daemon-reload`) // clusterctl is killed before its next step
-		s.killAt("n1", "doing stop", "stop", "n1")
+		s.killAt("n1", "do stop", "stop", "n1")
 		s.on("n1", "grep -q ' did stop$' /var/lib/clusterctl/op/*/log && systemctl start corosync")
-		s.await("n1 can write to /etc/pve", func() bool { return s.on("n1", "touch /etc/pve/probe && rm /etc/pve/probe && echo yes; true") == "yes\n" })
+		s.await("n1 can write to /etc/pve", func() bool {
+			return s.on("n1", "touch /etc/pve/probe && rm /etc/pve/probe && echo yes; true") == "yes\n"
+		})
 		s.duringMigration("n1", "n2", cli.ExitOK, "--yes", "op", "resume")
 		s.run(cli.ExitOK, "start", "n1")
 	})

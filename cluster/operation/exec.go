@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -199,7 +200,10 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if isDrill(r.entry.Plan) {
 		return r.endDrill(ctx)
 	}
-	if err := r.checkNotBegunNodes(ctx); err != nil {
+	if o.found, err = r.readFoundState(ctx); err != nil {
+		return err
+	}
+	if err := cmp.Or(o.checkPartialPowerOff(), r.checkNotBegunNodes(ctx)); err != nil {
 		return err
 	}
 	if err := r.loadBlobs(ctx); err != nil {

@@ -60,7 +60,7 @@ func Operations(facts []*node.Facts) []*Operation {
 	var ops []*Operation
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		if o := operationOf(id, byID[id], running[id]); o != nil {
-			o.found = foundStateOf(facts, byID[id])
+			o.found = foundStateOf(facts)
 			ops = append(ops, o)
 		}
 	}
@@ -268,7 +268,7 @@ func (o *Operation) firstOpen() int {
 		if s.Do.Soft && i < last {
 			continue // if it has failed, the operation has continued without it
 		}
-		did := func(name string) bool { return slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: s.ID}) }
+		did := func(name string) bool { return o.hasDone(name, s) }
 		if s.Do.One && !slices.ContainsFunc(s.Do.Nodes, did) || !s.Do.One && slices.ContainsFunc(s.Do.Nodes, func(n string) bool { return !did(n) }) {
 			return i
 		}

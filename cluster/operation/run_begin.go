@@ -82,7 +82,7 @@ func (r *run) readAgain(ctx context.Context, op *Operation) (*Operation, error) 
 	if err := r.lockAfter(ctx, op); err != nil {
 		return nil, err
 	}
-	now := &Operation{ID: op.ID, Command: op.Command, entry: op.entry, found: op.found, logs: map[string][]node.Note{}}
+	now := &Operation{ID: op.ID, Command: op.Command, entry: op.entry, logs: map[string][]node.Note{}}
 	var mu sync.Mutex
 	err := node.Each(r.names(), func(name string) error {
 		n := r.nodes[name]

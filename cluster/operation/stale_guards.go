@@ -1,24 +1,47 @@
 package operation
 
 import (
+	"context"
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
 )
 
-// foundState is what the nodes of an open operation were doing when it was found. Their journals do not show a reboot.
+// foundState is what the nodes of an open operation are doing. Their journals do not show a reboot.
 type foundState struct {
 	runsCorosync    map[string]bool // by node
+	runsHA          bool
 	isTryingNetwork bool
 }
 
-func foundStateOf(facts []*node.Facts, entries []nodeEntry) foundState {
-	found := foundState{runsCorosync: map[string]bool{}, isTryingNetwork: slices.ContainsFunc(entries, nodeEntry.IsTryingNetwork)}
+func foundStateOf(facts []*node.Facts) foundState {
+	found := foundState{runsCorosync: map[string]bool{}}
 	for _, f := range facts {
 		found.runsCorosync[f.Node] = f.Runtime != nil
+		found.runsHA = found.runsHA || f.Units["pve-ha-crm"].Running()
+		found.isTryingNetwork = found.isTryingNetwork || slices.ContainsFunc(f.Ops, node.Entry.IsTryingNetwork)
 	}
 	return found
+}
+
+// readFoundState asks the nodes again, because the question and the wait for the locks may have taken long.
+// Only a plan that protects guests needs the answer.
+func (r *run) readFoundState(ctx context.Context) (foundState, error) {
+	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return isGuard(s) || stopsAllGuests(s) }) {
+		return foundState{}, nil
+	}
+	names := r.names()
+	facts := make([]*node.Facts, len(names))
+	err := node.Each(names, func(name string) (err error) {
+		facts[slices.Index(names, name)], err = r.nodes[name].Facts(ctx, nil)
+		return node.WrapError(name, err)
+	})
+	if err != nil {
+		return foundState{}, err
+	}
+	return foundStateOf(facts), nil
 }
 
 // countStaleGuards returns how many steps a resume repeats before the last one that was begun, or before its network trial.
@@ -49,19 +72,49 @@ func (o *Operation) countStaleGuards() int {
 	return 0
 }
 
-// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to begin anew. Its last step needs no such care:
-// it leaves a machine on that has booted since.
+// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to begin anew. If HA is still off everywhere,
+// no node has rebooted, and a wait for HA's queued commands would fail.
 func (o *Operation) mustShutGuestsDownAgain(last int) bool {
 	begun := o.entry.Plan.Steps[:last+1]
-	stopsAllGuests := func(s node.Step) bool { return s.Do.HasOp(op.KindStopAllGuests) || s.Do.HasOp(op.KindStopFrozenGuests) }
-	powersOff := func(s node.Step) bool { return s.Do.HasOp(op.KindPowerOff) }
-	return slices.ContainsFunc(begun, stopsAllGuests) && !slices.ContainsFunc(begun, powersOff) && o.mayHaveRunningNode(begun[last])
+	stopsHA := func(s node.Step) bool { return s.Do.HasOp(op.KindStopHAService) }
+	if slices.ContainsFunc(begun, powersOff) || slices.ContainsFunc(begun, stopsHA) && !o.found.runsHA {
+		return false
+	}
+	return slices.ContainsFunc(begun, stopsAllGuests) && o.mayHaveRunningNode(begun[last])
+}
+
+// checkPartialPowerOff refuses to finish the power-off of a cluster that runs again. The machines that were off would stay on,
+// and lose quorum.
+func (o *Operation) checkPartialPowerOff() error {
+	begun := o.entry.Plan.Steps[:o.lastBegun()+1]
+	if !slices.ContainsFunc(begun, stopsAllGuests) {
+		return nil
+	}
+	step := begun[len(begun)-1]
+	isDue := func(name string) bool { return !o.hasDone(name, step) }
+	runs := func(name string) bool { return o.found.runsCorosync[name] }
+	if !powersOff(step) || !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
+		return nil
+	}
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "",
+		problem.ToolCommand("op", "undo", o.ID)+", then run the command again",
+		"the power-off has not reached all nodes, and corosync has started again since")}
+}
+
+func stopsAllGuests(s node.Step) bool {
+	return s.Do.HasOp(op.KindStopAllGuests) || s.Do.HasOp(op.KindStopFrozenGuests)
+}
+
+func powersOff(s node.Step) bool { return s.Do.HasOp(op.KindPowerOff) }
+
+func (o *Operation) hasDone(name string, step node.Step) bool {
+	return slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: step.ID})
 }
 
 // mayHaveRunningNode reports whether a node of a step runs corosync, or has not carried out the step.
 func (o *Operation) mayHaveRunningNode(step node.Step) bool {
 	return slices.ContainsFunc(step.Do.Nodes, func(name string) bool {
-		return o.found.runsCorosync[name] || !slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: step.ID})
+		return o.found.runsCorosync[name] || !o.hasDone(name, step)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/planner"
@@ -20,7 +21,11 @@ import (
 // powerOffAll plans to switch off three nodes. vm:100 is an HA guest on n2, and vm:999 runs there outside HA.
 func powerOffAll(t *testing.T, commands string) *node.Plan {
 	t.Helper()
-	w := clustertest.WithHAGuests(t)
+	return powerOffAllIn(t, clustertest.WithHAGuests(t), commands)
+}
+
+func powerOffAllIn(t *testing.T, w *clustertest.World, commands string) *node.Plan {
+	t.Helper()
 	w.Machine("n1").SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"n2","state":"started"}}}`)
 	w.Machine("n1").SetShared("ha/crm_commands", commands)
 	v := viewOf(w.View(t))
@@ -92,4 +97,29 @@ func TestAPowerOffIsNotRepeatedOnMachinesThatAreOnAgain(t *testing.T) {
 	if got[0] != "poweroff" {
 		t.Errorf("got %q", got)
 	}
+}
+
+func TestAResumedPowerOffDoesNotWaitForHAThatIsStillOff(t *testing.T) {
+	facts := clustertest.WithHAGuests(t).Facts()
+	for _, f := range facts {
+		delete(f.Units, "pve-ha-crm")
+	}
+	if got := clustertest.StepsLeftAfter(t, powerOffAll(t, ""), "ha-guests", facts); got[0] != "ha-guests" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAPartialPowerOffIsNotResumedIfTheClusterRunsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.WithHAGuests(t)
+		w.Trouble = nil
+		clustertest.KillAtStep(t, w, powerOffAllIn(t, w, ""), "n2", "poweroff")
+		o := w.OnlyOperation(t) // corosync starts while the admin reads the question
+		if err := w.Machine("n2").Start("corosync"); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Executor().Resume(t.Context(), o, w.Nodes()); !problem.ProblemsOf(err).HasCode(problem.CodeChanged, "") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
