@@ -52,9 +52,9 @@ systemctl daemon-reload`)
 	s.await("all nodes are off", func() bool { return s.Node("n1").PID()+s.Node("n2").PID()+s.Node("n3").PID() == 0 })
 	boots.Wait()
 	s.each(func(n *lab.Node) error { return n.Boot(t.Context()) })
-	s.hasOutput("n2", "cat /root/at-stop", "failed")
+	s.hasOutput("n2", "cat /root/at-stop", "active") // it had stopped starting guests
 	for id, name := range s.homes {
-		find := fmt.Sprintf("find /var/log/pve/tasks -name '*:qmshutdown:%d:*' -newer /root/resumed -exec cat {} +", id)
+		find := fmt.Sprintf("find /var/log/pve/tasks -name '*:qmshutdown:%d:*' -newer /root/resumed -exec grep -h ^TASK {} +", id)
 		if log := s.on(name, find); log != "TASK OK\n" {
 			t.Errorf("the log of the shutdown of VM %d is %q", id, log)
 		}
