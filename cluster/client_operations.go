@@ -57,6 +57,9 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 // endOperation resumes or undoes the operation of a task, if that is approved.
 func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	o := t.Operation
+	if err := o.CheckResume(); err != nil && !t.Undoes {
+		return err
+	}
 	t.Plan, t.attempt.Reopens = o.Left(t.Undoes), true
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err

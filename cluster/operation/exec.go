@@ -148,7 +148,7 @@ func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]no
 		r.retireEntries(ctx)
 		return err
 	}
-	return r.runSteps(ctx, 0)
+	return r.runSteps(ctx, 0, nil)
 }
 
 // reopen takes the locks of the nodes for an interrupted operation, and reads their journals
@@ -203,7 +203,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if o.found, err = r.readFoundState(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(o.checkPartialPowerOff(), r.checkNotBegunNodes(ctx)); err != nil {
+	if err := cmp.Or(o.CheckResume(), r.checkNotBegunNodes(ctx)); err != nil {
 		return err
 	}
 	if err := r.loadBlobs(ctx); err != nil {
@@ -218,7 +218,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if o.givenBack() >= 0 || o.countStaleGuards() > 0 {
 		r.repeatsUpTo = o.lastBegun()
 	}
-	return r.runSteps(ctx, o.firstOpen())
+	return r.runSteps(ctx, o.firstOpen(), o.skipsStep)
 }
 
 // Undo rolls back an interrupted operation. It first takes the locks of the nodes,

@@ -61,6 +61,9 @@ func Operations(facts []*node.Facts) []*Operation {
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		if o := operationOf(id, byID[id], running[id]); o != nil {
 			o.found = foundStateOf(facts)
+			if o.State == StateInterrupted && o.CheckResume() != nil {
+				o.setRemedy(problem.ToolCommand("op", "undo", id))
+			}
 			ops = append(ops, o)
 		}
 	}
@@ -292,6 +295,7 @@ func (o *Operation) Left(undo bool) *node.Plan {
 	p.Steps, p.Diff, p.Notes = nil, "", nil
 	if !undo {
 		p.Steps = o.entry.Plan.Steps[min(o.firstOpen(), len(o.entry.Plan.Steps)):]
+		p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), o.skipsStep)
 		if isDrill(&p) {
 			p.Steps = []node.Step{unblockStep(&p)}
 		}

@@ -17,9 +17,12 @@ import (
 // nodes note in their journals, and waits for their effect. run_failure.go takes over if a step fails.
 
 // runSteps carries out the steps from index first on.
-func (r *run) runSteps(ctx context.Context, first int) error {
+func (r *run) runSteps(ctx context.Context, first int, skips func(node.Step) bool) error {
 	for i := first; i < len(r.entry.Plan.Steps); i++ {
 		step := r.entry.Plan.Steps[i]
+		if skips != nil && skips(step) {
+			continue
+		}
 		ended := r.reportStep(withTitle(step), isLastOfPhase(r.entry.Plan.Steps, i))
 		r.noteWaitAfterCommit(ctx, i)
 		err := r.runStep(ctx, i)

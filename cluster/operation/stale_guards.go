@@ -27,9 +27,9 @@ func foundStateOf(facts []*node.Facts) foundState {
 }
 
 // readFoundState asks the nodes again, because the question and the wait for the locks may have taken long.
-// Only a plan that protects guests needs the answer.
+// Only a plan that protects guests or switches machines off needs the answer.
 func (r *run) readFoundState(ctx context.Context) (foundState, error) {
-	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return isGuard(s) || stopsAllGuests(s) }) {
+	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return isGuard(s) || powersOff(s) }) {
 		return foundState{}, nil
 	}
 	names := r.names()
@@ -72,28 +72,36 @@ func (o *Operation) countStaleGuards() int {
 	return 0
 }
 
-// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to begin anew. If HA is still off everywhere,
-// no node has rebooted, and a wait for HA's queued commands would fail.
+// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to begin anew.
 func (o *Operation) mustShutGuestsDownAgain(last int) bool {
 	begun := o.entry.Plan.Steps[:last+1]
-	stopsHA := func(s node.Step) bool { return s.Do.HasOp(op.KindStopHAService) }
-	if slices.ContainsFunc(begun, powersOff) || slices.ContainsFunc(begun, stopsHA) && !o.found.runsHA {
-		return false
-	}
-	return slices.ContainsFunc(begun, stopsAllGuests) && o.mayHaveRunningNode(begun[last])
+	return slices.ContainsFunc(begun, stopsAllGuests) && !slices.ContainsFunc(begun, powersOff) && o.mayHaveRunningNode(begun[last])
 }
 
-// checkPartialPowerOff refuses to finish the power-off of a cluster that runs again. The machines that were off would stay on,
-// and lose quorum.
-func (o *Operation) checkPartialPowerOff() error {
+// skipsStep reports whether a power-off that begins anew leaves out a step that it has completed. While HA is off everywhere,
+// a wait for its queued commands would fail.
+func (o *Operation) skipsStep(step node.Step) bool {
+	if o.found.runsHA || !step.Do.HasOp(op.KindAwaitHASettled) {
+		return false
+	}
+	last := o.lastBegun()
+	return o.stepIndex(step.ID) < last && o.mustShutGuestsDownAgain(last)
+}
+
+// CheckResume returns the reason why the operation can only be undone, or nil. The power-off of a cluster that runs again
+// cannot be finished: the machines that were off would stay on, and lose quorum.
+func (o *Operation) CheckResume() error {
 	begun := o.entry.Plan.Steps[:o.lastBegun()+1]
-	if !slices.ContainsFunc(begun, stopsAllGuests) {
+	if o.State == StateDone || !slices.ContainsFunc(begun, stopsCorosync) {
 		return nil
 	}
 	step := begun[len(begun)-1]
+	if !powersOff(step) || len(step.Do.Nodes) < len(o.entry.Plan.Nodes) {
+		return nil
+	}
 	isDue := func(name string) bool { return !o.hasDone(name, step) }
 	runs := func(name string) bool { return o.found.runsCorosync[name] }
-	if !powersOff(step) || !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
+	if !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
 		return nil
 	}
 	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "",
@@ -103,6 +111,10 @@ func (o *Operation) checkPartialPowerOff() error {
 
 func stopsAllGuests(s node.Step) bool {
 	return s.Do.HasOp(op.KindStopAllGuests) || s.Do.HasOp(op.KindStopFrozenGuests)
+}
+
+func stopsCorosync(s node.Step) bool {
+	return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == "corosync" })
 }
 
 func powersOff(s node.Step) bool { return s.Do.HasOp(op.KindPowerOff) }

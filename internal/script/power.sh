@@ -51,8 +51,12 @@ op_poweroff() { # only in the boot that it has noted: a node that has been switc
 }
 
 op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses to be stopped by hand
-  # Shortly after a boot, it would go on starting guests. A shutdown ends it in the same way.
-  [ "$(systemctl is-active pve-guests)" != activating ] || systemctl kill pve-guests
+  local deadline=$((SECONDS + 10))
+  # Shortly after a boot, it would go on starting guests. During startall-onboot-delay, the first signal only ends the delay.
+  while [[ $(systemctl is-active pve-guests) == activating && $SECONDS -lt $deadline ]]; do
+    systemctl kill pve-guests
+    sleep 0.2
+  done
   vzdump -stop >/dev/null 2>&1 </dev/null
   run_quietly pvesh --nooutput create /nodes/localhost/stopall || return 1
 }

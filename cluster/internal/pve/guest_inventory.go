@@ -146,7 +146,7 @@ type vmState struct {
 
 func (s vmState) guest() string { return s.ID }
 
-// isPaused agrees with list_paused_vms in script/guest_ops.sh.
+// isPaused agrees with list_paused_vms in script/guest_state.sh.
 func (s vmState) isPaused() bool {
 	return slices.Contains([]string{"paused", "postmigrate", "prelaunch"}, s.Return.Status)
 }

@@ -41,7 +41,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 			plan.Notes.Warn(problem.CodeGuests, "", "shut slow guests down first",
 				"even without a deadline, Proxmox VE forces a guest off after 180s, or its own down=; under HA after 60s")
 		}
-		plan.Steps = slices.Concat(migrations, shutDownGuests(names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
+		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
 	}
 	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)
@@ -64,14 +64,15 @@ func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []strin
 
 // shutDownGuests returns the step that shuts the guests outside HA down while quorum holds. A failure
 // must not keep the machines on while a UPS runs empty: their own shutdown tries again.
-func shutDownGuests(names []string, surveys Surveys) []node.Step {
-	hosts := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(surveys[name].Guests) == 0 })
-	if len(hosts) == 0 {
+//
+// All nodes take part, because one that has just booted may be about to start guests.
+func shutDownGuests(v *view.View, names []string, surveys Surveys) []node.Step {
+	if !pve.HasGuests(v) && !slices.ContainsFunc(names, func(name string) bool { return len(surveys[name].Guests) > 0 }) {
 		return nil
 	}
 	return []node.Step{{
-		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(hosts), Class: node.ClassStop,
-		Do:     node.Act{Nodes: hosts, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
+		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(names), Class: node.ClassStop,
+		Do:     node.Act{Nodes: names, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
 		Stands: "guests that were shut down stay off",
 	}}
 }

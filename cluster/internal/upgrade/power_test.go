@@ -28,9 +28,14 @@ func powerOffAllIn(t *testing.T, w *clustertest.World, commands string) *node.Pl
 	t.Helper()
 	w.Machine("n1").SetShared("ha/manager_status", `{"service_status":{"vm:100":{"node":"n2","state":"started"}}}`)
 	w.Machine("n1").SetShared("ha/crm_commands", commands)
+	return planPowerOffAll(t, w, upgrade.Surveys{"n2": {Machine: verdict.Machine{Guests: []string{"vm:100", "vm:999"}}}})
+}
+
+func planPowerOffAll(t *testing.T, w *clustertest.World, surveys upgrade.Surveys) *node.Plan {
+	t.Helper()
 	v := viewOf(w.View(t))
 	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
-	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, upgrade.Surveys{"n2": {Machine: verdict.Machine{Guests: []string{"vm:100", "vm:999"}}}})
+	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, surveys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +56,7 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 		}
 	}
 	want := []string{
-		"stopall on n2", "quiet pve-ha-lrm on n1,n2,n3",
+		"stopall on n1,n2,n3", "quiet pve-ha-lrm on n1,n2,n3",
 		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stopha on n1,n2,n3", // a node may have rebooted
 		"quiet pve-ha-lrm on n1,n2,n3", "quiet pve-ha-crm on n1,n2,n3", "stop corosync on n1,n2,n3", "poweroff on n1,n2,n3",
 	}
@@ -104,22 +109,58 @@ func TestAResumedPowerOffDoesNotWaitForHAThatIsStillOff(t *testing.T) {
 	for _, f := range facts {
 		delete(f.Units, "pve-ha-crm")
 	}
-	if got := clustertest.StepsLeftAfter(t, powerOffAll(t, ""), "ha-guests", facts); got[0] != "ha-guests" {
+	got := clustertest.StepsLeftAfter(t, powerOffAll(t, ""), "ha-off", facts)
+	// An earlier resume may have stopped HA after a reboot.
+	if slices.Contains(got, "ha-lrm") || !slices.Contains(got, "guests") || !slices.Contains(got, "ha-guests") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAPowerOffEndsTheStartOfGuestsAlsoDuringItsDelay(t *testing.T) {
+	stubs := map[string]string{ // the first signal only ends the delay
+		"systemctl": `if [ "$1" = kill ]; then printf x >>"$ASKED"; elif grep -qs xx "$ASKED"; then echo failed; else echo activating; fi`,
+		"vzdump":    "", "pvesh": "",
+	}
+	got := nodetest.RunScript(t, script.Change("upgrade.sh", "power.sh"), stubs, "eval", "op_stopall && systemctl is-active pve-guests")
+	if string(got) != "failed\n" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestAPartialPowerOffIsNotResumedIfTheClusterRunsAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := clustertest.WithHAGuests(t)
-		w.Trouble = nil
-		clustertest.KillAtStep(t, w, powerOffAllIn(t, w, ""), "n2", "poweroff")
-		o := w.OnlyOperation(t) // corosync starts while the admin reads the question
-		if err := w.Machine("n2").Start("corosync"); err != nil {
-			t.Fatal(err)
-		}
-		if err := w.Executor().Resume(t.Context(), o, w.Nodes()); !problem.ProblemsOf(err).HasCode(problem.CodeChanged, "") {
-			t.Errorf("got %v", err)
-		}
+	t.Run("Proxmox VE", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			w := clustertest.WithHAGuests(t)
+			w.Trouble = nil
+			checkResumeIsRefused(t, w, powerOffAllIn(t, w, ""))
+		})
 	})
+	t.Run("corosync alone", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			w := clustertest.Running(t, 3, 3, nil)
+			w.Trouble = nil
+			checkResumeIsRefused(t, w, planPowerOffAll(t, w, nil))
+		})
+	})
+}
+
+func checkResumeIsRefused(t *testing.T, w *clustertest.World, p *node.Plan) {
+	t.Helper()
+	clustertest.KillAtStep(t, w, p, "n2", "poweroff")
+	for _, m := range w.Machines() {
+		m.Stop("corosync") // simulated machines come back by themselves
+	}
+	o := w.OnlyOperation(t) // corosync starts while the admin reads the question
+	if err := o.CheckResume(); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Machine("n2").Start("corosync"); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Executor().Resume(t.Context(), o, w.Nodes()); !problem.ProblemsOf(err).HasCode(problem.CodeChanged, "") {
+		t.Fatalf("got %v", err)
+	}
+	if remedy := w.OnlyOperation(t).Remedy; strings.Contains(remedy, "resume") {
+		t.Errorf("op list advises %q", remedy)
+	}
 }
