@@ -26,7 +26,11 @@ op_undrain() { # op_upgrade.go says what $name means
   if is_pve; then
     set_maintenance disable online || return 1
   elif is_unit_up pacemaker; then
-    op_online || return 1
+    if ! op_online; then
+      # Pacemaker's unit outlives a corosync that was killed. A rollback has to end, so that clusterctl start can run.
+      [ "${phase-}" = undo ] && ! is_unit_up corosync
+      return
+    fi
     standby_attribute --delete >/dev/null || return 1
     [ "$name" != always ] || standby_attribute --type status --delete >/dev/null || return 1
   else

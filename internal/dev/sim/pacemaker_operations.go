@@ -123,8 +123,13 @@ func (sh *shell) opUndrain(o cluster.Op) error {
 	if !sh.mayUndrain(o) || !isUp {
 		return nil
 	}
+	if err := sh.opAwaitPacemaker(o); err != nil {
+		if sh.phase == cluster.Undoing && sh.m.corosync == nil {
+			return nil
+		}
+		return err
+	}
 	return runAll(
-		func() error { return sh.opAwaitPacemaker(o) },
 		func() error { return sh.changeCIB(func(config *cibConfig) { config.standby &^= setOf(sh.m) }) },
 		sh.removeDrainMark,
 	)

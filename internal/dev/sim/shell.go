@@ -33,6 +33,7 @@ type shell struct {
 	out      any
 	err      error
 	entry    *entry
+	phase    cluster.Phase
 	nodes    []string // that do the same step, going forward
 
 	isCephAsked         bool // another node has asked Ceph about this one
@@ -384,7 +385,7 @@ func (sh *shell) runStep(id string, note cluster.Note, ops []cluster.Op) error {
 			return cluster.ErrOver
 		}
 	}
-	sh.entry = e
+	sh.entry, sh.phase = e, note.Phase
 	for _, s := range sh.w.entries[id].Plan.Steps {
 		if note == (cluster.Note{Phase: cluster.Doing, Step: s.ID}) {
 			sh.nodes = s.Do.Nodes

@@ -1,0 +1,26 @@
+//go:build linux && node
+
+package test
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+)
+
+// Pacemaker's unit stays active when corosync is killed, but it cannot end the standby.
+//
+//suite:containers 150s
+func TestNodeADrainIsUndoneAfterCorosyncHasDied(t *testing.T) {
+	t.Parallel()
+	s := pacemakerSite(t)
+	s.on("n3", `mkdir -p /run/systemd/system/corosync.service.d && cd /run/systemd/system/corosync.service.d &&
+printf '[Service]\nRestart=no\n' >test.conf && systemctl daemon-reload`)
+	s.killAt("n3", "do drain-3", "--yes", "stop", "n3", "--poweroff")
+	s.on("n3", "systemctl kill --signal=KILL corosync")
+
+	s.says(s.shows(cli.ExitPartial, "--yes", "op", "undo"), "n3: corosync", "start n3")
+	s.shows(cli.ExitOK, "start", "n3", "--wait")
+	s.awaitJoined(three...)
+	s.hasOutput("n1", "crm_attribute --type nodes --node n3 --name standby --query --quiet --default off", "off")
+}
