@@ -185,7 +185,7 @@ func (h *haManager) judgeShutdown(m *Machine) {
 // mayCutOffGuests reports whether a fault may have kept guests from shutting down in a full power-off. That goes on all the
 // same, since a UPS may be running empty.
 func (h *haManager) mayCutOffGuests(m *Machine) bool {
-	return h.isFullPowerOff && (h.w.hasHadFault(m) || h.w.wasStruck(nil))
+	return h.isFullPowerOff && (h.nodes[m].isLeftOn || h.w.hasHadFault(m) || h.w.wasStruck(nil))
 }
 
 // noteLeftOut notes a member that a plan was made without. A full power-off goes on without it, and so takes its quorum.
@@ -194,7 +194,11 @@ func (h *haManager) noteLeftOut(m *Machine, plan *node.Plan) {
 	warnsOfReset := func(p cluster.Problem) bool {
 		return p.Node == m.name && strings.Contains(p.Message, "its watchdog resets it")
 	}
-	if h != nil && h.isFullPowerOff && h.w.hasHadFault(m) && slices.ContainsFunc(plan.Notes, warnsOfReset) {
+	if h == nil || !h.isFullPowerOff {
+		return
+	}
+	wasOutOfReach := h.w.hasHadFault(m) || h.w.hasHadFault(nil, Freeze) // while it sleeps, the admin's machine reaches no node
+	if wasOutOfReach && slices.ContainsFunc(plan.Notes, warnsOfReset) {
 		h.nodes[m].isLeftOn = true
 	}
 }
