@@ -92,14 +92,18 @@ func (o *Operation) skipsStep(step node.Step) bool {
 // cannot be finished: the machines that were off would stay on, and lose quorum.
 func (o *Operation) CheckResume() error {
 	begun := o.entry.Plan.Steps[:o.lastBegun()+1]
-	if o.State == StateDone || !slices.ContainsFunc(begun, stopsCorosync) {
+	keepsCorosync := o.entry.Plan.WasQuorate() && !slices.ContainsFunc(begun, stopsCorosync)
+	if o.State == StateDone || len(begun) == 0 || keepsCorosync {
 		return nil
 	}
 	step := begun[len(begun)-1]
 	if !powersOff(step) || len(step.Do.Nodes) < len(o.entry.Plan.Nodes) {
 		return nil
 	}
-	isDue := func(name string) bool { return !o.hasDone(name, step) }
+	isDue := func(name string) bool {
+		_, isRead := o.logs[name]
+		return isRead && !o.hasDone(name, step)
+	}
 	runs := func(name string) bool { return o.found.runsCorosync[name] }
 	if !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
 		return nil

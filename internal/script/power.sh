@@ -55,7 +55,7 @@ op_stopall() { # what pve-guests.service does at a shutdown. That unit refuses t
   # Shortly after a boot, it would go on starting guests. During startall-onboot-delay, the first signal only ends the delay.
   while [[ $(systemctl is-active pve-guests) == activating && $SECONDS -lt $deadline ]]; do
     systemctl kill pve-guests
-    sleep 0.2
+    sleep 2 # a signal to pvesh while it exits would fail the unit
   done
   vzdump -stop >/dev/null 2>&1 </dev/null
   run_quietly pvesh --nooutput create /nodes/localhost/stopall || return 1

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/op"
@@ -33,7 +34,7 @@ func powerOffAllIn(t *testing.T, w *clustertest.World, commands string) *node.Pl
 
 func planPowerOffAll(t *testing.T, w *clustertest.World, surveys upgrade.Surveys) *node.Plan {
 	t.Helper()
-	v := viewOf(w.View(t))
+	v := viewOf(w.ViewWithoutQuorum())
 	all := []*view.Node{v.Node("n1"), v.Node("n2"), v.Node("n3")}
 	p, err := upgrade.PowerOff(planner.ServiceSpec{All: true}, v, all, surveys)
 	if err != nil {
@@ -104,6 +105,14 @@ func TestAPowerOffIsNotRepeatedOnMachinesThatAreOnAgain(t *testing.T) {
 	}
 }
 
+func TestANodeThatIsOffDoesNotCountAsMissedByThePowerOff(t *testing.T) {
+	facts := clustertest.WithHAGuests(t).Facts()[:1]
+	clustertest.StepsLeftAfter(t, powerOffAll(t, ""), "poweroff", facts)
+	if err := operation.Operations(facts)[0].CheckResume(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAResumedPowerOffDoesNotWaitForHAThatIsStillOff(t *testing.T) {
 	facts := clustertest.WithHAGuests(t).Facts()
 	for _, f := range facts {
@@ -135,6 +144,14 @@ func TestAPartialPowerOffIsNotResumedIfTheClusterRunsAgain(t *testing.T) {
 			checkResumeIsRefused(t, w, powerOffAllIn(t, w, ""))
 		})
 	})
+	t.Run("a stopped cluster", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			w := clustertest.Running(t, 3, 3, nil)
+			w.Trouble = nil
+			stopCorosyncEverywhere(w)
+			checkResumeIsRefused(t, w, planPowerOffAll(t, w, nil))
+		})
+	})
 	t.Run("corosync alone", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
@@ -144,13 +161,17 @@ func TestAPartialPowerOffIsNotResumedIfTheClusterRunsAgain(t *testing.T) {
 	})
 }
 
+func stopCorosyncEverywhere(w *clustertest.World) {
+	for _, m := range w.Machines() {
+		m.Stop("corosync")
+	}
+}
+
 func checkResumeIsRefused(t *testing.T, w *clustertest.World, p *node.Plan) {
 	t.Helper()
 	clustertest.KillAtStep(t, w, p, "n2", "poweroff")
-	for _, m := range w.Machines() {
-		m.Stop("corosync") // simulated machines come back by themselves
-	}
-	o := w.OnlyOperation(t) // corosync starts while the admin reads the question
+	stopCorosyncEverywhere(w) // simulated machines come back by themselves
+	o := w.OnlyOperation(t)   // corosync starts while the admin reads the question
 	if err := o.CheckResume(); err != nil {
 		t.Fatal(err)
 	}
