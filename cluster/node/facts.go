@@ -57,6 +57,8 @@ type Facts struct {
 
 	PacemakerFeatureSet string // of the installed program; it is not read if Pacemaker shows the same one for all nodes
 
+	DrainedBy string // the id of the operation that has drained the node, or ""
+
 	IsDrained       bool // clusterctl has put the node into standby or maintenance mode, and not taken it out
 	IsDrainedByHand bool // the admin has asked for that with drain, so only undrain ends it
 	IsParked        bool // park keeps some of the cluster's services from starting there
@@ -245,6 +247,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.parsePacemaker(sec)
 	f.CIB, f.DLM = sec["cib"].status == 0, sec["dlm"].status == 0
 	_, f.IsDrained = sec["drained"]
+	f.DrainedBy = text("drained")
 	_, f.IsDrainedByHand = sec["drained-by-hand"]
 	_, f.IsParked = sec["parked"]
 	certified, asked := sec["certified"]

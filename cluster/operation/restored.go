@@ -48,6 +48,7 @@ type nodeState struct {
 	hasForeignConf, hasForeignKey bool     // the file has a change that someone else has made
 	fileVersion                   uint64   // of corosync.conf
 	isDrained                     bool     // an operation has drained it
+	drainedBy                     string   // the id of that operation
 	isSuperseded                  bool     // a later operation has changed the node
 
 	pacemaker       *crm.State // nil unless it has joined there
@@ -86,7 +87,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	}
 	hasBlockedOthers := u.late == nil && u.last >= 0
 	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}
-	state.Baseline, state.isDrained = f.Baseline(), f.IsDrained
+	state.Baseline, state.isDrained, state.drainedBy = f.Baseline(), f.IsDrained, f.DrainedBy
 	state.hasForeignConf, state.hasForeignKey = !foreign.IsPlanned(u.run.planned, state.Conf), !foreign.IsPlanned(u.run.planned, state.Key)
 	state.pacemaker, state.isPacemakerIdle = u.readPacemaker(ctx, n, f, state.Baseline.ID)
 	state.isPacemakerMute = f.Pacemaker == nil && slices.Contains(state.Baseline.Running, "pacemaker")

@@ -68,3 +68,16 @@ func TestTheUndoOfAPausedRunLeavesPacemakerOut(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackNamesOnlyTheStandbyThatItsOperationHasBegun(t *testing.T) {
+	for drainedBy, isNamed := range map[string]bool{"ID": true, "an earlier one": false, "": false} {
+		plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{}}}
+		plan.Seen = map[string]node.Seen{"n1": healthy(1)}
+		state := nodeState{Seen: healthy(1), drainedBy: drainedBy}
+		state.reportedPacemaker = &crm.State{Nodes: []crm.Node{{ID: "1", Standby: true}}}
+		said := problemsOf(compareStates(&undoState{plan: plan}, "ID", map[string]nodeState{"n1": state})).Error()
+		if strings.Contains(said, "still in standby") != isNamed {
+			t.Errorf("drained by %q: got %q", drainedBy, said)
+		}
+	}
+}

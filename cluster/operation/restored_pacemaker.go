@@ -95,7 +95,9 @@ func (c *comparison) findStandby() {
 			s := c.states[member].reportedPacemaker
 			return s != nil && s.Member(was.ID).Standby
 		}
-		if was != nil && slices.Contains(c.mayBeInStandby, name) && slices.ContainsFunc(names, showsStandby) {
+		// A rollback leaves the standby of a node that is down, which may have come back since.
+		isBackDrained := !c.hasCommitPoint && c.states[name].drainedBy == c.id && c.states[name].reportedPacemaker != nil
+		if was != nil && (isBackDrained || slices.Contains(c.mayBeInStandby, name)) && slices.ContainsFunc(names, showsStandby) {
 			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), "it is still in standby")
 		}
 	}

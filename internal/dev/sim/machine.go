@@ -360,7 +360,7 @@ func (m *Machine) Facts() *cluster.Facts {
 	}
 	_, f.CIB = m.disk.readFile(cluster.CIBPath)
 	_, f.Certified = m.disk.readFile(cluster.CertificatePath)
-	_, f.IsDrained = m.disk.readFile(drainedPath)
+	f.DrainedBy, f.IsDrained = m.disk.readFile(drainedPath)
 	_, f.IsDrainedByHand = m.disk.readFile(byHandPath)
 	f.IsParked = len(m.heldUnits()) > 0
 	m.w.pacemaker.addToFacts(m, f)
