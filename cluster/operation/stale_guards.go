@@ -72,13 +72,13 @@ func (o *Operation) countStaleGuards() int {
 	return 0
 }
 
-// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to begin anew.
+// mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to start over.
 func (o *Operation) mustShutGuestsDownAgain(last int) bool {
 	begun := o.entry.Plan.Steps[:last+1]
 	return slices.ContainsFunc(begun, stopsAllGuests) && !slices.ContainsFunc(begun, powersOff) && o.mayHaveRunningNode(begun[last])
 }
 
-// skipsStep reports whether a power-off that begins anew leaves out a step that it has completed. While HA is off everywhere,
+// skipsStep reports whether a power-off that starts over leaves out a step that it has completed. While HA is off everywhere,
 // a wait for its queued commands would fail.
 func (o *Operation) skipsStep(step node.Step) bool {
 	if o.found.runsHA || !step.Do.HasOp(op.KindAwaitHASettled) {
