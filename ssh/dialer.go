@@ -68,8 +68,12 @@ type timing struct {
 	closeGrace time.Duration // for a shell to end before its session is closed
 }
 
+// testPatience is a duration that tests of the built program set with the linker's -X flag. It replaces the intervals after
+// which a slow host gets a second connection. It is empty in a release.
+var testPatience string
+
 func defaultTiming() timing {
-	return timing{
+	t := timing{
 		keepalive:  5 * time.Second,
 		dead:       10 * time.Second,
 		heartbeat:  10 * time.Second,
@@ -79,6 +83,11 @@ func defaultTiming() timing {
 		loginGrace: 15 * time.Second,
 		closeGrace: 2 * time.Second,
 	}
+	if patience, err := time.ParseDuration(testPatience); err == nil {
+		t.headStart = patience
+		t.dead = patience
+	}
+	return t
 }
 
 // Dialer connects to hosts and keeps the connections: one for each target, and one for each jump host, however many

@@ -146,6 +146,7 @@ func printCosts(all []cost) error {
 type bench struct {
 	tool, dir, keep string
 	nodes, links    int
+	flags           []string // added to every command
 	server          *server
 }
 
@@ -177,7 +178,7 @@ func (b *bench) measureLife(turn int) (all []cost, err error) {
 		if args[0] == "create" {
 			name = "create"
 		}
-		c, err := b.measureCommand(name, args)
+		c, err := b.measureCommand(name, slices.Concat(args, b.flags))
 		if err != nil {
 			return nil, err
 		}

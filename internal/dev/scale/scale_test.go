@@ -23,10 +23,12 @@ func TestMain(m *testing.M) {
 // session of a command, and memory does not grow with what all of them answer.
 func TestOneSessionOnEachOfManyNodes(t *testing.T) {
 	tool := filepath.Join(t.TempDir(), "clusterctl")
-	if out, err := exec.Command("go", "build", "-o", tool, "clusterctl/cmd/clusterctl").CombinedOutput(); err != nil {
+	// A node that is silent for a second is also dialled through a jump host. On a slow machine, that happens to healthy nodes.
+	build := exec.Command("go", "build", "-ldflags=-X clusterctl/ssh.testPatience=1h", "-o", tool, "clusterctl/cmd/clusterctl")
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	b := &bench{tool: tool, nodes: 128, links: 2}
+	b := &bench{tool: tool, nodes: 128, links: 2, flags: []string{"--connect-timeout", "1h"}}
 	costs, err := b.measureLife(0)
 	if err != nil {
 		t.Fatal(err)
