@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,7 +37,7 @@ func loadIdentity(file string) *identity {
 		id.cert, _ = public.(*gossh.Certificate)
 	}
 	id.public, _ = readPublicKey(stem + ".pub")
-	data, err := os.ReadFile(file)
+	data, err := readLimited(file, maxKeySize)
 	if errors.Is(err, fs.ErrNotExist) && id.public != nil {
 		return id
 	}
@@ -77,7 +76,7 @@ func (id *identity) isOnSecurityKey() bool {
 }
 
 func readPublicKey(file string) (gossh.PublicKey, error) {
-	data, err := os.ReadFile(file)
+	data, err := readLimited(file, maxKeySize)
 	if err != nil {
 		return nil, err
 	}

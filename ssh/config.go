@@ -2,9 +2,7 @@ package ssh
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -261,76 +259,26 @@ func matchPattern(pattern, s string) bool {
 	return strings.Trim(pattern[p:], "*") == ""
 }
 
-// maxIncludeDepth is ssh's own limit (readconf.c, READCONF_MAX_DEPTH).
-const maxIncludeDepth = 16
-
-// readConfig reads the ssh_config file name. Relative names in Include lines are looked up in dir.
-func readConfig(name, dir, home string, depth int) (configFile, error) {
-	data, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	return parseConfig(name, string(data), dir, home, depth)
-}
-
-func parseConfig(name, text, dir, home string, depth int) (configFile, error) {
-	var f configFile
-	number := 0
-	for raw := range strings.Lines(text) {
-		number++
-		key, args, err := splitConfigLine(raw)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, number, err)
-		}
-		if key == "" {
-			continue
-		}
-		line := configLine{place: fmt.Sprintf("%s:%d", name, number), key: key, args: args}
-		if key == "proxycommand" { // a shell's command, quotes and all
-			line.args = []string{strings.TrimLeft(strings.Trim(raw, configBlanks)[len(key):], configBlanks+"=")}
-		}
-		if key == "include" {
-			if depth == maxIncludeDepth {
-				return nil, fmt.Errorf("%s:%d: more than %d files include each other", name, number, maxIncludeDepth)
-			}
-			for _, pattern := range args {
-				if pattern = expandHome(expandEnv(pattern), home); !filepath.IsAbs(pattern) {
-					pattern = filepath.Join(dir, pattern)
-				}
-				names, err := filepath.Glob(pattern)
-				if err != nil {
-					return nil, fmt.Errorf("%s:%d: include %s: %w", name, number, pattern, err)
-				}
-				for _, n := range names {
-					if info, err := os.Stat(n); errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir() {
-						continue // as ssh does
-					}
-					included, err := readConfig(n, dir, home, depth+1)
-					if err != nil {
-						return nil, err
-					}
-					line.included = append(line.included, included)
-				}
-			}
-		}
-		f = append(f, line)
-	}
-	return f, nil
-}
-
 // configBlanks separate the words of an ssh_config line.
 const configBlanks = " \t\r\n\f"
+
+// cutKeyword returns the keyword of a line as it is written, and the rest of the line. Any line can begin with a byte order
+// mark, because files get concatenated.
+func cutKeyword(line string) (keyword, rest string) {
+	line = strings.Trim(strings.TrimPrefix(line, byteOrderMark), configBlanks)
+	end := strings.IndexAny(line, configBlanks+"=")
+	if end < 0 {
+		return line, ""
+	}
+	return line[:end], strings.TrimLeft(line[end:], configBlanks)
+}
 
 // splitConfigLine splits a line into its keyword, in lower case, and arguments. Keyword and arguments are separated by
 // blanks or one =, arguments may be in quotes, and # begins a comment where an argument would begin.
 func splitConfigLine(line string) (key string, args []string, err error) {
 	const blanks = configBlanks
-	line = strings.Trim(line, blanks)
-	end := strings.IndexAny(line, blanks+"=")
-	if end < 0 {
-		end = len(line)
-	}
-	key, line = strings.ToLower(line[:end]), strings.TrimLeft(line[end:], blanks)
+	keyword, line := cutKeyword(line)
+	key = strings.ToLower(keyword)
 	line = strings.TrimLeft(strings.TrimPrefix(line, "="), blanks)
 	if strings.HasPrefix(key, "#") {
 		return "", nil, nil

@@ -200,6 +200,7 @@ func TestMatchPattern(t *testing.T) {
 func FuzzConfig(f *testing.F) {
 	f.Add("Host n1 \"n 2\"\n User = x # y\nMatch host n1,!n2 user a\nIdentityFile ~/a\\\"b\n")
 	f.Add("Include\nHost\nMatch\nMatch host\nPort\n=\n")
+	f.Add("\ufeffProxyCommand=nc\nIgnoreUnknown a,b*\nProt 1\nBatchMode x y\nHost a\rPort 1")
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.Contains(strings.ToLower(text), "include") {
 			return // reads files of the machine

@@ -99,6 +99,7 @@ type Dialer struct {
 	config    []configFile
 	files     []string // those that config was read from
 	allFiles  string   // one that includes them all; empty until it is needed
+	warnings  []string // about the lines of those files
 	timing    timing
 	resolver  *net.Resolver // nil for the system's
 
@@ -185,13 +186,14 @@ func (d *Dialer) readConfigs() error {
 	if len(names) == 0 {
 		names = []string{filepath.Join(dir, "config"), filepath.Join(systemDir(), "ssh_config")}
 	}
+	reader := configReader{home: d.opts.Home}
 	for _, name := range names {
 		name = expandHome(name, d.opts.Home)
 		included := dir // where a relative name in an Include line is looked up
 		if filepath.Dir(name) == systemDir() {
 			included = systemDir()
 		}
-		f, err := readConfig(name, included, d.opts.Home, 0)
+		f, err := reader.readFile(name, included, 0)
 		if errors.Is(err, fs.ErrNotExist) && len(d.opts.ConfigFiles) == 0 {
 			continue
 		}
@@ -200,6 +202,7 @@ func (d *Dialer) readConfigs() error {
 		}
 		d.config, d.files = append(d.config, f), append(d.files, name)
 	}
+	d.warnings = reader.warnings
 	return nil
 }
 

@@ -42,7 +42,7 @@ func Offers(d *Dialer, dest string) (names []string) {
 }
 
 func ParseConfig(text string) error {
-	f, err := parseConfig("config", text, "/nonexistent", "/nonexistent", 0)
+	f, err := (&configReader{home: "/nonexistent"}).parse("config", text, "/nonexistent", 0)
 	if err == nil {
 		f.applyTo(&settings{host: "n1", values: map[string][]string{}}, true)
 	}

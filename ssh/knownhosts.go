@@ -65,7 +65,7 @@ type knownHosts []*knownHost
 func readKnownHosts(files, names []string) (knownHosts, error) {
 	var hosts knownHosts
 	for _, file := range files {
-		data, err := os.ReadFile(file)
+		data, err := readLimited(file, maxKeyListSize)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -347,7 +347,7 @@ func appendKnownHost(file, name string, key gossh.PublicKey) error {
 		return err
 	}
 	line := name + " " + string(gossh.MarshalAuthorizedKey(key))
-	if data, err := os.ReadFile(file); err == nil && len(data) > 0 && data[len(data)-1] != '\n' {
+	if data, err := readLimited(file, maxKeyListSize); err == nil && len(data) > 0 && data[len(data)-1] != '\n' {
 		line = "\n" + line
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)

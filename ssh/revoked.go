@@ -31,7 +31,7 @@ func (d *Dialer) checkRevoked(e Endpoint, key gossh.PublicKey) error {
 // hasRevoked reports whether file has key, or the authority that signed it. The file is a list of public keys, or a
 // revocation list that ssh-keygen has made, which ssh-keygen also reads.
 func hasRevoked(file string, key gossh.PublicKey) (bool, error) {
-	data, err := os.ReadFile(file)
+	data, err := readLimited(file, maxKeyListSize)
 	if err != nil {
 		return false, err
 	}

@@ -369,6 +369,7 @@ func (a *app) newDialer(ctx context.Context, jump string, hostKeys func(string) 
 	if err != nil {
 		return nil, err
 	}
+	a.warnOfSSHConfig(d)
 	a.dialers = append(a.dialers, d)
 	return d, nil
 }

@@ -64,7 +64,17 @@ func (rs *Recipients) Add(keyOrFile string) error {
 
 // readKeyFile also reads a key that an editor has saved with a byte order mark, or as UTF-16.
 func readKeyFile(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	const limit = 4 << 20
+	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+	if len(data) > limit {
+		return nil, fmt.Errorf("%s is larger than %d MiB, too large for a key file", path, limit>>20)
+	}
 	text, _ := corosyncconf.Decode(data)
 	return text, err
 }
