@@ -25,7 +25,7 @@ func (e *entry) settings() []setting {
 		auto = "start at boot"
 	}
 	all := []setting{
-		{"", auto, "write auto " + shorten(e.Name) + " on a line above its iface line"},
+		{"", auto, e.autoRemedy()},
 		{"method", asSet(e.Methods, ", "), "write a family and a method, without inherits"},
 		{"address", asSet(texts(e.Addresses), " "), "write one address of each family, with its length, as in 10.0.0.1/24"},
 		{"gateway", asSet(texts(e.Gateways), " "), once},
@@ -45,6 +45,15 @@ func (e *entry) settings() []setting {
 		all = append(all, setting{name, strings.Join(values, "; "), "write the command on one line, without a backslash"})
 	}
 	return all
+}
+
+// autoRemedy says how to make all programs start the interface at boot.
+func (e *entry) autoRemedy() string {
+	name, device := shorten(e.Name), shorten(deviceName(e.Name))
+	if deviceName(e.Name) == e.Name {
+		return "write auto " + name + " on a line above its iface line"
+	}
+	return fmt.Sprintf("ifupdown2 needs auto %s before this stanza, which may be in another file; the others need auto %s", device, name)
 }
 
 // asSet joins values in sorted order, each once.
