@@ -2,7 +2,10 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +19,7 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
 	"clusterctl/internal/secret"
+	"clusterctl/ssh"
 )
 
 // confEdit is a set of changes of one corosync.conf.
@@ -375,9 +379,20 @@ func (a *app) writeConf(f *confFile, after []byte) error {
 		return nil
 	}
 	if err := editfile.Replace(f.path, f.data, after); err != nil {
-		return confProblem(problem.CodeConfFile, "", "write %s: %v", f.path, err)
+		return confProblem(problem.CodeConfFile, writeRemedy(f.path, err), "write %s: %v", f.path, err)
 	}
 	return nil
+}
+
+// writeRemedy says what to do about an error of editfile.Replace.
+func writeRemedy(path string, err error) string {
+	switch {
+	case errors.Is(err, editfile.ErrGroup):
+		return fmt.Sprintf("run clusterctl as root, or give the file your own group: chgrp -- %d %s", os.Getegid(), ssh.Quote(path))
+	case errors.Is(err, fs.ErrPermission):
+		return "run clusterctl as root, or edit a copy of the file in a directory of your own"
+	}
+	return ""
 }
 
 // printDryEdit shows what would be changed.

@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 )
 
+// ErrGroup says that the user owns the file, but cannot give its group to the file that replaces it.
+var ErrGroup = errors.New("cannot keep the file's group")
+
 // Replace replaces the content old of a file by new in one step. Whoever reads the file
 // sees one or the other, even after a crash. Links are followed, and mode and owner stay. If
 // the content is no longer old, or the file would get another owner, it fails and changes
@@ -27,7 +30,7 @@ func Replace(path string, old, new []byte) error {
 	}
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot create a temporary file in directory %q: %w", filepath.Dir(path), withoutPath(err))
 	}
 	defer func() { _ = os.Remove(tmp.Name()) }() // after a success it does not exist any more
 	_, err = tmp.Write(new)
@@ -44,13 +47,13 @@ func Replace(path string, old, new []byte) error {
 		err = cerr
 	}
 	if err != nil {
-		return err
+		return withoutPath(err)
 	}
 	if !hasContent(path, old) {
 		return errors.New("it has changed meanwhile")
 	}
 	if err := os.Rename(tmp.Name(), path); err != nil {
-		return err
+		return fmt.Errorf("cannot replace the file: %w", withoutPath(err))
 	}
 	return syncDir(filepath.Dir(path))
 }
