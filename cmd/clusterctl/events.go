@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -62,6 +63,9 @@ Exit code 0: at least one node's log was read. 4: no node answers.`,
 			if err := checkLogFiles(c, files); err != nil {
 				return err
 			}
+			if err := checkFileArguments(files, nodes, isLogPath); err != nil {
+				return err
+			}
 			s, err := eventsPeriod(since, until, c.Flags().Changed("since"), time.Now())
 			if err != nil {
 				return err
@@ -70,7 +74,12 @@ Exit code 0: at least one node's log was read. 4: no node answers.`,
 			if follow {
 				return a.followEvents(c.Context(), s)
 			}
-			return a.showEvents(c.Context(), files, s)
+
+			err = a.showEvents(c.Context(), files, s)
+			if err != nil && problem.ProblemsOf(err).HasCode(problem.CodeNoCluster, "") { // a file was probably meant
+				return cmp.Or(checkFileArguments(files, nodes, pathExists), err)
+			}
+			return err
 		},
 	}
 	c.Flags().StringVar(&since, "since", "24h", "begin at this `time`, or so long ago")
@@ -227,6 +236,15 @@ func (a *app) printEventHistory(h *cluster.EventHistory, isWhole bool) error {
 }
 
 func (a *app) noIncidentsText(h *cluster.EventHistory) string {
+	if h.Logs != nil && h.Logs.End.Before(h.Since) {
+		return a.streams.Paragraph("", "the logs end at "+h.Logs.End.Local().Format(time.DateTime)+
+			", before the requested period; leave out --since to read them")
+	}
+	if h.Logs != nil && h.Logs.Start.After(h.Until) {
+		return a.streams.Paragraph("", "the logs begin at "+h.Logs.Start.Local().Format(time.DateTime)+
+			", after the requested period; leave out --until to read them")
+	}
+
 	period := "from " + h.Since.Local().Format(dayAndTime) + " to " + h.Until.Local().Format(dayAndTime)
 	if len(h.Gaps) > 0 {
 		return a.streams.Paragraph("", "no incidents "+period+" in the logs that could be read; some are missing:")

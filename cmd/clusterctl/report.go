@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,7 +59,15 @@ Exit code 0: the page was written, whatever it says. 4: no node answers.`,
   clusterctl report --since 24h --anonymize cluster.html
   # from the logs that somebody has sent
   clusterctl report --file crm_report.tar.bz2 incident.html`,
-		Args:              args(cobra.ExactArgs(1)),
+		Args: func(c *cobra.Command, list []string) error {
+			if len(list) > 1 {
+				isLog := func(arg string) bool { return pathExists(arg) && !strings.HasSuffix(arg, ".html") }
+				if err := checkFileArguments(logs, list, isLog); err != nil {
+					return err
+				}
+			}
+			return args(cobra.ExactArgs(1))(c, list)
+		},
 		ValidArgsFunction: completeFile,
 		RunE: func(c *cobra.Command, list []string) error {
 			if err := checkLogFiles(c, logs); err != nil {

@@ -127,7 +127,7 @@ func (f *finding) sentence() string {
 var adviceMeasure = problem.ToolCommand("check") + " measures latency, loss and MTU"
 
 func (c *cluster) remedy(f *finding) string {
-	remedy := strings.ReplaceAll(cmp.Or(f.advice, remedies[f.cause]), "{nodes}", clean(problem.AndList(f.nodes)))
+	remedy := strings.ReplaceAll(cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]), "{nodes}", clean(problem.AndList(f.nodes)))
 	if f.end.IsZero() && !c.isFromFiles {
 		remedy += "; " + problem.ToolCommand("doctor") + " says what to do now"
 	}

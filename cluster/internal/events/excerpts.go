@@ -11,10 +11,10 @@ import (
 // noticeTime is how much later than corosync a cluster manager may log that a node has left. Proxmox VE's HA is slowest.
 const noticeTime = 30 * time.Second
 
-// withStandIns adds the departures, returns and exits that the entries show only indirectly.
+// withStandIns adds the departures, returns, fencings and exits that the entries show only indirectly.
 func withStandIns(c *cluster, entries []*entry) []*entry {
 	t := newTimeline(entries)
-	all := slices.Clone(entries)
+	all := slices.Concat(entries, impliedFencings(entries))
 	isAway := map[lookup]bool{}
 	members := map[string]*entry{}
 	standIn := func(e *entry, kind Kind, peer string) *entry {
@@ -76,6 +76,24 @@ func withStandIns(c *cluster, entries []*entry) []*entry {
 	}
 	slices.SortStableFunc(all, func(a, b *entry) int { return a.Time.Compare(b.Time) })
 	return all
+}
+
+// impliedFencings returns a stand-in for each fencing of which Proxmox VE's HA shows only the aftermath.
+func impliedFencings(entries []*entry) []*entry {
+	var implied []*entry
+	lastMention := map[string]time.Time{} // a recovery that fails is logged every 10 s
+	for _, e := range entries {
+		if !slices.Contains([]Kind{kindFenced, kindRecovered, kindAfterFence}, e.Kind) {
+			continue
+		}
+		if e.Kind != kindFenced && e.Time.Sub(lastMention[e.Peer]) > fenceTime {
+			fenced := &entry{Event: e.Event, program: pveHA[0], original: e}
+			fenced.Kind = kindFenced
+			implied = append(implied, fenced)
+		}
+		lastMention[e.Peer] = e.Time
+	}
+	return implied
 }
 
 // finalLinkDown returns the line about the last link to a single peer, if the log breaks off after it. Such a log does not

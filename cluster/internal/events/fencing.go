@@ -237,6 +237,11 @@ func (a *analysis) addAftermath(f *finding, target string, fenced time.Time) {
 		}
 	}
 	var moves []string
+	for _, e := range a.find(anyone, kindAfterFence, target, fenced, until) {
+		if move := "no node was found for " + e.detail; e.detail != "" && !slices.Contains(moves, move) {
+			moves = append(moves, move)
+		}
+	}
 	for _, e := range a.find(anyone, kindRecovered, target, fenced, until) {
 		guest, _, _ := strings.Cut(e.detail, "'")
 		_, to, _ := node.CutLast(e.detail, "'")

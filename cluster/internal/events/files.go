@@ -83,11 +83,12 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 	for i, name := range s.Nodes {
 		s.Nodes = slices.Clone(s.Nodes)
 		if s.Nodes[i] = c.nodeCalled(name); s.Nodes[i] == "" {
-			return nil, fmt.Errorf("the files have no node %s, only %s", name, problem.AndList(c.nodes))
+			return nil, fmt.Errorf("the files have no node %s, only %s; a file or folder needs its own --file", name, problem.AndList(c.nodes))
 		}
 	}
 	s.Until = earlier(s.Until, whole.End)
 	h := historyOf(c, entries, s)
+	h.Logs = &whole
 	if h.Since.IsZero() {
 		h.Since = earlier(whole.Start, h.Until)
 		if len(h.Incidents) > 0 { // a pause begins before its line

@@ -19,6 +19,9 @@ type History struct {
 	Events    []Event    `json:"events"` // empty without Spec.All
 	Gaps      []Gap      `json:"gaps"`
 
+	// Logs is the time that log files cover, which may lie outside the period. It is nil for a cluster.
+	Logs *Span `json:"logs,omitempty"`
+
 	// Assumptions are sentences on what log files do not tell, such as the year, and on files that could not be read.
 	Assumptions []string `json:"assumptions,omitempty"`
 }
@@ -53,7 +56,7 @@ const (
 	LinkDown     Cause = "link-down"      // a link failed, and the node stayed a member
 	Network      Cause = "network"        // the node kept running and was cut off, or packets were lost
 	Frozen       Cause = "frozen"         // corosync was not scheduled
-	Crashed      Cause = "crashed"        // corosync was killed, failed or did not start, or a daemon of Pacemaker died
+	Crashed      Cause = "crashed"        // corosync was killed, failed or did not start, a daemon of Pacemaker died, or pmxcfs failed
 	Stopped      Cause = "stopped"        // somebody stopped corosync
 	Reboot       Cause = "reboot"         // the machine was shut down in order
 	PowerOrReset Cause = "power-or-reset" // the machine's log ends without a shutdown

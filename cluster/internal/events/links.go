@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/internal/logfile"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/problem"
 )
 
 // findLinkFailures finds the links that failed while the nodes at both ends stayed members.
@@ -185,6 +186,40 @@ func describeNICFault(e *entry) string {
 	}
 	return "A NIC of " + e.Node + " had lost its link."
 }
+
+// hungNIC matches the interface in the kernel's messages about a hang.
+var hungNIC = re(`NETDEV WATCHDOG: (\w[\w.-]*) \(|\s([a-z][\w.-]*): (?:Detected|NETDEV)`)
+
+// nicAdvice returns the advice for a network failure whose evidence convicts a NIC, or "".
+func (f *finding) nicAdvice() string {
+	if !isOfNetwork(f) {
+		return ""
+	}
+	faults := func(kind Kind) found {
+		return found(f.evidence).where(func(e *entry) bool {
+			return e.Kind == kind && (len(f.nodes) == 0 || slices.Contains(f.nodes, e.Node))
+		})
+	}
+
+	if hangs := faults(kindNICHang); len(hangs) > 0 {
+		nic := "NIC"
+		if m := hungNIC.FindStringSubmatch(hangs[0].Message); m != nil && len(hangs) == 1 {
+			nic = m[1] + m[2]
+		}
+		return fmt.Sprintf("update the NIC's driver and firmware on %s, or turn off its offloading: ethtool -K %s tso off gso off",
+			clean(problem.AndList(hangs.loggers())), nic)
+	}
+
+	switch downs := faults(kindCarrierDown); {
+	case f.what != whatCutOff || len(downs) == 0:
+		return ""
+	case len(downs.withText(textNoAddress)) > 0:
+		return adviceNoAddress
+	}
+	return "check the NIC, cable and switch port of {nodes}, and give corosync links on separate networks"
+}
+
+const adviceNoAddress = "see who ran ifdown or restarted the network, and give corosync a static address"
 
 // retryTime is the longest time between two complaints of a corosync-qdevice that has no arbiter.
 const retryTime = 30 * time.Second

@@ -114,7 +114,7 @@ var re = regexp.MustCompile
 var patterns = slices.Concat(nodePatterns, filePatterns)
 
 // nodePatterns are read both on nodes and in files.
-var nodePatterns = []pattern{
+var nodePatterns = append([]pattern{
 	// `corosync -t` also logs "starting up" and "exiting normally", so these say nothing.
 	{kindStart, corosync, "Initializing transport (", nil},
 	{kindStop, corosync, "Unloading all Corosync service engines", nil},
@@ -281,7 +281,7 @@ var nodePatterns = []pattern{
 	{kindBoot, ownLines, logfile.TextBoot, re(`^` + logfile.TextBoot)},
 	{kindOpBegin, ownLines, " began: ", re(`^operation (?P<op>\S+) began: (?P<detail>.*)`)},
 	{kindOpEnd, ownLines, " was ", re(`^operation (?P<op>\S+) was (?P<detail>.*)`)},
-}
+}, pmxcfsPatterns()...)
 
 // The fields that several patterns have.
 var (
@@ -313,7 +313,7 @@ func (p *pattern) isFlood() bool {
 		kindClientLost, kindNoCorosync, kindResourceFailed:
 		return true
 	}
-	return p.isLastResort()
+	return p.isLastResort() || isPmxcfsFault(p.kind)
 }
 
 // isLastResort reports whether the pattern counts only for a line that no other pattern understands.

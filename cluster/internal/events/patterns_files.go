@@ -24,6 +24,7 @@ const (
 	kindSilentClient   Kind = "arbiter-client-silent"
 	kindClientGone     Kind = "arbiter-client-gone"
 	kindDeviceFailed   Kind = "fence-device-failed" // the target
+	kindAfterFence     Kind = "after-fence"         // the node that a line calls fenced
 	kindLineCut        Kind = "line-cut"
 	kindError          Kind = "error"
 	kindWarning        Kind = "warning"
@@ -56,7 +57,7 @@ var filePatterns = []pattern{
 	{kindPeerLost, pacemaker, "Our DC node (", re(`node \((?P<name>[^)]+)\) left`)},
 	{kindPeerMember, daemons, "state is now member", peerState},
 	{kindPeerLost, pveHA, "from 'online' => 'unknown'", re(`node '(?P<name>[^']+)'`)},
-	{kindPeerLost, pveHA, "from 'unknown' => 'fence'", re(`node '(?P<name>[^']+)'`)},
+	{kindPeerLost, pveHA, "' => 'fence'", re(`node '(?P<name>[^']+)'`)},
 	{kindPeerMember, pveHA, "from 'unknown' => 'online'", re(`node '(?P<name>[^']+)'`)},
 	{kindLeaving, pacemaker, "do_shutdown of peer ", re(`peer (?P<name>\S+) is complete`)},
 	{kindStop, corosync, "Corosync Cluster Engine exiting with status 0", nil},
@@ -85,6 +86,9 @@ var filePatterns = []pattern{
 
 	{kindFenceRequest, pacemaker, "* Fence (", re(`\((?:reboot|off)\) (?P<name>\S+) '(?P<detail>peer [^']+|[^']+ there)'`)},
 	{kindFenced, sbd, " successfully delivered to ", re(`(?:reset|off|crashdump) successfully delivered to (?P<name>\S+)`)},
+	{kindAfterFence, pveHA, "from 'fence' => 'unknown'", re(`node '(?P<name>[^']+)'`)},
+	{kindAfterFence, pveHA, "to previous failed and fenced node", re(`node '(?P<name>[^']+)'`)},
+	{kindAfterFence, pveHA, "no recovery node found", re(`service '(?P<detail>[^']+)' from fenced node '(?P<name>[^']+)'`)},
 	{kindFenceFailed, pacemaker, "Operation 'reboot' targeting ", fenceFailure},
 	{kindFenceFailed, pacemaker, "Operation 'off' targeting ", fenceFailure},
 	{kindFenceFailed, pacemaker, "Operation reboot of ", fenceFailure},
@@ -124,6 +128,7 @@ var filePatterns = []pattern{
 	{kindClientLost, clients, "Lost connection to corosync", nil},
 	{kindClientLost, clients, "_dispatch failed", nil},
 	{kindClientLost, clients, "Can't dispatch ", nil},
+	{kindNoCorosync, pmxcfs, "_initialize failed", nil},
 	{kindNoCorosync, daemons, "Could not connect to ", re(`to (?:the )?(?:[Cc]orosync|CPG|Cluster (?:Configuration|Process))`)},
 
 	// corosync.log has the level before the tag. In syslog, corosync, its quorum device, Proxmox VE's HA and dlm have none.
@@ -203,7 +208,6 @@ var filePatterns = []pattern{
 	{kindWarning, pacemaker, "Initiating remote operation ", nil},
 	{kindWarning, pacemaker, "High CPU load detected", nil},
 	{kindWarning, pmxcfs, "node lost quorum", nil},
-	{kindWarning, pmxcfs, "_initialize failed", nil},
 	{kindWarning, pveHA, "loop take too long", nil},
 	{kindWarning, pveHA, "=> wait_for_quorum", re(`change (?:slave|master|lost_manager_lock) =>`)},
 

@@ -84,7 +84,7 @@ func TestLinesThatMeanTroubleButConvictNobody(t *testing.T) {
 		"pengine[1]: warning: Forcing db away from a after 3 failures (max=3)",
 		"IPaddr2(vip)[7]: ERROR: Unable to find nic or netmask.",
 		"sbd[1]: error: Cannot open watchdog device '/dev/watchdog'",
-		"pmxcfs[1]: [main] crit: memdb_open failed - unable to open database '/var/lib/pve-cluster/config.db'",
+		"pmxcfs[1]: [dcdb] crit: serious internal error - stop cluster connection",
 		"pve-ha-lrm[1]: unable to start service vm:100",
 		"pve-ha-crm[1]: status change slave => wait_for_quorum",
 		"systemd[1]: corosync.service: start operation timed out. Terminating.",

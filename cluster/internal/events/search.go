@@ -91,7 +91,9 @@ func (s *searcher) rate(r logfile.Record) (count int) {
 // isFalseAlarm reports whether a record has the pattern's text by chance. It must not stand for a flood of real matches.
 // For most patterns the text is enough, and their fields would take too long.
 func (p *pattern) isFalseAlarm(r logfile.Record) bool {
-	if !p.isLastResort() && !slices.Contains([]Kind{kindResourceFailed, kindActiveTwice, kindNoCorosync, kindDeviceFailed}, p.kind) {
+	needsFields := p.isLastResort() || isPmxcfsFault(p.kind) ||
+		slices.Contains([]Kind{kindResourceFailed, kindActiveTwice, kindNoCorosync, kindDeviceFailed}, p.kind)
+	if !needsFields {
 		return false
 	}
 	return p.isVague() && !r.IsAttributed() || p.fields != nil && !p.fields.Match(r.Message)

@@ -90,7 +90,12 @@ func (a *analysis) signsWithin(s Span) *finding {
 		f.advice = "see the log of " + first.detail + " on " + where + "; after the repair, run crm_resource --cleanup"
 		f.addRecovery(a.startsBeside(where, first.Time, f.end.Add(recoveryTime)))
 	case first.Kind == kindNoCorosync:
-		f.what, f.nodes = "Pacemaker on {nodes} could not connect to corosync{when}", a.signsOfKind(first.Kind, s).loggers()
+		client := "Pacemaker"
+		if first.program == pmxcfs[0] {
+			client = pmxcfs[0]
+		}
+		f.what = client + " on {nodes} could not connect to corosync{when}"
+		f.nodes = a.signsOfKind(first.Kind, s).loggers()
 		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
 		f.advice = "see whether corosync runs; on {nodes}: journalctl -u corosync"
 	default:

@@ -98,10 +98,9 @@ const adviceSBDDisk = "check the storage and its paths (multipath -ll); sbd -d D
 var complaints = []complaint{
 	{kindCannotForm, 1, Network, true, "{nodes} could not form a membership{when}: a firewall or the network let only some packets through",
 		"open corosync's UDP ports (5405 and up) in both directions on all nodes; " + adviceMeasure, isOfNetwork},
-	{kindNICHang, 1, Network, true, "A NIC of {nodes} hung{when}",
-		"update the NIC's driver and firmware, or turn off its offloading: ethtool -K NIC tso off gso off", isOfNetwork},
+	{kindNICHang, 1, Network, true, "A NIC of {nodes} hung{when}", "", isOfNetwork},
 	{kindCarrierDown, 1, Network, true, "corosync lost its address on {nodes}{when}: the interface was taken down",
-		"see who ran ifdown or restarted the network, and give corosync a static address", isAny},
+		adviceNoAddress, isAny},
 	{kindMTUUnknown, 2, Network, false, "knet could not find the MTU of a link on {witnesses}{when}", adviceMTU,
 		func(f *finding) bool { return f.cause == Network }},
 	{kindRejected, 3, Config, false,
@@ -141,7 +140,7 @@ var complaints = []complaint{
 // withTrouble adds what nodes have complained about, whether or not a node failed afterwards.
 func (a *analysis) withTrouble(all []*finding) []*finding {
 	all = a.withPacketLoss(all)
-	for _, c := range complaints {
+	for _, c := range slices.Concat(pmxcfsComplaints(), complaints) {
 		sortByStart(all)
 		var trouble []*finding
 		lines := a.all(c.kind)
@@ -174,7 +173,7 @@ func (a *analysis) explainComplaint(c complaint, ep *episode, near []*finding) *
 		return nil
 	}
 	witnesses := ep.entries.loggers()
-	if slices.Contains(localKinds, c.kind) {
+	if slices.Contains(localKinds, c.kind) || isPmxcfsFault(c.kind) {
 		near = slices.DeleteFunc(near, func(f *finding) bool {
 			return !slices.ContainsFunc(f.nodes, func(node string) bool { return slices.Contains(witnesses, node) })
 		})
