@@ -15,7 +15,7 @@ const (
 
 var causeCodes = []CodeInfo{
 	{CodeEmpty, Bad, "a file with nothing in it but blank lines and comments"},
-	{CodeOtherRelease, Warning, "a file that seems to be for corosync 2.4, and is checked for a later release"},
+	{CodeOtherRelease, Warning, "a file that seems to be for corosync 1 or 2.4, and is checked for a later release"},
 }
 
 // checkEncoding is Check for a file in an encoding that corosync does not read. text is

@@ -149,15 +149,15 @@ func (c *checker) checkKey(s *Section, k Key, l *line) {
 	}
 	switch {
 	case commented:
-		c.report(CodeTrailing, Accepted, l, fmt.Sprintf("the value of %s is %q: there are no comments after a value", path, value),
-			fmt.Sprintf("leave %q, and put the comment on a line of its own above it", text))
+		c.report(CodeTrailing, Accepted, l, fmt.Sprintf("the value of %s is %s: there are no comments after a value", path, quote(value)),
+			fmt.Sprintf("leave %s, and put the comment on a line of its own above it", quote(text)))
 		return
 	case quoted && k.Name != "exec_*":
 		c.report(CodeQuotes, Accepted, l, fmt.Sprintf("corosync takes the quotes for a part of %s", path), "write "+bare+" without quotes")
 		return
 	}
 	if want := k.acceptedInsteadOf(value, c.target.Release); want != "" {
-		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("%s is %q, and it takes %s", path, value, want), "give it a value that it takes, or remove the line")
+		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("%s is %s, and it takes %s", path, quote(value), want), "give it a value that it takes, or remove the line")
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 // checkMachine reports faults that the parser finds only on the machine itself.
 func (c *checker) checkMachine() {
+	c.checkCipherNames()
 	here := c.target.Here
 	if here == nil {
 		return

@@ -198,10 +198,10 @@ func (c *checker) linkNumber(s *Section) (link int, said bool) {
 // link. It refuses other such sections.
 func (c *checker) isUselessWithoutLink(s *Section) bool {
 	switch {
+	case c.transport == "udp": // in 2.4, a bindnetaddr alone makes a multicast ring (totemconfig.c:totem_config_read)
+		return s.lastLine("bindnetaddr") == nil
 	case c.target.Release == V24:
 		return true
-	case c.transport == "udp":
-		return s.lastLine("bindnetaddr") == nil
 	}
 	return !slices.ContainsFunc(s.Options(), func(o Option) bool { return o.Key != "linknumber" && o.Key != "ringnumber" })
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-
-	"clusterctl/internal/secret"
 )
 
 // Severity is how bad a Finding is.
@@ -187,7 +185,7 @@ func (c *checker) addFinding(l *line, f Finding) {
 		f.Line, f.Col = l.num, len(l.indent())+1
 	}
 	if l != nil && mayHaveSecret(l.raw) {
-		f.Message = secret.UpToPassword(f.Message)
+		f.Message = hideInMessage(f.Message, l.raw)
 	}
 	f.Severity = f.Code.defaultSeverity()
 	if f.RefusedBy != Accepted {

@@ -239,7 +239,7 @@ var keys = slices.Concat(
 			parserRule: new(oneOf(cryptoModels...)), Help: "library that encrypts; which there are depends on how libknet was built"},
 		Key{Name: "crypto_cipher", Type: Choice, Values: []string{"none", "aes256", "aes192", "aes128"}, Values24: []string{"none", "aes256", "aes192", "aes128", "3des"}, Default: "none", Default24: "aes256",
 			Effect: Reload, Effect30: FullRestart,
-			parserRule: new(oneOf("none", "aes256", "aes192", "aes128")), parserRule24: new(oneOf("none", "aes256", "aes192", "aes128", "3des")),
+			parserRule: &anyCipher, parserRule24: new(oneOf("none", "aes256", "aes192", "aes128", "3des")),
 			Help: "cipher of the traffic between nodes; needs a crypto_hash"},
 		Key{Name: "crypto_hash", Type: Choice, Values: []string{"none", "md5", "sha1", "sha256", "sha384", "sha512"}, Default: "none", Default24: "sha1",
 			Effect: Reload, Effect30: FullRestart, parserRule: new(oneOf("none", "md5", "sha1", "sha256", "sha384", "sha512")),

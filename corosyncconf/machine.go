@@ -29,6 +29,7 @@ type Machine struct {
 	Version     [3]int   // of corosync: {3, 1, 7}; used if it belongs to the Target's release
 	Features    []string // features it was built with, as corosync -v prints them: "watchdog", "monitoring"
 	Crypto      []string // crypto models that its libknet has
+	Ciphers     []string // ciphers that corosync -v lists; nil up to 3.1.10, which has a fixed list
 	Compression []string // compression models that its libknet has
 
 	Hostname string         // as uname -n prints it

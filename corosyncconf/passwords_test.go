@@ -71,3 +71,21 @@ exec_h3 /usr/bin/check MADEUP4g
 		t.Error(printed)
 	}
 }
+
+func TestAMessageStaysWholeAroundASecret(t *testing.T) {
+	for line, want := range map[string]string{
+		"keyfile /etc/corosync/authkey":   `KEY: VALUE: "keyfile /etc/corosync/authkey"`,
+		"link_mode passive":               `KEY: VALUE: "link_mode passive"`,
+		"key s3cret":                      `KEY: VALUE: "key (secret)"`,
+		"password = s3cret":               `KEY: VALUE: "password = (secret)"`,
+		"join: pass=s3cret":               `"pass=(secret)" was given`,
+		"cluster_name: pass=s3cret # old": "there are no comments after a value",
+		"transport: pass=s3cret":          "pass=(secret)",
+	} {
+		f, _ := corosyncconf.Parse("f", []byte("totem {\nversion: 2\n"+line+"\n}\n"))
+		printed := fmt.Sprint(f.Check(corosyncconf.Target{Release: corosyncconf.V31}))
+		if !strings.Contains(printed, want) || strings.Contains(printed, "s3cret") {
+			t.Errorf("%s: %s", line, printed)
+		}
+	}
+}

@@ -68,10 +68,15 @@ func ParseRelease(s string) (Release, error) {
 	return 0, fmt.Errorf("%q is no release of corosync whose configuration is known: 2.4, 3.0 or 3.1", s)
 }
 
-// hintRelease says that a file which corosync 3 refuses seems to be for corosync 2.
+// hintRelease says that a file seems to be for an older corosync.
 func (c *checker) hintRelease() {
+	if c.target.Here == nil && c.file.IsForCorosync1() {
+		c.hintCorosync1()
+		return
+	}
+
 	l := c.file.firstLineFor24()
-	if l == nil || c.target.Release == V24 || c.target.Here != nil || c.firstRefusal().by == Accepted {
+	if l == nil || c.target.Release == V24 || c.target.Here != nil || c.fitsCorosync3() {
 		return
 	}
 	c.findings = slices.Insert(c.findings, 0, Finding{Code: CodeOtherRelease, Severity: Warning,
@@ -80,13 +85,20 @@ func (c *checker) hintRelease() {
 }
 
 // GuessRelease returns the release for which the file seems to be written. That is 2.4 if
-// corosync 3 refuses the file and a line has its meaning only in corosync 2. Otherwise it
-// is 3.1.
+// corosync 3 refuses the file or would lose a ring, and a line has its meaning only in
+// corosync 2. It is also 2.4, the nearest release, for corosync 1. Otherwise it is 3.1.
 func (f *File) GuessRelease() Release {
-	if f.firstLineFor24() != nil && f.runChecks(Target{Release: V31}, 1).firstRefusal().by != Accepted {
+	if f.IsForCorosync1() || f.firstLineFor24() != nil && !f.runChecks(Target{Release: V31}, 1).fitsCorosync3() {
 		return V24
 	}
 	return V31
+}
+
+// fitsCorosync3 reports whether the checks for corosync 3 have accepted the file, and it
+// keeps all its rings there. corosync 3 ignores ringnumber.
+func (c *checker) fitsCorosync3() bool {
+	losesRing := len(c.file.readInterfaces(V24)) > max(len(c.conf.Links()), 1)
+	return c.firstRefusal().by == Accepted && !losesRing
 }
 
 // firstLineFor24 returns the first line that has its intended meaning only in corosync

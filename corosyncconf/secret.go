@@ -59,7 +59,28 @@ func hideAfter(before *regexp.Regexp, text string) string {
 }
 
 // quote returns text from a file in quotes, and without secrets, for a message.
-func quote(text string) string { return strconv.Quote(secret.InConf(hideSecret(text))) }
+func quote(text string) string {
+	return strconv.Quote(secret.UpToPassword(secret.InConf(hideSecret(text))))
+}
+
+var leadingWord = regexp.MustCompile(`^\w*`)
+
+// hideInMessage cuts a message off where it repeats a password from the line raw. The
+// message's own words, such as "KEY: VALUE", are no reason to cut it.
+func hideInMessage(message, raw string) string {
+	hidden := secret.UpToPassword(message)
+	if hidden == message {
+		return message
+	}
+
+	kept := strings.TrimSuffix(hidden, Hidden)
+	rest := message[len(kept):]
+	isHiddenAlready := strings.HasPrefix(rest, Hidden) && !strings.Contains(raw, Hidden)
+	if isHiddenAlready || !strings.Contains(raw, leadingWord.FindString(rest)) {
+		return kept + hideInMessage(rest, raw)
+	}
+	return hidden
+}
 
 // HideSecrets returns the text of a corosync.conf with Hidden in place of the key of the cluster, and of
 // whatever else looks like a key or a password, even in a comment or a command. The lines keep their

@@ -132,7 +132,7 @@ func (f *Facts) CheckFile(file *corosyncconf.File) []corosyncconf.Finding {
 func (f *Facts) ConfMachine() *corosyncconf.Machine {
 	m := &corosyncconf.Machine{
 		Version: [3]int{f.Corosync.Major, f.Corosync.Minor, f.Corosync.Patch}, Features: f.Features,
-		Hostname: f.Hostname, Addrs: f.Addrs,
+		Ciphers: f.Ciphers, Hostname: f.Hostname, Addrs: f.Addrs,
 		Lookup: func(name string, family int) ([]netip.Addr, error) {
 			all, asked := f.Resolved[name]
 			if !asked {

@@ -28,6 +28,7 @@ type Facts struct {
 	SkewErr  time.Duration // the largest possible error of Skew
 	Corosync Version       // zero: not installed
 	Features []string      // what corosync was built with, as corosync -v lists it; since 3.1.3
+	Ciphers  []string      // the ciphers that corosync -v lists; nil up to 3.1.10
 	Conf     ConfFile
 	Key      FileState
 	Units    map[string]Unit
@@ -204,8 +205,12 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 		f.Skew = f.Clock.Sub(sent.Add(f.SkewErr))
 	}
 	f.Corosync, f.Features = parseVersion(text("corosync")), parseFeatures(text("corosync"))
+	f.Ciphers = wordsAfter(text("corosync"), "Available crypto ciphers:")
 	if conf, read := sec["conf"]; read {
 		f.Conf = a.sameConf(conf)
+		if f.Conf.Err == nil {
+			f.Conf.Err = f.checkCipher()
+		}
 	} else {
 		f.Conf.Hash = Absent
 	}
@@ -288,9 +293,12 @@ func parseVersion(out string) Version {
 }
 
 // parseFeatures reads the line "Built-in features: ..." of corosync -v.
-func parseFeatures(out string) []string {
+func parseFeatures(out string) []string { return wordsAfter(out, "Built-in features:") }
+
+// wordsAfter returns the other words of the first line that begins with label.
+func wordsAfter(out, label string) []string {
 	for line := range strings.Lines(out) {
-		if list, ok := strings.CutPrefix(line, "Built-in features:"); ok {
+		if list, ok := strings.CutPrefix(line, label); ok {
 			return strings.Fields(list)
 		}
 	}

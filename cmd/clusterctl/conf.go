@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -139,8 +140,8 @@ func displayName(path string) string {
 // carriageReturn matches a carriage return that is not at the end of a line.
 var carriageReturn = regexp.MustCompile(`\r[^\n]`)
 
-// warnOfErrors warns if corosync's parser refuses the file.
-func (a *app) warnOfErrors(f *confFile) {
+// warnOfErrors warns if the parser of release r refuses the file, or does not read it as it was meant.
+func (a *app) warnOfErrors(f *confFile, r corosyncconf.Release) {
 	if f.savedAs != "" {
 		a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: fmt.Sprintf("corosync does not read %s: it is saved as %s", f.displayName(), f.savedAs),
@@ -151,10 +152,34 @@ func (a *app) warnOfErrors(f *confFile) {
 			Message: f.displayName() + " has a carriage return within a line, and corosync reads what follows as part of that line",
 			Remedy:  "end each line with a line feed"}})
 	}
-	if len(f.errs) > 0 {
-		a.printProblems(problem.Problems{{Severity: problem.Warning,
-			Message: fmt.Sprintf("corosync refuses %s: %s", f.displayName(), f.errs[0].Error()[len(f.displayName())+1:]),
-			Remedy:  "see " + proposal("conf", "check", "--file", f.path)}})
+
+	findings := f.Check(corosyncconf.Target{Release: r})
+	verb := "refuses"
+	i := slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return x.RefusedBy == corosyncconf.ByParser })
+	if i < 0 {
+		verb = "ignores part of"
+		ignored := []corosyncconf.Code{corosyncconf.CodeSwallowed, corosyncconf.CodeLostSection, corosyncconf.CodeRingNumber}
+		i = slices.IndexFunc(findings, func(x corosyncconf.Finding) bool { return slices.Contains(ignored, x.Code) })
+	}
+	if i < 0 {
+		return
+	}
+
+	check := []string{"conf", "check", "--file", f.path}
+	if r != corosyncconf.V31 {
+		check = append(check, "--for", r.String())
+	}
+	first := findings[i]
+	a.printProblems(problem.Problems{{Severity: problem.Warning,
+		Message: fmt.Sprintf("corosync %s %s: %d:%d: %s", verb, f.displayName(), first.Line, first.Col, first.Message),
+		Remedy:  "see " + proposal(check...)}})
+}
+
+// warnOfCorosync1 warns if a file for corosync 1 is read for release r.
+func (a *app) warnOfCorosync1(f *confFile, r corosyncconf.Release) {
+	if f.IsForCorosync1() {
+		a.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "check the result against corosync.conf(5) of corosync 1",
+			"%s seems to be for corosync 1, which is not supported; it is read as for corosync %s", f.displayName(), r)})
 	}
 }
 
@@ -222,7 +247,8 @@ func releaseFor(flag string, files ...*corosyncconf.File) corosyncconf.Release {
 
 // warnOfGuess says which release is assumed for a file that seems to be for corosync 2. r is that release.
 func (a *app) warnOfGuess(flag string, f *confFile, r corosyncconf.Release) {
-	if flag != "" || f.GuessRelease() != corosyncconf.V24 {
+	a.warnOfCorosync1(f, r)
+	if flag != "" || f.IsForCorosync1() || f.GuessRelease() != corosyncconf.V24 {
 		return
 	}
 	assumed := "so that release is assumed"

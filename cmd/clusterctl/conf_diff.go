@@ -81,8 +81,8 @@ func (a *app) confDiff(c *cobra.Command, release, old, new string) error {
 			Equal: equal, Diff: diff, Changes: changesJSON(changes), Effect: corosyncconf.EffectOf(changes).String(),
 		})
 	} else {
-		a.warnOfErrors(before)
-		a.warnOfErrors(after)
+		a.warnOfErrors(before, releaseFor(release, before.File))
+		a.warnOfErrors(after, releaseFor(release, after.File))
 		err = a.printDiff(a.env.Out, diff, changes)
 	}
 	if err == nil && !equal {

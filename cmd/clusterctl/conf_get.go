@@ -63,7 +63,8 @@ Exit code 1: the key is not set.`,
 func badPath(err error) error { return confProblem(problem.CodeBadPath, "", "%v", err) }
 
 func (a *app) confGet(f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Release) error {
-	a.warnOfErrors(f)
+	a.warnOfCorosync1(f, r)
+	a.warnOfErrors(f, r)
 	found, err := settingsAt(f.File, path)
 	switch {
 	case errors.Is(err, corosyncconf.ErrNoNode):

@@ -46,9 +46,8 @@ release of corosync that it assumes.`,
 			if release == "" {
 				r = f.GuessRelease()
 			}
-			if r > corosyncconf.V24 {
-				a.warnOfErrors(f)
-			}
+			a.warnOfCorosync1(f, r)
+			a.warnOfErrors(f, r)
 			if !hasSetting.Match(f.data) {
 				a.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 					Message: f.displayName() + " is empty, so these are only the defaults of corosync",
@@ -75,7 +74,7 @@ func (a *app) printConf(c corosyncconf.Config, r corosyncconf.Release) error {
 	printHeading(w, "Cluster information")
 	a.printFileField("Name", orDash(c.Totem.ClusterName))
 	a.printFileField("Config version", strconv.FormatUint(c.Totem.ConfigVersion, 10))
-	a.printFileField("Transport", fmt.Sprintf("%s, %s", c.Totem.Transport, problem.CountOf(len(c.Links()), "link")))
+	a.printFileField("Transport", fmt.Sprintf("%s, %s", c.Totem.Transport, problem.CountOf(countLinks(c, r), "link")))
 	a.printFileField("Encryption", crypto)
 	a.printFileField("Token", fmt.Sprintf("%d ms", c.TokenTimeout()))
 	a.printFileField("Corosync", r.String())
@@ -105,6 +104,20 @@ func (a *app) printConf(c corosyncconf.Config, r corosyncconf.Release) error {
 		return a.printInterfaces(links)
 	}
 	return nil
+}
+
+// countLinks also counts the multicast rings of corosync 2, which need a bindnetaddr but no addresses in the nodelist.
+func countLinks(c corosyncconf.Config, r corosyncconf.Release) int {
+	links := c.Links()
+	if r != corosyncconf.V24 || c.Totem.Transport != "udp" {
+		return len(links)
+	}
+	for _, i := range c.Interfaces {
+		if i.BindNetAddr != "" && !slices.Contains(links, i.Number) {
+			links = append(links, i.Number)
+		}
+	}
+	return len(links)
 }
 
 // printFileField prints a value of the file.

@@ -87,6 +87,9 @@ func askCorosync(ctx context.Context, m *corosyncconf.Machine) {
 		if models, ok := strings.CutPrefix(line, "Available crypto models: "); ok {
 			m.Crypto = strings.Fields(models)
 		}
+		if ciphers, ok := strings.CutPrefix(line, "Available crypto ciphers: "); ok {
+			m.Ciphers = strings.Fields(ciphers)
+		}
 		if models, ok := strings.CutPrefix(line, "Available compression models: "); ok {
 			m.Compression = strings.Fields(models)
 		}
