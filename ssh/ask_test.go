@@ -113,13 +113,26 @@ func dialAll(t *testing.T, d *ssh.Dialer, targets []ssh.Target) []error {
 	return errs
 }
 
+// dialNewHosts is dialAll, but the user is not asked about host keys before all dials have begun.
+func dialNewHosts(t *testing.T, d *ssh.Dialer, servers []*sshtest.Server, targets []ssh.Target) []error {
+	t.Helper()
+	release := ssh.HoldQuestion(d)
+	errs := make(chan []error, 1)
+	go func() { errs <- dialAll(t, d, targets) }()
+	for _, s := range servers {
+		eventually(t, "each host is dialled", func() bool { return s.Connections() > 0 })
+	}
+	release()
+	return <-errs
+}
+
 func TestThirtyHostsCostTwoQuestions(t *testing.T) {
 	servers, targets := hosts(t, 30, sshtest.Config{Password: "s3cret"})
 	u := &person{password: "s3cret", trusts: "y"}
 	known := filepath.Join(t.TempDir(), "known_hosts")
 	opts := ssh.Options{KnownHosts: []string{known}, Ask: u.ask, Answers: &ssh.Answers{}}
 	d := newDialer(t, opts)
-	if err := errors.Join(dialAll(t, d, targets)...); err != nil {
+	if err := errors.Join(dialNewHosts(t, d, servers, targets)...); err != nil {
 		t.Fatal(err)
 	}
 	if len(u.questions) != 2 {

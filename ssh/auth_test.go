@@ -291,14 +291,16 @@ func TestAnOpenedKeyIsAddedToTheAgent(t *testing.T) {
 func TestTimeToThinkOfAPassphraseIsNotCounted(t *testing.T) {
 	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "secret")
 	server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
-	const limit = 500 * time.Millisecond
-	err := logIn(t, server, "", "", ssh.Options{Identities: []string{key}, ConnectTimeout: limit, Passphrase: func(string) ([]byte, error) {
-		time.Sleep(2 * limit)
-		return []byte("secret"), nil
-	}})
-	if err != nil {
-		t.Error(err)
-	}
+	withSufficientLimit(t, 500*time.Millisecond, func(limit time.Duration) error {
+		err := logIn(t, server, "", "", ssh.Options{Identities: []string{key}, ConnectTimeout: limit, Passphrase: func(string) ([]byte, error) {
+			time.Sleep(2 * limit)
+			return []byte("secret"), nil
+		}})
+		if err != nil && !errors.Is(err, ssh.ErrTimeout) {
+			t.Fatal(err)
+		}
+		return err
+	})
 }
 
 func TestAPassphraseThatIsNotGiven(t *testing.T) {
@@ -335,9 +337,8 @@ func TestAPassphraseThatIsNotGiven(t *testing.T) {
 
 func TestAnAgentThatHangsCostsTheTimeout(t *testing.T) {
 	socket := listenUnix(t, func(c net.Conn) { c.Read(make([]byte, 1<<10)); c.Read(make([]byte, 1)) })
-	err := logIn(t, sshtest.New(t, sshtest.Config{}), socket, "", ssh.Options{ConnectTimeout: 300 * time.Millisecond})
-	dialError(t, err, ssh.StageAuth)
-	if !errors.Is(err, ssh.ErrTimeout) {
-		t.Errorf("error %v, want ErrTimeout", err)
-	}
+	withSufficientLimit(t, 300*time.Millisecond, func(limit time.Duration) error {
+		err := logIn(t, sshtest.New(t, sshtest.Config{}), socket, "", ssh.Options{ConnectTimeout: limit})
+		return checkTimeoutStage(t, err, ssh.StageAuth)
+	})
 }

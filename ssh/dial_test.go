@@ -71,6 +71,7 @@ func newDialer(t *testing.T, opts ssh.Options, servers ...*sshtest.Server) *ssh.
 	if err != nil {
 		t.Fatal(err)
 	}
+	ssh.BePatient(d)
 	ssh.SetRetry(d, time.Millisecond)
 	t.Cleanup(func() { d.Close() })
 	return d
@@ -182,17 +183,16 @@ func TestEveryStageHasTheTimeout(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			d := newDialer(t, ssh.Options{ConnectTimeout: 300 * time.Millisecond, Identities: []string{key}, Jump: tt.jump},
-				works, mute, noAuth, noSession, noExec)
-			ssh.SetResolver(d, black)
-			c, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{tt.address}})
-			if err == nil {
-				_, err = c.Shell(t.Context())
-			}
-			dialError(t, err, tt.stage)
-			if !errors.Is(err, ssh.ErrTimeout) {
-				t.Errorf("error %v, want ErrTimeout", err)
-			}
+			withSufficientLimit(t, 300*time.Millisecond, func(limit time.Duration) error {
+				d := newDialer(t, ssh.Options{ConnectTimeout: limit, Identities: []string{key}, Jump: tt.jump},
+					works, mute, noAuth, noSession, noExec)
+				ssh.SetResolver(d, black)
+				c, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{tt.address}})
+				if err == nil {
+					_, err = c.Shell(t.Context())
+				}
+				return checkTimeoutStage(t, err, tt.stage)
+			})
 		})
 	}
 }
@@ -266,22 +266,37 @@ func TestAllAddressesTogetherHaveOneTimeout(t *testing.T) {
 	target := ssh.Target{Name: "n1", Addresses: []string{mute.Addr(), other.Addr()}}
 
 	t.Run("those that were tried are all reported", func(t *testing.T) {
-		d := newDialer(t, ssh.Options{ConnectTimeout: 300 * time.Millisecond}, mute, other)
-		ssh.SetHeadStart(d, time.Millisecond)
-		_, err := d.Dial(t.Context(), target)
-		e := dialError(t, err, ssh.StageHandshake)
-		if len(e.Others) != 1 || !strings.Contains(err.Error(), mute.Addr()) || !strings.Contains(err.Error(), other.Addr()) {
-			t.Errorf("error %v, want one about both addresses", err)
-		}
+		withSufficientLimit(t, 300*time.Millisecond, func(limit time.Duration) error {
+			d := newDialer(t, ssh.Options{ConnectTimeout: limit}, mute, other)
+			ssh.SetHeadStart(d, time.Millisecond)
+			_, err := d.Dial(t.Context(), target)
+			if tooEarly := checkTimeoutStage(t, err, ssh.StageHandshake); tooEarly != nil {
+				return tooEarly
+			}
+			e := dialError(t, err, ssh.StageHandshake)
+			if len(e.Others) == 0 {
+				return fmt.Errorf("the second address was not tried: %w", err)
+			}
+			if len(e.Others) != 1 || !strings.Contains(err.Error(), mute.Addr()) || !strings.Contains(err.Error(), other.Addr()) {
+				t.Errorf("error %v, want one about both addresses", err)
+			}
+			return nil
+		})
 	})
 	t.Run("when it is over no other is tried", func(t *testing.T) {
-		before := other.Connections()
-		d := newDialer(t, ssh.Options{ConnectTimeout: 100 * time.Millisecond}, mute, other)
-		ssh.SetHeadStart(d, time.Hour)
-		_, err := d.Dial(t.Context(), target)
-		if e := dialError(t, err, ssh.StageHandshake); len(e.Others) > 0 || other.Connections() != before {
-			t.Errorf("another address was tried: %v", err)
-		}
+		untried := sshtest.New(t, sshtest.Config{Hang: sshtest.AfterTCP})
+		withSufficientLimit(t, 100*time.Millisecond, func(limit time.Duration) error {
+			d := newDialer(t, ssh.Options{ConnectTimeout: limit}, mute, untried)
+			ssh.SetHeadStart(d, time.Hour)
+			_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{mute.Addr(), untried.Addr()}})
+			if tooEarly := checkTimeoutStage(t, err, ssh.StageHandshake); tooEarly != nil {
+				return tooEarly
+			}
+			if e := dialError(t, err, ssh.StageHandshake); len(e.Others) > 0 || untried.Connections() > 0 {
+				t.Errorf("another address was tried: %v", err)
+			}
+			return nil
+		})
 	})
 }
 
@@ -388,17 +403,20 @@ func TestWaitingForItsTurnCostsADialNoTime(t *testing.T) {
 	for range 3 {
 		silent = append(silent, sshtest.New(t, sshtest.Config{Hang: sshtest.AtAuth, Authorized: []gossh.PublicKey{public}}))
 	}
-	d := newDialer(t, ssh.Options{Identities: []string{key}, ConnectTimeout: time.Second}, silent...)
-	ssh.SetHandshakes(d, 1)
-	errs := make([]error, len(silent))
-	var wg sync.WaitGroup
-	for i, s := range silent {
-		wg.Go(func() { _, errs[i] = d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{s.Addr()}}) })
-	}
-	wg.Wait()
-	for _, err := range errs {
-		dialError(t, err, ssh.StageAuth) // and not while it waited for the one before
-	}
+	withSufficientLimit(t, time.Second, func(limit time.Duration) error {
+		d := newDialer(t, ssh.Options{Identities: []string{key}, ConnectTimeout: limit}, silent...)
+		ssh.SetHandshakes(d, 1)
+		errs := make([]error, len(silent))
+		var wg sync.WaitGroup
+		for i, s := range silent {
+			wg.Go(func() { _, errs[i] = d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{s.Addr()}}) })
+		}
+		wg.Wait()
+		for i, err := range errs {
+			errs[i] = checkTimeoutStage(t, err, ssh.StageAuth) // and not while it waited for the one before
+		}
+		return errors.Join(errs...)
+	})
 }
 
 func TestJump(t *testing.T) {

@@ -65,6 +65,7 @@ type timing struct {
 	headStart  time.Duration // of a target's address before the next one is tried too
 	retry      time.Duration // before a connection that sshd dropped is tried again, doubled each time
 	loginGrace time.Duration // after which a login that sshd ends was too slow for it, since the user had to think
+	gather     time.Duration // for the keys of other new hosts, before the user is asked about the first
 	closeGrace time.Duration // for a shell to end before its session is closed
 }
 
@@ -81,6 +82,7 @@ func defaultTiming() timing {
 		headStart:  time.Second,
 		retry:      200 * time.Millisecond,
 		loginGrace: 15 * time.Second,
+		gather:     gatherAtMost,
 		closeGrace: 2 * time.Second,
 	}
 	if patience, err := time.ParseDuration(testPatience); err == nil {

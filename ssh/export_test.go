@@ -15,6 +15,22 @@ func SetKeepalive(d *Dialer, every, dead time.Duration) {
 	d.timing.keepalive, d.timing.dead = every, dead
 }
 
+// BePatient lengthens the default intervals that a healthy host can exceed on a slow machine.
+func BePatient(d *Dialer) {
+	d.timing.headStart = time.Hour
+	d.timing.dead = time.Hour
+	d.timing.loginGrace = time.Hour
+	if !d.hasTimeout {
+		d.opts.ConnectTimeout = 2 * time.Minute
+	}
+}
+
+// HoldQuestion delays the question about new host keys until release is called and all dials have their key.
+func HoldQuestion(d *Dialer) (release func()) {
+	d.timing.gather = time.Hour
+	return d.expectHostKey()
+}
+
 func SetHeadStart(d *Dialer, t time.Duration) { d.timing.headStart = t }
 
 func SetRetry(d *Dialer, t time.Duration) { d.timing.retry = t }

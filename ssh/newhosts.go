@@ -54,7 +54,7 @@ func (d *Dialer) scheduleQuestion() {
 	}
 	wait := gatherAtLeast
 	if h.coming > 0 {
-		wait = time.Until(h.first.Add(gatherAtMost))
+		wait = time.Until(h.first.Add(d.timing.gather))
 	}
 	if h.timer != nil {
 		h.timer.Stop()

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"clusterctl/ssh"
 )
@@ -66,13 +65,9 @@ func TestAProgramSeesThatItIsClosed(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.Close()
-		for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-			if data, _ := os.ReadFile(mark); strings.TrimSpace(string(data)) == "ended" {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatal("it goes on")
-			}
-		}
+		eventually(t, "the program ends", func() bool {
+			data, _ := os.ReadFile(mark)
+			return strings.TrimSpace(string(data)) == "ended"
+		})
 	})
 }

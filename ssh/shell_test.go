@@ -370,24 +370,29 @@ func TestARunningScriptCanWatchItsClient(t *testing.T) {
 
 func TestAShellEndsWhenItHearsNothing(t *testing.T) {
 	t.Parallel()
-	d, server := connected(t, sshtest.Config{}, ssh.Options{})
-	ssh.SetHeartbeat(d, 50*time.Millisecond, time.Second)
-	ssh.SetKeepalive(d, time.Hour, time.Hour)
-	ssh.SetCloseGrace(d, 0)
-	s := openShell(t, dial(t, d, server))
-	file := filepath.Join(t.TempDir(), "lock")
-	run(t, s, ssh.Command{Script: lock, Args: []string{file}, InShell: true})
-
-	// As long as there is a heartbeat it lives, and then for a second.
-	started := time.Now()
-	for time.Since(started) < 1500*time.Millisecond {
-		if !locked(t, file) {
-			t.Fatal("the shell has ended although there was a heartbeat")
+	withSufficientLimit(t, time.Second, func(limit time.Duration) error {
+		d, server := connected(t, sshtest.Config{}, ssh.Options{})
+		ssh.SetHeartbeat(d, 50*time.Millisecond, limit)
+		ssh.SetKeepalive(d, time.Hour, time.Hour)
+		ssh.SetCloseGrace(d, 0)
+		s := openShell(t, dial(t, d, server))
+		file := filepath.Join(t.TempDir(), "lock")
+		if _, err := s.Run(t.Context(), ssh.Command{Script: lock, Args: []string{file}, InShell: true}); err != nil {
+			return err
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	server.Freeze()
-	eventually(t, "the shell ends", func() bool { return !locked(t, file) })
+
+		// As long as there is a heartbeat it lives, and then until the limit.
+		started := time.Now()
+		for time.Since(started) < limit*3/2 {
+			if !locked(t, file) {
+				return errors.New("the shell has ended although there was a heartbeat")
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		server.Freeze()
+		eventually(t, "the shell ends", func() bool { return !locked(t, file) })
+		return nil
+	})
 }
 
 func TestNothingIsLeftBehind(t *testing.T) {
@@ -550,14 +555,26 @@ func TestAConnectionCarriesEightShellsAndTheNextOneWaits(t *testing.T) {
 
 func TestADeadConnectionIsNoticed(t *testing.T) {
 	t.Parallel()
-	d, server := connected(t, sshtest.Config{}, ssh.Options{})
-	ssh.SetKeepalive(d, time.Millisecond, 300*time.Millisecond)
-	s := openShell(t, dial(t, d, server))
-	server.Freeze()
-	_, err := s.Run(t.Context(), ssh.Command{Script: "true"})
-	if lost, ok := errors.AsType[*ssh.LostError](err); !ok || !lost.Sent || !strings.Contains(err.Error(), "no sign of life") {
-		t.Errorf("error %v, want a LostError for want of a sign of life", err)
-	}
+	withSufficientLimit(t, 300*time.Millisecond, func(limit time.Duration) error {
+		d, server := connected(t, sshtest.Config{}, ssh.Options{})
+		ssh.SetKeepalive(d, time.Millisecond, limit)
+		s, err := dial(t, d, server).Shell(t.Context())
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+
+		server.Freeze()
+		_, err = s.Run(t.Context(), ssh.Command{Script: "true"})
+		lost, ok := errors.AsType[*ssh.LostError](err)
+		if ok && !lost.Sent {
+			return err
+		}
+		if !ok || !strings.Contains(err.Error(), "no sign of life") {
+			t.Errorf("error %v, want a LostError for want of a sign of life", err)
+		}
+		return nil
+	})
 }
 
 func TestAShellThatEndsIsLost(t *testing.T) {

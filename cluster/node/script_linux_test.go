@@ -19,16 +19,14 @@ import (
 // takes nothing away from names that /etc/hosts has.
 func TestNamesAreResolvedAtTheSameTime(t *testing.T) {
 	commands := map[string]string{
-		"timeout": `shift; echo "$3" >>"$ASKED"; exec /usr/bin/timeout 2 "$@"`, // noted before its time runs, on a busy machine too
-		"getent":  `case $2 in n1) echo 10.0.0.1 STREAM n1; echo 10.0.0.1 DGRAM ;; *) exec sleep 50 ;; esac`,
+		// No lookup ends before all have begun, so one after the other they would never end.
+		"timeout": `shift; echo "$3" >>"$ASKED"; while [ "$(wc -l <"$ASKED")" -lt 13 ]; do sleep 0.1; done; exec "$@"`,
+		"getent":  `case $2 in n1) echo 10.0.0.1 STREAM n1; echo 10.0.0.1 DGRAM ;; *) exit 124 ;; esac`,
 	}
 	names := []string{"d1", "d2", "d3", "d4", "n1", "d5", "d6", "d7", "d8", "n1", "d9", "d10", "d11", "d12"}
 	script := node.SectionsScript + `resolve "$@"; resolve "$@"; asked=$(wc -l <"$ASKED"); put clock 0 "$asked.0"; put end 0 ''`
 	began := time.Now()
 	out := nodetest.RunScript(t, script, commands, names...)
-	if took := time.Since(began); took > 15*time.Second { // one after the other they take 24 s
-		t.Errorf("it took %s", took)
-	}
 	f, err := node.ParseFacts("n1", out, began, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +55,7 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 	const late = "corosync did not answer within 2 s"
 	says := "cat <<'END'\n" + string(status) + "END\n"
 	alone := "printf 'Local node ID 1, transport knet\nLINK ID 0 udp\n\taddr\t= 10.0.0.1\n\tstatus:\n\t\tnodeid:          1:\tlocalhost\n'"
-	script := "tool_limit=2\n" + node.SectionsScript + node.RuntimeScript
+	script := node.SectionsScript + node.RuntimeScript
 	for name, c := range map[string]struct {
 		commands map[string]string
 		want     string
@@ -70,16 +68,17 @@ func TestToolsOfCorosyncThatHangAreEnded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.commands["systemctl"] = active
-			began := time.Now()
-			rt, err := node.ParseRuntime(nodetest.RunScript(t, script+"\nfor pid in $(cat \"$ASKED\"); do while kill -0 $pid; do sleep 0.05; done; done", c.commands))
+			limit := "tool_limit=2\n"
+			if c.want != late {
+				limit = "tool_limit=600\n"
+			}
+			// The tools hang for ever, so RunScript fails unless they are ended.
+			rt, err := node.ParseRuntime(nodetest.RunScript(t, limit+script+"\nfor pid in $(cat \"$ASKED\"); do while kill -0 $pid; do sleep 0.05; done; done", c.commands))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if rt == nil || rt.Err == nil || rt.Err.Error() != c.want {
 				t.Errorf("%+v", rt)
-			}
-			if took := time.Since(began); took > 20*time.Second {
-				t.Errorf("it took %s", took)
 			}
 		})
 	}

@@ -11,6 +11,10 @@ import (
 
 func TestVotesComeOnlyFromAToolThatHasEndedByItself(t *testing.T) {
 	const says = "cat ../../testdata/quorumtool/3.1.7/knet-3-nodes.txt\n"
+	const noLimit = `#!/bin/sh
+[ "$2" = corosync-quorumtool ] || exec /usr/bin/timeout "$@"
+shift
+exec "$@"`
 	for name, c := range map[string]struct {
 		tool    string
 		members int
@@ -24,6 +28,11 @@ func TestVotesComeOnlyFromAToolThatHasEndedByItself(t *testing.T) {
 			dir := t.TempDir()
 			if err := os.WriteFile(filepath.Join(dir, "corosync-quorumtool"), []byte("#!/bin/bash\n"+c.tool), 0o700); err != nil {
 				t.Fatal(err)
+			}
+			if name != "hangs" { // a slow machine must not run into the script's limit
+				if err := os.WriteFile(filepath.Join(dir, "timeout"), []byte(noLimit), 0o700); err != nil {
+					t.Fatal(err)
+				}
 			}
 			host := ssh.Local("n1", false)
 			shell, err := host.Shell(t.Context())

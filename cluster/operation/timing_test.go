@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"clusterctl/cluster"
@@ -37,17 +38,19 @@ func (n *slowNode) Runtime(ctx context.Context) (*cluster.Runtime, error) {
 func TestMembersWithALongTokenAreWaitedForLonger(t *testing.T) {
 	for token, forms := range map[string]bool{"3000": false, "60000": true} {
 		t.Run(token, func(t *testing.T) {
-			w, p, x := createIn(t)
-			for i := range p.Steps {
-				if want := p.Steps[i].Do.Want; want != nil {
-					want.Deadline = time.Nanosecond
+			synctest.Test(t, func(t *testing.T) {
+				w, p, x := createIn(t)
+				for i := range p.Steps {
+					if want := p.Steps[i].Do.Want; want != nil {
+						want.Deadline = time.Nanosecond
+					}
 				}
-			}
-			nodes := w.Nodes()
-			nodes["n2"] = &slowNode{nodes["n2"], token, 5}
-			if err := x.Run(t.Context(), p, nodes); (err == nil) != forms {
-				t.Errorf("token %s: %v", token, err)
-			}
+				nodes := w.Nodes()
+				nodes["n2"] = &slowNode{nodes["n2"], token, 5}
+				if err := x.Run(t.Context(), p, nodes); (err == nil) != forms {
+					t.Errorf("token %s: %v", token, err)
+				}
+			})
 		})
 	}
 }

@@ -98,6 +98,9 @@ func newWire(t *testing.T, lose func(end, before, size int) bool) *wire {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { c.Close() })
+		if err := c.SetReadBuffer(4 << 20); err != nil { // or the wire drops packets while it waits for the processor
+			t.Fatal(err)
+		}
 		w.ends[i] = c
 	}
 	for i, c := range w.ends {

@@ -31,7 +31,7 @@ type stubbedNode struct {
 
 func (n stubbedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 	script := strings.NewReplacer("/etc/default/pacemaker", n.options, "/etc/sysconfig/pacemaker", "/dev/null").Replace(c.Script)
-	return nodetest.RunScript(n.t, "tool_limit=1\n"+script, n.commands, c.Args...), nil
+	return nodetest.RunScript(n.t, "tool_limit=60\n"+script, n.commands, c.Args...), nil
 }
 
 // stubs say what the tools print.
