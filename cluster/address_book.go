@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/internal/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -37,7 +38,7 @@ func (b AddressBook) Survivors(ctx context.Context, name string, t *Task) []stri
 // NoteCreated writes down how the nodes of a new cluster are reached.
 func (b AddressBook) NoteCreated(name string, nodes []node.PlanNode) problem.Problems {
 	names, ends := b.endpoints(nodes)
-	return notRemembered(b.Contacts.Write(name, names, ends))
+	return notRemembered(contacts.Save(b.Contacts, name, names, ends, b.Connector.Sudo))
 }
 
 // NoteMembers writes down how the nodes of a cluster are reached after some came or left. v is the
@@ -70,7 +71,8 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 				"it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}
-	return append(ps, notRemembered(b.Contacts.Write(name, names, ends))...)
+	sudo := b.Connector.Sudo || b.Contacts.UsesSudo(name)
+	return append(ps, notRemembered(contacts.Save(b.Contacts, name, names, ends, sudo))...)
 }
 
 // NoteNewName follows a finished plan that has renamed its cluster.

@@ -26,6 +26,8 @@ import (
 //	Direct   string
 //	Cluster  string      // the name that the seeds of Look are known by
 //	Many     func()      // deprecated; called once hundreds of nodes are connected
+//
+//	SavedAddresses map[string]string // SSH destinations by node name, tried before a member's link addresses
 type Connector connect.Connector
 
 // inner returns the Connector as the internal packages know it.

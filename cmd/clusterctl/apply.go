@@ -89,6 +89,7 @@ func (a *app) applySeeds(ctx context.Context, f *cluster.File) (*cluster.Connect
 	var sshConfigs []string
 	if isKnown {
 		a.cluster, sshConfigs = f.Cluster(), []string{a.contacts().Path(f.Cluster())} // remedies name it with -c
+		a.useSavedSudo(f.Cluster())
 	}
 	conn, err := a.connector(ctx, sshConfigs...)
 	return conn, nil, err

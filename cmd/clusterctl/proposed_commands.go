@@ -95,6 +95,8 @@ func (a *app) connectionFlags(jump string) []string {
 	}
 	if a.ssh.Sudo {
 		all = append(all, "--sudo")
+	} else if a.hasSudoFlag {
+		all = append(all, "--sudo=false")
 	}
 	return all
 }

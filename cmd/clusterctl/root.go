@@ -61,6 +61,7 @@ type app struct {
 	toolTimeout      time.Duration
 	lockTimeout      time.Duration
 	hasTimeout       bool // --connect-timeout is given
+	hasSudoFlag      bool // --sudo or --sudo=false is given
 	ssh              ssh.Options
 	knownHosts       string
 	sshConfig        string
@@ -218,6 +219,7 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 				return err
 			}
 			a.hasTimeout = c.Flags().Changed("connect-timeout")
+			a.hasSudoFlag = c.Flags().Changed("sudo")
 			c.SetContext(node.WithToolTimeout(c.Context(), a.toolTimeout))
 			if err := a.checkOutput(c); err != nil {
 				return err
@@ -253,7 +255,7 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 	f.StringVarP(&a.ssh.Login, "login", "l", "", "SSH `user`")
 	f.StringVar(&a.knownHosts, "known-hosts", "", "known_hosts `file` in place of ~/.ssh/known_hosts")
 	f.BoolVar(&a.ssh.AcceptNew, "accept-new-host-keys", false, "trust the key of a host seen for the first time")
-	f.BoolVar(&a.ssh.Sudo, "sudo", false, "become root with sudo on the nodes")
+	f.BoolVar(&a.ssh.Sudo, "sudo", false, "become root with sudo on the nodes; a saved cluster remembers it")
 	f.StringVar(&a.ssh.Program, "ssh", "", "`command` to connect with in place of the built-in client, as in \"ssh -v\"; also CLUSTERCTL_SSH")
 	addGroups(root, a.commandGroups())
 	root.AddCommand(a.probeCmd(), a.answerCmd())
@@ -428,11 +430,7 @@ func (a *app) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, e
 	name := a.cluster
 	if name == "" {
 		if a.isNode() {
-			c, err := a.connector(ctx)
-			if err != nil {
-				return nil, nil, err
-			}
-			return c, []node.PlanNode{{Name: c.Hostname}}, nil
+			return a.localSeeds(ctx)
 		}
 		known, err := contacts.Clusters()
 		if err != nil {
@@ -451,20 +449,7 @@ func (a *app) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, e
 				Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
 		}
 	}
-	names, err := contacts.Names(name)
-	if err != nil {
-		return nil, nil, unknownCluster(contacts, name)
-	}
-	c, err := a.connector(ctx, contacts.Path(name))
-	if err != nil {
-		return nil, nil, err
-	}
-	c.Cluster = name
-	var seeds []node.PlanNode
-	for _, n := range names {
-		seeds = append(seeds, node.PlanNode{Name: n, Addresses: []string{n}})
-	}
-	return c, seeds, err
+	return a.savedSeeds(ctx, name)
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.

@@ -11,8 +11,10 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/ssh"
 )
 
@@ -48,6 +50,9 @@ type Connector struct {
 	// Cluster, if it is set, is the name that the seeds of Look are known by.
 	Cluster string
 
+	// SavedAddresses has SSH destinations by node name. Look tries them after a member's name and before its link addresses.
+	SavedAddresses map[string]string
+
 	answers node.AnswerCache
 
 	ownJumps    jumpHosts
@@ -59,6 +64,7 @@ func (c *Connector) Fresh() *Connector {
 	return &Connector{
 		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
 		Closely: c.Closely, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
+		SavedAddresses: c.SavedAddresses,
 	}
 }
 
@@ -69,6 +75,15 @@ func (c *Connector) dialerFor(n node.PlanNode) *ssh.Dialer {
 		return c.Dialer
 	}
 	return c.Through
+}
+
+// memberTarget returns the addresses at which a node of the nodelist is dialled.
+func (c *Connector) memberTarget(n corosyncconf.Node) node.PlanNode {
+	target := view.MemberTarget(n)
+	if saved := c.SavedAddresses[n.Name]; saved != "" && n.Name != "" {
+		target.Addresses = slices.Insert(target.Addresses, 1, saved)
+	}
+	return target
 }
 
 // Endpoint returns how the first address of a node is dialled. For a node that was reached through

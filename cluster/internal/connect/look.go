@@ -50,7 +50,7 @@ func (c *Connector) LookWithin(ctx context.Context, seeds []node.PlanNode, limit
 		known := l.alreadyAsked(id)
 		for _, n := range id.Conf.Nodes {
 			if !known(n) {
-				more = append(more, l.loginLike(seeds, l.withPVEAddress(view.MemberTarget(n))))
+				more = append(more, l.loginLike(seeds, l.withPVEAddress(l.memberTarget(n))))
 			}
 		}
 		if len(more) == 0 {

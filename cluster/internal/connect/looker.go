@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -175,5 +176,8 @@ func (l *looker) foundFacts() []*node.Facts { return (&view.View{Nodes: l.found}
 
 // whyNobodyAnswered returns the error of each seed, if none has answered.
 func (l *looker) whyNobodyAnswered() error {
+	if len(l.found) == 0 {
+		return errors.New("no node to connect to")
+	}
 	return node.Each(l.found, func(v view.Node) error { return v.Err })
 }

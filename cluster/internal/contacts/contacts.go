@@ -40,13 +40,21 @@ func (c Folder) Clusters() ([]string, error) {
 
 // Write writes how the nodes of a cluster are reached, one endpoint for each name.
 // It fails if the cluster's name cannot be the name of a file. corosync accepts any
-// name, even an empty one.
+// name, even an empty one. A cluster that was saved with sudo keeps that setting.
 func (c Folder) Write(cluster string, names []string, endpoints []ssh.Endpoint) error {
+	return Save(c, cluster, names, endpoints, c.UsesSudo(cluster))
+}
+
+// Save is Folder.Write with an explicit sudo setting.
+func Save(c Folder, cluster string, names []string, endpoints []ssh.Endpoint, sudo bool) error {
 	if !machine.IsClusterName(cluster) {
 		return fmt.Errorf("remember how the nodes are reached: the cluster's name is %q", cluster)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# How clusterctl reaches the nodes of cluster %s; also for: ssh -F <this file> NODE\n", cluster)
+	if sudo {
+		b.WriteString(sudoLine + "\n")
+	}
 	for i, name := range names {
 		block, err := endpoints[i].HostBlock(name)
 		if err != nil {
@@ -102,14 +110,4 @@ func (c Folder) Rename(old, name string) error {
 		return fmt.Errorf("remember the new name of cluster %s: %w", old, err)
 	}
 	return nil
-}
-
-// Names returns the names of the nodes in a cluster's file, in the order of the
-// file.
-func (c Folder) Names(cluster string) ([]string, error) {
-	text, err := os.ReadFile(c.Path(cluster))
-	if err != nil {
-		return nil, fmt.Errorf("read the known nodes of cluster %s: %w", cluster, err)
-	}
-	return ssh.HostNames(string(text)), nil
 }

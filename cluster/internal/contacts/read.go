@@ -1,0 +1,59 @@
+package contacts
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"clusterctl/ssh"
+)
+
+// sudoLine marks a cluster that is managed with sudo. It is a comment, so ssh and older releases ignore it.
+const sudoLine = "# clusterctl: sudo"
+
+const maxFileSize = 16 << 20
+
+// Names returns the names of the nodes in a cluster's file, each once, in the order of the file.
+func (c Folder) Names(cluster string) ([]string, error) {
+	text, err := c.read(cluster)
+	if err != nil {
+		return nil, fmt.Errorf("read the known nodes of cluster %s: %w", cluster, err)
+	}
+
+	var names []string
+	seen := map[string]bool{}
+	for _, name := range ssh.HostNames(text) {
+		if !seen[name] {
+			seen[name] = true
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// UsesSudo reports whether the cluster was saved with sudo. It is false if the file cannot be read.
+func (c Folder) UsesSudo(cluster string) bool {
+	text, err := c.read(cluster)
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == sudoLine })
+}
+
+// read returns the text of a cluster's file, without a byte order mark.
+func (c Folder) read(cluster string) (string, error) {
+	path := c.Path(cluster)
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return "", err
+	case !info.Mode().IsRegular():
+		return "", fmt.Errorf("%s is not a regular file", path)
+	case info.Size() > maxFileSize:
+		return "", fmt.Errorf("%s is larger than %d MiB", path, maxFileSize>>20)
+	}
+
+	text, err := os.ReadFile(path)
+	return strings.TrimPrefix(string(text), "\ufeff"), err
+}
