@@ -37,7 +37,9 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s CheckSpec, 
 // beginCheck connects to the nodes that are to be checked. The caller closes them.
 func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckSpec) (*Check, map[string]node.Node, error) {
 	if len(s.Nodes) > 0 {
-		return CheckNodes(ctx, c.Connector, s)
+		check, nodes, err := CheckNodes(ctx, c.Connector, s)
+		c.noteNewNames(nodes)
+		return check, nodes, err
 	}
 	v, nodes, err := c.Connector.Look(ctx, seeds)
 	if err != nil {
@@ -50,6 +52,7 @@ func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckS
 // CheckNodes begins a check of nodes that are to form a cluster. It fails if none of them
 // answers. The caller closes the nodes.
 func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[string]node.Node, error) {
+	conn.inner().NameLocalMachine(s.Nodes)
 	hosts := CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
 	facts := make([]*node.Facts, len(s.Nodes))
 	found := make([]problem.Problems, len(s.Nodes))
@@ -86,6 +89,9 @@ func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[
 	}
 	if facts = slices.DeleteFunc(facts, func(f *node.Facts) bool { return f == nil }); len(facts) == 0 {
 		return nil, nodes, err
+	}
+	if slices.ContainsFunc(answered.Nodes, machine.IsUnnamed) {
+		all = append(all, machine.OwnNames(answered.Nodes, facts, nodes, nil)...)
 	}
 	return netcheck.OfNodes(answered, facts, all), nodes, nil
 }

@@ -116,6 +116,7 @@ func (c *Client) create(ctx context.Context, t *Task, s CreateSpec) error {
 	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
 		return ps
 	}
+	c.noteNewNames(m.Nodes)
 	if s.IfMissing {
 		if isPresent, ps := s.Present(m.Facts); isPresent || len(ps) > 0 {
 			return asError(ps)

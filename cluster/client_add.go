@@ -27,6 +27,7 @@ func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool, invitation string) (*Task, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	c.Connector.inner().NameLocalMachine(s.Nodes)
 	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
 	var early func() (connect.Machines, error)
 	if !ifMissing && c.LockTimeout <= 0 { // otherwise only the cluster can say which machines to connect to, and when
@@ -44,10 +45,14 @@ func (c *Client) add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMi
 		}
 		wanted, newMachines := s, early
 		if ifMissing {
+			if err := c.nameMembers(ctx, t, s.Nodes); err != nil {
+				return err
+			}
 			missing, ps := s.Present(t.View)
 			if wanted.Nodes = missing; len(ps) > 0 || len(missing) == 0 {
 				return asError(ps)
 			}
+			defer copyNames(s.Nodes, missing)
 		}
 		if newMachines == nil {
 			newMachines = c.lookInBackground(ctx, wanted)
@@ -85,6 +90,9 @@ func (c *Client) addMachines(
 	var err error
 	t.place.Briefly(func() { m, err = newMachines() })
 	defer func() { CloseAll(m.Nodes) }()
+	if err != nil {
+		err = m.FallBackToMembers(ctx, err, s.Nodes, s.Names(), t.View.inner(), nodes)
+	}
 	if err = cmp.Or(err, keyErr); err != nil {
 		end(err)
 		return err
@@ -94,6 +102,7 @@ func (c *Client) addMachines(
 	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, t.View); len(ps) > 0 {
 		return ps
 	}
+	c.noteNewNames(m.Nodes)
 	for name, n := range m.Nodes {
 		if listed := nodes[name]; listed != nil { // a node that returns was found in the nodelist, too
 			_ = listed.Close()

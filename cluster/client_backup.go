@@ -49,6 +49,9 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	if err != nil {
 		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", "", "read the backup: %v", err)}
 	}
+	if err := c.nameMachines(ctx, s.Nodes); err != nil {
+		return t, err
+	}
 	r, err := planner.NewRestoring(a, s.Nodes)
 	if err != nil {
 		return t, err

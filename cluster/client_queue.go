@@ -100,6 +100,7 @@ func (c *Client) lookAtEach(ctx context.Context, targets []node.PlanNode) (*view
 
 // whenFreeByName is whenMachinesAreFree for the nodes of a request. OwnNames renames them, so each attempt gets the typed names back.
 func (c *Client) whenFreeByName(ctx context.Context, specs []NodeSpec, try func(*Task) error) (*Task, error) {
+	c.Connector.inner().NameLocalMachine(specs)
 	typed := slices.Clone(specs)
 	return c.whenMachinesAreFree(ctx, machine.Targets(typed), func(t *Task) error {
 		copy(specs, typed)

@@ -38,6 +38,7 @@ func (c *Client) prepareAlone(ctx context.Context, t *Task, s PrepareSpec) error
 	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
 		return ps
 	}
+	c.noteNewNames(m.Nodes)
 	bare := prepare.ForCorosync(m.Facts, m.Nodes)
 	if err := c.lookAtEquipment(ctx, bare); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // that is given twice.
 func ParseNodes(args []string) ([]NodeSpec, problem.Problems) { return machine.ParseNodes(args) }
 
-// ParseLinks reads the values of --link: N=CIDR or CIDR. A network without a
+// ParseLinks reads the values of --link: [N=]CIDR or [N=]INTERFACE. A link without a
 // number gets the next one.
 func ParseLinks(args []string) ([]LinkSpec, problem.Problems) { return machine.ParseLinks(args) }
 

@@ -29,7 +29,7 @@ type ViewNode = view.Node
 // NAME[,key=value]... with the keys that ParseNode knows.
 type NodeSpec = machine.NodeSpec
 
-// LinkSpec is one --link: the network in which each node's address is picked.
+// LinkSpec is one --link: the network or the interface from which each node's address is picked.
 type LinkSpec = machine.LinkSpec
 
 // Contacts is the folder in which clusterctl keeps an ssh_config for each cluster that it knows.

@@ -191,3 +191,6 @@ func (s *sshProgram) closeAll() {
 		hangUp(p)
 	}
 }
+
+// UsesProgram reports whether connections run over Options.Program, which may route them in ways that Effective does not show.
+func (d *Dialer) UsesProgram() bool { return d.opts.Program != "" }

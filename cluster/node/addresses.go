@@ -51,6 +51,23 @@ func HasAddress(f *Facts, a netip.Addr) bool {
 	return slices.ContainsFunc(f.Addrs, func(p netip.Prefix) bool { return p.Addr() == a })
 }
 
+// parseDevices returns the addresses of each interface in `ip -o addr show up` that other machines can reach.
+func parseDevices(addrs string) map[string][]netip.Addr {
+	var found map[string][]netip.Addr
+	for line := range strings.Lines(addrs) {
+		prefixes := ParseAddrs(line)
+		if len(prefixes) == 0 || prefixes[0].Addr().IsLoopback() {
+			continue
+		}
+		if found == nil {
+			found = map[string][]netip.Addr{}
+		}
+		device := strings.Fields(line)[1]
+		found[device] = append(found[device], prefixes[0].Addr())
+	}
+	return found
+}
+
 // parseMTUs returns the MTU for each address in `ip -o addr show up`. mtus has lines of the form
 // DEVICE=MTU. The MTU of lo says nothing about the path to an address on it.
 func parseMTUs(addrs, mtus string) map[netip.Addr]int {

@@ -35,6 +35,7 @@ type Facts struct {
 	Addrs    []netip.Prefix          // addresses of all interfaces that are up, including loopback
 	MTUs     map[netip.Addr]int      // the MTU of the interface that has an address
 	NICs     map[netip.Addr][]string // the NICs below the interface that has an address
+	Devices  map[string][]netip.Addr // the addresses of each interface that is up, without loopback and link-local ones
 	Resolved map[string][]netip.Addr // the addresses that this node finds for names
 	FreeKB   map[string]int64        // free space in KiB, by path
 	PVE      *PVE                    // nil: not a node of Proxmox VE
@@ -229,6 +230,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	}
 	f.Units = parseUnits(text("units"))
 	f.Addrs = ParseAddrs(text("addrs"))
+	f.Devices = parseDevices(text("addrs"))
 	f.MTUs = parseMTUs(text("addrs"), text("mtus"))
 	f.NICs = parseNICs(text("addrs"), text("lower"))
 	f.Resolved = map[string][]netip.Addr{}

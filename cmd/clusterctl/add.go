@@ -50,6 +50,8 @@ If a node was reinstalled and is still on the cluster's list, it gets its old
 node id and votes back.`,
 		Example: `  # add two nodes
   clusterctl add n4 n5
+  # by address; the node takes the machine's own name
+  clusterctl add root@10.0.0.4
   # a new machine, on which corosync is not installed yet
   clusterctl add n4 --prepare
   # name a node of the cluster, and how to reach the new one
@@ -72,7 +74,7 @@ node id and votes back.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&o.links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
+	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if the nodes are in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
@@ -105,7 +107,7 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&o.links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
+	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	for n := range o.link {
 		name := "link" + strconv.Itoa(n)
 		f.StringVar(&o.link[n], name, "", "`address` of this machine on link "+strconv.Itoa(n))

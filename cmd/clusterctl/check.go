@@ -58,7 +58,7 @@ Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
+	f.StringArrayVar(&links, "link", nil, linkFlagUsage)
 	f.StringVar(&spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
 	f.BoolVar(&spec.Quick, "quick", false, "measure for a second or two, not with 10,000 packets for each path")
 	f.DurationVar(&spec.Duration, "duration", 0, "spread the packets over this `time`, as in 10m; shows whether multicast lasts")

@@ -43,14 +43,16 @@ all nodes, and --prepare installs it too. Configure fencing and resources
 afterwards, with pcs or crmsh.
 
 ` + nodeHelp + `
-If neither names an address, link 0 is the address that the node's name resolves
-to.
+If neither names an address, link 0 is the IP address given as NODE, or the one
+that its name resolves to.
 
 For a cluster of one node, the options of pvecm create work as well:
 --linkN ADDR[,priority=P], --ringN_addr ADDR, --bindnetN_addr ADDR, --nodeid N
 and --votes N.`,
 		Example: `  # three nodes on one network
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24
+  # without DNS: log in by address, and use each node's address on eth2
+  clusterctl create prod 10.0.0.1 10.0.0.2 10.0.0.3 --link eth2
   # three new machines, on which corosync is not installed yet
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24 --prepare
   # the same with Pacemaker, like pcs cluster setup --start --enable
@@ -79,7 +81,7 @@ and --votes N.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&o.links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
+	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	f.StringVar(&o.spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
 	f.StringVar(&o.spec.LinkMode, "link-mode", "passive", "passive, active or rr")
 	f.StringVar(&o.spec.RRPMode, "rrp-mode", "", "corosync 2 only: passive, active or none (default: passive for two links)")

@@ -22,8 +22,8 @@ func (a *app) delnodeCmd() *cobra.Command {
 		Aliases:    []string{"remove", "rm"},
 		SuggestFor: []string{"delete", "del"},
 		Short:      "Remove nodes from the cluster",
-		Long: `Remove nodes, named by name or node id, from a running cluster. They lose their
-votes, corosync is stopped on them, and it no longer starts at boot. Their
+		Long: `Remove nodes from a running cluster, by name, node id or link address. They lose
+their votes, corosync is stopped on them, and it no longer starts at boot. Their
 corosync.conf and key are kept as .bak. It is refused if the remaining nodes
 would lose quorum, or if two would remain beside an sbd without a disk, whose
 watchdog resets the survivor of the next failure.

@@ -63,6 +63,8 @@ joined or the time is over.`,
 				return a.listInvitations(c.Context(), node, revoke)
 			case lasts < time.Minute:
 				return usageText("--for %s: use a minute or more", lasts)
+			case len(specs) > 0 && specs[0].Address != "":
+				return usageText("%s: invite takes the machine's host name, or no argument for any machine", node)
 			case len(specs) > 0 && specs[0].SSH != "":
 				return usageText("%s: leave out ssh=, since the new machine connects by itself", node)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/nic"
 )
 
 // linkOptions are the flags of link add and link set.
@@ -62,7 +63,8 @@ func (o *linkOptions) addRestartFlags(a *app, c *cobra.Command) {
 func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.LinkChange, error) {
 	l := cluster.LinkChange{Addrs: map[string]string{}, Restart: o.restart, KeepResources: o.keepResources, NoOutage: o.noOutage}
 	var err error
-	if _, err := netip.ParsePrefix(list[0]); err == nil {
+	isOnlyInterface := c.Name() == "add" && len(list) == 1 && nic.IsName(list[0])
+	if _, err := netip.ParsePrefix(list[0]); err == nil || isOnlyInterface {
 		remedy := proposal("link", "list") + " shows the numbers"
 		if c.Name() == "add" {
 			remedy = "for a second link: " + proposal("link", "add", "1", list[0])
@@ -78,7 +80,9 @@ func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (cluster.Lin
 		}
 		o.network = list[1]
 	}
-	if o.network != "" {
+	if nic.IsName(o.network) {
+		l.Interface = o.network
+	} else if o.network != "" {
 		if l.Network, err = parseNetwork(o.network); err != nil {
 			return l, err
 		}
@@ -135,14 +139,16 @@ func (a *app) linkAddCmd() *cobra.Command {
 		Long: `Add link N, 0 to 7, to the running cluster by one reload. If not all members
 connect on it, the change is undone.
 
-CIDR is a network in which each node has exactly one address. --address names
-addresses by hand.
+CIDR is a network in which each node has exactly one address. An interface name
+works in its place. --address names addresses by hand.
 
 With corosync 2 there can only be a second link, ring 1, and it takes --restart.
 The connections are tested first, and you are asked. Then corosync is stopped on
 all nodes and started again.`,
 		Example: `  # a second link, on a network in which each node has an address
   clusterctl link add 1 10.0.1.0/24
+  # with each node's address on eth2
+  clusterctl link add 1 eth2
   # with addresses given by hand
   clusterctl link add 1 --address n1=10.0.1.1 --address n2=10.0.1.2`,
 		Args: args(cobra.RangeArgs(1, 2)),
@@ -151,7 +157,7 @@ all nodes and started again.`,
 			if err != nil {
 				return err
 			}
-			if !l.Network.IsValid() && len(l.Addrs) == 0 {
+			if o.network == "" && len(l.Addrs) == 0 {
 				return usageText("link add %s: name a network, as in 10.0.1.0/24, or each node's address with --address NODE=ADDR", list[0])
 			}
 			return a.linkChange(c.Context(), (*cluster.Client).AddLink, l)
@@ -190,7 +196,7 @@ func (a *app) linkSetCmd() *cobra.Command {
 		Use:   "set N [CIDR]",
 		Short: "Change addresses, port or priority of a link",
 		Long: `Change link N of the running cluster, for example to move it to another network,
-CIDR.
+CIDR. An interface name works in its place.
 
 The cluster keeps running: another link carries its traffic meanwhile, or a
 temporary one on the new network. The old addresses are removed only when all
@@ -213,7 +219,7 @@ With corosync 2, udpu and udp it takes --restart; see link add.`,
 			if err != nil {
 				return err
 			}
-			if !l.Network.IsValid() && len(l.Addrs) == 0 && l.Priority == nil && l.Port == nil {
+			if o.network == "" && len(l.Addrs) == 0 && l.Priority == nil && l.Port == nil {
 				return usageText("link set %s: name what to change: a network, as in 10.0.7.0/24, --address, --priority or --port", list[0])
 			}
 			return a.linkChange(c.Context(), (*cluster.Client).SetLink, l)

@@ -12,16 +12,20 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
 
 // nodeHelp explains the NODE arguments of create and add.
-const nodeHelp = `A NODE is the name that uname -n prints there, with options after commas:
-  n1                          only the name
+const nodeHelp = `A NODE is a machine's name or address, with options after commas:
+  n1                          the name that uname -n prints there
+  10.0.0.1, user@host[:port]  where to log in; the node takes the machine's name
   n1,ssh=[user@]host[:port]   how to reach it by SSH (default: by its name)
   n1,link0=10.0.0.1           its address on link 0; there can be link0 to link7
   n1,id=1,votes=1             its node id and its votes
---link CIDR finds the address that each node has in that network.`
+--link picks each node's address in a network (CIDR) or on an interface.`
+
+const linkFlagUsage = "network of a link, `[N=]CIDR`, or an interface name; repeat it for more links"
 
 // parseNodes reads NODE arguments as cluster.ParseNodes does. It also recognizes names that are
 // separated by commas, and says how to write them.
@@ -93,8 +97,8 @@ func (a *app) checkClusterFlags(list []string) error {
 func (a *app) checkNameGiven(ctx context.Context, name string, list []string) error {
 	var nodes []string
 	for _, arg := range list {
-		node, _, _ := strings.Cut(arg, ",")
-		nodes = append(nodes, node)
+		first, _, _ := strings.Cut(arg, ",")
+		nodes = append(nodes, node.HostOf(first))
 	}
 	if len(nodes) == 0 || a.yes {
 		return nil

@@ -51,7 +51,7 @@ installed stays if a later step fails. Ports that were opened are closed again.
 			return a.prepareMachines(c.Context(), s)
 		},
 	}
-	c.Flags().StringArrayVar(&links, "link", nil, "network of a link, `[N=]CIDR`; repeat it for more links")
+	c.Flags().StringArrayVar(&links, "link", nil, linkFlagUsage)
 	return c
 }
 

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // Machines are connected machines that are about to become nodes, with their facts
@@ -29,6 +31,41 @@ func (c *Connector) LookAtMachines(
 	}
 	facts, err := AllFacts(ctx, nodes, machine.NodeNames(specs), hosts)
 	return Machines{nodes, facts}, err
+}
+
+// FallBackToMembers completes m after LookAtMachines has failed with cause. A reinstalled node whose name does not resolve
+// has been looked for at its link addresses already, and checked there. Its connection moves from members to m.
+func (m *Machines) FallBackToMembers(
+	ctx context.Context, cause error, specs []machine.NodeSpec, hosts []string, v *view.View, members map[string]node.Node,
+) (err error) {
+	ps := slices.Clone(problem.ProblemsOf(cause))
+	hasListed := false
+	for _, s := range specs {
+		listed := v.ListedNode(s.Name)
+		if m.Nodes[s.Name] != nil || s.SSH != "" || listed == nil {
+			continue
+		}
+
+		hasListed = true
+		isAboutNode := func(p problem.Problem) bool { return p.Node == s.Name }
+		switch {
+		case members[listed.Name] != nil:
+			ps = slices.DeleteFunc(ps, isAboutNode)
+			m.Nodes[s.Name] = node.RenameNode(members[listed.Name], s.Name)
+			delete(members, listed.Name)
+		case listed.Err != nil && len(s.Links) == 0: // this error covers the name and the link addresses
+			ps = append(slices.DeleteFunc(ps, isAboutNode), view.NodeProblem(s.Name, listed.Err))
+		}
+	}
+
+	switch {
+	case !hasListed || ctx.Err() != nil:
+		return cause
+	case len(ps) > 0:
+		return ps
+	}
+	m.Facts, err = AllFacts(ctx, m.Nodes, machine.NodeNames(specs), hosts)
+	return err
 }
 
 // WithReachedAddress returns the target with the address first at which the node was

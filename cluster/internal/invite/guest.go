@@ -182,6 +182,9 @@ func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (machine.N
 		arg, _, _ = strings.Cut(strings.TrimSpace(string(r.Stdout)), ",")
 	}
 	spec, ps := machine.ParseNode(arg)
+	if spec.Address != "" { // it would match a machine of any name
+		ps.Add(problem.CodeBadName, "", "use the name that `uname -n` prints on the machine", "%q is not a node name", spec.Name)
+	}
 	spec.SSH = guestAddress
 	spec.AddressOption = problem.ToolCommand("invite", spec.Name+",linkN=ADDR")
 	return spec, ps.Err()

@@ -35,10 +35,12 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 		if _, given := n.Links[l.Number]; given {
 			continue
 		}
-		switch found := InNetwork(f, l.Network); len(found) {
-		case 1:
+		switch found := OnLink(f, l); {
+		case len(found) == 1:
 			addrs[l.Number] = found[0].String()
-		case 0:
+		case l.Interface != "":
+			n.refuseInterface(ps, f, l)
+		case len(found) == 0:
 			ps.Add(problem.CodeAddress, n.Name,
 				fmt.Sprintf("name the right network, or give %s; it has %s", n.addressOption(l.Number, true), UsableAddresses(f)),
 				"it has no address in %s for link %d", l.Network, l.Number)
@@ -64,11 +66,32 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 		}
 	}
 	if len(networks) == 0 && len(n.Links) == 0 {
-		if a, ok := n.resolveOwn(ps, n.Name, 0, f, all); ok {
+		if a, ok := n.defaultAddress(ps, f, all); ok {
 			addrs[0] = a.String()
 		}
 	}
 	return addrs
+}
+
+// defaultAddress returns the node's address on link 0 if the request names no links.
+func (n NodeSpec) defaultAddress(ps *problem.Problems, f *node.Facts, all []*node.Facts) (netip.Addr, bool) {
+	a, isIP := TypedIP(n)
+	if !isIP {
+		return n.resolveOwn(ps, TypedHost(n), 0, f, all)
+	}
+
+	remedy := fmt.Sprintf("give %s; it has %s", n.addressOption(0, false), UsableAddresses(f))
+	switch {
+	case a.IsLoopback():
+		ps.Add(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
+	case a.IsLinkLocalUnicast():
+		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
+	case !node.HasAddress(f, a):
+		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: it is not on any of the node's interfaces", a)
+	default:
+		return a, true
+	}
+	return netip.Addr{}, false
 }
 
 // ResolveAddress returns the one address of the node to which host resolves. by

@@ -26,7 +26,7 @@ func MemberNetworks(v *view.View) map[int]LinkNetwork {
 	for _, link := range conf.Links() {
 		var w LinkNetwork
 		for _, n := range conf.Nodes {
-			w.rings = append(w.rings, ringAddresses(n, link, members)...)
+			w.rings = append(w.rings, view.RingAddresses(n, link, members)...)
 		}
 		for _, f := range members {
 			for _, p := range f.Addrs {
@@ -48,30 +48,6 @@ func MemberNetworks(v *view.View) map[int]LinkNetwork {
 		networks[link] = w
 	}
 	return networks
-}
-
-// ringAddresses returns the IP addresses that a node's address on a link stands for. For a name,
-// that is the one that corosync uses, or else those that the machines resolve it to.
-func ringAddresses(n corosyncconf.Node, link int, machines []*node.Facts) []netip.Addr {
-	ring := n.Addrs[link]
-	if ring == "" {
-		return nil
-	}
-	if a, err := netip.ParseAddr(ring); err == nil {
-		return []netip.Addr{a.Unmap().WithZone("")}
-	}
-	var found []netip.Addr
-	for _, f := range machines {
-		if used, _ := f.OldAddress(n.ID, link, ring); used.IsValid() && !used.IsLoopback() {
-			return []netip.Addr{used}
-		}
-		for _, a := range f.Resolved[ring] {
-			if a = a.Unmap(); !a.IsLoopback() && !slices.Contains(found, a) {
-				found = append(found, a)
-			}
-		}
-	}
-	return found
 }
 
 func (w LinkNetwork) hasInSubnet(a netip.Addr) bool {
@@ -183,7 +159,10 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 		}
 	}
 	for _, other := range all {
-		named = append(named, other.Resolved[n.Name]...)
+		named = append(named, other.Resolved[TypedHost(n)]...)
+	}
+	if a, isIP := TypedIP(n); isIP {
+		named = append(named, a)
 	}
 	addrs := map[int]string{}
 	for _, link := range links {
@@ -218,7 +197,7 @@ func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []
 			if i < 0 {
 				return 0
 			}
-			for _, a := range ringAddresses(n, link, facts) {
+			for _, a := range view.RingAddresses(n, link, facts) {
 				if mtu := facts[i].MTUs[a]; mtu > 0 {
 					return mtu
 				}

@@ -14,7 +14,7 @@ import (
 func WarnOfSharedNICs(ps *problem.Problems, n corosyncconf.Node, f *node.Facts) {
 	byLink := map[int][]string{}
 	for link := range n.Addrs {
-		for _, a := range ringAddresses(n, link, []*node.Facts{f}) {
+		for _, a := range view.RingAddresses(n, link, []*node.Facts{f}) {
 			if nics := f.NICs[a]; nics != nil {
 				byLink[link] = nics
 			}

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/nic"
 )
 
 // NodeSpec is a node as an admin names it for create and add:
@@ -23,15 +24,20 @@ type NodeSpec struct {
 	ID    uint32         // 0: the plan chooses one
 	Votes *int           // nil: 1
 
+	// Address is the IP address or [user@]host[:port] that was given in place of a name, or "".
+	// Name is equal to it until the machine has been asked for its own name.
+	Address string
+
 	// AddressOption is how messages say that the command takes the node's
 	// address on linkN. If it is empty, they say linkN=ADDR or --link CIDR.
 	AddressOption string
 }
 
-// LinkSpec is one --link: the network in which each node's address is picked.
+// LinkSpec is one --link: the network or the interface from which each node's address is picked.
 type LinkSpec struct {
-	Number  int
-	Network netip.Prefix
+	Number    int
+	Network   netip.Prefix
+	Interface string // if set, Network is not used
 }
 
 var (
@@ -53,7 +59,9 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 	var ps problem.Problems
 	parts := strings.Split(arg, ",")
 	n := NodeSpec{Name: parts[0], Links: map[int]string{}}
-	if !IsNodeName(n.Name) {
+	if IsAddress(n.Name) {
+		n.Address = n.Name
+	} else if !IsNodeName(n.Name) {
 		ps.Add(problem.CodeBadName, "", "use the name that `uname -n` prints on the machine",
 			"%q is not a node name", n.Name)
 	}
@@ -93,6 +101,9 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 				"unknown key %q", key)
 		}
 	}
+	if n.Address != "" {
+		n.useAddress(&ps)
+	}
 	return n, ps
 }
 
@@ -127,7 +138,7 @@ func ParseNodes(args []string) ([]NodeSpec, problem.Problems) {
 	return nodes, ps
 }
 
-// ParseLinks reads the values of --link: N=CIDR or CIDR. A network without a
+// ParseLinks reads the values of --link: [N=]CIDR or [N=]INTERFACE. A link without a
 // number gets the next one.
 func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 	var ps problem.Problems
@@ -147,9 +158,14 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 			ps.Add(problem.CodeBadLink, "", "use 0 to 7", "--link %s: %s", arg, err)
 			continue
 		}
-		p, err := netip.ParsePrefix(network)
-		if err != nil {
-			ps.Add(problem.CodeBadLink, "", NetworkRemedy(network, "write a network as in 10.0.0.0/24, or 1=10.0.1.0/24"),
+		link := LinkSpec{Number: num}
+		switch p, err := netip.ParsePrefix(network); {
+		case err == nil:
+			link.Network = p.Masked()
+		case nic.IsName(network):
+			link.Interface = network
+		default:
+			ps.Add(problem.CodeBadLink, "", NetworkRemedy(network, "write a network as in 10.0.0.0/24, or 1=10.0.1.0/24, or an interface as in eth1"),
 				"--link %s: %q is not a network in CIDR form", arg, network)
 			continue
 		}
@@ -158,7 +174,7 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 			continue
 		}
 		seen[num] = true
-		links = append(links, LinkSpec{num, p.Masked()})
+		links = append(links, link)
 		next = num + 1
 	}
 	slices.SortFunc(links, func(a, b LinkSpec) int { return a.Number - b.Number })

@@ -112,7 +112,7 @@ func (s Spec) Check() problem.Problems {
 }
 
 // OfNodes begins a check of nodes whose facts are known. The facts are in the order of
-// s.Nodes. unreached has the problems of the nodes that did not answer.
+// s.Nodes. unreached has the problems of the nodes that did not answer, or could not be named.
 func OfNodes(s Spec, facts []*node.Facts, unreached problem.Problems) *Check {
 	c := newCheck(s, facts)
 	c.found = unreached
@@ -123,6 +123,9 @@ func OfNodes(s Spec, facts []*node.Facts, unreached problem.Problems) *Check {
 	c.transport = create.Transport
 	c.named = len(create.Names()) > 0
 	for _, p := range ps {
+		if p.Code == problem.CodeHostname && unreached.Mentions(p.Node) { // it was given by address, and its name is refused already
+			continue
+		}
 		isSetAside := p.Code == problem.CodeOtherCluster || p.Code == problem.CodeKeyExists // create does that with old files
 		isMeasured := p.Code == problem.CodeMTU                                             // the check reports it later
 		if p.Severity == problem.Error || !isSetAside && !isMeasured {

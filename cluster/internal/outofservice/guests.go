@@ -177,7 +177,7 @@ func (b builder) returnDisplaced() []node.Step {
 	away, stayed := pve.Displaced(b.v, n), n.Facts.PVE.Displaced
 	for _, name := range slices.Sorted(maps.Keys(away)) {
 		stayed = view.Without(stayed, away[name])
-		if b.v.FindNode(name) < 0 || b.v.Node(name).Facts == nil {
+		if b.v.FindByName(name) < 0 || b.v.Node(name).Facts == nil {
 			delete(away, name)
 		}
 	}

@@ -22,8 +22,8 @@ import (
 func (s CreateSpec) Names() []string {
 	names := map[string]bool{}
 	for _, n := range s.Nodes {
-		if len(n.Links) == 0 && len(s.Links) == 0 {
-			names[n.Name] = true
+		if _, isIP := machine.TypedIP(n); !isIP && len(n.Links)+len(s.Links) == 0 {
+			names[machine.TypedHost(n)] = true
 		}
 		for _, addr := range n.Links {
 			if _, err := netip.ParseAddr(addr); err != nil {

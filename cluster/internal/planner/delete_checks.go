@@ -17,13 +17,14 @@ import (
 func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node {
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
+		if len(pve.FormerNodes(v, []string{name})) > 0 {
+			remedy := "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
+			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
+			continue
+		}
 		i := v.FindNode(name)
 		if i < 0 {
-			remedy := "the cluster has " + problem.AndList(v.Names())
-			if len(pve.FormerNodes(v, []string{name})) > 0 {
-				remedy = "it has left; what the cluster still has of it goes with: " + problem.ToolCommand("delnode", "--purge", name)
-			}
-			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
+			v.RefuseUnknownNode(ps, name)
 			continue
 		}
 		n := &v.Nodes[i]

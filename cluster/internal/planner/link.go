@@ -20,12 +20,21 @@ import (
 type LinkChange struct {
 	Number   int
 	Network  netip.Prefix      // each node's address is picked in this network; invalid: none was given
-	Addrs    map[string]string // addresses by node name or id
+	Addrs    map[string]string // addresses by node name, id or link address
 	Priority *int              // knet_link_priority; nil: unchanged
 	Port     *int              // mcastport; nil: unchanged
 	Restart  bool              // allow a change that stops corosync on all nodes
 
 	KeepResources, NoOutage bool // as in ConfSpec
+
+	Interface string // each node's address is picked on this interface, in place of Network
+}
+
+// picksAddresses reports whether the request names a network or an interface for all nodes.
+func (s LinkChange) picksAddresses() bool { return s.Network.IsValid() || s.Interface != "" }
+
+func (s LinkChange) linkSpec() machine.LinkSpec {
+	return machine.LinkSpec{Number: s.Number, Network: s.Network, Interface: s.Interface}
 }
 
 // AddLink plans to add a link to a running cluster. One write gives every node its
@@ -121,7 +130,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		l := newLinkPlan(v, &ps, s, rollouts)
 		l.checkExists(&ps)
 		addrs := l.presentAddresses()
-		if s.Network.IsValid() || len(s.Addrs) > 0 {
+		if s.picksAddresses() || len(s.Addrs) > 0 {
 			addrs = l.pickAddresses(&ps, s)
 		}
 		moved := !maps.Equal(addrs, l.presentAddresses())
@@ -213,7 +222,7 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	l.checkSettings(ps)
 	var found problem.Problems
 	CheckReadyIgnoringAddresses(v, &found, false)
-	if givesAddresses := s.Network.IsValid() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
+	if givesAddresses := s.picksAddresses() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
 		l.rebuild, l.hot = true, false
 		s.checkKeepableApart(ps, v, l.r.nodes)
 		found = slices.DeleteFunc(found, func(p problem.Problem) bool {

@@ -23,6 +23,9 @@ func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID
 			l.v.RefuseUnknownNode(ps, name)
 			continue
 		}
+		if _, isRepeated := given[l.v.Nodes[i].Name]; isRepeated {
+			ps.Add(problem.CodeDuplicate, l.v.Nodes[i].Name, "give one --address for each node", "given twice")
+		}
 		given[l.v.Nodes[i].Name] = addr
 		if _, err := netip.ParseAddr(addr); err != nil {
 			ps.Add(problem.CodeAddress, l.v.Nodes[i].Name, "give the address that it stands for", "link %d: %s is no IP address", l.Number, addr)
@@ -36,7 +39,7 @@ func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID
 		addr, ok := given[v.Name]
 		switch {
 		case ok && addr == "": // the address was refused above
-		case v.Facts == nil && !ok && !s.Network.IsValid() && l.presentAddresses()[n.ID] != "":
+		case v.Facts == nil && !ok && !s.picksAddresses() && l.presentAddresses()[n.ID] != "":
 			addrs[n.ID] = l.presentAddresses()[n.ID]
 		case v.Facts == nil && !ok:
 			p := view.NodeProblem(v.Name, v.Err)
@@ -49,7 +52,7 @@ func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID
 			if a, fits := l.checkGiven(ps, v, addr); fits {
 				addrs[n.ID] = a
 			}
-		case s.Network.IsValid():
+		case s.picksAddresses():
 			if a, found := l.inNetwork(ps, v); found {
 				addrs[n.ID] = a
 			}
@@ -110,15 +113,15 @@ func (l *linkPlan) checkGiven(ps *problem.Problems, n view.Node, text string) (s
 	return a, found
 }
 
-// inNetwork picks a node's address in the requested network. That is the link's present
-// address if it is in the network, or else the node's only address there.
+// inNetwork picks a node's address in the requested network or on the interface. That is the link's present
+// address if it is among them, or else the node's only address there.
 func (l *linkPlan) inNetwork(ps *problem.Problems, n view.Node) (string, bool) {
 	present := l.presentAddresses()[n.Conf.ID]
-	if slices.ContainsFunc(machine.InNetwork(n.Facts, l.Network), func(a netip.Addr) bool { return a.String() == present }) {
+	if slices.ContainsFunc(machine.OnLink(n.Facts, l.linkSpec()), func(a netip.Addr) bool { return a.String() == present }) {
 		return present, true
 	}
 	spec := machine.NodeSpec{Name: n.Name, AddressOption: addressFlag(n.Name)}
-	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{{Number: l.Number, Network: l.Network}}, n.Facts, nil)[l.Number]
+	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{l.linkSpec()}, n.Facts, nil)[l.Number]
 	return a, found
 }
 

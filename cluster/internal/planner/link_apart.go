@@ -115,10 +115,10 @@ func getsOtherAddress(v *view.View, s LinkChange, n *view.Node) bool {
 			return addr != old
 		}
 	}
-	if !s.Network.IsValid() || n.Facts == nil {
+	if !s.picksAddresses() || n.Facts == nil {
 		return false
 	}
-	return !slices.ContainsFunc(machine.InNetwork(n.Facts, s.Network), func(a netip.Addr) bool { return a.String() == old })
+	return !slices.ContainsFunc(machine.OnLink(n.Facts, s.linkSpec()), func(a netip.Addr) bool { return a.String() == old })
 }
 
 // withStopped returns the View as it will be once corosync is stopped on the named nodes.

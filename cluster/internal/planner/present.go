@@ -136,7 +136,7 @@ func addrList(addrs map[int]string) string {
 func (s AddSpec) Present(v *view.View) (missing []machine.NodeSpec, ps problem.Problems) {
 	for _, asked := range s.Nodes {
 		n := v.ListedNode(asked.Name)
-		if n == nil || mayReturn(n, v) {
+		if n == nil || machine.IsUnnamed(asked) || mayReturn(n, v) {
 			missing = append(missing, asked)
 			continue
 		}
@@ -174,7 +174,14 @@ func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.Li
 		}
 	}
 	for _, l := range links {
-		if !isInNetwork(listed, have[l.Number], l.Network) {
+		switch {
+		case l.Interface != "":
+			isRing := func(a netip.Addr) bool { return listed.Facts.IsRingAddress(have[l.Number], a) }
+			_, isOverridden := n.Links[l.Number]
+			if !isOverridden && listed.Facts != nil && !slices.ContainsFunc(machine.OnLink(listed.Facts, l), isRing) {
+				differs("its link %d is %s, which is not on %s", l.Number, have[l.Number], l.Interface)
+			}
+		case !isInNetwork(listed, have[l.Number], l.Network):
 			differs("its link %d is %s, not in %s", l.Number, have[l.Number], l.Network)
 		}
 	}

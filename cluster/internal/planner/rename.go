@@ -94,14 +94,14 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 	p.Steps = view.ThenCommit(n.Name+" is called "+r.to+"; the same command removes what is left of its old name", steps...)
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
-		if v.FindNode(s.Node) < 0 {
+		if s.isFormerName(v) {
 			r.problems.Warn(problem.CodeNoSuchNode, "", "", "neither a node nor anything that rename changes has the name %s", s.Node)
 		}
 	} else {
 		p.Steps = slices.Concat(p.Steps, r.planDrop(dropName), r.cleanup)
 		p.Retires = r.formerNames()
 	}
-	if len(p.Steps) > 0 && v.FindNode(s.Node) < 0 {
+	if len(p.Steps) > 0 && s.isFormerName(v) {
 		r.problems.Warn(problem.CodeLeftover, "", "if that was another machine, do not continue",
 			"%s is taken for the former name of %s, which gets all that the cluster has under it", from, r.to)
 	}

@@ -57,9 +57,12 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 			return nil, "", ps
 		}
 	}
-	if i := v.FindNode(s.Node); i >= 0 {
+	switch i := v.FindNode(s.Node); {
+	case s.isFormerName(v):
+		n, from = v.Node(s.Name), s.Node
+	case i >= 0:
 		n, from = &v.Nodes[i], v.Nodes[i].Conf.Name
-	} else if n, from = v.Node(s.Name), s.Node; n == nil || n.Conf == nil || !machine.IsNodeName(from) {
+	default:
 		v.RefuseUnknownNode(&ps, s.Node)
 		return nil, "", ps
 	}
@@ -73,6 +76,12 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 		from = own
 	}
 	return n, from, nil
+}
+
+// isFormerName reports whether the node already has its new name, so that only leftovers of s.Node remain to be renamed.
+func (s RenameSpec) isFormerName(v *view.View) bool {
+	isName := machine.IsNodeName(s.Node) && !machine.IsAddress(s.Node)
+	return isName && v.FindByName(s.Node) < 0 && slices.Contains(v.Names(), s.Name)
 }
 
 func firstLabel(name string) string {

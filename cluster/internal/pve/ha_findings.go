@@ -60,7 +60,7 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 		case g.State == "error":
 			ps.Warn(problem.CodeHAGuest, g.Node, "fix the cause; then: "+view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled")),
 				"HA has given up on its guest %s, which is in the state error", g.ID)
-		case g.IsFrozen() && v.FindNode(g.Node) < 0 && v.FindParked(g.Node) == nil:
+		case g.IsFrozen() && v.FindByName(g.Node) < 0 && v.FindParked(g.Node) == nil:
 			ps.Warn(problem.CodeHAGuest, "", howToAdopt(g, on),
 				"the HA guest %s is frozen on %s, which has left the cluster: HA never recovers it", g.ID, g.Node)
 		}
@@ -139,7 +139,7 @@ func FindHAPauses(v *view.View) problem.Problems {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(ha.Nodes)) {
-		if v.FindNode(name) < 0 {
+		if v.FindByName(name) < 0 {
 			continue
 		}
 		if f := v.Node(name).Facts; ha.Nodes[name].WantsMaintenance && (f == nil || !f.IsDrainedByHand) {

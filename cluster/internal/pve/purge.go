@@ -101,7 +101,7 @@ func FormerNodes(v *view.View, names []string) []string {
 			has = has || is
 			known = known || !is || slices.ContainsFunc(f.PVE.Peers, func(p node.PVEPeer) bool { return p.Name == name })
 		}
-		if has && v.FindNode(name) < 0 && !known {
+		if has && v.FindByName(name) < 0 && !known {
 			left = append(left, name)
 		}
 	}

@@ -12,9 +12,20 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// FindNode returns the index of the listed node with that name or id, or -1 if
-// there is none.
+// FindNode returns the index of the listed node with that name, id or link address, or -1 if there is none.
+// The name of a node, even a parked one, takes precedence over another node's link address.
 func (v *View) FindNode(name string) int {
+	if i := v.FindByName(name); i >= 0 {
+		return i
+	}
+	if found := v.nodesWithAddress(name); len(found) == 1 && v.parkedByName(name) == nil {
+		return found[0]
+	}
+	return -1
+}
+
+// FindByName is FindNode without link addresses. Use it for the name of a former node, which may live on as a ring name.
+func (v *View) FindByName(name string) int {
 	i := slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && n.Name == name })
 	if i < 0 {
 		i = slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && fmt.Sprint(n.Conf.ID) == name })
@@ -93,7 +104,7 @@ func (v *View) Names() []string {
 	return names
 }
 
-// Named replaces names and node ids by the names in the nodelist.
+// Named replaces names, node ids and link addresses by the names in the nodelist.
 func (v *View) Named(nodes []string) []string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -119,6 +130,10 @@ func (v *View) HasOwnHostname(n *Node) bool {
 func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
 	if v.FindParked(name) != nil {
 		RefuseParked(ps, name)
+		return
+	}
+	if len(v.nodesWithAddress(name)) > 1 {
+		ps.Add(problem.CodeNoSuchNode, name, "use the node's name or id", "more than one node has this link address")
 		return
 	}
 	ps.Add(problem.CodeNoSuchNode, name, "the cluster has "+problem.AndList(v.Names()), "no such node")

@@ -142,11 +142,23 @@ func setOptions(s *corosyncconf.Section, options []corosyncconf.Option) error {
 	return errors.Join(errs...)
 }
 
-// FindParked returns the record of the parked node with that name or id, or nil. Listed nodes come first.
+// FindParked returns the record of the parked node with that name, id or link address, or nil. Listed nodes come first.
 func (v *View) FindParked(name string) *ParkedEntry {
 	if v.FindNode(name) >= 0 {
 		return nil
 	}
+	if e := v.parkedByName(name); e != nil {
+		return e
+	}
+
+	found := slices.DeleteFunc(ParkedIn(v.Conf), func(e ParkedEntry) bool { return !isLinkAddress(name, e.Node, v.ReachedFacts()) })
+	if len(found) != 1 {
+		return nil
+	}
+	return &found[0]
+}
+
+func (v *View) parkedByName(name string) *ParkedEntry {
 	for _, e := range ParkedIn(v.Conf) {
 		if node.SameHost(e.Label(), name) || fmt.Sprint(e.ID) == name {
 			return &e

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// readUnnamed returns the nodes that are only known by their address, and their facts.
+func (c *Client) readUnnamed(ctx context.Context, specs []NodeSpec) ([]NodeSpec, []*node.Facts, error) {
+	unnamed := slices.DeleteFunc(slices.Clone(specs), func(n NodeSpec) bool { return !machine.IsUnnamed(n) })
+	if len(unnamed) == 0 {
+		return nil, nil, nil
+	}
+
+	end := c.start("identify " + problem.NamesOrCount(machine.NodeNames(unnamed)))
+	m, err := c.lookAtMachines(ctx, unnamed, nil)
+	CloseAll(m.Nodes)
+	end(err)
+	return unnamed, m.Facts, err
+}
+
+// nameMachines asks the machines that were given by their address for their names.
+func (c *Client) nameMachines(ctx context.Context, specs []NodeSpec) error {
+	c.Connector.inner().NameLocalMachine(specs)
+	unnamed, facts, err := c.readUnnamed(ctx, specs)
+	if err != nil {
+		return err
+	}
+
+	ps := machine.OwnNames(unnamed, facts, nil, nil)
+	copyNames(specs, unnamed)
+	return asError(ps)
+}
+
+// nameMembers names the machines that were given by their address and are in the cluster of t already. A machine that
+// merely has a member's host name stays unnamed.
+func (c *Client) nameMembers(ctx context.Context, t *Task, specs []NodeSpec) (err error) {
+	var unnamed []NodeSpec
+	var facts []*node.Facts
+	t.place.Briefly(func() { unnamed, facts, err = c.readUnnamed(ctx, specs) })
+	if err != nil {
+		return err
+	}
+
+	v := t.View.inner()
+	for i, f := range facts {
+		for _, n := range v.Nodes {
+			if n.Conf != nil && v.HasLinkAddress(f, *n.Conf) && v.HasOwnFile(f) {
+				unnamed[i].Name = cmp.Or(n.Conf.Name, f.Hostname)
+			}
+		}
+	}
+	copyNames(specs, unnamed)
+	return nil
+}
+
+// copyNames gives the unnamed nodes in specs the names that their copies have got.
+func copyNames(specs, copies []NodeSpec) {
+	for _, named := range copies {
+		for i, n := range specs {
+			if machine.IsUnnamed(n) && n.Address == named.Address {
+				specs[i].Name = named.Name
+			}
+		}
+	}
+}
+
+// noteNewNames reports where the machines were reached, under the names that OwnNames has given them.
+func (c *Client) noteNewNames(nodes map[string]node.Node) {
+	for name, n := range nodes {
+		c.noteReached(name, n.Address())
+	}
+}
