@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,9 +22,7 @@ type addOptions struct {
 	ifMissing bool
 	prepare   bool
 	skipCheck bool
-	// of join alone
-	link, ring    [cluster.MaxLink + 1]string
-	nodeid, votes string
+	pvecm     pvecmNodeOptions
 }
 
 func (a *app) addCmd() *cobra.Command {
@@ -47,7 +44,10 @@ their uidgid files. It starts corosync, Pacemaker and sbd at boot if they do.
 --prepare installs Pacemaker and sbd if they run them.
 
 If a node was reinstalled and is still on the cluster's list, it gets its old
-node id and votes back.`,
+node id and votes back.
+
+pvecm's add HOST is join HOST here. On a machine that knows no cluster, add HOST
+with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 		Example: `  # add two nodes
   clusterctl add n4 n5
   # by address; the node takes the machine's own name
@@ -60,11 +60,19 @@ node id and votes back.`,
   clusterctl -H n1 add n4 --if-missing`,
 		Args: args(cobra.MinimumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
+			if flag := firstPvecmFlag(c); flag != "" {
+				return a.addLikePvecm(c, args, flag, o)
+			}
+
 			var ps problem.Problems
 			o.spec.Nodes, ps = parseNodes(args)
 			if err := o.finishSpec(ps); err != nil {
 				return err
 			}
+			if isSingleHost(args) && !a.hasCluster() {
+				return a.offerJoin(c, args[0], o)
+			}
+
 			conn, seeds, err := a.seeds(c.Context())
 			if err != nil {
 				return err
@@ -80,6 +88,7 @@ node id and votes back.`,
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
+	o.pvecm.addFlags(f)
 	return c
 }
 
@@ -102,24 +111,13 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
   clusterctl join root@10.0.0.1 --link0 10.0.0.4 --link1 10.0.1.4 --if-missing`,
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.joinCluster(c.Context(), args[0], o)
+			return a.joinCluster(c, args[0], o)
 		},
 	}
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
-	for n := range o.link {
-		name := "link" + strconv.Itoa(n)
-		f.StringVar(&o.link[n], name, "", "`address` of this machine on link "+strconv.Itoa(n))
-		if n > 1 {
-			_ = f.MarkHidden(name) // the help of link0 and link1 is enough
-		}
-		ring := fmt.Sprintf("ring%d_addr", n)
-		f.StringVar(&o.ring[n], ring, "", "as pvecm: ADDR")
-		_ = f.MarkHidden(ring) // the long help describes it
-	}
-	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of this machine")
-	f.StringVar(&o.votes, "votes", "", "`number` of votes of this machine")
+	o.pvecm.addFlags(f, "link0", "link1", "nodeid", "votes")
 	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if this machine is in the cluster already, as asked for")
 	addPrepareFlag(f, &o.prepare)
@@ -140,7 +138,11 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 }
 
 // joinCluster adds this machine to the cluster of host.
-func (a *app) joinCluster(ctx context.Context, host string, o *addOptions) error {
+func (a *app) joinCluster(c *cobra.Command, host string, o *addOptions) error {
+	ctx := c.Context()
+	if c.Flags().Changed("fingerprint") {
+		return a.refuseFingerprint(c, host)
+	}
 	if a.host != "" || a.cluster != "" {
 		return usageText("join finds the cluster by HOST: leave out --host and --cluster")
 	}
@@ -151,19 +153,8 @@ func (a *app) joinCluster(ctx context.Context, host string, o *addOptions) error
 	if err != nil {
 		return fmt.Errorf("find this machine's name: %w", err)
 	}
-	arg := name
 	var ps problem.Problems
-	for n := range o.link {
-		if addr := pvecmAddress(&ps, n, o.link[n], o.ring[n]); addr != "" {
-			arg += fmt.Sprintf(",link%d=%s", n, addr)
-		}
-	}
-	if o.nodeid != "" {
-		arg += ",id=" + o.nodeid
-	}
-	if o.votes != "" {
-		arg += ",votes=" + o.votes
-	}
+	arg := o.pvecm.nodeArgument(&ps, name)
 	nodes, nodeProblems := cluster.ParseNodes([]string{arg})
 	o.spec.Nodes, ps = nodes, append(ps, nodeProblems...)
 	for i := range o.spec.Nodes {
@@ -172,6 +163,7 @@ func (a *app) joinCluster(ctx context.Context, host string, o *addOptions) error
 	if err := o.finishSpec(ps); err != nil {
 		return err
 	}
+	a.printProblems(o.pvecm.priorityWarnings())
 	conn, err := a.connectorThrough(ctx, host)
 	if err != nil {
 		return err
@@ -190,7 +182,7 @@ func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []nod
 	p.Close()
 	areThere := t.Plan == nil
 	if err != nil || !areThere && !t.Done {
-		return err
+		return a.withHostnameRemedies(err, conn, o.spec.Nodes, t.View)
 	}
 	if !areThere {
 		a.rememberMembers(conn, t.View, t.Plan.Nodes, nil)

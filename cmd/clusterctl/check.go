@@ -100,6 +100,7 @@ func (a *app) checkFitness(ctx context.Context, spec cluster.CheckSpec) error {
 	if err != nil {
 		return err
 	}
+	a.setHostnameRemedies(fitness.Findings, conn, spec.Nodes, nil)
 	if a.json() {
 		err = cli.JSON(a.env.Out, fitness)
 	} else {

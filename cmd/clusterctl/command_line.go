@@ -13,10 +13,12 @@ import (
 
 // commandLine returns what was typed, without keys and passwords: it goes into plans, journals and logs. Of a hook
 // or a heuristics command it has only the program.
-func (a *app) commandLine() string {
-	args := slices.Clone(a.env.Args)
+func (a *app) commandLine() string { return "clusterctl " + ssh.Quote(withoutSecrets(a.env.Args)...) }
+
+func withoutSecrets(typed []string) []string {
+	args := slices.Clone(typed)
 	previous, setsCommand := "", false // flags may stand between a key and its value
-	for i, arg := range a.env.Args {
+	for i, arg := range typed {
 		if arg == "--" {
 			continue
 		}
@@ -35,7 +37,7 @@ func (a *app) commandLine() string {
 		}
 		previous, setsCommand = arg, setsCommand || secret.IsCommandKey(arg)
 	}
-	return "clusterctl " + ssh.Quote(args...)
+	return args
 }
 
 func isHookFlag(arg string) bool {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +22,7 @@ type createOptions struct {
 	link, ring, bindnet [cluster.MaxLink + 1]string
 	nodeid, votes       string
 
+	tokenCoefficient   int
 	prepare, skipCheck bool
 }
 
@@ -69,6 +69,9 @@ and --votes N.`,
 			if err := a.checkClusterFlags(args); err != nil {
 				return err
 			}
+			if c.Flags().Changed("token-coefficient") {
+				o.spec.TokenCoefficient = &o.tokenCoefficient
+			}
 			if err := o.readSpec(args); err != nil {
 				return err
 			}
@@ -81,6 +84,7 @@ and --votes N.`,
 	}
 	f := c.Flags()
 	f.SortFlags = false
+	f.SetNormalizeFunc(normalizePvecmFlag)
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	f.StringVar(&o.spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
 	f.StringVar(&o.spec.LinkMode, "link-mode", "passive", "passive, active or rr")
@@ -88,6 +92,8 @@ and --votes N.`,
 	f.StringVar(&o.spec.CryptoCipher, "crypto-cipher", "aes256", "none, aes256, aes192 or aes128")
 	f.StringVar(&o.spec.CryptoHash, "crypto-hash", "sha256", "none, md5, sha1, sha256, sha384 or sha512")
 	f.IntVar(&o.spec.Token, "token", 0, "token timeout in `ms` (default: corosync's own, 3000)")
+	f.IntVar(&o.tokenCoefficient, "token-coefficient", 0,
+		"`ms` added to the token timeout for each node after the second (default: 650; on Proxmox VE 125)")
 	f.StringVar(&o.spec.TwoNode, "two-node", "auto", "auto, yes or no; auto sets two_node for two nodes")
 	f.BoolVar(&o.spec.NoStart, "no-start", false, "do not start corosync")
 	f.BoolVar(&o.spec.NoEnable, "no-enable", false, "do not start corosync at boot")
@@ -143,20 +149,6 @@ func (o *createOptions) readSpec(args []string) error {
 	return nil
 }
 
-// pvecmAddress returns the address that the options for a link name, or "". They must agree.
-func pvecmAddress(ps *problem.Problems, link int, options ...string) (address string) {
-	for _, given := range options {
-		if given = strings.TrimPrefix(given, "address="); given == "" {
-			continue
-		}
-		if address != "" && address != given {
-			ps.Add(problem.CodeDuplicate, "", "give it once", "link %d has two addresses: %s and %s", link, address, given)
-		}
-		address = given
-	}
-	return address
-}
-
 // readPvecmOptions adds the options that are written as for pvecm create.
 func (o *createOptions) readPvecmOptions() problem.Problems {
 	var ps problem.Problems
@@ -177,17 +169,12 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	}
 	only := &s.Nodes[0]
 	for n := range o.link {
-		addr, rest, _ := strings.Cut(o.link[n], ",")
-		if rest != "" {
-			value, ok := strings.CutPrefix(rest, "priority=")
-			prio, err := strconv.Atoi(value)
-			if !ok || err != nil {
-				bad(problem.CodeBadLink, "write ADDR,priority=P", "--link%d %s: %q cannot be understood", n, o.link[n], rest)
-			}
+		addr, priority := parsePvecmLink(&ps, n, o.link[n])
+		if priority != nil {
 			if s.Priorities == nil {
 				s.Priorities = map[int]int{}
 			}
-			s.Priorities[n] = prio
+			s.Priorities[n] = *priority
 		}
 		if addr = pvecmAddress(&ps, n, only.Links[n], addr, o.ring[n]); addr != "" {
 			only.Links[n] = addr
@@ -232,7 +219,7 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	p.Close()
 	isThere := t.Plan == nil
 	if err != nil || !isThere && !t.Done {
-		return err
+		return a.withHostnameRemedies(err, conn, spec.Nodes, nil)
 	}
 	names := cluster.NodeNames(spec.Nodes)
 	if isThere {

@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -52,6 +51,7 @@ type app struct {
 	env     Env // what commands print to Out and Err is cleaned: see cli.Streams
 	raw     Env // env without the cleaning, for files that are written to Out and for programs
 	streams *cli.Streams
+	args    []string // env.Args as they are parsed: see normalizePvecmArgs
 
 	host, cluster    string
 	output, color    string
@@ -81,19 +81,20 @@ func Run(ctx context.Context, env Env) int {
 	a := &app{env: env, raw: env}
 	a.openStreams("never") // until --color is known
 	root := a.rootCmd()
-	root.SetArgs(withTwoDashes(env.Args))
+	a.args = normalizePvecmArgs(root, env.Args)
+	root.SetArgs(a.args)
 	root.SetIn(env.In)
 	root.SetOut(a.streams.Out)
 	root.SetErr(a.streams.Err)
 	running, end := context.WithCancel(ctx)
-	err := root.ExecuteContext(running)
+	command, err := root.ExecuteContextC(running)
 	end() // this ends open questions about nodes that are not needed any more
 	a.streams.Answered()
 	for _, d := range a.dialers {
 		_ = d.Close()
 	}
 	a.logTraffic()
-	return a.reportError(ctx, err)
+	return a.reportError(ctx, a.withPvecmEquivalent(command, err))
 }
 
 // logger returns the log for -v, which goes to stderr. Without -v it discards everything.
@@ -126,23 +127,6 @@ func (a *app) logTraffic() {
 	if len(nodes) > 0 {
 		say("asked of all", total, "nodes", len(nodes))
 	}
-}
-
-// pvecmOption matches the options that users of pvecm write with one dash.
-var pvecmOption = regexp.MustCompile(`^-((ring[0-7]_addr|bindnet[0-7]_addr|link\d+|nodeid|votes)(=.*)?)$`)
-
-// withTwoDashes returns args with two dashes before each option of pvecm.
-func withTwoDashes(args []string) []string {
-	out := slices.Clone(args)
-	for i, arg := range out {
-		if arg == "--" {
-			break
-		}
-		if m := pvecmOption.FindStringSubmatch(arg); m != nil {
-			out[i] = "--" + m[1]
-		}
-	}
-	return out
 }
 
 // commandGroup is a group of commands in the help. Its title says what they are for.
@@ -231,7 +215,7 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 		},
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(a.flagError)
 	root.SetHelpFunc(a.printHelp)
 	f := root.PersistentFlags()
 	f.SortFlags = false

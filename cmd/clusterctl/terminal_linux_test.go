@@ -38,3 +38,15 @@ func TestAFirstLoginAsksOnTheTerminal(t *testing.T) {
 		t.Errorf("the host is not known by now: %v", err)
 	}
 }
+
+func TestAddAsksWhetherToJoin(t *testing.T) {
+	for answer, connects := range map[string]bool{"y": true, "n": false} {
+		server := sshtest.New(t, sshtest.Config{Password: "s3cret"})
+		cmd := ownProcess(t, "", "add", "root@"+server.Addr(), "--accept-new-host-keys", "--if-missing")
+		u := termtest.User{Answers: [][2]string{{"[y/N] ", answer}, {"password: ", "wrong"}}}
+		screen, _ := u.Run(t, cmd) // the login fails, so nothing runs
+		if !strings.Contains(screen, "Join it") || strings.Contains(screen, "password: ") != connects {
+			t.Errorf("answer %s:\n%s", answer, screen)
+		}
+	}
+}

@@ -149,13 +149,13 @@ func firstExample(c *cobra.Command) string {
 var wholeNumber = regexp.MustCompile(`^\d+$`)
 
 // flagError returns an error of pflag about the flags of c, in words for an admin.
-func flagError(c *cobra.Command, err error) error {
+func (a *app) flagError(c *cobra.Command, err error) error {
 	// If a subcommand does not exist, its flags are not known either.
 	if c.HasSubCommands() && c.Flags().NArg() > 0 {
 		return unknownCommand(c, c.Flags().Args())
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		return unknownFlag(c, unknown)
+		return a.unknownFlag(c, unknown)
 	}
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		given := "--" + missing.GetSpecifiedName()
@@ -172,11 +172,20 @@ func flagError(c *cobra.Command, err error) error {
 }
 
 // unknownFlag returns the error for a flag that c does not have.
-func unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
+func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 	given, name := "--"+err.GetSpecifiedName(), err.GetSpecifiedName()
 	if letters := err.GetSpecifiedShortnames(); letters != "" {
 		given = "-" + letters
-		name, _, _ = strings.Cut(letters, "=")
+		// pflag has consumed the leading letters that are flags themselves, such as the v of -version.
+		at := slices.IndexFunc(a.args, func(arg string) bool { return hasOneDash(arg) && strings.HasSuffix(arg, letters) })
+		if at >= 0 {
+			given = a.args[at]
+		}
+		name, _, _ = strings.Cut(given[1:], "=")
+		if at >= 0 && c.Flags().Lookup(name) != nil {
+			corrected := a.commandText(withLongFlags(a.args, c.Flags()))
+			return &usageError{fmt.Errorf("unknown flag %s: did you mean --%s?", given, name), "write it with two dashes: " + corrected}
+		}
 	}
 	if wholeNumber.MatchString(name) {
 		return usageText("%s: use a number from 1 up", given)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -273,8 +274,8 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 	if s.Token > 0 {
 		w.set(totem, "token", strconv.Itoa(s.Token))
 	}
-	if s.tokenCoefficient > 0 {
-		w.set(totem, "token_coefficient", strconv.Itoa(s.tokenCoefficient))
+	if s.TokenCoefficient != nil {
+		w.set(totem, "token_coefficient", strconv.Itoa(*s.TokenCoefficient))
 	}
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		iface := totem.AddSection("interface")
@@ -326,7 +327,7 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	}
 	s.isLikePvecm = true
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
-	s.tokenCoefficient = pve.TokenCoefficient
+	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(pve.TokenCoefficient))
 	if s.NoStart {
 		ps.Add(problem.CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
 	}
@@ -350,13 +351,14 @@ type CreateSpec struct {
 	Force        bool
 	IfMissing    bool
 
+	TokenCoefficient *int // ms; nil: corosync's default, or pvecm's on Proxmox VE
+
 	IsLinkModeSet bool // with IfMissing, the cluster must have this link mode even if it is the default
 
 	edit func(*corosyncconf.File) error // see WithEdit
 
-	// adaptToPVE sets these.
-	tokenCoefficient int  // ms; 0: corosync's default
-	isLikePvecm      bool // corosync.conf has the keys that the tools of Proxmox VE read, and no comments
+	// adaptToPVE sets this.
+	isLikePvecm bool // corosync.conf has the keys that the tools of Proxmox VE read, and no comments
 
 	Wait      bool // return when pacemaker has joined and is idle
 	Pacemaker bool // all nodes run pacemaker: it is required, started, enabled like corosync, and waited for
@@ -391,6 +393,9 @@ func (s CreateSpec) Check() problem.Problems {
 	}
 	if s.Token != 0 && s.Token < 30 {
 		ps.Add(problem.CodeBadOption, "", "corosync takes 30 ms and more; 3000 is its default", "--token %d: too short", s.Token)
+	}
+	if c := s.TokenCoefficient; c != nil && (*c < 0 || *c > math.MaxInt32) {
+		ps.Add(problem.CodeBadOption, "", "give milliseconds, as in 125", "--token-coefficient %d: out of range", *c)
 	}
 	if s.Pacemaker && s.NoStart {
 		ps.Add(problem.CodeBadOption, "", "leave one of them out", "--pacemaker starts Pacemaker, and --no-start starts nothing")

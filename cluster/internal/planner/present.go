@@ -120,6 +120,9 @@ func (s CreateSpec) checkSameTotem(ps *problem.Problems, have corosyncconf.Totem
 	if s.Token != 0 && have.Token != s.Token {
 		differs("the token timeout is %d ms, not %d ms", have.Token, s.Token)
 	}
+	if s.TokenCoefficient != nil && have.TokenCoefficient != *s.TokenCoefficient {
+		differs("the token coefficient is %d ms, not %d ms", have.TokenCoefficient, *s.TokenCoefficient)
+	}
 }
 
 func addrList(addrs map[int]string) string {

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+// pvecm's "add HOST" runs on the new machine and names a member. That is join here, while add names the new machine.
+
+// firstPvecmFlag returns one of the given flags that only pvecm's add has, or "".
+func firstPvecmFlag(c *cobra.Command) string {
+	for _, name := range pvecmNodeFlags() {
+		if c.Flags().Changed(name) {
+			return "--" + name
+		}
+	}
+	return ""
+}
+
+func isSingleHost(args []string) bool { return len(args) == 1 && !strings.Contains(args[0], ",") }
+
+// hasCluster reports whether there is a cluster that add could mean: a named one, a saved one, or that of this machine.
+func (a *app) hasCluster() bool {
+	fromEnv, _ := a.env.LookupEnv("CLUSTERCTL_HOST")
+	if a.host != "" || a.cluster != "" || fromEnv != "" {
+		return true
+	}
+	saved, err := a.contacts().Clusters()
+	return err != nil || len(saved) > 0 || a.isNode()
+}
+
+// addLikePvecm runs an add that has one of pvecm's options. It joins only if the command can have no other meaning.
+func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addOptions) error {
+	if !isSingleHost(args) {
+		return &usageError{
+			fmt.Errorf("%s is an option of pvecm add, which takes a single host", flag),
+			"write the options into each NODE: NAME,link0=ADDR,id=N,votes=N",
+		}
+	}
+
+	host := args[0]
+	if !a.hasCluster() {
+		if !a.quiet && !a.json() {
+			fmt.Fprintf(a.streams.Wrapping(a.streams.Err), "pvecm's add is called join here: joining the cluster of %s\n", cli.Clean(host))
+		}
+		return a.joinCluster(c, host, o)
+	}
+
+	var ps problem.Problems
+	arg := o.pvecm.nodeArgument(&ps, host)
+	if len(ps) > 0 {
+		return ps
+	}
+	return &usageError{
+		fmt.Errorf("%s is an option of pvecm add, which is called join here", flag),
+		fmt.Sprintf("to join this machine to the cluster of %s: %s; to add %s as a new node: %s",
+			host, a.joinLine(c, host), host, a.retyped(c, []string{"add", arg}, pvecmNodeFlags()...)),
+	}
+}
+
+// offerJoin handles a plain "add HOST" on a machine that knows no cluster.
+func (a *app) offerJoin(c *cobra.Command, host string, o *addOptions) error {
+	if a.canInteract() {
+		question := fmt.Sprintf("This machine is not in a cluster. Join it to the cluster of %s, as pvecm add does?", cli.Clean(host))
+		err := a.askToContinue(c.Context(), question)
+		if err == nil {
+			return a.joinCluster(c, host, o)
+		}
+		if !errors.Is(err, errDeclined) {
+			return err
+		}
+	}
+
+	remedy := fmt.Sprintf("pvecm's add is called join here; to join this machine to the cluster of %s: %s; to add %s to a cluster, name a member: %s",
+		host, a.joinLine(c, host), host, a.retyped(c, []string{"-H", "MEMBER", "add", host}))
+	return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", remedy,
+		"which cluster? This machine is not a node, and no cluster is saved in %s", a.contacts().Dir)}
+}
+
+// refuseFingerprint refuses pvecm's --fingerprint. Ignoring it would skip a check that the admin has asked for.
+func (a *app) refuseFingerprint(c *cobra.Command, host string) error {
+	return &usageError{
+		errors.New("--fingerprint is not supported: it pins the certificate of the Proxmox VE API, but join connects over SSH"),
+		"put the SSH host key into ~/.ssh/known_hosts or a file for --known-hosts, or confirm it on a terminal: " + a.joinLine(c, host, "fingerprint"),
+	}
+}
+
+// joinLine returns the join command that has the flags of this run.
+func (a *app) joinLine(c *cobra.Command, host string, dropped ...string) string {
+	return a.retyped(c, []string{"join", host}, append(dropped, "host", "cluster", "use_ssh")...)
+}
+
+// retyped returns another command with the flags that c was given, except for the dropped ones.
+func (a *app) retyped(c *cobra.Command, words []string, dropped ...string) string {
+	line, _ := splitLine(a.args, c.Flags()) // cobra has accepted these flags
+	return a.commandText(line.with(words, dropped...))
+}

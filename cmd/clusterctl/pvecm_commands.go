@@ -1,0 +1,133 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// pvecmCommands are the commands of pvecm(1). It accepts any unique prefix of them, as in "pvecm e 1".
+var pvecmCommands = []string{
+	"add", "addnode", "apiver", "ca", "create", "delnode", "expected", "help", "keygen", "mtunnel", "nodes", "qdevice", "status", "updatecerts",
+}
+
+// pvecmSwitches are the boolean options of the pvecm commands that clusterctl does not have.
+var pvecmSwitches = []string{"force", "silent", "unmerge-known-hosts", "get_migration_ip", "run-command"}
+
+// pvecmOnly says why some commands have no equivalent.
+var pvecmOnly = map[string]string{
+	"apiver":      "joins use SSH, not the Proxmox VE API",
+	"ca":          "Proxmox VE manages its own certificates",
+	"updatecerts": "Proxmox VE manages its own certificates",
+	"mtunnel":     "it is internal to Proxmox VE's migrations",
+}
+
+// withPvecmEquivalent replaces the remedy for an unknown command by the equivalent command line, if pvecm has that command.
+// c is the command that cobra has found.
+func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
+	wrong, isUsage := errors.AsType[*usageError](err)
+	if !isUsage || c == nil || !c.HasSubCommands() && c.Name() != "help" {
+		return err
+	}
+
+	var options pvecmNodeOptions
+	own := pvecmFlags(&options)
+	create, _ := findCommand(c.Root(), []string{"create"})
+	args := joinBooleans(a.args, pvecmSwitches...)
+	line, parseErr := splitLine(args, c.Root().PersistentFlags(), own, create.Flags())
+	if parseErr != nil || len(line.words) == 0 {
+		return err
+	}
+	for _, f := range line.flags {
+		_ = own.Set(f.Name, f.value) // fills in options, and fails for the flags of other sets
+	}
+
+	if why, isMissing := pvecmOnly[line.words[0]]; isMissing {
+		line.flags = slices.DeleteFunc(line.flags, func(f typedFlag) bool { return own.Lookup(f.Name) == nil })
+		return &usageError{
+			fmt.Errorf("pvecm %s has no equivalent here: %s", line.words[0], why),
+			"run it on the node: pvecm " + ssh.Quote(line.with(line.words)...),
+		}
+	}
+
+	line.words[0] = expandPrefix(line.words[0], pvecmCommands)
+	if remedy := a.pvecmRemedy(line, &options); remedy != "" {
+		return &usageError{wrong.err, remedy}
+	}
+	return err
+}
+
+// pvecmFlags returns the options of the pvecm commands that clusterctl does not have.
+func pvecmFlags(options *pvecmNodeOptions) *pflag.FlagSet {
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	options.addFlags(f)
+	for _, name := range pvecmSwitches {
+		f.Bool(name, false, "")
+	}
+	for _, name := range []string{"apiversion", "new_node_ip", "network", "migration_network", "extra-args"} {
+		f.String(name, "", "")
+	}
+	return f
+}
+
+// expandPrefix returns the only name that begins with word, or word if that is a name, or "".
+func expandPrefix(word string, names []string) string {
+	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, word) })
+	switch {
+	case slices.Contains(names, word):
+		return word
+	case len(found) == 1:
+		return found[0]
+	}
+	return ""
+}
+
+// pvecmRemedy returns a remedy with the equivalent of a pvecm command line, or "" if pvecm would not accept the line either.
+func (a *app) pvecmRemedy(line typedLine, options *pvecmNodeOptions) string {
+	command, args := line.words[0], line.words[1:]
+	if command == "qdevice" && len(args) > 0 {
+		command += " " + expandPrefix(args[0], []string{"setup", "remove"})
+		args = args[1:]
+	}
+	equivalent := func(words []string, dropped ...string) string {
+		return fmt.Sprintf("the equivalent of pvecm %s is: %s", command, a.commandText(line.with(words, dropped...)))
+	}
+
+	switch command + strings.Repeat(" ARG", len(args)) {
+	case "status", "nodes", "qdevice remove", "create ARG", "delnode ARG", "expected ARG":
+		return equivalent(append(strings.Fields(command), args...))
+	case "help":
+		if topic := line.value("extra-args"); topic != "" {
+			return equivalent([]string{"help", topic}, "extra-args")
+		}
+	case "keygen ARG":
+		return equivalent([]string{"key", "generate", "--file", args[0]})
+	case "addnode ARG":
+		var ps problem.Problems
+		arg := options.nodeArgument(&ps, args[0])
+		if address := line.value("new_node_ip"); address != "" {
+			arg += ",ssh=" + address
+		}
+		if len(ps) == 0 {
+			return equivalent([]string{"add", arg}, append(pvecmNodeFlags(), "new_node_ip", "apiversion")...)
+		}
+	case "qdevice setup ARG":
+		host := args[0]
+		if !strings.Contains(host, "@") && line.value("login") == "" {
+			host = "root@" + host
+		}
+		remedy := equivalent([]string{"qdevice", "add", host}, "network") // pvecm ignores --network
+		if line.value("force") == "true" {
+			remedy += "; with an odd number of nodes: " + a.commandText(line.with([]string{"qdevice", "add", host, "--algorithm", "lms"}, "network"))
+		}
+		return remedy
+	}
+	return ""
+}

@@ -1,0 +1,78 @@
+//go:build linux && node
+
+package test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// withoutNames removes all host names from the lab, and returns an admin who has nothing but an SSH key.
+func (s *site) withoutNames() *site {
+	s.t.Helper()
+	s.onEach("echo '127.0.0.1 localhost' >/etc/hosts")
+	try(s, os.WriteFile(filepath.Join(s.Home(), "..", "hosts"), []byte("127.0.0.1 localhost\n"), 0o644))
+	if out, err := s.Command(s.t.Context(), "getent", "hosts", "n1").Output(); err == nil {
+		s.t.Fatalf("n1 still resolves: %s", out)
+	}
+
+	admin := s.elsewhere()
+	try(s, os.Remove(filepath.Join(admin.home, ".ssh", "config")))
+	try(s, os.Remove(filepath.Join(admin.home, ".ssh", "known_hosts")))
+	try(s, os.Chmod(filepath.Join(admin.home, ".ssh", "id_ed25519"), 0o600))
+	return admin
+}
+
+// examples/by-address.sh and the other commands work without DNS, /etc/hosts or an ssh_config.
+//
+//suite:containers 30s
+//suite:runs add
+func TestNodeByAddress(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 4, Links: 1}).withoutNames()
+	ip := func(name string) string { return s.Node(name).Addr(lab.Mgmt).String() }
+	expect := func(text string, wants ...string) {
+		t.Helper()
+		for _, want := range wants {
+			if !strings.Contains(text, want) {
+				t.Errorf("want %q in:\n%s", want, text)
+			}
+		}
+	}
+
+	bin := t.TempDir()
+	try(s, os.Symlink(tool, filepath.Join(bin, "clusterctl")))
+	script := s.Command(t.Context(), "sh", "../examples/by-address.sh", "admin", ip("n1"), ip("n2"), ip("n3"), ip("n4"))
+	script.Env = append(script.Env, "HOME="+s.home, "PATH="+bin+":"+os.Getenv("PATH"))
+	out, err := script.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	expect(string(out), "of n1, n2, n3", "has n4 already", "without n4")
+	if r := s.ctl("--sudo=false", "status"); r.code == cli.ExitOK {
+		t.Errorf("--sudo=false has no effect: %v", r)
+	}
+
+	expect(s.typed(cli.ExitOK, "--sudo prepare -o json admin@"+ip("n4")), `"n4"`)
+	s.typed(cli.ExitOK, "--sudo check --quick --link link0 admin@"+ip("n4"))
+	expect(s.typed(cli.ExitOK, "link add 1 link0 --dry-run"), "ring1_addr: "+s.Node("n3").Addr(0).String())
+
+	// n2 is reinstalled. With -H, only corosync.conf has its address.
+	s.on("n2", "systemctl stop corosync && rm -r /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/clusterctl")
+	s.await("n2 has left", func() bool { return !strings.Contains(s.on("n1", "corosync-quorumtool -l"), "n2") })
+	expect(s.typed(cli.ExitOK, "--sudo -H admin@"+ip("n1")+" add n2"), "has n2 back")
+
+	// A machine needs no SSH key to reach its own address. With a key, pvecm's command line joins it.
+	n4 := s.Node("n4")
+	try(s, n4.CopyIn(tool, "/usr/local/bin/clusterctl"))
+	expect(s.on("n4", "clusterctl create solo --dry-run "+ip("n4")), "name: n4")
+	try(s, n4.CopyIn(filepath.Join(s.home, ".ssh", "id_ed25519"), "/root/.ssh/id_ed25519"))
+	s.on("n4", "clusterctl --accept-new-host-keys add "+ip("n1")+" -ring0_addr "+ip("n4"))
+	s.on("n4", "clusterctl nodes")
+	expect(s.on("n1", "corosync-quorumtool -l"), "n1", "n2", "n3", "n4")
+}
