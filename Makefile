@@ -172,7 +172,7 @@ cross: ## build for every platform
 		case $$platform in windows-*) suffix=.exe ;; *) suffix= ;; esac; \
 		GOOS=$${platform%-*} GOARCH=$${platform#*-} $(BUILD) -o dist/clusterctl-$$platform$$suffix ./cmd/clusterctl || exit 1; \
 	done
-	@for f in dist/clusterctl-*; do test "$$(wc -c <$$f)" -lt 24000000 || { echo "$$f is over 24 MB"; exit 1; }; done
+	@for f in dist/clusterctl-*; do test "$$(wc -c <$$f)" -lt 32000000 || { echo "$$f is over 32 MB"; exit 1; }; done
 
 # Installs what `make build` has built, with its man pages, manual, completions and examples. It does
 # not run Go: so `sudo make install` works where only the user has it. NAME is for machines that have

@@ -16,18 +16,20 @@ import (
 )
 
 // Each folder in testdata/journal has the op.json files that the commit of that name wrote on lab nodes.
-// Those of 1565fed1 are from the simulator, whose tests resume and undo them.
+// From 1565fed1 on they come from the simulator, whose tests resume and undo them.
 func TestAReleasedJournalIsReadInFull(t *testing.T) {
-	for _, name := range []string{
-		"00212f6/add", "00212f6/delnode",
-		"313e1d1/add", "313e1d1/create", "313e1d1/delnode", "313e1d1/net-add", "313e1d1/restart",
-		"6f25d21/add", "6f25d21/delnode", "6f25d21/reboot", "6f25d21/restart",
-		"1565fed1/add-2-3", "1565fed1/conf-set", "1565fed1/delnode-3-2-key", "1565fed1/drill", "1565fed1/net-add",
-		"1565fed1/pacemaker-park", "1565fed1/pacemaker-rename", "1565fed1/pacemaker-upgrade", "1565fed1/park-3-2",
-		"1565fed1/pve-rename", "1565fed1/rename", "1565fed1/renumber", "1565fed1/renumber-pve-ha", "1565fed1/unpark-2-3",
-	} {
-		t.Run(name, func(t *testing.T) {
-			written, err := os.ReadFile(filepath.Join("testdata", "journal", name+".json"))
+	var samples []string
+	for release, count := range map[string]int{"00212f6": 2, "313e1d1": 5, "6f25d21": 4, "1565fed1": 14, "dd148b14": 14} {
+		files, _ := filepath.Glob(filepath.Join("testdata", "journal", release, "*.json"))
+		if len(files) != count {
+			t.Errorf("release %s has %d sample journals, want %d", release, len(files), count)
+		}
+		samples = append(samples, files...)
+	}
+
+	for _, sample := range samples {
+		t.Run(sample, func(t *testing.T) {
+			written, err := os.ReadFile(sample)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -4,6 +4,7 @@ package jsonfields
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -16,13 +17,16 @@ import (
 	"clusterctl/cluster/operation"
 )
 
+const releasedList = "testdata/released-json.txt"
+
 // CheckReleased fails unless the documents, by command, have every field in testdata/released-json.txt.
+// If CLUSTERCTL_RELEASE names a release, it also adds the new fields to that file.
 func CheckReleased(t *testing.T, documents map[string]any) {
 	today := map[string]bool{}
 	for command, document := range documents {
 		listFields(t, reflect.TypeOf(document), command+": ", "", today)
 	}
-	released, err := os.ReadFile("testdata/released-json.txt")
+	released, err := os.ReadFile(releasedList)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,6 +34,24 @@ func CheckReleased(t *testing.T, documents map[string]any) {
 		if !strings.HasPrefix(field, "#") && !today[field] && !today[strings.TrimSuffix(field, optional)] {
 			t.Errorf("gone or changed: %s", field)
 		}
+	}
+
+	if release := os.Getenv("CLUSTERCTL_RELEASE"); release != "" {
+		recordRelease(t, release, string(released), today)
+	}
+}
+
+// recordRelease appends the fields that are new in a release to the list.
+func recordRelease(t *testing.T, release, list string, fields map[string]bool) {
+	known := strings.Split(list, "\n")
+	list += fmt.Sprintf("# The fields that %s added.\n", release)
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		if !slices.Contains(known, field) {
+			list += field + "\n"
+		}
+	}
+	if err := os.WriteFile(releasedList, []byte(list), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 

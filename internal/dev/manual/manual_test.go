@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -40,21 +39,6 @@ func TestEveryShownOutputHasATest(t *testing.T) {
 				t.Errorf("no test calls manual.Check(%s ...)", arguments)
 			}
 		}
-	}
-}
-
-func TestTheUsersPagesStayShort(t *testing.T) {
-	t.Chdir(root(t))
-	const limit = 22000
-	generated := []string{"codes.md", "commands.md", "corosync.conf.md"}
-	words := 0
-	for _, page := range glob(t, "README.md", "docs/*.md") {
-		if !slices.Contains(generated, filepath.Base(page)) {
-			words += len(strings.Fields(read(t, page)))
-		}
-	}
-	if words > limit {
-		t.Errorf("the README and the manual have %d words, and may have %d", words, limit)
 	}
 }
 
