@@ -279,8 +279,15 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 // openTransport opens what SSH is spoken over: a channel of the jump host via, the ProxyCommand of e, or a connection to it. at is how
 // far it got.
 func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at *atomic.Value) (net.Conn, error) {
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+
 	if via != nil {
+		d.limitConnect(ctx, giveUp)
 		conn, err := via.ssh.DialContext(ctx, "tcp", e.hostPort())
+		if err != nil && ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
 		if refused, ok := errors.AsType[*gossh.OpenChannelError](err); ok {
 			if refused.Reason == gossh.Prohibited {
 				at.Store(StageJump)
@@ -307,10 +314,14 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 		Resolver: d.resolver,
 		ControlContext: func(context.Context, string, string, syscall.RawConn) error {
 			at.Store(StageTCP)
+			d.limitConnect(ctx, giveUp)
 			return nil
 		},
 	}
 	conn, err := dialer.DialContext(ctx, e.networkName(), e.hostPort())
+	if err != nil && ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err // the rest is in the DialError
 	}

@@ -63,6 +63,7 @@ type timing struct {
 	heartbeat  time.Duration // between signs of life that are given to a shell
 	silence    time.Duration // without one a shell ends itself; whole seconds
 	headStart  time.Duration // of a target's address before the next one is tried too
+	briefWait  time.Duration // for a TCP connection after Target.Hurry; it allows for one lost SYN, which is sent again after 1 s
 	retry      time.Duration // before a connection that sshd dropped is tried again, doubled each time
 	loginGrace time.Duration // after which a login that sshd ends was too slow for it, since the user had to think
 	gather     time.Duration // for the keys of other new hosts, before the user is asked about the first
@@ -80,6 +81,7 @@ func defaultTiming() timing {
 		heartbeat:  10 * time.Second,
 		silence:    30 * time.Second,
 		headStart:  time.Second,
+		briefWait:  1500 * time.Millisecond,
 		retry:      200 * time.Millisecond,
 		loginGrace: 15 * time.Second,
 		gather:     gatherAtMost,
@@ -257,6 +259,11 @@ type Target struct {
 	Detours func(ctx context.Context) []Detour
 	// OnlyDetours skips Addresses.
 	OnlyDetours bool
+
+	// Hurry may be closed to say that the machine is probably down. All its addresses and detours then have about 1.5 s to
+	// accept a TCP connection; the login keeps its full time. Hurry is ignored if Options.ConnectTimeout is set, and where
+	// another program makes the connection.
+	Hurry <-chan struct{}
 }
 
 // Dial returns a connection to t. Calls for an equal target share one for as long as it lives. Addresses are tried in

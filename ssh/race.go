@@ -27,6 +27,7 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 	ctx = context.WithValue(context.WithValue(ctx, refusedKey{}, &refusedLogins{}), answeringKey{}, answering)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	ctx = d.withHurry(ctx, t)
 	var attempts []attempt
 	for _, address := range t.Addresses {
 		attempts = append(attempts, func(ctx context.Context) (*Client, *DialError) { return d.dialAddress(ctx, t, address) })
@@ -39,7 +40,7 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 	directFailed, detoursEnded := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(detoursEnded)
-		if t.Detours != nil && d.awaitDetours(ctx, t, answering, directFailed) {
+		if t.Detours != nil && d.awaitDetours(ctx, t, directFailed) {
 			if around = d.race(ctx, d.detourAttempts(ctx, t)); around.client != nil {
 				cancel()
 			}
@@ -67,19 +68,27 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 }
 
 // awaitDetours waits until it is time to try the detours of t. It reports false if the dial has ended first.
-func (d *Dialer) awaitDetours(ctx context.Context, t Target, answering *atomic.Int32, directFailed <-chan struct{}) bool {
+func (d *Dialer) awaitDetours(ctx context.Context, t Target, directFailed <-chan struct{}) bool {
+	tryAll := hurryOf(ctx).tryAll
 	for {
 		select {
 		case <-ctx.Done():
 			return false
 		case <-directFailed:
 			return ctx.Err() == nil
+		case <-tryAll:
+			tryAll = nil
 		case <-time.After(d.detourDelay(t)):
-			if answering.Load() == 0 && !d.stopwatch.isPaused() {
-				return true
-			}
+		}
+		if d.isSilent(ctx) {
+			return true
 		}
 	}
+}
+
+// isSilent reports whether no address of the dial has accepted a connection, and the user is not being asked anything.
+func (d *Dialer) isSilent(ctx context.Context) bool {
+	return ctx.Value(answeringKey{}).(*atomic.Int32).Load() == 0 && !d.stopwatch.isPaused()
 }
 
 // hasRefused reports whether the failures are for the user to look into, and no reason for a detour: a host key has changed, or
@@ -116,6 +125,7 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 
 	failed := make([]*DialError, len(attempts))
 	var won *Client
+	tryAll := hurryOf(ctx).tryAll
 	for running > 0 {
 		var next <-chan time.Time
 		if started < len(attempts) && won == nil && ctx.Err() == nil {
@@ -124,6 +134,11 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 		select {
 		case <-next:
 			if !d.stopwatch.isPaused() { // else it may only wait for the user
+				start()
+			}
+		case <-tryAll:
+			tryAll = nil
+			for started < len(attempts) && ctx.Err() == nil && d.isSilent(ctx) {
 				start()
 			}
 		case r := <-results:

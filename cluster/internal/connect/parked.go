@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -23,6 +24,7 @@ type dial struct {
 	target node.PlanNode
 	ctx    context.Context
 	cancel context.CancelCauseFunc
+	hurry  func()
 }
 
 func (d dial) wasSkipped() bool { return errors.Is(context.Cause(d.ctx), errParked) }
@@ -33,7 +35,9 @@ func newDials(ctx context.Context, targets []node.PlanNode) dials {
 	all := make(dials, len(targets))
 	for i, t := range targets {
 		all[i].target = t
-		all[i].ctx, all[i].cancel = context.WithCancelCause(ctx)
+		hurried := make(chan struct{})
+		all[i].hurry = sync.OnceFunc(func() { close(hurried) })
+		all[i].ctx, all[i].cancel = context.WithCancelCause(context.WithValue(ctx, hurryKey{}, hurried))
 	}
 	return all
 }

@@ -1,0 +1,70 @@
+package ssh
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// hurry shortens a dial whose target is probably down: see Target.Hurry.
+type hurry struct {
+	tryAll <-chan struct{} // closed when the remaining addresses and the detours are due
+	giveUp <-chan struct{} // closed when the brief wait is over
+}
+
+type hurryKey struct{}
+
+// hurryOf returns the hurry of a dial. Without one, its channels are nil and never ready.
+func hurryOf(ctx context.Context) hurry {
+	h, _ := ctx.Value(hurryKey{}).(hurry)
+	return h
+}
+
+// withHurry adds the hurry of a target to the context of its dial.
+func (d *Dialer) withHurry(ctx context.Context, t Target) context.Context {
+	if t.Hurry == nil || d.hasTimeout || d.opts.Program != "" {
+		return ctx
+	}
+	return context.WithValue(ctx, hurryKey{}, hurry{
+		tryAll: delayed(ctx, t.Hurry, d.timing.briefWait/3),
+		giveUp: delayed(ctx, t.Hurry, d.timing.briefWait),
+	})
+}
+
+// delayed returns a channel that is closed some time after event is, unless ctx ends first.
+func delayed(ctx context.Context, event <-chan struct{}, delay time.Duration) <-chan struct{} {
+	later := make(chan struct{})
+	go func() {
+		if await(ctx, event) && await(ctx, time.After(delay)) {
+			close(later)
+		}
+	}()
+	return later
+}
+
+// await reports whether the channel became ready before ctx ended.
+func await[T any](ctx context.Context, ready <-chan T) bool {
+	select {
+	case <-ready:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// limitConnect calls giveUp when a TCP connection that is attempted from now on has used up the brief wait. An attempt
+// that begins late, after a slow DNS lookup or the login to a jump host, still gets two thirds of that time.
+func (d *Dialer) limitConnect(ctx context.Context, giveUp context.CancelCauseFunc) {
+	h := hurryOf(ctx)
+	if h.giveUp == nil {
+		return
+	}
+	go func() {
+		if await(ctx, time.After(2*d.timing.briefWait/3)) && await(ctx, h.giveUp) {
+			giveUp(&remedyError{
+				fmt.Errorf("%w: waited %v", ErrTimeout, d.timing.briefWait),
+				"check that it is up, or wait longer with --connect-timeout 10s",
+			})
+		}
+	}()
+}
