@@ -136,7 +136,10 @@ bench-peers: setup build ## times beside pcs
 bench-upgrade: setup build ## times beside an ssh loop
 	$(GO) run ./internal/dev/bench --upgrade
 
-.PHONY: bench-queue bench-growth
+.PHONY: bench-queue bench-growth bench-dead-node
+bench-dead-node: setup ## status of a healthy cluster, and with a dead node
+	$(GO) test -tags node -count=1 -v -run '^TestBenchStatusWithADeadNode$$' ./test
+
 bench-queue: setup build ## eight adds at once, one by one, and by pcs
 	$(GO) run ./internal/dev/bench -n 1 --queue
 

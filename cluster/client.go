@@ -94,6 +94,28 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error 
 	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)
 }
 
+// rootCauses removes from a refusal what may merely follow from state that could not be read: see view.View.RootCauses.
+func (t *Task) rootCauses(err error) error {
+	refusals, isRefusal := errors.AsType[problem.Problems](err)
+	if !isRefusal || t.attempt.IsPlanned {
+		return err
+	}
+
+	var machines view.View
+	if t.View != nil {
+		machines.Nodes = slices.Clone(t.View.Nodes)
+	}
+	for _, f := range t.Facts {
+		if f != nil && len(f.Unread()) > 0 && machines.Node(f.Node) == nil {
+			machines.Nodes = append(machines.Nodes, view.Node{Name: f.Node, Facts: f})
+		}
+	}
+	if causes := machines.RootCauses(refusals); !slices.Equal(causes, refusals) {
+		return causes
+	}
+	return err
+}
+
 // Create creates a cluster. The nodes of the request get the names that the machines
 // have for themselves. An empty LinkMode, TwoNode, CryptoCipher or CryptoHash means
 // passive, auto, aes256 or sha256.

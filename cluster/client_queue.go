@@ -35,6 +35,7 @@ func repeat(ctx context.Context, place *queue.Place, try func(*Task) error) (*Ta
 			continue
 		}
 		place.Leave()
+		err = t.rootCauses(err)
 		if err != nil && stood != "" {
 			err = withStood(err, cmp.Or(operation.Stood(err), stood))
 		}

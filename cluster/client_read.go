@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/node"
@@ -15,30 +16,41 @@ import (
 const askNodes = "ask the nodes"
 
 // Look reads the cluster that the seeds belong to. The methods of the View compare and check the
-// nodes' corosync.conf, and say how guests are migrated.
+// nodes' corosync.conf, and say how guests are migrated. What could not be read is reported as a warning.
 func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *View, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, _ map[string]node.Node) error {
 		found = v
+		c.warnOfUnknown(v)
 		return nil
 	})
 	return found, err
 }
 
-// Status reads the status of the cluster that the seeds belong to.
-func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (*Status, error) {
-	v, err := c.Look(ctx, seeds)
-	if err != nil {
-		return nil, err
+// Status reads the status of the cluster that the seeds belong to. Once a quorate partition has answered, it waits only
+// briefly for a connection to a node outside it, unless the Dialer has a ConnectTimeout.
+func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *Status, err error) {
+	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, _ map[string]node.Node) error {
+		s = status.New(v.inner())
+		s.Problems = c.withCommands(s.Problems)
+		return nil
+	})
+	return s, err
+}
+
+// warnOfUnknown says why a report may be incomplete.
+func (c *Client) warnOfUnknown(v *View) {
+	for _, p := range v.inner().WhyUnknown() {
+		c.warn(p)
 	}
-	s := status.New(v.inner())
-	s.Problems = c.withCommands(s.Problems)
-	return s, nil
 }
 
 // History lists the versions of corosync.conf that the nodes have kept, the newest first. If only
 // some nodes fail, that is reported as a warning.
 func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		if unread := v.inner().WhyUnread(node.PartJournal); len(unread) > 0 {
+			return unread
+		}
 		if all, err = planner.History(ctx, v.inner(), nodes); err == nil || len(all) == 0 {
 			return err
 		}
@@ -51,6 +63,7 @@ func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []Conf
 // Links lists the links of the cluster as its nodes see them. Missing measurements are reported as a warning.
 func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []LinkInfo, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+		c.warnOfUnknown(v)
 		if links, err = status.Links(ctx, v.inner(), nodes); err != nil {
 			c.reporter().Warn("warning: latency and MTU are not known: " + err.Error())
 		}

@@ -77,7 +77,8 @@ func (c *Connector) LookAtNewAddresses(ctx context.Context, s LinkChange, v *Vie
 
 // FindOperations finds the open operations that the seeds, and the nodes that they name, know of.
 // The nodes stay connected, under the names that the operations give them. The caller closes them.
-// It fails only if no seed answers. For every other node that does not answer there is a warning.
+// It fails if no seed answers, or if it finds nothing and a journal could not be read.
+// For every other node that does not answer there is a warning.
 func (c *Connector) FindOperations(
 	ctx context.Context, seeds []node.PlanNode,
 ) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {

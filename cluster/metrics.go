@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/metrics"
 	"clusterctl/cluster/internal/status"
 	"clusterctl/cluster/internal/view"
@@ -19,7 +20,7 @@ import (
 // cannot be read, it writes metrics that say so, and returns the error. If ctx is cancelled, it writes nothing.
 func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.Writer) (*Status, error) {
 	r := metrics.Reading{At: time.Now()}
-	err := c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
+	err := c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
 		r.Status, r.Operations = status.New(v.inner()), v.inner().Operations()
 		r.Status.Problems = c.withCommands(r.Status.Problems)
 		if r.Links, err = measureLinks(ctx, v.inner(), nodes); err != nil {

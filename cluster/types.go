@@ -195,6 +195,7 @@ const (
 	DeviceVotes   = status.DeviceVotes
 	DevicePartial = status.DevicePartial
 	DeviceSilent  = status.DeviceSilent
+	DeviceUnknown = status.DeviceUnknown
 )
 
 // The actions of a NetworkChange.

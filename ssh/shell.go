@@ -158,6 +158,14 @@ func skipTo(r *bufio.Reader, marker string) (said string, err error) {
 	return said, errGreeting
 }
 
+// ErrShellFailed matches the error of a shell that has exited by itself after a successful login.
+var ErrShellFailed = errors.New("the shell failed")
+
+// shellFailure makes an error match ErrShellFailed.
+type shellFailure struct{ error }
+
+func (e shellFailure) Unwrap() []error { return []error{e.error, ErrShellFailed} }
+
 var errGreeting = errors.New("its login shell prints too much")
 
 // startError says why p ended before it ran our program. said is what it has printed to standard output.
@@ -171,12 +179,17 @@ func startError(p *process, sudo bool, said string) error {
 	program, reason, _ := strings.Cut(text, ": ")
 	switch {
 	case sudo && (program == "sudo" || program == "sudo-rs"): // sudo-rs has its own name there up to 0.2.10
-		return &remedyError{fmt.Errorf("%w: %s", errSudoRefused, reason),
+		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errSudoRefused, reason)},
 			"allow the user sudo without a password (NOPASSWD: ALL) and without a terminal, or log in as root"}
 	case status == 127:
-		return &remedyError{fmt.Errorf("command not found: %s", text), "install bash (and sudo, with --sudo) on the host"}
+		return &remedyError{shellFailure{fmt.Errorf("command not found: %s", text)},
+			"install bash and coreutils (and sudo, with --sudo) on the host"}
 	}
-	return fmt.Errorf("bash did not start: status %d: %s", status, text)
+	err := fmt.Errorf("bash did not start: status %d: %s", status, text)
+	if isFromHost := status >= 0 && status != 255; isFromHost { // ssh(1) exits with 255 if the connection fails
+		return shellFailure{err}
+	}
+	return err
 }
 
 // Run runs c and returns its Result, also if the script fails. An error means that there is no Result.
@@ -336,7 +349,7 @@ func (s *Shell) endReason(err error) error {
 		return lost
 	}
 	if text := s.p.stderr.String(); text != "" {
-		return fmt.Errorf("the shell ended: %s", text)
+		return shellFailure{fmt.Errorf("the shell ended: %s", text)}
 	}
 	if errors.Is(err, io.EOF) {
 		return errors.New("the shell ended")

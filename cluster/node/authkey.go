@@ -13,7 +13,7 @@ func (f *Facts) keySize(path string) (int, error) {
 		return MaxKeySize, nil // the facts are about no other key file
 	case !f.Key.Exists:
 		return 0, fs.ErrNotExist
-	case f.Signs != nil:
+	case f.Signs != nil && f.Signs.KeyMode != "":
 		return f.Signs.KeySize, nil
 	}
 	return MaxKeySize, nil

@@ -135,7 +135,7 @@ func (f *Facts) ConfMachine() *corosyncconf.Machine {
 		Ciphers: f.Ciphers, Hostname: f.Hostname, Addrs: f.Addrs,
 		Lookup: func(name string, family int) ([]netip.Addr, error) {
 			all, asked := f.Resolved[name]
-			if !asked {
+			if !asked || !f.Knows(PartNames) {
 				return nil, corosyncconf.ErrNotKnown
 			}
 			var found []netip.Addr
@@ -147,7 +147,7 @@ func (f *Facts) ConfMachine() *corosyncconf.Machine {
 			return found, nil
 		},
 	}
-	if f.UID == 0 { // others cannot read the key
+	if f.Knows(PartKey) {
 		m.KeySize = f.keySize
 	}
 	return m

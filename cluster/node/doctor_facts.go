@@ -24,7 +24,7 @@ type Signs struct {
 	PVELog     []LogLine   // of the unit of pmxcfs, likewise
 	Interfaces []Interface // the node's interfaces
 	Filter     []Filter    // the rules of its packet filter that keep packets away
-	KeyMode    string      // octal mode of the authkey; "": there is none
+	KeyMode    string      // octal mode of the authkey; "": there is none, or stat has failed
 	KeyOwner   string
 	KeySize    int
 	KeyTime    time.Time     // when the authkey was changed
@@ -115,12 +115,16 @@ func parseSigns(sec map[string]Section) *Signs {
 	if now, cerr := strconv.ParseFloat(strings.TrimSpace(sec["clock"].Unchecked()), 64); err == nil && cerr == nil {
 		s.Started = time.Unix(int64(now)-int64(age), 0)
 	}
-	s.Log = parseUnitLog(r.Text("log", "journalctl", 1)) // 1: there is no journal that this login may read
+	var noJournal []int
+	if failure := sec["log"].failure; failure == nil || failure.stderr == "" || strings.Contains(failure.stderr, "No journal files") {
+		noJournal = []int{1}
+	}
+	s.Log = parseUnitLog(r.Text("log", "journalctl", noJournal...))
 	s.PVELog = parseUnitLog(r.Optional("pvelog", "journalctl -u pve-cluster", 1))
 	s.BondFaults = FindBondFaults(sec)
 	s.AutoUpdater = parseAutoUpdater(r)
 	s.Interfaces = parseInterfaces(r.Text("ifaces", "ip link"), r.Text("ifaddrs", "ip addr"))
-	if f := strings.Fields(sec["keystat"].Unchecked()); len(f) == 4 {
+	if f := strings.Fields(r.Optional("keystat", "stat")); len(f) == 4 {
 		s.KeyMode, s.KeyOwner = f[0], f[1]
 		s.KeySize, _ = strconv.Atoi(f[2])
 		changed, _ := strconv.ParseInt(f[3], 10, 64)

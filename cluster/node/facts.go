@@ -15,7 +15,8 @@ import (
 	"clusterctl/internal/crm"
 )
 
-// Facts is what clusterctl has read from one node, in one round trip.
+// Facts is what clusterctl has read from one node, in one round trip. Parts of it may be unknown: ask Knows or Unread
+// before you conclude anything from an empty field.
 type Facts struct {
 	Node     string // as the admin named it
 	Hostname string // uname -n
@@ -72,6 +73,9 @@ type Facts struct {
 
 	Signs *Signs // signs of trouble; nil: the node was not examined
 
+	IsUnmanaged bool // corosync is running, but systemd has not started it
+
+	unread    []unreadPart
 	obstacles []obstacle // files that cannot be replaced
 	isLate    bool       // a tool timed out
 
@@ -121,12 +125,12 @@ func OldestRelease(facts []*Facts) corosyncconf.Release {
 // FileState says whether a file exists, and has the hash of its content.
 type FileState struct {
 	Exists bool
-	Hash   string // SHA-256 in hex; Absent if the file does not exist
+	Hash   string // SHA-256 in hex; Absent if the file does not exist, "unknown" if it could not be read
 }
 
 // wasRead tells whether the file is there and could be read. A login that is not root
 // cannot read the authkey, and then its hash says nothing.
-func (f FileState) wasRead() bool { return f.Exists && f.Hash != Absent }
+func (f FileState) wasRead() bool { return f.Exists && f.Hash != Absent && f.Hash != unknownHash }
 
 // ParsedConfig returns what the file means to corosync 3.1.
 func (c ConfFile) ParsedConfig() corosyncconf.Config {
@@ -152,7 +156,7 @@ func (u Unit) Running() bool {
 // MayRunCorosync reports whether corosync runs, or may be started again at any moment.
 // corosync-qdevice fails when corosync ends. systemd then restarts it, and corosync with it.
 func (f *Facts) MayRunCorosync() bool {
-	return f.Units["corosync"].Running() || f.Units["corosync-qdevice"].Running()
+	return f.IsUnmanaged || f.Units["corosync"].Running() || f.Units["corosync-qdevice"].Running()
 }
 
 // The units that matter to a cluster node.
@@ -180,9 +184,8 @@ func ParseFacts(node string, answer []byte, sent, received time.Time) (*Facts, e
 // parseFacts makes Facts from the output of the facts scripts. The scripts ran
 // between sent and received, on the clock of this machine.
 func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Time) (*Facts, error) {
-	// Unchecked: most sections are files that need not exist, and Relied asks for only a few. Without output from corosync -v,
-	// ip, getent or sha256sum, the node lacks the program, address or hash, which the checks refuse. Without df, a full disk
-	// shows when the journal is begun, before any change. The script itself reports a silent systemd.
+	// Unchecked: most sections are files that need not exist, and Relied asks for only a few. parseUnread notes the tools
+	// that have failed. Without df, a full disk shows when the journal is begun, before any change.
 	if len(out) > maxFacts {
 		return nil, fmt.Errorf("%s: it sends %d bytes, more than %d", node, len(out), maxFacts)
 	}
@@ -190,8 +193,8 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
-	if s, isLate := sec["late:systemd"]; isLate {
-		return nil, systemdError(node, s)
+	if err := systemdError(node, sec["units"]); err != nil {
+		return nil, err
 	}
 	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
 	f := &Facts{Node: node, Hostname: text("hostname"), Machine: text("machine"), Systemd: sec["systemd"].status == 0, PVE: parsePVE(sec)}
@@ -270,7 +273,9 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	}
 	_, f.KeyUnloaded = sec["keyunloaded"]
 	f.obstacles = parseObstacles(text("obstacles"))
-	f.isLate = text("late:corosync") != "" || text("late:pacemaker") != "" || sec["sbdfencing"].hasTimedOut()
+	_, f.IsUnmanaged = sec["unmanaged"]
+	f.isLate = hasLateTool(sec)
+	f.parseUnread(sec)
 	return f, nil
 }
 

@@ -10,7 +10,7 @@ import (
 	"clusterctl/ssh"
 )
 
-func exited(status int, out string) Section { return Section{status, []byte(out)} }
+func exited(status int, out string) Section { return Section{status: status, Out: []byte(out)} }
 
 func TestAReaderKeepsEachFailure(t *testing.T) {
 	r := script.NewReader(map[string]Section{"found": exited(1, "a"), "late": exited(124, "half")})
@@ -77,7 +77,7 @@ func TestSignsNameTheToolsThatFailed(t *testing.T) {
 		"service": exited(0, ""), "filter": exited(124, ""), "log": exited(1, ""), "ifaces": exited(0, ""), "keystat": exited(1, ""),
 		"space:0": exited(127, ""), "space:1": exited(127, ""),
 	}).FailedTools
-	want := []string{"nft or iptables: the tool timed out", "ip addr: the tool was not run", "df: the tool is not installed"}
+	want := []string{"nft or iptables: the tool timed out", "ip addr: the tool was not run", "stat: the tool exited with status 1", "df: the tool is not installed"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}

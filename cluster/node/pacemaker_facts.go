@@ -51,7 +51,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	if err != nil {
 		f.Fencing = FencingUnknown
 		if answer.status != statusNoProgram && f.UID == 0 {
-			f.PacemakerErr = err
+			f.PacemakerErr = cmp.Or(sec["crm_mon"].toolErr("crm_mon"), parseTimeout(sec, "pacemaker"), err)
 		}
 		return
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -63,31 +64,23 @@ func (r *Runtime) memberVersions() map[ID]uint64 {
 func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
 	// Unchecked: corosync's tools also exit with an error for a lost quorum or link, so their output decides. Without stats, the
 	// links are as corosync-cfgtool has them.
-	r := &Runtime{Err: parseTimeout(sec)}
+	r := &Runtime{Err: parseTimeout(sec, "corosync")}
 	if r.Err != nil {
 		return r
 	}
-	for _, tool := range []struct{ section, command string }{
-		{"quorum", "corosync-quorumtool -s"}, {"links", "corosync-cfgtool -s"}, {"cmap", "corosync-cmapctl"},
-	} {
-		if sec[tool.section].Unchecked() == "" { // the tool has failed
-			r.Err = fmt.Errorf("%s prints nothing", tool.command)
-			return r
-		}
+	var quorumErr, linksErr, cmapErr error
+	r.Quorum, quorumErr = quorum.ParseStatus(sec["quorum"].uncheckedBytes())
+	r.Links, linksErr = quorum.ParseLinks(sec["links"].uncheckedBytes())
+	r.Cmap, r.common, cmapErr = a.splitCmap(sec["cmap"].uncheckedBytes())
+	err := cmp.Or(
+		checkOutput(sec["quorum"], "corosync-quorumtool", quorumErr),
+		checkOutput(sec["links"], "corosync-cfgtool", linksErr),
+		checkOutput(sec["cmap"], "corosync-cmapctl", cmapErr),
+	)
+	if err != nil {
+		return &Runtime{Err: err}
 	}
-	var err error
-	if r.Quorum, err = quorum.ParseStatus(sec["quorum"].uncheckedBytes()); err != nil {
-		r.Err = fmt.Errorf("corosync-quorumtool -s: %w", err)
-		return r
-	}
-	if r.Links, err = quorum.ParseLinks(sec["links"].uncheckedBytes()); err != nil {
-		r.Err = fmt.Errorf("corosync-cfgtool -s: %w", err)
-		return r
-	}
-	if r.Cmap, r.common, err = a.splitCmap(sec["cmap"].uncheckedBytes()); err != nil {
-		r.Err = fmt.Errorf("corosync-cmapctl: %w", err)
-		return r
-	}
+
 	if _, whole := r.Cmap["totem.version"]; !whole { // every cmap has this key, and the script asks for it last
 		r.Err = errors.New("corosync-cmapctl: the answer breaks off")
 		return r
@@ -98,4 +91,17 @@ func parseRuntime(a *AnswerCache, sec map[string]Section) *Runtime {
 	}
 	r.Links = r.Links.ByStats(stats)
 	return r
+}
+
+// checkOutput returns an error if the output of one of corosync's tools is empty or could not be parsed. It prefers the
+// tool's own message.
+func checkOutput(s Section, tool string, parseErr error) error {
+	// Unchecked: see parseRuntime.
+	switch {
+	case len(s.uncheckedBytes()) == 0:
+		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s printed nothing", tool))
+	case parseErr != nil:
+		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s: %w", tool, parseErr))
+	}
+	return nil
 }

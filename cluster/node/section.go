@@ -11,6 +11,8 @@ import (
 type Section struct {
 	status int
 	Out    []byte // says nothing of a failure: read it with Text
+
+	failure *toolFailure // nil: the tool has worked, or the script has not recorded why it failed
 }
 
 // Text returns the output. The error says that the tool has failed, timed out or is missing, or that the script has no
@@ -21,6 +23,8 @@ func (s Section) Text(harmless ...int) (string, error) {
 	case s.Out == nil:
 		err = errors.New("the tool was not run")
 	case s.status == 0 || slices.Contains(harmless, s.status):
+	case s.failure != nil:
+		err = toolError{"the tool", *s.failure}
 	case s.hasTimedOut():
 		err = errors.New("the tool timed out")
 	case s.status == 127:
@@ -42,7 +46,7 @@ func (s Section) Unchecked() string { return string(s.Out) }
 func (s Section) uncheckedBytes() []byte { return s.Out }
 
 // cloned returns a copy, so that the rest of the answer can be freed.
-func (s Section) cloned() Section { return Section{s.status, slices.Clone(s.Out)} }
+func (s Section) cloned() Section { return Section{s.status, slices.Clone(s.Out), s.failure} }
 
 // ParseSections reads records of the form `name status length\n<bytes>\n`.
 func ParseSections(out []byte) (map[string]Section, error) {
@@ -60,6 +64,7 @@ func ParseSections(out []byte) (map[string]Section, error) {
 		}
 		s.Out, out = rest[:n], rest[n+1:]
 		all[name] = s
+		attachFailure(all, name)
 	}
 	if _, ok := all["end"]; !ok {
 		return nil, fmt.Errorf("cut short after %d answers", len(all))

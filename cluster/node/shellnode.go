@@ -118,7 +118,11 @@ func (n *shellNode) Examine(ctx context.Context) (*Facts, error) {
 }
 
 func (n *shellNode) Relied(ctx context.Context) (*Facts, error) {
-	return n.runFacts(ctx, reliedCall, nil)
+	f, err := n.runFacts(ctx, reliedCall, nil)
+	if unread := f.Unread(); len(unread) > 0 {
+		return nil, unread
+	}
+	return f, err
 }
 
 // runFacts reads facts. If a tool times out, it tries once more: load comes and goes.

@@ -3,8 +3,8 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -47,47 +47,42 @@ func (e noAnswerError) Error() string {
 	return fmt.Sprintf("%s did not answer within %d s", e.daemon, e.seconds)
 }
 
-func (e noAnswerError) remedy() string {
-	return fmt.Sprintf("the node may be overloaded: run the command again with --tool-timeout %ds", 6*e.seconds)
+func longerTimeoutRemedy(seconds int) string {
+	return fmt.Sprintf("the node may be overloaded: run the command again with --tool-timeout %ds", 6*seconds)
 }
 
-// systemdError reads the section that script/facts.sh writes if systemd has not answered. It
-// has no time if systemctl failed by itself.
-func systemdError(node string, s Section) error {
-	// Unchecked: no tool is involved.
-	seconds, err := strconv.Atoi(s.Unchecked())
-	if err != nil {
-		return fmt.Errorf("%s: systemd does not answer, so it is unknown what runs there", node)
+// systemdError returns the error for a node whose services are unknown, or nil. Such a node has no Facts, because
+// nearly all of them depend on what runs.
+func systemdError(node string, units Section) error {
+	err := units.toolErr("systemctl")
+	if err == nil {
+		return nil
 	}
-	late := noAnswerError{"systemd", seconds}
-	return &problem.NodeError{
-		Node: node, Code: problem.CodeNoAnswer, Remedy: late.remedy(),
-		Err: fmt.Errorf("%w, so it is unknown what runs there", late),
+
+	code := problem.CodeFacts
+	if seconds := units.failure.seconds; seconds > 0 {
+		code = problem.CodeNoAnswer
+		err = noAnswerError{"systemd", seconds}
 	}
+	return &problem.NodeError{Node: node, Code: code, Remedy: remedyFor(err), Err: fmt.Errorf("cannot read the state of services: %w", err)}
 }
 
-// parseTimeout reads the section that script/runtime.sh writes if a tool took too long. It
+// hasLateTool reports whether a tool has timed out whose answer is worth a second attempt.
+func hasLateTool(sec map[string]Section) bool {
+	_, isCorosyncLate := sec["late:corosync"]
+	_, isPacemakerLate := sec["late:pacemaker"]
+	required := []string{"sbdfencing", "hashes", "lock", "addrs", "corosync", "resolver"}
+	return isCorosyncLate || isPacemakerLate || slices.ContainsFunc(required, func(name string) bool { return sec[name].hasTimedOut() })
+}
+
+// parseTimeout reads the section that a script writes if a daemon's tool took too long. It
 // returns nil if there is none.
-func parseTimeout(sec map[string]Section) error {
+func parseTimeout(sec map[string]Section, daemon string) error {
 	// Unchecked: no tool is involved.
-	s, isLate := sec["late:corosync"]
+	s, isLate := sec["late:"+daemon]
 	if !isLate {
 		return nil
 	}
 	seconds, _ := strconv.Atoi(s.Unchecked())
-	return noAnswerError{"corosync", seconds}
-}
-
-// NoAnswer returns the problem of a node on which corosync's tools timed out, or nil. Such a
-// node may be a healthy member. f may be nil.
-func (f *Facts) NoAnswer() *problem.Problem {
-	if f == nil || f.Runtime == nil {
-		return nil
-	}
-	late, ok := errors.AsType[noAnswerError](f.Runtime.Err)
-	if !ok {
-		return nil
-	}
-	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, late.remedy(), "%v, so its state is unknown", late)
-	return &p
+	return noAnswerError{daemon, seconds}
 }

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -84,6 +85,9 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	}
 	if err != nil {
 		return nodeState{err: err}
+	}
+	if unread := f.Unread(); len(unread) > 0 {
+		return nodeState{err: errors.New(unread[0].Message)}
 	}
 	hasBlockedOthers := u.late == nil && u.last >= 0
 	state := nodeState{Seen: f.SeenState(), isSuperseded: !hasBlockedOthers && hasLaterOperation(f, u.run.entry.ID)}

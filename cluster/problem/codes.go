@@ -95,6 +95,7 @@ const (
 	CodeOwnQuorum      Code = "own-quorum"
 	CodeUnreadSetting  Code = "unread-setting"
 	CodeNotKnown       Code = "not-known"
+	CodeOutsideSystemd Code = "outside-systemd"
 	CodeStep           Code = "step"
 	CodeNotFormed      Code = "not-formed"
 	CodeOutcome        Code = "outcome-unknown"
@@ -358,7 +359,8 @@ func CodeTable() []CodeInfo {
 		{CodeMemory, Finding, "there is little memory left, and corosync locks what it uses"},
 		{CodeTwoNode, Finding, "with two voting nodes, one failure can cause a split brain or reset the node that survives"},
 		{CodeNotRestored, Refused, "a rollback ended, and the cluster is not as it was before"},
-		{CodeNoAnswer, Finding, "corosync's tools or systemd did not answer in time on a node, so its state is unknown"},
+		{CodeNoAnswer, Finding, "a tool on a node is missing, failed or timed out, so part of the node's state is unknown"},
+		{CodeOutsideSystemd, Finding, "corosync is running on a node, but systemd did not start it"},
 		{CodeCannotStart, Refused, "corosync could not start again on a node, so it is not stopped there"},
 		{CodeNotWritable, Refused, "a file that has to be replaced is a mount point, immutable, read-only or no plain file"},
 		{CodeManaged, Finding, "configuration management, such as Ansible or Puppet, also writes corosync.conf"},

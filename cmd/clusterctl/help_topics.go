@@ -232,10 +232,12 @@ Some fields of status:
   quorum                      describes the largest partition with quorum, or
                               else the largest partition
   quorum.quorate              whether the cluster works
-  quorum.unknown              no node reports quorum, but some did not answer
+  quorum.known                false if nodes that may have quorum could not be
+                              queried; quorate means nothing then
   quorum.survives             how many more nodes may fail
   nodes[].member              whether the node is in the running cluster
   nodes[].corosync            active, inactive, failed or unknown
+  nodes[].incomplete          the node could not be read in full
   nodes[].links[].peers       connected, disconnected or unknown
 
 If a command fails, the last line on stderr is JSON as well:

@@ -209,14 +209,18 @@ func (a *app) printDevice(s *cluster.DeviceStatus) error {
 		arbiter = fmt.Sprintf("corosync-qnetd %s, serves %s", orDash(s.Arbiter.Version), problem.CountOf(s.Arbiter.Clusters, "cluster"))
 	}
 	printField(w, "Arbiter", arbiter)
-	printField(w, "May fail",
-		fmt.Sprintf("%s; while the arbiter is down: %s", problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
+	if s.State != cluster.DeviceUnknown {
+		printField(w, "May fail",
+			fmt.Sprintf("%s; while the arbiter is down: %s", problem.CountOf(s.Survives, "node"), problem.CountOf(s.SurvivesWithoutHost, "node")))
+	}
 	fmt.Fprintln(w)
 	table := cli.NewTable("NODE", "VOTES", "DAEMON", "CERTIFICATE")
 	for _, n := range s.Nodes {
 		votes := cli.Styled(cli.Bad, "no")
 		if n.Voting {
 			votes = cli.Styled(cli.OK, "yes")
+		} else if n.State == "unknown" {
+			votes = cli.Styled(cli.Dim, "?")
 		}
 		table.Row(cli.Text(n.Name), votes, cli.Text(n.State), cli.Text(n.Certificate))
 	}
@@ -234,6 +238,8 @@ func deviceVerdict(s cluster.DeviceState) string {
 		return "votes on every member"
 	case cluster.DevicePartial:
 		return "votes on some members only"
+	case cluster.DeviceUnknown:
+		return "state unknown"
 	}
 	return "does not vote"
 }

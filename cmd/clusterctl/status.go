@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -166,7 +167,7 @@ func configVersion(s *cluster.Status) string {
 func (a *app) quorumVerdict(q cluster.StatusQuorum) string {
 	switch {
 	case q.Unknown:
-		return a.streams.Style(cli.Warn, "Unknown") + ", corosync did not answer in time"
+		return a.streams.Style(cli.Warn, "unknown")
 	case !q.Quorate:
 		return a.streams.Style(cli.Bad, "No")
 	case q.Survives == 0:
@@ -230,8 +231,10 @@ func daemonCell(n cluster.StatusNode) cli.Cell {
 		return cli.Text("-")
 	case !n.Reachable:
 		return cli.Styled(cli.Dim, "?")
+	case n.Corosync == "unknown":
+		return cli.Styled(cli.Warn, n.Corosync)
 	case n.Corosync == "active":
-		return cli.Text(n.Version)
+		return cli.Text(cmp.Or(n.Version, n.Corosync))
 	}
 	return cli.Styled(cli.Bad, n.Corosync)
 }
@@ -240,7 +243,7 @@ func configCell(n cluster.StatusNode) cli.Cell {
 	switch {
 	case n.Parked:
 		return cli.Text("-")
-	case !n.Reachable:
+	case !n.Reachable, n.Incomplete && n.ConfigSHA256 == "":
 		return cli.Styled(cli.Dim, "?")
 	case n.ConfigSHA256 == "":
 		return cli.Styled(cli.Bad, "none")
@@ -368,6 +371,27 @@ func (a *app) listNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := a.printNodes(s); err != nil {
+		return err
+	}
+
+	// The list itself comes from corosync.conf. It is a failure only if the nodes are up and none shows the membership.
+	var reasons problem.Problems
+	for _, p := range s.Problems {
+		if p.Code == problem.CodeNotRoot || p.Code == problem.CodeNoAnswer || p.Code.Class() == problem.Unreachable {
+			reasons.Report(len(s.Partitions) > 0 || s.Quorum.Known || p.Code.Class() == problem.Unreachable, p)
+		}
+	}
+	if reasons.Err() != nil {
+		return reasons
+	}
+	if !a.json() {
+		a.printProblems(reasons)
+	}
+	return nil
+}
+
+func (a *app) printNodes(s *cluster.Status) error {
 	if a.json() {
 		return cli.JSON(a.env.Out, nodesDocument{Nodes: s.Nodes})
 	}

@@ -9,6 +9,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no quorum. Run clusterctl doctor."
 
+      - alert: CorosyncQuorumUnknown
+        expr: clusterctl_up == 1 unless clusterctl_quorate
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The membership of cluster {{ $labels.cluster }} cannot be read. Run clusterctl status."
+
       - alert: CorosyncClusterSplit
         expr: clusterctl_partitions > 1
         for: 2m

@@ -22,6 +22,20 @@ tests:
           - exp_labels: {cluster: prod, severity: critical}
             exp_annotations: {summary: "Cluster prod is split into 3 partitions. Run clusterctl doctor."}
 
+  - name: the nodes answer, but their membership cannot be read
+    interval: 1m
+    input_series:
+      - {series: 'clusterctl_up{cluster="prod"}', values: 1x14}
+      - {series: 'clusterctl_quorate{cluster="prod"}', values: 1x4 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: CorosyncQuorumUnknown}
+      - {eval_time: 8m, alertname: CorosyncQuorumLost}
+      - eval_time: 8m
+        alertname: CorosyncQuorumUnknown
+        exp_alerts:
+          - exp_labels: {cluster: prod, severity: critical}
+            exp_annotations: {summary: "The membership of cluster prod cannot be read. Run clusterctl status."}
+
   - name: no node answers
     interval: 1m
     input_series:

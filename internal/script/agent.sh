@@ -9,12 +9,13 @@ can_execute() {
   printf '#!/bin/sh\n' >"$1" || return
   chmod 700 "$1" || return
   "$1"
-} 2>/dev/null
+} 2>&1
 
+gzip --version >/dev/null </dev/null || exit # afterwards, its error would only break the connection
 for parent in /tmp /run /var/tmp /root; do
   dir=$(mktemp -d "$parent/clusterctl.XXXXXXXXXX" 2>/dev/null) || continue
   trap 'rm -rf "$dir"' EXIT
-  if can_execute "$dir/clusterctl"; then
+  if error=$(can_execute "$dir/clusterctl"); then
     echo send
     head -c "$size" | gzip -dc >"$dir/clusterctl" || exit
     exec {program_fd}<"$dir/clusterctl" || exit
@@ -25,4 +26,4 @@ for parent in /tmp /run /var/tmp /root; do
   fi
   rm -rf "$dir"
 done
-echo "programs may be run in none of /tmp, /run, /var/tmp and /root (noexec, or full)"
+echo "cannot run a program in /tmp, /run, /var/tmp or /root, which may be noexec or full${error:+: $error}"

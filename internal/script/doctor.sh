@@ -1,24 +1,26 @@
 # Reads the signs of trouble on a node. It follows facts.sh and device_look.sh.
 
 put_service() {
-  local pid
-  run service systemctl show -p Result,ExecMainCode,ExecMainStatus,MainPID corosync.service
-  read -r pid < <(systemctl show -p MainPID --value corosync.service 2>/dev/null)
-  if [ "${pid:-0}" != 0 ]; then
+  local pid=0
+  run_tool service systemctl show -p Result,ExecMainCode,ExecMainStatus,MainPID corosync.service
+  if [[ $tool_output =~ MainPID=([0-9]+) ]]; then
+    pid=${BASH_REMATCH[1]}
+  fi
+  if [ "$pid" != 0 ]; then
     file process "/proc/$pid/status"
-    run age ps -o etimes= -p "$pid"
+    run_tool age ps -o etimes= -p "$pid"
   fi
 }
 
 # put_logs: corosync may move itself to the root control group. Then the log of the unit has only the lines of systemd,
 # so corosync's are also looked for by its last process id.
 put_logs() {
-  local last_pid
+  local last_pid tool_limit=$((4 * tool_limit)) # a large journal takes long to search
   read -r last_pid < <(systemctl show -p ExecMainPID --value corosync.service 2>/dev/null)
-  run log journalctl -q -o short-unix --no-pager -n 300 \
+  run_tool log journalctl -q -o short-unix --no-pager -n 300 \
     _SYSTEMD_UNIT=corosync.service + UNIT=corosync.service _PID=1 + _COMM=corosync "_PID=${last_pid:-0}"
   if [ -x /usr/bin/pmxcfs ]; then
-    run pvelog journalctl -q -o short-unix --no-pager -n 60 -u pve-cluster.service
+    run_tool pvelog journalctl -q -o short-unix --no-pager -n 60 -u pve-cluster.service
   fi
 }
 
@@ -31,7 +33,7 @@ file_system() {
   if [ ! -w "$ancestor/" ] && [ "$EUID" = 0 ]; then
     access=read-only
   fi
-  usage=$(timeout 5 df -k --output=avail,itotal,iavail,target "$ancestor/" 2>/dev/null </dev/null)
+  usage=$(timeout "$tool_limit" df -k --output=avail,itotal,iavail,target "$ancestor/" 2>/dev/null </dev/null)
   put "space:$number" $? "$purpose"$'\n'"$directory"$'\n'"$access"$'\n'"$usage"
 }
 
@@ -67,10 +69,11 @@ resolve_node_names() {
 
 # put_earlier_confs: records the earlier versions of corosync.conf, newest first.
 put_earlier_confs() {
-  local count=0 in_journal conf
-  # shellcheck disable=SC2012 # the ids of operations are plain words
-  in_journal=$(ls -1dr /var/lib/clusterctl/done/*/before/etc/corosync/corosync.conf 2>/dev/null | head -n 5)
-  for conf in /etc/corosync/corosync.conf.bak $in_journal; do
+  local count=0 in_journal=() conf
+  for conf in /var/lib/clusterctl/done/*/before/etc/corosync/corosync.conf; do
+    in_journal=("$conf" "${in_journal[@]:0:4}")
+  done
+  for conf in /etc/corosync/corosync.conf.bak "${in_journal[@]}"; do
     if [ -f "$conf" ]; then
       file "kept:$((count++))" "$conf"
     fi
@@ -96,10 +99,12 @@ if ! active corosync; then # where corosync runs, the test would only put a line
 fi
 put_service
 put_logs
-run ifaces ip -o link show
-run ifaddrs ip -o addr show
+run_tool ifaces ip -o link show
+run_tool ifaddrs ip -o addr show
 filter
-run keystat stat -Lc '%a %U %s %Y' /etc/corosync/authkey
+if [ -e /etc/corosync/authkey ]; then
+  run_tool keystat stat -Lc '%a %U %s %Y' /etc/corosync/authkey
+fi
 if has_program ifup; then
   file interfacesfile /etc/network/interfaces
 fi

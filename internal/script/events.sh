@@ -46,6 +46,9 @@ put_boots() {
     ((${first%.*} >= since)) || break
   done
   put boots 0 "$boots"
+  if [ -z "$boots" ]; then
+    run_tool journalctl journalctl -q -n 0
+  fi
 }
 
 # put_operations SINCE: records when each operation of clusterctl began and last made progress, how its entry begins,
@@ -67,10 +70,16 @@ put_operations() {
   put names 0 "$(cat "${confs[@]}" 2>/dev/null | awk "$ids_and_names")"
 }
 
+# check_filters: fails if a tool that selects lines or finds files does not work. Its empty output would mean "no events".
+check_filters() {
+  [ "$(echo test | select_lines 1 test '' | sort | cat)" = test ] && find / -maxdepth 0 >/dev/null && stat / >/dev/null
+}
+
 # read_journal SINCE UNTIL LIMIT TEXTS FLOODS MATCH...
 read_journal() {
   local since=$1 until=$2 limit=$3 texts=$4 floods=$5 lines
   shift 5
+  check_filters || exit
   put_boots "$since"
   put persistent 0 "$(compgen -G '/var/log/journal/*/system.journal')"
   lines=$(

@@ -37,13 +37,8 @@ ask_systemd() {
 put_units() {
   local tool_output='' key value unit
   if [ ${#existing_units[@]} != 0 ]; then
-    if ! read_tool units "$tool_limit"; then
-      kill "${tool_pids[units]}" 2>/dev/null
-      put late:systemd 0 "$tool_limit"
-      return 1
-    fi
-    if [[ -z $tool_output && $EUID == 0 && -d /run/systemd/system ]]; then # systemctl has given up
-      put late:systemd 0 ''
+    put_required units '*ActiveState=*'
+    if [[ $tool_status == 124 || $tool_status != 0 && -d /run/systemd/system ]]; then
       return 1
     fi
   fi
@@ -99,16 +94,48 @@ put_companion_files() {
 }
 
 put_lock_holder() {
-  if [ -s /var/lib/clusterctl/holder ] && ! flock -s -n /var/lib/clusterctl/lock true 2>/dev/null; then
+  local is_held=75
+  [[ -s /var/lib/clusterctl/holder && $EUID == 0 ]] || return 0
+  start_tool lock flock -s -n -E "$is_held" /var/lib/clusterctl/lock echo free
+  put_required lock free
+  if [ "$tool_status" = "$is_held" ]; then
     file holder /var/lib/clusterctl/holder
+  fi
+}
+
+# put_unmanaged_corosync: records a corosync that systemd has not started, and adds it to active_units.
+put_unmanaged_corosync() {
+  local pid program state
+  [ -e /run/corosync.pid ] || return 0
+  # The unit may be starting or stopping. The process is checked afterwards, because it may end meanwhile.
+  case $(timeout "$tool_limit" systemctl is-active corosync) in
+  active | activating | deactivating | reloading) return ;;
+  esac
+  if [[ -e /run/corosync.pid && ! -r /run/corosync.pid ]]; then # without root, only corosync's tools can tell
+    active_units+='corosync '
+    return
+  fi
+  read -r pid </run/corosync.pid || return
+  read -r _ program state _ <"/proc/$pid/stat" || return
+  if [[ $program == '(corosync)' && $state != Z ]]; then
+    put unmanaged 0 "$pid"
+    active_units+='corosync '
+  fi
+} 2>/dev/null </dev/null
+
+# put_conf: records corosync.conf. If it may exist but cannot be opened, cat says why.
+put_conf() {
+  local conf=/etc/corosync/corosync.conf
+  file conf "$conf"
+  if [[ -e $conf && ! -r $conf ]] || [[ -d /etc/corosync && ! -x /etc/corosync ]]; then
+    run_tool open-conf cat "$conf"
   fi
 }
 
 # put_addresses: records the output of the tool "addrs", and the MTU of each interface in it.
 put_addresses() {
   local tool_output line device mtu mtus='' IFS=$'\n'
-  read_tool addrs
-  put addrs 0 "$tool_output"
+  put_required addrs '*inet*'
   for line in $tool_output; do # read would take one byte at a time
     device=${line#* }
     device=${device%% *}
@@ -138,6 +165,7 @@ if ! put_units; then # the rest would be of no use, and would wait for systemd a
   put end 0 ''
   exit 0
 fi
+active corosync || put_unmanaged_corosync
 if active pacemaker; then
   ask_pacemaker
 fi
@@ -154,15 +182,16 @@ if [ -d /run/NetworkManager ] || glob_matches /etc/netplan/*.yaml; then
 fi
 put_companion_files
 put_lock_holder
-read_tool corosync
-corosync_version=$tool_output
-put corosync 0 "$corosync_version"
+if has_program corosync; then
+  put_required corosync '*version*'
+  corosync_version=$tool_output
+fi
 put_addresses
 put_lower_interfaces
-put_tool disk
+put_required disk '?*'
 if active pacemaker; then
   put_pacemaker
 else
   put_pacemaker_features
 fi
-file conf /etc/corosync/corosync.conf
+put_conf

@@ -4,7 +4,7 @@
 # list_obstacles PATH...: prints "KIND PATH" for each path that cannot be replaced. Directories end with a slash: files
 # are created and renamed in them. Only lsattr costs a process. Run it in a subshell, because it changes directory.
 list_obstacles() {
-  local path real_path mounts='' listing flags existing=()
+  local path real_path mounts='' tool_output flags existing=()
   local -A attributes=()
   for path; do
     if [ -L "$path" ] || [ -e "$path" ]; then
@@ -13,10 +13,11 @@ list_obstacles() {
   done
   [ ${#existing[@]} != 0 ] || return 0
   IFS= read -r -N 100000000 mounts </proc/self/mountinfo
-  listing=$(exec lsattr -d "${existing[@]}" </dev/null)
+  start_tool attributes lsattr -d "${existing[@]}"
+  read_tool attributes "${tool_limit:-5}" || kill "${tool_pids[attributes]}"
   while read -r flags path; do
     [ -z "$path" ] || attributes[$path]=$flags
-  done <<<"$listing"
+  done <<<"$tool_output"
   for path in "${existing[@]}"; do
     cd -P "${path%/*}/" || continue
     real_path=$PWD/${path##*/}

@@ -31,7 +31,7 @@ login() {
     echo "its sshd does not let root log in with a key (PermitRootLogin, PubkeyAuthentication)" >&2
     return 1
   fi
-  sed -n 's/^port //p' <<<"$settings" | head -n 1
+  sed -n '/^port /{s///p;q}' <<<"$settings" || return
   sed -n 's/^hostkey //p' <<<"$settings" | while read -r host_key; do
     cat "$host_key.pub"
   done

@@ -2,19 +2,31 @@
 # if anybody does. With the argument "lead", free also means that this shell is the head of the queue, as long as it lives.
 # The second argument then says who that is, as for lock.sh. It is printed to those who wait behind it.
 await_others() {
-  local journal=/var/lib/clusterctl
-  if [ -e "$journal/lock" ] && ! flock -s -w 1 "$journal/lock" true; then
-    cat "$journal/holder"
-    return
+  local journal=/var/lib/clusterctl is_held=75
+  if [ -e "$journal/lock" ]; then
+    flock -s -w 1 -E "$is_held" 0 <"$journal/lock"
+    case $? in
+    0) ;;
+    "$is_held")
+      cat "$journal/holder"
+      return
+      ;;
+    *) return 1 ;;
+    esac
   fi
   if [ "$1" = lead ]; then
     (umask 077 && mkdir -p "$journal") || return
     : 8<"$journal" || return # if exec failed to open it, the shell might exit
     exec 8<"$journal"
-    if ! flock -w 1 8; then
+    flock -w 1 -E "$is_held" 8
+    case $? in
+    0) ;;
+    "$is_held")
       cat "$journal/head" 2>/dev/null
       return 0
-    fi
+      ;;
+    *) return 1 ;;
+    esac
     (umask 077 && TZ=UTC0 printf '%s,"since":"%(%FT%TZ)T"}\n' "$2" -1 >"$journal/head")
   fi
   echo free

@@ -27,7 +27,33 @@ put_ended_operations() {
   put ended 0 "$endings"
 }
 
+# put_hashes: records the hashes of corosync.conf and the key, if they exist.
+put_hashes() {
+  local path paths=() pattern=''
+  for path in /etc/corosync/{corosync.conf,authkey}; do
+    if [[ -f $path && (-r $path || $EUID == 0) ]]; then
+      paths+=("$path")
+      pattern+="* $path"
+    fi
+  done
+  [ ${#paths[@]} != 0 ] || return 0
+  start_tool hashes sha256sum "${paths[@]}"
+  put_required hashes "$pattern"
+}
+
+# put_journal_access: to a pattern, a directory that cannot be listed looks empty.
+put_journal_access() {
+  local dir
+  for dir in /var/lib/clusterctl{,/op}; do
+    if [[ -d $dir ]] && ! : 2>/dev/null <"$dir"; then
+      run_tool open-journal ls "$dir"
+      return
+    fi
+  done
+}
+
 put_status key test -e /etc/corosync/authkey
-run hashes sha256sum /etc/corosync/corosync.conf /etc/corosync/authkey
+put_hashes
+put_journal_access
 put_open_operations
 put_ended_operations

@@ -22,7 +22,17 @@ kill_late_tools() {
 # read_tool_before DEADLINE NAME: like read_tool. After the deadline it fails and drops the output, which may be
 # incomplete.
 read_tool_before() {
+  local first_byte=''
+  # kill_late_tools cannot end a wrapper's child, or a tool that waits for a disk. A limit for all bytes would be slow.
+  read_clock
+  IFS= read -r -N 1 -t $((($1 > microseconds ? $1 - microseconds : 0) / 1000000 + 1)) -u "${tool_fds[$2]}" first_byte
+  if (($? > 128)); then
+    kill "${tool_pids[$2]}" 2>/dev/null
+    tool_output=''
+    return 1
+  fi
   read_tool "$2"
+  tool_output=$first_byte$tool_output
   read_clock
   if ((microseconds >= $1)); then
     tool_output=''
@@ -70,6 +80,11 @@ put_runtime() {
     cmap=$(grep -Ev '^runtime\.members\.[0-9]+\.join_count ' <<<"$cmap")
   fi
   put cmap 0 "$cmap"
+  if [[ -z $is_late && -v active_units ]]; then # a wait only tries again, and needs no reason
+    [[ $quorum == *Quorate:* ]] || rerun_tool quorum
+    [[ $links == *' ID '* ]] || rerun_tool links
+    [[ $cmap == *totem.version* ]] || rerun_tool cmap
+  fi
   if [[ $links == "Printing link"* ]]; then
     put_link_stats "$limit"
   fi

@@ -17,6 +17,7 @@ read_cib() {
 # files of the one with that index. All of it has one time limit, because even a test for a file may hang on NFS.
 search_files() {
   local output status
+  tr a a </dev/null || exit # below, its error would be lost
   output=$(timeout -k 2 $((6 * ${tool_limit:-5})) bash -c "$(declare -f); search_all \"\$@\"" bash "$@" 2>/dev/null </dev/null)
   status=$?
   if [ "$status" = 0 ]; then

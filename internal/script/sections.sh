@@ -23,6 +23,32 @@ run() {
   put "$name" $? "$output"
 }
 
+# run_tool NAME COMMAND...: like run, with a time limit. If the command fails, the record "error:NAME" has what it wrote
+# to standard error, so do not use it for a command that may print a secret there. It sets tool_output and tool_status.
+run_tool() {
+  local name=$1 limit=${tool_limit:-5} answer errors separator=$'\036'
+  shift
+  answer=$(
+    exec 3>&1
+    errors=$(exec timeout -k 1 "$limit" "$@" 2>&1 >&3 3>&- </dev/null)
+    printf '%s' "$separator$? ${errors//$separator/}"
+  )
+  tool_output=${answer%"$separator"*}
+  answer=${answer:${#tool_output}+1}
+  tool_output=${tool_output%$'\n'}
+  tool_status=${answer%% *}
+  errors=${answer#* }
+
+  put "$name" "$tool_status" "$tool_output"
+  if [ "$tool_status" = 124 ]; then
+    put "limit:$name" 0 "$limit"
+  elif ! has_program "$1"; then
+    put "error:$name" 0 ''
+  elif [ "$tool_status" != 0 ]; then
+    put "error:$name" 0 "$errors"
+  fi
+}
+
 # file NAME PATH: records a whole file. A NUL byte ends it early, which its hash then reveals.
 file() {
   local content=''
@@ -48,19 +74,20 @@ active() {
 
 # Tools run in parallel: start_tool starts one, and read_tool or put_tool collects its output later. A missing tool has
 # no output.
-declare -A tool_fds=() tool_pids=()
+declare -A tool_fds=() tool_pids=() tool_commands=()
 
 # start_tool NAME COMMAND...
 start_tool() {
-  local fd pid
+  local fd pid command
   exec {fd}< <(
     echo "$BASHPID"
     exec "${@:2}" 2>/dev/null </dev/null
   )
   IFS= read -r -u "$fd" pid
   tool_fds[$1]=$fd
-  # shellcheck disable=SC2034 # only some scripts end their tools
   tool_pids[$1]=$pid
+  printf -v command '%q ' "${@:2}"
+  tool_commands[$1]=$command
 }
 
 # read_tool NAME [SECONDS]: sets tool_output to the whole output of a tool. It fails if the time runs out.
@@ -81,11 +108,40 @@ put_tool() {
   put "$1" 0 "$tool_output"
 }
 
+# rerun_tool NAME: runs a started tool again with run_tool, to learn why it has failed. start_tool keeps neither the exit
+# status nor the errors, because that would cost two more processes for each tool that works.
+rerun_tool() {
+  eval "run_tool \"\$1\" ${tool_commands[$1]}"
+}
+
+# put_required NAME PATTERN: records the output of a started tool, and sets tool_output and tool_status. If the tool times
+# out, or its output does not match the pattern, the reason is recorded as in run_tool.
+put_required() {
+  local name=$1 pattern=$2 limit=${tool_limit:-5}
+  # shellcheck disable=SC2053 # it is a pattern
+  if ! read_tool "$name" "$limit"; then
+    kill "${tool_pids[$name]}" 2>/dev/null
+    tool_output=''
+    tool_status=124
+    put "$name" 124 ''
+    put "limit:$name" 0 "$limit"
+  elif [[ $tool_output == $pattern ]]; then
+    tool_status=0
+    put "$name" 0 "$tool_output"
+  else
+    rerun_tool "$name"
+    if [[ $tool_status == 0 && $tool_output != $pattern ]]; then # for example, the program is an empty file
+      tool_status=1
+      put "error:$name" 0 'unexpected output'
+    fi
+  fi
+}
+
 # resolve NAME...: records the addresses of each name, once. All names are looked up in parallel, because each lookup
 # uses up its time if no DNS server answers. A name that times out is not found.
 declare -A resolved_names=()
 resolve() {
-  local name fd addresses index names=() fds=()
+  local name fd addresses index names=() fds=() is_unresolved=''
   for name; do
     if [ -z "$name" ] || [ -n "${resolved_names[$name]}" ]; then
       continue
@@ -104,8 +160,12 @@ resolve() {
       put "resolve:${names[index]}" 0 "$addresses"
     else
       put "resolve:${names[index]}" 1 ''
+      is_unresolved=yes
     fi
   done
+  if [ -n "$is_unresolved" ]; then # an address needs no DNS, so this tests getent itself
+    run_tool resolver getent ahosts 127.0.0.1
+  fi
 }
 
 # filter: records the rules of the packet filters. nft does not list those of the legacy iptables, which Proxmox VE's

@@ -111,6 +111,7 @@ put_readonly_files() {
 }
 
 IFS= read -r -N 100000000 next_conf
+sed -n '' </dev/null || exit # without it, the unit would seem to need nothing
 if ! unit_properties=$(timeout "$tool_limit" systemctl show corosync.service 2>/dev/null); then
   put late 0 "$tool_limit"
 fi

@@ -83,6 +83,11 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
+		case view.IsUnreadable(n):
+			cause := view.NodeProblem(n.Name, n.Err)
+			ps.Warn(problem.CodeOffline, n.Name, cause.Advice(), "its files are not in the backup: %s", cause.Message)
+		case n.Facts != nil && !n.Facts.Knows(node.PartConf):
+			view.CheckUsable(n, ps)
 		case n.Facts == nil || !n.Facts.Conf.IsOfCluster():
 			ps.Warn(problem.CodeOffline, n.Name, "", "it does not answer, or was reinstalled, so the backup lacks its own files")
 		default:

@@ -4,6 +4,7 @@ package connect
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -139,6 +140,7 @@ func (c *Connector) connectRemotely(ctx context.Context, n node.PlanNode) (node.
 	if n.IsChanged {
 		target.MovedTo, target.Unshared = n.MovesTo, true
 	}
+	target.Hurry, _ = ctx.Value(hurryKey{}).(chan struct{})
 	c.addDetours(&target, n)
 	client, err := c.dialerFor(n).Dial(ctx, target)
 	if err != nil {
@@ -165,6 +167,8 @@ func (c *Connector) isLocal(n node.PlanNode) bool {
 	return named && c.Hostname != "" && node.IsHostname(c.Hostname, n.Name)
 }
 
+const checkTheShell = "check the login shell and the disk of that node"
+
 // dialErr returns the error for a node that could not be reached, with a code for
 // the cause.
 func dialErr(node string, err error) error {
@@ -174,6 +178,9 @@ func dialErr(node string, err error) error {
 		ne.Code = problem.CodeAuth
 	case errors.Is(err, ssh.ErrUnknownHostKey), errors.Is(err, ssh.ErrHostKeyChanged):
 		ne.Code = problem.CodeHostKey
+	case errors.Is(err, ssh.ErrShellFailed):
+		ne.Err = view.UnreadableError{Err: err}
+		ne.Remedy = checkTheShell
 	}
 	if r, ok := errors.AsType[interface {
 		error
@@ -232,12 +239,16 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 	return facts, err
 }
 
-// FactsError says why the facts of a node could not be read. A timeout keeps its code and its remedy.
+// FactsError says why the facts of a node could not be read. The failure of a tool keeps its code and its remedy.
 func FactsError(name string, err error) error {
-	if late, ok := errors.AsType[*problem.NodeError](err); ok && late.Code == problem.CodeNoAnswer {
-		return &problem.NodeError{Node: name, Code: late.Code, Err: late.Err, Remedy: late.Remedy}
+	failure := &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: checkTheShell}
+	if cause, ok := errors.AsType[*problem.NodeError](err); ok {
+		failure = &problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}, Remedy: cause.Remedy}
 	}
-	return &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: "check the login shell and the disk of that node"}
+	if lost, ok := errors.AsType[*ssh.LostError](err); ok && errors.Is(lost, ssh.ErrShellFailed) {
+		failure.Err = view.UnreadableError{Err: fmt.Errorf("cannot read its state: %w", lost.Err)}
+	}
+	return failure
 }
 
 // AddressOf returns an endpoint in the form in which a connection reports its

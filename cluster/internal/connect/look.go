@@ -155,6 +155,8 @@ func notClustered(facts []*node.Facts) error {
 	}
 	for _, f := range facts {
 		switch {
+		case !f.Knows(node.PartConf):
+			ps = append(ps, f.Unread()...)
 		case f.Conf.Err != nil:
 			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
 		case f.Conf.Exists:

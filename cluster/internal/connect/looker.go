@@ -47,9 +47,13 @@ func (l *looker) askAll(ctx context.Context, targets []node.PlanNode, is isNode)
 	l.jumps().expect(targets, is == nil)
 	dials := newDials(ctx, targets)
 	defer dials.end()
+	for _, f := range l.foundFacts() {
+		dials.hurryNonMembers(ctx, f)
+	}
 	for i, t := range targets {
 		wg.Go(func() {
 			found[i], conns[i] = l.findMachine(dials[i].ctx, t, is)
+			dials.hurryNonMembers(ctx, found[i].Facts)
 			if is == nil {
 				dials.skipParked(found[i].Facts)
 				l.jumps().settle(t.Name, l.asJumpHost(found[i]))
@@ -86,6 +90,10 @@ func (l *looker) findMachine(ctx context.Context, target node.PlanNode, is isNod
 		case is == nil || is(target, f):
 			v.Reach, v.Facts = WithReachedAddress(target, n), f
 			return v, n
+		case !f.Knows(node.PartAddresses): // it may well be the node
+			node.HangUp(n)
+			v.Err = view.UnreadableError{Err: f.Unread()}
+			return v, nil
 		}
 		others.AddMachine(n.Address(), f)
 		next.Addresses = l.untriedAddresses(next, n.Address())

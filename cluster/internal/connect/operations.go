@@ -16,7 +16,8 @@ import (
 // operations names. The nodes stay connected, under the names that the operations
 // give them. The caller closes them.
 //
-// It fails only if no seed answers. For every other node that does not answer there
+// It fails if no seed answers, or if it finds nothing and a journal could not be read.
+// For every other node that does not answer there
 // is a warning, since that node may know of more operations.
 func (c *Connector) FindOperations(
 	ctx context.Context, seeds []node.PlanNode,
@@ -44,6 +45,12 @@ func (c *Connector) FindOperations(
 		l.askAll(ctx, more, is)
 	}
 	ops := operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts())
+	unread := (&view.View{Nodes: l.found}).WhyUnread(node.PartJournal)
+	if len(ops) == 0 && len(unread) > 0 {
+		l.closeAll()
+		return nil, nil, nil, unread
+	}
+
 	nodes := map[string]node.Node{}
 	for i, v := range l.found {
 		n := l.conns[i]
@@ -59,6 +66,9 @@ func (c *Connector) FindOperations(
 		nodes[name] = node.RenameNode(n, name)
 	}
 	var warnings problem.Problems
+	for _, p := range unread {
+		warnings.Report(true, p)
+	}
 	for _, v := range l.found {
 		if v.Err != nil && nodes[v.Name] == nil {
 			p := view.NodeProblem(v.Name, v.Err)

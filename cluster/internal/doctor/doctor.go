@@ -60,7 +60,6 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
 	for _, rule := range []func(*diagnosis){
 		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
-		(*diagnosis).findLoginFaults,
 		(*diagnosis).findReinstalled,
 		(*diagnosis).findHeldNodes,
 		(*diagnosis).findOpenOperations,
@@ -168,13 +167,14 @@ func (c *Cause) asWarning() *Cause {
 }
 
 // notThere has the codes of the problems that a node causes by not taking part.
-var notThere = []problem.Code{problem.CodeInactive, problem.CodeCorosync, problem.CodeAbsent, problem.CodePartition, problem.CodeLinkDown}
+var notThere = []problem.Code{problem.CodeInactive, problem.CodeCorosync, problem.CodePartition, problem.CodeLinkDown}
 
 // eachExamined calls f for each node of the nodelist that was reached and examined.
-// Reinstalled machines are left out: they have nothing of the cluster that could be wrong.
+// Reinstalled machines are left out: they have nothing of the cluster that could be wrong. So are nodes
+// whose facts are incomplete, for which status has the reason.
 func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
 	for i := range d.v.Nodes {
-		if n := &d.v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && !d.v.IsNewMachine(n) {
+		if n := &d.v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && len(n.Facts.Unread()) == 0 && !d.v.IsNewMachine(n) {
 			f(n, n.Facts.Signs)
 		}
 	}
@@ -250,8 +250,8 @@ func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
 	case problem.CodePartition, problem.CodeLinkDown:
 		c.rank = rankNetwork
 		d.addWhereCut(c)
-	case problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey, problem.CodeFacts, problem.CodeNotTheNode:
-		c.explaining(problem.CodeAbsent)
+	case problem.CodeNotRoot:
+		c.rank = rankRunning
 	case problem.CodeInactive:
 		d.fixByStart(c, d.v.Node(p.Node))
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:

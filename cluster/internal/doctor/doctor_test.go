@@ -123,7 +123,7 @@ var faults = []fault{
 		for _, n := range v.Nodes {
 			n.Facts.UID = 1000
 		}
-	}, code: cluster.CodeNotRoot, shows: "on all nodes"},
+	}, code: cluster.CodeNotRoot, shows: "on the nodes"},
 	{name: "a program that is gone", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 		facts: map[string]func(*cluster.Facts){"n3": func(f *cluster.Facts) {
 			f.Corosync = cluster.Version{}

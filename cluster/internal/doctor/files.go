@@ -167,7 +167,7 @@ func (d *diagnosis) findOtherVersions() {
 			if d.fixBySync(cause, n); len(d.parts) == 0 {
 				cause.remedy = d.v.WhoseFile()
 				cause.nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
-				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeAbsent, problem.CodeConfigDrift)
+				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
 			}
 		}
 		switch {

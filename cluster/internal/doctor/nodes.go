@@ -17,16 +17,6 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// findLoginFaults finds logins that are not root's. corosync answers only root.
-func (d *diagnosis) findLoginFaults() {
-	for i := range d.v.Nodes {
-		if n := &d.v.Nodes[i]; n.Facts != nil && n.Facts.UID != 0 {
-			d.add(rankRunning, problem.CodeNotRoot, n, "log in as root (-l root), or give --sudo",
-				"the login is not root, to whom alone corosync answers").explaining(problem.CodeNotRoot, problem.CodeNotQuorate)
-		}
-	}
-}
-
 // findHeldNodes finds nodes whose lock another clusterctl holds, if no running operation
 // explains that.
 func (d *diagnosis) findHeldNodes() {
@@ -131,7 +121,7 @@ func (d *diagnosis) findKeyFaults() {
 	outdated, odd, keys := view.OutdatedApart(d.parts), status.NamesWithOddKey(d.v), d.v.NamesByKey()
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		f := n.Facts
-		if f.UID != 0 || f.PVE != nil {
+		if f.PVE != nil {
 			return
 		}
 		d.findReadableKey(n, s)
@@ -144,9 +134,9 @@ func (d *diagnosis) findKeyFaults() {
 		}
 		const remedy = "put the cluster's key there again"
 		switch {
-		case s.KeyMode == "":
+		case !f.Key.Exists:
 			bad(problem.CodeKeyMissing, remedy, "there is no %s", node.KeyPath)
-		case s.KeySize < node.MinKeySize && f.Corosync.Major >= 3:
+		case s.KeyMode != "" && s.KeySize < node.MinKeySize && f.Corosync.Major >= 3:
 			bad(problem.CodeKeyMissing, remedy, "its authkey has %d bytes, and corosync takes no less than %d", s.KeySize, node.MinKeySize)
 		case slices.Contains(odd, n.Name):
 			how := ""
@@ -203,6 +193,7 @@ func (d *diagnosis) findUnitFaults() {
 		u := n.Facts.Units["corosync"]
 		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n)
 		switch {
+		case n.Facts.IsUnmanaged: // status reports it; the unit fails as long as that process runs
 		case u.Masked:
 			d.add(rankHung, problem.CodeMasked, n, "unmask it, then start it", "corosync's unit is masked there").explaining(notThere...).
 				command = view.CommandOnNode(n, "systemctl unmask corosync")
@@ -222,6 +213,7 @@ func (d *diagnosis) findUnitFaults() {
 			}
 			d.fixByStart(c, n)
 		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
+		case n.Facts.HasBrokenTools():
 		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
 			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
 		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
@@ -285,7 +277,7 @@ func (d *diagnosis) findDeviceFaults() {
 				"a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
 				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 		}
-		if view.IsActive(n) && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
+		if view.IsActive(n) && n.Facts.Runtime.Err == nil && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
 			p := status.DeviceProblem(d.v, n, signs.Device, d.asked.arbiter, d.asked.arbiterErr)
 			c := d.add(rankHung, problem.CodeDevice, n, p.Advice(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
 			if p.Code == problem.CodeCertificate {

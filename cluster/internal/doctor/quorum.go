@@ -17,7 +17,7 @@ import (
 // findQuorumLoss finds that quorum is lost because nodes are missing, and says how to get
 // it back.
 func (d *diagnosis) findQuorumLoss() {
-	if len(d.parts) == 0 && d.status.Quorum.Unknown {
+	if view.IsQuorumUnknown(d.v) || len(d.parts) > 0 && d.status.Quorum.Unknown { // status has the reason
 		return
 	}
 	if len(d.parts) == 0 {
@@ -44,7 +44,7 @@ func (d *diagnosis) findQuorumLoss() {
 	}
 	c := d.add(rankQuorum, code, nil, d.wayBack(code, q, startable), "%s", message).
 		explaining(problem.CodeNotQuorate, problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey,
-			problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive, problem.CodeAbsent)
+			problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive)
 	c.addEvidence(fmt.Sprintf("corosync-quorumtool: Total votes: %d, Expected votes: %d, Quorum: %d, Flags: %s",
 		q.Total, q.Expected, q.Quorum, strings.Join(q.Flags, " ")))
 	if len(startable) > 0 {
@@ -63,7 +63,7 @@ func (d *diagnosis) findColdCluster() {
 		return
 	}
 	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "start all nodes together", "corosync runs on no node that answers").
-		explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeAbsent)
+		explaining(problem.CodeNotQuorate, problem.CodeInactive)
 	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
 	if len(startable) < len(d.v.Names()) {
 		c.rank = rankNode
@@ -79,7 +79,7 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 			continue
 		}
 		away = append(away, n.Name)
-		if n.Facts != nil && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
+		if n.Facts != nil && !view.IsActive(n) && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
 			!d.hasOutdatedClusterFile() &&
 			d.v.HasClusterFile(n.Facts) && !d.hasCause(rankFile, n) && !d.hasCause(rankKey, n) && !d.hasCause(rankDisk, n) {
 			startable = append(startable, n.Name)

@@ -100,7 +100,9 @@ func (f *fetcher) read(ctx context.Context) error {
 	if unlogged != "" && (files.corosync.IsZero() || files.corosync.After(f.Start)) {
 		f.addGap(earlier(files.corosync, f.End), unlogged+", and has no log file with timestamps for this time", remedy)
 	}
-	return f.checkJournal(journalBegins, files, answer["persistent"].Unchecked() != "")
+	tools := script.NewReader(answer)
+	tools.Optional("journalctl", "journalctl")
+	return f.checkJournal(journalBegins, files, answer["persistent"].Unchecked() != "", tools.Err())
 }
 
 // checkLogging says why the journal lacks corosync's lines about members and links, or returns "".
@@ -116,7 +118,7 @@ func (f *fetcher) checkLogging() (reason, remedy string) {
 }
 
 // checkJournal adds a gap for the time that neither the journal nor a syslog file covers. It fails if the node has no log at all.
-func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersistent bool) error {
+func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersistent bool, toolErr error) error {
 	reason, remedy := "its journal does not go back further", ""
 	fileBegins, fullLogBegins := earlier(files.corosync, files.syslog), earlier(journalBegins, files.syslog)
 	switch {
@@ -124,6 +126,8 @@ func (f *fetcher) checkJournal(journalBegins time.Time, files fileCover, isPersi
 		return nil
 	case journalBegins.IsZero() && f.facts.UID != 0:
 		reason, remedy = "this user may not read its journal", "log in as root, or add --sudo"
+	case toolErr != nil:
+		reason, remedy = toolErr.Error(), "repair journalctl on the node"
 	case journalBegins.IsZero():
 		reason, remedy = "it has no journal", "set Storage=persistent in /etc/systemd/journald.conf, and restart systemd-journald"
 	case !isPersistent:

@@ -27,14 +27,15 @@ func RefuseOtherName(ps *problem.Problems, f *node.Facts, name string) {
 func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 	CheckLogin(ps, f, name)
 	CheckCorosync(ps, f, name)
+	if f.IsUnmanaged {
+		*ps = append(*ps, view.Unmanaged(&view.Node{Name: name, Facts: f, Reach: node.PlanNode{Addresses: []string{name}}}))
+	}
 	CheckRoom(ps, f, name, MinFree)
 }
 
 // CheckLogin refuses a login that cannot change the machine, and a machine without systemd.
 func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
-	if f.UID != 0 {
-		ps.Add(problem.CodeNotRoot, name, "log in as root (-l root), or give --sudo", "the login is not root")
-	}
+	*ps = append(*ps, f.Unread()...)
 	if !f.Systemd {
 		ps.Add(problem.CodeNoSystemd, name, "use a machine that is run by systemd", "the machine is not run by systemd")
 	}
@@ -53,6 +54,7 @@ func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 // clusterctl does not support.
 func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	switch v := f.Corosync; {
+	case !f.Knows(node.PartVersion): // Facts.Unread has the reason
 	case v.Major == 0:
 		ps.Add(problem.CodeNotInstalled, name, "install it: "+InstallHint(f.OS, "corosync")+"; create, add and join do that with --prepare",
 			"corosync is not installed there")

@@ -29,7 +29,9 @@ func Text(r Reading) string {
 	e.addQuorum(r.Status)
 	e.addNodes(r.Status)
 	e.addLinks(r.Links)
-	e.addOperations(r.Operations)
+	if len(r.Operations) > 0 || !slices.ContainsFunc(r.Status.Nodes, func(n status.Node) bool { return n.Incomplete }) {
+		e.addOperations(r.Operations)
+	}
 	return e.String()
 }
 

@@ -75,10 +75,13 @@ func (c *Check) findNames(ps *problem.Problems) {
 		report = ps.Add
 	}
 	for _, name := range c.names {
+		if !c.facts[name].Knows(node.PartAddresses) {
+			continue
+		}
 		answers := map[string][]string{} // the nodes that got an answer, by answer
 		for _, at := range c.names {
 			s := c.surveys[at]
-			if s == nil {
+			if s == nil || s.hasBrokenResolver {
 				continue
 			}
 			var loop, other []string

@@ -37,24 +37,25 @@ func (n surveyShell) survey(ctx context.Context, names []string) (*Survey, error
 
 // Survey is the information that a check needs of a node besides its Facts.
 type Survey struct {
-	devices     map[string]device
-	stack       nic.Stack
-	on          map[netip.Addr]string // the interface that has an address
-	resolved    map[string][]netip.Addr
-	libraries   map[string]string     // version by name: libqb, libknet
-	availableKB int64                 // available memory; 0: not known
-	Storage     map[netip.Addr]bool   // the node's addresses that are used for connections to storage
-	Migration   netip.Prefix          // Proxmox VE's migration network
-	filter      []node.Filter         // the rules of its packet filter that keep packets away
-	bondModes   map[string]string     // by bond, as /etc/network/interfaces sets them
-	temporary   map[netip.Addr]bool   // IPv6 addresses that the machine replaces after a while
-	atBoot      map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
-	inFile      []interfaces.Finding  // the faults in /etc/network/interfaces
-	WithSources *interfaces.Reading   // that file together with those that it names
-	Boot        bootnet.Config
-	failedTools []error
-	bondFaults  []node.BondFault
-	firstNames  map[string]string // of interfaces, by their alternative names
+	devices           map[string]device
+	stack             nic.Stack
+	on                map[netip.Addr]string // the interface that has an address
+	resolved          map[string][]netip.Addr
+	hasBrokenResolver bool                  // getent does not work, so resolved says nothing
+	libraries         map[string]string     // version by name: libqb, libknet
+	availableKB       int64                 // available memory; 0: not known
+	Storage           map[netip.Addr]bool   // the node's addresses that are used for connections to storage
+	Migration         netip.Prefix          // Proxmox VE's migration network
+	filter            []node.Filter         // the rules of its packet filter that keep packets away
+	bondModes         map[string]string     // by bond, as /etc/network/interfaces sets them
+	temporary         map[netip.Addr]bool   // IPv6 addresses that the machine replaces after a while
+	atBoot            map[netip.Addr]string // the interface to which /etc/network/interfaces gives an address
+	inFile            []interfaces.Finding  // the faults in /etc/network/interfaces
+	WithSources       *interfaces.Reading   // that file together with those that it names
+	Boot              bootnet.Config
+	failedTools       []error
+	bondFaults        []node.BondFault
+	firstNames        map[string]string // of interfaces, by their alternative names
 }
 
 // device is a network interface.
@@ -76,6 +77,9 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 			s.resolved[host] = node.ParseHosts(text(name))
 		}
 	}
+	const nameNotFound = 2
+	r.Optional("resolver", "getent", nameNotFound)
+	s.hasBrokenResolver = r.Err() != nil
 	for f := range RowsOf(text("devices"), 3) {
 		var d device
 		d.mtu, _ = strconv.Atoi(f[1])

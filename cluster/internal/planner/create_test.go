@@ -299,7 +299,7 @@ func TestCreateRefuses(t *testing.T) {
 		{"two names of one machine", spec, edit(2, func(f *cluster.Facts) { *f = *clustertest.Machine(1); f.Node = "n2" }),
 			cluster.CodeSameMachine, "n2: it is the same machine as n1; name each machine once, or check where n2 leads"},
 		{"a login that is not root", spec, edit(2, func(f *cluster.Facts) { f.UID = 1000 }),
-			cluster.CodeNotRoot, "n2: the login is not root; log in as root (-l root), or give --sudo"},
+			cluster.CodeNotRoot, "n2: root privileges are required; use --sudo, or log in as root with -l root"},
 		{"no systemd", spec, edit(2, func(f *cluster.Facts) { f.Systemd = false }),
 			cluster.CodeNoSystemd, "n2: the machine is not run by systemd; use a machine that is run by systemd"},
 		{"a full disk", spec, edit(2, func(f *cluster.Facts) { f.FreeKB["/etc"] = 12 }),

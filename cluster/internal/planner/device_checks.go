@@ -70,7 +70,7 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 		}
 	}
 	if q.Facts.UID != 0 {
-		ps.Add(problem.CodeNotRoot, host, "log in as root (-l root), or give --sudo", "the login is not root")
+		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
 	}
 	if !q.Installed {
 		ps.Add(problem.CodeNotInstalled, host, "install it: "+machine.InstallHint(q.Facts.OS, "corosync-qnetd"),

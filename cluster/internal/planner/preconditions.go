@@ -42,7 +42,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 		case n.Conf == nil:
 		case n.Facts == nil:
 			v.CheckAway(ps, n)
-		case view.CheckUsable(n, ps) && n.Facts.UID == 0:
+		case view.CheckUsable(n, ps) && len(n.Facts.Unread()) == 0:
 			checkInSync(v, ps, n, files)
 		}
 	}
@@ -62,11 +62,6 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 	}
 	if p := n.Facts.NoAnswer(); p != nil {
 		*ps = append(*ps, *p)
-		return
-	}
-	if view.IsActive(n) && n.Facts.Runtime.Err != nil {
-		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says why",
-			"corosync runs there, but does not answer: %v", n.Facts.Runtime.Err)
 		return
 	}
 	files.CheckLoaded(ps, n)

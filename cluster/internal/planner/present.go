@@ -47,7 +47,9 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 		case view.FileDiffers:
 			differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "its corosync.conf is not that of %s", first.Node)
 		default: // it has the same file
-			if !s.NoStart && (f.Runtime == nil || !f.Runtime.Quorum.Quorate) {
+			if unknown := f.NoAnswer(); unknown != nil && !s.NoStart {
+				*ps = append(*ps, *unknown)
+			} else if !s.NoStart && (f.Runtime == nil || !f.Runtime.Quorum.Quorate) {
 				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "it is not up and quorate")
 			} else if s.Pacemaker && !f.Units["pacemaker"].Running() {
 				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "pacemaker does not run there")

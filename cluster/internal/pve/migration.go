@@ -232,7 +232,9 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 			reads = f
 		}
 	}
-	switch {
+	switch unknown := v.WhyUnknown(); {
+	case len(unknown) > 0 && (write || reads == nil):
+		*ps = append(*ps, unknown...)
 	case write:
 		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster, and quorum: "+problem.ToolCommand("status"),
 			"%s cannot be written on any node", node.PVEDatacenterPath)

@@ -108,7 +108,7 @@ func valuesText(found []corosyncconf.Setting) string {
 // ConfDiff says how the nodes' files differ from the cluster's, and how each running corosync
 // differs from its file.
 type ConfDiff struct {
-	Equal   bool         // all nodes have the cluster's file and run it; a file that is not known counts as different
+	Equal   bool         // all nodes have the cluster's file and run it; what is not known counts as different
 	Files   []Difference // from the cluster's file to each other file
 	Pending []Difference // from a running corosync to its file; without Diff
 }
@@ -130,7 +130,7 @@ func CompareConfs(v *view.View) *ConfDiff {
 	d := &ConfDiff{Equal: true}
 	var hashes []string // of d.Files
 	for _, c := range confs {
-		d.Equal = d.Equal && c.Same && len(c.Pending) == 0
+		d.Equal = d.Equal && c.Same && len(c.Pending) == 0 && c.facts.NoAnswer() == nil
 		if c.File != nil && !c.Same {
 			i := slices.Index(hashes, c.Hash)
 			if i < 0 {

@@ -40,6 +40,7 @@ const (
 	DeviceVotes   DeviceState = "voting"  // on every member
 	DevicePartial DeviceState = "partial" // on some members
 	DeviceSilent  DeviceState = "silent"  // on no member
+	DeviceUnknown DeviceState = "unknown" // no member could be queried
 )
 
 // DeviceNode is the quorum device as one node sees it.
@@ -65,6 +66,8 @@ func deviceState(v *view.View) DeviceState {
 	}
 	with, all := v.CountDeviceVoters()
 	switch {
+	case all == 0 && view.IsQuorumUnknown(v):
+		return DeviceUnknown
 	case with == 0:
 		return DeviceSilent
 	case with < all:
@@ -98,12 +101,17 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		if n.Conf == nil {
 			continue
 		}
+		if len(view.WhyUnknown(n)) > 0 {
+			s.Nodes = append(s.Nodes, DeviceOnNode(n, nil, arbiter))
+			continue
+		}
 		state := DeviceOnNode(n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if view.IsActive(n) && !state.Voting {
 			s.Problems = append(s.Problems, DeviceProblem(v, n, seen[n.Name], arbiter, err))
 		}
 	}
+	s.Problems = append(s.Problems, v.WhyUnknown()...)
 	if arbiter == nil {
 		p := view.NodeProblem(d.Host, err)
 		p.Severity = problem.Warning
@@ -129,6 +137,7 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 		return d
 	}
 	switch {
+	case m.Daemon == nil && d.Alive: // it runs, so its tool has failed
 	case m.Daemon == nil:
 		d.State = "stopped"
 	case m.Daemon["State"] == "Connect failed":
@@ -137,6 +146,7 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 		d.State = strings.ToLower(m.Daemon["State"])
 	}
 	switch {
+	case m.Certificate == "" && d.Voting && n.Facts.Certified: // certutil has failed
 	case m.Certificate == "":
 		d.Certificate = "missing"
 	case !m.Valid:

@@ -22,12 +22,12 @@ func Changes(old, now *Status) []string {
 		if !old.Quorum.Unknown {
 			say("quorum is unknown")
 		}
-	case was && !is:
+	case (was || old.Quorum.Unknown) && !is:
 		say("quorum is lost")
 	case !was && is:
 		say("quorum is there")
 	}
-	if was, is := splitText(old), splitText(now); was != is {
+	if was, is := splitText(old), splitText(now); was != is && !now.Quorum.Unknown {
 		if is == "" {
 			say("the split is over")
 		} else {
@@ -44,6 +44,9 @@ func Changes(old, now *Status) []string {
 		if !known {
 			say("%s is listed", n.Name)
 			was = Node{Reachable: n.Reachable, Corosync: n.Corosync, Votes: n.Votes}
+		}
+		if now.Quorum.Unknown { // it may still be a member
+			was.Member = n.Member
 		}
 		nodeChanges(say, was, n)
 	}

@@ -34,7 +34,9 @@ func Confs(v *view.View) []NodeConf {
 	var all []NodeConf
 	for _, n := range v.Nodes {
 		c := NodeConf{Node: n.Name, Err: n.Err, facts: n.Facts}
-		if f := n.Facts; f != nil {
+		if f := n.Facts; f != nil && !f.Knows(node.PartConf) {
+			c.Err = f.Unread()
+		} else if f != nil {
 			c.Reached, c.release = true, node.OldestRelease([]*node.Facts{f})
 			c.Hash, c.Err = f.Conf.Hash, f.Conf.Err
 			if f.Conf.Exists {

@@ -27,7 +27,7 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 		diagnoseSplit(&ps, s, parts)
 	}
 	if !v.CheckNodelist(&ps) {
-		return ps
+		return append(ps, v.WhyUnknown()...)
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
@@ -43,14 +43,14 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 	diagnoseLinks(&ps, v, s)
 	diagnoseDevice(&ps, v)
 	diagnoseOperations(&ps, v)
-	return ps
+	return v.MergeNotRoot(ps)
 }
 
 // diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
-	case len(parts) == 0 && s.Quorum.Unknown: // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && view.IsQuorumUnknown(v): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" says why", "corosync runs, and on no node it says who the members are")
@@ -58,6 +58,9 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(), "corosync runs on no node that answers, and they do not have the same corosync.conf")
 	case len(parts) == 0:
 		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+	case s.Quorum.Unknown:
+		ps.Add(problem.CodeNotQuorate, "", "fix the errors of the other nodes first",
+			"the partition of %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
 	case !parts[0].IsQuorate():
 		q := s.Quorum
 		needed := fmt.Sprintf("%d are needed", q.Quorum)
@@ -156,13 +159,11 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	switch f := n.Facts; {
 	case f == nil:
-		p := view.NodeProblem(n.Name, n.Err)
-		if s.Member {
-			p.Message += " (the other nodes count it as a member)"
-		}
-		*ps = append(*ps, p)
-	case f.UID != 0:
-		ps.Add(problem.CodeNotRoot, n.Name, "log in as root (-l root), or give --sudo", "the login is not root, to whom alone corosync answers")
+		*ps = append(*ps, unreachedProblem(v, n))
+	case len(f.Unread()) > 0:
+		*ps = append(*ps, view.WhyUnknown(n)...)
+	case f.IsUnmanaged:
+		*ps = append(*ps, view.Unmanaged(n))
 	case n.Conf == nil:
 		ps.Warn(problem.CodeEditedConfig, n.Name, "only if it is to be one of its nodes: "+problem.ToolCommand("add", n.Name),
 			"it answers, but is not in the cluster's nodelist")
@@ -186,10 +187,23 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
 	case f.Runtime == nil:
 		ps.Add(problem.CodeCorosync, n.Name, "wait some seconds; if it stays so, "+problem.ToolCommand("doctor")+" says why", "corosync is starting")
-	case f.Runtime.Err != nil:
-		ps.Add(problem.CodeCorosync, n.Name, problem.ToolCommand("doctor")+" says more; its log may say why (journalctl -n 50 _COMM=corosync there)",
-			"corosync does not answer: %v", f.Runtime.Err)
 	}
+}
+
+// unreachedProblem returns the one problem of a node without facts, with what the other nodes say about it.
+func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
+	p := view.NodeProblem(n.Name, n.Err)
+	switch {
+	case n.Conf == nil || len(view.Partitions(v)) == 0:
+	case v.CountsMember(n.Conf.ID):
+		p.Message += " (the other nodes count it as a member)"
+	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
+		p.Message = "not a member, and unreachable: " + p.Message
+		p.SetRemedy(p.Advice() + "; if it is gone for good, remove it: " + problem.ToolCommand("delnode", "--offline", n.Name))
+	default:
+		p.Message += " (the nodes that answer do not count it as a member)"
+	}
+	return p
 }
 
 // startAgain returns the command that starts a node. If the node's file is not the
@@ -206,20 +220,11 @@ func startAgain(v *view.View, n *view.Node) string {
 	return syncAndStart
 }
 
-// diagnoseMembers finds nodes that should be members and are not, and members that
+// diagnoseMembers finds offline nodes that have missed a change, and members that
 // corosync.conf does not list.
 func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[node.ID]string, parts []*view.Partition) {
 	if len(parts) == 0 {
 		return
-	}
-	for _, n := range s.Nodes {
-		if n.ID == 0 || n.Member || slices.ContainsFunc(parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.ID) }) {
-			continue
-		}
-		if !n.Reachable {
-			ps.Add(problem.CodeAbsent, n.Name, "bring it back; only if it will not come back: "+problem.ToolCommand("delnode", "--offline", n.Name),
-				"configured, but not a member")
-		}
 	}
 	for _, n := range s.Nodes {
 		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
@@ -278,6 +283,9 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		}
 		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
 			files.CheckLoaded(ps, n)
+		}
+		if s.Nodes[i].Incomplete {
+			continue
 		}
 		pve.HAResets(ps, n.Facts, n.Name)
 		if n.Facts.PVE != nil && view.IsActive(n) {

@@ -60,8 +60,10 @@ type Quorum struct {
 	// Caveat says why a resource or guest may not survive such a failure although quorum does. It has only what the facts show.
 	Caveat string `json:"caveat,omitempty"`
 
-	// Unknown is set if no node reports quorum, and corosync did not answer in time on nodes
-	// that may have it. Quorate is false then.
+	// Known is false if no node reports quorum, and corosync could not be queried on nodes that may have it.
+	// Quorate is false then, and means nothing.
+	Known bool `json:"known"`
+	// Unknown is the opposite of Known.
 	Unknown bool `json:"unknown,omitempty"`
 
 	Device *DeviceSummary `json:"device,omitempty"` // nil: there is no quorum device
@@ -92,6 +94,9 @@ type Node struct {
 	ConfigVersionRunning uint64  `json:"config_version_running"`
 	ConfigSHA256         string  `json:"config_sha256"`
 	Links                []Link  `json:"links"`
+
+	// Incomplete is set if the node was reached, but could not be read in full. Empty fields may be unknown then.
+	Incomplete bool `json:"incomplete,omitempty"`
 
 	Pmxcfs *Pmxcfs `json:"pmxcfs,omitempty"` // nil: not a node of Proxmox VE
 }
@@ -136,7 +141,8 @@ func New(v *view.View) *Status {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
-	s.Quorum.Unknown = view.IsQuorumUnknown(v)
+	s.Quorum.Unknown = view.IsQuorumUnknown(v) || mayBeQuorateElsewhere(v, parts)
+	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}
 	}
@@ -167,6 +173,18 @@ func New(v *view.View) *Status {
 	return s
 }
 
+// mayBeQuorateElsewhere reports whether nodes without facts leave quorum open. If a partition has answered, that takes a
+// node which is evidently up: one at which the login failed.
+func mayBeQuorateElsewhere(v *view.View, parts []*view.Partition) bool {
+	return !v.IsQuorate() && slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
+		if n.Conf == nil || n.Facts != nil || v.CountsMember(n.Conf.ID) {
+			return false
+		}
+		signsOfLife := []problem.Code{problem.CodeAuth, problem.CodeHostKey}
+		return len(parts) == 0 || slices.Contains(signsOfLife, view.NodeProblem(n.Name, n.Err).Code)
+	})
+}
+
 func idNames(ids []node.ID, names map[node.ID]string) []string {
 	out := make([]string, len(ids))
 	for i, id := range ids {
@@ -192,7 +210,9 @@ func quorumView(p *view.Partition, conf corosyncconf.Config) Quorum {
 }
 
 func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, main *view.Partition) Node {
-	s := Node{Name: n.Name, Local: n.Local, Reachable: n.Facts != nil, Corosync: "unknown", Links: []Link{}}
+	s := Node{Name: n.Name, Local: n.Local, Corosync: "unknown", Links: []Link{}}
+	s.Reachable = n.Facts != nil || view.IsUnreadable(n)
+	s.Incomplete = len(view.WhyUnknown(n)) > 0
 	if n.Conf != nil {
 		s.ID, s.Votes = n.Conf.ID, n.Conf.Votes
 	}
@@ -204,7 +224,7 @@ func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, m
 		}
 		switch u := f.Units["corosync"]; {
 		case f.NoAnswer() != nil: // it stays unknown
-		case u.Running():
+		case u.Running(), rt != nil:
 			s.Corosync = "active"
 		case u.Active == "failed":
 			s.Corosync = "failed"
@@ -214,7 +234,7 @@ func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, m
 		if f.Corosync.Major > 0 {
 			s.Version = f.Corosync.String()
 		}
-		if p := f.PVE; p != nil {
+		if p := f.PVE; p != nil && f.UID == 0 {
 			s.Pmxcfs = &Pmxcfs{p.Mounted, p.Writable, p.Version, append([]node.PVEPeer{}, p.Peers...)}
 		}
 		if f.Conf.Exists {

@@ -98,7 +98,10 @@ func AskToStop(
 	d := Of(v, stop, evidence[0])
 	addNew(&reasons, d.Reasons())
 	addNew(&reasons, findOperations(v))
-	answer := &Answer{Reasons: reasons, Warnings: append(d.Warnings, accepted.Unused()...), Basis: basisOf(v, evidence[0])}
+	for _, f := range v.ReachedFacts() { // a yes needs evidence
+		addNew(&reasons, f.Unread())
+	}
+	answer := &Answer{Reasons: v.RootCauses(reasons), Warnings: append(d.Warnings, accepted.Unused()...), Basis: basisOf(v, evidence[0])}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
 			answer.Warnings.Report(true, outage.Problem)

@@ -13,11 +13,11 @@ func (v *View) HasDeviceVotes() bool {
 	return v.HasDevice() && with == all
 }
 
-// CountDeviceVoters counts the nodes that run corosync, and those of them on which the quorum
+// CountDeviceVoters counts the nodes whose corosync answers, and those of them on which the quorum
 // device votes.
 func (v *View) CountDeviceVoters() (with, all int) {
 	for _, n := range v.Nodes {
-		if IsActive(&n) && n.Conf != nil {
+		if IsActive(&n) && n.Conf != nil && n.Facts.Runtime.Err == nil {
 			all++
 			if node.HasDeviceVote(n.Facts.Runtime.Quorum) {
 				with++

@@ -23,6 +23,7 @@ const (
 	FileForeign                    // the file has the name of another cluster
 	FileDiffers                    // the file is an older or a newer one of this cluster
 	FilePending                    // the file is the cluster's, but corosync runs another version
+	fileUnknown                    // the file could not be read
 )
 
 // FileJudge compares the nodes' corosync.conf with the cluster's.
@@ -55,6 +56,8 @@ func IsRunningOwnFile(f *node.Facts) bool {
 // Verdict judges the file of one node.
 func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 	switch c := f.Conf; {
+	case !f.Knows(node.PartConf):
+		return fileUnknown
 	case c.Hash == j.Hash && c.Err == nil:
 		if seen := f.SeenState(); seen.Active && !f.RunsDefault() && seen.Version != j.version {
 			return FilePending

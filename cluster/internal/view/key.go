@@ -16,7 +16,7 @@ import (
 func (v *View) NamesByKey() map[string][]string {
 	keys := map[string][]string{}
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.UID == 0 && !v.IsNewMachine(n) {
+		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Knows(node.PartKey) && !v.IsNewMachine(n) {
 			keys[n.Facts.Key.Hash] = append(keys[n.Facts.Key.Hash], n.Name)
 		}
 	}

@@ -18,6 +18,11 @@ func SyncFirst(node string) string {
 
 // WarnOffline warns that a node is offline and does not get a change.
 func (v *View) WarnOffline(ps *problem.Problems, node string) {
+	if n := v.Node(node); n != nil && n.Conf != nil && v.CountsMember(n.Conf.ID) { // it is up
+		cause := NodeProblem(node, n.Err)
+		ps.Warn(problem.CodeOwed, node, cause.Advice(), "skipped, so it keeps its corosync.conf: %s", cause.Message)
+		return
+	}
 	ps.Warn(problem.CodeOwed, node, SyncFirst(node),
 		"it is offline and does not get the new corosync.conf; with its old one corosync ends there as soon as it joins the others, or cannot join them%s",
 		phrase.OrNothing("; ", v.OldFileDanger()))

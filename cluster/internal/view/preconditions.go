@@ -89,7 +89,7 @@ func (v *View) CheckProvider(ps *problem.Problems) bool {
 // it has no quorum provider.
 func LacksProvider(n *Node) bool {
 	f := n.Facts
-	return f.Runtime != nil && f.Runtime.Err != nil && f.Conf.File != nil && f.Conf.File.Config().Quorum.Provider == ""
+	return f.Runtime != nil && f.Runtime.Err != nil && f.NoAnswer() == nil
 }
 
 // CheckNodelist checks that corosync.conf lists the nodes of the cluster. With
@@ -139,6 +139,8 @@ func CheckOnePartition(ps *problem.Problems, parts []*Partition) bool {
 // reached.
 func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 	switch {
+	case v.CountsMember(n.Conf.ID) && IsUnreadable(n):
+		*ps = append(*ps, WhyUnknown(n)...)
 	case v.CountsMember(n.Conf.ID):
 		p := NodeProblem(n.Name, n.Err)
 		p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
@@ -164,7 +166,7 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 	}
 }
 
-// CheckUsable checks that a node can be changed. The login must be root, and no
+// CheckUsable checks that a node can be changed. Its facts must be complete, which requires root, and no
 // other operation may be under way. The result is false only if the node does
 // not answer.
 func CheckUsable(n *Node, ps *problem.Problems) bool {
@@ -172,8 +174,9 @@ func CheckUsable(n *Node, ps *problem.Problems) bool {
 		*ps = append(*ps, NodeProblem(n.Name, n.Err))
 		return false
 	}
-	if n.Facts.UID != 0 {
-		ps.Add(problem.CodeNotRoot, n.Name, "log in as root (-l root), or give --sudo", "the login is not root")
+	*ps = append(*ps, n.Facts.Unread()...)
+	if n.Facts.IsUnmanaged {
+		*ps = append(*ps, Unmanaged(n))
 	}
 	CheckIdle(ps, n.Facts, n.Name)
 	return true

@@ -13,7 +13,11 @@ import (
 // its own.
 func (v *View) IsNewMachine(n *Node) bool {
 	f := n.Facts
-	return n.Conf != nil && f != nil && !f.Conf.IsOfCluster() && v.CanReturn(*n.Conf, f)
+	if n.Conf == nil || f == nil {
+		return false
+	}
+	areFilesKnown := f.Knows(node.PartConf) && (f.Knows(node.PartKey) || !f.Key.Exists)
+	return areFilesKnown && !f.Conf.IsOfCluster() && v.CanReturn(*n.Conf, f)
 }
 
 // NewMachine is the problem that such a machine is for what is done to the cluster.

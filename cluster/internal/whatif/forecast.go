@@ -85,7 +85,7 @@ func begin(ctx context.Context, v *view.View, nodes map[string]node.Node, asked 
 	if v.CheckProvider(&ps) && v.CheckNodelist(&ps) && view.CheckAnswered(&ps, v) && !v.IsQuorate() {
 		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" looks for the cause", "the cluster has no quorum even now")
 	}
-	if err := ps.Err(); err != nil {
+	if err := v.RootCauses(ps).Err(); err != nil {
 		return nil, nil, err
 	}
 	c := newCluster(v)
@@ -242,7 +242,9 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 // addDoubts adds what makes any forecast uncertain.
 func (c *cluster) addDoubts(e *failure.Effects, known evidence) {
 	for _, n := range c.members {
-		if n.Facts == nil || n.Facts.NoAnswer() != nil {
+		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
+			e.AddUnknown(reasons[0].Advice(), "%s: %s", n.Name, reasons[0].Message)
+		} else if n.Facts == nil {
 			e.AddUnknown(problem.ToolCommand("status")+" says why", "%s is a member, but does not answer", n.Name)
 		}
 	}

@@ -1,0 +1,111 @@
+//go:build linux && node
+
+package test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// waysToTheCluster are the flags for the saved cluster, whose nodes are dialled at once, and for one member that names the others.
+var waysToTheCluster = [][]string{{"-c", "prod"}, {"-H", "n1"}}
+
+// status waits only briefly for a dead node, and still finds one that is alive and far away.
+//
+//suite:containers 35s
+func TestNodeStatusWithADeadNode(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
+	s.must(cli.ExitOK, s.create()...)
+	s.silenceLastNode()
+
+	for _, flags := range waysToTheCluster {
+		ps := s.status(flags...).Problems
+		if len(ps) != 1 || !ps.HasCode(problem.CodeUnreachable, "n3") || !strings.Contains(ps[0].Message, "waited 1.5s") {
+			t.Errorf("%v: %v", flags, ps)
+		}
+	}
+	if r := s.must(cli.ExitOK, "nodes"); !strings.Contains(r.err, "waited 1.5s") {
+		t.Errorf("nodes does not say how long it waited: %v", r)
+	}
+	if r := s.must(cli.ExitBad, "status", "--connect-timeout", "4s"); strings.Contains(r.out, "1.5s") {
+		t.Errorf("--connect-timeout does not restore the full wait: %v", r)
+	}
+	if r := s.must(cli.ExitUnreachable, "start", "n3"); strings.Contains(r.err, "1.5s") {
+		t.Errorf("a change does not wait in full: %v", r)
+	}
+
+	t.Log("SSH reaches n3 only through another member, at its last address")
+	try(s, s.Node("n3").Firewall(t.Context(), "iifname link1 tcp dport 22 accept", "iifname != lo drop"))
+	s.checkSplitIsReported()
+
+	s.checkDistantSplit()
+}
+
+// make bench-dead-node runs it.
+func TestBenchStatusWithADeadNode(t *testing.T) {
+	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
+	s.must(cli.ExitOK, s.create()...)
+	s.healthy()
+	var healthy []time.Duration
+	for _, flags := range waysToTheCluster {
+		healthy = append(healthy, s.timeStatus(cli.ExitOK, flags))
+	}
+
+	s.silenceLastNode()
+	for i, flags := range waysToTheCluster {
+		dead := s.timeStatus(cli.ExitBad, flags)
+		t.Logf("status %v: %v when healthy, %v with a dead node", flags, healthy[i], dead)
+		if dead-healthy[i] > 2*time.Second {
+			t.Error("a dead node may cost 2 s at most")
+		}
+	}
+	s.checkDistantSplit()
+}
+
+// timeStatus returns the median time of five runs.
+func (s *site) timeStatus(code int, flags []string) time.Duration {
+	var times []time.Duration
+	for range 5 {
+		began := time.Now()
+		s.must(code, append([]string{"status"}, flags...)...)
+		times = append(times, time.Since(began))
+	}
+	slices.Sort(times)
+	return times[2].Round(time.Millisecond)
+}
+
+// silenceLastNode makes n3 drop all packets, and waits until the others have dropped it.
+func (s *site) silenceLastNode() {
+	try(s, s.Node("n3").Firewall(s.t.Context(), "iifname != lo drop"))
+	s.seesMembers("n1", 2)
+	s.seesMembers("n2", 2)
+	s.seesMembers("n3", 1)
+}
+
+// checkDistantSplit lets SSH reach the silenced node again, with a latency of 300 ms in each direction.
+func (s *site) checkDistantSplit() {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	n3 := s.Node("n3")
+	try(s, n3.Firewall(ctx, "iifname { link0, link1 } drop"), n3.Delay(ctx, 2*300*time.Millisecond))
+	s.checkSplitIsReported()
+}
+
+func (s *site) checkSplitIsReported() {
+	s.t.Helper()
+	for _, flags := range waysToTheCluster {
+		if st := s.status(flags...); !cmp.Equal(st.Partitions, [][]string{{"n1", "n2"}, {"n3"}}) {
+			s.t.Errorf("%v: partitions %v, problems: %v", flags, st.Partitions, st.Problems)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// blindSite is a healthy cluster that clusterctl is kept from reading in full.
+type blindSite struct {
+	*site
+	healthy map[string]result   // what each command line prints while everything works
+	callers map[string][]string // for each program on the nodes, the command lines that have called it
+}
+
+// stubDir comes first in the PATH of clusterctl's scripts.
+const stubDir = "/usr/local/sbin"
+
+// newBlindSite runs each command line once, with a wrapper around every program that records the call. So the list of
+// tools follows the scripts.
+func newBlindSite(s *site, lines []string) *blindSite {
+	b := &blindSite{site: s, healthy: map[string]result{}, callers: map[string][]string{}}
+	s.onEach(`cd ` + stubDir + `
+cat >.record <<'END'
+#!/bin/sh
+name=${0##*/}
+[ "$LC_ALL" != C ] || echo "$name" >>/run/called
+[ ! -e "/usr/sbin/$name" ] || exec "/usr/sbin/$name" "$@"
+exec "/usr/bin/$name" "$@"
+END
+chmod 755 .record
+perl -e 'symlink ".record", s{.*/}{}r for </usr/bin/* /usr/sbin/*>'
+: >/run/called`)
+
+	for _, line := range lines {
+		b.healthy[line] = b.run(line)
+		s.t.Logf("%s: exit code %d", line, b.healthy[line].code)
+		for _, calls := range s.readEach("/usr/bin/sort -u /run/called; : >/run/called") {
+			for name := range strings.FieldsSeq(calls) {
+				b.callers[name] = slices.Compact(append(b.callers[name], line))
+			}
+		}
+	}
+	s.onEach("/usr/bin/find " + stubDir + " -lname .record -delete")
+
+	if len(b.callers["corosync-quorumtool"]) != len(lines) {
+		s.t.Errorf("only these commands have read the cluster: %q", b.callers["corosync-quorumtool"])
+	}
+	return b
+}
+
+// run runs a command line. OUT in it stands for a new file.
+func (b *blindSite) run(line string, flags ...string) result {
+	out := filepath.Join(b.t.TempDir(), "out")
+	return b.ctl(append(strings.Fields(strings.Replace(line, "OUT", out, 1)+" --timeout 90s"), flags...)...)
+}
+
+// toolFault is a way in which a program does not work.
+type toolFault struct {
+	name  string
+	stub  string // the script that takes its place; "": it is missing
+	flags []string
+}
+
+var (
+	toolIsMissing = toolFault{name: "missing"}
+	toolFails     = toolFault{name: "failing", stub: `echo "${0##*/}: Input/output error" >&2; exit 1`}
+	toolHangs     = toolFault{name: "hanging", stub: "/usr/bin/sleep 600", flags: []string{"--tool-timeout", "1s", "--timeout", "8s"}}
+)
+
+// breakTool gives a program a fault until the end of the test. It works from outside, since it may break mv or rm.
+func (b *blindSite) breakTool(name string, fault toolFault, nodes []string) {
+	for _, n := range nodes {
+		root := fmt.Sprintf("/proc/%d/root", b.Node(n).PID())
+		if fault.stub != "" {
+			stub := filepath.Join(stubDir, name)
+			try(b.site, b.Node(n).WriteFile(stub, []byte("#!/bin/sh\n"+fault.stub+"\n"), 0o755))
+			b.t.Cleanup(func() { try(b.site, os.Remove(root+stub)) })
+			continue
+		}
+		paths, _ := filepath.Glob(root + "/usr/*bin/" + name)
+		for _, path := range paths {
+			try(b.site, os.Rename(path, path+".away"))
+			b.t.Cleanup(func() { try(b.site, os.Rename(path+".away", path)) })
+		}
+	}
+}
+
+// tools returns the programs that the commands have called.
+func (b *blindSite) tools() []string { return slices.Sorted(maps.Keys(b.callers)) }
+
+// checkTool breaks a program on some nodes, and judges every command that calls it.
+func (b *blindSite) checkTool(name string, fault toolFault, nodes ...string) {
+	b.t.Run(fmt.Sprintf("%s %s on %s", name, fault.name, strings.Join(nodes, ",")), func(t *testing.T) {
+		b := &blindSite{&site{b.Lab, t, b.home}, b.healthy, b.callers}
+		b.breakTool(name, fault, nodes)
+
+		cause := `\b` + regexp.QuoteMeta(name) + `\b`
+		if name == "bash" { // sshd refuses a user whose shell is missing, and does not say why
+			cause += "|login refused"
+		}
+		if fault.name == toolHangs.name {
+			cause += "|timed out|did not answer within|--timeout"
+		}
+		b.checkCommands(b.callers[name], regexp.MustCompile(cause), fault.flags...)
+	})
+	b.onEach("pkill -f '^/usr/bin/sleep 600' || true")
+}
+
+// checkCommands runs command lines, several at a time, and judges what they print.
+func (b *blindSite) checkCommands(lines []string, cause *regexp.Regexp, flags ...string) {
+	var running sync.WaitGroup
+	turns := make(chan struct{}, 8) // sshd drops connections beyond ten logins at a time
+	for _, line := range lines {
+		turns <- struct{}{}
+		endTurn := sync.OnceFunc(func() { <-turns })
+		time.AfterFunc(2*time.Second, endTurn) // by then it only waits for a program that hangs
+		running.Go(func() {
+			defer endTurn()
+			b.judge(line, b.run(line, flags...), cause)
+		})
+	}
+	running.Wait()
+}
+
+// falseClaims matches what is not true of a healthy cluster, and remedies that would disrupt one.
+var falseClaims = regexp.MustCompile(strings.Join([]string{
+	`Quorate: +No`, `no quorum`, `not quorate`, `is split`, `runs on no node`, `not running`, `does not run`, `neither up`, `not up`,
+	`has no journal`,
+	`\b(apart|absent|offline|reinstalled|inactive|hung)\b`, `not a member`, `not in a cluster`, `not in the .*nodelist`,
+	`there is no /`, `is not that of`, `same authkey`, `NUL byte`, `held by`, `waiting for root`, `holds it`, `(another|other) machine`,
+	`has no address`, `does not resolve`, `no operation is open`, `no incidents`,
+	`^clusterctl_(quorate|members|votes_present|node_member|node_corosync_running|link_connected)\{.*\} 0$`,
+	`systemctl (re)?(start|stop)`, `clusterctl .*\b(start|stop|restart|sync|expected|delnode|rotate)\b`, `panic`,
+}, "|"))
+
+// judge checks that a command either works as on the readable cluster or names the cause, and that it adds nothing false.
+func (b *blindSite) judge(line string, got result, cause *regexp.Regexp) {
+	healthy := b.healthy[line]
+	usual := healthy.out + healthy.err
+	var news []string
+	for text := range strings.SplitSeq(got.out+got.err, "\n") {
+		if !strings.Contains(usual, text) {
+			news = append(news, text)
+		}
+	}
+	b.t.Logf("%s: exit code %d\n%s", line, got.code, strings.Join(news, "\n"))
+
+	for _, text := range news {
+		if claim := falseClaims.FindString(text); claim != "" && !strings.Contains(usual, claim) {
+			b.t.Errorf("%s: false or harmful: %s", line, text)
+		}
+	}
+	hasMessages := !strings.Contains(line, "prometheus")
+	if got.code != healthy.code && hasMessages && !slices.ContainsFunc(news, cause.MatchString) {
+		b.t.Errorf("%s: the cause is not named", line)
+	}
+}
