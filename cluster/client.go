@@ -103,6 +103,7 @@ func (t *Task) rootCauses(err error) error {
 
 	var machines view.View
 	if t.View != nil {
+		machines.Conf = t.View.Conf
 		machines.Nodes = slices.Clone(t.View.Nodes)
 	}
 	for _, f := range t.Facts {

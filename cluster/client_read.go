@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/connect"
@@ -48,9 +49,14 @@ func (c *Client) warnOfUnknown(v *View) {
 // some nodes fail, that is reported as a warning.
 func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
-		if unread := v.inner().WhyUnread(node.PartJournal); len(unread) > 0 {
-			return unread
+		unread := v.inner().WhyUnread(node.PartJournal)
+		if !slices.ContainsFunc(v.inner().ReachedFacts(), func(f *node.Facts) bool { return f.Knows(node.PartJournal) }) {
+			return asError(unread)
 		}
+		for _, p := range unread {
+			c.warn(p)
+		}
+
 		if all, err = planner.History(ctx, v.inner(), nodes); err == nil || len(all) == 0 {
 			return err
 		}

@@ -85,7 +85,7 @@ func TestNodePreflight(t *testing.T) {
 	s.onEach(`printf '#!/bin/bash\nexec 3<> <(:); read -t 1.5 -u 3; exec /usr/sbin/corosync-quorumtool "$@"\n' >/usr/local/sbin/corosync-quorumtool
 		chmod +x /usr/local/sbin/corosync-quorumtool`)
 	if r := s.must(cli.ExitBad, "status", "--tool-timeout", "1s"); !strings.Contains(r.out, "n2: corosync did not answer within 1 s") ||
-		!strings.Contains(r.out, "Quorate:          Unknown") {
+		!strings.Contains(r.out, "Quorate:          unknown") {
 		t.Errorf("status: %v", r)
 	}
 	s.refusesUnchanged("restart --all --tool-timeout 1s", "did not answer within 1 s")

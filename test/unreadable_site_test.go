@@ -98,6 +98,13 @@ func (b *blindSite) breakTool(name string, fault toolFault, nodes []string) {
 // tools returns the programs that the commands have called.
 func (b *blindSite) tools() []string { return slices.Sorted(maps.Keys(b.callers)) }
 
+// checkEachFault lets a program fail on some nodes, and be missing and hang on all.
+func (b *blindSite) checkEachFault(name string, failsOn ...string) {
+	b.checkTool(name, toolIsMissing, b.names()...)
+	b.checkTool(name, toolFails, failsOn...)
+	b.checkTool(name, toolHangs, b.names()...)
+}
+
 // checkTool breaks a program on some nodes, and judges every command that calls it.
 func (b *blindSite) checkTool(name string, fault toolFault, nodes ...string) {
 	b.t.Run(fmt.Sprintf("%s %s on %s", name, fault.name, strings.Join(nodes, ",")), func(t *testing.T) {
@@ -135,11 +142,11 @@ func (b *blindSite) checkCommands(lines []string, cause *regexp.Regexp, flags ..
 // falseClaims matches what is not true of a healthy cluster, and remedies that would disrupt one.
 var falseClaims = regexp.MustCompile(strings.Join([]string{
 	`Quorate: +No`, `no quorum`, `not quorate`, `is split`, `runs on no node`, `not running`, `does not run`, `neither up`, `not up`,
-	`has no journal`,
+	`has no journal`, `does not vote`, `^n\d .*\b(stopped|missing)\b`,
 	`\b(apart|absent|offline|reinstalled|inactive|hung)\b`, `not a member`, `not in a cluster`, `not in the .*nodelist`,
 	`there is no /`, `is not that of`, `same authkey`, `NUL byte`, `held by`, `waiting for root`, `holds it`, `(another|other) machine`,
 	`has no address`, `does not resolve`, `no operation is open`, `no incidents`,
-	`^clusterctl_(quorate|members|votes_present|node_member|node_corosync_running|link_connected)\{.*\} 0$`,
+	`^clusterctl_(quorate|members|votes_present|node_member|node_corosync_running|link_connected|qdevice_voting)\{.*\} 0$`,
 	`systemctl (re)?(start|stop)`, `clusterctl .*\b(start|stop|restart|sync|expected|delnode|rotate)\b`, `panic`,
 }, "|"))
 
@@ -156,7 +163,7 @@ func (b *blindSite) judge(line string, got result, cause *regexp.Regexp) {
 	b.t.Logf("%s: exit code %d\n%s", line, got.code, strings.Join(news, "\n"))
 
 	for _, text := range news {
-		if claim := falseClaims.FindString(text); claim != "" && !strings.Contains(usual, claim) {
+		if claim := falseClaims.FindString(text); claim != "" && !strings.Contains(usual, claim) && !strings.Contains("clusterctl "+line, claim) {
 			b.t.Errorf("%s: false or harmful: %s", line, text)
 		}
 	}

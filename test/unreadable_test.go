@@ -57,9 +57,7 @@ func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 	b := newBlindSite(siteWithASpareNode(t), mainCommands)
 	b.checkCommands(mainCommands, namesSudo, "-l", "admin")
 	for _, name := range b.tools() {
-		b.checkTool(name, toolIsMissing, b.names()...)
-		b.checkTool(name, toolFails, "n3")
-		b.checkTool(name, toolHangs, b.names()...)
+		b.checkEachFault(name, "n3")
 	}
 }
 
@@ -71,9 +69,7 @@ func TestNodeOtherCommandsOnAnUnreadableCluster(t *testing.T) {
 	b := newBlindSite(s, lines)
 	b.checkCommands(lines, namesSudo, "-l", "admin")
 	for _, name := range b.tools() {
-		b.checkTool(name, toolIsMissing, b.names()...)
-		b.checkTool(name, toolFails, "n3")
-		b.checkTool(name, toolHangs, b.names()...)
+		b.checkEachFault(name, "n3")
 	}
 }
 
@@ -88,12 +84,25 @@ func TestNodeUnreadablePacemaker(t *testing.T) {
 	isOfPacemaker := regexp.MustCompile("^(crm|cib|pacemaker|stonith|attrd)")
 	for _, name := range b.tools() {
 		if isOfPacemaker.MatchString(name) {
-			b.checkTool(name, toolIsMissing, b.names()...)
-			b.checkTool(name, toolFails, b.names()...)
-			b.checkTool(name, toolHangs, b.names()...)
+			b.checkEachFault(name, b.names()...)
 		}
 	}
 	b.checkUnharmed()
+}
+
+//suite:containers 40s
+func TestNodeUnreadableQuorumDevice(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, lab.Options{Nodes: 2, Arbiter: true})
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(0).String())
+	s.must(cli.ExitOK, "qdevice", "add", "q1")
+
+	lines := []string{"status", "status -o prometheus", "doctor", "qdevice status", "whatif", "ok-to-stop n1"}
+	b := newBlindSite(s, lines)
+	b.checkCommands(lines, namesSudo, "-l", "admin")
+	for _, name := range []string{"corosync-quorumtool", "corosync-qdevice-tool", "certutil"} {
+		b.checkEachFault(name, "n2")
+	}
 }
 
 //suite:containers 15s

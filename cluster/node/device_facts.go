@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -79,6 +80,8 @@ type DeviceMember struct {
 	Valid       bool              // the certificate is valid, and its key is there
 	Authority   string            // the certificate of who signed it
 	Watchdog    int               // seconds after which sbd without a disk resets the node; 0: there is no such sbd
+
+	ToolErr error // why the daemon or the certificate could not be examined; the fields about them mean nothing then
 }
 
 // Arbiter is what the host of a quorum device says of itself.
@@ -125,6 +128,7 @@ func parseDeviceMember(sec map[string]Section) *DeviceMember {
 	m := &DeviceMember{
 		Authority: strings.TrimSpace(sec["authority"].Unchecked()), Valid: strings.Contains(sec["valid"].Unchecked(), "certificate is valid"),
 	}
+	m.ToolErr = cmp.Or(brokenToolErr(sec["daemon"], "corosync-qdevice-tool", "socket"), brokenToolErr(sec["certificate"], "certutil", "_ERROR"))
 	if reach, asked := sec["reach"]; asked {
 		m.Reached = reach.status == 0
 	}
@@ -143,6 +147,14 @@ func parseDeviceMember(sec map[string]Section) *DeviceMember {
 		}
 	}
 	return m
+}
+
+// brokenToolErr returns the failure of a tool, unless its message has the word with which it reports that there is nothing to show.
+func brokenToolErr(s Section, tool, word string) error {
+	if s.failure != nil && strings.Contains(s.failure.stderr, word) {
+		return nil
+	}
+	return s.toolErr(tool)
 }
 
 // parseLabels reads lines of the form "Label: value". The blanks between them are tabs.

@@ -55,7 +55,7 @@ type Facts struct {
 	SBDDisk     bool // the settings of sbd name a shared disk
 
 	Pacemaker    *crm.State // the cluster as pacemaker sees it there; nil: it does not run, or cannot be asked
-	PacemakerErr error      // why it does not answer, although it runs and could be asked
+	PacemakerErr error      // why root cannot query it, although it runs
 	PacemakerLog string     // the end of its log, if it has failed
 
 	PacemakerFeatureSet string // of the installed program; it is not read if Pacemaker shows the same one for all nodes

@@ -18,8 +18,8 @@ import (
 // is not the same as a pmxcfs that cannot be read.
 func TestPmxcfsWithoutNodesHasNoGuests(t *testing.T) {
 	dir := pmxcfs(t, map[string]string{"local": "", "jobs.cfg": ""})
-	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir).Replace(node.SectionsScript + node.FactsScript)
-	none := map[string]string{"grep": "", "systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
+	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir, "$(</proc/mounts)", "' "+dir+" fuse'").Replace(node.SectionsScript + node.FactsScript)
+	none := map[string]string{"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
 	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)

@@ -50,7 +50,10 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 	err = cmp.Or(err, r.Err())
 	if err != nil {
 		f.Fencing = FencingUnknown
-		if answer.status != statusNoProgram && f.UID == 0 {
+		if answer.status == statusNoProgram {
+			err = toolError{"crm_mon", toolFailure{status: statusNoProgram}}
+		}
+		if f.UID == 0 {
 			f.PacemakerErr = cmp.Or(sec["crm_mon"].toolErr("crm_mon"), parseTimeout(sec, "pacemaker"), err)
 		}
 		return

@@ -19,7 +19,7 @@ func TestWhetherPacemakerFences(t *testing.T) {
 		{"the new name counts", with(`fencing-enabled="true" stonith-enabled="false"`), "on false false"},
 		{"in maintenance", with(`stonith-enabled="true" maintenance-mode="true"`), " true false"},
 		{"it hangs", nodetest.Section("pacemaker", 0, ""), "unknown false true"},
-		{"its tools are not installed", nodetest.Section("pacemaker", 127, ""), "unknown false false"},
+		{"its tools are not installed", nodetest.Section("pacemaker", 127, ""), "unknown false true"},
 		{"it does not run", "", " false false"},
 	}
 	for _, tt := range tests {

@@ -40,8 +40,8 @@ func TestWhatNamesNodesIsRead(t *testing.T) {
 	if err := os.MkdirAll(dir+"/nodes/n3/lxc", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir).Replace(node.SectionsScript + node.FactsScript)
-	none := map[string]string{"grep": "", "systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
+	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir, "$(</proc/mounts)", "' "+dir+" fuse'").Replace(node.SectionsScript + node.FactsScript)
+	none := map[string]string{"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
 	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -60,9 +60,9 @@ func TestWhatNamesNodesIsRead(t *testing.T) {
 // What hangs is asked once, so that a status does not take that many times as long.
 func TestPmxcfsThatHangsIsAskedOnce(t *testing.T) {
 	dir := pmxcfs(t, map[string]string{"local": ""})
-	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir).Replace(node.SectionsScript + node.FactsScript)
+	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir, "$(</proc/mounts)", "' "+dir+" fuse'").Replace(node.SectionsScript + node.FactsScript)
 	commands := map[string]string{
-		"grep": "", "systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755",
+		"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755",
 		"timeout": `[ "$1" = -s ] || exit 0; shift 3; [ "$1" = stat ] && exec "$@"; echo "$*" >>"$ASKED"; exit 137`,
 	}
 	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput clock 0 \"$(wc -l <\"$ASKED\")\"; put end 0 ''", commands, ""), time.Now(), time.Now())

@@ -163,7 +163,7 @@ func (p *PVE) parseTree(sec map[string]Section) {
 // pmxcfs that belongs to a cluster and can be written knows the cluster's
 // nodes. What is written to a lone pmxcfs reaches no other node.
 func (f *Facts) HasLonePmxcfs() bool {
-	return f.UID == 0 && f.PVE != nil && f.PVE.Writable && len(f.PVE.Peers) == 0 && f.Units["corosync"].Running()
+	return f.Knows(PartPmxcfs) && f.PVE != nil && f.PVE.Writable && len(f.PVE.Peers) == 0 && f.Units["corosync"].Running()
 }
 
 // CheckPmxcfs checks that pmxcfs runs and answers.

@@ -22,7 +22,7 @@ func TestNamesAreResolvedAtTheSameTime(t *testing.T) {
 		// No lookup ends before all have begun, so one after the other they would never end.
 		"timeout": `[ "${*: -1}" != 127.0.0.1 ] || exit 0 # that tests getent itself, without DNS
 			shift; echo "$3" >>"$ASKED"; while [ "$(wc -l <"$ASKED")" -lt 13 ]; do sleep 0.1; done; exec "$@"`,
-		"getent":  `case $2 in n1) echo 10.0.0.1 STREAM n1; echo 10.0.0.1 DGRAM ;; *) exit 124 ;; esac`,
+		"getent": `case $2 in n1) echo 10.0.0.1 STREAM n1; echo 10.0.0.1 DGRAM ;; *) exit 124 ;; esac`,
 	}
 	names := []string{"d1", "d2", "d3", "d4", "n1", "d5", "d6", "d7", "d8", "n1", "d9", "d10", "d11", "d12"}
 	script := node.SectionsScript + `resolve "$@"; resolve "$@"; asked=$(wc -l <"$ASKED"); put clock 0 "$asked.0"; put end 0 ''`

@@ -3,6 +3,8 @@ package node
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
@@ -13,12 +15,13 @@ type Part string
 
 // The parts, with the fields that mean nothing unless Facts.Knows them. Runtime and Pacemaker have errors of their own.
 const (
-	PartConf      Part = "corosync.conf"             // Conf
-	PartKey       Part = "the cluster key"           // Key
-	PartJournal   Part = "the journal of operations" // Ops, Ended, Holder, IDs and Owed
-	PartAddresses Part = "the IP addresses"          // Addrs, MTUs and NICs
-	PartNames     Part = "the hosts database"        // Resolved
-	PartVersion   Part = "corosync's version"        // Corosync and Features
+	PartConf      Part = "corosync.conf"               // Conf
+	PartKey       Part = "the cluster key"             // Key
+	PartJournal   Part = "the journal of operations"   // Ops, Ended, Holder, IDs and Owed
+	PartPmxcfs    Part = "/etc/pve"                    // PVE
+	PartAddresses Part = "the IP addresses"            // Addrs, MTUs and NICs
+	PartNames     Part = "the addresses of host names" // Resolved
+	PartVersion   Part = "corosync's version"          // Corosync and Features
 )
 
 // unknownHash is the FileState.Hash of a file that could not be read. It equals neither Absent nor a real hash.
@@ -45,6 +48,7 @@ func (f *Facts) parseUnread(sec map[string]Section) {
 		{PartConf, confErr},
 		{PartKey, hashErr},
 		{PartJournal, cmp.Or(sec["open-journal"].toolErr("ls"), sec["lock"].toolErr("flock", statusHeld))},
+		{PartPmxcfs, pmxcfsToolErr(sec)},
 		{PartAddresses, sec["addrs"].toolErr("ip")},
 		{PartNames, sec["resolver"].toolErr("getent", statusNotFound)},
 		{PartVersion, sec["corosync"].toolErr("corosync -v")},
@@ -62,9 +66,26 @@ func (f *Facts) parseUnread(sec map[string]Section) {
 	}
 }
 
+// pmxcfsToolErr returns the first failure to read /etc/pve that means neither a missing file nor a dead pmxcfs.
+func pmxcfsToolErr(sec map[string]Section) error {
+	for _, name := range slices.Sorted(maps.Keys(sec)) {
+		rest, isRetry := strings.CutPrefix(name, "pveretry:")
+		failure := sec[name].failure
+		if !isRetry || failure == nil {
+			continue
+		}
+		isAnswer := strings.HasSuffix(failure.stderr, "No such file or directory") || strings.HasSuffix(failure.stderr, "is not connected")
+		if !isAnswer || failure.status == statusNoProgram {
+			tool, _, _ := strings.Cut(rest, ":")
+			return sec[name].toolErr(tool)
+		}
+	}
+	return nil
+}
+
 // Knows reports whether a part of the facts could be read.
 func (f *Facts) Knows(part Part) bool {
-	if f.UID != 0 && (part == PartKey || part == PartJournal) {
+	if f.UID != 0 && (part == PartKey || part == PartJournal || part == PartPmxcfs) {
 		return false
 	}
 	for _, u := range f.unread {
@@ -75,9 +96,9 @@ func (f *Facts) Knows(part Part) bool {
 	return true
 }
 
-// Unread returns the reasons why parts of the facts are unknown. It is empty if every Part is known, or if f is nil.
-// NoAnswer covers the membership.
-func (f *Facts) Unread() problem.Problems {
+// Unread returns the reasons why the given parts are unknown; without arguments, it covers all parts. A login without
+// root is always a reason. f may be nil. NoAnswer covers the membership.
+func (f *Facts) Unread(parts ...Part) problem.Problems {
 	if f == nil {
 		return nil
 	}
@@ -88,7 +109,9 @@ func (f *Facts) Unread() problem.Problems {
 		return ps
 	}
 	for _, u := range f.unread {
-		ps.Add(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
+		if len(parts) == 0 || slices.Contains(parts, u.part) {
+			ps.Add(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
+		}
 	}
 	return ps
 }
@@ -138,5 +161,5 @@ func remedyFor(err error) string {
 	if failed, isToolError := errors.AsType[toolError](err); isToolError && !failed.blamesCorosync() {
 		return failed.remedy()
 	}
-	return "check corosync's log on the node: journalctl -n 50 _COMM=corosync"
+	return problem.ToolCommand("doctor") + " looks for the cause; also check the log on the node: journalctl -n 50 _COMM=corosync"
 }

@@ -89,6 +89,17 @@ func TestAFailedQueryKeepsTheErrorOfItsTool(t *testing.T) {
 	}
 }
 
+func TestAFailedReadOfPmxcfsIsNoMissingFile(t *testing.T) {
+	for message, isKnown := range map[string]bool{"No such file or directory": true, "Input/output error": false} {
+		tools := map[string]string{"stat": "echo 755", "cat": "", "ls": "", "sha256sum": `echo "sha256sum: $1: ` + message + `" >&2; exit 1`}
+		code := "tool_limit=50\n" + node.SectionsScript + script.Named("facts_pve.sh") + "put_pmxcfs; put end 0 ''"
+		f, err := node.ParseFacts("n1", nodetest.RunScript(t, code, tools), time.Now(), time.Now())
+		if err != nil || f.Knows(node.PartPmxcfs) != isKnown {
+			t.Errorf("%s: %v, %v", message, f.Unread(), err)
+		}
+	}
+}
+
 func TestThereAreNoFactsWithoutSystemctl(t *testing.T) {
 	for stub, want := range map[string]string{"echo Failed to connect to bus >&2; exit 1": "Failed to connect to bus", "true": "unexpected output"} {
 		if f, err := readFakeNode(t, "systemctl", stub); f != nil || !strings.Contains(err.Error(), want) {

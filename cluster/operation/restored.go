@@ -86,7 +86,7 @@ func (u *undoing) readState(ctx context.Context, name string) nodeState {
 	if err != nil {
 		return nodeState{err: err}
 	}
-	if unread := f.Unread(); len(unread) > 0 {
+	if unread := f.Unread(node.PartConf, node.PartKey, node.PartJournal); len(unread) > 0 {
 		return nodeState{err: errors.New(unread[0].Message)}
 	}
 	hasBlockedOthers := u.late == nil && u.last >= 0

@@ -108,11 +108,7 @@ func (a *app) printStatus(s *cluster.Status) error {
 	printHeading(w, "Quorum information")
 	printField(w, "Quorate", a.quorumVerdict(q))
 	printField(w, "Expected votes", q.ExpectedVotes)
-	if q.Unknown && len(s.Partitions) == 0 {
-		printField(w, "Total votes", "?")
-	} else {
-		printField(w, "Total votes", q.TotalVotes)
-	}
+	printField(w, "Total votes", totalVotes(s))
 	printField(w, "Quorum", q.Quorum)
 	printField(w, "Ring ID", orDash(q.RingID))
 	printField(w, "Flags", orDash(strings.Join(q.Flags, " ")))
@@ -144,6 +140,13 @@ func (a *app) printStatus(s *cluster.Status) error {
 	}
 	a.printProblemSection(w, s.Problems)
 	return nil
+}
+
+func totalVotes(s *cluster.Status) string {
+	if s.Quorum.Unknown && len(s.Partitions) == 0 {
+		return "?"
+	}
+	return strconv.Itoa(s.Quorum.TotalVotes)
 }
 
 // configVersion returns the version that runs. If corosync runs nowhere, it returns the

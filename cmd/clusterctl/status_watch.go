@@ -208,7 +208,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	st := w.streams.To(out)
 	fmt.Fprintf(out, "%s  %s  every %s, q quits\n", cli.Clean(s.Cluster.Name), now.Format("15:04:05"), watchEvery)
 	fmt.Fprintf(out, "Quorate: %s\n", w.quorumVerdict(q))
-	fmt.Fprintf(out, "Votes:   %d of %d expected, %d needed   %s\n", q.TotalVotes, q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
+	fmt.Fprintf(out, "Votes:   %s of %d expected, %d needed   %s\n", totalVotes(s), q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
 	fmt.Fprintf(out, "Config:  version %s   %s, %s   %s\n\n",
 		configVersion(s), s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link"), encryptionText(s.Cluster))
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG", "LINKS")

@@ -16,10 +16,10 @@ look_member() {
       run sbd sed -n 's/^\(SBD_[A-Z_]*\)=["'\'']*\([^"'\'']*\).*/\1=\2/p' "$settings"
     fi
   done
-  put_tool daemon
-  put_tool certificate
-  put_tool valid
-  put_tool authority
+  put_required daemon '?*'
+  put_required certificate '?*'
+  put_required valid '?*'
+  put_required authority '?*'
 }
 
 # look_arbiter: runs on the host of corosync-qnetd.

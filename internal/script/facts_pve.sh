@@ -1,12 +1,13 @@
 # The part of facts.sh that reads Proxmox VE.
 
-# ask_pmxcfs COMMAND...: runs a command that reads /etc/pve, and sets pmxcfs_output and pmxcfs_status. A pmxcfs that
-# hangs is not waited for: after one timeout, no other command is run.
+# ask_pmxcfs COMMAND...: runs a command that reads /etc/pve, and sets pmxcfs_tool, pmxcfs_output and pmxcfs_status.
+# A pmxcfs that hangs is not waited for: after one timeout, no other command is run.
 pmxcfs_status=0
 ask_pmxcfs() {
   local answer killed=137
   pmxcfs_output=''
   [ "$pmxcfs_status" != "$killed" ] || return
+  pmxcfs_tool=$1
   answer=$(
     timeout -s KILL "$tool_limit" "$@" 2>/dev/null </dev/null
     echo ".$?" # this also preserves the last newlines of the output
@@ -20,6 +21,10 @@ ask_pmxcfs() {
 run_on_pmxcfs() {
   ask_pmxcfs "${@:2}"
   put "$1" "$pmxcfs_status" "$pmxcfs_output"
+  if [[ $pmxcfs_status != 0 && $pmxcfs_status != 137 ]]; then # only its message tells a missing file from a failure
+    run_tool "pveretry:$2:$1" "${@:2}"
+  fi
+  [ "$pmxcfs_status" = 0 ]
 }
 
 # put_pve_files: records the files that may name a node that leaves. It runs in a bash of its own, under a timeout.
@@ -41,12 +46,11 @@ put_pve_files() {
 
 put_pmxcfs() {
   local host home
-  ask_pmxcfs stat -c %a /etc/pve/local || return
-  put pvelocal 0 "$pmxcfs_output"
+  run_on_pmxcfs pvelocal stat -c %a /etc/pve/local || return
   run_on_pmxcfs pvehash sha256sum /etc/pve/corosync.conf
   run_on_pmxcfs pveconf cat /etc/pve/corosync.conf
   run_on_pmxcfs pvedatacenter cat /etc/pve/datacenter.cfg
-  host=$(uname -n)
+  host=$(uname -n) || host=$HOSTNAME
   home=/etc/pve/nodes/${host%%.*}
   run_on_pmxcfs pvelrm cat "$home/lrm_status"
   run_on_pmxcfs pvemembers cat /etc/pve/.members
@@ -67,9 +71,12 @@ put_proxmox() {
     put pve 1 ''
     return
   fi
-  if grep -q ' /etc/pve fuse' /proc/mounts; then
+  if [[ $(</proc/mounts) == *' /etc/pve fuse'* ]]; then
     put pve 0 mounted
     put_pmxcfs
+    if [ "$pmxcfs_status" = 137 ]; then # is it pmxcfs that hangs, or the tool?
+      run_tool "pveretry:$pmxcfs_tool:version" "$pmxcfs_tool" --version
+    fi
   else
     put pve 0 ''
   fi

@@ -40,7 +40,7 @@ run_tool() {
   errors=${answer#* }
 
   put "$name" "$tool_status" "$tool_output"
-  if [ "$tool_status" = 124 ]; then
+  if [[ $tool_status == 124 || $tool_status == 137 ]]; then
     put "limit:$name" 0 "$limit"
   elif ! has_program "$1"; then
     put "error:$name" 0 ''

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // looker gathers the nodes for a View.
@@ -77,6 +79,7 @@ func (l *looker) askAll(ctx context.Context, targets []node.PlanNode, is isNode)
 func (l *looker) findMachine(ctx context.Context, target node.PlanNode, is isNode) (view.Node, node.Node) {
 	v := view.Node{Name: target.Name, Reach: target}
 	others := node.WrongMachines{Node: target.Name}
+	var unproven error
 	for next := target; ; {
 		v.Local = l.isLocal(next)
 		n, f, err := l.connectAndRead(ctx, next)
@@ -85,21 +88,21 @@ func (l *looker) findMachine(ctx context.Context, target node.PlanNode, is isNod
 			v.Err = err
 			return v, nil
 		case err != nil:
-			v.Err = others.AsError(err)
+			v.Err = cmp.Or(unproven, others.AsError(err))
 			return v, nil
 		case is == nil || is(target, f):
 			v.Reach, v.Facts = WithReachedAddress(target, n), f
 			return v, n
-		case !f.Knows(node.PartAddresses): // it may well be the node
-			node.HangUp(n)
-			v.Err = view.UnreadableError{Err: f.Unread()}
-			return v, nil
+		case !f.Knows(node.PartAddresses): // it may be the node, but nothing proves that
+			cause := f.Unread(node.PartAddresses)[0]
+			unproven = &problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Remedy: cause.Remedy,
+				Err: fmt.Errorf("cannot identify the machine that answers: %s", cause.Message)}
 		}
 		others.AddMachine(n.Address(), f)
 		next.Addresses = l.untriedAddresses(next, n.Address())
 		node.HangUp(n)
 		if len(next.Addresses) == 0 {
-			v.Err = others.AsError(nil)
+			v.Err = cmp.Or(unproven, others.AsError(nil))
 			return v, nil
 		}
 	}

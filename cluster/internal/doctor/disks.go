@@ -60,7 +60,7 @@ func (d *diagnosis) lacksSharedMemory(n *view.Node) bool {
 
 // findFullDisks finds file systems that are full, out of inodes or read-only.
 func (d *diagnosis) findFullDisks() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
 		var reported []string
 		for _, fs := range fileSystemsOf(n.Facts) {
 			if isUnusable(fs) && !slices.Contains(reported, fs.Mount) {

@@ -169,12 +169,20 @@ func (c *Cause) asWarning() *Cause {
 // notThere has the codes of the problems that a node causes by not taking part.
 var notThere = []problem.Code{problem.CodeInactive, problem.CodeCorosync, problem.CodePartition, problem.CodeLinkDown}
 
-// eachExamined calls f for each node of the nodelist that was reached and examined.
-// Reinstalled machines are left out: they have nothing of the cluster that could be wrong. So are nodes
-// whose facts are incomplete, for which status has the reason.
+// eachExamined is eachPartlyExamined for the nodes whose facts are complete. For the others, status has the reason.
 func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+		if len(n.Facts.Unread()) == 0 {
+			f(n, s)
+		}
+	})
+}
+
+// eachPartlyExamined calls f for each node of the nodelist that was examined as root.
+// Reinstalled machines are left out: they have nothing of the cluster that could be wrong.
+func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
 	for i := range d.v.Nodes {
-		if n := &d.v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && len(n.Facts.Unread()) == 0 && !d.v.IsNewMachine(n) {
+		if n := &d.v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && n.Facts.UID == 0 && !d.v.IsNewMachine(n) {
 			f(n, n.Facts.Signs)
 		}
 	}

@@ -189,7 +189,7 @@ func seesNobodyElse(n *view.Node) bool {
 // findUnitFaults finds services that are masked, stopped or failed. It runs after
 // the rules that find the deeper reasons why a node does not start.
 func (d *diagnosis) findUnitFaults() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
 		u := n.Facts.Units["corosync"]
 		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n)
 		switch {
@@ -202,7 +202,7 @@ func (d *diagnosis) findUnitFaults() {
 				"corosync's process is stopped, as by SIGSTOP or a debugger").
 				addEvidence("State: T (stopped)").explaining(notThere...).
 				explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
-		case n.Facts.Corosync.Major == 0:
+		case n.Facts.Corosync.Major == 0 && n.Facts.Knows(node.PartVersion):
 			d.add(rankFile, problem.CodeNotInstalled, n, "install it: "+machine.InstallHint(n.Facts.OS, "corosync"), "corosync is not installed").
 				explaining(notThere...).explaining(problem.CodeNotInstalled)
 		case u.Active == "failed" && !deeper:

@@ -12,7 +12,7 @@ import (
 func (d *diagnosis) findPmxcfsFaults() {
 	d.eachExamined(func(n *view.Node, s *node.Signs) {
 		p, local := n.Facts.PVE, n.Facts.Conf
-		if p == nil || n.Facts.UID != 0 {
+		if p == nil {
 			return
 		}
 		runs := view.IsActive(n) && n.Facts.Runtime.Err == nil

@@ -26,6 +26,9 @@ func RefuseOtherName(ps *problem.Problems, f *node.Facts, name string) {
 // CheckMachine checks that a machine can be a cluster node at all.
 func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 	CheckLogin(ps, f, name)
+	if f.UID == 0 {
+		*ps = append(*ps, f.Unread(node.PartPmxcfs, node.PartAddresses, node.PartNames)...)
+	}
 	CheckCorosync(ps, f, name)
 	if f.IsUnmanaged {
 		*ps = append(*ps, view.Unmanaged(&view.Node{Name: name, Facts: f, Reach: node.PlanNode{Addresses: []string{name}}}))
@@ -35,7 +38,7 @@ func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 
 // CheckLogin refuses a login that cannot change the machine, and a machine without systemd.
 func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
-	*ps = append(*ps, f.Unread()...)
+	*ps = append(*ps, f.Unread(node.PartConf, node.PartKey, node.PartJournal)...)
 	if !f.Systemd {
 		ps.Add(problem.CodeNoSystemd, name, "use a machine that is run by systemd", "the machine is not run by systemd")
 	}
@@ -54,7 +57,8 @@ func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 // clusterctl does not support.
 func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	switch v := f.Corosync; {
-	case !f.Knows(node.PartVersion): // Facts.Unread has the reason
+	case !f.Knows(node.PartVersion):
+		*ps = append(*ps, f.Unread(node.PartVersion)...)
 	case v.Major == 0:
 		ps.Add(problem.CodeNotInstalled, name, "install it: "+InstallHint(f.OS, "corosync")+"; create, add and join do that with --prepare",
 			"corosync is not installed there")

@@ -82,7 +82,7 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	if force {
 		return
 	}
-	CheckKnown(ps, n, "stop it there first: systemctl stop pacemaker")
+	CheckKnown(ps, n, "add --force if you are sure that the node runs no resource")
 	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
 		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
 			ps.Add(problem.CodeUnmanaged, n.Name, problem.ToolCommand("start", n.Name)+", and let pacemaker manage them first",

@@ -45,7 +45,8 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 			ps.Warn(problem.CodePacemaker, n.Name, start, "pacemaker does not run, so the node takes no resources")
 		}
 	case f.PacemakerErr != nil:
-		ps.Warn(problem.CodePacemaker, n.Name, "if that lasts: "+log, "pacemaker runs, but does not answer: %v", f.PacemakerErr)
+		ps.Warn(problem.CodePacemaker, n.Name, "check that Pacemaker's tools are installed and work: "+view.CommandOnNode(n, "crm_mon -1"),
+			"cannot read the state of Pacemaker: %v", f.PacemakerErr)
 	case f.Pacemaker != nil && !HasJoined(n):
 		ps.Warn(problem.CodePacemaker, n.Name, "after a start that takes some 20 s; wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
 			"pacemaker runs, but has not joined the cluster")

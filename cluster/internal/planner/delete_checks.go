@@ -39,6 +39,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 			p := view.NodeProblem(n.Name, n.Err)
 			if isMember {
 				p.Message += " (the other nodes count it as a member)"
+			} else if view.IsUnreadable(n) {
+				p.SetRemedy(p.Advice() + "; or switch it off, and run: " + problem.ToolCommand("delnode", "--offline", n.Name))
 			} else {
 				p.SetRemedy("bring it back, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
 			}
@@ -46,6 +48,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		case n.Facts == nil && isMember:
 			ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
 				"it cannot be reached, but the other nodes count it as a member: it is not dead")
+		case view.IsUnreadable(n):
+			ps.Warn(problem.CodeOnline, n.Name, "switch it off", "it is up, and corosync may still be running there")
 		case n.Facts != nil && s.Offline:
 			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
 		}

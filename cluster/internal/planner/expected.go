@@ -30,6 +30,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	if part == nil || !v.CheckNodelist(&ps) {
 		return nil, ps
 	}
+	warnings := checkHiddenPartition(&ps, v)
 	var members []node.Member
 	var names []string
 	for i := range v.Nodes {
@@ -37,7 +38,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		if n.Conf == nil || !slices.Contains(part.IDs, n.Conf.ID) || n.Facts == nil {
 			continue
 		}
-		view.CheckUsable(n, &ps)
+		// This is a command for emergencies, so it requires only what the executor cannot do without.
+		ps = append(ps, n.Facts.Unread(node.PartKey, node.PartJournal)...)
+		view.CheckIdle(&ps, n.Facts, n.Name)
 		members, names = append(members, node.Member{Name: n.Name, ID: n.Conf.ID}), append(names, n.Name)
 	}
 	q := part.QuorumStatus()
@@ -60,6 +63,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		return nil, err
 	}
 	p := v.NewPlan()
+	p.Notes = append(p.Notes, warnings...)
 	before := view.QuorumPoint(view.VotesOf(conf, q).Tally())
 	now := view.VotesOf(conf, q)
 	now.Expected = votes
@@ -87,6 +91,21 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
 	}}
 	return p, nil
+}
+
+// checkHiddenPartition treats nodes that are up, but could not be queried, like another partition: the admin has to choose
+// a side with -H. It returns the warnings for that case.
+func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.Problems) {
+	for _, n := range v.Unplaced() {
+		cause := view.WhyUnknown(n)[0].Message
+		if n.Asked && !v.IsQuorate() {
+			ps.Add(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", then name a node of your partition with -H",
+				"%s is up and may be in another partition: %s", n.Name, cause)
+		}
+		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+			"%s is up and may be in another partition: %s", n.Name, cause)
+	}
+	return warnings
 }
 
 // choosePartition returns the only partition, or that of the node that was

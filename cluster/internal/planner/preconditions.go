@@ -42,7 +42,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 		case n.Conf == nil:
 		case n.Facts == nil:
 			v.CheckAway(ps, n)
-		case view.CheckUsable(n, ps) && len(n.Facts.Unread()) == 0:
+		case view.CheckUsable(n, ps) && n.Facts.UID == 0:
 			checkInSync(v, ps, n, files)
 		}
 	}
@@ -57,6 +57,7 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 		return
 	}
 	machine.CheckCorosync(ps, n.Facts, n.Name)
+	*ps = append(*ps, n.Facts.Unread(node.PartAddresses, node.PartNames)...)
 	if !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID)) {
 		ps.Add(problem.CodeCorosync, n.Name, "wait until it has started, or stop it", "corosync is neither up nor down there")
 	}

@@ -53,7 +53,8 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	if !v.CheckAsked(ps) {
 		return nil
 	}
-	if needsVotes := verb == "start" || verb == "restart" || verb == "stop" && !s.All; needsVotes && !view.CheckAnswered(ps, v) {
+	needsVotes := verb == "restart" || verb == "stop" && !s.All || verb == "start" && !namesOnlyStoppedNodes(s, v)
+	if needsVotes && !view.CheckAnswered(ps, v) {
 		return nil
 	}
 	if s.All && len(s.Nodes) > 0 {
@@ -80,6 +81,16 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 			"no node named, and this machine is not one of the cluster's")
 	}
 	return chosen
+}
+
+// namesOnlyStoppedNodes reports whether a request names nodes, and corosync is known to be stopped on each of them.
+func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
+	for _, name := range v.Named(s.Nodes) {
+		if n := v.Node(name); n == nil || n.Facts == nil || n.Facts.Runtime != nil {
+			return false
+		}
+	}
+	return len(s.Nodes) > 0
 }
 
 // skipOffline reports whether to leave out a node because it does not answer,

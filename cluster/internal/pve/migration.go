@@ -225,7 +225,7 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	var reads *node.Facts
 	for _, n := range v.Nodes {
 		switch f := n.Facts; {
-		case f == nil || f.PVE == nil || !f.PVE.Mounted || f.UID != 0:
+		case f == nil || f.PVE == nil || !f.PVE.Mounted || !f.Knows(node.PartPmxcfs):
 		case f.PVE.Writable && view.IsActive(&n):
 			return f
 		case reads == nil:

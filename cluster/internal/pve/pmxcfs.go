@@ -50,7 +50,7 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 	if !p.CheckPmxcfs(ps, n.Name) || !n.Facts.CheckJoined(ps, n.Name) {
 		return false
 	}
-	if n.Facts.UID == 0 && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
+	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
 		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"),
 			"%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
@@ -61,7 +61,7 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 // SyncConf puts the file into /etc/pve if another one is there.
 func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	differs := func(f *node.Facts) bool {
-		return f.PVE != nil && f.PVE.Mounted && f.UID == 0 && !f.HasLonePmxcfs() && f.PVE.Conf.Hash != node.Hash(conf.Bytes())
+		return f.PVE != nil && f.PVE.Mounted && f.Knows(node.PartPmxcfs) && !f.HasLonePmxcfs() && f.PVE.Conf.Hash != node.Hash(conf.Bytes())
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {

@@ -188,7 +188,7 @@ type tile struct {
 func (p *page) quorumTile() tile {
 	switch q := p.Status.Quorum; {
 	case q.Unknown:
-		return tile{warning, "Quorum", "Unknown", "corosync did not answer in time"}
+		return tile{warning, "Quorum", "Unknown", "the nodes could not be queried"}
 	case len(p.Status.Partitions) == 0:
 		return tile{bad, "Quorum", "No quorum", "no node reports a membership"}
 	case !q.Quorate:

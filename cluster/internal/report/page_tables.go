@@ -72,7 +72,7 @@ func stateOf(n status.Node) markup {
 	case n.Corosync == "active":
 		state = badge(bad, "not a member")
 	case n.Corosync == "unknown":
-		state = badge(warning, "no answer")
+		state = badge(warning, "unknown")
 	default:
 		state = badge(bad, "corosync "+n.Corosync)
 	}
@@ -84,7 +84,7 @@ func stateOf(n status.Node) markup {
 
 func configVersionOf(n status.Node) markup {
 	switch {
-	case !n.Reachable:
+	case !n.Reachable, n.Incomplete && n.ConfigSHA256 == "":
 		return "?"
 	case n.ConfigSHA256 == "":
 		return badge(bad, "no file")

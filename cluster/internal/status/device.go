@@ -107,6 +107,9 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		}
 		state := DeviceOnNode(n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
+		if m := seen[n.Name]; m != nil && m.ToolErr != nil && (state.State == "unknown" || state.Certificate == "unknown") {
+			s.Problems.Warn(problem.CodeNoAnswer, n.Name, "install or repair that tool", "cannot examine the quorum device: %v", m.ToolErr)
+		}
 		if view.IsActive(n) && !state.Voting {
 			s.Problems = append(s.Problems, DeviceProblem(v, n, seen[n.Name], arbiter, err))
 		}
@@ -137,7 +140,7 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 		return d
 	}
 	switch {
-	case m.Daemon == nil && d.Alive: // it runs, so its tool has failed
+	case m.Daemon == nil && m.ToolErr != nil && n.Facts.Units["corosync-qdevice"].Running():
 	case m.Daemon == nil:
 		d.State = "stopped"
 	case m.Daemon["State"] == "Connect failed":
@@ -146,7 +149,7 @@ func DeviceOnNode(n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter) Dev
 		d.State = strings.ToLower(m.Daemon["State"])
 	}
 	switch {
-	case m.Certificate == "" && d.Voting && n.Facts.Certified: // certutil has failed
+	case m.Certificate == "" && m.ToolErr != nil && n.Facts.Certified:
 	case m.Certificate == "":
 		d.Certificate = "missing"
 	case !m.Valid:

@@ -53,7 +53,7 @@ func Changes(old, now *Status) []string {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		say("%s is not listed any more", name)
 	}
-	if was, is := old.Quorum.ExpectedVotes, now.Quorum.ExpectedVotes; was != is {
+	if was, is := old.Quorum.ExpectedVotes, now.Quorum.ExpectedVotes; was != is && !old.Quorum.Unknown && !now.Quorum.Unknown {
 		say("expected votes: %d, were %d", is, was)
 	}
 	if was, is := old.Cluster.ConfigVersion, now.Cluster.ConfigVersion; was != is && is > 0 {

@@ -50,7 +50,7 @@ func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[n
 func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
-	case len(parts) == 0 && view.IsQuorumUnknown(v): // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && hasUnseenLiveNode(v): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" says why", "corosync runs, and on no node it says who the members are")
@@ -59,7 +59,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	case len(parts) == 0:
 		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
 	case s.Quorum.Unknown:
-		ps.Add(problem.CodeNotQuorate, "", "fix the errors of the other nodes first",
+		ps.Add(problem.CodeNotQuorate, "", "fix the errors on the other nodes first",
 			"the partition of %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
 	case !parts[0].IsQuorate():
 		q := s.Quorum
@@ -157,11 +157,13 @@ func notQuorateRemedy(v *view.View, s *Status) string {
 }
 
 func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
+	unread := n.Facts.Unread()
+	*ps = append(*ps, unread...)
+
 	switch f := n.Facts; {
 	case f == nil:
 		*ps = append(*ps, unreachedProblem(v, n))
-	case len(f.Unread()) > 0:
-		*ps = append(*ps, view.WhyUnknown(n)...)
+	case f.UID != 0, n.Conf == nil && len(unread) > 0: // too little is known to say more
 	case f.IsUnmanaged:
 		*ps = append(*ps, view.Unmanaged(n))
 	case n.Conf == nil:
@@ -169,7 +171,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			"it answers, but is not in the cluster's nodelist")
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
-	case f.Corosync.Major == 0:
+	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
 		ps.Add(problem.CodeNotInstalled, n.Name, "install it: "+machine.InstallHint(f.OS, "corosync"), "corosync is not installed")
 	case f.NoAnswer() != nil:
 		p := *f.NoAnswer()
@@ -177,7 +179,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			p.Message += " (the other nodes count it as a member)"
 		} else if len(view.Partitions(v)) > 0 {
 			p.Message += " (the nodes that answer do not count it as a member)"
-			p.SetRemedy(p.Advice() + "; " + problem.ToolCommand("doctor") + " says more")
+			p.SetRemedy("find out why it has left: " + problem.ToolCommand("doctor"))
 		}
 		*ps = append(*ps, p)
 	case s.Corosync == "failed":
@@ -284,7 +286,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
 			files.CheckLoaded(ps, n)
 		}
-		if s.Nodes[i].Incomplete {
+		if !n.Facts.Knows(node.PartPmxcfs) {
 			continue
 		}
 		pve.HAResets(ps, n.Facts, n.Name)

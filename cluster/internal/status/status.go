@@ -141,7 +141,7 @@ func New(v *view.View) *Status {
 		all := view.WholeQuorum(conf)
 		s.Quorum = Quorum{Provider: conf.Quorum.Provider, ExpectedVotes: all.Expected, Quorum: all.Quorum, Flags: []string{}}
 	}
-	s.Quorum.Unknown = view.IsQuorumUnknown(v) || mayBeQuorateElsewhere(v, parts)
+	s.Quorum.Unknown = v.MayBeQuorateElsewhere() && (len(parts) == 0 || hasUnseenLiveNode(v))
 	s.Quorum.Known = !s.Quorum.Unknown
 	if d := conf.Quorum.Device; d != nil {
 		s.Quorum.Device = &DeviceSummary{d.Host, d.Algorithm, view.VotingRules(conf).Device, deviceState(v)}
@@ -173,15 +173,14 @@ func New(v *view.View) *Status {
 	return s
 }
 
-// mayBeQuorateElsewhere reports whether nodes without facts leave quorum open. If a partition has answered, that takes a
-// node which is evidently up: one at which the login failed.
-func mayBeQuorateElsewhere(v *view.View, parts []*view.Partition) bool {
-	return !v.IsQuorate() && slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
+// hasUnseenLiveNode reports whether a node outside the known partitions is evidently up. A failed login is evidence too.
+func hasUnseenLiveNode(v *view.View) bool {
+	return len(v.Unplaced()) > 0 || slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
 		if n.Conf == nil || n.Facts != nil || v.CountsMember(n.Conf.ID) {
 			return false
 		}
-		signsOfLife := []problem.Code{problem.CodeAuth, problem.CodeHostKey}
-		return len(parts) == 0 || slices.Contains(signsOfLife, view.NodeProblem(n.Name, n.Err).Code)
+		code := view.NodeProblem(n.Name, n.Err).Code
+		return code == problem.CodeAuth || code == problem.CodeHostKey
 	})
 }
 
@@ -234,7 +233,7 @@ func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, m
 		if f.Corosync.Major > 0 {
 			s.Version = f.Corosync.String()
 		}
-		if p := f.PVE; p != nil && f.UID == 0 {
+		if p := f.PVE; p != nil && f.Knows(node.PartPmxcfs) {
 			s.Pmxcfs = &Pmxcfs{p.Mounted, p.Writable, p.Version, append([]node.PVEPeer{}, p.Peers...)}
 		}
 		if f.Conf.Exists {

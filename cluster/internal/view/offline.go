@@ -18,9 +18,10 @@ func SyncFirst(node string) string {
 
 // WarnOffline warns that a node is offline and does not get a change.
 func (v *View) WarnOffline(ps *problem.Problems, node string) {
-	if n := v.Node(node); n != nil && n.Conf != nil && v.CountsMember(n.Conf.ID) { // it is up
+	if n := v.Node(node); n != nil && n.Conf != nil && (IsUnreadable(n) || v.CountsMember(n.Conf.ID)) { // it is up
 		cause := NodeProblem(node, n.Err)
-		ps.Warn(problem.CodeOwed, node, cause.Advice(), "skipped, so it keeps its corosync.conf: %s", cause.Message)
+		ps.Warn(problem.CodeOwed, node, cause.Advice()+"; before corosync starts there again, run: "+problem.ToolCommand("conf", "sync"),
+			"skipped, so it keeps its corosync.conf: %s", cause.Message)
 		return
 	}
 	ps.Warn(problem.CodeOwed, node, SyncFirst(node),

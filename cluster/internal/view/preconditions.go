@@ -166,7 +166,7 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 	}
 }
 
-// CheckUsable checks that a node can be changed. Its facts must be complete, which requires root, and no
+// CheckUsable checks that a node can be changed. Its files must be known, which requires root, and no
 // other operation may be under way. The result is false only if the node does
 // not answer.
 func CheckUsable(n *Node, ps *problem.Problems) bool {
@@ -174,7 +174,7 @@ func CheckUsable(n *Node, ps *problem.Problems) bool {
 		*ps = append(*ps, NodeProblem(n.Name, n.Err))
 		return false
 	}
-	*ps = append(*ps, n.Facts.Unread()...)
+	*ps = append(*ps, n.Facts.Unread(node.PartConf, node.PartKey, node.PartJournal, node.PartPmxcfs)...)
 	if n.Facts.IsUnmanaged {
 		*ps = append(*ps, Unmanaged(n))
 	}

@@ -67,13 +67,44 @@ func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
 	return slices.Insert(others, 0, merged)
 }
 
-// IsQuorumUnknown reports whether the cluster may be quorate although no node says so, because corosync could not be
-// queried on nodes that are up, and that are in no known partition.
-func IsQuorumUnknown(v *View) bool {
-	return !v.IsQuorate() && slices.ContainsFunc(v.Nodes, func(n Node) bool {
-		isUnknown := IsUnreadable(&n) || n.Facts.NoAnswer() != nil
-		return isUnknown && n.Conf != nil && !v.CountsMember(n.Conf.ID)
-	})
+// Unplaced returns the nodes that are up, could not be queried, and are in no known partition.
+func (v *View) Unplaced() []*Node {
+	var nodes []*Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		isUnknown := IsUnreadable(n) || n.Facts.NoAnswer() != nil
+		if isUnknown && n.Conf != nil && !v.CountsMember(n.Conf.ID) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// IsQuorumUnknown reports whether the cluster may be quorate although no node says so, because nodes that are up could
+// not be queried.
+func IsQuorumUnknown(v *View) bool { return len(v.Unplaced()) > 0 && v.MayBeQuorateElsewhere() }
+
+// MayBeQuorateElsewhere reports whether no known partition has quorum, and the nodes that could not be queried leave
+// that open. Once a partition has answered, they need enough votes among them.
+func (v *View) MayBeQuorateElsewhere() bool {
+	if v.IsQuorate() {
+		return false
+	}
+
+	var unseen, votes int
+	for _, n := range v.Nodes {
+		isUnseen := n.Facts == nil || n.Facts.NoAnswer() != nil
+		if isUnseen && n.Conf != nil && !v.CountsMember(n.Conf.ID) {
+			unseen++
+			votes += n.Conf.Votes
+		}
+	}
+	if unseen == 0 || len(Partitions(v)) == 0 {
+		return unseen > 0
+	}
+
+	conf := v.EffectiveConfig()
+	return 2*(votes+VotingRules(conf).Device) >= conf.ExpectedVotes() // half is enough with two_node or a tie breaker
 }
 
 // CheckAnswered refuses to plan if corosync could not be queried and no node has said who the
@@ -87,21 +118,21 @@ func CheckAnswered(ps *problem.Problems, v *View) bool {
 	return false
 }
 
-// RootCauses returns what to report of a refusal. If the cluster could not be read in full, most findings may rest on
-// what is missing, so the reasons for that replace them.
+// RootCauses returns what to report of a refusal. It replaces the findings that may rest on unknown state by the reasons
+// why that is unknown.
 func (v *View) RootCauses(refusals problem.Problems) problem.Problems {
-	if refusals.Err() == nil || !v.hasGaps() {
+	if refusals.Err() == nil || len(v.WhyUnknown()) == 0 {
 		return refusals
 	}
 
-	var causes problem.Problems
-	for _, p := range refusals.Errors() {
-		if holdsDespiteGaps(p.Code) {
-			causes = append(causes, p)
-		}
+	findings := refusals.Errors()
+	causes := slices.DeleteFunc(slices.Clone(findings), v.mayFollowFromGap)
+	if len(causes) == len(findings) {
+		return refusals
 	}
+
 	for _, p := range v.WhyUnknown() {
-		isReported := holdsDespiteGaps(p.Code) && causes.HasCode(p.Code, p.Node)
+		isReported := slices.Contains(causes, p) || p.Code.Class() == problem.Unreachable && causes.HasCode(p.Code, p.Node)
 		if !isReported {
 			causes = append(causes, p)
 		}
@@ -109,19 +140,21 @@ func (v *View) RootCauses(refusals problem.Problems) problem.Problems {
 	return causes
 }
 
-// hasGaps reports whether something that planners rely on is unknown. A hung corosync that a quorate partition has
-// dropped is no gap: it is a fault that they handle.
-func (v *View) hasGaps() bool {
-	return IsQuorumUnknown(v) || slices.ContainsFunc(v.Nodes, func(n Node) bool {
-		if IsUnreadable(&n) || n.Facts.NoAnswer() != nil {
-			return n.Conf == nil || v.CountsMember(n.Conf.ID) || len(n.Facts.Unread()) > 0
-		}
-		return len(n.Facts.Unread()) > 0
-	})
-}
+// mayFollowFromGap reports whether a finding may be the mere result of something that could not be read.
+func (v *View) mayFollowFromGap(p problem.Problem) bool {
+	observed := []problem.Code{
+		problem.CodeNoSuchNode, problem.CodeHeld, problem.CodeUnfinished, problem.CodeOutsideSystemd, problem.CodePartition,
+	}
+	if class := p.Code.Class(); class == problem.Usage || class == problem.Unreachable || slices.Contains(observed, p.Code) {
+		return false
+	}
 
-// holdsDespiteGaps reports whether a finding cannot be the result of missing facts.
-func holdsDespiteGaps(code problem.Code) bool {
-	class := code.Class()
-	return class == problem.Usage || class == problem.Unreachable || code == problem.CodeNoSuchNode || code == problem.CodeHeld
+	return IsQuorumUnknown(v) || slices.ContainsFunc(v.Nodes, func(n Node) bool {
+		// A hung corosync that the others have dropped is no gap, but a fault that the planners handle.
+		isSilent := IsUnreadable(&n) || n.Facts.NoAnswer() != nil
+		isSilentMember := isSilent && (n.Conf == nil || v.CountsMember(n.Conf.ID))
+		affectsCluster := len(n.Facts.Unread(node.PartConf, node.PartPmxcfs, node.PartNames)) > 0
+		affectsNode := len(n.Facts.Unread(node.PartKey, node.PartJournal, node.PartAddresses)) > 0
+		return isSilentMember || affectsCluster && p.Code != problem.CodeQuorum || affectsNode && n.Name == p.Node
+	})
 }

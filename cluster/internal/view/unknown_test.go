@@ -67,3 +67,43 @@ func TestASilentNodeThatTheMembersHaveDroppedIsHung(t *testing.T) {
 		t.Errorf("got\n%s", clustertest.Describe(causes))
 	}
 }
+
+// loneNode returns a cluster of three in which only n1 runs corosync.
+func loneNode(t *testing.T) *cluster.View {
+	t.Helper()
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Trouble = func(string) {} // quorum is lost on purpose
+	w.Machine("n2").Stop("corosync")
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+	return w.ViewWithoutQuorum()
+}
+
+func TestQuorumIsUnknownOnlyIfTheSilentNodesMayHaveIt(t *testing.T) {
+	if q := cluster.NewStatus(timeOut(t, loneNode(t), 2)).Quorum; !q.Known || q.Quorate {
+		t.Errorf("one silent node: %+v", q)
+	}
+	if q := cluster.NewStatus(timeOut(t, loneNode(t), 1, 2)).Quorum; q.Known {
+		t.Errorf("two silent nodes: %+v", q)
+	}
+}
+
+func TestExpectedDoesNotTakeSilentNodesForDead(t *testing.T) {
+	v := timeOut(t, loneNode(t), 1, 2)
+	v.Nodes[0].Facts.IsUnmanaged = true // that is no obstacle in an emergency
+	plan, err := cluster.PlanExpected(1, v)
+	if err != nil || !mentions(plan.Notes, problem.CodePartition, "n2 is up", "split brain") {
+		t.Errorf("with -H n1: %v, %v", plan, err)
+	}
+
+	v.Nodes[1].Asked = true
+	if _, err := cluster.PlanExpected(1, v); !mentions(cluster.ProblemsOf(err), problem.CodePartition, "n2 is up", "-H") {
+		t.Errorf("without -H: %v", err)
+	}
+}
+
+func TestStoppedNodesCanStartBesideASilentOne(t *testing.T) {
+	if _, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: []string{"n2", "n3"}}, timeOut(t, loneNode(t), 0)); err != nil {
+		t.Error(err)
+	}
+}
