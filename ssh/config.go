@@ -262,7 +262,7 @@ func matchPattern(pattern, s string) bool {
 // configBlanks separate the words of an ssh_config line.
 const configBlanks = " \t\r\n\f"
 
-// cutKeyword returns the keyword of a line as it is written, and the rest of the line. Any line can begin with a byte order
+// cutKeyword returns the keyword of a line without quotes, and the rest of the line. Any line can begin with a byte order
 // mark, because files get concatenated.
 func cutKeyword(line string) (keyword, rest string) {
 	line = strings.Trim(strings.TrimPrefix(line, byteOrderMark), configBlanks)
@@ -270,7 +270,7 @@ func cutKeyword(line string) (keyword, rest string) {
 	if end < 0 {
 		return line, ""
 	}
-	return line[:end], strings.TrimLeft(line[end:], configBlanks)
+	return strings.Trim(line[:end], `"`), strings.TrimLeft(line[end:], configBlanks)
 }
 
 // splitConfigLine splits a line into its keyword, in lower case, and arguments. Keyword and arguments are separated by

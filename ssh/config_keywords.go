@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -44,6 +45,31 @@ var singleValueKeywords = strings.Fields(`
 func isKnownKeyword(key string) bool {
 	_, found := slices.BinarySearch(opensshKeywords, key)
 	return found || slices.Contains(vendorKeywords, key)
+}
+
+var (
+	lowerCaseWord = regexp.MustCompile(`[a-z]+`)
+	hostAndName   = regexp.MustCompile(`^host[a-z.-]*\d`) // the space is missing, as in "Hostnode1"
+)
+
+// resemblesBlockStart reports whether an unknown key, in lower case, may be a mistyped Host or Match. Stray characters
+// around the word, such as a colon or a no-break space, do not count.
+func resemblesBlockStart(key string) bool {
+	word := lowerCaseWord.FindString(key)
+	return isWithinOneTypo(word, "host") || isWithinOneTypo(word, "match") || hostAndName.MatchString(key)
+}
+
+// isWithinOneTypo reports whether a and b differ by at most one letter, or by two swapped neighbours.
+func isWithinOneTypo(a, b string) bool {
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+
+	isSwap := len(a) == 2 && b == a[1:]+a[:1]
+	return isSwap || max(len(a), len(b)) <= 1
 }
 
 // allowedValues returns the values of a keyword that a Dialer reads, or nil if they are not a fixed set.

@@ -87,10 +87,7 @@ func (r *configReader) parseLine(place, raw string) (configLine, error) {
 	}
 	keyword, rest := cutKeyword(raw)
 	if !isKnownKeyword(key) {
-		if !matchPatterns(r.ignored, key) {
-			r.warn(place, "ignoring unknown keyword %+.40q; correct it, or list it in IgnoreUnknown", keyword)
-		}
-		return configLine{}, nil
+		return configLine{}, r.checkUnknownKeyword(place, keyword)
 	}
 	if err := checkArguments(keyword, args); err != nil {
 		r.warn(place, "%v", err)
@@ -100,6 +97,20 @@ func (r *configReader) parseLine(place, raw string) (configLine, error) {
 		args = []string{strings.TrimLeft(rest, configBlanks+"=")}
 	}
 	return configLine{place: place, key: key, args: args}, nil
+}
+
+// checkUnknownKeyword warns about a line that is safe to skip, and refuses one that may begin a block.
+func (r *configReader) checkUnknownKeyword(place, keyword string) error {
+	key := strings.ToLower(keyword)
+	if matchPatterns(r.ignored, key) {
+		return nil
+	}
+	if resemblesBlockStart(key) {
+		return fmt.Errorf("unknown keyword %+.40q; correct it, since a mistyped Host or Match line applies its settings to the wrong hosts", keyword)
+	}
+
+	r.warn(place, "ignoring unknown keyword %+.40q; correct it, or list it in IgnoreUnknown", keyword)
+	return nil
 }
 
 // checkPlainText refuses a line which shows that the file cannot be read as an ssh_config.
