@@ -64,9 +64,10 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 	}
 }
 
-// offerJoin handles a plain "add HOST" on a machine that knows no cluster.
+// offerJoin handles a plain "add HOST" on a machine that knows no cluster. --yes does not answer its question:
+// a script that has lost its -H must not turn the admin's computer into a node.
 func (a *app) offerJoin(c *cobra.Command, host string, o *addOptions) error {
-	if a.canInteract() {
+	if a.canInteract() && !a.yes {
 		question := fmt.Sprintf("This machine is not in a cluster. Join it to the cluster of %s, as pvecm add does?", cli.Clean(host))
 		err := a.askToContinue(c.Context(), question)
 		if err == nil {

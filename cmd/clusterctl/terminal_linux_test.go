@@ -50,3 +50,13 @@ func TestAddAsksWhetherToJoin(t *testing.T) {
 		}
 	}
 }
+
+func TestYesDoesNotTurnAddIntoJoin(t *testing.T) {
+	server := sshtest.New(t, sshtest.Config{Password: "s3cret"})
+	cmd := ownProcess(t, "", "add", "root@"+server.Addr(), "--accept-new-host-keys", "--if-missing", "--yes")
+	u := termtest.User{Answers: [][2]string{{"password: ", "wrong"}}}
+	screen, _ := u.Run(t, cmd)
+	if !strings.Contains(screen, "which cluster?") || strings.Contains(screen, "password: ") {
+		t.Errorf("add --yes tried to join:\n%s", screen)
+	}
+}
