@@ -60,7 +60,7 @@ var pmxcfsFaults = []pmxcfsFault{
 		"pmxcfs failed to start on {nodes}{when}: the host name does not resolve to a non-loopback address",
 		"add the host name and its address to /etc/hosts on {nodes}" + adviceRestartPmxcfs},
 	{kindPmxcfsOutdated, Config, []string{"detected newer protocol"},
-		"pmxcfs on {nodes} met a newer protocol than its own{when}",
+		"pmxcfs on {nodes} detected a newer protocol version{when}",
 		"upgrade the package pve-cluster on {nodes}"},
 	{kindPmxcfsConfig, Config, []string{"local corosync.conf is newer", "unable to parse cluster config_version"},
 		"pmxcfs did not install corosync.conf on {nodes}{when}: config_version in /etc/pve is invalid, or lower than the local one",

@@ -86,6 +86,18 @@ type Operation struct {
 // mostOperations is how many operations a report lists.
 const mostOperations = 20
 
+// whyNoLines explains why the files have nothing for the requested period. logs is the time that they cover.
+func whyNoLines(logs *events.Span, since, until time.Time) string {
+	const layout = time.DateTime + " MST"
+	switch {
+	case logs != nil && logs.End.Before(since):
+		return "the logs end at " + logs.End.UTC().Format(layout) + ", before the requested period."
+	case logs != nil && logs.Start.After(until):
+		return "the logs begin at " + logs.Start.UTC().Format(layout) + ", after the requested period."
+	}
+	return "the files have no line about the cluster in this time."
+}
+
 // New makes the Report. It shares nothing with the findings.
 func New(f Findings, anonymize bool) (*Report, error) {
 	r := &Report{
@@ -100,7 +112,7 @@ func New(f Findings, anonymize bool) (*Report, error) {
 		r.Confs = []Conf{{[]string{}, withoutSecrets(string(f.Conf))}}
 	}
 	if f.View == nil && len(f.History.Events)+len(r.Incidents) == 0 {
-		r.Missing = append(r.Missing, "the files have no line about the cluster in this time.")
+		r.Missing = append(r.Missing, whyNoLines(f.History.Logs, r.Since, r.Until))
 	}
 	for i, c := range r.Causes {
 		r.Causes[i].Command = strings.Trim(c.Command, "`")
