@@ -149,6 +149,9 @@ func TestCreateByAddress(t *testing.T) {
 		{"root@10.0.0.1:0", cli.ExitUsage, "the port must be"},
 		{"root@-oProxyCommand", cli.ExitUsage, "invalid address"},
 		{"@10.0.0.1", cli.ExitUsage, "bad user name"},
+		{"10.0.0.1/24", cli.ExitUsage, "no prefix length"},
+		{"root@fd00::1/64", cli.ExitUsage, "no prefix length"},
+		{"ssh://root@10.0.0.1", cli.ExitUsage, `leave out "ssh://"`},
 		{"0.0.0.0", cli.ExitUsage, "invalid address"},
 		{"root@10.0.0.1,ssh=10.0.0.2", cli.ExitUsage, "second SSH destination"},
 	} {
@@ -158,6 +161,10 @@ func TestCreateByAddress(t *testing.T) {
 			s.expect(c.code, "create prod --dry-run "+c.nodes, c.want)
 		})
 	}
+}
+
+func TestCreateByAddressWithoutAClusterName(t *testing.T) {
+	newSiteWithoutDNS(t).expect(cli.ExitUsage, "create root@10.0.0.1 root@10.0.0.2", "put the cluster's name before the nodes")
 }
 
 func TestAWrongNameIsRefusedWithACommandThatWorks(t *testing.T) {

@@ -32,7 +32,7 @@ func withoutSecrets(typed []string) []string {
 			args[i] = corosyncconf.Hidden
 		case isHook || setsCommand && strings.ContainsFunc(value, unicode.IsSpace):
 			args[i] = flag + secret.Program(value)
-		case hasSecret:
+		case hasSecret && arg != "--token-coefficient": // it looks like --token with a value
 			args[i] = flag + hidden
 		}
 		previous, setsCommand = arg, setsCommand || secret.IsCommandKey(arg)

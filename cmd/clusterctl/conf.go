@@ -205,11 +205,6 @@ func (a *app) printTextTo(w io.Writer, text string) error {
 	return err
 }
 
-// fileFlag adds --file.
-func fileFlag(c *cobra.Command, path *string) {
-	c.Flags().StringVar(path, "file", "", "work on this `file`, not on the cluster; - is standard input")
-}
-
 // releaseFlag adds --for.
 func releaseFlag(c *cobra.Command, release *string) {
 	c.Flags().StringVar(release, "for", "", "the `release` of corosync: 2.4, 3.0 or 3.1 (default: that of the nodes; for a file 3.1, or 2.4 if it seems to be for that)")

@@ -40,7 +40,7 @@ func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
 	var options pvecmNodeOptions
 	own := pvecmFlags(&options)
 	create, _ := findCommand(c.Root(), []string{"create"})
-	args := joinBooleans(a.args, pvecmSwitches...)
+	args := joinBooleans(expandOptions(c, a.args, pvecmSwitches...), pvecmSwitches...)
 	line, parseErr := splitLine(args, c.Root().PersistentFlags(), own, create.Flags())
 	if parseErr != nil || len(line.words) == 0 {
 		return err

@@ -72,6 +72,35 @@ func joinBooleans(args []string, names ...string) []string {
 	return out
 }
 
+// expandOptions spells out the abbreviations of the named options, as in "-f" or "--node 3", which pvecm accepts. The
+// flags of c keep their meaning.
+func expandOptions(c *cobra.Command, args []string, names ...string) []string {
+	out := slices.Clone(args)
+	for i, arg := range args {
+		if arg == "--" {
+			break
+		}
+
+		option, _, _ := strings.Cut(arg, "=")
+		prefix := strings.TrimLeft(option, "-")
+		if prefix == option || prefix == "" {
+			continue
+		}
+
+		isShorthand := len(option) == 2 && c.Flags().ShorthandLookup(prefix) != nil
+		if name := expandPrefix(prefix, names); name != "" && !isShorthand && c.Flags().Lookup(prefix) == nil {
+			out[i] = "--" + name + arg[len(option):]
+		}
+	}
+	return out
+}
+
+// abbreviableOptions are the options that a command shares with pvecm, and that have a unique prefix.
+var abbreviableOptions = map[string][]string{
+	"add":  {"force", "nodeid", "use_ssh", "votes"},
+	"join": {"force", "nodeid", "use_ssh", "votes"},
+}
+
 // normalizePvecmFlag accepts both a dash and an underscore in the names that pvecm and clusterctl would spell differently.
 func normalizePvecmFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	switch name {

@@ -100,6 +100,8 @@ func noArguments(c *cobra.Command, arg string) error {
 		return usageText("%w: did you mean %s?", err, meant)
 	case isNumber && c.Flags().Changed("watch"):
 		return usageText("--watch takes no interval: leave out %s", arg)
+	case c.Flags().Changed("file"):
+		return usageText("unexpected argument %s: %w", arg, secondFileError(c))
 	case c.Flags().Lookup("file") != nil:
 		return usageText("%w: name the file with --file %s", err, arg)
 	case isNumber || slices.Contains(withoutCluster, path):
@@ -192,6 +194,11 @@ func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 	}
 	if meant := meantFlag(c, name); meant != "" {
 		return usageText("unknown flag %s: did you mean %s?", given, meant)
+	}
+	options := abbreviableOptions[commandPath(c)]
+	if meant := expandPrefix(name, options); meant != "" {
+		corrected := a.commandText(expandOptions(c, a.args, options...))
+		return &usageError{fmt.Errorf("unknown flag %s: did you mean --%s?", given, meant), "spell it out: " + corrected}
 	}
 	if c.Flags().Lookup("no-"+name) != nil {
 		return usageText("unknown flag %s: leave it out, since that is the default", given)

@@ -3,6 +3,7 @@ package contacts_test
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"clusterctl/cluster/internal/contacts"
@@ -43,5 +44,16 @@ func TestWriteKeepsTheSudoSetting(t *testing.T) {
 		if got := folder.UsesSudo("prod"); got != sudo {
 			t.Errorf("sudo is %t, want %t", got, sudo)
 		}
+	}
+}
+
+func TestAHugeFileIsRefused(t *testing.T) {
+	folder := contacts.Folder{Dir: t.TempDir()}
+	if err := os.WriteFile(folder.Path("prod"), make([]byte, 17<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := folder.Names("prod"); err == nil || !strings.Contains(err.Error(), "larger than 16 MiB") {
+		t.Errorf("got error %v, want one about the size", err)
 	}
 }

@@ -31,7 +31,8 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 		}
 
 		if other, twice := owners[strings.ToLower(name)]; twice {
-			if specs[i].Address+specs[other].Address == "" || view.IsSameMachine(f, facts[other]) {
+			areBothNamed := specs[i].Address == "" && specs[other].Address == ""
+			if areBothNamed || view.IsSameMachine(f, facts[other]) {
 				ps.Add(problem.CodeDuplicate, from, "name each node once", "it is the same node as %s", typed[other])
 			} else {
 				ps.Add(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"regexp"
 	"strconv"
@@ -13,7 +14,7 @@ import (
 )
 
 var (
-	dottedNumbers = regexp.MustCompile(`^[0-9]+\.[0-9.]*$`)
+	dottedNumbers = regexp.MustCompile(`^[0-9]+\.[0-9./]*$`)
 	sshHost       = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
@@ -55,11 +56,19 @@ func (n *NodeSpec) useAddress(ps *problem.Problems) {
 
 // checkDestination validates [user@]host[:port].
 func checkDestination(dest string) error {
+	if scheme, _, isURL := strings.Cut(dest, "://"); isURL {
+		return fmt.Errorf("leave out %q", scheme+"://")
+	}
+
 	if user, rest, hasUser := node.CutLast(dest, "@"); hasUser {
 		if !isUserName(user) {
 			return errors.New("bad user name")
 		}
 		dest = rest
+	}
+
+	if _, err := netip.ParsePrefix(dest); err == nil {
+		return errors.New("a node's address has no prefix length; for a network, use --link")
 	}
 
 	host := node.HostOf(dest)

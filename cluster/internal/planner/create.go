@@ -369,8 +369,11 @@ type CreateSpec struct {
 func (s CreateSpec) Check() problem.Problems {
 	var ps problem.Problems
 	if !machine.IsClusterName(s.Name) {
-		ps.Add(problem.CodeBadName, "", "use letters, digits, '-', '_' and '.', at most 63, starting with a letter or digit",
-			"%q is not a cluster name", s.Name)
+		remedy := "use letters, digits, '-', '_' and '.', at most 63, starting with a letter or digit"
+		if machine.IsAddress(s.Name) {
+			remedy = "put the cluster's name before the nodes; " + remedy
+		}
+		ps.Add(problem.CodeBadName, "", remedy, "%q is not a cluster name", s.Name)
 	}
 	oneOf := func(option, value string, allowed ...string) {
 		if !slices.Contains(allowed, value) {
