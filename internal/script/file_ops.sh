@@ -4,8 +4,10 @@
 op_put() {
   local digest
   if read_digest digest "$path" && [ "$digest" = "$blob" ]; then # a run that was killed may have got this far
-    chmod "$mode" "$path" || return
-    set_owner "$path" || return
+    if is_key "$path"; then
+      chmod "$mode" "$path" || return
+      set_owner "$path" || return
+    fi
     sync "${path%/*}"
     return
   fi
@@ -71,6 +73,10 @@ op_swap() {
   if ! has_digest "$path.new" "$blob"; then
     fail_as_changed "$path.new is not what was staged"
     return
+  fi
+  # An admin may have changed the permissions since the file was staged, or an older release may have staged it.
+  if [ -f "$path" ] && ! is_key "$path" && ! has_same_permissions "$path" "$path.new"; then
+    install_blob "$blob" "$path.new" 0600 || return
   fi
   make_backup "$path" || return
   mv -f "$path.new" "$path" || return
