@@ -82,7 +82,7 @@ func UpdateOf(o Op) Update {
 func AwaitUpdates() Op { return Op{Kind: KindAwaitUpdates} }
 
 var pacemakerPackage = regexp.MustCompile(
-	`^(pacemaker(-cli|-cli-utils|-resource-agents)?|pcs|crmsh|(resource|fence)-agents(-[a-z0-9]+)*)$`)
+	`^(pacemaker(-cli|-cli-utils|-resource-agents)?|pcs|crmsh|fence-virt|(resource|fence)-agents(-[a-z0-9]+)*)$`)
 
 // IsPacemakerPackage reports whether a package has Pacemaker, its command line tools, or resource
 // agents or fence agents.

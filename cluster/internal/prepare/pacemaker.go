@@ -61,7 +61,7 @@ var majorRelease = regexp.MustCompile(`^\D*\d*`)
 
 // extraFamilies are parts of the names of packages that a node can join without. Each family is
 // installed by itself, because a package manager installs nothing if it lacks one package.
-var extraFamilies = []string{"resource-agents", "fence-agents", "pcs", "crmsh"}
+var extraFamilies = []string{"resource-agents", "fence-agents", "fence-virt", "pcs", "crmsh"}
 
 // inFamily returns those of the packages that belong to one of extraFamilies.
 func inFamily(packages []string, family string) []string {

@@ -12,9 +12,9 @@ import (
 
 func TestAMachineGetsTheMembersPacemakerPackages(t *testing.T) {
 	member := &node.Facts{OS: "Debian GNU/Linux 12 (bookworm)"}
-	installed := strings.Fields("bash pacemaker pacemaker-cli-utils pacemaker-remote pcs fence-agents resource-agents libpacemaker1")
+	installed := strings.Fields("bash pacemaker pacemaker-cli-utils pacemaker-remote pcs fence-agents fence-virt fence-virtd resource-agents libpacemaker1")
 	for os, want := range map[string]string{
-		"Debian GNU/Linux 12 (bookworm)": "pacemaker pacemaker-cli-utils; fence-agents pcs resource-agents",
+		"Debian GNU/Linux 12 (bookworm)": "pacemaker pacemaker-cli-utils; fence-agents fence-virt pcs resource-agents",
 		"Debian GNU/Linux 13 (trixie)":   "pacemaker pacemaker-cli-utils; ",
 		"Rocky Linux 9.4 (Blue Onyx)":    "pacemaker pacemaker-cli; ",
 	} {
