@@ -69,6 +69,7 @@ type route struct {
 	to       netip.Prefix // not valid for the default route
 	device   string
 	isDirect bool
+	isMain   bool // in the main routing table
 }
 
 type mount struct{ kind, server string }
@@ -209,7 +210,12 @@ func parseRoutes(text string) []route {
 			to = netip.PrefixFrom(a, a.BitLen())
 		}
 		if i := slices.Index(words[:len(words)-1], "dev"); i >= 0 && (to.IsValid() || words[0] == "default") {
-			routes = append(routes, route{to, words[i+1], to.IsValid() && !slices.Contains(words, "via")})
+			routes = append(routes, route{
+				to:       to,
+				device:   words[i+1],
+				isDirect: to.IsValid() && !slices.Contains(words, "via"),
+				isMain:   !slices.Contains(words, "table"), // ip names only the other tables
+			})
 		}
 	}
 	return routes

@@ -52,7 +52,7 @@ func (c *comparison) bringsNetwork(a netip.Addr) bool {
 }
 
 // checkFloatingAddress follows findif.sh of resource-agents: unless the agent is told both the interface and the prefix
-// length, it takes them from a direct route to the address.
+// length, it takes them from a direct route to the address in the main table.
 func (c *comparison) checkFloatingAddress() {
 	a := parseAddress(c.floatingAddress(c.r, c.there.name))
 	if !a.IsValid() || a.IsLoopback() || c.follows(networkAgents) || c.bringsNetwork(a) {
@@ -66,8 +66,10 @@ func (c *comparison) checkFloatingAddress() {
 	}
 	isPinned := nic != "" && parameters["cidr_netmask"] != ""
 	i := slices.IndexFunc(c.there.routes, func(r route) bool {
-		return r.isDirect && r.to.Contains(a) && (isPinned || r.to.Bits() <= bits) && (nic == "" || r.device == nic)
+		isUsable := isPinned || r.isMain && r.to.Bits() <= bits
+		return isUsable && r.isDirect && r.to.Contains(a) && (nic == "" || r.device == nic)
 	})
+	isPolicyRoute := func(r route) bool { return !r.isMain && r.isDirect && r.to.Contains(a) }
 	const noNetwork = "no interface there has an address in the network of %s"
 	remedy := "give " + c.there.name + " an address in that network, or change the parameters ip, nic and cidr_netmask of " + c.r.ID
 	switch {
@@ -77,6 +79,12 @@ func (c *comparison) checkFloatingAddress() {
 		if device := c.there.routes[i].device; !c.there.isUp[device] && c.here.isUp[c.here.addresses[a]] {
 			c.addLinkDown(device)
 		}
+	case !isPinned && slices.ContainsFunc(c.there.routes, isPolicyRoute):
+		effect := fails
+		if nic == "" && c.r.Type == "IPaddr2" {
+			effect = failsAtOnce
+		}
+		c.add(effect, "set the parameters nic and cidr_netmask of "+c.r.ID, "the route to %s is not in the main routing table there", a)
 	case nic == "" && c.r.Type == "IPaddr2":
 		c.add(failsAtOnce, remedy, noNetwork, a)
 	case nic == "":

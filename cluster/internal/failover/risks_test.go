@@ -110,6 +110,7 @@ func TestRisks(t *testing.T) {
 
 		"no network":          {scene{resources: address()}, "no cannot-fail-over [ip]"},
 		"a network":           {scene{resources: address(), all: records{"routes": "198.51.100.0/24 dev eth0"}}, ""},
+		"policy routing":      {scene{resources: address(), all: records{"routes": "198.51.100.0/24 dev eth0 table 7"}}, "main routing table"},
 		"a cloud's address":   {scene{resources: primitive("ip", "aws-vpc-move-ip", "ip=198.51.100.9"), n1: records{"addresses": "2: eth0 inet 198.51.100.9/32"}}, ""},
 		"its own network":     {scene{resources: address("nic=eth0", "cidr_netmask=24")}, ""},
 		"a missing interface": {scene{resources: address("nic=eth1", "cidr_netmask=24"), n1: records{"links": "3: eth1: <LOWER_UP>"}}, "eth1 is missing"},
