@@ -77,26 +77,21 @@ func (p *Plan) Knock(ctx context.Context, members membersReached, facts []*Facts
 		return nil
 	}
 	by := map[string][]Knock{}
-	for _, k := range plannedKnocks(conf.ConfigIn(OldestRelease(facts)), facts) {
+	config := conf.ConfigIn(OldestRelease(facts))
+	for _, k := range plannedKnocks(config, facts) {
 		by[k.From] = append(by[k.From], k)
 	}
 	var mu sync.Mutex
-	var asked []Knock
 	answers := map[Knock]string{}
 	err := Each(slices.Sorted(maps.Keys(by)), func(name string) error {
 		n, ok := nodes[name].(knocker)
 		if !ok {
 			return nil
 		}
-		got, err := n.SendKnocks(ctx, by[name])
+		got, err := knockFrom(ctx, n, config, by[name])
 		mu.Lock()
 		defer mu.Unlock()
-		for _, k := range by[name] {
-			if err == nil {
-				asked = append(asked, k)
-				answers[k] = got[k.AnswerKey()]
-			}
-		}
+		maps.Copy(answers, got)
 		return WrapError(name, err)
 	})
 	var ps problem.Problems
@@ -104,7 +99,47 @@ func (p *Plan) Knock(ctx context.Context, members membersReached, facts []*Facts
 		failed.Severity = problem.Warning // if the fault matters, the plan fails on it as well
 		ps = append(ps, failed)
 	}
-	return append(ps, unheardKnocks(asked, answers)...)
+	return append(ps, unheardKnocks(answers)...)
+}
+
+// knockFrom sends the packets of one node, and returns the answers.
+//
+// A firewall that blocks the spare port of a running member may still allow the link's port, so that is tried next. This is
+// done only with knet, which discards stray packets before corosync parses them.
+func knockFrom(ctx context.Context, n knocker, conf corosyncconf.Config, knocks []Knock) (map[Knock]string, error) {
+	got, err := n.SendKnocks(ctx, knocks)
+	if err != nil {
+		return nil, err
+	}
+
+	answers := map[Knock]string{}
+	var retries []Knock
+	for _, k := range knocks {
+		answer := got[k.AnswerKey()]
+		isBlocked := answer == "rejected" || answer == "no firewall"
+		switch {
+		case !k.ReachableOnly || !isBlocked:
+			answers[k] = answer
+		case conf.Totem.Transport == "knet":
+			k.Port = LinkPort(conf, k.Link)
+			retries = append(retries, k)
+		default:
+			k.Port = LinkPort(conf, k.Link)
+			answers[k] = "untested"
+		}
+	}
+	if len(retries) == 0 {
+		return answers, nil
+	}
+
+	got, err = n.SendKnocks(ctx, retries)
+	if err != nil {
+		return answers, err
+	}
+	for _, k := range retries {
+		answers[k] = got[k.AnswerKey()]
+	}
+	return answers, nil
 }
 
 // NewName is the name that the plan gives the cluster; "" if the name does not change.
@@ -175,13 +210,15 @@ func isPair(i, j, n int) bool {
 }
 
 // unheardKnocks makes problems of the packets that did not arrive.
-func unheardKnocks(asked []Knock, answers map[Knock]string) problem.Problems {
+func unheardKnocks(answers map[Knock]string) problem.Problems {
 	kinds := map[string][]Trouble{}
+	asked := slices.Collect(maps.Keys(answers))
 	slices.SortFunc(asked, func(a, b Knock) int { return strings.Compare(a.From+" "+a.AnswerKey(), b.From+" "+b.AnswerKey()) })
 	var links []int
 	for _, k := range asked {
 		answer := answers[k]
-		if answer == "there" || k.ReachableOnly && !strings.HasPrefix(answer, "no ") {
+		isUnanswered := answer == "silent" || answer == "no port"
+		if answer == "there" || k.ReachableOnly && isUnanswered {
 			continue
 		}
 		if !slices.Contains(links, k.Link) {
@@ -208,6 +245,10 @@ func unheardKnocks(asked []Knock, answers map[Knock]string) problem.Problems {
 		say("no neighbour", problem.Error, "check cables, VLANs and the address"+skip,
 			"link %d: nothing gets through %s: nobody there answers for the address")
 		say("no route", problem.Error, "check network and firewall"+skip, "link %d: nothing gets through %s: no route, or a firewall that says so")
+		say("rejected", problem.Error, fmt.Sprintf("allow UDP port %d in every firewall on the path", port("rejected"))+skip,
+			"link %d: nothing gets through %s: a firewall or router rejects the packets")
+		say("untested", problem.Warning, fmt.Sprintf("make sure that UDP port %d is allowed", port("untested")),
+			"link %d: cannot test the path %s: corosync is using its port, and the spare port is blocked")
 		say("no firewall", problem.Error, fmt.Sprintf("let UDP port %d out through its own firewall", port("no firewall"))+skip,
 			"link %d: packets are not let out %s")
 		say("no port", problem.Error, fmt.Sprintf("let UDP port %d through, in every firewall on the way", port("no port"))+skip,

@@ -19,6 +19,7 @@ import (
 const forceSkipsTasks = "do not wait for Proxmox VE's tasks, which can leave a migrating VM paused"
 
 func (a *app) startCmd() *cobra.Command {
+	var skipCheck bool
 	s := cluster.ServiceSpec{}
 	c := &cobra.Command{
 		Use:   "start [NODE...|--all]",
@@ -41,11 +42,16 @@ quorum.`,
 		ValidArgsFunction: a.completeNodes(-1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Nodes = args
-			return a.changeServices(c.Context(), "start", s, (*cluster.Client).Start)
+			start := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode, s cluster.ServiceSpec) (*cluster.Task, error) {
+				client.SkipReachTest = skipCheck
+				return client.Start(ctx, seeds, s)
+			}
+			return a.changeServices(c.Context(), "start", s, start)
 		},
 	}
 	c.Flags().BoolVar(&s.All, "all", false, "every node of the cluster")
 	c.Flags().BoolVar(&s.Wait, "wait", false, "with Pacemaker: return when it has joined and is idle")
+	c.Flags().BoolVar(&skipCheck, "skip-check", false, "skip the connectivity test for a parked node")
 	return c
 }
 

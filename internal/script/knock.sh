@@ -1,6 +1,7 @@
 # Sends a packet to UDP ports of other nodes, with nothing but bash. Arguments, for each: a key, an address, a port,
 # and another port. Where nobody listens on a port, the other kernel says so, which proves that the packet has arrived.
-# Answers: "there"; "no KIND" if the packet is certain not to have arrived; otherwise "silent".
+# Answers: "there"; "no KIND" if the packet is certain not to have arrived; "rejected" if a firewall or a router
+# has answered with an error; otherwise "silent".
 export LC_ALL=C
 
 # send_packet ADDRESS PORT: prints the error that comes back within 0.3 s, if any.
@@ -10,11 +11,18 @@ send_packet() {
   IFS= read -r -t 0.3 -N 1 -u 3
 } 2>&1
 
-# print_answer KEY ERROR: prints the answer that an error of send_packet stands for. It fails if that proves nothing.
+# print_answer KEY ERROR ADDRESS: prints the answer for an error of send_packet. It fails if that proves nothing.
 print_answer() {
   case $2 in
   *'Connection refused'*) echo "$1 there" ;;
   *'Operation not permitted'*) echo "$1 no firewall" ;;
+  *'read error'*' host'* | *'read error'*'Permission denied'*) # "administratively prohibited" in IPv4 and IPv6
+    if has_no_neighbour "$3"; then
+      echo "$1 no neighbour"
+    else
+      echo "$1 rejected"
+    fi
+    ;;
   *' host'* | *unreachable*) echo "$1 no route" ;;
   *) return 1 ;;
   esac
@@ -38,7 +46,7 @@ knock() {
   local key=$1 address=$2 port=$3 other_port=$4 error
   for _ in 1 2; do # the first packet may get lost while the hardware address is looked up
     error=$(send_packet "$address" "$port")
-    print_answer "$key" "$error" && return
+    print_answer "$key" "$error" "$address" && return
   done
   if has_no_neighbour "$address"; then
     echo "$key no neighbour"
@@ -49,7 +57,7 @@ knock() {
   for _ in 1 2; do
     sleep 1.1
     error=$(send_packet "$address" "$port")
-    print_answer "$key" "$error" && return
+    print_answer "$key" "$error" "$address" && return
     if [[ -n $error || $(send_packet "$address" "$other_port") != *'Connection refused'* ]]; then
       echo "$key silent"
       return
