@@ -1,7 +1,12 @@
 package ssh
 
 import (
+	"crypto"
+	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
@@ -17,8 +22,12 @@ type KeyPair struct {
 }
 
 // NewKeyPair makes an Ed25519 key.
-func NewKeyPair() (KeyPair, error) {
-	public, private, err := ed25519.GenerateKey(nil)
+func NewKeyPair() (KeyPair, error) { return NewKeyPairOfType(gossh.KeyAlgoED25519) }
+
+// NewKeyPairOfType makes a key of type ssh-ed25519, ecdsa-sha2-nistp256, ecdsa-sha2-nistp384, ecdsa-sha2-nistp521 or
+// ssh-rsa (3072 bits).
+func NewKeyPairOfType(keyType string) (KeyPair, error) {
+	private, err := generateKey(keyType)
 	if err != nil {
 		return KeyPair{}, fmt.Errorf("make a key: %w", err)
 	}
@@ -26,11 +35,28 @@ func NewKeyPair() (KeyPair, error) {
 	if err != nil {
 		return KeyPair{}, fmt.Errorf("make a key: %w", err)
 	}
-	key, err := gossh.NewPublicKey(public)
+	key, err := gossh.NewPublicKey(private.Public())
 	if err != nil {
 		return KeyPair{}, fmt.Errorf("make a key: %w", err)
 	}
 	return KeyPair{string(pem.EncodeToMemory(block)), strings.TrimSpace(string(gossh.MarshalAuthorizedKey(key)))}, nil
+}
+
+func generateKey(keyType string) (crypto.Signer, error) {
+	switch keyType {
+	case gossh.KeyAlgoED25519:
+		_, private, err := ed25519.GenerateKey(rand.Reader)
+		return private, err
+	case gossh.KeyAlgoECDSA256:
+		return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	case gossh.KeyAlgoECDSA384:
+		return ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	case gossh.KeyAlgoECDSA521:
+		return ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	case gossh.KeyAlgoRSA:
+		return rsa.GenerateKey(rand.Reader, 3072)
+	}
+	return nil, fmt.Errorf("unsupported key type %q", keyType)
 }
 
 // OneLine returns what stands between the first and the last line of the private key, on one line. OpenSSH reads it like that,

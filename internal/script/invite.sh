@@ -22,9 +22,10 @@ keys_file() {
   readlink -m "$path"
 }
 
-# login: prints how others log in as root here: the port, then the public host keys.
+# login: prints how others log in as root here: the port, the public host keys, and lines NAME=VALUE that limit the
+# algorithms.
 login() {
-  local settings host_key
+  local settings
   HOME=~root
   settings=$(sshd_settings) || return
   if grep -qE '^(permitrootlogin (no|forced-commands-only)|pubkeyauthentication no)$' <<<"$settings"; then
@@ -32,9 +33,27 @@ login() {
     return 1
   fi
   sed -n '/^port /{s///p;q}' <<<"$settings" || return
-  sed -n 's/^hostkey //p' <<<"$settings" | while read -r host_key; do
-    cat "$host_key.pub"
-  done
+  sed -n 's/^hostkey //p' <<<"$settings" | public_host_keys
+  sed -nE 's/^hostkeyalgorithms /host=/p; s/^pubkeyaccepted(algorithms|keytypes) /user=/p' <<<"$settings"
+  if grep -qsx 1 /proc/sys/crypto/fips_enabled; then
+    echo fips=1
+  fi
+}
+
+# public_host_keys: prints the public key for each path on standard input. sshd -T also lists keys that do not exist.
+# A public key without a private one is either left over or served by an agent, so it is the last resort.
+public_host_keys() {
+  local path key keys='' without_private=''
+  while read -r path; do
+    if [[ $path != *.pub && -e $path ]]; then
+      key=$(ssh-keygen -y -P '' -f "$path" </dev/null || cat "$path.pub") || continue
+      keys+=$key$'\n'
+    else
+      key=$(cat "${path%.pub}.pub") || continue
+      without_private+=$key$'\n'
+    fi
+  done 2>/dev/null
+  printf %s "${keys:-$without_private}"
 }
 
 # write_end_script ID AUTHORIZED-KEYS

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"clusterctl/cluster/internal/view"
@@ -70,6 +71,9 @@ func (i *Invitation) extendTo(ctx context.Context, host view.Node, l login, node
 	key, err := runInvite(ctx, nodes[host.Name], nil, "extend", i.ID, config, known)
 	if err != nil || key == "" {
 		return err
+	}
+	if keyType, _, _ := strings.Cut(key, " "); !slices.Contains(l.userKeyTypes, keyType) {
+		return fmt.Errorf("%s does not accept %s keys", l.member.Name, keyType)
 	}
 	_, err = runInvite(ctx, nodes[l.member.Name], nil, "admit", i.ID, i.expiry(), keyLineOf(host.Facts, hostKeyLine.FindString(key)))
 	return err

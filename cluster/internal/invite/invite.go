@@ -72,29 +72,25 @@ type login struct {
 	member  view.Node
 	port    int
 	hostKey string // as in known_hosts, without the name
+
+	userKeyTypes []string // those of keyTypes that its sshd accepts
 }
 
 var hostKeyLine = regexp.MustCompile(`(?m)^([a-z0-9@.-]+) [A-Za-z0-9+/=]+`)
 
-// readLogin asks a member how others log in there. It prefers an Ed25519 host key, which is
-// short.
+// readLogin asks a member how others log in there.
 func readLogin(ctx context.Context, member view.Node, n node.Node) (login, error) {
 	out, err := runInvite(ctx, n, nil, "login")
 	if err != nil {
 		return login{}, err
 	}
-	port, keys, _ := strings.Cut(out, "\n")
-	l := login{member: member}
+	port, _, _ := strings.Cut(out, "\n")
+	l := login{member: member, hostKey: chooseHostKey(out), userKeyTypes: allowedKeyTypes(out, "user")}
 	if l.port, err = strconv.Atoi(port); err != nil {
 		return login{}, fmt.Errorf("sshd -T names no port: %q", port)
 	}
-	for _, key := range hostKeyLine.FindAllString(keys, -1) {
-		if l.hostKey == "" || strings.HasPrefix(key, "ssh-ed25519 ") {
-			l.hostKey = key
-		}
-	}
 	if l.hostKey == "" {
-		return login{}, errors.New("its sshd has no host key that can be read")
+		return login{}, errors.New("sshd offers no readable Ed25519, ECDSA or RSA host key")
 	}
 	return l, nil
 }
@@ -104,8 +100,9 @@ func (l login) alias() string { return fmt.Sprintf("node-%d", l.member.Conf.ID) 
 
 // Logins says how others log in to the members of a cluster.
 type Logins struct {
-	host   login
-	others []login
+	host    login
+	others  []login
+	keyType string // for the keys of the invitation
 }
 
 // Host returns the name of the member that the new machine will connect to.
@@ -143,18 +140,24 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 	if len(ps) == 0 && host.port == 0 { // no seed is in the nodelist under its own name
 		host, others = others[0], others[1:]
 	}
-	return Logins{host, others}, ps.Err()
+
+	keyType := commonKeyType(append([]login{host}, others...))
+	if len(ps) == 0 && keyType == "" {
+		ps.Add(problem.CodeLogin, "", "add the machine from your own: "+problem.ToolCommand("add"),
+			"no Ed25519, ECDSA or RSA key type is accepted by all members (PubkeyAcceptedAlgorithms)")
+	}
+	return Logins{host, others, keyType}, ps.Err()
 }
 
 // Begin installs the invitation on the members, and returns the line to paste. p is the
 // clusterctl that the host will run. After an error, the caller must call End.
 func Begin(ctx context.Context, i *Invitation, logins Logins, nodes map[string]node.Node, p *netcheck.Program) (string, error) {
 	host, others := logins.host, logins.others
-	forHost, err := ssh.NewKeyPair()
+	forHost, err := ssh.NewKeyPairOfType(logins.keyType)
 	if err != nil {
 		return "", err
 	}
-	forGuest, err := ssh.NewKeyPair()
+	forGuest, err := ssh.NewKeyPairOfType(logins.keyType)
 	if err != nil {
 		return "", err
 	}
