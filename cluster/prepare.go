@@ -162,6 +162,9 @@ func (c *Client) planAgain(
 		return err
 	}
 	known := len(t.Plan.Notes)
+	if err := machine.CheckPlugins(t.Plan, t.View.inner(), t.Facts).Err(); err != nil {
+		return err
+	}
 	err = c.testReach(ctx, t, nodes)
 	for _, note := range t.Plan.Notes[known:] {
 		c.warn(note)

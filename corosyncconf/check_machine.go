@@ -16,6 +16,7 @@ func (c *checker) checkMachine() {
 		return
 	}
 	c.checkUserFiles()
+	c.checkPlugins()
 	for _, l := range c.understood.lines {
 		s := l.section
 		if s == nil || s.lost {

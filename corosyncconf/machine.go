@@ -42,6 +42,9 @@ type Machine struct {
 	// Reverse returns the name of an address; empty if it has none.
 	Reverse func(netip.Addr) string
 
+	// LacksPlugin reports whether a plugin of libknet, such as compress_zlib.so, is known to be missing. It may be nil.
+	LacksPlugin func(file string) bool
+
 	// KeySize returns how many bytes of a file corosync could read as its key.
 	KeySize func(path string) (int, error)
 	// EnterDir says why corosync could not change to the directory.

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/knet"
 )
 
 // Facts is what clusterctl has read from one node, in one round trip. Parts of it may be unknown: ask Knows or Unread
@@ -81,6 +82,8 @@ type Facts struct {
 
 	HostsInvitations  bool // new machines may connect to it with the line of an invitation
 	HasNetworkManager bool // NetworkManager has run since the boot, or netplan has files
+
+	KnetPlugins knet.Installed // the crypto and compression plugins of libknet
 }
 
 // UsedIDs holds the highest node id that a cluster has used. It also holds the
@@ -267,6 +270,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.Holder = parseHolder(sec["holder"].uncheckedBytes())
 	_, f.HostsInvitations = sec["invitations"]
 	_, f.HasNetworkManager = sec["network-manager"]
+	f.KnetPlugins = knet.Installed(text("knet-plugins"))
 	f.Signs = parseSigns(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)

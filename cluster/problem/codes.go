@@ -182,6 +182,7 @@ const (
 	CodeNotRestored  Code = "not-restored"
 	CodeNoAnswer     Code = "no-answer"
 	CodeCannotStart  Code = "cannot-start"
+	CodeKnetPlugin   Code = "knet-plugin"
 	CodeNotWritable  Code = "not-writable"
 	CodeManaged      Code = "managed-file"
 	CodeNeighbour    Code = "arp-entry"
@@ -362,6 +363,7 @@ func CodeTable() []CodeInfo {
 		{CodeNoAnswer, Finding, "a tool on a node is missing, failed or timed out, so part of the node's state is unknown"},
 		{CodeOutsideSystemd, Finding, "corosync is running on a node, but systemd did not start it"},
 		{CodeCannotStart, Refused, "corosync could not start again on a node, so it is not stopped there"},
+		{CodeKnetPlugin, Refused, "a node lacks the knet plugin for crypto_model or knet_compression_model"},
 		{CodeNotWritable, Refused, "a file that has to be replaced is a mount point, immutable, read-only or no plain file"},
 		{CodeManaged, Finding, "configuration management, such as Ansible or Puppet, also writes corosync.conf"},
 		{CodeNeighbour, Finding, "a node has a wrong ARP or neighbour entry for another node"},

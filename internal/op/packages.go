@@ -81,6 +81,8 @@ func UpdateOf(o Op) Update {
 // AwaitUpdates waits until the unit of InstallUpdates has ended, and stops the resources that it has started.
 func AwaitUpdates() Op { return Op{Kind: KindAwaitUpdates} }
 
+var corosyncPackage = regexp.MustCompile(`^(corosync(-qdevice|-qnetd)?|sbd|libknet1-(crypto|compress)-[a-z0-9]+-plugin)$`)
+
 var pacemakerPackage = regexp.MustCompile(
 	`^(pacemaker(-cli|-cli-utils|-resource-agents)?|pcs|crmsh|fence-virt|(resource|fence)-agents(-[a-z0-9]+)*)$`)
 
@@ -95,7 +97,7 @@ func checkPackages(name string) error {
 		return fmt.Errorf("%q is not a package manager with packages", name)
 	}
 	for _, pkg := range words[1:] {
-		if !slices.Contains([]string{"corosync", "corosync-qdevice", "corosync-qnetd", "sbd"}, pkg) && !IsPacemakerPackage(pkg) {
+		if !corosyncPackage.MatchString(pkg) && !IsPacemakerPackage(pkg) {
 			return fmt.Errorf("clusterctl does not install %q", pkg)
 		}
 	}

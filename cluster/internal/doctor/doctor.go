@@ -66,6 +66,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findFullDisks,
 		(*diagnosis).findKeyFaults,
 		(*diagnosis).findBadFiles,
+		(*diagnosis).findMissingPlugins,
 		(*diagnosis).findPathFaults,
 		(*diagnosis).findFirewalls,
 		(*diagnosis).findInterfaceFaults,

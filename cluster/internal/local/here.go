@@ -47,6 +47,7 @@ func Here(ctx context.Context, names ...string) *corosyncconf.Machine {
 		}
 	}
 	askCorosync(ctx, m)
+	m.LacksPlugin = func(file string) bool { return lacksPlugin(ctx, file) }
 	return m
 }
 

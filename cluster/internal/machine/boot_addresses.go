@@ -37,16 +37,8 @@ func warnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.N
 
 // plannedEntries returns the nodelist of the last corosync.conf that a plan writes, by name.
 func plannedEntries(p *node.Plan) map[string]*corosyncconf.Node {
-	var text []byte
-	for _, s := range p.Steps {
-		for _, o := range s.Do.Ops {
-			if (o.Path == node.ConfPath || o.Path == node.PVEConfPath) && p.Blobs[o.Blob] != nil {
-				text = p.Blobs[o.Blob]
-			}
-		}
-	}
 	entries := map[string]*corosyncconf.Node{}
-	if f, err := corosyncconf.Parse(node.ConfPath, text); err == nil {
+	if f := PlannedConf(p); f != nil {
 		for _, n := range f.Config().Nodes {
 			entries[n.Label()] = &n
 		}

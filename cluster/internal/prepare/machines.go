@@ -15,6 +15,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/knet"
+	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
@@ -103,8 +105,29 @@ func (ms Machines) PlanBefore(makePlan func([]*node.Facts) (*node.Plan, error)) 
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := ms.planFor(plannedConf(forecast))
+
+	var config corosyncconf.Config
+	if conf := machine.PlannedConf(forecast); conf != nil {
+		config = conf.Config()
+		for _, m := range ms.all {
+			m.needPlugins(conf)
+		}
+	}
+	p, err := ms.planFor(config)
 	return p, forecast, err
+}
+
+// needPlugins adds the knet plugins for conf if the machine gets corosync from RPMs, where each plugin is a package.
+func (m *bareMachine) needPlugins(conf *corosyncconf.File) {
+	d := m.equipment.Distribution
+	if d == nil || d.Program() == op.Apt || m.facts.Corosync.Major != 0 {
+		return
+	}
+	for _, plugin := range knet.Needed(conf, nil) {
+		if plugin != knet.DefaultCrypto && d.Corosync.Major > 2 {
+			m.packages = append(m.packages, plugin.RPM())
+		}
+	}
 }
 
 // PlanDevice plans the preparation for a quorum device. It changes v, arbiter and members to

@@ -43,22 +43,6 @@ func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 	return all
 }
 
-// plannedConf returns the corosync.conf that the plan ends with.
-func plannedConf(p *node.Plan) corosyncconf.Config {
-	var conf corosyncconf.Config
-	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if op.Path != node.ConfPath || p.Blobs[op.Blob] == nil {
-				continue
-			}
-			if f, err := corosyncconf.Parse(node.ConfPath, p.Blobs[op.Blob]); err == nil {
-				conf = f.Config()
-			}
-		}
-	}
-	return conf
-}
-
 // arbiterPorts returns the port that the nodes must reach on the arbiter. They come from the
 // networks that it shares with them, or else from any of their own.
 func arbiterPorts(members []*node.Facts, arbiter *node.Facts) []node.Ports {

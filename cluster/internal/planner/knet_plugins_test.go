@@ -1,0 +1,68 @@
+package planner_test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/knet"
+)
+
+func TestMissingKnetPlugins(t *testing.T) {
+	const none, nss, both = "libknet\n", "libknet crypto_nss.so\n", "libknet crypto_nss.so compress_zlib.so\n"
+	const compress = "totem.knet_compression_model=zlib"
+	for _, tt := range []struct {
+		name       string
+		compresses bool
+		change     string
+		installed  [4]knet.Installed // n4 is not a member
+		refused    string
+		warns      bool
+	}{
+		{"all have it", false, compress, [4]knet.Installed{both, both, both}, "", false},
+		{"one lacks it", false, compress, [4]knet.Installed{both, nss, both}, "n2", false},
+		{"all lack it", false, compress, [4]knet.Installed{nss, nss, nss}, "n1 n2 n3", false},
+		{"libknet was not found", false, compress, [4]knet.Installed{both, "", both}, "", true},
+		{"two libknets disagree", false, compress, [4]knet.Installed{both, nss + both, both}, "", true},
+		{"an unrelated change", true, "totem.token=5000", [4]knet.Installed{both, none, both}, "", false},
+		{"a new node cannot encrypt", false, "add", [4]knet.Installed{nss, nss, nss, none}, "n4", false},
+		{"a new node cannot compress", true, "add", [4]knet.Installed{both, both, both, nss}, "n4", false},
+		{"only the new node would compress", true, "add", [4]knet.Installed{nss, nss, nss, both}, "n1 n2 n3", false},
+		{"no node compresses", true, "add", [4]knet.Installed{nss, nss, nss, nss}, "", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var edit func(*corosyncconf.File) error
+			if tt.compresses {
+				edit = clustertest.SetPath(t, "totem.knet_compression_model", "zlib").Edit
+			}
+			w := clustertest.Running(t, 3, 4, edit)
+			task := &cluster.Task{View: w.View(t)}
+			for i, n := range task.View.Nodes {
+				n.Facts.KnetPlugins = tt.installed[i]
+			}
+
+			var err error
+			if path, value, isSetting := strings.Cut(tt.change, "="); isSetting {
+				task.Plan, err = cluster.PlanConf(clustertest.SetPath(t, path, value), task.View)
+			} else {
+				task.Facts = w.Facts()[3:]
+				task.Facts[0].KnetPlugins = tt.installed[3]
+				task.Plan, err = w.PlanAdd(t, "n4")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var refused []string
+			for _, p := range problem.ProblemsOf(task.Preflight(t.Context(), nil)) {
+				refused = append(refused, p.Node)
+			}
+			if strings.Join(refused, " ") != tt.refused || task.Plan.Notes.HasCode(problem.CodeKnetPlugin, "") != tt.warns {
+				t.Errorf("refused %v, want %q; notes: %v", refused, tt.refused, task.Plan.Notes)
+			}
+		})
+	}
+}
