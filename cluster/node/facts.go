@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/csync2"
 	"clusterctl/internal/knet"
 )
 
@@ -84,6 +85,7 @@ type Facts struct {
 	HasNetworkManager bool // NetworkManager has run since the boot, or netplan has files
 
 	KnetPlugins knet.Installed // the crypto and compression plugins of libknet
+	Csync2      csync2.Files   // nil: csync2 is not configured
 }
 
 // UsedIDs holds the highest node id that a cluster has used. It also holds the
@@ -271,6 +273,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	_, f.HostsInvitations = sec["invitations"]
 	_, f.HasNetworkManager = sec["network-manager"]
 	f.KnetPlugins = knet.Installed(text("knet-plugins"))
+	f.Csync2 = parseCsync2(sec)
 	f.Signs = parseSigns(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/internal/csync2"
 	"clusterctl/internal/hosts"
 	"clusterctl/internal/op"
 )
@@ -27,7 +28,7 @@ func managedPaths() []string {
 	} {
 		paths = append(paths, "/etc/pve/"+file)
 	}
-	return paths
+	return append(paths, csync2.ConfigPatterns()...)
 }
 
 // managedUnits returns the units that a plan may start, stop, enable or disable on

@@ -37,6 +37,7 @@ func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
 		{Kind: op.KindMoveAside, Path: "/etc/corosync/uidgid.d/.."},
 		{Kind: op.KindMoveAside, Path: "/etc/corosync/uidgid.d/"},
 		{Kind: op.KindPutFile, Path: "/etc/corosync/uidgid.d/a/../../../passwd"},
+		{Kind: op.KindPutFile, Path: "/etc/csync2_a/../cloud/cloud.cfg"},
 		{Kind: op.KindStopUnit, Unit: "sshd"},
 		{Kind: op.KindStopUnit, Unit: "corosync sshd"},
 	} {

@@ -183,6 +183,7 @@ const (
 	CodeNoAnswer     Code = "no-answer"
 	CodeCannotStart  Code = "cannot-start"
 	CodeKnetPlugin   Code = "knet-plugin"
+	CodeCsync2       Code = "csync2-hosts"
 	CodeNotWritable  Code = "not-writable"
 	CodeManaged      Code = "managed-file"
 	CodeNeighbour    Code = "arp-entry"
@@ -364,6 +365,7 @@ func CodeTable() []CodeInfo {
 		{CodeOutsideSystemd, Finding, "corosync is running on a node, but systemd did not start it"},
 		{CodeCannotStart, Refused, "corosync could not start again on a node, so it is not stopped there"},
 		{CodeKnetPlugin, Refused, "a node lacks the knet plugin for crypto_model or knet_compression_model"},
+		{CodeCsync2, Refused, "the host list of csync2, which crmsh uses, differs from the nodelist or cannot be read"},
 		{CodeNotWritable, Refused, "a file that has to be replaced is a mount point, immutable, read-only or no plain file"},
 		{CodeManaged, Finding, "configuration management, such as Ansible or Puppet, also writes corosync.conf"},
 		{CodeNeighbour, Finding, "a node has a wrong ARP or neighbour entry for another node"},

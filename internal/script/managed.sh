@@ -8,6 +8,8 @@ check_managed_path() {
   '') return 0 ;;
   */corosync/ringid_*/*) ;; # the pattern ringid_* below must not lead into another directory
   */uidgid.d/*/* | */uidgid.d/.*) ;;
+  */csync2_*/*) ;;
+  /etc/csync2.cfg | /etc/csync2_*.cfg | /etc/csync2/csync2.cfg | /etc/csync2/csync2_*.cfg) return 0 ;;
   /etc/corosync/uidgid.d/?* | /etc/pacemaker/authkey | /etc/default/sbd | /etc/sysconfig/sbd) return 0 ;;
   /etc/corosync/corosync.conf | /etc/corosync/authkey | /etc/corosync/qdevice/net/nssdb) return 0 ;;
   /var/lib/corosync/ev_tracking | /var/lib/corosync/ringid_*) return 0 ;;

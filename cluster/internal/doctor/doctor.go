@@ -94,6 +94,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findBondFaults,
 		(*diagnosis).findFailedTools,
 		(*diagnosis).findSharedNICs,
+		(*diagnosis).findCsync2Drift,
 		(*diagnosis).findUpdateRisks,
 	} {
 		rule(d)

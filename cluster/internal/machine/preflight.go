@@ -29,6 +29,9 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	}
 	wg.Wait()
 	found = append(found, CheckPlugins(p, v, newcomers))
+	if v != nil && len(newcomers) > 0 {
+		found = append(found, checkCsync2(p, v, machines[:len(newcomers)]))
+	}
 	if ps := slices.Concat(found...); len(ps) > 0 {
 		return ps
 	}

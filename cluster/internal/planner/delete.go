@@ -87,6 +87,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 		d.separates, d.remains = separates, remains
 		return d.roll, planPhases(
 			d.moveWorkAway,
+			d.leaveCsync2,
 			d.removeStoppedNodes,
 			d.removeRunningNodes,
 			d.roll.dropTwoNode(d.withKeyNote),

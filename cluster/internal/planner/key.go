@@ -61,6 +61,15 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 		p := v.NewPlan()
 		p.Notes = ps
 		r := newRollout(v, p, rollouts)
+
+		steps, blockers := planCsync2Removal(v, p, formerKeyHolders(v))
+		if len(blockers) > 0 {
+			return nil, blockers
+		}
+		if len(steps) == 0 {
+			p.Notes = slices.Concat(p.Notes, v.CompareCsync2())
+		}
+		r.addSteps(steps...)
 		return r, r.planRekey(key)
 	})
 }

@@ -1,0 +1,106 @@
+package view
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/csync2"
+)
+
+// Csync2Hosts returns the hosts with which a machine's csync2 shares corosync.conf or the key.
+func (v *View) Csync2Hosts(f *node.Facts) ([]csync2.Host, error) {
+	if f == nil || f.Csync2 == nil {
+		return nil, nil
+	}
+	return f.Csync2.HostsFor(node.ConfPath, v.Conf.Config().Totem.KeyFile)
+}
+
+// IsCsync2Host reports whether an entry of a host list stands for one of the nodes.
+func IsCsync2Host(h csync2.Host, nodes ...Node) bool {
+	return slices.ContainsFunc(nodes, func(n Node) bool {
+		return slices.ContainsFunc(knownNames(n), func(name string) bool { return isSameHost(name, h.Name) || isSameHost(name, h.Address) })
+	})
+}
+
+// IsNameless reports whether a node is known only by address, so that a host list may have it under any name.
+func IsNameless(n Node) bool {
+	return !slices.ContainsFunc(knownNames(n), func(name string) bool {
+		_, err := netip.ParseAddr(name)
+		return err != nil
+	})
+}
+
+func knownNames(n Node) []string {
+	names := []string{n.Name}
+	if n.Conf != nil {
+		names = slices.AppendSeq(names, maps.Values(n.Conf.Addrs))
+	}
+	if n.Facts != nil {
+		names = append(names, n.Facts.Hostname)
+	}
+	return names
+}
+
+// isSameHost compares host names or addresses. A short name matches in any domain.
+func isSameHost(a, b string) bool {
+	if strings.Contains(a, ".") && strings.Contains(b, ".") {
+		return strings.EqualFold(a, b)
+	}
+	return a != "" && node.SameLabel(a, b)
+}
+
+// CompareCsync2 compares the host lists of csync2 with the nodes of the cluster, and with machines that are about to join.
+// It returns a warning for each difference.
+func (v *View) CompareCsync2(joining ...Node) problem.Problems {
+	nodes := slices.Concat(v.Nodes, v.Parked, joining)
+	var ps problem.Problems
+	foundOn := map[string][]string{} // by message
+	warn := func(on Node, remedy, format string, args ...any) {
+		p := problem.New(problem.Warning, problem.CodeCsync2, "", remedy, format, args...)
+		if foundOn[p.Message] == nil {
+			ps = append(ps, p)
+		}
+		foundOn[p.Message] = append(foundOn[p.Message], on.Name)
+	}
+
+	for _, n := range nodes {
+		hosts, err := v.Csync2Hosts(n.Facts)
+		if err != nil {
+			warn(n, "compare its host list with the nodes by hand", "cannot check the configuration of csync2: %v", err)
+			continue
+		}
+		isListed := func(n Node) bool {
+			return slices.ContainsFunc(hosts, func(h csync2.Host) bool { return IsCsync2Host(h, n) })
+		}
+		if !isListed(n) { // csync2 ignores the groups that its own host is not in
+			continue
+		}
+
+		for _, h := range hosts {
+			if !IsCsync2Host(h, nodes...) && !slices.ContainsFunc(nodes, IsNameless) {
+				warn(n, "remove it from "+h.Path+" on all nodes; then, if it has received the key: "+problem.ToolCommand("key", "rotate"),
+					"csync2 shares the cluster's files with %q, which is not a node", h.Name)
+			}
+		}
+		for _, other := range nodes {
+			if other.Facts != nil && !isListed(other) {
+				warn(n, csync2JoinRemedy(n, other, hosts[0].Path), "csync2 does not list %s, so crmsh's changes will not reach it", other.Name)
+			}
+		}
+	}
+
+	for i := range ps {
+		ps[i].Message = "on " + problem.AndList(slices.Compact(foundOn[ps[i].Message])) + ": " + ps[i].Message
+	}
+	return ps
+}
+
+func csync2JoinRemedy(member, missing Node, path string) string {
+	return `add "host ` + missing.Facts.Hostname + `;" to ` + path + " on " + member.Name +
+		", copy that file and its key file to " + missing.Name + ", enable csync2.socket there, and synchronize: " +
+		CommandOnNode(&member, "csync2 -xv")
+}
