@@ -51,7 +51,7 @@ const Absent = "absent"
 type File struct{ Path, mode, Hash string }
 
 // NewFile returns the file whose content has this hash in the plan. mode is octal, as for chmod. It applies to keys
-// and to new files. Other files keep their permissions: see write_replacement in script/replace.sh.
+// and to new files. Other files keep their permissions: see write_replacement in script/install.sh.
 func NewFile(path, mode, hash string) File { return File{path, mode, hash} }
 
 // Replace is Put that refuses unless the old file has the hash old.

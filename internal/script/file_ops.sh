@@ -1,5 +1,5 @@
 # The Ops on files.
-# Needs: units.sh
+# Needs: install.sh units.sh
 
 op_put() {
   local digest

@@ -7,7 +7,7 @@
 #
 # $path is the file, $blob and $base are its new and old content, and $n is --confirm in seconds.
 # $name has the interfaces to set up, or the words of keeper_addresses.sh; for op_confirm it has what must be there.
-# Needs: keeper_addresses.sh keeper_checks.sh keeper_network.sh
+# Needs: install.sh keeper_addresses.sh keeper_checks.sh keeper_network.sh
 
 note_trial() { # STATE [REASON]
   write_lines "$ENTRY/trial" "$*"
