@@ -23,6 +23,7 @@ func TestNodeCsync2(t *testing.T) {
 		systemctl stop corosync
 		mkdir -p /etc/csync2
 		ln -s ../csync2.key_hagroup /etc/csync2/key_hagroup
+		crm cluster init -y -i link0 ssh
 		crm cluster init -y -i link0 csync2
 		sed -i -e '1i nossl * *;' -e '/^host n1;/a host n2;\nhost n3;' /etc/csync2.cfg`)
 	copySetup := func(to string) {
