@@ -99,6 +99,10 @@ func (s *site) keepsInlineKeyPrivate() {
 	run(cli.ExitFailed, "add n3") // is rolled back
 	s.dropIn("n3", "[Service]")
 	run(cli.ExitOK, "add n3")
+	s.goodStatus() // only n1 and n2 have an authkey, which is not in use
+	if r := s.ctl("doctor"); strings.Contains(r.out, "authkey") {
+		s.t.Errorf("doctor blames the unused authkey: %v", r)
+	}
 	run(cli.ExitOK, "delnode n3")
 }
 

@@ -115,7 +115,7 @@ func (d *diagnosis) findReinstalled() {
 // findKeyFaults finds authkeys that are missing, too short, readable for others than root,
 // or different from those of the other nodes.
 func (d *diagnosis) findKeyFaults() {
-	if !d.conf.Totem.Encrypted() {
+	if !d.v.NeedsKeyFile(d.v.Conf) {
 		return
 	}
 	outdated, odd, keys := view.OutdatedApart(d.parts), status.NamesWithOddKey(d.v), d.v.NamesByKey()

@@ -81,7 +81,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		warnOfSettings(v, &ps, wanted.Config())
 		warnOfNewNames(v, &ps, wanted.Config())
 		checkParkedKeepName(v, &ps, wanted.Config())
-		v.CheckSameKey(&ps, wanted.Config())
+		v.CheckSameKey(&ps, wanted)
 		if was, is := v.Conf.Config().Totem.KeyFile, wanted.Config().Totem.KeyFile; was != is {
 			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
 				"totem.keyfile: whether %s is the same on all nodes is not known", is)

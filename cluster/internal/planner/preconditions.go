@@ -46,7 +46,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 			checkInSync(v, ps, n, files)
 		}
 	}
-	v.CheckSameKey(ps, v.EffectiveConfig())
+	v.CheckSameKey(ps, v.Conf)
 }
 
 // checkInSync checks that the node has the configuration of the cluster, and runs it if

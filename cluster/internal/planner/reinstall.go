@@ -60,7 +60,7 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 		}
 	}
 	pve.CheckWritable(ps, v)
-	v.CheckSameKey(ps, v.EffectiveConfig())
+	v.CheckSameKey(ps, v.Conf)
 	v.CheckNothingPending(ps)
 }
 

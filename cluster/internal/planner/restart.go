@@ -59,7 +59,7 @@ func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	for _, n := range nodes {
 		files.Check(ps, n)
 	}
-	v.CheckSameKey(ps, v.EffectiveConfig())
+	v.CheckSameKey(ps, v.Conf)
 	v.CheckNothingPending(ps)
 	view.CheckStartBeside(ps, v, view.NamesOf(nodes))
 	pacemaker.WarnOfIdleSBD(ps, nodes)

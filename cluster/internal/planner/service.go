@@ -114,7 +114,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	files := v.NewFileJudge()
 	var nodes, names []string // names are those of the nodes on which corosync does not run yet
 	var members []node.Member
-	v.CheckSameKey(&ps, conf)
+	v.CheckSameKey(&ps, v.Conf)
 	v.CheckNothingPending(&ps)
 	for _, n := range ChooseNodes(s, &ps, v, "start") {
 		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {

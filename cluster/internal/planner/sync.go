@@ -423,7 +423,7 @@ func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]nod
 	if s.From == "" || i < 0 {
 		var ps problem.Problems
 		seen := map[string][]string{}
-		if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() {
+		if main := newSyncing(v).mainPartition(); main != nil && v.NeedsKeyFile(v.Conf) {
 			for _, n := range main.Seen {
 				seen[n.Facts.Key.Hash] = append(seen[n.Facts.Key.Hash], n.Name)
 			}

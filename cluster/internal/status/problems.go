@@ -296,7 +296,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	}
 	view.DiagnoseUnloaded(ps, v)
 	diagnoseVersions(ps, v, s)
-	if conf.Totem.Encrypted() && !v.IsPVE() {
+	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
 		for _, name := range NamesWithOddKey(v) {
 			ps.Add(problem.CodeKeyDrift, name, problem.ToolCommand("conf", "sync"), "its authkey is not that of the other nodes")
 		}

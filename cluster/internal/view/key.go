@@ -23,11 +23,26 @@ func (v *View) NamesByKey() map[string][]string {
 	return keys
 }
 
+// NeedsKeyFile reports whether the nodes read a key file with this corosync.conf. They do not without encryption, or if it
+// has totem.key and no totem.keyfile.
+func (v *View) NeedsKeyFile(conf *corosyncconf.File) bool {
+	isInline := hasTotemOption(conf, "key") && !hasTotemOption(conf, "keyfile")
+	withConf := View{Conf: conf, Nodes: v.Nodes}
+	return !isInline && withConf.EffectiveConfig().Totem.Encrypted()
+}
+
+func hasTotemOption(conf *corosyncconf.File, name string) bool {
+	return slices.ContainsFunc(conf.Root().Sections("totem"), func(s *corosyncconf.Section) bool {
+		_, isSet := s.Get(name)
+		return isSet
+	})
+}
+
 // CheckSameKey refuses a cluster whose nodes have different keys. A reload reads the
 // key file again, and cuts off every node that has another key
 // (exec/totemconfig.c).
-func (v *View) CheckSameKey(ps *problem.Problems, conf corosyncconf.Config) {
-	if !conf.Totem.Encrypted() {
+func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
+	if !v.NeedsKeyFile(conf) {
 		return
 	}
 	keys := v.NamesByKey()
@@ -92,7 +107,7 @@ func MarkOfOtherKey(conf *corosyncconf.File) string {
 // HasKeyInConf reports whether corosync.conf itself contains the key, as
 // totem.key.
 func (v *View) HasKeyInConf() bool {
-	return slices.ContainsFunc(v.Conf.Root().Sections("totem"), func(s *corosyncconf.Section) bool { _, there := s.Get("key"); return there })
+	return hasTotemOption(v.Conf, "key")
 }
 
 // HowToReplaceKey returns the remedy for a key that a removed node still has.
