@@ -36,6 +36,13 @@ func TestNodeCsync2(t *testing.T) {
 
 	const pushAll = "csync2 -cr /; csync2 -rm /; csync2 -rxv || csync2 -rf / && csync2 -rxv" // as in crm cluster join
 	s.on("n1", pushAll)
+
+	s.on("n2", `printf '#!/bin/sh\n[ "$1" != -t ] && exec /usr/sbin/corosync "$@"\n' | install /dev/stdin /usr/local/sbin/corosync`)
+	if r := s.must(cli.ExitFailed, "delnode", "n3"); !strings.Contains(r.err, "csync2") {
+		t.Errorf("the list was not edited before the failure: %v", r)
+	}
+	s.onEach("grep -x 'host n3;' /etc/csync2.cfg && rm -f /usr/local/sbin/corosync") // it was rolled back
+
 	s.must(cli.ExitOK, "delnode", "n3")
 	s.on("n1", pushAll)
 	if files := s.on("n3", "find /etc/corosync -name authkey -o -name corosync.conf"); files != "" {
