@@ -206,7 +206,10 @@ func (a *app) printDevice(s *cluster.DeviceStatus) error {
 	printField(w, "TLS", s.TLS)
 	arbiter := "not reached by clusterctl"
 	if s.Arbiter.Reachable {
-		arbiter = fmt.Sprintf("corosync-qnetd %s, serves %s", orDash(s.Arbiter.Version), problem.CountOf(s.Arbiter.Clusters, "cluster"))
+		arbiter = "corosync-qnetd " + orDash(s.Arbiter.Version)
+	}
+	if s.Arbiter.Clusters > 0 { // 0 may also mean that they could not be listed
+		arbiter += ", serves " + problem.CountOf(s.Arbiter.Clusters, "cluster")
 	}
 	printField(w, "Arbiter", arbiter)
 	if s.State != cluster.DeviceUnknown {
