@@ -14,7 +14,7 @@ shift
 
 # --accept-new-host-keys trusts each machine on first contact. Leave it out if
 # their keys are in known_hosts.
-clusterctl create demo "$user@$1" "$user@$2" "$user@$3" --sudo --accept-new-host-keys --if-missing
+clusterctl create demo "$user@$1" "$user@$2" "$user@$3" --sudo --accept-new-host-keys
 
 # From here on, -c demo supplies the addresses, the user and --sudo.
 clusterctl -c demo add "$user@$4" --if-missing --accept-new-host-keys
