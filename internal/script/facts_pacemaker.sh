@@ -29,7 +29,8 @@ put_pacemaker() {
   if [ -z "$state" ] && ((SECONDS - pacemaker_asked_at >= ${tool_limit:-5})); then
     put late:pacemaker 0 "$tool_limit"
   elif [ -z "$state" ] && has_program crm_mon; then
-    run_tool crm_mon crm_mon --one-shot # for its error message
+    # This run is only for the error message.
+    run_tool crm_mon crm_mon --one-shot
   elif active sbd; then # crm_mon does not show stonith-watchdog-timeout, nor its new name fencing-watchdog-timeout
     run sbdfencing timeout "${tool_limit:-5}" cibadmin --query --xpath "//crm_config//nvpair[contains(@name,'-watchdog-timeout')]"
   fi
