@@ -158,7 +158,7 @@ func skipTo(r *bufio.Reader, marker string) (said string, err error) {
 	return said, errGreeting
 }
 
-// ErrShellFailed matches the error of a shell that has exited by itself after a successful login.
+// ErrShellFailed matches the error of a shell that has exited on its own after a successful login.
 var ErrShellFailed = errors.New("the shell failed")
 
 // shellFailure makes an error match ErrShellFailed.
