@@ -32,9 +32,10 @@ func ownProcess(t *testing.T, before string, args ...string) *exec.Cmd {
 
 // Whatever asks clusterctl to end means what Ctrl-C means.
 func TestEverySignalToEndInterrupts(t *testing.T) {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // or the commands would ignore it where nohup runs the tests
-	t.Cleanup(func() { signal.Stop(hangups) })
+	// The commands would inherit that these are ignored where nohup runs the tests, or a script does so in the background.
+	caught := make(chan os.Signal, 1)
+	signal.Notify(caught, syscall.SIGHUP, syscall.SIGINT)
+	t.Cleanup(func() { signal.Stop(caught) })
 	for _, command := range []string{"status", "nodes", "doctor", "stop 1", "conf sync", "link list", "op list", "key rotate", "delnode 1"} {
 		for _, sent := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 			t.Run(command+" "+sent.String(), func(t *testing.T) {
