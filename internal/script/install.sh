@@ -1,4 +1,4 @@
-# Installs a file from the journal, with the right owner and mode.
+# Installs or restores a file from the journal, with the right owner and mode.
 
 # install_blob DIGEST FILE MODE: MODE applies to keys and to new files. Other files keep their permissions.
 install_blob() {
@@ -71,4 +71,45 @@ set_owner() {
   if [[ $1 == /etc/pacemaker/authkey* ]]; then
     chown hacluster:haclient "$1"
   fi
+}
+
+restore_with_copies() { # FILE
+  check_known "$1" || return
+  restore_files "$1" "$1.new" "$1.bak"
+}
+
+# restore_files FILE...: makes them what they were when the operation began. All are in one directory. A .new or
+# a .bak that someone else has written stays.
+restore_files() {
+  local file original
+  for file; do
+    original=$ENTRY/before$file
+    [[ $file != *.new && $file != *.bak ]] || is_known "$file" || continue
+    rm -rf "$file.tmp" || return
+    if [ ! -e "$original" ]; then
+      rm -rf "$file" || return
+    elif [ -d "$original" ]; then
+      cp -a "$original" "$file.tmp" || return
+      sync_tree "$file.tmp" || return
+      rm -rf "$file" || return
+      mv "$file.tmp" "$file" || return
+    elif would_expose_key "$original" "$file"; then
+      write_replacement "$original" "$file.tmp" "$file" 0600 || return
+      commit_file "$file" || return
+    elif ! is_exact_copy "$original" "$file"; then
+      cp -a "$original" "$file.tmp" || return
+      commit_file "$file" || return
+    fi
+  done
+  [ -d "${1%/*}" ] || return 0
+  sync "${1%/*}"
+}
+
+# would_expose_key ORIGINAL FILE: reports whether ORIGINAL is world-readable and has the inline key that FILE now keeps private.
+would_expose_key() {
+  local original=$1 file=$2
+  [[ $file == */corosync.conf* && -f $file ]] || return 1
+  has_new_inline_key "$file" /dev/null || return 1
+  ! has_new_inline_key "$file" "$original" || return 1
+  [[ $(stat -c %a "$file") == *0 && $(stat -c %a "$original") != *0 ]]
 }

@@ -117,35 +117,6 @@ protect_if_key() {
   fi
 }
 
-restore_with_copies() { # FILE
-  check_known "$1" || return
-  restore_files "$1" "$1.new" "$1.bak"
-}
-
-# restore_files FILE...: makes them what they were when the operation began. All are in one directory. A .new or
-# a .bak that someone else has written stays.
-restore_files() {
-  local file original
-  for file; do
-    original=$ENTRY/before$file
-    [[ $file != *.new && $file != *.bak ]] || is_known "$file" || continue
-    rm -rf "$file.tmp" || return
-    if [ ! -e "$original" ]; then
-      rm -rf "$file" || return
-    elif [ -d "$original" ]; then
-      cp -a "$original" "$file.tmp" || return
-      sync_tree "$file.tmp" || return
-      rm -rf "$file" || return
-      mv "$file.tmp" "$file" || return
-    elif ! is_exact_copy "$original" "$file"; then
-      cp -a "$original" "$file.tmp" || return
-      commit_file "$file" || return
-    fi
-  done
-  [ -d "${1%/*}" ] || return 0
-  sync "${1%/*}"
-}
-
 is_exact_copy() { # FILE FILE: in content, mode and owner
   cmp -s "$1" "$2" && has_same_permissions "$1" "$2"
 }

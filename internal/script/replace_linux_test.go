@@ -67,3 +67,21 @@ func TestAReplacedFileIsRelabelledUnderItsFinalName(t *testing.T) {
 		t.Errorf("restorecon saw %q", got)
 	}
 }
+
+func TestARollbackDoesNotExposeAnInlineKey(t *testing.T) {
+	const old = "key: first"
+	for _, tt := range []struct{ name, next, ops, want string }{
+		{"chmod before the swap", old + "\nb", "op_stage && chmod 600 $path", "600"},
+		{"chmod after the swap", old + "\nb", "op_put && chmod 640 $path", "640"},
+		{"no chmod", old + "\nb", "op_put", "644"},
+		{"only the new key was private", "key: second", "op_put", "644"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			code := script.Functions("file_ops.sh") + fileOpSetup + tt.ops + ` && op_restore && stat -c %a "$path"* && cat "$path"`
+			got := string(nodetest.RunScript(t, code, nil, t.TempDir(), "corosync.conf", "644", old, tt.next))
+			if want := tt.want + "\n" + old + "\n"; got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
