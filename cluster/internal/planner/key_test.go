@@ -427,3 +427,22 @@ func TestNewKeysAreOfASizeThatCorosyncTakes(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnusedAuthkeyIsIgnored(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error {
+		return f.Root().Section("totem").Set("key", strings.Repeat("a", 128))
+	})
+	nodes := w.Nodes()
+	defer cluster.CloseAll(nodes)
+
+	v := w.View(t)
+	for _, n := range v.Nodes {
+		n.Facts.KeyUnloaded = true
+	}
+	if ps := cluster.NewStatus(v).Problems; strings.Contains(ps.Error(), "authkey") {
+		t.Errorf("status reports it: %v", ps)
+	}
+	if key, err := cluster.SyncKey(t.Context(), cluster.SyncSpec{From: "n2"}, v, nodes); key != nil || err != nil {
+		t.Errorf("conf sync --from would distribute %d bytes (%v)", len(key), err)
+	}
+}

@@ -439,6 +439,9 @@ func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]nod
 	if n.Facts == nil || !n.Facts.Key.Exists || n.Facts.UID != 0 {
 		return nil, nil
 	}
+	if view.UsesInlineKey(v.Conf) && view.UsesInlineKey(n.Facts.Conf.File) {
+		return nil, nil
+	}
 	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() &&
 		len(main.IDs) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
 		for _, m := range main.Seen {

@@ -26,9 +26,13 @@ func (v *View) NamesByKey() map[string][]string {
 // NeedsKeyFile reports whether the nodes read a key file with this corosync.conf. They do not without encryption, or if it
 // has totem.key and no totem.keyfile.
 func (v *View) NeedsKeyFile(conf *corosyncconf.File) bool {
-	isInline := hasTotemOption(conf, "key") && !hasTotemOption(conf, "keyfile")
 	withConf := View{Conf: conf, Nodes: v.Nodes}
-	return !isInline && withConf.EffectiveConfig().Totem.Encrypted()
+	return !UsesInlineKey(conf) && withConf.EffectiveConfig().Totem.Encrypted()
+}
+
+// UsesInlineKey reports whether totem.key takes the place of a key file. conf may be nil.
+func UsesInlineKey(conf *corosyncconf.File) bool {
+	return conf != nil && hasTotemOption(conf, "key") && !hasTotemOption(conf, "keyfile")
 }
 
 func hasTotemOption(conf *corosyncconf.File, name string) bool {

@@ -63,7 +63,7 @@ func findUnloadedKey(v *View, nodes []*Node) []corosyncconf.Change {
 		return nil
 	}
 	parts, totem := Partitions(v), v.EffectiveConfig().Totem
-	if !totem.Encrypted() || totem.KeyFile != node.KeyPath || len(parts) == 0 || len(v.NamesByKey()) > 1 ||
+	if !v.NeedsKeyFile(v.Conf) || totem.KeyFile != node.KeyPath || len(parts) == 0 || len(v.NamesByKey()) > 1 ||
 		slices.ContainsFunc(parts[0].Seen, func(n *Node) bool { return !n.Facts.KeyUnloaded }) {
 		return nil
 	}
