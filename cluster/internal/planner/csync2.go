@@ -23,7 +23,7 @@ func planCsync2Removal(v *view.View, p *node.Plan, gone []view.Node) (steps []no
 	for _, n := range gone {
 		goneNames = append(goneNames, n.Name)
 	}
-	staying := slices.DeleteFunc(slices.Concat(v.Nodes, v.Parked), func(n view.Node) bool { return slices.Contains(goneNames, n.Name) })
+	staying := v.NodesExcept(gone)
 
 	var do, undo node.Act
 	for _, n := range v.Nodes {
@@ -64,10 +64,15 @@ func csync2HostsToRemove(v *view.View, n view.Node, gone, staying []view.Node) (
 
 	for _, h := range hosts {
 		remedy := "remove it from " + h.Path
-		switch isGone := view.IsCsync2Host(h, gone...); {
-		case !isGone && view.IsCsync2Host(h, staying...):
-		case !isGone && !slices.ContainsFunc(gone, view.IsNameless):
-		case !isGone, view.IsCsync2Host(h, staying...):
+		isGone := view.IsCsync2Host(h, gone...)
+		isStaying := view.IsCsync2Host(h, staying...)
+		mayBeGone := isGone || !isStaying && slices.ContainsFunc(gone, view.IsNameless)
+		if !mayBeGone {
+			continue
+		}
+
+		switch {
+		case !isGone || isStaying:
 			ps.Add(problem.CodeCsync2, n.Name, remedy+"; if it is another machine, add it back after the key has changed",
 				"csync2 shares the cluster's files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
@@ -88,10 +93,15 @@ func (d *deleting) leaveCsync2() error {
 	steps, blockers := planCsync2Removal(d.v, d.plan, gone)
 	d.roll.addSteps(steps...)
 
+	if len(blockers) == 0 {
+		d.plan.Notes = slices.Concat(d.plan.Notes, d.v.CompareCsync2Without(gone))
+		return nil
+	}
+
 	for _, p := range blockers {
 		d.plan.Notes.Report(true, p)
 	}
-	if len(blockers) > 0 && d.key.changesNow {
+	if d.key.changesNow {
 		d.key.changesNow = false
 		d.plan.Notes.Warn(problem.CodeKeyOwed, "", "fix the host list of csync2, then: "+problem.ToolCommand("key", "rotate"),
 			"the key is not changed, because csync2 could send the new one to a removed node")

@@ -53,6 +53,9 @@ func TestTheKeyChangesOnlyWhenCsync2HasDroppedTheNode(t *testing.T) {
 			if len(first.Nodes) != 3 || string(p.Blobs[first.Ops[0].Blob]) != csync2Group("n1 n2 n3 backup") {
 				t.Errorf("key rotate must remove n4 first: %+v", first)
 			}
+			if !p.Notes.HasCode(problem.CodeCsync2, "") {
+				t.Errorf("key rotate must warn that backup gets the new key: %v", p.Notes)
+			}
 		})
 	}
 }
@@ -73,6 +76,20 @@ func TestAJoiningMachineMustNotPassTheKeyOn(t *testing.T) {
 		}
 		if notes := p.Notes.Error(); !strings.Contains(notes, "does not list n4") || !strings.Contains(notes, `"backup"`) {
 			t.Errorf("%s: notes: %s", hosts, notes)
+		}
+	}
+}
+
+func TestDelnodeWarnsAboutOtherCsync2Hosts(t *testing.T) {
+	spec := cluster.DeleteSpec{Nodes: []string{"n4"}, NewKey: bytes.Repeat([]byte("k"), 256)}
+	for hosts, wantWarning := range map[string]bool{"n1 n2 n3 n4 removed": true, "n1 n2 n3 n4": false, "n1 n2 n3": false} {
+		w := clustertest.Running(t, 4, 4, nil)
+		p, err := cluster.PlanDelete(spec, withCsync2(w.View(t), csync2.Files{csync2Path: {Text: csync2Group(hosts)}}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Notes.HasCode(problem.CodeCsync2, "") != wantWarning {
+			t.Errorf("%s: notes: %v", hosts, p.Notes)
 		}
 	}
 }

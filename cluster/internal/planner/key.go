@@ -62,13 +62,12 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 		p.Notes = ps
 		r := newRollout(v, p, rollouts)
 
-		steps, blockers := planCsync2Removal(v, p, formerKeyHolders(v))
+		gone := formerKeyHolders(v)
+		steps, blockers := planCsync2Removal(v, p, gone)
 		if len(blockers) > 0 {
 			return nil, blockers
 		}
-		if len(steps) == 0 {
-			p.Notes = slices.Concat(p.Notes, v.CompareCsync2())
-		}
+		p.Notes = slices.Concat(p.Notes, v.CompareCsync2Without(gone))
 		r.addSteps(steps...)
 		return r, r.planRekey(key)
 	})

@@ -56,7 +56,23 @@ func isSameHost(a, b string) bool {
 // CompareCsync2 compares the host lists of csync2 with the nodes of the cluster, and with machines that are about to join.
 // It returns a warning for each difference.
 func (v *View) CompareCsync2(joining ...Node) problem.Problems {
-	nodes := slices.Concat(v.Nodes, v.Parked, joining)
+	return v.compareCsync2(slices.Concat(v.Nodes, v.Parked, joining), nil)
+}
+
+// CompareCsync2Without returns the differences that remain once the given nodes have left the cluster and the host lists.
+func (v *View) CompareCsync2Without(gone []Node) problem.Problems {
+	return v.compareCsync2(v.NodesExcept(gone), gone)
+}
+
+// NodesExcept returns all other nodes, including parked ones.
+func (v *View) NodesExcept(excluded []Node) []Node {
+	return slices.DeleteFunc(slices.Concat(v.Nodes, v.Parked), func(n Node) bool {
+		return slices.ContainsFunc(excluded, func(other Node) bool { return other.Name == n.Name })
+	})
+}
+
+func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
+	known := slices.Concat(nodes, gone)
 	var ps problem.Problems
 	foundOn := map[string][]string{} // by message
 	warn := func(on Node, remedy, format string, args ...any) {
@@ -81,7 +97,7 @@ func (v *View) CompareCsync2(joining ...Node) problem.Problems {
 		}
 
 		for _, h := range hosts {
-			if !IsCsync2Host(h, nodes...) && !slices.ContainsFunc(nodes, IsNameless) {
+			if !IsCsync2Host(h, known...) && !slices.ContainsFunc(nodes, IsNameless) {
 				warn(n, "remove it from "+h.Path+" on all nodes; then, if it has received the key: "+problem.ToolCommand("key", "rotate"),
 					"csync2 shares the cluster's files with %q, which is not a node", h.Name)
 			}
