@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 )
 
 // Program is a script that runs on a host with its standard input and output at this end. It is not ended by this end's
@@ -11,6 +12,10 @@ import (
 type Program struct {
 	p *process
 	r *bufio.Reader
+
+	// open ends with Close. sshd does not close the channel of a program that hangs, so Read and Write cannot rely on that.
+	open  context.Context
+	close context.CancelCauseFunc
 }
 
 func newProgram(ctx context.Context, p *process, script string, args []string, sudo bool) (*Program, error) {
@@ -18,20 +23,37 @@ func newProgram(ctx context.Context, p *process, script string, args []string, s
 	if err != nil {
 		return nil, err
 	}
-	return &Program{p, r}, nil
+	program := &Program{p: p, r: r}
+	program.open, program.close = context.WithCancelCause(context.WithoutCancel(ctx))
+	return program, nil
 }
 
 // Read reads what the program prints.
-func (p *Program) Read(b []byte) (int, error) { return p.r.Read(b) }
+func (p *Program) Read(b []byte) (int, error) {
+	buffer := make([]byte, len(b)) // the read may outlast this call
+	n, err := p.whileOpen(func() (int, error) { return p.r.Read(buffer) })
+	return copy(b, buffer[:n]), err
+}
 
 // Write gives the program something to read.
-func (p *Program) Write(b []byte) (int, error) { return p.p.stdin.Write(b) }
+func (p *Program) Write(b []byte) (int, error) {
+	return p.whileOpen(func() (int, error) { return p.p.stdin.Write(b) })
+}
+
+// whileOpen waits for a read or a write, but only until Close is called.
+func (p *Program) whileOpen(transfer func() (int, error)) (int, error) {
+	if err := context.Cause(p.open); err != nil {
+		return 0, err
+	}
+	return awaitResult(p.open, transfer, func(int) {})
+}
 
 // Stderr is the end of what it has written to standard error so far, a few KiB.
 func (p *Program) Stderr() string { return p.p.stderr.String() }
 
-// Close ends the program's input. It does not wait for the program's end.
+// Close ends the program's input, and any Read or Write. It does not wait for the program's end.
 func (p *Program) Close() error {
+	p.close(io.ErrClosedPipe)
 	p.p.stdin.Close()
 	p.p.close()
 	return nil
