@@ -3,6 +3,7 @@
 package test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -61,7 +62,17 @@ perl -e 'symlink ".record", s{.*/}{}r for </usr/bin/* /usr/sbin/*>'
 // run runs a command line. OUT in it stands for a new file.
 func (b *blindSite) run(line string, flags ...string) result {
 	out := filepath.Join(b.t.TempDir(), "out")
-	return b.ctl(append(strings.Fields(strings.Replace(line, "OUT", out, 1)+" --timeout 90s"), flags...)...)
+	ctx, cancel := context.WithTimeout(b.t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := b.command(ctx, append(strings.Fields(strings.Replace(line, "OUT", out, 1)+" --timeout 90s"), flags...)...)
+	var stdout, stderr strings.Builder
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+
+	err := cmd.Run()
+	if cmd.ProcessState.ExitCode() < 0 {
+		b.t.Errorf("%s did not exit: %v", line, err)
+	}
+	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
 // toolFault is a way in which a program does not work.

@@ -129,6 +129,8 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 		}
 		l, err := readLogin(ctx, n, nodes[n.Name])
 		switch {
+		case ctx.Err() != nil:
+			return Logins{}, context.Cause(ctx)
 		case err != nil:
 			ps.Add(problem.CodeLogin, n.Name, "add the machine from your own: "+problem.ToolCommand("add"), "%v", err)
 		case n.Asked && host.port == 0:

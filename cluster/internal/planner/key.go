@@ -50,6 +50,12 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 	}
 	for _, n := range v.CheckRekeyable(&ps, nil) {
 		p := view.NodeProblem(n.Name, n.Err)
+		if view.IsUnreadable(n) { // it is up, so only the cause matters
+			if !ps.HasCode(p.Code, p.Node) {
+				ps = append(ps, p)
+			}
+			continue
+		}
 		p.Message = "a new key would lock it out, and it cannot be reached: " + p.Message
 		p.SetRemedy("bring it back first, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
 		ps = append(ps, p)
