@@ -71,3 +71,25 @@ func TestAProgramSeesThatItIsClosed(t *testing.T) {
 		})
 	})
 }
+
+func TestCloseEndsAReadFromAProgramThatHangs(t *testing.T) {
+	bothHosts(t, func(t *testing.T, h ssh.Host) {
+		// The program ignores the end of its input, and runs as long as the directory exists.
+		dir := t.TempDir()
+		defer os.Remove(dir)
+		p, err := h.Program(t.Context(), `trap '' HUP TERM; while [ -d "$1" ]; do sleep 0.1; done`, dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		result := make(chan error, 1)
+		go func() {
+			_, err := p.Read(make([]byte, 1))
+			result <- err
+		}()
+		p.Close()
+		eventually(t, "the read returns", func() bool { return len(result) > 0 })
+		if err := <-result; err == nil {
+			t.Error("the read succeeded after Close")
+		}
+	})
+}
