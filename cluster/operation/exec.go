@@ -113,6 +113,7 @@ type run struct {
 	services    *serviceWatch
 	recovery    *recovery // nil until a step fails, or Undo begins
 	migratedAt  time.Time // when guests outside HA last began to move, or else when the run began
+	keptAway    []string  // the running guests that were not migrated back, because their own nodes cannot take them
 	repeatsUpTo int       // if the run repeats a drain or a wait: the index of the last step that an earlier run began
 
 	awaited       atomic.Value // the string that a wait for pacemaker has reported last; several nodes may wait at once

@@ -34,6 +34,7 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, err
 	}
 	r.warnOf("warning: ", hindered.Err)
+	r.keptAway = append(r.keptAway, hindered.Guests...)
 	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
 	act.Ops = []node.Op{op.MigrateGuests(back)}
 	return act, nil
@@ -58,24 +59,6 @@ func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string)
 		}
 	}
 	return err
-}
-
-// withSafeReturns is that of the run. If the check refuses or fails, the rollback goes on without the act, since later acts
-// may have guests to start. The guests stay where they run, and undrain brings them back.
-func (u *undoing) withSafeReturns(ctx context.Context, act node.Act) node.Act {
-	act, err := u.run.withSafeReturns(ctx, act)
-	if err == nil {
-		return act
-	}
-	if act.HasOp(op.KindUndrain) {
-		for _, name := range act.Nodes {
-			u.keptInMaintenance[name] = err
-		}
-	} else {
-		u.run.warnOf("warning: the guests stay where they are, because they could not be checked: ", err)
-	}
-	act.Nodes = nil
-	return act
 }
 
 // findKeptMaintenance finds the nodes that the rollback has left in HA's maintenance mode.

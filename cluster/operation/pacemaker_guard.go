@@ -26,7 +26,6 @@ type pacemakerGuard struct {
 	reachable []string                 // the nodes that may be asked; the others count as silent
 	next      func(name string) string // what the admin does when a node has joined
 	pauses    bool                     // a refusal leaves the operation open
-	send      func(node.Act) error     // has the nodes of an act carry it out
 }
 
 // sendAct sends the operations before the start of Pacemaker, waits, and sends the rest to the nodes that have
@@ -34,15 +33,15 @@ type pacemakerGuard struct {
 //
 // The journal calls the act done after its first part. That does no harm, since op resume repeats the last
 // step that was begun, and op undo repeats every start.
-func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act) (rest node.Act, refusals, err error) {
+func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act, send func(node.Act) error) (rest node.Act, refusals, err error) {
 	at := slices.IndexFunc(act.Ops, startsPacemaker)
 	if at < 0 {
-		return node.Act{}, nil, g.send(act)
+		return node.Act{}, nil, send(act)
 	}
 	first, rest := act, act
 	first.Ops, rest.Ops = act.Ops[:at], act.Ops[at:]
 	if at > 0 {
-		err = g.send(first)
+		err = send(first)
 		rest.Nodes = withoutNames(rest.Nodes, node.NamedNodes(err))
 	}
 	refusals, lost := g.awaitJoined(ctx, slices.DeleteFunc(slices.Clone(rest.Nodes), func(name string) bool {
@@ -51,7 +50,7 @@ func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act) (rest node.Ac
 	joined := rest
 	joined.Nodes = withoutNames(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))
 	rest.Nodes = node.NamedNodes(refusals)
-	return rest, refusals, node.JoinErrors(err, lost, g.send(joined))
+	return rest, refusals, node.JoinErrors(err, lost, send(joined))
 }
 
 func startsPacemaker(o node.Op) bool { return opHas(o, op.StartsPacemaker) }
@@ -194,23 +193,6 @@ func missesUnplannedMembers(plan *node.Plan, name string, now quorum.Status) boo
 	return present < before
 }
 
-// sendGuarded has the nodes of a rollback carry out an act. On a node that has not joined the others, the
-// rollback continues without Pacemaker. The comparison at its end reports that.
-func (u *undoing) sendGuarded(ctx context.Context, act node.Act, send func(node.Act) error) error {
-	if actHas(act, op.StartsPacemaker) { // a node that was refused before may have joined since
-		u.unjoined = withoutNames(u.unjoined, act.Nodes)
-	}
-	guard := pacemakerGuard{run: u.run, reachable: u.presentNodes(), send: send}
-	guard.next = func(name string) string { return problem.ToolCommand("start", name) }
-	rest, refusals, err := guard.sendAct(ctx, act)
-	u.run.warnOf("warning: ", refusals)
-	u.unjoined = append(u.unjoined, rest.Nodes...)
-	if len(withoutPacemaker(rest.Ops)) == 0 {
-		return err
-	}
-	return node.JoinErrors(err, send(rest))
-}
-
 // withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
 func withoutPacemaker(ops []node.Op) []node.Op {
 	return withoutOps(ops, op.StartsPacemaker|op.NeedsPacemaker)
@@ -226,8 +208,8 @@ func (u *undoing) stopPacemaker(ctx context.Context, what, name string, act node
 			return nil
 		}
 		u.restarted.Store(nodeName, true)
-		stop := node.ActOn([]string{nodeName}, op.StopUnit("pacemaker"))
-		if err := u.carryOut(ctx, what, pacemakerActName(name), stop, nil); !node.MayWorkLater(err) {
+		stop := node.Step{ID: pacemakerActName(name), What: what, Do: node.ActOn([]string{nodeName}, op.StopUnit("pacemaker"))}
+		if err := u.run.runAct(ctx, backward{undoing: u}, stop); !node.MayWorkLater(err) {
 			return err
 		}
 		return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,8 +12,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// This file is the executor's main path, from top to bottom. For each step it checks the guards, sends the Ops, which the
-// nodes note in their journals, and waits for their effect. run_failure.go takes over if a step fails.
+// This file is the executor's main path, from top to bottom. For each step it checks the guards, has the nodes carry out
+// its act (run_act.go), and waits for the effect. run_failure.go takes over if a step fails.
 
 // runSteps carries out the steps from index first on.
 func (r *run) runSteps(ctx context.Context, first int, skips func(node.Step) bool) error {
@@ -50,13 +49,9 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	if err := r.askAgain(ctx, step); err != nil {
 		return err
 	}
-	var err error
-	if step.Do, err = r.withSafeReturns(ctx, step.Do); err != nil {
-		return err
-	}
 	r.watchBefore(ctx, i)
 	endWatch := r.watchStop(ctx, step)
-	err = endWatch(r.carryOut(ctx, step))
+	err := endWatch(r.carryOut(ctx, step))
 	if step.Do.Soft {
 		err = r.warnInstead(ctx, err)
 	}
@@ -95,7 +90,7 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 		if err := r.guardAct(ctx, step.Do); err != nil {
 			return err
 		}
-		return r.sendGuarded(ctx, step)
+		return r.runAct(ctx, forward{r}, step)
 	}
 	var err error
 	for _, name := range step.Do.Nodes {
@@ -104,81 +99,12 @@ func (r *run) carryOut(ctx context.Context, step node.Step) error {
 		}
 		attempt := step
 		attempt.Do.Nodes = []string{name}
-		if err = r.sendGuarded(ctx, attempt); err == nil || !node.MayWorkLater(err) {
+		if err = r.runAct(ctx, forward{r}, attempt); err == nil || !node.MayWorkLater(err) {
 			return err
 		}
 		r.dropNode(name)
 	}
 	return err
-}
-
-// sendGuarded has the nodes of a step carry out its act. A node that has not joined the others fails.
-func (r *run) sendGuarded(ctx context.Context, step node.Step) error {
-	guard := pacemakerGuard{run: r, reachable: r.names(), next: func(string) string { return "run the command again" }}
-	guard.send = func(act node.Act) error {
-		part := step
-		part.Do = act
-		return r.sendStep(ctx, part)
-	}
-	if r.entry.Plan.Pauses {
-		guard.pauses = true
-		guard.next = func(string) string { return problem.ToolCommand("op", "resume") }
-	}
-	_, refusals, err := guard.sendAct(ctx, step.Do)
-	return node.JoinErrors(err, refusals)
-}
-
-// sendStep sends the operations of a step to its nodes, and waits until they have ended there.
-func (r *run) sendStep(ctx context.Context, step node.Step) error {
-	limit, explained := op.TimeLimit(step.Do.Ops...)+r.moreTime(), step.Do.Nodes
-	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
-		explained = nil
-	}
-	done, stop := r.explainNodes(limit, explained)
-	defer stop()
-	return node.Each(step.Do.Nodes, func(name string) error {
-		defer done(name)
-		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, r.sendToNode(ctx, name, step, limit)))
-	})
-}
-
-// sendToNode has one node carry out a step, and follows the operations that outlast the call.
-func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit time.Duration) error {
-	note, ops := node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name)
-	n, err := r.connectFor(ctx, name, ops)
-	if err != nil {
-		return err
-	}
-	err = r.doOps(ctx, n, note, ops, limit)
-	switch {
-	case slices.ContainsFunc(ops, node.Op.ChangesNetwork):
-		return r.followTrial(ctx, name, note, ops, err)
-	case actHas(step.Do, op.Reboots):
-		return r.followReboot(ctx, name, step, err)
-	}
-	return r.followPending(ctx, name, step, err)
-}
-
-// doOps has a node carry out operations. If the first one is op.AwaitIdle, it waits for pacemaker before.
-func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
-	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], op.WaitsForPacemaker) {
-		wait, err := op.WaitOf(ops[0])
-		if err == nil {
-			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	err := n.Do(ctx, r.entry.ID, note, ops, limit)
-	warning, isDone := errors.AsType[op.WarningError](err)
-	if !isDone {
-		return err
-	}
-	if r.Report != nil {
-		r.Report.Warn("warning: " + n.Name() + ": " + warning.Text)
-	}
-	return nil
 }
 
 // noteWaitAfterCommit notes the step with this index in the journals if it waits for pacemaker right after a

@@ -115,12 +115,12 @@ func (c *recovery) look(ctx context.Context, last serviceLook) (serviceLook, boo
 func (c *recovery) send(ctx context.Context, id, what string, act node.Act) bool {
 	step := node.Step{ID: id + giveBackSuffix, What: what, Class: node.ClassStart, Do: act}
 	ended := c.reportStep(step, true)
-	err := c.sendStep(ctx, step)
+	err := c.carryOut(ctx, step)
 	if err != nil {
 		for _, name := range node.LostNodes(err) {
 			c.dropNode(name)
 		}
-		err = c.sendStep(ctx, step)
+		err = c.carryOut(ctx, step)
 	}
 	ended(err)
 	c.findings = append(c.findings, problem.ProblemsOf(err)...)
@@ -136,7 +136,7 @@ func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 	}
 	check := steps[1]
 	check.ID = c.entry.Plan.Steps[drain].ID + "/check"
-	err := c.sendStep(ctx, check)
+	err := c.carryOut(ctx, check)
 	if err == nil || node.MayWorkLater(err) {
 		return false
 	}
@@ -163,12 +163,15 @@ func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 				isBack = c.send(ctx, steps[drain].ID, "migrate the guests from "+on+" back to "+home, act) && isBack
 			}
 		}
-		if isBack {
-			c.findings.Warn(problem.CodeGuests, "", "", "the guests run again on %s, %s after they began to leave it",
-				home, time.Since(c.migratedAt).Round(time.Second))
-		} else {
+		switch {
+		case !isBack:
 			c.lost.Add(problem.CodeGuests, "", "start it with qm start or pct start, or migrate it by hand",
 				"a guest of %s is down, and could not be brought back", home)
+		case len(c.keptAway) > 0:
+			c.findings.Warn(problem.CodeGuests, "", "", "the guests run on %s again, except for %s", home, problem.AndList(c.keptAway))
+		default:
+			c.findings.Warn(problem.CodeGuests, "", "", "the guests run again on %s, %s after they began to leave it",
+				home, time.Since(c.migratedAt).Round(time.Second))
 		}
 		return
 	}
@@ -388,7 +391,8 @@ func (u *undoing) awaitServices(ctx context.Context, steps []node.Step) {
 		return
 	}
 	u.run.recovery.awaitServices(context.WithoutCancel(ctx), "", func(act node.Act, what string) {
-		u.run.warnOf("warning: ", u.carryOut(ctx, what, steps[len(steps)-1].ID+giveBackSuffix, act, nil))
+		repair := node.Step{ID: steps[len(steps)-1].ID + giveBackSuffix, What: what, Do: act}
+		u.run.warnOf("warning: ", u.run.runAct(ctx, backward{undoing: u}, repair))
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +35,8 @@ type undoing struct {
 	grace time.Duration // how long to wait for a node that does not answer
 
 	restarted sync.Map // has the names of the nodes on which the current act has stopped pacemaker, to restart corosync
+
+	mu sync.Mutex // for what the nodes of an act note in undoState at the same time
 }
 
 // undoSteps rolls back the steps from index last down to the last commit point
@@ -187,8 +188,7 @@ func (u *undoing) undoAct(ctx context.Context, what, name string, act node.Act) 
 			isPacemakerStopped = true
 			continue
 		case err == nil:
-			send := func(part node.Act) error { return u.carryOut(ctx, what, name, part, seen) }
-			if err = u.sendGuarded(ctx, left, send); err == nil {
+			if err = u.run.runAct(ctx, backward{u, seen}, node.Step{ID: name, What: what, Do: left}); err == nil {
 				return u.awaitEffect(ctx, left)
 			}
 			if len(node.NodesWhere(err, func(e *problem.NodeError) bool { return !node.MayWorkLater(e) })) > 0 {
@@ -257,58 +257,6 @@ func (u *undoing) leaveOut(err error) {
 	if err != nil {
 		u.lost = append(u.lost, err)
 	}
-}
-
-// carryOut has the nodes of an act carry it out.
-func (u *undoing) carryOut(ctx context.Context, what, name string, act node.Act, seen sighting) error {
-	act = u.withSafeReturns(ctx, act)
-	isUnjoined := func(nodeName string) bool { return slices.Contains(u.unjoined, nodeName) }
-	do := func(nodeName string, ops []node.Op) error {
-		n, err := u.run.connectFor(ctx, nodeName, ops)
-		if err != nil {
-			return err
-		}
-		if u.run.isFenced(nodeName) {
-			ops = withoutStart(ops)
-		}
-		if isUnjoined(nodeName) {
-			ops = withoutPacemaker(ops)
-		}
-		if op.TraitsOf(ops...).Has(op.RestartsUnit) && u.run.runsPacemaker(ctx, nodeName) {
-			u.restarted.Store(nodeName, true)
-		}
-		return u.run.doOps(ctx, n, node.Note{Phase: node.Undoing, Step: name}, ops, op.TimeLimit(ops...)+u.run.moreTime())
-	}
-	var mu sync.Mutex
-	return node.Each(act.Nodes, func(nodeName string) error {
-		err := do(nodeName, act.OpsFor(nodeName))
-		if err != nil && !node.MayWorkLater(err) && act.HasOp(op.KindReloadConf) && seen.isAlone(nodeName) {
-			// The others may have made a change that no reload can carry out here, such as
-			// another address for a link. This node is alone, so corosync can be restarted.
-			if again := do(nodeName, []node.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")}); again != nil {
-				err = (&problem.NodeError{Node: nodeName, Code: problem.CodeStep,
-					Err: fmt.Errorf("%w; and it cannot be restarted: %w", err, again)}).Advise(restartByHand)
-			} else {
-				err = nil
-			}
-		}
-		if failed, ok := errors.AsType[*problem.NodeError](err); ok && failed.Code == problem.CodePacemaker && isUnjoined(nodeName) {
-			err = failed.Advise("when the node has joined the others: " + problem.ToolCommand("op", "undo"))
-		}
-		if act.Soft && !node.MayWorkLater(err) {
-			// A node that cannot be drained again may have been cut off when it ended its standby. The others then still have that.
-			if err != nil && (slices.Contains(act.Ops, op.RestoreStandby(false).On(nodeName)) || act.HasOp(op.KindDrain)) {
-				mu.Lock()
-				u.mayBeInStandby = append(u.mayBeInStandby, nodeName)
-				mu.Unlock()
-			}
-			if err != nil && act.HasOp(op.KindClearNoout) { // such an act has one node
-				u.failedNooutActs = append(u.failedNooutActs, name)
-			}
-			err = u.run.warnInstead(ctx, err)
-		}
-		return node.WrapStepError(nodeName, what, err)
-	})
 }
 
 // awaitEffect waits until the nodes see the effect of an act. Nodes that are lost

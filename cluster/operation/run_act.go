@@ -1,0 +1,120 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+)
+
+// Every act reaches the nodes through runAct, whether it belongs to a step, to a rollback or to the recovery of a
+// service. So none of them can skip a check.
+
+// direction has what differs between an act that goes forward and one that rolls back.
+type direction interface {
+	// skipReturn is called instead of an act that would bring back guests which must stay away, or could not be checked.
+	skipReturn(act node.Act, reason error) error
+	// guardFor returns the guard that holds back the start of Pacemaker in an act.
+	guardFor(act node.Act) pacemakerGuard
+	// skipPacemaker deals with the nodes that the guard has refused. rest has the Ops that they have missed.
+	skipPacemaker(ctx context.Context, rest node.Step, refusals error) error
+	// send has the nodes of step.Do carry it out. step.ID is its name in their journals.
+	send(ctx context.Context, step node.Step) error
+}
+
+// runAct carries out step.Do. Guests return only to nodes that can run them, and Pacemaker starts only on nodes that have
+// joined the others.
+func (r *run) runAct(ctx context.Context, dir direction, step node.Step) error {
+	act, err := r.withSafeReturns(ctx, step.Do)
+	if err != nil {
+		return dir.skipReturn(step.Do, err)
+	}
+
+	send := func(part node.Act) error { return dir.send(ctx, withAct(step, part)) }
+	rest, refusals, err := dir.guardFor(act).sendAct(ctx, act, send)
+	if refusals == nil {
+		return err
+	}
+	return node.JoinErrors(err, dir.skipPacemaker(ctx, withAct(step, rest), refusals))
+}
+
+func withAct(step node.Step, act node.Act) node.Step {
+	step.Do = act
+	return step
+}
+
+// forward is the direction of a plan's steps, in which every refusal fails the act. The recovery of a service goes
+// forward too, because an operation can no longer be resumed once its journal shows a rollback.
+type forward struct{ *run }
+
+func (forward) skipReturn(_ node.Act, reason error) error { return reason }
+
+func (f forward) guardFor(node.Act) pacemakerGuard {
+	guard := pacemakerGuard{run: f.run, reachable: f.names(), pauses: f.entry.Plan.Pauses}
+	guard.next = func(string) string {
+		if guard.pauses {
+			return problem.ToolCommand("op", "resume")
+		}
+		return "run the command again"
+	}
+	return guard
+}
+
+func (forward) skipPacemaker(_ context.Context, _ node.Step, refusals error) error { return refusals }
+
+func (f forward) send(ctx context.Context, step node.Step) error {
+	limit, explained := op.TimeLimit(step.Do.Ops...)+f.moreTime(), step.Do.Nodes
+	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
+		explained = nil
+	}
+	done, stop := f.explainNodes(limit, explained)
+	defer stop()
+
+	return node.Each(step.Do.Nodes, func(name string) error {
+		defer done(name)
+		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, f.sendToNode(ctx, name, step, limit)))
+	})
+}
+
+// sendToNode has one node carry out a step, and follows the operations that outlast the call.
+func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit time.Duration) error {
+	note, ops := node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name)
+	n, err := r.connectFor(ctx, name, ops)
+	if err != nil {
+		return err
+	}
+	err = r.doOps(ctx, n, note, ops, limit)
+	switch {
+	case slices.ContainsFunc(ops, node.Op.ChangesNetwork):
+		return r.followTrial(ctx, name, note, ops, err)
+	case actHas(step.Do, op.Reboots):
+		return r.followReboot(ctx, name, step, err)
+	}
+	return r.followPending(ctx, name, step, err)
+}
+
+// doOps has a node carry out operations. If the first one is op.AwaitIdle, it waits for pacemaker before.
+func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
+	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], op.WaitsForPacemaker) {
+		wait, err := op.WaitOf(ops[0])
+		if err == nil {
+			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err := n.Do(ctx, r.entry.ID, note, ops, limit)
+	warning, isDone := errors.AsType[op.WarningError](err)
+	if !isDone {
+		return err
+	}
+	if r.Report != nil {
+		r.Report.Warn("warning: " + n.Name() + ": " + warning.Text)
+	}
+	return nil
+}
