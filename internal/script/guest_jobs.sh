@@ -31,16 +31,23 @@ follow_jobs() {
   report_jobs
 }
 
-list_due_moves() { # prints the words GUEST=NODE of $name whose guest is still here
-  local move own running
+list_due_moves() { # prints the words GUEST=NODE of $name whose guest is still here. Stopped guests return first
+  local move own running healthy='' last=''
   [[ $name == *=* ]] || return 0
   own=$(list_own_guests) || return
   running=$(timeout -s KILL 10 cat /etc/pve/.members | decode_pve_members | awk '$2 == 1 { print $1 }')
+  ! is_listed back "$name" || healthy=$(list_running_guests)
   for move in $name; do
     # A rollback goes on without a node that is down. That node remembers its guests.
     [[ $phase == 'do' ]] || is_listed "${move#*=}" "$running" || continue
-    ! is_listed "${move%=*}" "$own" || echo "$move"
+    is_listed "${move%=*}" "$own" || continue
+    if is_listed "${move%=*}" "$healthy"; then
+      last+=$move$'\n'
+    else
+      echo "$move"
+    fi
   done
+  printf %s "$last"
 }
 
 list_due_shutdowns() { # in the reverse order of their start
@@ -109,7 +116,7 @@ start_jobs() { # JOBS
     /bin/bash "$MIGRATIONS/run.sh" "$1"
 }
 
-run_jobs() { # JOBS: the main process of the unit. A failure ends a step, but a rollback moves all that it can
+run_jobs() { # JOBS: the main process of the unit. A failure ends a drain, but all guests return that can
   local job order last_order=''
   for job in $1; do
     if [[ $job != *=* ]]; then
@@ -144,7 +151,7 @@ run_job() {
     fi
     was_disturbed "$guest" "$began" || break
   done
-  [[ -e $MIGRATIONS/$guest.done || $phase != 'do' ]] || : >"$MIGRATIONS/stop"
+  [[ -e $MIGRATIONS/$guest.done || $phase != 'do' ]] || is_listed back "$name" || : >"$MIGRATIONS/stop"
   : >"$MIGRATIONS/$guest.ended"
 }
 

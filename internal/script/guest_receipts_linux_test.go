@@ -21,11 +21,18 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 		shutDown = "send n1 stopguests vm:100; "
 		replace  = "echo 'smbios1: uuid=new' >/etc/pve/local/qemu-server/100.conf; "
 		left     = "vm:100 is left as it is: "
+
+		// vm:101 has moved to n2, and does not start there.
+		stranded = "echo 'smbios1: uuid=b' >/etc/pve/local/qemu-server/101.conf; " +
+			"read_nodes; read_guest vm:101; write_receipt vm:101 2 due 1; "
+		bothBack = "send n2 migrate 'vm:100=n1 vm:101=n1 back' 2>/dev/null; cat tried; exit"
 	)
 	for name, c := range map[string]struct{ events, want string }{
 		"passed on by a second drain": {away + passOn + back, "running on n1"},
 		"crashed on its target": {away + ": >running; send n2 aliveguests vm:100; send n2 aliveguests vm:100 && " + back,
 			"this has crashed since its migration, or was shut down from inside: vm:100\n" + left + "it was running, and is stopped now\nstopped on n2"},
+		"a guest that is down returns first, and a failure does not stop the others": {
+			away + stranded + `qm() { echo "$2" >>tried; return 1; }; ` + bothBack, "101\n100"},
 		"replicated elsewhere": {away + `printf 'local: 100-0\n\ttarget n3\n' >/etc/pve/replication.cfg; ` + back,
 			left + "it is replicated, but not to n1\nrunning on n2"},
 		"replicated elsewhere since the plan": {`printf 'local: 100-0\n\ttarget n3\n' >/etc/pve/replication.cfg; ` +
