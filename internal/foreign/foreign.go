@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/linediff"
@@ -205,10 +206,37 @@ func installs(o node.Op) bool {
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
 }
 
-// hasTraceOf reports whether the file has one of the lines that next adds to Base, or whether it adds none.
+// hasTraceOf reports whether the file may have been edited after next had replaced Base. That is ruled out only if the
+// file has nothing that next adds, and still has all that next removes. Words are compared too, because the admin may
+// have edited the very line that next changes.
 func (c Change) hasTraceOf(next Content) bool {
 	added := slices.DeleteFunc(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op != '+' })
-	return len(added) == 0 || slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
+	if len(added) == 0 || slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) }) {
+		return true
+	}
+
+	before, after, now := countWords(c.Base.Text), countWords(next.Text), countWords(c.Now.Text)
+	for word, count := range after {
+		if count > before[word] && now[word] > before[word] {
+			return true
+		}
+	}
+	for word, count := range before {
+		if after[word] < count && now[word] < count {
+			return true
+		}
+	}
+	return false
+}
+
+// countWords counts how often each name, number or address occurs in a file.
+func countWords(text []byte) map[string]int {
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;:=", r) }
+	counts := map[string]int{}
+	for word := range strings.FieldsFuncSeq(string(text), isSeparator) {
+		counts[word]++
+	}
+	return counts
 }
 
 func (r Rest) content(hash string) Content { return Content{hash, r.Plan.Blobs[hash]} }

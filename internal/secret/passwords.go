@@ -26,8 +26,12 @@ var (
 		optionOf(`ldap`, `w`),
 	}
 
-	// settingForms match in a line of corosync.conf.
+	// wirelessForm matches the Wi-Fi options of /etc/network/interfaces. Their values may have spaces.
+	wirelessForm = regexp.MustCompile(`(?i)\b(?:wpa|wireless)[-_](?:[\w-]*[-_])?(?:psk|pass\w*|key\d?|enc|pin)[ \t]+(\S.*)`)
+
+	// settingForms match in a line of a configuration file.
 	settingForms = append([]*regexp.Regexp{
+		wirelessForm,
 		regexp.MustCompile(`(?i)(?:key|secret|pass(?:w(?:or)?d|phrase)?|pwd|authorization)["']?\s*[:=]\s*(\S)`),
 		regexp.MustCompile(`(?i)(?:^|[\s"'])(?:--?pass[a-z-]*|--[\w-]*(?:key|secret|token|pass(?:w(?:or)?d)?)\b)[\s=]*(\S)`),
 		// Totem's token is a timeout, and no secret.
@@ -38,6 +42,7 @@ var (
 
 	// logForms match in a log line. There, "key" and "token" alone are no sign of a secret.
 	logForms = append([]*regexp.Regexp{
+		wirelessForm,
 		regexp.MustCompile(`(?i)` + secretName + `"\s+value=` + value), // Pacemaker logs changes of the CIB as XML
 		regexp.MustCompile(`(?i)` + secretName + `'\]:\s+@value=` + value),
 		regexp.MustCompile(`(?i)(?:` + secretName + `|\bpw|_pw|(?-i:[a-z]Pw))["']?\s*(?:=>|[:=])\s*` + value),
@@ -80,7 +85,7 @@ func mayHaveSecret(text string) bool {
 	lower := strings.ToLower(text)
 	return strings.HasPrefix(lower, "-") || hasTokenKey(lower) || slices.ContainsFunc([]string{
 		"pass", "pw", "secret", "key", "authorization", "bearer", "community", "identified", "exec_", "@", "--", " -", "\t-",
-		"sqlplus", "rman ", "dgmgrl", "as sys",
+		"sqlplus", "rman ", "dgmgrl", "as sys", "wpa", "wireless",
 	}, func(sign string) bool { return strings.Contains(lower, sign) })
 }
 
