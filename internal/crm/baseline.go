@@ -95,6 +95,19 @@ func (b *Baseline) NewFailures(s *State) []Failure {
 	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool { return slices.Contains(b.Failures, f.attemptKey()) })
 }
 
+// ShortfallIn returns the resources that have fewer instances in a later state, or no longer a promoted one. It leaves out
+// those that an admin has disabled or deleted since, unless they have failed.
+func (b *Baseline) ShortfallIn(s *State) []string {
+	now := s.Baseline()
+	return s.IDsWhere(func(r Resource) bool {
+		return (r.Failed || !r.Disabled) && (now.Running[r.ID] < b.Running[r.ID] || b.isDemotedIn(now, r.ID))
+	})
+}
+
+func (b *Baseline) isDemotedIn(now *Baseline, id string) bool {
+	return slices.Contains(b.Promoted, id) && !slices.Contains(now.Promoted, id)
+}
+
 // DamageIn compares a later state with the baseline. That state must have a DC.
 func (b *Baseline) DamageIn(s *State) Damage {
 	var d Damage
@@ -107,11 +120,10 @@ func (b *Baseline) DamageIn(s *State) Damage {
 	if len(failures)+len(d.Fencings) == 0 {
 		return d
 	}
-	for _, id := range s.IDsWhere(func(r Resource) bool { return b.Running[r.ID] > 0 && (r.Failed || !r.Disabled) }) {
+	for _, id := range b.ShortfallIn(s) {
 		o := Outage{Resource: id, RunsOn: s.workingNodes(id)}
-		isDemoted := slices.Contains(b.Promoted, id) && !slices.Contains(now.Promoted, id)
 		for _, f := range failures {
-			if f.Resource == id && (isDemoted || now.Running[id] < b.Running[id] && !slices.Contains(o.RunsOn, f.Node)) {
+			if f.Resource == id && (b.isDemotedIn(now, id) || !slices.Contains(o.RunsOn, f.Node)) {
 				o.Failures = append(o.Failures, f)
 			}
 		}
