@@ -1,56 +1,114 @@
 package crm
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
+	"slices"
+	"strings"
 )
 
 // Constraints are the parts of the CIB that keep a resource from moving, and that crm_mon does not show.
 type Constraints struct {
 	Needs, Avoids   []Relation
+	ManualMoves     []ManualMove
 	HasShutdownLock bool // a node that stops in order keeps its resources, which stay stopped until it is back
 }
 
 // Relation is a mandatory colocation or order constraint.
 type Relation struct{ ID, Resource, Other string }
 
+// ManualMove is a location constraint that crm_resource has made for a move or a ban, and that does not expire.
+type ManualMove struct{ ID, Resource, Node string }
+
 // ParseConstraints reads the section constraints of the CIB, and the value of the property shutdown-lock.
-// It leaves out constraints with resource sets.
 func ParseConstraints(text []byte, shutdownLock string) (Constraints, error) {
 	c := Constraints{HasShutdownLock: IsTrue(shutdownLock)}
 	if len(text) > MaxSize {
 		return c, fmt.Errorf("the constraints have %d bytes, more than %d", len(text), MaxSize)
 	}
-	var section struct {
-		Colocations []struct {
-			ID       string `xml:"id,attr"`
-			Resource string `xml:"rsc,attr"`
-			With     string `xml:"with-rsc,attr"`
-			Score    string `xml:"score,attr"`
-		} `xml:"rsc_colocation"`
-		Orders []struct {
-			ID    string `xml:"id,attr"`
-			First string `xml:"first,attr"`
-			Then  string `xml:"then,attr"`
-			Kind  string `xml:"kind,attr"`
-			Score string `xml:"score,attr"` // in place of kind, in older configurations
-		} `xml:"rsc_order"`
-	}
+	var section cibTree
 	if err := xml.Unmarshal(text, &section); err != nil {
 		return c, fmt.Errorf("read the constraints: %w", err)
 	}
-	for _, co := range section.Colocations {
-		switch relation := (Relation{co.ID, co.Resource, co.With}); co.Score {
-		case "INFINITY", "+INFINITY":
-			c.Needs = append(c.Needs, relation)
-		case "-INFINITY":
-			c.Avoids = append(c.Avoids, relation)
-		}
-	}
-	for _, o := range section.Orders {
-		if o.Kind == "Mandatory" || o.Kind == "" && o.Score != "0" {
-			c.Needs = append(c.Needs, Relation{o.ID, o.Then, o.First})
+
+	index := indexOf(&section)
+	for _, e := range section.Children {
+		switch e.XMLName.Local {
+		case "rsc_order", "rsc_colocation":
+			c.addRelations(e.get("id"), index.readDependency(e))
+		case "rsc_location":
+			if isManualMove(e) {
+				c.ManualMoves = append(c.ManualMoves, ManualMove{ID: e.get("id"), Resource: e.get("rsc"), Node: e.get("node")})
+			}
 		}
 	}
 	return c, nil
+}
+
+func (c *Constraints) addRelations(id string, d dependency) {
+	for _, pair := range d.pairs {
+		relation := Relation{ID: id, Resource: pair.then, Other: pair.first}
+		switch {
+		case d.isMandatory:
+			c.Needs = append(c.Needs, relation)
+		case d.keepsApart:
+			c.Avoids = append(c.Avoids, relation)
+		}
+	}
+}
+
+func isManualMove(location *cibTree) bool {
+	id := location.get("id")
+	expires := slices.ContainsFunc(location.all(), func(e *cibTree) bool { return e.XMLName.Local == "date_expression" })
+	return !expires && (strings.HasPrefix(id, "cli-ban-") || strings.HasPrefix(id, "cli-prefer-"))
+}
+
+// dependency is an order or a colocation constraint.
+type dependency struct {
+	isOrder     bool
+	isMandatory bool // in each pair, then cannot run without first
+	keepsApart  bool // in each pair, then never runs beside first
+	pairs       []dependentPair
+}
+
+// dependentPair has two ids as a constraint names them. Each may stand for a group, a clone or a tag.
+type dependentPair struct{ first, then string }
+
+// readDependency reads an order or a colocation. In a colocation, a set depends on the next one, but a member of a
+// set on the member before it. An order that begins with a stop or a demotion makes nothing depend on anything.
+func (x cibIndex) readDependency(e *cibTree) dependency {
+	d := dependency{isOrder: e.XMLName.Local == "rsc_order"}
+	if e.get("first-action") == "stop" || e.get("first-action") == "demote" {
+		return d
+	}
+
+	sets := x.children(e, "resource_set")
+	if d.isOrder { // older configurations have a score in place of a kind
+		d.isMandatory = e.get("kind") == "Mandatory" || e.get("kind") == "" && e.get("score") != "0"
+	} else {
+		score := parseScore(e.get("score"))
+		d.isMandatory, d.keepsApart = score >= infiniteScore, score <= -infiniteScore
+		slices.Reverse(sets)
+	}
+	if len(sets) == 0 {
+		d.pairs = []dependentPair{{first: cmp.Or(e.get("first"), e.get("with-rsc")), then: cmp.Or(e.get("then"), e.get("rsc"))}}
+	}
+
+	var earlierSet []string
+	for _, set := range sets {
+		var ids []string
+		for _, ref := range x.children(set, "resource_ref") {
+			id := ref.get("id")
+			if len(ids) > 0 && IsTrue(cmp.Or(set.get("sequential"), "true")) {
+				d.pairs = append(d.pairs, dependentPair{first: ids[len(ids)-1], then: id})
+			}
+			for _, first := range earlierSet {
+				d.pairs = append(d.pairs, dependentPair{first: first, then: id})
+			}
+			ids = append(ids, id)
+		}
+		earlierSet = ids
+	}
+	return d
 }

@@ -16,7 +16,7 @@ type Layout struct {
 	// Permanent and Transient have the attributes of each node. Agents set the transient ones.
 	Permanent, Transient map[string]map[string]string
 
-	byID         map[string]*cibTree // by tag and id
+	cibIndex
 	members      map[string][]string // the primitives that an id stands for in a constraint
 	dependents   map[string][]string // what stops with a primitive
 	predecessors map[string][]string // what starts before it
@@ -40,13 +40,10 @@ func ParseLayout(cib []byte) (*Layout, error) {
 	}
 	l := &Layout{
 		Primitives: map[string]*Primitive{}, Permanent: map[string]map[string]string{}, Transient: map[string]map[string]string{},
-		byID: map[string]*cibTree{}, members: map[string][]string{}, dependents: map[string][]string{},
+		cibIndex: indexOf(&root), members: map[string][]string{}, dependents: map[string][]string{},
 		predecessors: map[string][]string{}, failedProbes: map[instance]bool{}, options: map[string]string{},
 	}
 	all := root.all()
-	for _, e := range all {
-		l.byID[e.XMLName.Local+" "+e.get("id")] = e
-	}
 	l.readPrimitives(&root, nil)
 	for _, e := range all {
 		for _, ref := range l.children(e, "obj_ref") {
@@ -64,7 +61,7 @@ func ParseLayout(cib []byte) (*Layout, error) {
 		case "group":
 			l.readGroup(e)
 		case "rsc_order", "rsc_colocation":
-			l.readDependency(e)
+			l.addDependency(l.readDependency(e))
 		case "rsc_location":
 			l.readLocation(e)
 		}
@@ -83,15 +80,28 @@ func addPairs(pairs map[string]string, e *cibTree) map[string]string {
 	return pairs
 }
 
+// cibIndex finds the elements of a CIB, or of a section of it.
+type cibIndex struct {
+	byID map[string]*cibTree // by tag and id
+}
+
+func indexOf(root *cibTree) cibIndex {
+	x := cibIndex{byID: map[string]*cibTree{}}
+	for _, e := range root.all() {
+		x.byID[e.XMLName.Local+" "+e.get("id")] = e
+	}
+	return x
+}
+
 // children returns the children with a tag. An id-ref gives the element that it stands for.
-func (l *Layout) children(e *cibTree, tag string) []*cibTree {
+func (x cibIndex) children(e *cibTree, tag string) []*cibTree {
 	var found []*cibTree
 	for _, child := range e.Children {
 		if child.XMLName.Local != tag {
 			continue
 		}
 		if id := child.get("id-ref"); id != "" {
-			child = cmp.Or(l.byID[tag+" "+id], child)
+			child = cmp.Or(x.byID[tag+" "+id], child)
 		}
 		found = append(found, child)
 	}

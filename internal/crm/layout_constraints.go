@@ -31,34 +31,9 @@ func (l *Layout) readGroup(group *cibTree) {
 	}
 }
 
-// readDependency reads an order or a colocation. In a colocation, a set depends on the next one, but a member of a
-// set on the member before it.
-func (l *Layout) readDependency(e *cibTree) {
-	isOrder := e.XMLName.Local == "rsc_order"
-	isMandatory := parseScore(e.get("score")) >= infiniteScore
-	if isOrder {
-		isMandatory = e.get("kind") == "Mandatory" || e.get("kind") == "" && e.get("score") != "0"
-	}
-	if e.get("first-action") == "stop" || e.get("first-action") == "demote" {
-		return
-	}
-	l.link(l.members[cmp.Or(e.get("first"), e.get("with-rsc"))], l.members[cmp.Or(e.get("then"), e.get("rsc"))], isOrder, isMandatory)
-	sets := l.children(e, "resource_set")
-	if !isOrder {
-		slices.Reverse(sets)
-	}
-	var earlier []string
-	for _, set := range sets {
-		var all, previous []string
-		for _, ref := range l.children(set, "resource_ref") {
-			members := l.members[ref.get("id")]
-			if IsTrue(cmp.Or(set.get("sequential"), "true")) {
-				l.link(previous, members, isOrder, isMandatory)
-			}
-			all, previous = append(all, members...), members
-		}
-		l.link(earlier, all, isOrder, isMandatory)
-		earlier = all
+func (l *Layout) addDependency(d dependency) {
+	for _, pair := range d.pairs {
+		l.link(l.members[pair.first], l.members[pair.then], d.isOrder, d.isMandatory)
 	}
 }
 

@@ -255,6 +255,28 @@ func TestOnlyMandatoryConstraintsAreRead(t *testing.T) {
 	}
 }
 
+func TestConstraintsAreReadInEachSpelling(t *testing.T) {
+	got, err := crm.ParseConstraints([]byte(`<constraints>
+<rsc_colocation id="number" rsc="a" with-rsc="b" score="1000000"/><rsc_colocation id="apart" rsc="a" with-rsc="c" score="-1000000"/>
+<rsc_colocation id="no-score" rsc="a" with-rsc="d"/>
+<rsc_order id="set"><resource_set id="s"><resource_ref id="fs"/><resource_ref id="db"/></resource_set></rsc_order>
+<rsc_colocation id="same-set" score="INFINITY"><resource_set id-ref="s"/></rsc_colocation>
+<rsc_order id="takes-over" first="old" first-action="stop" then="new"/>
+<rsc_location id="cli-ban-a-on-n1" rsc="a" node="n1" score="-INFINITY"/><rsc_location id="own" rsc="a" node="n2" score="5"/>
+<rsc_location id="cli-prefer-b" rsc="b"><rule id="r"><date_expression id="d" operation="lt" end="2030-01-01"/></rule></rsc_location>
+</constraints>`), "")
+	want := crm.Constraints{
+		Needs: []crm.Relation{
+			{ID: "number", Resource: "a", Other: "b"}, {ID: "set", Resource: "db", Other: "fs"}, {ID: "same-set", Resource: "db", Other: "fs"},
+		},
+		Avoids:      []crm.Relation{{ID: "apart", Resource: "a", Other: "c"}},
+		ManualMoves: []crm.ManualMove{{ID: "cli-ban-a-on-n1", Resource: "a", Node: "n1"}},
+	}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Errorf("%v: %s", err, diff)
+	}
+}
+
 func FuzzParseConstraints(f *testing.F) {
 	f.Add([]byte(someConstraints))
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -2,7 +2,6 @@ package pacemaker
 
 import (
 	"context"
-	"encoding/xml"
 	"maps"
 	"slices"
 	"strings"
@@ -19,7 +18,7 @@ import (
 
 // Examination is what doctor asks Pacemaker beyond the facts. The zero value means that nothing was asked.
 type Examination struct {
-	moves      []moveConstraint
+	moves      []crm.ManualMove
 	pinned     []string          // the nodes that location constraints name
 	withLevels []string          // those that fencing levels name
 	standbyBy  map[string]string // by node, the file in which PCMK_node_start_state is standby
@@ -27,14 +26,6 @@ type Examination struct {
 
 	unfenceable    []failure.Risk // of the nodes that are down
 	constraintsErr error          // why moves and pinned are not known
-}
-
-// moveConstraint is a location constraint that crm_resource has made for a move or a ban.
-type moveConstraint struct {
-	ID       string     `xml:"id,attr"`
-	Resource string     `xml:"rsc,attr"`
-	Node     string     `xml:"node,attr"`
-	Lifetime []struct{} `xml:"rule>date_expression"`
 }
 
 // Examine asks the members on which Pacemaker has joined. It changes nothing.
@@ -112,7 +103,8 @@ func (x *examiner) readPlacement(ctx context.Context) {
 	}
 	answers := x.ask(ctx, "put_placement", asked)
 	constraints, err := answers[x.on.Name]["constraints"].Text()
-	x.moves, x.pinned = parseMoveConstraints([]byte(constraints)), crm.NodesNamedIn([]byte(constraints))
+	parsed, _ := crm.ParseConstraints([]byte(constraints), "") // the text is empty if cibadmin has failed, which err says
+	x.moves, x.pinned = parsed.ManualMoves, crm.NodesNamedIn([]byte(constraints))
 	levels := answers[x.on.Name]["levels"].Unchecked() // cibadmin fails if there are none
 	x.withLevels = crm.NodesNamedIn([]byte(levels))
 	x.constraintsErr, x.standbyBy = err, map[string]string{}
@@ -122,20 +114,6 @@ func (x *examiner) readPlacement(ctx context.Context) {
 			x.standbyBy[name] = file
 		}
 	}
-}
-
-// parseMoveConstraints reads the constraints of the CIB. Those with a lifetime end by themselves, and are left out.
-func parseMoveConstraints(text []byte) []moveConstraint {
-	var constraints struct {
-		Locations []moveConstraint `xml:"rsc_location"`
-	}
-	if xml.Unmarshal(text, &constraints) != nil {
-		return nil
-	}
-	return slices.DeleteFunc(constraints.Locations, func(c moveConstraint) bool {
-		isOfMove := strings.HasPrefix(c.ID, "cli-ban-") || strings.HasPrefix(c.ID, "cli-prefer-")
-		return !isOfMove || len(c.Lifetime) > 0
-	})
 }
 
 // parseStandbyAtStart reads lines of the form FILE:PCMK_node_start_state=VALUE. It returns the file if the last value is standby.
