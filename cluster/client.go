@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/internal/queue"
@@ -196,6 +197,9 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
+	if err := t.forecastArrival(ctx, nodes); err != nil {
+		return err
+	}
 	accepted := accept.New(c.Accept...)
 	accepted.MarkUsed(t.Plan.Accepted)
 	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
@@ -204,6 +208,21 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	}
 	t.Plan.Notes, t.Plan.Accepted = append(t.Plan.Notes, accepted.Unused()...), accepted.Used()
 	return err
+}
+
+// forecastArrival adds to the plan what moves to the nodes that it starts. If it stops them first, the verdict does that.
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) error {
+	if t.View == nil || len(t.Plan.Stops) > 0 {
+		return nil
+	}
+	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
+	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
+	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
+	if err := arrival.Problems.Err(); err != nil {
+		return err
+	}
+	t.Plan.Notes = append(t.Plan.Notes, arrival.Problems...)
+	return nil
 }
 
 func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {

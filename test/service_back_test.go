@@ -43,7 +43,8 @@ cibadmin --create --scope constraints --xml-text '<rsc_order id="app-first" firs
 
 // askGreeter returns the nodes that answer a client beside the cluster.
 func (s *site) askGreeter() string {
-	out, _ := s.Command(s.t.Context(), "bash", "-c", `for n in n1 n2; do cat </dev/tcp/$n/7000; done 2>/dev/null`).Output()
+	ask := "for n in " + strings.Join(s.names(), " ") + "; do cat </dev/tcp/$n/7000; done 2>/dev/null"
+	out, _ := s.Command(s.t.Context(), "bash", "-c", ask).Output()
 	return strings.Join(strings.Fields(string(out)), " ")
 }
 

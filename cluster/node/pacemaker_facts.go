@@ -132,6 +132,8 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 		}
 		if p.IsStandby {
 			words += "-by-standby"
+		} else if p.IsNew {
+			words += "-new"
 		}
 		for i, name := range p.Nodes {
 			words += fmt.Sprintf(" %d:%s", p.IDs[i], name)

@@ -52,6 +52,10 @@ type Plan struct {
 	// Outages are those that a Client has announced. It is nil if no Client has asked.
 	Outages *downtime.Outages `json:"outages,omitempty"`
 
+	// MovesNothing is set if Pacemaker's scheduler predicts that no resource moves to the nodes on which the plan starts
+	// Pacemaker. Otherwise the Executor waits for such moves. A Client sets it.
+	MovesNothing bool `json:"moves_nothing,omitempty"`
+
 	// Accepted has the words of --accept that cover a risk of this plan.
 	Accepted []string `json:"accepted,omitempty"`
 

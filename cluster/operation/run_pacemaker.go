@@ -39,8 +39,8 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 		dc = ""
 		if s := look.State; s != nil {
 			down := r.services.noteResources(s)
-			if incidents := w.NewIncidents(s); len(incidents) > 0 {
-				return r.incidentError(name, incidents)
+			if err := r.checkIncidents(name, w, s, down); err != nil {
+				return err
 			}
 			if w.IfMaintenance && !s.Maintenance {
 				return nil
@@ -70,6 +70,21 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 			return ctx.Err()
 		}
 	}
+}
+
+// checkIncidents returns what ends a wait at once. down has the services that are down in the state.
+func (r *run) checkIncidents(name string, w crm.Wait, s *crm.State, down []string) error {
+	incidents := w.NewIncidents(s)
+	isFencing := slices.ContainsFunc(incidents, func(i crm.Incident) bool { return i.Fenced != "" })
+	if isGoingForward := r.recovery == nil; isGoingForward && !isFencing {
+		if err := r.services.checkArrival(s, down); err != nil {
+			return err
+		}
+	}
+	if len(incidents) > 0 {
+		return r.incidentError(name, incidents)
+	}
+	return nil
 }
 
 // checkOutages refuses an idle state in which a resource is down that ran before. A wait accepts

@@ -59,6 +59,9 @@ func (r *run) runStep(ctx context.Context, i int) error {
 		err = r.awaitGuests(ctx, step)
 	}
 	if err == nil {
+		err = r.awaitArrival(ctx, i)
+	}
+	if err == nil {
 		err = r.runHook(ctx, step)
 	}
 	if err == nil {

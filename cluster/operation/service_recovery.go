@@ -78,7 +78,9 @@ func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
 	if len(drains) > 0 && ctx.Err() == nil && !node.MayWorkLater(cause) && c.isGuestDown(ctx, drains[0], failed) {
 		c.returnGuests(ctx, drains[0], failed)
 	}
-	if len(drains) == 0 && !c.pausesAt(failed) { // the rollback starts what was stopped, and waits then
+	// A rollback starts what was stopped, and waits then. A failed move to a new node must not wait for it.
+	leavesItToRollback := !c.pausesAt(failed) && !c.services.isArriving()
+	if len(drains) == 0 && leavesItToRollback {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*c.limit)
@@ -96,7 +98,7 @@ func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
 			}
 		}
 	}
-	if c.isUnsafe || home == "" && !c.pausesAt(failed) {
+	if c.isUnsafe || home == "" && leavesItToRollback {
 		return
 	}
 	c.awaitServices(ctx, home, func(act node.Act, what string) {
@@ -323,9 +325,18 @@ func (w *serviceWatch) blockingStarts(first, now serviceLook) []crm.Failure {
 		mayStillRun := slices.ContainsFunc(now.pacemaker.Resources, func(r crm.Resource) bool {
 			return r.ID == f.Resource && (r.Blocked || !r.Managed || r.IsActive() && !isRepeated)
 		})
-		wasMoved := slices.Contains(now.down, f.Resource) && len(w.ranOn[f.Resource]) > 0 && !slices.Contains(w.ranOn[f.Resource], f.Node)
+		wasMoved := slices.Contains(now.down, f.Resource) && w.hasMovedTo(f.Resource, f.Node)
 		return f.Action != "start" || !wasMoved || mayStillRun || !f.IsFatal() && !isRepeated
 	})
+}
+
+// hasMovedTo reports whether a resource served somewhere else before the latest move.
+func (w *serviceWatch) hasMovedTo(id, name string) bool {
+	from := w.ranOn[id]
+	if w.isArriving() {
+		from = w.cameFrom[id]
+	}
+	return len(from) > 0 && !slices.Contains(from, name)
 }
 
 // downProblems says which services are still down.

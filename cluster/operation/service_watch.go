@@ -47,6 +47,9 @@ type serviceWatch struct {
 
 	isAwaitingMove bool // the current step waits for the effect of the move
 
+	cameFrom         map[string][]string // where the resources served when a node came into service; nil until then
+	harmlessFailures []crm.Failure       // the actions that have failed since, without an outage
+
 	mu      sync.Mutex
 	outages map[string]outage
 	lastOn  map[string][]string // where each service was last seen to serve
@@ -145,7 +148,7 @@ func movesServices(s node.Step) bool {
 	return s.Do.HasOp(op.KindDrain) || actHas(s.Do, op.StopsPacemaker)
 }
 
-// watchBefore notes what runs, if the step with this index moves services away. Other people may have changed that since
+// watchBefore notes what runs, if the step with this index moves services. Other people may have changed that since
 // the plan was made.
 func (r *run) watchBefore(ctx context.Context, i int) {
 	plan, w := r.entry.Plan, r.services
@@ -155,6 +158,10 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 		r.migratedAt = time.Now()
 	}
 	if !keepsQuorum(plan) {
+		return
+	}
+	if admitsWork(step) {
+		r.watchArrival(ctx, step)
 		return
 	}
 	var drained []string

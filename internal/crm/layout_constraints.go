@@ -151,3 +151,14 @@ func BansAsXML(bans []Ban) []byte {
 	}
 	return append(text, "</constraints>"...)
 }
+
+// BanCommand returns the command that keeps a resource, with its group or clone, off a node. Unlike crm_resource --ban, it
+// also works for a node that Pacemaker does not know yet.
+func (s *State) BanCommand(id, node string) []string {
+	if i := slices.IndexFunc(s.Resources, func(r Resource) bool { return r.ID == id }); i >= 0 {
+		id = cmp.Or(s.Resources[i].Parent, id)
+	}
+	ban := fmt.Sprintf(`<rsc_location id="%[1]s-avoids-%[2]s" rsc="%[1]s" node="%[2]s" score="-INFINITY"/>`,
+		html.EscapeString(id), html.EscapeString(node))
+	return []string{"cibadmin", "--create", "--scope", "constraints", "--xml-text", ban}
+}

@@ -102,6 +102,7 @@ func without(names, drop []string) []string {
 type Phase struct {
 	Starts    bool
 	IsStandby bool     // the nodes go into standby, or leave it, and Pacemaker keeps running
+	IsNew     bool     // the nodes start for the first time, so the CIB may lack them
 	Nodes     []string // as Pacemaker names them
 	IDs       []uint32 // corosync's ids of the Nodes
 	Bans      []Ban    // where resources cannot start. Those of the first phase hold for all

@@ -37,6 +37,17 @@ func (b *Baseline) DownIn(s *State) []string {
 	})
 }
 
+// IsSingleService reports whether a resource has only one instance, and is not a fence device.
+func (s *State) IsSingleService(id string) bool {
+	instances := 0
+	for _, r := range s.Resources {
+		if r.ID == id && !r.IsFenceDevice() {
+			instances++
+		}
+	}
+	return instances == 1
+}
+
 // FirstFailures returns the failed actions of s that had not failed on their node in the baseline.
 func (b *Baseline) FirstFailures(s *State) []Failure {
 	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool {

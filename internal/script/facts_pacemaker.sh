@@ -66,8 +66,8 @@ watch_pacemaker() {
 }
 
 # simulate_pacemaker PHASE...: records the state after each phase, as the scheduler computes it from a copy of the CIB.
-# A phase is "stop" or "start", perhaps with "-by-standby" at its end, and then ID:NAME of nodes. The copy is private,
-# because the CIB may hold passwords.
+# A phase is "stop" or "start", perhaps with "-by-standby" or "-new" at its end, and then ID:NAME of nodes. The copy is
+# private, because the CIB may hold passwords.
 simulate_pacemaker() {
   local phase number=0
   private_directory=$(mktemp -d /run/clusterctl.XXXXXX) || exit
@@ -95,7 +95,10 @@ simulate_phase() {
   [[ ${words[0]} != start* ]] || value=0
   for node in "${words[@]:1}"; do
     id=${node%%:*}
-    if [ "${words[0]}" = start ]; then
+    if [ "${words[0]}" = start-new ]; then
+      cibadmin --modify --allow-create --scope nodes --xml-text "<node id='$id' uname='${node#*:}'/>" || return
+    fi
+    if [[ ${words[0]} == start || ${words[0]} == start-new ]]; then
       options+=("--node-up=${node#*:}")
     fi
     cibadmin --modify --allow-create --scope status --xml-text "<node_state id='$id'><transient_attributes id='$id'>

@@ -122,6 +122,9 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 // StillJoining returns the nodes on which pacemaker joins the others on its own when an add
 // is done: see AddSpec.Wait.
 func StillJoining(p *node.Plan) []string {
+	if isAwaited := p.Pacemaker != nil && !p.MovesNothing; isAwaited {
+		return nil
+	}
 	for _, s := range p.Steps {
 		if s.ID == "pacemaker" && !s.Do.HasOp(op.KindAwaitPacemaker) {
 			return s.Do.Nodes

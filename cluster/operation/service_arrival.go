@@ -1,0 +1,142 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
+	"clusterctl/ssh"
+)
+
+// Services also move when a node comes into service, and may fail to start there. The executor recognises such a step by
+// its Ops and watches the moves, so no planner has to ask for that.
+
+// admitsWork reports whether a step lets services move to its nodes.
+func admitsWork(s node.Step) bool {
+	return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool {
+		return o.Kind == op.KindUndrain || startsPacemaker(o) && !opHas(o, op.OnlyIfItRan)
+	})
+}
+
+// isArriving reports whether services may be moving to a node that has come into service.
+func (w *serviceWatch) isArriving() bool { return w.cameFrom != nil }
+
+// watchArrival notes where the services run before a step that admits work.
+func (r *run) watchArrival(ctx context.Context, step node.Step) {
+	w := r.services
+	if w.before == nil {
+		if step.Do.HasOp(op.KindUndrain) && r.involvesHA() && len(w.guests) == 0 {
+			r.watchGuestsOf(ctx, step.Do.Nodes)
+		}
+		return
+	}
+	if r.entry.Plan.MovesNothing {
+		return
+	}
+
+	if _, look := r.askPacemaker(ctx, ""); look.State != nil {
+		if !w.hasMoved && !r.hasEarlierRunMoved(step) && look.State.Activity() == "" {
+			w.compareWith(look.State.Baseline())
+		}
+		w.noteResources(look.State)
+	}
+	w.hasMoved = true
+	w.cameFrom = maps.Clone(w.lastOn)
+}
+
+// awaitArrival waits until the moves are over that the step with this index has allowed, unless a later step does so.
+// It fails only if a service was interrupted. The plan has not promised that Pacemaker becomes idle.
+func (r *run) awaitArrival(ctx context.Context, i int) error {
+	steps := r.entry.Plan.Steps
+	if !admitsWork(steps[i]) || !r.services.isArriving() || isAwaitedIn(steps[i+1:]) {
+		return nil
+	}
+
+	for _, name := range steps[i].Do.Nodes {
+		err := r.awaitJoinedAndIdle(ctx, name)
+		if _, isOutage := errors.AsType[failedMoveError](err); isOutage || ctx.Err() != nil {
+			return err
+		}
+		if node.LostConnection(err) {
+			r.dropNode(name)
+		}
+		r.warnOf("warning: could not check that the resources have moved: ", node.WrapError(name, err))
+	}
+	for _, f := range r.services.harmlessFailures {
+		r.warn("warning: " + f.String())
+	}
+	return nil
+}
+
+// isAwaitedIn reports whether one of the following steps waits for Pacemaker soon enough to notice an outage.
+func isAwaitedIn(following []node.Step) bool {
+	for _, s := range following {
+		switch {
+		case actHas(s.Do, op.WaitsForPacemaker), admitsWork(s):
+			return true
+		case movesServices(s), s.Do.Want != nil && s.Do.Want.Steady > 0:
+			return false
+		}
+	}
+	return false
+}
+
+func (r *run) awaitJoinedAndIdle(ctx context.Context, name string) error {
+	runtime, err := r.readRuntime(ctx, name)
+	if err != nil {
+		return err
+	}
+	n, err := r.node(ctx, name)
+	if err != nil {
+		return err
+	}
+	reader, canAsk := n.(node.PacemakerReader)
+	if !canAsk {
+		return nil
+	}
+
+	wait := crm.Wait{Nodes: []node.ID{runtime.Quorum.NodeID}, IgnoresIncidents: true, IfRunning: true}
+	return r.awaitIdle(ctx, name, reader, wait, op.TimeLimit(op.AwaitIdle(wait)))
+}
+
+// failedMoveError reports that a service was interrupted, because it has failed on a node that came into service.
+type failedMoveError struct{ *problem.NodeError }
+
+func (e failedMoveError) Unwrap() error { return e.NodeError }
+
+// checkArrival returns a failedMoveError if a state shows one. down has the services that are down in that state.
+func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
+	if !w.isArriving() || s.DC == "" {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.harmlessFailures = nil
+	for _, f := range w.before.NewFailures(s) {
+		if slices.Contains(w.cameFrom[f.Resource], f.Node) {
+			continue
+		}
+		// A resource with one instance was stopped for the move, even if it has returned between two looks.
+		hasLeft := f.Action == "start" && len(w.cameFrom[f.Resource]) > 0 && s.IsSingleService(f.Resource)
+		if hasLeft || slices.Contains(down, f.Resource) {
+			return newFailedMoveError(s, f)
+		}
+		w.harmlessFailures = append(w.harmlessFailures, f)
+	}
+	return nil
+}
+
+func newFailedMoveError(s *crm.State, f crm.Failure) error {
+	remedy := strings.Join([]string{
+		"find the cause on " + f.Node + " with journalctl -u pacemaker, fix it, and run there: crm_resource --cleanup",
+		"or keep " + f.Resource + " off that node, by running on a member: " + ssh.Quote(s.BanCommand(f.Resource, f.Node)...),
+	}, "; ")
+	return failedMoveError{&problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}}
+}

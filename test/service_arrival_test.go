@@ -1,0 +1,109 @@
+//go:build linux && node
+
+package test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// arrivalSite has fencing on n1 and n2, and n3 to spare. app and then greeter run on n1, but prefer n3.
+func arrivalSite(t *testing.T) *site {
+	t.Helper()
+	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
+	s.onEach(greeterUnit + "; systemctl -q mask pcsd pcsd-ruby")
+	s.on("n1", `set -e
+cibadmin --delete-all --force --xpath '//rsc_location | //primitive[@id="db"]'
+cibadmin --create --scope constraints --xml-text '<rsc_location id="on-n1" rsc="app" node="n1" score="10"/>'
+cibadmin --create --scope resources --xml-text '<primitive id="greeter" class="systemd" type="greeter"/>'
+cibadmin --create --scope constraints --xml-text '<rsc_colocation id="together" rsc="greeter" with-rsc="app" score="INFINITY"/>'
+cibadmin --create --scope constraints --xml-text '<rsc_order id="app-first" first="app" then="greeter"/>'`)
+	s.awaitServices()
+	s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
+	return s
+}
+
+func (s *site) preferN3() {
+	s.on("n1", `cibadmin --create --scope constraints --xml-text '<rsc_location id="on-n3" rsc="app" node="n3" score="100"/>'`)
+}
+
+// failsFatallyOnN3 makes app answer "not configured" on n3, which stops it on all nodes. No forecast can see that.
+const failsFatallyOnN3 = `sed -i '/^case /i [ "$1" != start ] || [ ! -e /var/tmp/broken ] || { date +%s.%N >/var/tmp/failed-at; exit 6; }' \
+	/usr/lib/ocf/resource.d/lab/Note; touch /var/tmp/broken`
+
+// survivesArrival checks that a command does not succeed, and that the client soon finds the service on n1 again.
+func (s *site) survivesArrival(code int, args ...string) {
+	s.t.Helper()
+	s.on("n3", "rm -f /var/tmp/failed-at")
+	r, backAt := s.whileAsking(code, args...)
+	s.says(r, "the start of app failed on n3", "again on n1, after an outage of")
+	if got := s.askGreeter(); got != "n1" || backAt.IsZero() {
+		s.t.Fatalf("the service answers on %q: %v", got, r)
+	}
+
+	failedAt, err := strconv.ParseFloat(strings.TrimSpace(s.on("n3", "cat /var/tmp/failed-at")), 64)
+	try(s, err)
+	s.t.Logf("%s: the client had its answer %s after the failed start", args[0], backAt.Sub(time.UnixMilli(int64(failedAt*1000))))
+	s.checkUnharmed()
+}
+
+//suite:containers 150s
+func TestNodeAServiceFailsOnANewNode(t *testing.T) {
+	t.Parallel()
+	s := arrivalSite(t)
+
+	t.Log("nothing moves, so add does not wait")
+	s.says(s.must(cli.ExitOK, "add", "n3"), "is online there in a few seconds")
+	s.must(cli.ExitOK, "start", "n3", "--wait")
+	s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
+
+	t.Log("the new node lacks the NIC of a floating address")
+	s.preferN3()
+	s.on("n1", `set -e
+ip link add service0 type bridge && ip link set service0 up
+cibadmin --create --scope constraints --xml-text '<rsc_location id="not-on-n2" rsc="app" node="n2" score="-INFINITY"/>'
+pcs resource create ip ocf:heartbeat:IPaddr2 ip=10.99.50.50 cidr_netmask=24 nic=service0 --disabled
+pcs constraint colocation add ip with app && pcs resource enable ip`)
+	s.awaitServices()
+	s.says(s.must(cli.ExitFailed, "add", "n3", "--wait"), "ip cannot start on n3", "the interface service0 is missing")
+	s.on("n1", "pcs resource delete ip")
+	s.awaitServices()
+
+	t.Log("a start fails there although every check passes")
+	s.on("n3", failsFatallyOnN3)
+	s.survivesArrival(cli.ExitFailed, "add", "n3")
+	s.hasOutput("n1", "grep -c n3 /etc/corosync/corosync.conf; true", "0")
+
+	s.on("n3", "rm /var/tmp/broken")
+	s.says(s.must(cli.ExitOK, "add", "n3"), "app: n1 -> n3")
+	if got := s.askGreeter(); got != "n3" {
+		t.Errorf("after add, the service answers on %q", got)
+	}
+}
+
+//suite:containers 150s
+func TestNodeAServiceFailsOnANodeThatReturns(t *testing.T) {
+	t.Parallel()
+	s := arrivalSite(t)
+	s.offerUpdate("n3")
+	s.must(cli.ExitOK, "add", "n3", "--wait")
+	s.preferN3()
+	s.awaitServices()
+	s.on("n3", failsFatallyOnN3)
+
+	s.survivesArrival(cli.ExitPartial, "reboot", "n3")
+	s.must(cli.ExitOK, "op", "undo", "--yes")
+
+	s.must(cli.ExitOK, "drain", "n3", "--yes")
+	s.cleanUp()
+	s.survivesArrival(cli.ExitFailed, "undrain", "n3")
+
+	s.must(cli.ExitOK, "stop", "n3", "--yes")
+	s.cleanUp()
+	s.survivesArrival(cli.ExitFailed, "start", "n3")
+}
