@@ -46,7 +46,7 @@ func (a *app) addLikePvecm(c *cobra.Command, args []string, flag string, o *addO
 
 	host := args[0]
 	if !a.hasCluster() {
-		if !a.quiet && !a.json() {
+		if !a.quiet && !a.json() && !c.Flags().Changed("fingerprint") {
 			fmt.Fprintf(a.streams.Wrapping(a.streams.Err), "pvecm's add is called join here: joining the cluster of %s\n", cli.Clean(host))
 		}
 		return a.joinCluster(c, host, o)

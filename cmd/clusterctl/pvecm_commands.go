@@ -49,6 +49,7 @@ func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
 		_ = own.Set(f.Name, f.value) // fills in options, and fails for the flags of other sets
 	}
 
+	line.words[0] = expandPrefix(line.words[0], pvecmCommands)
 	if why, isMissing := pvecmOnly[line.words[0]]; isMissing {
 		line.flags = slices.DeleteFunc(line.flags, func(f typedFlag) bool { return own.Lookup(f.Name) == nil })
 		return &usageError{
@@ -57,7 +58,6 @@ func (a *app) withPvecmEquivalent(c *cobra.Command, err error) error {
 		}
 	}
 
-	line.words[0] = expandPrefix(line.words[0], pvecmCommands)
 	if remedy := a.pvecmRemedy(line, &options); remedy != "" {
 		return &usageError{wrong.err, remedy}
 	}

@@ -82,6 +82,9 @@ func Run(ctx context.Context, env Env) int {
 	a.openStreams("never") // until --color is known
 	root := a.rootCmd()
 	a.args = normalizePvecmArgs(root, env.Args)
+	if err := a.checkDashes(root); err != nil {
+		return a.reportError(ctx, err)
+	}
 	root.SetArgs(a.args)
 	root.SetIn(env.In)
 	root.SetOut(a.streams.Out)

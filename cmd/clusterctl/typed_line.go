@@ -77,15 +77,26 @@ func hasOneDash(arg string) bool { return strings.HasPrefix(arg, "-") && !string
 // withLongFlags adds the second dash to the long flags that were typed with one.
 func withLongFlags(args []string, flags *pflag.FlagSet) []string {
 	out := slices.Clone(args)
-	for i, arg := range args {
-		if arg == "--" {
-			break
+	for i := 0; i < len(out) && out[i] != "--"; i++ {
+		if name, _, _ := strings.Cut(out[i], "="); hasOneDash(name) && flags.Lookup(name[1:]) != nil {
+			out[i] = "-" + out[i]
 		}
-		if name, _, _ := strings.Cut(arg, "="); hasOneDash(name) && flags.Lookup(name[1:]) != nil {
-			out[i] = "-" + arg
+		if takesNextArg(out[i], flags) {
+			i++
 		}
 	}
 	return out
+}
+
+// takesNextArg reports whether an argument is a flag whose value follows as the next argument.
+func takesNextArg(arg string, flags *pflag.FlagSet) bool {
+	var f *pflag.Flag
+	if name, isLong := strings.CutPrefix(arg, "--"); isLong {
+		f = flags.Lookup(name)
+	} else if hasOneDash(arg) && len(arg) == 2 {
+		f = flags.ShorthandLookup(arg[1:])
+	}
+	return f != nil && f.NoOptDefVal == ""
 }
 
 // commandText returns a complete command of clusterctl for a remedy, with any secrets in it hidden.

@@ -173,21 +173,37 @@ func (a *app) flagError(c *cobra.Command, err error) error {
 	return usage(c, err)
 }
 
+// checkDashes refuses a long flag that was typed with one dash. It must run before the flags are parsed: pflag would read
+// -host as -h and more, and -link as -l ink.
+func (a *app) checkDashes(root *cobra.Command) error {
+	c, _, err := root.Find(withLongFlags(a.args, root.PersistentFlags()))
+	if err != nil || len(a.args) == 0 || strings.HasPrefix(a.args[0], cobra.ShellCompRequestCmd) {
+		return nil // cobra reports an unknown command
+	}
+	c.InitDefaultHelpFlag()
+	c.InitDefaultVersionFlag()
+
+	corrected := withLongFlags(a.args, c.Flags())
+	for i, given := range a.args {
+		if corrected[i] != given {
+			name, _, _ := strings.Cut(given, "=")
+			return &usageError{fmt.Errorf("unknown flag %s: did you mean -%[1]s?", name), "write it with two dashes: " + a.commandText(corrected)}
+		}
+	}
+	return nil
+}
+
 // unknownFlag returns the error for a flag that c does not have.
 func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 	given, name := "--"+err.GetSpecifiedName(), err.GetSpecifiedName()
 	if letters := err.GetSpecifiedShortnames(); letters != "" {
 		given = "-" + letters
-		// pflag has consumed the leading letters that are flags themselves, such as the v of -version.
+		// pflag has consumed the leading letters that are flags themselves, such as the v of -verison.
 		at := slices.IndexFunc(a.args, func(arg string) bool { return hasOneDash(arg) && strings.HasSuffix(arg, letters) })
 		if at >= 0 {
 			given = a.args[at]
 		}
 		name, _, _ = strings.Cut(given[1:], "=")
-		if at >= 0 && c.Flags().Lookup(name) != nil {
-			corrected := a.commandText(withLongFlags(a.args, c.Flags()))
-			return &usageError{fmt.Errorf("unknown flag %s: did you mean --%s?", given, name), "write it with two dashes: " + corrected}
-		}
 	}
 	if wholeNumber.MatchString(name) {
 		return usageText("%s: use a number from 1 up", given)

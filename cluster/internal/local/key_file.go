@@ -46,8 +46,11 @@ func CheckKeyFile(path string, force bool) error {
 }
 
 // WriteKey writes a key to a file on this machine, with mode 0400. An existing
-// file becomes path.bak.
+// file becomes path.bak. A missing directory is created.
 func WriteKey(path string, key []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return fmt.Errorf("write the key: %w", err)
+	}
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
 	if err != nil {
 		return fmt.Errorf("write the key: %w", err)
