@@ -100,6 +100,10 @@ func checkArguments(keyword string, args []string) error {
 		return fmt.Errorf("ignoring extra arguments after %s %.40q", keyword, args[0])
 	case allowed != nil && !slices.Contains(allowed, strings.ToLower(args[0])):
 		return fmt.Errorf("invalid value %.40q for %s; use one of %s", args[0], keyword, strings.Join(allowed, ", "))
+	case key == "port":
+		if _, err := parsePort(args[0]); err != nil {
+			return fmt.Errorf("invalid port %.40q", args[0])
+		}
 	}
 	return nil
 }

@@ -28,6 +28,9 @@ type configReader struct {
 	size     int      // bytes read so far
 	ignored  []string // the patterns of IgnoreUnknown so far
 	warnings []string
+
+	hasBlock     bool   // a Host or Match line was read
+	skippedStart string // the place of an unknown keyword before that, which may have been meant to begin a block
 }
 
 // readFile reads the ssh_config file name. Relative names in Include lines are looked up in dir.
@@ -87,7 +90,13 @@ func (r *configReader) parseLine(place, raw string) (configLine, error) {
 	}
 	keyword, rest := cutKeyword(raw)
 	if !isKnownKeyword(key) {
-		return configLine{}, r.checkUnknownKeyword(place, keyword)
+		return configLine{}, r.checkUnknownKeyword(place, keyword, args)
+	}
+	if key == "hostname" && r.skippedStart != "" && !strings.Contains(rest, "%h") {
+		return configLine{}, fmt.Errorf("HostName would apply to every host, because %s is not a valid Host line", r.skippedStart)
+	}
+	if key == "host" || key == "match" {
+		r.hasBlock, r.skippedStart = true, ""
 	}
 	if err := checkArguments(keyword, args); err != nil {
 		r.warn(place, "%v", err)
@@ -100,15 +109,18 @@ func (r *configReader) parseLine(place, raw string) (configLine, error) {
 }
 
 // checkUnknownKeyword warns about a line that is safe to skip, and refuses one that may begin a block.
-func (r *configReader) checkUnknownKeyword(place, keyword string) error {
+func (r *configReader) checkUnknownKeyword(place, keyword string, args []string) error {
 	key := strings.ToLower(keyword)
 	if matchPatterns(r.ignored, key) {
 		return nil
 	}
-	if resemblesBlockStart(key) {
+	if followsPrompt := len(args) > 1 && strings.EqualFold(args[0], "host"); followsPrompt || resemblesBlockStart(key) {
 		return fmt.Errorf("unknown keyword %+.40q; correct it, since a mistyped Host or Match line applies its settings to the wrong hosts", keyword)
 	}
 
+	if !r.hasBlock {
+		r.skippedStart = place
+	}
 	r.warn(place, "ignoring unknown keyword %+.40q; correct it, or list it in IgnoreUnknown", keyword)
 	return nil
 }
