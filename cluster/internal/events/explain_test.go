@@ -196,6 +196,9 @@ func TestLinesOfWatchdogsAndTheKernel(t *testing.T) {
 		{"an Intel NIC hangs", `
 			102 n3 kernel: e1000e 0000:00:1f.6 eno1: Detected Hardware Unit Hang:
 			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},
+		{"a driver resets its NIC after a transmit timeout", `
+			102 n3 kernel: bnxt_en 0000:01:00.0 eno1np0: TX timeout detected, starting reset task!
+			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},
 		{"another NIC hangs", `
 			102 n3 kernel: igb 0000:01:00.0 eno1: NETDEV WATCHDOG: CPU: 2: transmit queue 0 timed out 5120 ms
 			104 n3 corosync: [TOTEM ] A processor failed, forming new configuration.`, "network [n3]", "A NIC of n3 hung"},

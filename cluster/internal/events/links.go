@@ -188,7 +188,7 @@ func describeNICFault(e *entry) string {
 }
 
 // hungNIC matches the interface in the kernel's messages about a hang.
-var hungNIC = re(`NETDEV WATCHDOG: (\w[\w.-]*) \(|\s([a-z][\w.-]*): (?:Detected|NETDEV)`)
+var hungNIC = re(`NETDEV WATCHDOG: (\w[\w.-]*) \(|\s([a-z][\w.-]*): (?:Detected|NETDEV|Reset adapter|TX timeout|tx_timeout)`)
 
 // nicAdvice returns the advice for a network failure whose evidence points to a NIC, or "".
 func (f *finding) nicAdvice() string {
