@@ -79,7 +79,7 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 			} else if _, dup := n.Links[num]; dup {
 				ps.Add(problem.CodeDuplicate, n.Name, "give one address for each link", "link %d is given twice", num)
 			} else {
-				n.Links[num] = value
+				n.Links[num] = withoutBrackets(value)
 			}
 		case key == "ssh":
 			n.SSH = value
@@ -138,6 +138,15 @@ func ParseNodes(args []string) ([]NodeSpec, problem.Problems) {
 	return nodes, ps
 }
 
+// withoutBrackets returns an IPv6 address that was written as in a URL without its brackets. Any other text is unchanged.
+func withoutBrackets(text string) string {
+	inner := strings.Trim(text, "[]")
+	if _, err := netip.ParseAddr(inner); err == nil && text == "["+inner+"]" {
+		return inner
+	}
+	return text
+}
+
 // ParseLinks reads the values of --link: [N=]CIDR or [N=]INTERFACE. A link without a
 // number gets the next one.
 func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
@@ -164,6 +173,9 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 			link.Network = p.Masked()
 		case nic.IsName(network):
 			link.Interface = network
+		case strings.Contains(network, ","):
+			ps.Add(problem.CodeBadLink, "", "repeat --link for each link", "--link %s: a link takes one network or interface", arg)
+			continue
 		default:
 			ps.Add(problem.CodeBadLink, "", NetworkRemedy(network, "write a network as in 10.0.0.0/24, or 1=10.0.1.0/24, or an interface as in eth1"),
 				"--link %s: %q is not a network in CIDR form", arg, network)

@@ -72,6 +72,7 @@ func TestParseLinksNumbersThemInOrder(t *testing.T) {
 
 func TestParseLinksRefuses(t *testing.T) {
 	tests := []struct{ name, args, want string }{
+		{"a list", "eth0,eth1", "--link eth0,eth1: a link takes one network or interface; repeat --link for each link"},
 		{"no network", "10.0.0.1", `--link 10.0.0.1: "10.0.0.1" is not a network in CIDR form; did you mean 10.0.0.1/24?`},
 		{"a number over 7", "8=10.0.0.0/24", "--link 8=10.0.0.0/24: link number is not within 0..7; use 0 to 7"},
 		{"no number", "x=10.0.0.0/24", "--link x=10.0.0.0/24: link number is not within 0..7; use 0 to 7"},
