@@ -90,6 +90,9 @@ func (l *Leftovers) findOfNode(name string) {
 func FormerNodes(v *view.View, names []string) []string {
 	var left []string
 	for _, name := range names {
+		if isAddressOfNode(v, name) {
+			continue
+		}
 		has, known := false, false
 		for _, f := range v.ReachedFacts() {
 			if known = known || node.IsHostname(f.Hostname, name); f.PVE == nil || f.PVE.Homes == nil { // pmxcfs does not show its files there
@@ -106,6 +109,12 @@ func FormerNodes(v *view.View, names []string) []string {
 		}
 	}
 	return left
+}
+
+// isAddressOfNode reports whether name is a link address of a present node. known_hosts has lines for those too.
+func isAddressOfNode(v *view.View, name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil && (v.FindNode(name) >= 0 || v.FindParked(name) != nil)
 }
 
 // noteRemoval notes a thing that a purge removes. The remedy says how to remove

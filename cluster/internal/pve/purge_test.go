@@ -111,6 +111,15 @@ func TestPurgeFindsANodeByWhatNamesIt(t *testing.T) {
 	}
 }
 
+func TestTheAddressOfAMemberIsNoFormerNode(t *testing.T) {
+	w := left(t)
+	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"10.0.0.3"}}, w.View(t))
+	w.MustRun(t, p, err)
+	if running := w.Machine("n1").Running(); strings.Contains(running, "name: n3") {
+		t.Errorf("n3 is still a node:\n%s", running)
+	}
+}
+
 // Without --purge all of it is told, with what removes it, and stays.
 func TestWhatANodeLeavesIsTold(t *testing.T) {
 	w := left(t)
