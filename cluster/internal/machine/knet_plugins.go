@@ -38,9 +38,10 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 			joins := i < len(newcomers)
 			var isRequired bool
 			if plugin.Compresses() { // a node with the plugin sends packets that all others must decompress
-				isRequired = isNew || len(newcomers) > 0 && anyHasIt
+				returns := !view.IsActive(&n) && startsCorosync(p, n)
+				isRequired = isNew || anyHasIt && (len(newcomers) > 0 || returns)
 			} else {
-				isRequired = isNew || joins || restartsCorosync(p, n)
+				isRequired = isNew || joins || view.IsActive(&n) && startsCorosync(p, n)
 			}
 
 			switch installed := n.Facts.KnetPlugins; {
@@ -68,12 +69,12 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 	return ps
 }
 
-// restartsCorosync reports whether a plan starts corosync on a node where it is running now.
-func restartsCorosync(p *node.Plan, n view.Node) bool {
+// startsCorosync reports whether a plan starts or restarts corosync on a node.
+func startsCorosync(p *node.Plan, n view.Node) bool {
 	starts := func(o node.Op) bool {
 		return o.Unit == "corosync" && (o.Kind == op.KindStartUnit || o.Kind == op.KindRestartUnit)
 	}
-	return view.IsActive(&n) && slices.ContainsFunc(p.Steps, func(s node.Step) bool {
+	return slices.ContainsFunc(p.Steps, func(s node.Step) bool {
 		return slices.Contains(s.Do.Nodes, n.Name) && slices.ContainsFunc(s.Do.OpsFor(n.Name), starts)
 	})
 }

@@ -66,3 +66,22 @@ func TestMissingKnetPlugins(t *testing.T) {
 		})
 	}
 }
+
+func TestANodeThatCannotDecompressIsNotStarted(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, clustertest.SetPath(t, "totem.knet_compression_model", "zlib").Edit)
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+	task := &cluster.Task{View: w.View(t)}
+	for _, n := range task.View.Nodes {
+		n.Facts.KnetPlugins = "libknet crypto_nss.so compress_zlib.so\n"
+	}
+	task.View.Nodes[2].Facts.KnetPlugins = "libknet crypto_nss.so\n"
+
+	var err error
+	if task.Plan, err = cluster.PlanStart(cluster.ServiceSpec{Nodes: []string{"n3"}}, task.View); err != nil {
+		t.Fatal(err)
+	}
+	if err := task.Preflight(t.Context(), nil); !problem.ProblemsOf(err).HasCode(problem.CodeKnetPlugin, "n3") {
+		t.Errorf("got %v", err)
+	}
+}
