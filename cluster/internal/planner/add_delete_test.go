@@ -463,3 +463,14 @@ func TestALeavingNodeLosesItsVoteBeforeItStops(t *testing.T) {
 	}
 	t.Error("n3 does not stop")
 }
+
+// A clone still has the host name n3, and runs add --if-missing with its own address.
+func TestALocalNamesakeOfAMemberIsMissing(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	for address, isMissing := range map[string]bool{"10.0.0.3": false, "10.0.0.4": true} {
+		s := cluster.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3", Address: address}}}
+		if missing, ps := s.Present(w.View(t)); len(missing) > 0 != isMissing || len(ps) > 0 {
+			t.Errorf("%s: missing %v, problems %v", address, missing, ps)
+		}
+	}
+}

@@ -141,7 +141,7 @@ func addrList(addrs map[int]string) string {
 func (s AddSpec) Present(v *view.View) (missing []machine.NodeSpec, ps problem.Problems) {
 	for _, asked := range s.Nodes {
 		n := v.ListedNode(asked.Name)
-		if n == nil || machine.IsUnnamed(asked) || mayReturn(n, v) {
+		if n == nil || machine.IsUnnamed(asked) || isLocalNamesake(asked, n) || mayReturn(n, v) {
 			missing = append(missing, asked)
 			continue
 		}
@@ -150,6 +150,15 @@ func (s AddSpec) Present(v *view.View) (missing []machine.NodeSpec, ps problem.P
 		checkMembership(n, &ps, v, asked)
 	}
 	return missing, ps
+}
+
+// isLocalNamesake reports whether this machine was given by one of its addresses, and only shares its name with a node.
+func isLocalNamesake(asked machine.NodeSpec, listed *view.Node) bool {
+	address, isIP := machine.TypedIP(asked)
+	if !isIP || asked.SSH != "" || listed.Facts == nil {
+		return false
+	}
+	return !slices.ContainsFunc(listed.Facts.Addrs, func(p netip.Prefix) bool { return p.Addr() == address })
 }
 
 // checkSameEntry refuses a request for another node id or other votes than the
