@@ -62,11 +62,17 @@ func csync2HostsToRemove(v *view.View, n view.Node, gone, staying []view.Node) (
 		ps.Add(problem.CodeCsync2, n.Name, "fix its configuration", "cannot tell whether csync2 lists a removed node: %v", err)
 	}
 
+	// A node that cannot be asked for its host name may be listed under any name, unless one of the entries is clearly its own.
+	mayHaveAnyName := func(removed view.Node) bool {
+		isListed := slices.ContainsFunc(hosts, func(h csync2.Host) bool { return view.IsCsync2Host(h, removed) })
+		return view.IsNameless(removed) || removed.Facts == nil && !isListed
+	}
+
 	for _, h := range hosts {
 		remedy := "remove it from " + h.Path
 		isGone := view.IsCsync2Host(h, gone...)
 		isStaying := view.IsCsync2Host(h, staying...)
-		mayBeGone := isGone || !isStaying && slices.ContainsFunc(gone, view.IsNameless)
+		mayBeGone := isGone || !isStaying && slices.ContainsFunc(gone, mayHaveAnyName)
 		if !mayBeGone {
 			continue
 		}

@@ -93,3 +93,23 @@ func TestDelnodeWarnsAboutOtherCsync2Hosts(t *testing.T) {
 		}
 	}
 }
+
+func TestADeadNodeMayBeInCsync2UnderAnotherName(t *testing.T) {
+	spec := cluster.DeleteSpec{Nodes: []string{"n4"}, Offline: true, NewKey: bytes.Repeat([]byte("k"), 256)}
+	for hosts, wantNewKey := range map[string]bool{"n1 n2 n3 db4": false, "n1 n2 n3 n4 backup": true, "n1 n2 n3": true} {
+		w := clustertest.Running(t, 4, 4, nil)
+		w.Die("n4")
+		v := w.View(t)
+		for _, n := range v.Nodes[:3] {
+			n.Facts.Csync2 = csync2.Files{csync2Path: {Text: csync2Group(hosts)}}
+		}
+
+		p, err := cluster.PlanDelete(spec, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Rekeys() != wantNewKey {
+			t.Errorf("%s: the key changes: %v; notes: %v", hosts, p.Rekeys(), p.Notes)
+		}
+	}
+}
