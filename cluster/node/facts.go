@@ -198,7 +198,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
-	if err := systemdError(node, sec["units"]); err != nil {
+	if err := systemdError(node, sec); err != nil {
 		return nil, err
 	}
 	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }

@@ -3,9 +3,11 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"clusterctl/cluster/problem"
@@ -53,10 +55,15 @@ func longerTimeoutRemedy(seconds int) string {
 
 // systemdError returns the error for a node whose services are unknown, or nil. Such a node has no Facts, because
 // nearly all of them depend on what runs.
-func systemdError(node string, units Section) error {
+func systemdError(node string, sec map[string]Section) error {
+	units := sec["units"]
 	err := units.toolErr("systemctl")
 	if err == nil {
 		return nil
+	}
+	// Other users need D-Bus to reach systemd, and a minimal installation has none.
+	if uid := strings.TrimSpace(sec["uid"].Unchecked()); uid != "" && uid != "0" {
+		return &problem.NodeError{Node: node, Code: problem.CodeNotRoot, Remedy: howToBeRoot, Err: errors.New(needsRoot)}
 	}
 
 	code := problem.CodeFacts

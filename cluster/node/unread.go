@@ -105,7 +105,7 @@ func (f *Facts) Unread(parts ...Part) problem.Problems {
 
 	var ps problem.Problems
 	if f.UID != 0 { // that explains any other failure
-		ps.Add(problem.CodeNotRoot, f.Node, "use --sudo, or log in as root with -l root", "root privileges are required")
+		ps.Add(problem.CodeNotRoot, f.Node, howToBeRoot, needsRoot)
 		return ps
 	}
 	for _, u := range f.unread {
@@ -163,3 +163,9 @@ func remedyFor(err error) string {
 	}
 	return problem.ToolCommand("doctor") + " looks for the cause; also check the log on the node: journalctl -n 50 _COMM=corosync"
 }
+
+// The message and the remedy for a login without root.
+const (
+	needsRoot   = "root privileges are required"
+	howToBeRoot = "use --sudo, or log in as root with -l root"
+)

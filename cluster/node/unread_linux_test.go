@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/script"
 )
@@ -16,6 +17,11 @@ import (
 // readFakeNode runs the real script on a node whose files are in a temporary directory, and whose tools print captured
 // output, except for one that is replaced by stub.
 func readFakeNode(t *testing.T, tool, stub string) (*node.Facts, error) {
+	t.Helper()
+	return readFakeNodeAs(t, "0", tool, stub)
+}
+
+func readFakeNodeAs(t *testing.T, uid, tool, stub string) (*node.Facts, error) {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -27,7 +33,7 @@ func readFakeNode(t *testing.T, tool, stub string) (*node.Facts, error) {
 		}
 	}
 	moved := strings.NewReplacer(
-		"/etc/corosync", dir, "/var/lib/clusterctl", dir, "/run/systemd/system", dir, "/sys/fs/cgroup/{,systemd/}system.slice", dir, "$EUID", "0")
+		"/etc/corosync", dir, "/var/lib/clusterctl", dir, "/run/systemd/system", dir, "/sys/fs/cgroup/{,systemd/}system.slice", dir, "$EUID", uid)
 	tools := map[string]string{
 		"systemctl":           `printf 'Id=corosync.service\nLoadState=loaded\nActiveState=active\n'`,
 		"corosync":            `echo "Corosync Cluster Engine, version '3.1.7'"`,
@@ -105,5 +111,11 @@ func TestThereAreNoFactsWithoutSystemctl(t *testing.T) {
 		if f, err := readFakeNode(t, "systemctl", stub); f != nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v", stub, err)
 		}
+	}
+}
+
+func TestALoginWithoutRootExplainsAFailedSystemctl(t *testing.T) {
+	if _, err := readFakeNodeAs(t, "1000", "systemctl", "echo Failed to connect to bus >&2; exit 1"); !problem.ProblemsOf(err).HasCode(problem.CodeNotRoot, "n1") {
+		t.Errorf("got %v", err)
 	}
 }
