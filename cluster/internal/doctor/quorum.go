@@ -17,7 +17,7 @@ import (
 // findQuorumLoss finds that quorum is lost because nodes are missing, and says how to get
 // it back.
 func (d *diagnosis) findQuorumLoss() {
-	if view.IsQuorumUnknown(d.v) { // status has the reason
+	if view.IsQuorumUnknown(d.v) || len(d.parts) > 0 && d.status.Quorum.Unknown { // status has the reason
 		return
 	}
 	if len(d.parts) == 0 {
@@ -38,9 +38,6 @@ func (d *diagnosis) findQuorumLoss() {
 			q.Total, q.Expected, problem.AndList(away))
 	} else {
 		message = fmt.Sprintf("no quorum: %d of %d votes are there, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(away))
-	}
-	if d.status.Quorum.Unknown {
-		message += "; the missing nodes could not be queried, and may have quorum"
 	}
 	if only := d.v.ReadOnly(); only != "" {
 		message += "; " + only

@@ -105,6 +105,10 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
 			"%s is up and may be in another partition: %s", n.Name, cause)
 	}
+	for _, n := range v.RefusingLogin() {
+		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+			"%s is up and may be in another partition: %s", n.Name, view.NodeProblem(n.Name, n.Err).Message)
+	}
 	return warnings
 }
 

@@ -173,16 +173,8 @@ func New(v *view.View) *Status {
 	return s
 }
 
-// hasUnseenLiveNode reports whether a node outside the known partitions is evidently up. A failed login is evidence too.
-func hasUnseenLiveNode(v *view.View) bool {
-	return len(v.Unplaced()) > 0 || slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
-		if n.Conf == nil || n.Facts != nil || v.CountsMember(n.Conf.ID) {
-			return false
-		}
-		code := view.NodeProblem(n.Name, n.Err).Code
-		return code == problem.CodeAuth || code == problem.CodeHostKey
-	})
-}
+// hasUnseenLiveNode reports whether a node outside the known partitions is evidently up.
+func hasUnseenLiveNode(v *view.View) bool { return len(v.Unplaced()) > 0 || len(v.RefusingLogin()) > 0 }
 
 func idNames(ids []node.ID, names map[node.ID]string) []string {
 	out := make([]string, len(ids))

@@ -80,6 +80,21 @@ func (v *View) Unplaced() []*Node {
 	return nodes
 }
 
+// RefusingLogin returns the nodes that are in no known partition, and evidently up, because the login there has failed.
+func (v *View) RefusingLogin() []*Node {
+	var nodes []*Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil || n.Facts != nil || v.CountsMember(n.Conf.ID) {
+			continue
+		}
+		if code := NodeProblem(n.Name, n.Err).Code; code == problem.CodeAuth || code == problem.CodeHostKey {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
 // IsQuorumUnknown reports whether the cluster may be quorate although no node says so, because nodes that are up could
 // not be queried.
 func IsQuorumUnknown(v *View) bool { return len(v.Unplaced()) > 0 && v.MayBeQuorateElsewhere() }

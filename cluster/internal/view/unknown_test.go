@@ -1,6 +1,7 @@
 package view_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,23 @@ func TestQuorumIsUnknownOnlyIfTheSilentNodesMayHaveIt(t *testing.T) {
 	}
 	if q := cluster.NewStatus(timeOut(t, loneNode(t), 1, 2)).Quorum; q.Known {
 		t.Errorf("two silent nodes: %+v", q)
+	}
+}
+
+func TestNodesThatRefuseTheLoginAreNotTakenForDead(t *testing.T) {
+	v := loneNode(t)
+	for i := 1; i < len(v.Nodes); i++ {
+		n := &v.Nodes[i]
+		n.Facts, n.Err = nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("login refused")}
+	}
+
+	causes := cluster.Diagnose(v)
+	if text := clustertest.Describe(causes); !strings.Contains(text, "login refused") || strings.Contains(text, "expected 1") {
+		t.Errorf("doctor: %s", text)
+	}
+	plan, err := cluster.PlanExpected(1, v)
+	if err != nil || !mentions(plan.Notes, problem.CodePartition, "n2 is up", "split brain") {
+		t.Errorf("expected: %v, %v", plan, err)
 	}
 }
 
