@@ -135,7 +135,7 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 
 func newFailedMoveError(s *crm.State, f crm.Failure) error {
 	remedy := strings.Join([]string{
-		"find the cause on " + f.Node + " with journalctl -u pacemaker, fix it, and run there: crm_resource --cleanup",
+		"find the cause on " + f.Node + " with journalctl -u pacemaker, fix it, and run on a member: crm_resource --cleanup",
 		"or keep " + f.Resource + " off that node, by running on a member: " + ssh.Quote(s.BanCommand(f.Resource, f.Node)...),
 	}, "; ")
 	return failedMoveError{&problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}}

@@ -88,6 +88,7 @@ simulate_pacemaker() {
 
 # simulate_phase PHASE: a node that stops in order asks for that with an attribute. --node-down would simulate a node
 # that is gone already. cibadmin sets it, because crm_attribute may send such an attribute to the real cluster.
+# A node that has not been online has no node_state yet, and crm_simulate aborts if the new one lacks the name.
 simulate_phase() {
   local words node id name=shutdown value=1 options=()
   read -r -a words <<<"$1"
@@ -101,7 +102,8 @@ simulate_phase() {
     if [[ ${words[0]} == start || ${words[0]} == start-new ]]; then
       options+=("--node-up=${node#*:}")
     fi
-    cibadmin --modify --allow-create --scope status --xml-text "<node_state id='$id'><transient_attributes id='$id'>
+    cibadmin --modify --allow-create --scope status --xml-text "<node_state id='$id' uname='${node#*:}'>
+      <transient_attributes id='$id'>
       <instance_attributes id='status-$id'><nvpair id='status-$id-$name' name='$name' value='$value'/>
       </instance_attributes></transient_attributes></node_state>" || return
   done
