@@ -19,7 +19,7 @@ import (
 // v must have been read Closely, and nodes are its connected nodes. No fence device logs in.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
 	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().LookAtArbiter)
-	return append(causes, doctor.LookAhead(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).Faults...)
+	return doctor.LookAhead(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).WithFaults(causes)
 }
 
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
@@ -39,7 +39,10 @@ type Diagnosis struct {
 	Incidents []Incident // of the last 24 hours, if they are still going on, or are over and can come back
 
 	// Notes are the failures that the cluster does not survive, for a reason that may be on purpose or is not known.
+	// Those that need checking come first.
 	Notes problem.Problems
+	// Limits are those of the Notes that follow from the cluster's design, such as a single link. A healthy cluster can have them.
+	Limits problem.Problems
 	// Basis says what the forecast of the other failures rests on, and what was not tested.
 	Basis string
 }
@@ -165,14 +168,15 @@ func (e *examination) lookAhead(ctx context.Context) doctor.Outlook {
 	if outlook.Outcomes != nil {
 		e.client.warnOfUnused(options.Accepted)
 	}
-	e.causes = append(e.causes, outlook.Faults...)
+	e.causes = outlook.WithFaults(e.causes)
 	return outlook
 }
 
 // conclude calls lookAhead, and returns all that was found.
 func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	outlook := e.lookAhead(ctx)
-	return &Diagnosis{Causes: e.completedCauses(), Notes: e.client.withCommands(outlook.Notes), Basis: whatif.Basis(outlook.Outcomes)}
+	doubts, limits := e.client.withCommands(outlook.Doubts), e.client.withCommands(outlook.Limits)
+	return &Diagnosis{Causes: e.completedCauses(), Notes: slices.Concat(doubts, limits), Limits: limits, Basis: whatif.Basis(outlook.Outcomes)}
 }
 
 func (e *examination) completedCauses() []Cause {

@@ -49,6 +49,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 	s := newBMCSite(t)
 	n3, bmc := s.Node("n3"), s.bmcs["n3"]
 	s.awaitYes("node", "n3")
+	s.doctorSaysHealthy()
 	s.step("the password has changed", func(s bmcSite) {
 		try(s.site, bmc.SetPassword(t.Context(), "an&other<1"))
 		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "bmc-n3 cannot log in", "password")

@@ -76,7 +76,7 @@ func TestNodePacemaker(t *testing.T) {
 		}
 	})
 	run("doctor", func(s *site) {
-		s.must(cli.ExitOK, "doctor")
+		s.doctorSaysHealthy()
 		s.on("n1", `crm_resource -r fence -p pcmk_host_list -v "n1 n2" && crm_resource --ban -r app -N n1 && crm_resource --wait`)
 		r := s.must(cli.ExitBad, "doctor")
 		s.mentions(r, "n3 cannot be fenced", "cli-ban-app-on-n1", "crm_resource --clear --resource app --node n1")

@@ -25,9 +25,13 @@ each with its evidence and the command that fixes it. It also works if corosync
 runs on no node. If the only fix is dangerous, no command is printed; the text
 explains the risk.
 
+The first line says whether something is broken, the cluster needs checking, or
+it is healthy.
+
 It also asks whatif, for which each fence device logs in at most once. A fault
-that would prevent a failover is a cause. What may be on purpose, such as a
-pinned resource, is a note, and does not change the exit code.
+that would prevent a failover is a cause. What may prevent one is marked
+"check". Limits of the design, such as a single link or a pinned resource, come
+last. Checks and limits do not change the exit code.
 
 It mentions incidents of the last day that are still going on or can come
 back, such as retransmits or a flapping link. They do not change the exit code;
@@ -81,44 +85,80 @@ func (a *app) fixCauses(ctx context.Context) error {
 	return a.printDiagnosis(d)
 }
 
-// printDiagnosis prints causes, notes and past incidents. If there are causes, it returns the error for exit code 3.
+// printDiagnosis prints the diagnosis. If there are causes, it returns the error for exit code 3.
 func (a *app) printDiagnosis(d *cluster.Diagnosis) error {
 	var err error
 	if a.json() {
-		err = cli.JSON(a.env.Out, doctorDocument{Causes: d.Causes, Notes: d.Notes, Basis: d.Basis, Incidents: d.Incidents})
+		err = cli.JSON(a.env.Out, newDoctorDocument(d))
 	} else {
-		for i, c := range a.foldCauses(d.Causes) {
-			if i > 0 {
-				fmt.Fprintln(a.env.Out)
-			}
-			a.printCause(a.env.Out, c)
-		}
-		if len(d.Causes) == 0 {
-			_, err = fmt.Fprintln(a.env.Out, summaryWithoutCauses(d))
-		}
-		if d.Basis != "" && (len(d.Causes) == 0 || a.skipsFenceTest) {
-			fmt.Fprint(a.env.Out, a.streams.Paragraph("", "failover "+d.Basis))
-		}
-		for _, note := range d.Notes {
-			fmt.Fprintln(a.env.Out)
-			a.printCause(a.env.Out, cluster.Cause{Code: note.Code, Severity: "note", Message: note.Message, Remedy: note.Remedy})
-		}
-		a.printRecurring(d.Incidents)
+		err = a.printDiagnosisText(d)
 	}
+
 	if err == nil && len(d.Causes) > 0 {
 		err = badNews{cli.ExitBad}
 	}
 	return err
 }
 
-func summaryWithoutCauses(d *cluster.Diagnosis) string {
-	switch {
-	case len(d.Notes) > 0:
-		return "no fault was found, but the cluster may not survive every failure"
-	case slices.ContainsFunc(d.Incidents, func(i cluster.Incident) bool { return i.Ongoing }):
-		return "nothing is wrong with the state of the nodes, but their logs show trouble"
+func newDoctorDocument(d *cluster.Diagnosis) doctorDocument {
+	doc := doctorDocument{Health: headlineOf(d).health, Causes: d.Causes, Basis: d.Basis, Incidents: d.Incidents}
+	for _, note := range d.Notes {
+		doc.Notes = append(doc.Notes, noteJSON{Problem: note, IsLimit: slices.Contains(d.Limits, note)})
 	}
-	return "nothing is wrong"
+	return doc
+}
+
+// printDiagnosisText prints the headline, and then the findings from the most urgent to the limits of the design.
+func (a *app) printDiagnosisText(d *cluster.Diagnosis) error {
+	head := headlineOf(d)
+	if _, err := fmt.Fprintln(a.env.Out, a.streams.Style(head.style, head.text)); err != nil {
+		return err
+	}
+
+	findings := a.rankFindings(d)
+	for _, c := range findings {
+		fmt.Fprintln(a.env.Out)
+		a.printCause(a.env.Out, c)
+	}
+	a.printRecurring(d.Incidents)
+
+	showsBasis := d.Basis != "" && (len(d.Causes) == 0 || a.skipsFenceTest)
+	if len(findings)+len(d.Incidents) > 0 && (showsBasis || len(d.Limits) > 0) {
+		fmt.Fprintln(a.env.Out)
+	}
+	if showsBasis {
+		fmt.Fprint(a.env.Out, a.streams.Paragraph("", "failover "+d.Basis))
+	}
+	a.printLimits(d.Limits)
+	return nil
+}
+
+// rankFindings returns the causes and the doubts. A doubt about a failover follows the errors, and precedes mere warnings.
+func (a *app) rankFindings(d *cluster.Diagnosis) []cluster.Cause {
+	causes := a.foldCauses(d.Causes)
+	label, position := problem.Severity("note"), len(causes) // without a forecast, a doubt only says that there is none
+	if d.Basis != "" {
+		label = "check"
+		for position > 0 && causes[position-1].Severity != problem.Error {
+			position--
+		}
+	}
+
+	var doubts []cluster.Cause
+	for _, p := range doubtsOf(d) {
+		doubts = append(doubts, cluster.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy})
+	}
+	return slices.Concat(causes[:position], doubts, causes[position:])
+}
+
+// printLimits prints a line for each limit. Their remedies change the design, so they are left to whatif.
+func (a *app) printLimits(limits problem.Problems) {
+	for _, p := range limits {
+		fmt.Fprint(a.env.Out, a.streams.Paragraph("limit    ", fmt.Sprintf("%s [%s]", p.Message, p.Code)))
+	}
+	if len(limits) > 0 {
+		fmt.Fprint(a.env.Out, a.streams.Paragraph("         -> ", "for details and remedies: "+a.withFlags(proposal("whatif"))))
+	}
 }
 
 // maxEvidence is how many lines of evidence are printed for a cause. With -o json all are

@@ -100,11 +100,18 @@ type nodesDocument struct {
 
 // doctorDocument is the result of doctor.
 type doctorDocument struct {
+	Health    health             `json:"health"`
 	Causes    []cluster.Cause    `json:"causes"`
-	Notes     problem.Problems   `json:"notes,omitempty"`
+	Notes     []noteJSON         `json:"notes,omitempty"`
 	Basis     string             `json:"basis,omitempty"`
 	Incidents []cluster.Incident `json:"incidents,omitempty"`
 	Schema    schemaVersion      `json:"schema"`
+}
+
+// noteJSON is a note of doctor.
+type noteJSON struct {
+	problem.Problem
+	IsLimit bool `json:"limit"` // it follows from the design, and needs no checking
 }
 
 // findingsDocument is the result of conf check --file and net check.

@@ -185,7 +185,8 @@ changed; these are the other fields:
   status                      cluster, quorum, nodes, partitions, problems,
                               pacemaker, ha
   nodes, net list             nodes
-  doctor                      causes, most likely first; incidents
+  doctor                      health; causes, most likely first; notes,
+                              incidents
   events                      since, until, incidents, gaps; events with --all,
                               assumptions with --file
   check                       fit, findings; paths, for each link and direction

@@ -17,6 +17,13 @@ type Risk struct {
 	IsUnknown bool
 	// IsFault is set for what nobody sets up on purpose. doctor reports that as a cause, and all else as a note.
 	IsFault bool
+	// IsByDesign is set for what follows from how the admin has built the cluster, such as a pinned resource.
+	IsByDesign bool
+}
+
+// IsLimit reports whether a sound cluster can have the risk. Every other risk needs repair or a check.
+func (r Risk) IsLimit() bool {
+	return !r.IsFault && !r.IsUnknown && (r.IsByDesign || r.Code == problem.CodePowerLoss)
 }
 
 // AcceptCode returns the code under which --accept covers the risk, or "". Faults have codes of their own. So the word for

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/whatif"
 	"clusterctl/cluster/node"
 )
 
@@ -15,4 +16,14 @@ func DiagnoseWithPaths(v *view.View, name, answer string) ([]Cause, error) {
 	paths := lostPaths(v)[name]
 	err := parsePaths([]byte(answer), paths)
 	return diagnose(v, followUp{paths: paths}), err
+}
+
+// OutlookOf sorts the weaknesses of a cluster with so many links.
+func OutlookOf(links int, all ...whatif.Weakness) Outlook {
+	var o Outlook
+	for link := range links {
+		o.Outcomes = append(o.Outcomes, whatif.Outcome{Failure: whatif.Failure{Kind: whatif.Link, Link: &link}})
+	}
+	o.addWeaknesses(all, nil)
+	return o
 }

@@ -19,7 +19,8 @@ import (
 type Outlook struct {
 	Outcomes []whatif.Outcome // nil: there is no forecast
 	Faults   []Cause
-	Notes    problem.Problems // failures that are not survived, for a reason that may be on purpose or is not known
+	Doubts   problem.Problems // what has to be checked before a failover can be trusted, the most definite first
+	Limits   problem.Problems // the failures that the cluster is not built to survive, one for each kind
 }
 
 // forecastLimit keeps a tool that hangs from holding back the other findings.
@@ -30,7 +31,7 @@ func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, ca
 	var o Outlook
 	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
-			o.Notes.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
+			o.Doubts.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
 		}
 		return o
 	}
@@ -38,24 +39,77 @@ func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, ca
 	defer cancel()
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Notes.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
+		o.Doubts.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
 			"it is not known which failures the cluster survives: %s", problem.ProblemsOf(err)[0].Message)
 	}
-	for _, w := range whatif.Weaknesses(o.Outcomes, options.Accepted) {
-		code, remedy, rows := cmp.Or(w.Code, problem.CodeNotSurvived), w.Remedy, phrase.ShortList(w.Failures)
-		isFound := func(c Cause) bool { return c.Code == code && code == problem.CodeCannotFence && c.Node == w.Node }
+	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
+	return o
+}
+
+// addWeaknesses sorts weaknesses into faults, doubts and limits. One that is not known to be a limit is a doubt.
+func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
+	link := onlyLink(o.Outcomes)
+	var doubts, ofOnlyLink, limits []whatif.Weakness
+	for _, w := range all {
+		isFound := func(c Cause) bool { return c.Code == w.Code && w.Code == problem.CodeCannotFence && c.Node == w.Node }
 		switch {
 		case slices.ContainsFunc(causes, isFound):
 		case w.IsFault:
-			o.Faults = append(o.Faults, Cause{
-				Code: code, Severity: problem.Error, Node: w.Node, Message: w.Describe(), Remedy: problem.PlainText(remedy),
-				Evidence: []string{"it shows in whatif: " + rows}, remedy: remedy, rank: rankRisk,
-			})
+			o.Faults = append(o.Faults, faultOf(w))
+		case slices.Equal(w.Failures, []string{link}):
+			ofOnlyLink = append(ofOnlyLink, w)
+		case w.IsLimit():
+			limits = append(limits, w)
 		default:
-			o.Notes.Warn(code, "", accept.Offer(remedy, w.Accept...), "%s (whatif: %s)", w.Describe(), rows)
+			doubts = append(doubts, w)
 		}
 	}
-	return o
+
+	slices.SortStableFunc(doubts, func(a, b whatif.Weakness) int { return cmp.Compare(vagueness(a), vagueness(b)) })
+	for _, w := range doubts {
+		o.Doubts = append(o.Doubts, noteOf(w, w.Describe()+whereItShows(w)))
+	}
+
+	o.Limits = summarizeLimits(limits)
+	if len(ofOnlyLink) > 0 {
+		o.Limits = append(o.Limits, summarizeOnlyLink(ofOnlyLink))
+	}
+}
+
+// vagueness orders doubts: a certain outage, a sign of a defect, a check without a result, a setting that nothing reads.
+func vagueness(w whatif.Weakness) int {
+	switch {
+	case !w.IsUnknown:
+		return 0
+	case w.Code == problem.CodeUnreadSetting:
+		return 3
+	case w.Code == problem.CodeNotKnown || w.Code == "":
+		return 2
+	}
+	return 1
+}
+
+func faultOf(w whatif.Weakness) Cause {
+	return Cause{
+		Code: cmp.Or(w.Code, problem.CodeNotSurvived), Severity: problem.Error, Node: w.Node, Message: w.Describe(),
+		Evidence: []string{"it shows in whatif: " + phrase.ShortList(w.Failures)},
+		Remedy:   problem.PlainText(w.Remedy), remedy: w.Remedy, rank: rankRisk,
+	}
+}
+
+func noteOf(w whatif.Weakness, message string) problem.Problem {
+	return problem.New(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", accept.Offer(w.Remedy, w.Accept...), "%s", message)
+}
+
+func whereItShows(w whatif.Weakness) string { return " (whatif: " + phrase.ShortList(w.Failures) + ")" }
+
+// WithFaults returns causes together with the outlook's faults. Those come before the warnings about what may break later.
+func (o Outlook) WithFaults(causes []Cause) []Cause {
+	i := slices.IndexFunc(causes, func(c Cause) bool { return c.rank == rankRisk && c.Severity != problem.Error })
+	if i < 0 {
+		i = len(causes)
+	}
+	return slices.Insert(causes, i, o.Faults...)
 }
 
 // spoilsForecast reports whether the cluster is changing, or is broken below its resources. Tools may hang then.

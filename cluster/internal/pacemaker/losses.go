@@ -20,6 +20,7 @@ type Losses struct {
 
 	transitions map[string]crm.Transition // by lossOf; those for which crm_simulate has failed are missing
 	constraints crm.Constraints
+	pins        []string // see parsePins
 	targets     targets
 	fencing     *fencing.Survey // nil: no side fences
 }
@@ -96,7 +97,9 @@ func (l *Losses) simulate(ctx context.Context, sides []failure.Side) {
 			}
 		}
 	}
-	l.constraints, _ = crm.ParseConstraints([]byte(settings["constraints"].Unchecked()), "") // they only explain the forecast
+	constraints := []byte(settings["constraints"].Unchecked()) // they only explain the forecast
+	l.constraints, _ = crm.ParseConstraints(constraints, "")
+	l.pins = parsePins(constraints)
 }
 
 // surveyFencing reads how the nodes that the sides have lost are fenced.

@@ -18,6 +18,7 @@ type explanation struct {
 	reasons, remedies []string
 	isLocked          bool
 	isFault           bool // a failure keeps it off a node
+	isCircumstantial  bool // a reason is the present state of a node, and not the configuration
 	lagging           []crm.Candidate
 
 	on    *view.Node     // where the remedies run
@@ -42,7 +43,7 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.banned)) {
-		e.add("", "the constraint %s keeps it off %s", id, problem.AndList(e.banned[id]))
+		e.addConfigured("", "the constraint %s keeps it off %s", id, problem.AndList(e.banned[id]))
 	}
 	switch needed := slices.IndexFunc(c.Needs, e.lacksOther); {
 	case len(unexplained) == 0:
@@ -52,17 +53,17 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 			"the property shutdown-lock keeps it on %s", problem.AndList(m.From))
 	case needed >= 0:
 		e.reasons, e.remedies, e.isFault = nil, nil, false
-		e.add("", "the constraint %s makes it depend on %s, which stops", c.Needs[needed].ID, c.Needs[needed].Other)
+		e.addConfigured("", "the constraint %s makes it depend on %s, which stops", c.Needs[needed].ID, c.Needs[needed].Other)
 	case m.Role == crm.Promoted:
 		e.explainScores(unexplained)
 	case after.IsOptIn:
-		e.add("add one", "symmetric-cluster is off, and no location constraint allows %s", problem.AndList(unexplained))
+		e.addConfigured("add one", "symmetric-cluster is off, and no location constraint allows %s", problem.AndList(unexplained))
 	default:
 		e.add("the scores show why: "+view.CommandOnNode(on, "crm_simulate --live-check --show-scores"),
 			"the scheduler finds no place for it on %s", problem.AndList(unexplained))
 	}
 	if len(e.reasons) == 0 {
-		e.add("", "the cluster has no other node")
+		e.addConfigured("", "the cluster has no other node")
 	}
 	if more := len(e.reasons) - mostReasons; more > 0 {
 		e.reasons = append(e.reasons[:mostReasons], "and "+problem.CountOf(more, "more reason"))
@@ -71,7 +72,18 @@ func explainStranded(on *view.Node, site *failover.Site, m crm.Move, p crm.Phase
 	return e
 }
 
+// isByDesign reports whether the configuration alone leaves the resource no other node.
+func (e *explanation) isByDesign(pins []string) bool {
+	return !e.isCircumstantial && len(view.Without(slices.Collect(maps.Keys(e.banned)), pins)) == 0
+}
+
 func (e *explanation) add(remedy, format string, args ...any) {
+	e.isCircumstantial = true
+	e.addConfigured(remedy, format, args...)
+}
+
+// addConfigured adds a reason that the admin has set up.
+func (e *explanation) addConfigured(remedy, format string, args ...any) {
 	e.reasons = append(e.reasons, fmt.Sprintf(format, args...))
 	if remedy != "" && !slices.Contains(e.remedies, remedy) {
 		e.remedies = append(e.remedies, remedy)
@@ -126,7 +138,7 @@ func (e *explanation) explainNode(n crm.Node, c crm.Constraints) bool {
 	case n.Maintenance:
 		e.add("end that: "+run("crm_attribute", "--node", n.Name, "--name", "maintenance", "--delete"), "%s is in maintenance mode", n.Name)
 	case avoided >= 0:
-		e.add("", "the constraint %s keeps it away from %s on %s", c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
+		e.addConfigured("", "the constraint %s keeps it away from %s on %s", c.Avoids[avoided].ID, c.Avoids[avoided].Other, n.Name)
 	case failure >= 0 && !e.isCandidate(n.Name): // an instance that runs has recovered from it
 		e.isFault = true
 		e.add(howToCleanUp(e.after.Failures[failure].Resource), "%s", e.after.Failures[failure])

@@ -80,6 +80,11 @@ func (r *recovery) addStoppedGuest(id, reason, remedy string) {
 	r.AddRisk(failure.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
 }
 
+// addUnprotectedGuest is addStoppedGuest for a guest that the admin has not set up to fail over.
+func (r *recovery) addUnprotectedGuest(id, reason, remedy string) {
+	r.AddRisk(failure.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy, IsByDesign: true})
+}
+
 func (r *recovery) addGuestDoubt(id, remedy, format string, args ...any) {
 	r.AddRisk(failure.Risk{Code: problem.CodeNotKnown, Subject: id, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
@@ -108,7 +113,7 @@ func (r *recovery) recoverAll(quorate []string) {
 	for _, id := range slices.Sorted(maps.Keys(guests)) {
 		switch i := r.HA.findGuest(id); {
 		case i < 0:
-			r.addStoppedGuest(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
+			r.addUnprotectedGuest(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
 		case len(quorate) == 0:
 			r.AddConsequence(id, "HA recovers nothing without quorum")
 		case !hasMaster:

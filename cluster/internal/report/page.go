@@ -223,6 +223,9 @@ func (p *page) membersTile() tile {
 }
 
 func (p *page) causesTile() tile {
+	if len(p.Causes) == 0 && p.NeedsChecking {
+		return tile{warning, "Problems now", "None", "but a failover may not work"}
+	}
 	if len(p.Causes) == 0 {
 		return tile{good, "Problems now", "None", "all checks pass"}
 	}
@@ -258,10 +261,12 @@ func (p *page) incidentsTile() tile {
 
 func (p *page) addCauses() {
 	switch {
+	case len(p.Causes) == 0 && p.NeedsChecking:
+		p.add(`<p>The cluster needs checking: <a href="#whatif">a failover may not work</a>.</p>`)
 	case len(p.Causes) == 0 && p.survivesAll():
-		p.add(`<p>Nothing is wrong.</p>`)
+		p.add(`<p>The cluster is healthy.</p>`)
 	case len(p.Causes) == 0:
-		p.add(`<p>No fault was found, but the cluster may not survive <a href="#whatif">every failure</a>.</p>`)
+		p.add(`<p>The cluster is healthy. Its design does not cover <a href="#whatif">every failure</a>.</p>`)
 	default:
 		p.add(`<p class="note">The most likely cause comes first. It may explain the others.</p>`)
 	}

@@ -33,6 +33,8 @@ type Findings struct {
 	Notes   []string           // what had to be assumed, in sentences
 	Conf    []byte             // without a View: the corosync.conf among the files, if any
 	Logins  []string           // the machines and users on the way to the nodes, as [user@]host[:port]
+
+	NeedsChecking bool // doctor has doubts about a failover
 }
 
 // Report is what the page shows. Its JSON is embedded in the page.
@@ -55,6 +57,8 @@ type Report struct {
 	Operations []Operation       `json:"operations"` // newest first
 	Missing    []string          `json:"missing"`
 	Notes      []string          `json:"notes"`
+
+	NeedsChecking bool `json:"needs_checking"` // a failover may not work, for a reason that is no limit of the design
 }
 
 // Conf is a corosync.conf, with the nodes that have it.
@@ -104,6 +108,7 @@ func New(f Findings, anonymize bool) (*Report, error) {
 		Schema: 1, Created: f.At, Since: f.History.Since, Until: cmp.Or(f.History.Until, f.At), Version: f.Version, Anonymized: anonymize,
 		Causes: orEmpty(f.Causes), Incidents: incidentsOf(f.History), Gaps: orEmpty(f.History.Gaps), Links: orEmpty(f.Links),
 		Confs: []Conf{}, Machines: []Machine{}, Operations: []Operation{}, Missing: orEmpty(f.Missing), Notes: orEmpty(f.Notes),
+		NeedsChecking: f.NeedsChecking,
 	}
 	if f.View != nil {
 		r.Status, r.Confs, r.Machines, r.Operations = new(*f.Status), confsOf(f.View), machinesOf(f), operationsOf(f)

@@ -54,6 +54,9 @@ func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
 		if len(risks) == 0 && !o.Survived {
 			risks = []failure.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
 		}
+		if len(o.Quorate) == 0 {
+			risks = withHarmsByDesign(risks)
+		}
 		for _, r := range slices.Concat(risks, o.flaws) {
 			if areCovered(accepted, []failure.Risk{r}) {
 				continue
@@ -70,7 +73,17 @@ func Weaknesses(outcomes []Outcome, accepted *accept.List) []Weakness {
 	return all
 }
 
+// withHarmsByDesign marks the harms of a failure that leaves no quorum. The cluster has no votes to spare for it.
+func withHarmsByDesign(risks []failure.Risk) []failure.Risk {
+	risks = slices.Clone(risks)
+	for i, r := range risks {
+		risks[i].IsByDesign = r.IsByDesign || r.Code == ""
+	}
+	return risks
+}
+
 func (w *Weakness) add(r failure.Risk, f Failure) {
+	w.IsByDesign = w.IsByDesign && r.IsByDesign
 	w.Accept = append(w.Accept, view.Without(acceptWords([]failure.Risk{r}), w.Accept)...)
 	w.Resources = append(w.Resources, r.Resources...)
 	if !slices.Contains(w.Failures, f.String()) {

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"slices"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+// health is the field of that name in the JSON of doctor.
+type health string
+
+const (
+	broken        health = "broken"
+	needsChecking health = "needs-checking"
+	healthy       health = "healthy"
+)
+
+// headline is the first line of doctor.
+type headline struct {
+	health health
+	style  cli.Style
+	text   string
+}
+
+func headlineOf(d *cluster.Diagnosis) headline {
+	check := func(reason string) headline {
+		return headline{needsChecking, cli.Warn, "the cluster needs checking: " + reason}
+	}
+
+	switch {
+	case slices.ContainsFunc(d.Causes, isFault):
+		return headline{broken, cli.Bad, "something is broken"}
+	case slices.ContainsFunc(d.Causes, isGap):
+		return check("it could not be examined in full")
+	case len(doubtsOf(d)) > 0 && (d.Basis != "" || len(d.Causes) == 0):
+		return check("a failover may not work")
+	case len(d.Causes) > 0:
+		return check("there are warnings")
+	case slices.ContainsFunc(d.Incidents, func(i cluster.Incident) bool { return i.Ongoing }):
+		return check("its logs show trouble")
+	}
+	return headline{healthy, cli.OK, "the cluster is healthy"}
+}
+
+func isFault(c cluster.Cause) bool { return c.Severity == problem.Error && !isGap(c) }
+
+// isGap reports whether a cause only says that something could not be read. The cluster may be fine.
+func isGap(c cluster.Cause) bool {
+	return c.Code == problem.CodeNotRoot || c.Code == problem.CodeNoAnswer
+}
+
+// doubtsOf returns the notes that need checking.
+func doubtsOf(d *cluster.Diagnosis) problem.Problems {
+	return slices.DeleteFunc(slices.Clone(d.Notes), func(p problem.Problem) bool { return slices.Contains(d.Limits, p) })
+}

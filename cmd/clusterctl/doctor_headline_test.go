@@ -1,0 +1,75 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+func TestDoctorRanksWhatItPrints(t *testing.T) {
+	fault := cluster.Cause{Severity: problem.Error, Code: problem.CodeCannotFence, Message: "a fault"}
+	notRoot := cluster.Cause{Severity: problem.Error, Code: problem.CodeNotRoot, Message: "not root"}
+	warning := cluster.Cause{Severity: problem.Warning, Code: problem.CodeAutoUpdates, Message: "updates"}
+	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", "plug it in", "no carrier")
+	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", "buy a PDU", "only BMCs")
+	const (
+		basis      = "failover checked: votes\n"
+		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
+		limitLines = "limit    only BMCs [power-loss]\n         -> for details and remedies: clusterctl whatif\n"
+	)
+	forecast := func(notes problem.Problems, causes ...cluster.Cause) cluster.Diagnosis {
+		return cluster.Diagnosis{Causes: causes, Notes: append(notes, limit), Limits: problem.Problems{limit}, Basis: "checked: votes"}
+	}
+
+	for _, tt := range []struct {
+		name   string
+		found  cluster.Diagnosis
+		health health
+		code   int
+		want   string
+	}{
+		{"limits are healthy", forecast(nil), healthy, cli.ExitOK, "the cluster is healthy\n" + basis + limitLines},
+		{
+			"a doubt is not", forecast(problem.Problems{doubt}), needsChecking, cli.ExitOK,
+			"the cluster needs checking: a failover may not work\n" + doubtLines + "\n" + basis + limitLines,
+		},
+		{
+			"a doubt comes between errors and warnings", forecast(problem.Problems{doubt}, fault, warning), broken, cli.ExitBad,
+			"something is broken\n\nerror    a fault [cannot-fence]\n" + doubtLines + "\nwarning  updates [automatic-updates]\n\n" + limitLines,
+		},
+		{
+			"a warning breaks nothing", cluster.Diagnosis{Causes: []cluster.Cause{warning}}, needsChecking, cli.ExitBad,
+			"the cluster needs checking: there are warnings\n\nwarning  updates [automatic-updates]\n",
+		},
+		{
+			"what cannot be read is not broken", cluster.Diagnosis{Causes: []cluster.Cause{notRoot}}, needsChecking, cli.ExitBad,
+			"the cluster needs checking: it could not be examined in full\n\nerror    not root [not-root]\n",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer out.Close()
+			a := &app{output: "table", env: Env{Out: out, Err: out}}
+			a.streams = cli.NewStreams(nil, out, out, func(string) (string, bool) { return "", false }, "never")
+
+			code := exitCode(t.Context(), a.printDiagnosis(&tt.found))
+			got, err := os.ReadFile(out.Name())
+			if diff := cmp.Diff(tt.want, string(got)); diff != "" || err != nil || code != tt.code {
+				t.Errorf("exit code %d, %v (-want +got):\n%s", code, err, diff)
+			}
+
+			if doc := newDoctorDocument(&tt.found); doc.Health != tt.health || len(doc.Notes) != len(tt.found.Notes) {
+				t.Errorf("JSON: %+v", doc)
+			}
+		})
+	}
+}
