@@ -162,6 +162,7 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 // lookAhead adds the faults that only a failure would show. A task calls it once, because the fence devices log in.
 func (e *examination) lookAhead(ctx context.Context) doctor.Outlook {
 	options := e.client.forecastOptions()
+	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
 	end := e.client.startReading("forecast failures")
 	outlook := doctor.LookAhead(ctx, e.view.inner(), e.nodes, e.causes, options)
 	end(context.Cause(ctx))

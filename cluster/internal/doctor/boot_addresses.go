@@ -1,10 +1,13 @@
 package doctor
 
 import (
+	"slices"
+
 	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 )
 
 // findUnsavedAddresses finds ring addresses that will be gone after the next boot.
@@ -13,5 +16,13 @@ func (d *diagnosis) findUnsavedAddresses() {
 		for _, l := range d.asked.bootNetworks[n.Name].Losses(n, bootnet.RingAddresses(n)...) {
 			d.add(rankRisk, problem.CodeAddressAtBoot, n, l.Advice, "%s", l.Message).asWarning().command = l.Command
 		}
+	})
+}
+
+// WithoutAccepted leaves out the unsaved addresses that the admin has accepted, with the words that reboot takes for them.
+func WithoutAccepted(causes []Cause, accepted *accept.List) []Cause {
+	return slices.DeleteFunc(causes, func(c Cause) bool {
+		isOpen := func(name string) bool { return !accepted.Covers(c.Code, name) }
+		return c.Code == problem.CodeAddressAtBoot && !slices.ContainsFunc(c.nodes, isOpen)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/internal/whatif"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // DiagnoseWithArbiter is Diagnose with what the arbiter says, or with the reason why it says nothing.
@@ -17,6 +18,9 @@ func DiagnoseWithPaths(v *view.View, name, answer string) ([]Cause, error) {
 	err := parsePaths([]byte(answer), paths)
 	return diagnose(v, followUp{paths: paths}), err
 }
+
+// CauseOn returns a cause that some nodes have.
+func CauseOn(code problem.Code, nodes ...string) Cause { return Cause{Code: code, nodes: nodes} }
 
 // OutlookOf sorts the weaknesses of a cluster with so many links.
 func OutlookOf(links int, all ...whatif.Weakness) Outlook {
