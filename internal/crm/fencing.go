@@ -18,6 +18,7 @@ type FenceConfig struct {
 	Levels         []FenceLevel     // by index
 	NodeAttributes map[string]Pairs // the permanent ones, by node
 	HasUnfencing   bool             // some resource provides or requires it
+	HasPriorities  bool             // some resource has a priority, without which priority-fencing-delay does nothing
 }
 
 // FenceDevice is a primitive of the class stonith.
@@ -86,6 +87,8 @@ func (r *fencingReader) read(e *cibTree, outer []*cibTree) {
 		r.NodeAttributes[e.get("uname")] = r.readPairs("instance_attributes", e)
 	case "nvpair":
 		r.HasUnfencing = r.HasUnfencing || e.get("value") == "unfencing"
+	case "meta_attributes":
+		r.HasPriorities = r.HasPriorities || parseScore(addPairs(map[string]string{}, e)["priority"]) > 0
 	case "group", "clone", "master":
 		outer = append([]*cibTree{e}, outer...)
 	case "primitive":

@@ -313,3 +313,37 @@ func TestNoLoginPutsASecretOnACommandLine(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatTheConfigurationSettles(t *testing.T) {
+	priority := `<meta_attributes>` + nodetest.Pairs("m", "priority=1") + `</meta_attributes>`
+	for _, tt := range []struct {
+		name, cib       string
+		edit            edit
+		lists, staggers bool // n3; n1 and n2
+	}{
+		{name: "no delay", cib: bmc("1") + bmc("2")},
+		{name: "a host list", cib: bmc("3"), lists: true},
+		{name: "a host map", cib: pdu("a"), lists: true},
+		{name: "a plugin's host", cib: device("a", "external/ipmi", "hostname=n3"), lists: true},
+		{name: "no list", cib: device("a", "fence_virsh")},
+		{name: "only kdump", cib: device("a", "fence_kdump", "pcmk_host_list=n3")},
+		{name: "a disabled device", cib: bmc("3"), edit: func(s *site) { s.state.Resources = []crm.Resource{{ID: "bmc3", Disabled: true}} }},
+		{name: "no CIB", cib: pdu("a", "pcmk_delay_max=15"), edit: answers("configuration", 124, "")},
+		{name: "a random delay", cib: pdu("a", "pcmk_delay_max=15"), lists: true, staggers: true},
+		{name: "a delay for one", cib: bmc("1", "pcmk_delay_base=5") + bmc("2"), staggers: true},
+		{name: "the same delay for both", cib: pdu("a", "pcmk_delay_base=5"), lists: true},
+		{name: "a delay for the third", cib: bmc("1") + bmc("2") + bmc("3", "pcmk_delay_max=15"), lists: true},
+		{name: "priorities", cib: property("priority-fencing-delay=15") + priority, staggers: true},
+		{name: "no priorities", cib: property("priority-fencing-delay=15")},
+	} {
+		s := newSite(tt.cib)
+		if tt.edit != nil {
+			tt.edit(s)
+		}
+
+		devices := fencing.ReadDevices(t.Context(), fencing.Cluster{Contact: "n1", Members: s.facts, Run: s.run})
+		if lists, staggers := devices.Lists("n3"), devices.Staggers("n1", "n2"); lists != tt.lists || staggers != tt.staggers {
+			t.Errorf("%s: lists: %v, staggers: %v", tt.name, lists, staggers)
+		}
+	}
+}

@@ -12,7 +12,7 @@ import (
 // visibleNames matches the settings whose values leave the node. None of them is a password.
 const visibleNames = `pcmk_[a-z_]*|(stonith|fencing)-[a-z-]*|provides|requires|action|delay|power_wait|timeout|privlvl|type|mode|` +
 	`ip|ipaddr|ipport|target|systems.uri|plug|port|plug_separator|hostname|hostlist|devices|sbd_device|` +
-	`[a-z_]*_path|identity_file|key_file|passwd_method|serviceaccount`
+	`[a-z_]*_path|identity_file|key_file|passwd_method|serviceaccount|priority|priority-fencing-delay`
 
 // isProperty matches the properties of the cluster that are about fencing.
 var isProperty = regexp.MustCompile(`stonith|fenc|watchdog`).MatchString

@@ -44,12 +44,16 @@ func ask(words ...string) question {
 	return question(strings.Join(words, "\n"))
 }
 
-// Read reads the configuration, and what each member has of the things that the devices need. No agent logs in.
-func Read(ctx context.Context, c Cluster) *Survey {
-	s := &Survey{
+func newSurvey(c Cluster) *Survey {
+	return &Survey{
 		cluster: c, state: c.Members[c.Contact].Pacemaker, members: slices.Sorted(maps.Keys(c.Members)),
 		answers: map[string]map[question]node.Section{},
 	}
+}
+
+// Read reads the configuration, and what each member has of the things that the devices need. No agent logs in.
+func Read(ctx context.Context, c Cluster) *Survey {
+	s := newSurvey(c)
 	if s.err = s.readConfiguration(ctx); s.err != nil {
 		return s
 	}

@@ -13,6 +13,10 @@ import (
 
 // readFencing asks the members about their fence devices. None logs in.
 func (x *examiner) readFencing(ctx context.Context) *fencing.Survey {
+	return fencing.Read(ctx, x.fencingCluster())
+}
+
+func (x *examiner) fencingCluster() fencing.Cluster {
 	state := x.on.Facts.Pacemaker
 	renamed := &examiner{shells: map[string]remote.Shell{}} // with Pacemaker's names
 	c := fencing.Cluster{Contact: nameIn(state, x.on), Members: map[string]*node.Facts{}, Run: renamed.ask}
@@ -20,7 +24,7 @@ func (x *examiner) readFencing(ctx context.Context) *fencing.Survey {
 		name := nameIn(state, n)
 		c.Members[name], renamed.shells[name] = n.Facts, x.shells[n.Name]
 	}
-	return fencing.Read(ctx, c)
+	return c
 }
 
 // findUnfenceable checks the fencing of the nodes that are down, of which whatif says nothing.

@@ -133,9 +133,9 @@ func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 		"afterwards, there: passwd hacluster && systemctl enable --now pcsd; then on a member: "+ssh.Quote("pcs", "host", "auth", f.Node))
 	note(func(m inventory) bool { return m.usesBooth }, "it does not get the members' configuration of booth",
 		"afterwards, copy /etc/booth to it; or on a member: pcs booth sync")
-	note(func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) },
-		"fencing is enabled, and clusterctl does not set up a fence device (STONITH) for a new node",
-		"make sure that one covers it; on a member, this lists them: "+ssh.Quote("stonith_admin", "--list", f.Node))
+	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
+		*ps = append(*ps, fenceDeviceWarning(f.Node))
+	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
 	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
 		"it does not get the members' /etc/systemd/system/sbd.service.d, which a long SBD_DELAY_START needs",

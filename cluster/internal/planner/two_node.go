@@ -216,8 +216,7 @@ func (c newVotes) check(ps *problem.Problems) {
 	}
 	risk := setup.RiskOf(c.after)
 	if q := c.after.Quorum; risk == NoVoteRisk && q.TwoNode && lacksTieBreaker(c.after) && view.CountVoters(c.after) == 2 && !before.Quorum.TwoNode {
-		ps.Warn(problem.CodeTwoNode, "", "give one of them a head start, with priority-fencing-delay or pcmk_delay_base; or "+pacemaker.AddDevice,
-			"with two_node, the nodes may fence each other if they lose contact (fence race)")
+		*ps = append(*ps, pacemaker.FenceRaceWarning())
 	}
 	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
 		return

@@ -39,8 +39,10 @@ func addNew(ps *problem.Problems, more problem.Problems) {
 }
 
 // Enforce asks the workloads' tools about the stops of a finished plan. It refuses the plan, or adds the moves
-// and outages to it. v may be nil if the plan has no stops. If it has to wait, it tells the admin with warn.
+// and outages to it. It also drops the warnings that those tools show to be needless. v may be nil if the plan has
+// no stops. If it has to wait, it tells the admin with warn.
 func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, accepted *accept.List, warn func(string)) error {
+	pacemaker.DropSettledWarnings(ctx, v, p, nodes)
 	if len(p.Stops) == 0 {
 		return nil
 	}

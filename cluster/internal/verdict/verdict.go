@@ -4,6 +4,7 @@
 package verdict
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -171,11 +172,23 @@ func (j *judge) judgeQuorum() {
 	case j.stop.GivesUpVotes():
 	case purpose == downtime.Rejoin || purpose == downtime.Disconnect: // they do not vote now, or corosync keeps running
 	case j.stop.ComesBack():
-		j.Refusals.Add(problem.CodeQuorum, running[0].Name, j.howToRestart(), "without it the cluster %s%s", loss, j.describeWayBack())
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(howToRegainDeviceVote(j.v, running), j.howToRestart()),
+			"without it the cluster %s%s", loss, j.describeWayBack())
 	default:
-		j.Refusals.Add(problem.CodeQuorum, "", "stop fewer nodes at once, or the whole cluster with: "+problem.ToolCommand("stop", "--all"),
+		j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(howToRegainDeviceVote(j.v, running), j.howToStop(running)),
 			"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
 	}
+}
+
+func (j *judge) howToStop(running []*view.Node) string {
+	stopAll := "the whole cluster with: " + problem.ToolCommand("stop", "--all")
+	switch offline := j.v.NodesWithout(j.v.RunningMembers(nil)); {
+	case len(running) > 1:
+		return "stop fewer nodes at once, or " + stopAll
+	case len(offline) > 0:
+		return "bring back " + problem.NamesOrCount(offline) + " first, or stop " + stopAll
+	}
+	return "stop " + stopAll
 }
 
 func (j *judge) howToRestart() string {

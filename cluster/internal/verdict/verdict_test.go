@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/downtime"
 )
 
@@ -168,4 +170,39 @@ func TestAPromotedResourceStaysIfItsSuccessorIsUnknown(t *testing.T) {
 	s.simulateErr = errors.New("timed out")
 	_, err := s.plan(t, "reboot", "n1", asUsual)
 	mentions(t, "reboot", err, "it is unknown whether another node can take the promoted role of db")
+}
+
+func TestARemovalWarnsOfAFenceRaceOnlyWithoutADelay(t *testing.T) {
+	for parameter, warns := range map[string]bool{"pcmk_host_list=n1 n2 n3": true, "pcmk_delay_max=15": false} {
+		s := newSite(t, 3).withPacemaker(t, resource{id: "app"})
+		s.sections = map[string]map[string]string{"n1": {"answer:0": nodetest.FenceDevice("power", "fence_virsh", parameter)}}
+
+		p, err := s.plan(t, "delnode", "n3", asUsual)
+		if err != nil || strings.Contains(fmt.Sprint(p.Notes), "fence race") != warns {
+			t.Errorf("%s: %v, %v", parameter, p.Notes, err)
+		}
+	}
+}
+
+func TestALossOfQuorumNamesWhatIsMissing(t *testing.T) {
+	s := newSite(t, 2)
+	if err := s.Device("ffsplit", "n1", "n2"); err != nil {
+		t.Fatal(err)
+	}
+	for active, want := range map[string]string{"failed": "corosync-qdevice is not running on n2", "active": "corosync-qdevice casts no vote on n2"} {
+		s.edit = func(f *node.Facts) {
+			f.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: active}
+			if f.Runtime != nil {
+				f.Runtime.Quorum.Members[1].Qdevice = "NA,NV,NMW"
+			}
+		}
+		mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "loses quorum", want)
+		_, err := s.plan(t, "restart", "n1", asUsual)
+		mentions(t, "restart", err, want)
+		mentions(t, "both", s.okToStop(t, "n1", "n2"), "stop fewer nodes")
+	}
+
+	s = newSite(t, 3)
+	s.Lose("n3")
+	mentions(t, "an offline node", s.okToStop(t, "n1"), "bring back n3 first")
 }

@@ -39,6 +39,42 @@ func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss s
 	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed", loss, sure.Votes, sure.Expected, sure.Quorum)
 }
 
+// howToRegainDeviceVote returns the remedy if the nodes that stay lack only the vote of the quorum device, and else "".
+func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
+	if !v.HasDevice() {
+		return ""
+	}
+
+	staying := v.RunningMembers(view.NamesOf(stopping))
+	votes := view.VotesAfter(v.EffectiveConfig(), staying)
+	for i := range votes.Nodes {
+		votes.Nodes[i].Device = true
+	}
+	if len(staying) == 0 || !votes.Tally().Quorate {
+		return ""
+	}
+
+	var stopped, voteless []string
+	for _, m := range staying {
+		switch f := v.Node(m.Name).Facts; {
+		case f == nil || f.Runtime == nil || f.Runtime.Err != nil || node.HasDeviceVote(f.Runtime.Quorum):
+		case f.Units["corosync-qdevice"].Running():
+			voteless = append(voteless, m.Name)
+		default:
+			stopped = append(stopped, m.Name)
+		}
+	}
+
+	switch {
+	case len(stopped) > 0:
+		return "corosync-qdevice is not running on " + problem.NamesOrCount(stopped) + "; start it first: " +
+			problem.ToolCommand(append([]string{"start"}, stopped...)...)
+	case len(voteless) > 0:
+		return "corosync-qdevice casts no vote on " + problem.NamesOrCount(voteless) + "; see why: " + problem.ToolCommand("qdevice", "status")
+	}
+	return ""
+}
+
 // awaitedAfterFullStop returns the nodes that are offline, if the members have quorum now and would have none without
 // them after a cold start. wait_for_all then applies again, and so do the expected votes of corosync.conf.
 func awaitedAfterFullStop(v *view.View) []string {
