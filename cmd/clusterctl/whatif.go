@@ -39,7 +39,7 @@ that several links share, and the arbiter. FAILURE is one of:
   power NODE...     these nodes lose power, and their BMCs with them
 
 The list shows a loss of power only where it ends otherwise than a crash. Each
-fence device logs in at most once, and switches nothing.
+fence device logs in, and switches nothing.
 
 Exit code 0: all are survived or accepted. 3: one is not, or that is unknown.`,
 		Example: `  # every single failure

@@ -143,7 +143,8 @@ answer_login() {
     return 125
   fi
   # The fencer's agents have the environment of its unit, with the proxy for a cloud's API.
-  list=$(export_fencer_environment && printf 'action=%s\n%s' "$action" "$input" | timeout -k 1 "$limit" "$agent_directory/$agent")
+  # An agent in Python logs out after SIGINT, but not after SIGTERM.
+  list=$(export_fencer_environment && printf 'action=%s\n%s' "$action" "$input" | timeout -s INT -k 3 "$limit" "$agent_directory/$agent")
   status=$?
   if [[ $status == 0 && $action == list* ]]; then
     printf %s "$list"

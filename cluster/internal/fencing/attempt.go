@@ -175,7 +175,7 @@ func (t trial) checkLogin(d *device, members []string) finding {
 	case l.result == wasNotRun:
 		return found(isUnknown, "ask again when no fencing is pending; cibadmin --query must work there", "the login of %s could not be tried on %s", d.ID, l.member)
 	case l.result == wasSpared:
-		return found(isUnknown, "repair the other device first", "%s has not logged in, because another device at its address was refused", d.ID)
+		return found(isUnknown, "repair that one first", "%s has not logged in, because another login at its address was refused", d.ID)
 	default:
 		f := found(isUnknown, howToRepair(d)+"; if it is only slow, raise --tool-timeout",
 			"the fence device %s cannot log in from %s: it does not answer", d.ID, l.member)

@@ -25,11 +25,13 @@ type device struct {
 	targets []string          // the members for which a fencer would use it
 	logins  map[string]*login // by target; all targets that have the same address share one
 
+	plugChecks map[string]*login // by target, for those whose plugs are not in the device's list
+
 	isOfPacemaker3 bool
 }
 
 func newDevice(config crm.FenceDevice) *device {
-	d := &device{FenceDevice: config, family: familyOf(config.Agent), logins: map[string]*login{}}
+	d := &device{FenceDevice: config, family: familyOf(config.Agent), logins: map[string]*login{}, plugChecks: map[string]*login{}}
 	d.hostMap = parseHostMap(d.get("pcmk_host_map"))
 	if d.isPlugin() {
 		d.metadata = pluginMetadata

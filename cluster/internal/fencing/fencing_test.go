@@ -55,7 +55,7 @@ func (s *site) run(_ context.Context, _ string, args map[string][]string) map[st
 		for i, question := range questions {
 			name, words := fmt.Sprint("answer:", i), strings.Split(question, "\n")
 			if words[0] == "login" {
-				s.logins, words = append(s.logins, member+" "+words[2]+" "+words[4]), []string{"login", words[4]}
+				s.logins, words = append(s.logins, member+" "+words[2]+" "+words[4]), []string{"login", words[4], words[2]}
 			}
 			r, asked := reply{0, sound[name]}, strings.Join(words, " ")
 			if words[0] == "login" {
@@ -117,6 +117,11 @@ func answers(key string, status int, text string) edit {
 	return func(s *site) { s.replies[key] = reply{status, text} }
 }
 
+// declares adds a parameter to the metadata of all agents.
+func declares(name string) edit {
+	return answers("metadata", 0, strings.Replace(switchMetadata, "ssl", name, 1))
+}
+
 func both(a, b edit) edit { return func(s *site) { a(s); b(s) } }
 
 func unpowered(s *site) { s.loss.IsUnpowered = true }
@@ -143,6 +148,12 @@ func TestForecast(t *testing.T) {
 		unread                  = "unknown unread-setting"
 	)
 	lists := func(text string) edit { return answers("login a", 0, text) }
+	listsAndSays := func(text string, status int) edit {
+		return both(answers("login a list", 0, text), answers("login a status", status, ""))
+	}
+	cloud := func(agent string, more ...string) string {
+		return device("a", agent, append(more, "pcmk_host_list=n2 n3")...)
+	}
 	refused, kdump := answers("login bmc3", 1, ""), device("b", "fence_kdump", "pcmk_host_list=n1,n2,n3")
 	rack := `<node uname="n3"><instance_attributes>` + nodetest.Pairs("n3", "rack=1") + "</instance_attributes></node>"
 	pill := device("a", "fence_sbd", "devices=/dev/sdb", "pcmk_host_list=n1 n2 n3")
@@ -205,11 +216,22 @@ func TestForecast(t *testing.T) {
 
 		{"a listed plug", pdu("a"), lists("2,n2,ON\n3,Outlet 3,ON"), yes, "fence plugs; not tested"},
 		{"an empty list", pdu("a"), lists(""), unknown, "lists no plugs"},
-		{"a name tag", device("a", "fence_aws", "pcmk_host_list=n2 n3"), lists("i-0abc,n3,ON"), unknown, "only as a label"},
+		{"a name tag", cloud("fence_aws"), listsAndSays("i-0abc,n3,ON", 1), fault, "only as a label"},
+		{"a label that the agent takes", cloud("fence_new"), listsAndSays("7,n3,ON", 0), yes, "fence plugs; not tested"},
+		{"the names of GCE", cloud("fence_gce", "zone=a"), both(lists("7,n3,ON"), declares("zone")), yes, "logins [n1 list-status a]"},
+		{"GCE without a zone", cloud("fence_gce"), answers("login a list", 1, ""), yes, "logins [n1 status a]"},
+		{"the names of XenServer", cloud("fence_xenapi"), lists("0a-1b,n3,UNKNOWN"), yes, "logins [n1 list-status a]"},
+		{"the paths of UCS", cloud("fence_cisco_ucs"), listsAndSays("org-root/ls-n3,,UNKNOWN", 0), yes, "[n1 list-status a n1 status a]"},
+		{"a list that is cut off", cloud("fence_ibm_vpc"), listsAndSays("other,,ON", 0), yes, "fence plugs; not tested"},
+		{"a large vCenter", cloud("fence_vmware_rest"), answers("login a list", 1, ""), yes, "logins [n1 status a]"},
+		{"an unlisted plug that is off", pdu("a"), listsAndSays("1,,ON", 2), fault, "is off"},
+		{"a status that times out", pdu("a"), listsAndSays("1,,ON", 124), unknown, "has not reported its status"},
+		{"Azure", cloud("fence_azure_arm"), listsAndSays("other,,ON", 0), yes, "logins [n1 list-status a n1 status a]"},
+		{"Azure is never monitored", cloud("fence_azure_arm"), answers("metadata", 0, ""), unknown, "logins []"},
 		{"a failed list beside a monitor", pdu("a"), both(answers("login", 1, ""), monitored("a", "n1", "60s")), unknown, "its last monitor"},
 		{"one dead PDU in two devices", pdu("a") + pdu("b", "ip=pdu-a"), answers("login", 124, ""), fault, "logins [n1 list-status a]"},
 		{"a false success", bmc("3", "action=on"), nil, fault, "split brain"},
-		{"a missing plug", pdu("a"), lists("1,,ON\n2,,ON"), fault, "no plug 3"},
+		{"a missing plug", pdu("a"), listsAndSays("1,,ON\n2,,ON", 1), fault, "no plug 3"},
 		{"a plug that is off", pdu("a"), lists("3,,OFF"), fault, "is off"},
 		{"another node's label", pdu("a"), lists("3,n2,ON"), unknown, "labelled n2"},
 		{"one plug for two", pdu("a", "pcmk_host_map=n2:2;n3:2"), nil, fault, "the same machine"},
@@ -259,7 +281,7 @@ func TestAnAgentGetsOneHarmlessActionAndItsPasswordStaysOnTheNode(t *testing.T) 
 	const password = `s3cret <&> "' $(false) \1`
 	dir := t.TempDir()
 	cib := "<configuration>\n<!-- it was\n" + nodetest.Pairs("a", "password=s3cret") + "-->\n" + device("a", "fence_test",
-		"pcmk_host_map=n3:3", "password="+password, "action=off", "Option=off", "pcmk_status_action=off", "verbose=1",
+		"pcmk_host_map=n3:3", "password="+password, "action=off", "Option=off", "pcmk_status_action=off", "verbose=1", "runonfail=/bin/page",
 		"passwd_script=/bin/echo s3cret", "token=lrm://") + "<primitive description=\"s3cret\"/>\n</configuration>"
 	agent := "#!/bin/bash\ninput=$(cat)\n[ \"$input\" != action=metadata ] || exec echo '" + switchMetadata + "'\n" +
 		`echo "$input" | tee -a "$0.input"; echo "$input" >&2`
@@ -306,7 +328,9 @@ func FuzzForecast(f *testing.F) {
 }
 
 func TestNoLoginPutsASecretOnACommandLine(t *testing.T) {
-	for cib, logins := range map[string]int{pdu("a"): 1, pdu("a", "community=secret"): 0, bmc("3", "hexadecimal_kg=00ff"): 0} {
+	for cib, logins := range map[string]int{
+		pdu("a"): 1, pdu("a", "community=secret"): 0, bmc("3", "hexadecimal_kg=00ff"): 0, device("a", "fence_vmware", "passwd=secret"): 0,
+	} {
 		s := newSite(cib)
 		if answer := s.forecast(t.Context()); len(s.logins) != logins || strings.HasPrefix(answer, "unknown") != (logins == 0) {
 			t.Errorf("%s: %s", cib, answer)
@@ -345,5 +369,20 @@ func TestWhatTheConfigurationSettles(t *testing.T) {
 		if lists, staggers := devices.Lists("n3"), devices.Staggers("n1", "n2"); lists != tt.lists || staggers != tt.staggers {
 			t.Errorf("%s: lists: %v, staggers: %v", tt.name, lists, staggers)
 		}
+	}
+}
+
+func TestAnAgentThatTimesOutMayLogOut(t *testing.T) {
+	dir := t.TempDir()
+	const agent = "#!/bin/bash\ntrap 'touch \"$0.logout\"' INT\nsleep 60\n"
+	if err := os.WriteFile(filepath.Join(dir, "fence_test"), []byte(agent), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	code := strings.Replace(script.Named("pacemaker-doctor"), "=/usr/sbin", "="+dir, 1)
+	tools := map[string]string{"cibadmin": "true", "stonith_admin": "true"}
+	out := nodetest.RunScript(t, code, tools, "put_fence_answers", "login\n1\nstatus\nfence_test\na\n")
+	if _, err := os.Stat(filepath.Join(dir, "fence_test.logout")); err != nil || !strings.HasPrefix(string(out), "answer:0 124 ") {
+		t.Errorf("%v: %s", err, out)
 	}
 }

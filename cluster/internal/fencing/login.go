@@ -3,6 +3,7 @@ package fencing
 import (
 	"cmp"
 	"context"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -25,6 +26,7 @@ type login struct {
 	question       question
 	result         loginResult
 	list           string
+	isPlugCheck    bool // an earlier login has succeeded, so a refusal is about the plug
 }
 
 type loginResult int
@@ -41,38 +43,77 @@ const (
 func (l *login) hasList() bool { return l.result == succeeded && strings.HasPrefix(l.action, "list") }
 
 // LogIn lets each device for the targets log in once, all in parallel. It runs the agents itself: the fencer would repeat a
-// failed login, and would hold up real fencing behind one that hangs.
+// failed login, and would hold up real fencing behind one that hangs. Then it asks for the status of each plug that a
+// device has not listed.
 func (s *Survey) LogIn(ctx context.Context, targets []string) {
 	s.testsLogins = true
 	if s.checkIdle().outcome != works {
 		return
 	}
-	queues := map[[4]string][]*login{}
+	queues := loginQueues{}
 	for _, d := range s.devices {
-		byAddress := map[string][]string{}
-		for _, target := range d.targets {
-			byAddress[d.addressFor(target)] = append(byAddress[d.addressFor(target)], target)
-		}
-		for _, served := range byAddress {
+		for _, served := range d.groupTargets() {
 			if l := s.planLogin(d, served, targets); l != nil {
-				queue := [4]string{d.ID}
-				if d.kind == pdu || d.kind == bmc || d.kind == other { // it may have only one session
-					queue = s.endpointOf(d, served[0])
-				}
-				queues[queue] = append(queues[queue], l)
+				s.enqueue(queues, d, served[0], l)
 				for _, target := range served {
 					d.logins[target] = l
 				}
 			}
 		}
 	}
+	s.runLogins(ctx, queues)
+
+	for _, d := range s.devices {
+		for _, target := range d.targets {
+			if slices.Contains(targets, target) && d.needsPlugCheck(target) {
+				l := &login{member: d.logins[target].member, action: "status", question: d.loginQuestion("status", target), isPlugCheck: true}
+				s.enqueue(queues, d, target, l)
+				d.plugChecks[target] = l
+			}
+		}
+	}
+	s.runLogins(ctx, queues)
+}
+
+// groupTargets returns the targets that share a login: those at one address, unless the agent cannot list them.
+func (d *device) groupTargets() [][]string {
+	if d.hasFragileList() && d.hostCheck() == staticList {
+		return slices.Collect(slices.Chunk(d.targets, 1))
+	}
+
+	byAddress := map[string][]string{}
+	for _, target := range d.targets {
+		byAddress[d.addressFor(target)] = append(byAddress[d.addressFor(target)], target)
+	}
+	return slices.Collect(maps.Values(byAddress))
+}
+
+// hasFragileList reports whether the action list may fail on a sound device: that of fence_vmware_rest in a large vCenter,
+// and that of fence_gce without a zone. Such a failure looks like a wrong password, after which no login may follow.
+func (d *device) hasFragileList() bool {
+	return d.Agent == "fence_vmware_rest" || d.Agent == "fence_gce" && !d.has("zone")
+}
+
+// loginQueues has the logins that must not run at the same time, by their endpoint.
+type loginQueues map[[4]string][]*login
+
+func (s *Survey) enqueue(queues loginQueues, d *device, target string, l *login) {
+	key := [4]string{d.ID}
+	if d.kind == pdu || d.kind == bmc || d.kind == other { // it may have only one session
+		key = s.endpointOf(d, target)
+	}
+	queues[key] = append(queues[key], l)
+}
+
+// runLogins empties the queues.
+func (s *Survey) runLogins(ctx context.Context, queues loginQueues) {
 	for len(queues) > 0 {
 		s.runFirstLogins(ctx, queues)
 	}
 }
 
 // runFirstLogins takes one login from each queue. A timeout counts for the whole queue, and a refusal ends it.
-func (s *Survey) runFirstLogins(ctx context.Context, queues map[[4]string][]*login) {
+func (s *Survey) runFirstLogins(ctx context.Context, queues loginQueues) {
 	questions := map[string][]question{}
 	for _, queue := range queues {
 		questions[queue[0].member] = append(questions[queue[0].member], queue[0].question)
@@ -85,7 +126,7 @@ func (s *Survey) runFirstLogins(ctx context.Context, queues map[[4]string][]*log
 				l.member, l.result = first.member, timedOut
 			}
 			rest = nil
-		} else if first.result == wasRefused {
+		} else if first.result == wasRefused && !first.isPlugCheck {
 			for _, l := range rest {
 				l.result = wasSpared
 			}
@@ -162,8 +203,9 @@ func (s *Survey) planLogin(d *device, served, asked []string) *login {
 
 // exposesSecret reports whether the agent would put a secret on the command line of its tool. Only a monitor is evidence then.
 func (d *device) exposesSecret() bool {
-	snmpSecrets := strings.Fields("community passwd password passwd_script password_script snmp_priv_passwd snmp_priv_passwd_script")
-	return d.has("hexadecimal_kg") || d.tool == "snmpset" && slices.ContainsFunc(snmpSecrets, d.has)
+	secrets := strings.Fields("community passwd password passwd_script password_script snmp_priv_passwd snmp_priv_passwd_script")
+	passesSecrets := d.tool == "snmpset" || d.Agent == "fence_vmware"
+	return d.has("hexadecimal_kg") || passesSecrets && slices.ContainsFunc(secrets, d.has)
 }
 
 // harmlessAction returns the action that proves the most in one login, or "". The device's own pcmk_*_action is never used.
@@ -181,10 +223,14 @@ func (d *device) harmlessAction(targets int) string {
 	default:
 		choices = []string{"list-status", "list", "monitor"}
 	}
-	if i := slices.IndexFunc(choices, d.can); i >= 0 {
+
+	// With network-fencing, the monitor of fence_azure_arm unfences machines and starts them.
+	mayMonitor := d.Agent != "fence_azure_arm"
+	isUsable := func(action string) bool { return d.can(action) && (action != "monitor" || mayMonitor) }
+	if i := slices.IndexFunc(choices, isUsable); i >= 0 {
 		return choices[i]
 	}
-	if !d.has("pcmk_monitor_action") { // Pacemaker runs it at each start, declared or not
+	if mayMonitor && !d.has("pcmk_monitor_action") { // Pacemaker runs it at each start, declared or not
 		return "monitor"
 	}
 	return ""
@@ -193,8 +239,9 @@ func (d *device) harmlessAction(targets int) string {
 var plainName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 
 // isPassedOn reports whether a login gets a parameter. Old agents take option and operation for the action.
+// runonfail is a command that fence_gce runs if any action fails.
 func isPassedOn(name string) bool {
-	withheld := strings.Fields("action option operation delay separator nodename " + logParameters)
+	withheld := strings.Fields("action option operation delay separator nodename runonfail " + logParameters)
 	return plainName.MatchString(name) && !strings.HasPrefix(name, "pcmk_") && !containsFold(withheld, strings.ReplaceAll(name, "-", "_"))
 }
 

@@ -136,20 +136,40 @@ func (d *device) findOutlet(outlets []outlet, plug string) int {
 
 // takesLabels reports whether the agent finds a plug by its label too.
 func (d *device) takesLabels() bool {
-	agents := strings.Fields("apc apc_snmp eaton_snmp tripplite_snmp ipdu wti ifmib vbox docker")
+	agents := strings.Fields("apc apc_snmp eaton_snmp tripplite_snmp ipdu wti ifmib vbox docker gce xenapi")
 	return d.isPlugin() || slices.Contains(agents, strings.TrimPrefix(d.Agent, "fence_"))
 }
 
 // unlistedPlug matches what agents accept although their lists have another name for it: a UUID, a path, or SWITCH:PORT.
 var unlistedPlug = regexp.MustCompile(`^[[:xdigit:]-]{36}$|[/:]`)
 
+// lacksPlug reports whether a list should have a plug as an id, and does not.
+func (d *device) lacksPlug(outlets []outlet, plug string) bool {
+	i := d.findOutlet(outlets, plug)
+	isListed := i >= 0 && (strings.EqualFold(outlets[i].names[0], plug) || d.takesLabels())
+	return !isListed && len(outlets) > 0 && !unlistedPlug.MatchString(plug)
+}
+
+// needsPlugCheck reports whether only the action status can tell if the device has a target's plugs. A list may be cut off, as
+// those of fence_ibm_vpc and fence_aliyun are, or have other names than the agent takes, as that of fence_cisco_ucs does.
+func (d *device) needsPlugCheck(target string) bool {
+	l := d.logins[target]
+	canAsk := (d.kind == pdu || d.kind == other) && d.can("status") && (d.takes("port") || d.takes("plug"))
+	if !canAsk || l == nil || !l.hasList() || !d.isFor(target) {
+		return false
+	}
+
+	outlets := parseOutlets(l.list)
+	return slices.ContainsFunc(d.plugsOf(target), func(plug string) bool { return d.lacksPlug(outlets, plug) })
+}
+
 // checkPlugs compares the target's plugs with what the login has shown. The target runs, so they must be on.
 func (t trial) checkPlugs(d *device) finding {
 	const phrase = "fence plugs"
-	l, remedy := d.logins[t.Target], "correct the address or pcmk_host_map of "+d.ID
+	l, check, remedy := d.logins[t.Target], d.plugChecks[t.Target], "correct the address or pcmk_host_map of "+d.ID
 	isOff := found(misfires, remedy, "%s says that %s is off, so it is wired to something else", d.ID, t.Target)
 	switch {
-	case l != nil && l.result == foundOff:
+	case l != nil && l.result == foundOff, check != nil && check.result == foundOff:
 		return isOff
 	case d.kind == bmc, d.kind == heuristic, d.kind == reservation:
 		return finding{}
@@ -165,14 +185,14 @@ func (t trial) checkPlugs(d *device) finding {
 	outlets := parseOutlets(l.list)
 	for _, plug := range d.plugsOf(t.Target) {
 		switch i := d.findOutlet(outlets, plug); {
-		case i < 0 && (len(outlets) == 0 || unlistedPlug.MatchString(plug) || d.Agent == "fence_gce"): // that lists one zone
+		case d.lacksPlug(outlets, plug) && (check == nil || check.result != succeeded):
+			return t.explainUnlistedPlug(d, plug, i >= 0)
+		case i < 0 && check == nil:
 			t.basis.AddUntested(phrase)
 		case i < 0:
-			return found(fails, remedy, "%s has no plug %s", d.ID, plug)
+			t.basis.AddChecked(phrase)
 		case outlets[i].isOff:
 			return isOff
-		case !strings.EqualFold(outlets[i].names[0], plug) && !d.takesLabels() && !unlistedPlug.MatchString(plug):
-			return found(isUnknown, "map "+t.Target+" to the id in pcmk_host_map of "+d.ID, "%s lists %s only as a label, not as an id", d.ID, plug)
 		default:
 			isLabel := func(member string) bool { return containsFold(outlets[i].names, member) }
 			if owner := slices.IndexFunc(t.members, isLabel); owner >= 0 && !isLabel(t.Target) {
@@ -182,4 +202,22 @@ func (t trial) checkPlugs(d *device) finding {
 		}
 	}
 	return finding{}
+}
+
+// explainUnlistedPlug is for a plug that neither the device's list nor its status has confirmed.
+func (t trial) explainUnlistedPlug(d *device, plug string, isLabel bool) finding {
+	check := d.plugChecks[t.Target]
+	switch {
+	case check != nil && check.result != wasRefused:
+		return found(isUnknown, "ask again; if the device is slow, raise --tool-timeout",
+			"%s does not list the plug %s, and has not reported its status", d.ID, plug)
+	case !isLabel:
+		return found(fails, "correct the address or pcmk_host_map of "+d.ID, "%s has no plug %s", d.ID, plug)
+	}
+
+	f := found(fails, "map "+t.Target+" to the id in pcmk_host_map of "+d.ID, "%s lists %s only as a label, not as an id", d.ID, plug)
+	if check == nil {
+		f.outcome = isUnknown
+	}
+	return f
 }
