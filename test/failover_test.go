@@ -183,8 +183,8 @@ func TestNodeWorkloadWebServersFailOver(t *testing.T) {
 	s.await("both serve", serves)
 	s.awaitServices()
 	for _, c := range []struct{ fault, repair, forecast string }{
-		{"mv /etc/site.conf /root", "mv /root/site.conf /etc", "/etc/site.conf is missing"},
-		{"echo 'typo;' >>/etc/site.conf", "sed -i /typo/d /etc/site.conf", "/etc/site.conf differs"},
+		{"mv /etc/site.conf /root", "mv /root/site.conf /etc", `open() "/etc/site.conf" failed`},
+		{"echo 'typo;' >>/etc/site.conf", "sed -i /typo/d /etc/site.conf", `unknown directive "typo" in /etc/site.conf`},
 		{"a2dismod -q status", "a2enmod -q status", "mods-enabled/status"},
 		{"mv /usr/sbin/apache2 /root", "mv /root/apache2 /usr/sbin", "the program apache2 is missing"},
 		{"mv /var/log/nginx /root", "mv /root/nginx /var/log", "the directory /var/log/nginx is missing"},

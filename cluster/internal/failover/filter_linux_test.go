@@ -2,6 +2,7 @@ package failover_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"clusterctl/cluster/internal/failover"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/script"
 )
 
@@ -107,5 +109,34 @@ func TestNineOfTenCIBsHaveNoUnreadSetting(t *testing.T) {
 	}
 	if t.Logf("%d of %d", unread, len(files)); len(files) == 0 || 10*unread > len(files) {
 		t.Fail()
+	}
+}
+
+func TestAConfigurationTestGetsTheCommandOfItsUnit(t *testing.T) {
+	defaults := filepath.Join(t.TempDir(), "defaults")
+	if err := os.WriteFile(defaults, []byte("# a comment\nCONFIG=\"/etc/b.cfg\""), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, tt := range []struct{ program, arguments, output, want string }{
+		{"haproxy", "-Ws -f ${CONFIG} $MORE", "[NOTICE] (7) : version\n[ALERT]    (7) : config : bad $*\n password hush",
+			"1 bad -c -Ws -f /etc/b.cfg -L a"},
+		{"nginx", "-g daemon on; -c $CONFIG", "2026/01/01 10:00:00 [emerg] 7#7: bad $*", "1 bad -t -c /etc/b.cfg"},
+		{"nginx", "", "nginx: syntax is ok\nnginx: [emerg] Read-only file system", "0 "},
+		{"nginx", "", "", "125 "},
+		{"httpd", "-DFOREGROUND -k start", "AH00558: no name\nAH00526: Syntax error:\nbad $*\nhush", "1 AH00526: Syntax error: bad -t -DFOREGROUND"},
+	} {
+		program := "/opt/" + tt.program
+		tools := map[string]string{
+			"unshare": `shift 8; echo "` + tt.output + `"; exit 1`,
+			"systemctl": "cat <<'END'\nExecStart={ path=" + program + " ; argv[]=" + program + " " + tt.arguments + " ; ignore_errors=no }\n" +
+				"Environment=CONFIG=/etc/a.cfg \"MORE=-L a\"\nEnvironmentFiles=" + defaults + " (ignore_errors=yes)\nEND",
+		}
+
+		out := nodetest.RunScript(t, script.Named("failover"), tools, "put_config_tests", "n1", "web.service\n"+program)
+		status, text, _ := strings.Cut(tt.want, " ")
+		if want := fmt.Sprintf("config-test:0 %s %d\n%s\n", status, len(text), text); !strings.HasPrefix(string(out), want) {
+			t.Errorf("%s: want %q, got %q", tt.program, want, out)
+		}
 	}
 }

@@ -39,6 +39,8 @@ type machine struct {
 	things map[string]node.Section
 
 	sharedFiles map[string]file // those on shared storage, wherever that is mounted now
+
+	configs map[string]configResult // by resource
 }
 
 // agent is what an OCF agent says about itself.

@@ -59,6 +59,7 @@ func (s *Site) findObstacles(r *resource, there *machine) []obstacle {
 	c.checkPorts()
 	c.checkDisks()
 	c.checkSELinux()
+	c.checkConfig()
 	c.checkAgent()
 	slices.SortStableFunc(c.found, func(a, b obstacle) int { return cmp.Compare(b.effect, a.effect) })
 	return c.found

@@ -113,6 +113,9 @@ func (s *Site) AddEvidence(e *failure.Effects) {
 		} else if m.Role == "" {
 			e.AddChecked("what resources need")
 		}
+		if to := s.machines[m.To]; to != nil && to.configs[primitiveID(m.ID)].hasPassed {
+			e.AddChecked("configuration tests")
+		}
 	}
 }
 

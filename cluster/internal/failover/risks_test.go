@@ -29,6 +29,11 @@ func TestRisks(t *testing.T) {
 			all: records{"postgres:postgres,/usr/bin,/tmp,5432": setting}}
 	}
 	enforcing, automount := records{"selinux": "enforce 1\n"}, records{"mounts": "/srv autofs\n/srv/web nfs"}
+	nginx, typo := records{"units": "Program=/usr/sbin/nginx\n", "paths": paths("file /usr/sbin/nginx f 755")["paths"]}, "-unknown directive in /etc/a:1"
+	tests := func(resources, here, there string) scene {
+		return scene{resources: resources, all: nginx, n1: records{"config-test:0": here}, n2: records{"config-test:0": there}}
+	}
+	sharedNginx := in("group", mount, primitive("web", "nginx", "configfile=/srv/web/a.conf"))
 	const failedProbe = `<lrm_rsc_op id="web_last_0" operation="monitor" rc-code="5" op-status="0"/>`
 	for name, c := range map[string]struct {
 		scene
@@ -99,6 +104,18 @@ func TestRisks(t *testing.T) {
 		"a bundle's directory": {scene{resources: in("bundle", `<storage-mapping source-dir="/srv/web/a.conf"/>`, primitive("web", "podman")), n1: config},
 			"a.conf is missing"},
 		"a remote node": {scene{resources: web, after: places{"web": "r1"}}, "remote nodes"},
+
+		"a sound configuration":  {tests(web, "", ""), ""},
+		"a typo on both nodes":   {tests(web, typo, typo), "no cannot-fail-over [web] web cannot start on n2: nginx -t fails on n2: unknown directive"},
+		"a typo only here":       {tests(web, typo, ""), ""},
+		"a typo beside a mount":  {tests(in("group", mount, web), "", typo), "fails on n2"},
+		"a test that hangs":      {tests(web, "", "!"), "unknown not-known [web]"},
+		"a test that writes":     {tests(web, "", "-/opt/a: Read-only file system"), "unknown not-known [web]"},
+		"a missing runtime file": {tests(web, "", "-cannot open /run/a/b"), ""},
+		"a root on a mount":      {tests(in("group", mount, web), "", "-DocumentRoot '/srv/web/a' is not a directory"), ""},
+		"a shared configuration": {tests(sharedNginx, "", "-no such upstream"), ""},
+		"a shared typo":          {tests(sharedNginx, "-unknown directive in /srv/web/a.conf:1", ""), "nginx -t fails on n1: unknown directive"},
+		"a shared test hangs":    {tests(sharedNginx, "!", "-cannot open /srv/web/a.conf"), "unknown not-known [web]"},
 
 		"asynchronous replication": {synchronous("", "n2"), ""},
 		"a synchronous standby":    {synchronous(`n1, "N3"`, "n2 n3-"), ""},

@@ -42,7 +42,8 @@ type Site struct {
 // placed is a resource on a node.
 type placed struct{ id, node string }
 
-// Read asks all members at the same time: twice, and again for what the files on shared storage name.
+// Read asks all members at the same time: twice, and again for what the files on shared storage name,
+// and for the services that can test their configuration.
 // on is the one whose state counts. shells has the nodelist's names.
 func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[string]remote.Shell) *Site {
 	s := &Site{on: on, now: on.Facts.Pacemaker, layout: &crm.Layout{}, byID: map[string]*resource{}, machines: map[string]*machine{}}
@@ -80,6 +81,7 @@ func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[s
 		things = more
 		s.each(lookForThings)
 	}
+	s.testConfigs(ctx, shells)
 	s.compareNodes()
 	return s
 }

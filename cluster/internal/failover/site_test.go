@@ -19,13 +19,17 @@ import (
 	"clusterctl/ssh"
 )
 
-// records are the answers of a node. One that is "!" has timed out, and "-" is a no.
+// records are the answers of a node. One that is "!" has timed out, and one that begins with "-" is a no.
 type records map[string]string
 
 func (r records) RunScript(context.Context, ssh.Command) ([]byte, error) {
 	answer := nodetest.Section("end", 0, "")
 	for name, text := range r {
-		answer += nodetest.Section(name, map[string]int{"!": 124, "-": 1}[text], text)
+		status := map[string]int{"!": 124}[text]
+		if reason, isNo := strings.CutPrefix(text, "-"); isNo && name != "filter" {
+			status, text = 1, reason
+		}
+		answer += nodetest.Section(name, status, text)
 	}
 	return []byte(answer), nil
 }
