@@ -72,6 +72,7 @@ type route struct {
 	device   string
 	isDirect bool
 	isMain   bool // in the main routing table
+	isIPv6   bool
 }
 
 type mount struct{ kind, server string }
@@ -217,6 +218,7 @@ func parseRoutes(text string) []route {
 				device:   words[i+1],
 				isDirect: to.IsValid() && !slices.Contains(words, "via"),
 				isMain:   !slices.Contains(words, "table"), // ip names only the other tables
+				isIPv6:   slices.Contains(words, "pref"),
 			})
 		}
 	}

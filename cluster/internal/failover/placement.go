@@ -138,14 +138,19 @@ func (j *judge) judgePing(location crm.Location, id, attribute string, ping *crm
 	for _, node := range j.is[id] {
 		parameters := j.layout.Parameters(ping, node)
 		lost := slices.DeleteFunc(strings.Fields(parameters["host_list"]), func(host string) bool { return !j.isSilenced(node, host) })
-		now, _ := strconv.Atoi(j.layout.Transient[node][attribute]) // without a value, no host answers
-		each, _ := strconv.Atoi(parameters["multiplier"])
-		changed := map[string]string{attribute: strconv.Itoa(max(0, now-max(each, 1)*len(lost)))}
+		changed := map[string]string{attribute: j.pingScoreWithout(len(lost), node, attribute, parameters)}
 		if len(lost) > 0 && j.layout.Applies(location, node, changed) != j.layout.Applies(location, node, nil) {
 			j.addDoubt(problem.CodeNotKnown, id, "let "+ping.ID+" ping hosts outside the cluster, such as the router",
 				"the constraint %s may keep %s off %s: %s pings %s, which would no longer answer", location.ID, id, node, ping.ID, problem.AndList(lost))
 		}
 	}
+}
+
+// pingScoreWithout returns the attribute of a ping resource on a node once so many hosts no longer answer.
+func (s *Site) pingScoreWithout(hosts int, node, attribute string, parameters map[string]string) string {
+	now, _ := strconv.Atoi(s.layout.Transient[node][attribute]) // without a value, no host answers
+	each, _ := strconv.Atoi(parameters["multiplier"])
+	return strconv.Itoa(max(0, now-max(each, 1)*hosts))
 }
 
 // isSilenced reports whether a host stops answering a node for long enough to be missed.

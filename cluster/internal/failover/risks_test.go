@@ -166,6 +166,54 @@ func TestRisks(t *testing.T) {
 	}
 }
 
+func TestNetworkRisks(t *testing.T) {
+	web := primitive("web", "systemd:web")
+	rule := func(attribute string) string {
+		return `<rsc_location id="rule" rsc="web"><rule score="-INFINITY"><expression attribute="` + attribute + `" operation="lt" value="1"/></rule></rsc_location>`
+	}
+	pings := func(hosts, value string) scene {
+		return scene{resources: web + in("clone", primitive("ping", "ping", "host_list="+hosts)), constraints: rule("pingd"), status: attributes("pingd=" + value)}
+	}
+	watches := func(device string) scene {
+		return scene{resources: web, constraints: rule("ethmonitor-" + device), status: attributes("ethmonitor-" + device + "=1")}
+	}
+	floats := func(address, device string) scene {
+		return scene{resources: primitive("ip", "IPaddr2", "ip="+address), all: records{"addresses": "3: " + device + " inet " + address + "/24\n"}}
+	}
+	const routes = "198.51.100.0/24 dev eth1\ndefault via fe80::1 dev eth1 pref medium\ndefault via 192.0.2.254 dev eth0\n"
+
+	for name, c := range map[string]struct {
+		scene
+		risk, flaw string
+	}{
+		"a plain service":          {scene: scene{resources: web}},
+		"a gateway on the network": {scene: pings("192.0.2.254", "1"), risk: "unknown not-known [web] the constraint rule may stop web: ping pings 192.0.2.254"},
+		"a host behind it":         {scene: pings("203.0.113.1", "1"), risk: "pings 203.0.113.1"},
+		"a gateway elsewhere":      {scene: pings("198.51.100.254", "1")},
+		"a gateway on each":        {scene: pings("192.0.2.254 198.51.100.254", "2")},
+		"a watched interface":      {scene: watches("eth0"), risk: "follows the link of eth0"},
+		"another interface":        {scene: watches("eth1")},
+		"an export":                {scene: scene{resources: primitive("fs", "Filesystem", "device=192.0.2.99:/a")}, risk: "fs may fail: it reaches 192.0.2.99"},
+		"an export elsewhere":      {scene: scene{resources: primitive("fs", "Filesystem", "device=198.51.100.99:/a")}},
+		"a mount of the node": {scene: scene{resources: primitive("web", "server", "config=/srv/a.conf"), all: records{"mounts": "/srv nfs 192.0.2.99"}},
+			risk: "the mount /srv"},
+		"a floating address":   {scene: floats("192.0.2.9", "eth0"), flaw: "ip would keep running, but lose the clients"},
+		"an address elsewhere": {scene: floats("198.51.100.9", "eth1")},
+		"ip times out":         {scene: scene{resources: web, all: records{"links": "!"}}, risk: "unknown not-known [web]"},
+		"no CIB":               {scene: scene{resources: web, n1: records{"cib": "!"}}, risk: "unknown not-known"},
+	} {
+		c.before, c.n2 = places{"web": "n2", "ping": "n1 n2", "fs": "n2", "ip": "n2"}, records{"routes": routes}
+		site, _ := c.read(t.Context())
+
+		risks, flaws := site.NetworkRisks([]string{"192.0.2.1", "192.0.2.2", "192.0.2.3"})
+		for _, pair := range [][2]string{{describe(risks), c.risk}, {describe(flaws), c.flaw}} {
+			if got, want := pair[0], pair[1]; !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("%s: want %q, got %q", name, want, got)
+			}
+		}
+	}
+}
+
 func TestFragile(t *testing.T) {
 	web := primitive("web", "systemd:web")
 	for want, s := range map[string]scene{
@@ -200,6 +248,7 @@ func FuzzAnswers(f *testing.F) {
 		}
 		site, change := scene{resources: resources, constraints: constraints, all: all}.read(t.Context())
 		site.Risks(change)
+		site.NetworkRisks([]string{"192.0.2.1"})
 		site.Fragile(change, change.Off)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/internal/failover"
 	"clusterctl/cluster/internal/fencing"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -23,6 +24,7 @@ type Losses struct {
 	pins        []string // see parsePins
 	targets     targets
 	fencing     *fencing.Survey // nil: no side fences
+	site        *failover.Site  // set if a link fails
 }
 
 // AskAboutLosses asks what each of the sides would do. It changes nothing. With testsFencing, the fence devices log in.
@@ -31,11 +33,15 @@ func AskAboutLosses(ctx context.Context, v *view.View, sides []failure.Side, nod
 	if l.x == nil {
 		return l
 	}
+	losesLinks := len(cutAddresses(sides)) > 0
 	sides = slices.DeleteFunc(slices.Clone(sides), func(s failure.Side) bool { return !l.takesOver(s) || l.lossOf(s) == "" })
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		l.simulate(ctx, sides)
 		l.checkTargets(ctx, sides)
+		if l.site = l.targets.site; l.site == nil && losesLinks {
+			l.site = l.x.readSite(ctx)
+		}
 	})
 	if l.state().Fencing && len(sides) > 0 {
 		l.surveyFencing(ctx, sides, testsFencing)

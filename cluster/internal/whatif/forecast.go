@@ -222,6 +222,10 @@ func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	} else {
 		c.judgeQuorum(&e, f, sides, quorate)
 	}
+	// A drill blocks only corosync's packets. A node that loses all links with its NIC loses its resources anyway.
+	if !f.isCutOff && len(quorate) == 1 && (f.Kind == Link || isUntouched) {
+		known.pacemaker.AddNetworkLoss(&e, sides)
+	}
 	for _, s := range quorate {
 		o.Quorate = append(o.Quorate, view.Without(s.Nodes, e.Fenced)...)
 	}
