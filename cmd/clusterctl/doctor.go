@@ -28,10 +28,10 @@ explains the risk.
 The first line says whether something is broken, the cluster needs checking, or
 it is healthy.
 
-It also asks whatif, for which each fence device logs in at most once. A fault
-that would prevent a failover is a cause. What may prevent one is marked
-"check". Limits of the design, such as a single link or a pinned resource, come
-last. Checks and limits do not change the exit code.
+It also asks whatif, for which each fence device logs in. A fault that would
+prevent a failover is a cause. What may prevent one is marked "check". Limits
+of the design, such as a single link or a pinned resource, come last. Checks
+and limits do not change the exit code.
 
 It mentions incidents of the last day that are still going on or can come
 back, such as retransmits or a flapping link. They do not change the exit code;

@@ -21,7 +21,7 @@ look_at_reboot() {
 }
 
 look_at_updates() {
-  look_at_reboot
+  look_at_work
   look_at_packages "$(find_package_manager)"
   if needs_reboot; then
     put reboot 0 yes

@@ -7,7 +7,6 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/problem"
-	"clusterctl/ssh"
 )
 
 // checkHealth refuses a cluster that does not pass the test which each node must pass after its
@@ -124,18 +123,6 @@ func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 		if len(names) > 0 {
 			ps.Warn(problem.CodePackages, name, kind.remedy, "%s: %s", kind.message, strings.Join(names, ", "))
 		}
-	}
-}
-
-// warnOfEnabledUnits is for a node that may reboot.
-func warnOfEnabledUnits(ps *problem.Problems, name string, s Survey) {
-	if s.EnabledErr != nil {
-		ps.Warn(problem.CodeNoAnswer, name, "see whether cibadmin --query works there",
-			"it is unknown whether a resource of pacemaker also starts at boot: %v", s.EnabledErr)
-	}
-	for _, unit := range s.EnabledUnits {
-		ps.Warn(problem.CodeLeftToDo, name, "there: "+ssh.Quote("systemctl", "disable", unit),
-			"%s is a resource of pacemaker and also starts at boot, so it would run twice after a reboot", unit)
 	}
 }
 

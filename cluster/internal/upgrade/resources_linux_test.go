@@ -7,7 +7,6 @@ import (
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/upgrade"
-	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/dev/nodetest"
@@ -73,7 +72,7 @@ func TestANodeWithoutItsPacemakerIsUpdatedOnlyAfterStart(t *testing.T) {
 	}
 }
 
-func TestARebootWarnsOfResourcesThatStartAtBoot(t *testing.T) {
+func TestWhichResourcesStartAtBoot(t *testing.T) {
 	systemd := map[string]string{"systemctl": `unit=${*: -1}
 case $* in
 list-unit-files*) for unit in {apache2,docker,mariadb,mariadb@,mysql,nginx,postgresql,redis-server}.service; do
@@ -96,10 +95,5 @@ look_at_work() { :; }; look_at_reboot; put end 0 ''`
 	survey := upgrade.ParseSurvey(sections)
 	if got := strings.Join(survey.EnabledUnits, " "); got != "mariadb nginx web" {
 		t.Errorf("enabled: %q", got)
-	}
-	v := threeNodes(t)
-	p, _, err := upgrade.Reboot(upgrade.Spec{}, v, []*view.Node{v.Node("n2")}, upgrade.Surveys{"n2": survey})
-	if err != nil || !strings.Contains(p.Notes.Error(), "mariadb is a resource of pacemaker and also starts at boot") {
-		t.Errorf("%v, %+v", err, p)
 	}
 }

@@ -103,9 +103,6 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 		case f.Reboot == auto && (survey.NeedsReboot || hasKernel(survey.Updates)):
 			f.Reboot = always
 		}
-		if f.Reboot != never {
-			warnOfEnabledUnits(&ps, n.Name, survey)
-		}
 		f.Withheld = append([]Withheld{}, survey.Withheld...)
 		forecasts = append(forecasts, f)
 	}
@@ -115,13 +112,11 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 
 // Reboot plans a reboot of the chosen nodes, one after the other.
 func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.Plan, []Forecast, error) {
-	var ps problem.Problems
 	var forecasts []Forecast
 	for _, n := range chosen {
-		warnOfEnabledUnits(&ps, n.Name, surveys[n.Name])
 		forecasts = append(forecasts, newForecast(v, n, always))
 	}
-	plan, err := planTurns(s, v, ps, forecasts, surveys)
+	plan, err := planTurns(s, v, nil, forecasts, surveys)
 	return plan, forecasts, err
 }
 

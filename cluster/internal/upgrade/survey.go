@@ -10,16 +10,13 @@ import (
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/script"
 )
 
 // Survey is what a node reports before it goes down, beyond its facts.
 type Survey struct {
 	verdict.Machine
-	CephState    ceph.State // set by AskCeph
-	Host         *pve.Host  // set by AskGuests, also for nodes that are not chosen
-	EnabledUnits []string   // resources of Pacemaker that also start at boot; not read for a stop
-	EnabledErr   error      // why they are not known
+	CephState ceph.State // set by AskCeph
+	Host      *pve.Host  // set by AskGuests, also for nodes that are not chosen
 
 	// The rest is read only for an upgrade.
 	Updates      []Package
@@ -36,11 +33,8 @@ type Surveys map[string]Survey
 // Read surveys the chosen nodes that were reached. verb is the command. For an upgrade, it refreshes their package lists.
 func Read(ctx context.Context, chosen []*view.Node, nodes map[string]node.Node, verb string) (Surveys, error) {
 	entry := "look_at_work"
-	switch verb {
-	case "upgrade":
+	if verb == "upgrade" {
 		entry = "look_at_updates"
-	case "reboot":
-		entry = "look_at_reboot"
 	}
 	answers, err := verdict.LookAtEach(ctx, view.NamesOf(chosen), nodes, entry)
 	all := Surveys{}
@@ -95,9 +89,7 @@ func parseSurvey(sec map[string]node.Section) Survey {
 	// Unchecked: a refresh or a list of updates that fails has a section of its own. The other lists only say what is withheld,
 	// and why. dnf ends them with an error status as a rule.
 	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }
-	r := script.NewReader(sec)
-	s := Survey{Machine: verdict.ParseMachine(sec), EnabledUnits: strings.Fields(r.Optional("enabled", "crm_node or cibadmin"))}
-	s.EnabledErr = r.Err()
+	s := Survey{Machine: verdict.ParseMachine(sec)}
 	if _, isAsked := sec["manager"]; !isAsked {
 		return s
 	}

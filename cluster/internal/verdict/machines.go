@@ -3,6 +3,7 @@ package verdict
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,15 +24,23 @@ type Machine struct {
 	Ceph   ceph.Host
 
 	CephRefusals problem.Problems // why Ceph cannot do without it now, together with the other nodes of its stop
+
+	EnabledUnits []string // resources of Pacemaker that also start at boot; read only if it may boot
+	EnabledErr   error    // why they are not known
 }
 
 // Machines are by the name of the node.
 type Machines map[string]Machine
 
-// ParseMachine reads the answer of look_at_work.
+// ParseMachine reads the answer of look_at_work or look_at_reboot.
 func ParseMachine(sec map[string]node.Section) Machine {
 	// Unchecked: bash lists the guests without a tool.
-	return Machine{Guests: strings.Fields(sec["guests"].Unchecked()), Ceph: ceph.ParseHost(sec)}
+	m := Machine{Guests: strings.Fields(sec["guests"].Unchecked()), Ceph: ceph.ParseHost(sec)}
+
+	r := script.NewReader(sec)
+	m.EnabledUnits = strings.Fields(r.Optional("enabled", "crm_node or cibadmin"))
+	m.EnabledErr = r.Err()
+	return m
 }
 
 // isAboutMachines reports whether the verdict on a stop covers what goes down with the machines. A stop of the cluster's
@@ -49,7 +58,11 @@ func readMachines(ctx context.Context, v *view.View, stops []downtime.Stop, node
 			names = append(names, s.Nodes...)
 		}
 	}
-	answers, err := LookAtEach(ctx, names, nodes, "look_at_work")
+	entry := "look_at_work"
+	if slices.ContainsFunc(stops, bootsAgain) {
+		entry = "look_at_reboot"
+	}
+	answers, err := LookAtEach(ctx, names, nodes, entry)
 	if err != nil {
 		return nil, err
 	}

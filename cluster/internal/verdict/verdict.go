@@ -96,6 +96,7 @@ func Of(v *view.View, s downtime.Stop, e Evidence) Verdict {
 		j.judgeDrain(n)
 		j.judgeCeph(n)
 		j.judgeBootAddresses(n)
+		j.judgeBootUnits(n)
 	}
 	j.judgeGuests()
 	j.judgeResources()

@@ -175,7 +175,7 @@ func TestAPromotedResourceStaysIfItsSuccessorIsUnknown(t *testing.T) {
 func TestARemovalWarnsOfAFenceRaceOnlyWithoutADelay(t *testing.T) {
 	for parameter, warns := range map[string]bool{"pcmk_host_list=n1 n2 n3": true, "pcmk_delay_max=15": false} {
 		s := newSite(t, 3).withPacemaker(t, resource{id: "app"})
-		s.sections = map[string]map[string]string{"n1": {"answer:0": nodetest.FenceDevice("power", "fence_virsh", parameter)}}
+		s.sections = map[string]map[string]string{"n3": {"answer:0": nodetest.FenceDevice("power", "fence_virsh", parameter)}}
 
 		p, err := s.plan(t, "delnode", "n3", asUsual)
 		if err != nil || strings.Contains(fmt.Sprint(p.Notes), "fence race") != warns {
@@ -205,4 +205,28 @@ func TestALossOfQuorumNamesWhatIsMissing(t *testing.T) {
 	s = newSite(t, 3)
 	s.Lose("n3")
 	mentions(t, "an offline node", s.okToStop(t, "n1"), "bring back n3 first")
+}
+
+func TestAResourceThatStartsAtBootIsAnOutageOfAReboot(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t, resource{id: "web"})
+	s.sections = map[string]map[string]string{"n2": {"enabled": "web"}}
+	reason := []string{"n2: web is a resource of pacemaker and also starts at boot", "systemctl disable web"}
+
+	mentions(t, "ok-to-stop", s.okToStop(t, "n2"), append(reason, "--accept left-to-do:web")...)
+	for _, command := range []string{"reboot", "stop --poweroff"} {
+		p, err := s.plan(t, command, "n2", asUsual)
+		if err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+		mentions(t, command, p.Notes, reason...)
+
+		_, err = s.plan(t, command, "n2", noOutage)
+		mentions(t, command+" --no-outage", err, reason...)
+	}
+
+	for command, name := range map[string]string{"restart": "n2", "drain": "n2", "reboot": "n3"} {
+		if _, err := s.plan(t, command, name, noOutage); err != nil {
+			t.Errorf("%s %s: %v", command, name, err)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/internal/pacemaker"
@@ -110,6 +111,7 @@ type evidence struct {
 	arbiter   arbiterHome
 	guests    *pve.Site        // nil: the nodes are not Proxmox VE
 	machines  verdict.Machines // on Proxmox VE, those that fail
+	bootRisks []failure.Risk   // what happens when nodes that have failed boot again
 }
 
 func (c *cluster) readEvidence(
@@ -142,10 +144,23 @@ func (c *cluster) readEvidence(
 			return known, err
 		}
 	}
+	var wg sync.WaitGroup
+	wg.Go(func() { known.bootRisks = c.findBootRisks(ctx, nodes, slices.Concat(dead...)) })
 	known.pacemaker = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes, !options.SkipsFenceTest)
+	wg.Wait()
 	known.arbiter = c.findArbiterHome(known.guests)
 	known.moving = verdict.Of(c.v, downtime.Stop{Purpose: downtime.Shutdown}, verdict.Evidence{}).Delays
 	return known, ctx.Err()
+}
+
+func (c *cluster) findBootRisks(ctx context.Context, nodes map[string]node.Node, dead []string) []failure.Risk {
+	var names []string
+	for _, n := range c.members {
+		if n.Facts != nil && n.Facts.UID == 0 && pacemaker.Runs(n.Facts) && slices.Contains(dead, n.Name) {
+			names = append(names, n.Name)
+		}
+	}
+	return verdict.ReadBootUnits(ctx, names, nodes).BootRisks(c.v)
 }
 
 func (c *cluster) forecastAll(ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure) ([]Outcome, error) {
@@ -194,6 +209,10 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 		for _, p := range known.machines[name].CephRefusals {
 			e.AddHarm(p.Advice(), "%s", p.Message)
 		}
+	}
+	if f.losesNodes() {
+		concernsOthers := func(r failure.Risk) bool { return r.Node != "" && !slices.Contains(f.Nodes, r.Node) }
+		e.Flaws = append(e.Flaws, slices.DeleteFunc(slices.Clone(known.bootRisks), concernsOthers)...)
 	}
 	c.addDoubts(&e, known)
 	return sides, e

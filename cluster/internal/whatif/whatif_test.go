@@ -243,3 +243,22 @@ func TestEachNodeOfALargeClusterSimulatesOneFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestAResourceThatStartsAtBootIsOneFault(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t)
+	s.records["enabled"] = "web"
+
+	outcomes := s.whatIf(t, "").Outcomes
+	found := whatif.Weaknesses(outcomes, nil)
+	if len(found) != 1 || !found[0].IsFault || slices.ContainsFunc(outcomes, func(o whatif.Outcome) bool { return !o.Survived }) {
+		t.Fatalf("%+v", found)
+	}
+	mentions(t, found[0], "also starts at boot on n1, n2, n3", "systemctl disable web", "left-to-do:web")
+}
+
+func TestALinkIsUnknownIfItsUsersCannotBeRead(t *testing.T) {
+	s := newSite(t, 3).withPacemaker(t)
+	s.state.Resources[1].Agent = "systemd:app"
+
+	mentions(t, lines(s.whatIf(t, "link 1")), "link 1: unknown", "it is unknown what the resources need")
+}
