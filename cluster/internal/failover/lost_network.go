@@ -30,6 +30,11 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []failure.Risk) {
 		l.cut = append(l.cut, parseAddress(address))
 	}
 
+	setters := findSetters(s.layout)
+	for _, location := range s.layout.Locations {
+		l.judgeRule(location, setters)
+	}
+
 	var users, used []string
 	for _, r := range s.resources {
 		for _, name := range r.nodes {
@@ -40,7 +45,6 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []failure.Risk) {
 				l.addDoubt(problem.CodeNotKnown, r.ID, "repair that, and ask again",
 					"it is unknown whether %s needs the failed network: %s: %v", r.ID, name, m.err)
 			default:
-				l.judgeRules(r, m)
 				l.judgeLostServers(r, m)
 				if lost := l.lostAddresses(r, m); len(lost) > 0 {
 					users, used = append(users, r.ID), append(used, lost...)
@@ -82,27 +86,43 @@ func (m *machine) routeTo(a netip.Addr) (best route) {
 	return best
 }
 
-// judgeRules evaluates the location rules of a resource again, with the attributes that ping and ethmonitor would set.
-func (l *networkLoss) judgeRules(r *resource, m *machine) {
-	setters := findSetters(l.layout)
-	for _, location := range l.layout.Locations {
-		if !location.CanBan || !slices.Contains(location.Resources, r.ID) {
-			continue
-		}
-
-		changed := map[string]string{}
-		var causes []string
-		for _, name := range location.Attributes {
-			if value, cause := l.attributeAfter(m, name, setters[name]); cause != "" {
-				changed[name], causes = value, append(causes, cause)
+// judgeRule finds a location rule that may stop its resources where they run.
+func (l *networkLoss) judgeRule(location crm.Location, setters map[string]*crm.Primitive) {
+	var ids []string
+	var cause string
+	for _, id := range location.Resources {
+		for _, name := range l.was[id] {
+			if found := l.explainRuleChange(location, l.machines[name], setters); found != "" {
+				ids, cause = append(ids, id), found
 			}
 		}
+	}
 
-		if l.layout.Applies(location, m.name, changed) != l.layout.Applies(location, m.name, nil) {
-			l.addDoubt(problem.CodeNotKnown, r.ID, "let "+location.ID+" tolerate the loss of one network, or make that network redundant",
-				"the constraint %s may stop %s: %s", location.ID, r.ID, strings.Join(causes, ", and "))
+	if ids = slices.Compact(ids); len(ids) > 0 {
+		l.addDoubt(problem.CodeNotKnown, ids[0], "change the constraint to tolerate the loss of one network, or make that network redundant",
+			"the constraint %s may stop %s: %s", location.ID, problem.AndList(ids), cause)
+	}
+}
+
+// explainRuleChange evaluates a rule again, with the attributes that ping and ethmonitor would set. It returns "" if the
+// result stays. m is nil for a remote node.
+func (l *networkLoss) explainRuleChange(location crm.Location, m *machine, setters map[string]*crm.Primitive) string {
+	if m == nil || !location.CanBan {
+		return ""
+	}
+
+	changed := map[string]string{}
+	var causes []string
+	for _, name := range location.Attributes {
+		if value, cause := l.attributeAfter(m, name, setters[name]); cause != "" {
+			changed[name], causes = value, append(causes, cause)
 		}
 	}
+
+	if l.layout.Applies(location, m.name, changed) == l.layout.Applies(location, m.name, nil) {
+		return ""
+	}
+	return strings.Join(causes, ", and ")
 }
 
 // attributeAfter returns the new value of a node attribute, and why it changes. cause is "" if it stays. setter may be nil.
