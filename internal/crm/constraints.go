@@ -13,6 +13,10 @@ type Constraints struct {
 	Needs, Avoids   []Relation
 	ManualMoves     []ManualMove
 	HasShutdownLock bool // a node that stops in order keeps its resources, which stay stopped until it is back
+
+	// Pins has the ids of the location constraints that choose nodes only by name. It includes the ids of their rules,
+	// because crm_mon may list a ban under those.
+	Pins []string
 }
 
 // Relation is a mandatory colocation or order constraint.
@@ -38,6 +42,7 @@ func ParseConstraints(text []byte, shutdownLock string) (Constraints, error) {
 		case "rsc_order", "rsc_colocation":
 			c.addRelations(e.get("id"), index.readDependency(e))
 		case "rsc_location":
+			c.Pins = append(c.Pins, index.pinsOf(e)...)
 			if isManualMove(e) {
 				c.ManualMoves = append(c.ManualMoves, ManualMove{ID: e.get("id"), Resource: e.get("rsc"), Node: e.get("node")})
 			}
@@ -62,6 +67,20 @@ func isManualMove(location *cibTree) bool {
 	id := location.get("id")
 	expires := slices.ContainsFunc(location.all(), func(e *cibTree) bool { return e.XMLName.Local == "date_expression" })
 	return !expires && (strings.HasPrefix(id, "cli-ban-") || strings.HasPrefix(id, "cli-prefer-"))
+}
+
+// pinsOf returns the ids of a location constraint and its rules, unless one of them depends on more than the names of nodes,
+// such as the result of a ping.
+func (x cibIndex) pinsOf(location *cibTree) []string {
+	canChange := func(expression *cibTree) bool { return expression.get("attribute") != "#uname" }
+	ids := []string{location.get("id")}
+	for _, rule := range x.children(location, "rule") {
+		if len(rule.Children) == 0 || slices.ContainsFunc(rule.Children, canChange) {
+			return nil
+		}
+		ids = append(ids, rule.get("id"))
+	}
+	return ids
 }
 
 // dependency is an order or a colocation constraint.

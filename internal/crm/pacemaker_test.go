@@ -271,6 +271,7 @@ func TestConstraintsAreReadInEachSpelling(t *testing.T) {
 		},
 		Avoids:      []crm.Relation{{ID: "apart", Resource: "a", Other: "c"}},
 		ManualMoves: []crm.ManualMove{{ID: "cli-ban-a-on-n1", Resource: "a", Node: "n1"}},
+		Pins:        []string{"cli-ban-a-on-n1", "own"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v: %s", err, diff)

@@ -218,7 +218,7 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 }
 
 // CheckRunsAsBefore finds resources that ran in the baseline, and have fewer instances now or no promoted one.
-// It leaves out those that were disabled or deleted since.
+// It leaves out those that were disabled or deleted since, unless they have failed.
 func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline) {
 	if before == nil {
 		return
@@ -228,13 +228,7 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline)
 		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker does not report what runs now")
 		return
 	}
-	s := on.Facts.Pacemaker
-	now := s.Baseline()
-	lost := s.IDsWhere(func(r crm.Resource) bool {
-		isDemoted := slices.Contains(before.Promoted, r.ID) && !slices.Contains(now.Promoted, r.ID)
-		return !r.Disabled && (isDemoted || now.Running[r.ID] < before.Running[r.ID])
-	})
-	if len(lost) > 0 {
+	if lost := before.ShortfallIn(on.Facts.Pacemaker); len(lost) > 0 {
 		ps.Add(problem.CodeResource, "", problem.ToolCommand("doctor")+" looks for the cause",
 			"not everything runs as before: %s", resourceList(lost))
 	}

@@ -21,7 +21,6 @@ type Losses struct {
 
 	transitions map[string]crm.Transition // by lossOf; those for which crm_simulate has failed are missing
 	constraints crm.Constraints
-	pins        []string // see parsePins
 	targets     targets
 	fencing     *fencing.Survey // nil: no side fences
 	site        *failover.Site  // set if a link fails
@@ -103,9 +102,7 @@ func (l *Losses) simulate(ctx context.Context, sides []failure.Side) {
 			}
 		}
 	}
-	constraints := []byte(settings["constraints"].Unchecked()) // they only explain the forecast
-	l.constraints, _ = crm.ParseConstraints(constraints, "")
-	l.pins = parsePins(constraints)
+	l.constraints, _ = crm.ParseConstraints([]byte(settings["constraints"].Unchecked()), "") // they only explain the forecast
 }
 
 // surveyFencing reads how the nodes that the sides have lost are fenced.

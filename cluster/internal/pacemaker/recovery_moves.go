@@ -101,7 +101,7 @@ func (l *Losses) explainStop(m crm.Move, side failure.Side, after *crm.State) fa
 	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, &withStopped)
 	r := failure.Risk{
 		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
-		Message: strings.Join(why.reasons, "; "), IsByDesign: why.isByDesign(l.pins),
+		Message: strings.Join(why.reasons, "; "), IsByDesign: why.isByDesign(l.constraints.Pins),
 		Remedy: cmp.Or(strings.Join(why.remedies, "; or "), "change the constraints, so that another node may run it"),
 	}
 	if m.Role == crm.Promoted {
