@@ -290,7 +290,10 @@ func (c *cluster) timeToNotice(f Failure, sides []failure.Side) time.Duration {
 
 // judgeQuorum finds a cluster in which no side keeps quorum, or several do. quorate has those that keep it and are not fenced.
 func (c *cluster) judgeQuorum(e *failure.Effects, f Failure, sides, quorate []failure.Side) {
+	blocksRecovery := func(r failure.Risk) bool { return r.Code == problem.CodeCannotFence && !r.IsUnknown }
 	switch {
+	case len(quorate) > 1 && slices.ContainsFunc(e.Risks, blocksRecovery):
+		e.AddHarm(c.howToKeepQuorum(f), "%d partitions keep quorum, and cannot fence each other", len(quorate))
 	case len(quorate) > 1 && !slices.ContainsFunc(e.Risks, mayHideHarm):
 		e.AddHarm(c.howToKeepQuorum(f), "split brain: %d partitions keep quorum", len(quorate))
 	case len(sides) == 0:

@@ -112,6 +112,7 @@ func TestWhatPacemakerSurvives(t *testing.T) {
 		{"a random delay leaves it a race", 2, "split n1", delays("pcmk_delay_max", "15"), []string{": unknown"}},
 		{"a fixed delay decides it", 2, "split n1", delays("pcmk_delay_base", "n1:10s;n2:0"),
 			[]string{": yes, quorum that node, fenced the other"}},
+		{"two nodes that cannot fence wait", 2, "split n1", func(s *site) { s.users = []string{} }, []string{": no", "cannot fence each other"}},
 		{"two nodes without fencing", 2, "split n1", func(s *site) { s.state.Fencing = false }, []string{": no", "both partitions run app"}},
 		{"no quorum stops all", 3, "node n1 n3", policy("stop"), []string{": no, quorum none, fenced none, moves [], stops [app]"}},
 		{"or freezes it", 3, "node n1 n3", policy("freeze"), []string{": no, quorum none, fenced none, moves [], stops []"}},
