@@ -39,6 +39,8 @@ type Stranded struct {
 	LacksSuccessor bool
 	// Lagging are the instances that could take that role if their scores allowed it.
 	Lagging []crm.Candidate
+	// IsFault is set if a failure keeps it off a node.
+	IsFault bool
 }
 
 // ForecastStops asks the scheduler about stops that follow each other, and returns a forecast for each.
@@ -182,7 +184,7 @@ func (s *simulation) forecastDown(stop downtime.Stop, at int) Forecast {
 		}
 		why := explainStranded(s.on, s.site, *m, phase, now.Constraints, after)
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
-		f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted, why.lagging})
+		f.Stranded = append(f.Stranded, Stranded{*m, strings.Join(why.remedies, "; or "), m.Role == crm.Promoted, why.lagging, why.isFault})
 	}
 	f.Unconfirmed = findUnconfirmed(now, f.Down)
 	checkStopped(&f.Hangs, phase.Nodes, now, after)

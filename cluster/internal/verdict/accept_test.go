@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/internal/accept"
+	"clusterctl/internal/crm"
 	"clusterctl/internal/downtime"
 	"clusterctl/internal/failure"
 )
@@ -33,6 +34,20 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 		}
 		mentions(t, "its warnings", task.Plan.Notes, "(accepted)", "--accept quorum covers nothing")
 	})
+}
+
+func TestAFailCountHasTheWordOfWhatIfAndItsReleasedOne(t *testing.T) {
+	v := (*view.View)(newSite(t, 3).View(t))
+	stop := downtime.Stop{Purpose: downtime.StayOff, Nodes: []string{"n1"}}
+	evidence := verdict.Evidence{Resources: pacemaker.Forecast{Stranded: []pacemaker.Stranded{{Move: crm.Move{Resource: "db"}, IsFault: true}}}}
+	mentions(t, "ok-to-stop", verdict.Of(v, stop, evidence).Reasons(), "--accept cannot-fail-over:db")
+
+	for _, word := range []string{"cannot-fail-over:db", "resource:db"} {
+		evidence.Accepted = accept.New(word)
+		if reasons := verdict.Of(v, stop, evidence).Reasons(); len(reasons) > 0 {
+			t.Errorf("--accept %s: %v", word, reasons)
+		}
+	}
 }
 
 func TestAPlanWarnsOfAnUnreadSettingAndNoOutageRefuses(t *testing.T) {

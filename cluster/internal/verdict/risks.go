@@ -39,10 +39,18 @@ func (o Outage) subjects() []string {
 	return o.Names
 }
 
+// acceptCode returns the code that whatif and doctor offer for the same cause.
+func (o Outage) acceptCode() problem.Code {
+	if o.isFault {
+		return failure.Risk{Code: o.Code, IsFault: true}.AcceptCode()
+	}
+	return o.Code
+}
+
 func (o Outage) acceptWords() []string {
 	var words []string
 	for _, subject := range o.subjects() {
-		words = append(words, accept.Word(o.Code, subject))
+		words = append(words, accept.Word(o.acceptCode(), subject))
 	}
 	return words
 }
@@ -60,7 +68,9 @@ func (j *judge) applyAccepted() {
 	for i := range j.Outages {
 		o := &j.Outages[i]
 		subjects := o.subjects()
-		open := slices.DeleteFunc(slices.Clone(subjects), func(subject string) bool { return j.evidence.Accepted.Covers(o.Code, subject) })
+		open := slices.DeleteFunc(slices.Clone(subjects), func(subject string) bool {
+			return j.evidence.Accepted.Covers(o.acceptCode(), subject) || j.evidence.Accepted.Covers(o.Code, subject) // the released word
+		})
 		if len(subjects) > 0 && len(open) == 0 {
 			o.isAccepted, o.Message = true, o.Message+" (accepted)"
 			o.SetRemedy("")

@@ -44,6 +44,7 @@ type Outage struct {
 	Names []string // the resources or guests, or one of the names below
 
 	risk       *failure.Risk // set for what the scheduler takes for granted; Names is empty then
+	isFault    bool          // a failure keeps the resource off another node
 	isAccepted bool
 }
 
@@ -308,6 +309,7 @@ func (j *judge) judgeResources() {
 			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "%s does not move: %s", r.Resource, r.Reason)
 		default:
 			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+			j.Outages[len(j.Outages)-1].isFault = r.IsFault
 		}
 	}
 }
