@@ -56,7 +56,8 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []failure.Risk) {
 	if users = slices.Compact(users); len(users) > 0 && len(l.risks) == 0 {
 		slices.Sort(used)
 		flaws = []failure.Risk{{
-			Code: problem.CodeNotSurvived, Subject: users[0], Remedy: "make that network redundant, for example with a bond over two switches",
+			Code: problem.CodeNotSurvived, Subject: users[0], IsByDesign: true,
+			Remedy: "make that network redundant, for example with a bond over two switches",
 			Message: fmt.Sprintf("%s would keep running, but lose the clients or peers in the network of %s",
 				problem.AndList(users), problem.NamesOrCount(slices.Compact(used))),
 		}}
