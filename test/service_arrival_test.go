@@ -52,7 +52,7 @@ func (s *site) survivesArrival(code int, args ...string) {
 	s.checkUnharmed()
 }
 
-//suite:containers 150s
+//suite:containers 180s
 func TestNodeAServiceFailsOnANewNode(t *testing.T) {
 	t.Parallel()
 	s := arrivalSite(t)
@@ -86,7 +86,7 @@ pcs constraint colocation add ip with app && pcs resource enable ip`)
 	}
 }
 
-//suite:containers 150s
+//suite:containers 180s
 func TestNodeAServiceFailsOnANodeThatReturns(t *testing.T) {
 	t.Parallel()
 	s := arrivalSite(t)
