@@ -34,6 +34,7 @@ func cephScenarios() []Scenario {
 		return Scenario{Name: name, Machines: 3, Members: 3, Plan: command, cephKeys: keys}
 	}
 	park := withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: []string{"n3"}, PowerOff: true}))
+	park = expecting(park, areParked([]string{"n3"}), areGoingDown([]string{"n3"}))
 	return []Scenario{
 		with("ceph-upgrade", "n1 n2 n3", upgradeNodes("always", "n2", "n3")),
 		with("cephadm-upgrade", "n1", upgradeNodes("always", "n3")),

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -53,7 +54,7 @@ func Change(plan func(*cluster.View) (*cluster.Plan, error)) Command {
 
 // Create creates a cluster of machines. It makes the plan itself, because Client.Create would choose a random key.
 func Create(names ...string) Command {
-	return func(ctx context.Context, c *cluster.Client) error {
+	create := func(ctx context.Context, c *cluster.Client) error {
 		spec := requestFor(names...)
 		nodes, err := c.Connector.All(ctx, nodeTargets(names...))
 		defer cluster.CloseAll(nodes)
@@ -73,46 +74,64 @@ func Create(names ...string) Command {
 		}
 		return c.Execute(ctx, t.Plan, nodes)
 	}
+
+	return expecting(create, areListed(true, names), areRunning(names))
 }
 
 // Add adds machines to the cluster.
 func Add(names ...string) Command {
-	return func(ctx context.Context, c *cluster.Client) error {
+	add := func(ctx context.Context, c *cluster.Client) error {
 		request := requestFor(names...)
 		_, err := c.Add(ctx, nodeTargets("n1"), cluster.AddSpec{Nodes: request.Nodes, Links: request.Links}, false)
 		return err
 	}
+
+	return expecting(add, areListed(true, names), areRunning(names))
 }
 
 // Remove removes machines from the cluster, which keeps its key.
 func Remove(names ...string) Command {
-	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, KeepKey: true})
+	return removal(cluster.DeleteSpec{Nodes: names, KeepKey: true})
 }
 
 // RemoveAndRotate removes machines from the cluster, which changes its key.
 func RemoveAndRotate(names ...string) Command {
-	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, NewKey: newKey})
+	return expecting(removal(cluster.DeleteSpec{Nodes: names, NewKey: newKey}), hasNewKey())
 }
 
 // RemoveDead removes machines that do not answer from the cluster, which keeps its key.
 func RemoveDead(names ...string) Command {
-	return throughClient((*cluster.Client).Delete, cluster.DeleteSpec{Nodes: names, Offline: true, KeepKey: true})
+	return removal(cluster.DeleteSpec{Nodes: names, Offline: true, KeepKey: true})
+}
+
+func removal(spec cluster.DeleteSpec) Command {
+	return expecting(throughClient((*cluster.Client).Delete, spec), areListed(false, spec.Nodes), haveLeft(spec.Nodes))
 }
 
 // Destroy takes the cluster apart. With offline it skips machines that do not answer.
 func Destroy(offline bool) Command {
-	return throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline})
+	return expecting(throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline}), haveLeft(nil))
 }
 
 // Start starts corosync on machines, or on all if none is named.
-func Start(names ...string) Command { return throughClient((*cluster.Client).Start, serviceOn(names)) }
+func Start(names ...string) Command { return startWith(serviceOn(names)) }
 
 // Stop stops corosync on machines, or on all if none is named.
-func Stop(names ...string) Command { return throughClient((*cluster.Client).Stop, serviceOn(names)) }
+func Stop(names ...string) Command { return stopWith(serviceOn(names)) }
 
 // Restart restarts corosync on machines, or on all if none is named.
-func Restart(names ...string) Command {
-	return throughClient((*cluster.Client).Restart, serviceOn(names))
+func Restart(names ...string) Command { return restartWith(serviceOn(names)) }
+
+func startWith(spec cluster.ServiceSpec) Command {
+	return expecting(throughClient((*cluster.Client).Start, spec), areRunning(spec.Nodes))
+}
+
+func stopWith(spec cluster.ServiceSpec) Command {
+	return expecting(throughClient((*cluster.Client).Stop, spec), areStopped(spec.Nodes))
+}
+
+func restartWith(spec cluster.ServiceSpec) Command {
+	return expecting(throughClient((*cluster.Client).Restart, spec), wereRestarted(spec.Nodes), areRunning(spec.Nodes))
 }
 
 func serviceOn(names []string) cluster.ServiceSpec {
@@ -124,31 +143,33 @@ var network = netip.MustParsePrefix("10.0.2.0/24")
 
 // The commands that add link 2, remove link 1, change the key, and remove the quorum device.
 var (
-	LinkAdd      = throughClient((*cluster.Client).AddLink, cluster.LinkChange{Number: 2, Network: network})
-	LinkRemove   = throughClient((*cluster.Client).RemoveLink, cluster.LinkChange{Number: 1})
-	Rotate       = throughClient((*cluster.Client).RotateKey, newKey)
-	RemoveDevice = throughClient((*cluster.Client).RemoveDevice, false)
+	LinkAdd      = expecting(throughClient((*cluster.Client).AddLink, cluster.LinkChange{Number: 2, Network: network}), hasLink(2, "10.0.2."))
+	LinkRemove   = expecting(throughClient((*cluster.Client).RemoveLink, cluster.LinkChange{Number: 1}), hasLink(1, ""))
+	Rotate       = expecting(throughClient((*cluster.Client).RotateKey, newKey), hasNewKey())
+	RemoveDevice = expecting(throughClient((*cluster.Client).RemoveDevice, false), hasDevice(false))
 )
 
 // moveLink moves a link into another network.
 func moveLink(number int) Command {
-	return throughClient((*cluster.Client).SetLink, cluster.LinkChange{Number: number, Network: network})
+	return expecting(throughClient((*cluster.Client).SetLink, cluster.LinkChange{Number: number, Network: network}), hasLink(number, "10.0.2."))
 }
 
 // AddDevice gives the cluster a quorum device.
 func AddDevice(algorithm string) Command {
-	return func(ctx context.Context, c *cluster.Client) error {
+	add := func(ctx context.Context, c *cluster.Client) error {
 		plan := func(ctx context.Context, v *cluster.View, nodes map[string]cluster.Node) (*cluster.Plan, error) {
 			return c.Connector.PlanDevice(ctx, deviceSpec(algorithm), v, nodes)
 		}
 		_, err := c.Change(ctx, nodeTargets("n1"), plan)
 		return err
 	}
+
+	return expecting(add, hasDevice(true))
 }
 
 // ConfSet sets a key of corosync.conf, with restarts if they are needed.
 func ConfSet(section, key, value string) Command {
-	return throughClient((*cluster.Client).ChangeConf, settingSpec(section, key, value))
+	return expecting(throughClient((*cluster.Client).ChangeConf, settingSpec(section, key, value)), hasSetting(section+"."+key, value))
 }
 
 func settingSpec(section, key, value string) cluster.ConfSpec {
@@ -176,12 +197,12 @@ func editRing1(prefix string) Command {
 		}
 		return nil
 	}
-	return throughClient((*cluster.Client).ChangeConf, cluster.ConfSpec{What: "edit", Restart: true, Edit: edit})
+	return expecting(throughClient((*cluster.Client).ChangeConf, cluster.ConfSpec{What: "edit", Restart: true, Edit: edit}), hasLink(1, prefix))
 }
 
 // Sync gives all machines of the cluster the same file.
 func Sync(from string) Command {
-	return throughClient((*cluster.Client).SyncConf, cluster.SyncSpec{From: from})
+	return expecting(throughClient((*cluster.Client).SyncConf, cluster.SyncSpec{From: from}), areInSync(cmp.Or(from, "n1")))
 }
 
 // Migrate makes guests migrate over a network.

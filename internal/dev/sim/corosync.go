@@ -32,6 +32,7 @@ type corosync struct {
 	failed string        // why the last reload failed
 	stuck  bool          // ... and left config.totemconfig_reload_in_progress set
 
+	firstConf   *config       // the one with which it was started
 	accompanied time.Duration // when it last had another member; 0: never
 
 	members []*corosync // of its membership, by id, itself included
@@ -124,7 +125,7 @@ func (m *Machine) startCorosync() error {
 		m.units["corosync"].active = "failed"
 		return errors.New("configuration error: auto_tie_breaker & last_man_standing not available in odd sized cluster")
 	}
-	c := &corosync{m: m, conf: conf, key: key, voters: map[uint32]*voter{}}
+	c := &corosync{m: m, conf: conf, firstConf: conf, key: key, voters: map[uint32]*voter{}}
 	own, _ := conf.nodeNamed(m.nodelistName(conf))
 	c.id = own.ID
 	if m.id != 0 {
@@ -135,6 +136,7 @@ func (m *Machine) startCorosync() error {
 	c.readQuorumConfig(false)
 	c.members = []*corosync{c}
 	m.corosync = c
+	m.starts++
 	m.units["corosync"].active = "active"
 	m.w.pacemaker.noteCorosyncStart(m)
 	c.recalculateQuorum(false)

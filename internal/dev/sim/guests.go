@@ -301,7 +301,7 @@ func (sh *shell) opMarkDrained(o cluster.Op) error {
 
 // Drain is `clusterctl drain`.
 func Drain(names ...string) Command {
-	return withScripts(throughClient((*cluster.Client).Drain, cluster.ServiceSpec{Nodes: names}))
+	return expecting(withScripts(throughClient((*cluster.Client).Drain, cluster.ServiceSpec{Nodes: names})), areDrained(names))
 }
 
 // undrainAtTheEnd runs undrain for the machines that status calls drained: after drain, or after a fault.

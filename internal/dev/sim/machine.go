@@ -52,10 +52,15 @@ type Machine struct {
 	isBlocked        bool   // an update keeps the units of Pacemaker's resources from starting
 	inventoryFor     string // the operation that has noted these units
 	boots            int
+	starts           int // of corosync
+	updates          int // of its packages
+	shutdowns        int // that clusterctl has scheduled
 	bootedAt, downAt time.Duration
 	wentDownFor      string // the operation that has last rebooted it or switched it off
 	isGoingDown      bool   // systemd has been asked to reboot or to power off
 	afterUnlock      func() // what waits for the lock; nil: nothing
+
+	hasFailedSinceStart bool // it has lost power or its corosync since clusterctl last started that
 
 	lacksHostsLine   bool // only pmxcfs still knows the address of its name
 	followsFile      bool // eno1 has only the addresses that its interfaces file gives it

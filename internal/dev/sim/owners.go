@@ -13,9 +13,11 @@ const ownerActions = 8
 
 // rebootAll is `clusterctl reboot --all --migrate`.
 func rebootAll() Command {
-	return withScripts(throughClient((*cluster.Client).Reboot, cluster.RollingSpec{
+	reboot := withScripts(throughClient((*cluster.Client).Reboot, cluster.RollingSpec{
 		All: true, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
 	}))
+
+	return expecting(reboot, wereRebooted(nil), areRunning(nil))
 }
 
 // actAsOwners changes so many guests, at random moments.

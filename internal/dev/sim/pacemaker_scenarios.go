@@ -23,24 +23,25 @@ type pacemakerSetup struct {
 func pacemakerScenarios() []Scenario {
 	type spec = cluster.ServiceSpec
 	n3, all := spec{Nodes: []string{"n3"}, Wait: true}, spec{All: true, Wait: true}
-	restart := throughClient((*cluster.Client).Restart, all)
-	keep := throughClient((*cluster.Client).Restart, spec{All: true, KeepResources: true})
+	restart := restartWith(all)
+	keep := restartWith(spec{All: true, KeepResources: true})
 	mtu := settingSpec("totem", "netmtu", "1400")
 	mtu.KeepResources = true
+	keepMTU := expecting(throughClient((*cluster.Client).ChangeConf, mtu), hasSetting("totem.netmtu", "1400"))
 	with := func(name string, command Command, setup pacemakerSetup) Scenario {
 		return Scenario{Name: "pacemaker-" + name, Machines: 3, Members: 3, Plan: command, resources: &setup}
 	}
-	stopAll := with("stop-all", throughClient((*cluster.Client).Stop, all), pacemakerSetup{})
-	startAll := with("start-all", throughClient((*cluster.Client).Start, all), pacemakerSetup{stopped: "n1 n2 n3"})
+	stopAll := with("stop-all", stopWith(all), pacemakerSetup{})
+	startAll := with("start-all", startWith(all), pacemakerSetup{stopped: "n1 n2 n3"})
 	standstill := with("conf-set-standstill", ConfSet("totem", "netmtu", "1400"), pacemakerSetup{})
-	keptStandstill := with("conf-set-keep", throughClient((*cluster.Client).ChangeConf, mtu), pacemakerSetup{})
+	keptStandstill := with("conf-set-keep", keepMTU, pacemakerSetup{})
 	stopAll.Stops, startAll.Stops, standstill.Stops, keptStandstill.Stops = true, true, true, true
 	add := with("add", Add("n4"), pacemakerSetup{})
 	add.Machines = 4
 	three := []Scenario{
 		stopAll, startAll, standstill, keptStandstill, add,
-		with("stop-one", throughClient((*cluster.Client).Stop, n3), pacemakerSetup{}),
-		with("start-one", throughClient((*cluster.Client).Start, n3), pacemakerSetup{stopped: "n3"}),
+		with("stop-one", stopWith(n3), pacemakerSetup{}),
+		with("start-one", startWith(n3), pacemakerSetup{stopped: "n3"}),
 		with("restart", restart, pacemakerSetup{}),
 		with("start-state-restart", restart, pacemakerSetup{startsInStandby: true}),
 		with("start-state-upgrade", upgradeNodes("always", "n3"), pacemakerSetup{startsInStandby: true}),
@@ -68,8 +69,8 @@ func twoNodeScenarios(group string, quorum ...string) []Scenario {
 	severs.Severed, severs.Refused = "n2", true
 	return []Scenario{
 		standstill, severs,
-		with("stop", throughClient((*cluster.Client).Stop, cluster.ServiceSpec{Nodes: []string{"n2"}, Wait: true})),
-		with("restart", throughClient((*cluster.Client).Restart, cluster.ServiceSpec{All: true, Wait: true})),
+		with("stop", stopWith(cluster.ServiceSpec{Nodes: []string{"n2"}, Wait: true})),
+		with("restart", restartWith(cluster.ServiceSpec{All: true, Wait: true})),
 		with("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
 		with("upgrade", upgradeNodes("always", "n2")),
 	}

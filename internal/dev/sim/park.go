@@ -15,7 +15,8 @@ import (
 
 // Park parks machines.
 func Park(names ...string) Command {
-	return withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: names}))
+	park := withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: names}))
+	return expecting(park, areParked(names))
 }
 
 // parkScenarios are those in which nodes are parked, or come back.

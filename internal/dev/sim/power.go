@@ -19,7 +19,8 @@ const offTime = lockTime + 20*time.Second
 
 // powerOff switches some machines off, or all if none is named.
 func powerOff(names ...string) Command {
-	return withScripts(throughClient((*cluster.Client).PowerOff, cluster.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}))
+	spec := cluster.ServiceSpec{Nodes: names, All: len(names) == 0, Migrate: len(names) > 0}
+	return expecting(withScripts(throughClient((*cluster.Client).PowerOff, spec)), areGoingDown(names))
 }
 
 func powerScenarios() []Scenario {
@@ -90,6 +91,7 @@ func (sh *shell) goDownAfterUnlock(least, most time.Duration) error {
 		m.w.runAfter(m.w.drawTime(least, most), m.Boot)
 	}
 	if !m.isGoingDown {
+		m.shutdowns++
 		m.afterUnlock = func() {
 			m.isGoingDown = true
 			m.afterWorkload(goDown)

@@ -43,7 +43,7 @@ func renameScenarios() []Scenario {
 }
 
 func renameNode(name, to string) Command {
-	return func(ctx context.Context, c *cluster.Client) error {
+	rename := func(ctx context.Context, c *cluster.Client) error {
 		connect := c.Connector.Connect
 		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
 			switch n, err := connect(ctx, target); c := n.(type) {
@@ -64,6 +64,8 @@ func renameNode(name, to string) Command {
 		_, err := c.Rename(ctx, nodeTargets("n1"), cluster.RenameSpec{Node: name, Name: to})
 		return err
 	}
+
+	return expecting(rename, isNamed(name, to))
 }
 
 // nameReader runs the scripts with which a rename is planned.

@@ -158,11 +158,12 @@ type player struct {
 	after  []string          // one for each who planned it
 	shared []string          // ... datacenter.cfg, "" when it is left as it is
 	rekeys bool              // the key is to change
-	done   bool              // the command was carried out at once
+	done   bool              // the command was carried out, at once or by op resume
 	synced bool              // ... and what was left of it was put right by another one
 	undone bool              // ... or taken back at once, all of it
 
 	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
+	requests    map[string]*request         // by admin
 	powerOffs   map[string]node.Step        // by admin: the step that switches machines off
 
 	reported cluster.Problems // what the commands and the rollbacks have said
@@ -227,7 +228,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 		w.faults = append(w.faults, &f)
 	}
 	p.missed, p.plannedFrom = map[*Machine]bool{}, map[string]map[string]truth{}
-	p.powerOffs = map[string]node.Step{}
+	p.powerOffs, p.requests = map[string]node.Step{}, map[string]*request{}
 	w.trace = &o.Trace
 	if s.Verbose {
 		w.logCallResult = p.logCall
@@ -438,6 +439,7 @@ func (p *player) playSchedule(ctx context.Context) {
 	if len(p.powerOffs) > 0 { // a shell that hangs delays the power-off, and so the boot
 		time.Sleep(offTime)
 	}
+	p.judgeStillInEffect()
 	p.judgeEdits(ctx)
 	if odd := cmp.Or(p.sc.Ahead, p.sc.Down); odd != "" && p.openOperations() == "" && (!p.done || p.missed[p.Machine(odd)]) {
 		p.synced = true // also of what it is owed
@@ -477,15 +479,34 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 	}
 	run := c.Execute
 	c.Execute = func(ctx context.Context, plan *cluster.Plan, nodes map[string]cluster.Node) error {
-		if runErr = run(ctx, plan, nodes); isError[*cluster.UndoneError](runErr) {
+		if p.Broken[NoSteps] {
+			return nil
+		}
+		if runErr = p.spoilReport(run(ctx, plan, nodes)); isError[*cluster.UndoneError](runErr) {
 			p.judgeUndone(a, a.name, cluster.Stood(runErr))
 		}
 		return runErr
 	}
-	if err := command(ctx, c); err != nil && runErr == nil {
+
+	err := command(p.beginRequest(ctx, a), c)
+	switch {
+	case runErr != nil:
+		return runErr
+	case err != nil:
 		return fmt.Errorf("refused: %w", err)
 	}
-	return runErr
+
+	p.judgeSuccess(a, a.name)
+	return nil
+}
+
+// spoilReport returns what a defective clusterctl would report in place of err.
+func (p *player) spoilReport(err error) error {
+	if p.Broken[NoFailure] && isError[*cluster.UndoneError](err) {
+		return nil
+	}
+
+	return err
 }
 
 // preparePlan tells the judges of a plan that is about to run.
@@ -497,6 +518,7 @@ func (p *player) preparePlan(a *Admin, plan *cluster.Plan, main bool) {
 	p.after = append(p.after, string(finalConf(plan)))
 	p.shared = append(p.shared, finalDatacenter(plan))
 	p.rekeys = plan.Rekeys()
+	p.requests[a.name].plan = plan
 	p.pacemaker.notePlan(plan)
 	for _, m := range p.all[:p.sc.Members] {
 		if !slices.Contains(plan.NodeNames(), m.name) {
@@ -610,21 +632,42 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	}
 	x := a.newExecutor(conn)
 	x.Overwrite = p.wasShownConflict("", "op "+verb+" --force")
+	_, planner, _ := o.By()
 	if verb == "undo" {
-		p.done = false
+		p.noteUndoing(planner)
 		err = x.Undo(ctx, o, nodes)
 	} else {
-		err = x.Resume(ctx, o, nodes)
-		if o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
-			p.done = false // no node had noted the end, and the last step has failed now
-		}
+		err = p.resume(ctx, a, x, o, nodes)
 	}
 	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
-		_, planner, _ := o.By()
 		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), o.Stood()))
 	}
 	p.noteReported(err)
 	p.judgeServiceBack(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)
 	return false
+}
+
+// resume runs op resume, and checks its report.
+func (p *player) resume(ctx context.Context, a *Admin, x *cluster.Executor, o *cluster.Operation, nodes map[string]cluster.Node) error {
+	_, planner, _ := o.By()
+
+	err := p.spoilReport(x.Resume(ctx, o, nodes))
+	switch {
+	case err == nil:
+		p.done = p.done || planner == p.Admin(1).name
+		p.judgeSuccess(a, planner)
+	case o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err):
+		p.noteUndoing(planner) // no node had noted the end, and the last step has failed now
+	}
+
+	return err
+}
+
+// noteUndoing notes that the operation of planner is rolled back, even if it has reported success.
+func (p *player) noteUndoing(planner string) {
+	if r := p.requests[planner]; r != nil {
+		r.isDone = false
+	}
+	p.done = p.done && p.requests[p.Admin(1).name].isDone
 }

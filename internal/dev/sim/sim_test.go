@@ -156,6 +156,8 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoReturn: "net-add-severs 1 undo",
 		sim.NoGuard:  "add-2-3 3 undo, die n1 12.2 1s", // right before n3 gets its vote
 
+		sim.NoFailure: "conf-set-rolling-balks 1 undo",
+
 		sim.NoStopOrder:   "pacemaker-stop-one 1 undo",
 		sim.NoMaintenance: "pacemaker-keep-resources 1 undo",
 		sim.NoUndrain:     "pacemaker-upgrade 1 undo",
@@ -196,6 +198,16 @@ func TestDefectsAreNoticed(t *testing.T) {
 			}
 			t.Errorf("nothing is seen to be wrong when %s", d)
 		})
+	}
+}
+
+// No scenario passes if its command only says that it has succeeded.
+func TestEachScenarioChecksItsEffect(t *testing.T) {
+	for _, sc := range sim.Scenarios() {
+		o := sim.Run(t, sim.Schedule{Scenario: sc.Name, Seed: 1, Verb: "undo", Broken: []sim.Defect{sim.NoSteps}})
+		if !sc.Refused && len(o.Troubles) == 0 {
+			t.Errorf("%s passes although nothing was done", sc.Name)
+		}
 	}
 }
 

@@ -13,9 +13,14 @@ import (
 
 // upgradeNodes updates some machines, or all if none is named. reboot is always or never.
 func upgradeNodes(reboot string, names ...string) Command {
-	return withScripts(throughClient((*cluster.Client).Upgrade, cluster.RollingSpec{
+	upgrade := withScripts(throughClient((*cluster.Client).Upgrade, cluster.RollingSpec{
 		Nodes: names, All: len(names) == 0, Reboot: reboot, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
 	}))
+	if reboot == "always" {
+		upgrade = expecting(upgrade, wereRebooted(names))
+	}
+
+	return expecting(upgrade, wereUpdated(names), areRunning(names))
 }
 
 // withScripts lets a command run the scripts that only read.
@@ -85,7 +90,12 @@ func (sh *shell) opInstallUpdates(o cluster.Op) error {
 		sh.m.hasBadUpdate = false
 		sh.m.Side(sh.m.number)
 	}
-	return sh.takeStep(time.Second, 3*time.Second)
+	if err := sh.takeStep(time.Second, 3*time.Second); err != nil {
+		return err
+	}
+
+	sh.m.updates++
+	return nil
 }
 
 func (sh *shell) opNoteResourceUnits(cluster.Op) error {

@@ -112,6 +112,7 @@ func (w *World) noteSeparated() {
 
 // noteLoss notes that a machine, or its corosync, is lost by accident.
 func (w *World) noteLoss(m *Machine) {
+	m.hasFailedSinceStart = true
 	delete(w.watch.fit, m)
 	w.watch.losses++
 	if w.watch.lost = w.now; w.now-w.watch.reload < askedYet {
@@ -328,6 +329,7 @@ func (w *World) noteExit(c *corosync, highest uint64) {
 // noteStart notes that clusterctl starts corosync. The file must be the cluster's: that of
 // the nodes which are quorate, and still are when all have noticed who is offline.
 func (w *World) noteStart(m *Machine) {
+	m.hasFailedSinceStart = false
 	text := m.File(cluster.ConfPath)
 	own := w.parseConfig(text)
 	differs := ""

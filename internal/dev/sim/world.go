@@ -78,6 +78,8 @@ const (
 	NoCompare     Defect = "members and links are not compared after a rollback"
 	NoReturn      Defect = "a node does not return from a network that nobody has confirmed"
 	NoKeep        Defect = "files are put back without a look at what others have changed"
+	NoSteps       Defect = "a plan is not carried out, and reports success"
+	NoFailure     Defect = "a rollback reports success"
 
 	NoStopOrder   Defect = "corosync is stopped before pacemaker"
 	NoMaintenance Defect = "maintenance mode is left out"
@@ -97,7 +99,7 @@ const (
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
-		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep,
+		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure,
 		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
 		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
 }
