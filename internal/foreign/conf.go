@@ -294,4 +294,33 @@ func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 			c.result.CatchUp = append(c.result.CatchUp, c.withConfs(act, hashes, shift))
 		}
 	}
+
+	isReloaded := slices.ContainsFunc(c.result.CatchUp, func(a node.Act) bool { return a.HasOp(op.KindReloadConf) })
+	if reload, isNeeded := c.reloadAfterStart(has); isNeeded && !isReloaded {
+		c.result.CatchUp = append(c.result.CatchUp, c.withConfs(reload, hashes, shift))
+	}
+}
+
+// reloadAfterStart returns a reload for members that have loaded the planned file by starting with it. Repeating their start
+// would not give them its new version. has lists the planned file of each node.
+func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, isNeeded bool) {
+	for _, s := range c.Plan.Steps[:c.Last+1] {
+		want := s.Do.Want
+		if !s.Do.HasOp(op.KindStartUnit) || want == nil || len(want.Members) == 0 {
+			continue
+		}
+
+		names := node.MemberNames(want.Members)
+		conf := has[names[0]]
+		isBehind := func(name string) bool {
+			f := c.facts[name]
+			return f == nil || has[name] != conf || f.SeenState().Version != versionOf(c.files[name][node.ConfPath].Now.Text)
+		}
+
+		if want.Version > 0 && want.Version == versionOf(c.Plan.Blobs[conf]) && !slices.ContainsFunc(names, isBehind) {
+			return node.Act{Nodes: names, One: true, Ops: []node.Op{op.ReloadConf()}, Conf: conf}, true
+		}
+	}
+
+	return node.Act{}, false
 }
