@@ -51,6 +51,26 @@ type Fault struct {
 
 	done      bool // it has struck, or never will
 	hasStruck bool
+	overAt    time.Duration // when the cluster has recovered from it
+}
+
+// forever is how long a fault lasts that only Mend ends.
+const forever = 1000 * time.Hour
+
+// duration returns how long a fault disturbs the cluster, or the admins' way to it.
+func (f Fault) duration() time.Duration {
+	switch f.Kind {
+	case Kill, Interrupt, Cut, Fail, Rival, Edit:
+		return 0
+	case Full, Astray, Twin:
+		return f.For
+	case Die, NoStart:
+		return forever
+	case Halt:
+		return settleTime
+	}
+
+	return f.For + settleTime
 }
 
 func (f Fault) String() string {
@@ -83,7 +103,7 @@ func (w *World) strikeFaults(k *call, sh *shell) error {
 	for _, f := range k.fault {
 		last := sh == nil && k.Points > 0
 		if !f.done && (f.Point == k.Points || last && f.Point > k.Points) {
-			f.done, f.hasStruck = true, true
+			f.done, f.hasStruck, f.overAt = true, true, w.now+f.duration()
 			if e := w.applyFault(f, k, sh); e != nil {
 				err = e
 			}
@@ -201,6 +221,7 @@ func (w *World) Mend() {
 	defer w.mu.Unlock()
 	for _, f := range w.faults {
 		f.done = true // also for a call that is under way
+		f.overAt = min(f.overAt, w.now+settleTime)
 	}
 	w.pacemaker.repairTargets()
 	for _, m := range w.all {

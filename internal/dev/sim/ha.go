@@ -329,6 +329,7 @@ func (h *haManager) managerStatus(on *Machine) string {
 		State           string `json:"state"`
 		Target          string `json:"target,omitempty"`
 		MaintenanceNode string `json:"maintenance_node,omitempty"`
+		Running         int    `json:"running,omitempty"`
 	}
 	status := struct {
 		Master   string             `json:"master_node"`
@@ -346,7 +347,11 @@ func (h *haManager) managerStatus(on *Machine) string {
 		}
 	}
 	for _, g := range h.guests {
-		status.Services[g.id] = service{g.node.homeIn(on), g.state, nameOf(g.target), nameOf(g.maintenanceNode)}
+		s := service{Node: g.node.homeIn(on), State: g.state, Target: nameOf(g.target), MaintenanceNode: nameOf(g.maintenanceNode)}
+		if g.state == guestStarted && g.runsOn == g.node {
+			s.Running = 1
+		}
+		status.Services[g.id] = s
 	}
 	if h.disarm != "" {
 		status.Disarm = map[string]string{"mode": h.disarm, "state": "disarmed"}

@@ -601,6 +601,7 @@ func actPointers(list []cluster.Act) []*cluster.Act {
 // It reports whether there were none.
 func (p *player) endOperations(ctx context.Context, round int) bool {
 	a := p.Admin(20 + round)
+	began := p.Now()
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.cancel(nil)
 	conn := &cluster.Connector{Connect: a.Connect}
@@ -637,7 +638,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		p.noteUndoing(planner)
 		err = x.Undo(ctx, o, nodes)
 	} else {
-		err = p.resume(ctx, a, x, o, nodes)
+		err = p.resume(a, o, began, func() error { return x.Resume(ctx, o, nodes) })
 	}
 	if verb == "undo" && err == nil || isError[*cluster.UndoneError](err) {
 		p.judgeUndone(a, planner, cmp.Or(cluster.Stood(err), o.Stood()))
@@ -646,22 +647,6 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	p.judgeServiceBack(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)
 	return false
-}
-
-// resume runs op resume, and checks its report.
-func (p *player) resume(ctx context.Context, a *Admin, x *cluster.Executor, o *cluster.Operation, nodes map[string]cluster.Node) error {
-	_, planner, _ := o.By()
-
-	err := p.spoilReport(x.Resume(ctx, o, nodes))
-	switch {
-	case err == nil:
-		p.done = p.done || planner == p.Admin(1).name
-		p.judgeSuccess(a, planner)
-	case o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err):
-		p.noteUndoing(planner) // no node had noted the end, and the last step has failed now
-	}
-
-	return err
 }
 
 // noteUndoing notes that the operation of planner is rolled back, even if it has reported success.

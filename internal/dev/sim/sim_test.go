@@ -157,6 +157,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoGuard:  "add-2-3 3 undo, die n1 12.2 1s", // right before n3 gets its vote
 
 		sim.NoFailure: "conf-set-rolling-balks 1 undo",
+		sim.NoResume:  "conf-set 1 resume, kill n1 5.1 1s",
 
 		sim.NoStopOrder:   "pacemaker-stop-one 1 undo",
 		sim.NoMaintenance: "pacemaker-keep-resources 1 undo",

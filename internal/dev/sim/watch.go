@@ -29,6 +29,7 @@ type watch struct {
 	edits handEdits
 
 	separated nodeSet // machines whose own networks have kept them from another machine
+	exited    nodeSet // machines whose corosync has exited because others ran a higher config_version
 }
 
 // How long it may take until a loss is known: clusterctl asks every member right
@@ -321,6 +322,7 @@ func (w *World) checkVersion(m *Machine, c *config) {
 
 // noteExit notes that a node has ended itself because others run a higher version.
 func (w *World) noteExit(c *corosync, highest uint64) {
+	w.watch.exited |= setOf(c.m)
 	if w.watch.steady[c.m] == c {
 		w.reportTrouble("corosync on %s has ended itself: it ran version %d, others %d", c.m.name, c.conf.configVersion(), highest)
 	}

@@ -80,6 +80,7 @@ const (
 	NoKeep        Defect = "files are put back without a look at what others have changed"
 	NoSteps       Defect = "a plan is not carried out, and reports success"
 	NoFailure     Defect = "a rollback reports success"
+	NoResume      Defect = "op resume fails before its steps"
 
 	NoStopOrder   Defect = "corosync is stopped before pacemaker"
 	NoMaintenance Defect = "maintenance mode is left out"
@@ -99,7 +100,7 @@ const (
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
-		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure,
+		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure, NoResume,
 		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
 		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
 }

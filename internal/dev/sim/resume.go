@@ -1,0 +1,170 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+)
+
+// settleTime is how long a cluster takes to notice that a fault is over.
+const settleTime = 30 * time.Second
+
+// resume checks the report of an op resume. Its admin began to look for the operation at the time began.
+func (p *player) resume(a *Admin, o *cluster.Operation, began time.Duration, run func() error) error {
+	_, planner, _ := o.By()
+	expected := p.expectedRefusals()
+
+	err := errors.New("it broke")
+	if !p.Broken[NoResume] {
+		err = p.spoilReport(run())
+	}
+
+	if err == nil {
+		p.done = p.done || planner == p.Admin(1).name
+		p.judgeSuccess(a, planner)
+		return nil
+	}
+
+	if o.State == cluster.StateInterrupted && isError[*cluster.UndoneError](err) {
+		p.noteUndoing(planner) // no node had noted the end, and the last step has failed now
+	}
+	p.judgeFailedResume(began, append(expected, p.expectedRefusals()...), err)
+
+	return err
+}
+
+// refusal is a reason for which op resume may fail although all faults are over.
+type refusal struct {
+	codes []problem.Code     // nil: any
+	text  string             // a part of the message
+	isDue func(*player) bool // whether the simulated world gives that reason
+}
+
+// refusals is the complete list.
+func refusals() []refusal {
+	return []refusal{
+		// The scenario's change cannot work, for example because corosync does not start with it.
+		{isDue: func(p *player) bool { return p.sc.Refused && (p.sc.Severed == "" || p.isSplit()) }},
+
+		// A fault has killed a corosync, and Mend does not start it. Whichever step needs it fails.
+		{isDue: (*player).hasDeadCorosync},
+
+		// A node has booted in the middle of a rollout, and its corosync has exited because of its config_version.
+		{isDue: func(p *player) bool { return slices.ContainsFunc(p.machinesIn(p.watch.exited), p.wasStruck) }},
+
+		// A node has booted after a fault, and gets no quorum while another one is stopped or dead.
+		{codes: []problem.Code{problem.CodeQuorum, problem.CodeNotFormed}, isDue: (*player).hasBootedWithoutQuorum},
+
+		// A node has booted after a fault, and PCMK_node_start_state has put it into standby.
+		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasBootedIntoStandby},
+
+		// The other nodes have rolled the operation back while one was away.
+		{codes: []problem.Code{problem.CodeUnfinished}, text: "was being undone", isDue: (*player).hasRollbackInJournal},
+
+		// Pacemaker has fenced a node. The admin must acknowledge that by clearing the fencing history.
+		{codes: []problem.Code{problem.CodeFenced}, isDue: func(p *player) bool { return p.pacemaker.remembersFencing() }},
+
+		// The operation has switched a machine off, whose journal is needed.
+		{codes: []problem.Code{problem.CodeUnreachable}, text: "its journal cannot be read", isDue: (*player).hasMachineOff},
+
+		// Some machines were switched off and on again. They would lose quorum if the rest went down now.
+		{codes: []problem.Code{problem.CodeChanged}, text: "the power-off has not reached all nodes", isDue: (*player).hasBootedAndRuns},
+
+		// Someone has edited a file in a way that the plan cannot take over, or before the operation began on that node.
+		{codes: []problem.Code{problem.CodeChanged}, text: "someone else has changed", isDue: (*player).hasHandEdits},
+		{codes: []problem.Code{problem.CodeChanged}, text: "changed since the operation was interrupted", isDue: (*player).hasHandEdits},
+
+		// An owner has started a guest on the node that is to go down.
+		{codes: []problem.Code{problem.CodeStep}, text: "runs there now", isDue: (*player).hasOwners},
+	}
+}
+
+func (p *player) hasDeadCorosync() bool {
+	return slices.ContainsFunc(p.all, func(m *Machine) bool { return m.units["corosync"].active == "failed" && p.hasHadFault(m, Halt) })
+}
+
+func (p *player) hasMachineOff() bool {
+	return slices.ContainsFunc(p.all, func(m *Machine) bool { return !m.up && m.wentDownFor != "" })
+}
+
+func (p *player) hasBootedIntoStandby() bool {
+	return p.pacemaker != nil && p.pacemaker.setup.startsInStandby && slices.ContainsFunc(p.all, func(m *Machine) bool {
+		return p.wasStruck(m) && p.pacemaker.configs[m].standby.has(m)
+	})
+}
+
+func (p *player) hasRollbackInJournal() bool {
+	for _, m := range p.all {
+		for _, file := range m.disk.files {
+			if file.entry != nil && slices.ContainsFunc(file.entry.readNotes(), cluster.Note.IsUndoing) {
+				return true
+			}
+		}
+	}
+
+	return false
+}
+
+func (p *player) hasBootedWithoutQuorum() bool {
+	return slices.ContainsFunc(p.all, func(m *Machine) bool { return p.wasStruck(m) && m.boots > 0 && m.corosync != nil && !m.corosync.shown })
+}
+
+func (p *player) hasBootedAndRuns() bool {
+	return slices.ContainsFunc(p.all, func(m *Machine) bool { return m.boots > 0 && m.corosync != nil })
+}
+
+func (p *player) hasHandEdits() bool { return p.watch.edits.files != nil }
+
+func (p *player) hasOwners() bool { return p.sc.guests != nil && p.sc.guests.hasOwners }
+
+// expectedRefusals returns those whose reason exists now.
+func (p *player) expectedRefusals() []refusal {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return slices.DeleteFunc(refusals(), func(r refusal) bool { return !r.isDue(p) })
+}
+
+func (r refusal) matches(said cluster.Problem) bool {
+	return (r.codes == nil || slices.Contains(r.codes, said.Code)) && strings.Contains(said.Message, r.text)
+}
+
+// judgeFailedResume accepts the failure of an op resume only during a fault, or as one of the expected refusals.
+func (p *player) judgeFailedResume(began time.Duration, expected []refusal, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	said := cluster.ProblemsOf(err)
+	isExpected := slices.ContainsFunc(expected, func(r refusal) bool { return slices.ContainsFunc(said, r.matches) })
+	if !isExpected && !p.hasHadFaultSince(began) {
+		p.Trouble(fmt.Sprintf("op resume fails although the faults are over: %v (%s)", onOneLine(err), said[0].Code))
+	}
+
+	if slices.ContainsFunc(said, func(one cluster.Problem) bool { return one.Code == problem.CodeFenced }) {
+		p.pacemaker.clearFencingHistory()
+	}
+}
+
+// hasHadFaultSince reports whether a fault has had an effect since a moment.
+func (w *World) hasHadFaultSince(moment time.Duration) bool {
+	return slices.ContainsFunc(w.faults, func(f *Fault) bool { return f.hasStruck && f.overAt >= moment })
+}
+
+// remembersFencing reports whether the fencing history has an entry. p may be nil.
+func (p *pacemakerCluster) remembersFencing() bool {
+	return p != nil && slices.ContainsFunc(p.w.all, func(m *Machine) bool {
+		return p.controllers[m] != nil && len(p.controllers[m].status.fencings) > 0
+	})
+}
+
+// clearFencingHistory is stonith_admin --history '*' --cleanup.
+func (p *pacemakerCluster) clearFencingHistory() {
+	for _, c := range p.controllers {
+		c.status.fencings = slices.DeleteFunc(slices.Clone(c.status.fencings), func(f *fencing) bool { return f.status != "pending" })
+	}
+}
