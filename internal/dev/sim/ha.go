@@ -63,6 +63,7 @@ type haNode struct {
 	wasReset      bool          // by its watchdog, after a fault
 	rebootsInto   int           // the boot that follows a reboot which has passed its last look
 	isLeftOn      bool          // a full power-off has not reached it
+	lackedQuorum  bool          // when its guests were to shut down
 	offlineFor    time.Duration // how long it has been without quorum
 	starvedFor    time.Duration // ... while it held the watchdog
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/downtime"
 )
 
 // resourceWatch is what the admins were told, and what faults have done. Everything else that
@@ -21,6 +22,7 @@ type resourceWatch struct {
 	mayBeStopped []string   // the resources that did not run before, or that a plan leaves stopped
 	mayBeFenced  nodeSet    // a plan has warned of it
 	isUnforeseen bool       // a plan has warned that it is unknown where resources move
+	mayBeOut     nodeSet    // a plan takes them out of service for good
 	wasReset     nodeSet    // by sbd, after a fault
 }
 
@@ -38,6 +40,13 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 	for id, isStopped := range staysStopped {
 		if isStopped {
 			told.mayBeStopped = append(told.mayBeStopped, id)
+		}
+	}
+	for _, stop := range plan.Stops {
+		if slices.Contains([]downtime.Purpose{downtime.StayOff, downtime.Leave, downtime.Park, downtime.PowerOff}, stop.Purpose) {
+			for _, name := range stop.Nodes {
+				told.mayBeOut |= setOf(p.w.Machine(name))
+			}
 		}
 	}
 	for _, note := range plan.Notes {
@@ -223,21 +232,40 @@ func (p *player) wasToldToStart(m *Machine) bool {
 	})
 }
 
-// judgeLeftStopped checks that a resource runs, unless the admin was told otherwise or a fault has taken its nodes.
+// judgeLeftStopped checks that a resource runs, unless the admin was told otherwise or faults have taken all nodes that could run it.
 func (p *pacemakerCluster) judgeLeftStopped(wasToldToStart func(*Machine) bool) {
+	if p.watch.isUnforeseen || p.watch.before.maintenance && p.w.wasStruck(nil) { // nothing is recovered in maintenance mode
+		return
+	}
+
+	isTaken := func(m *Machine) bool {
+		if c := p.controllers[m]; c != nil {
+			awaitsStart := p.w.wasStruck(m) && m.File(drainedPath) != ""    // the rollback could not end its standby
+			return awaitsStart || p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
+		}
+		return p.w.wasStruck(m) || p.watch.wasReset.has(m) || wasToldToStart(m)
+	}
+	couldRun := func(m *Machine) bool { return !isTaken(m) && !p.isMeantToBeOut(m) }
+
 	for _, r := range p.resources {
-		isTaken := slices.ContainsFunc(p.w.machinesIn(r.allowed), func(m *Machine) bool {
-			if c := p.controllers[m]; c != nil {
-				awaitsStart := p.w.wasStruck(m) && m.File(drainedPath) != ""    // the rollback could not end its standby
-				return awaitsStart || p.w.wasStruck(nil) && !c.status.isQuorate // whether quorum had to be lost is judged in watch.go
-			}
-			return p.w.wasStruck(m) || p.watch.wasReset.has(m) || wasToldToStart(m)
-		})
-		isTaken = isTaken || p.watch.before.maintenance && p.w.wasStruck(nil) // nothing is recovered then
-		if r.runsOn == 0 && !isTaken && !p.watch.isUnforeseen && !slices.Contains(p.watch.mayBeStopped, r.id) {
+		if r.runsOn != 0 || slices.Contains(p.watch.mayBeStopped, r.id) {
+			continue
+		}
+
+		if nodes := p.w.machinesIn(r.allowed); !slices.ContainsFunc(nodes, isTaken) || slices.ContainsFunc(nodes, couldRun) {
 			p.w.reportTrouble("%s is left stopped, which no plan has said", r.id)
 		}
 	}
+}
+
+// isMeantToBeOut reports whether a machine takes no resources because the admin wants it so.
+func (p *pacemakerCluster) isMeantToBeOut(m *Machine) bool {
+	before := p.watch.before
+	if p.controllers[m] != nil {
+		return before.standby.has(m)
+	}
+
+	return !before.nodes.has(m) || p.watch.mayBeOut.has(m) || slices.Contains(strings.Fields(p.setup.stopped), m.name)
 }
 
 // judgeNode checks a member in the end: the modes are as before, and what it can run does run.

@@ -147,6 +147,8 @@ func (sh *shell) awaitGuestShutdown() error {
 	if err := sh.takeStep(time.Second, 3*time.Second); err != nil || sh.w.ha == nil || sh.w.ha.isOnline(sh.m) {
 		return err
 	}
+
+	sh.w.ha.nodes[sh.m].lackedQuorum = true
 	return errors.New("cluster not ready - no quorum?")
 }
 
@@ -187,7 +189,11 @@ func (h *haManager) judgeShutdown(m *Machine) {
 // mayCutOffGuests reports whether a fault may have kept guests from shutting down in a full power-off. That goes on all the
 // same, since a UPS may be running empty.
 func (h *haManager) mayCutOffGuests(m *Machine) bool {
-	return h.isFullPowerOff && (h.nodes[m].isLeftOn || h.w.hasHadFault(m) || h.w.wasStruck(nil))
+	n := h.nodes[m]
+	wasDisturbed := h.w.hasHadFault(m, Cut, Drop, Fail, Hang, Full, Astray, Twin) || h.w.wasStruck(m) ||
+		h.w.hasHadFault(nil, Freeze, Split) // these cut the admin off from all nodes, or all but one
+
+	return h.isFullPowerOff && (n.isLeftOn || wasDisturbed || n.lackedQuorum && h.w.wasStruck(nil))
 }
 
 // noteLeftOut notes a member that a plan was made without. A full power-off goes on without it, and so takes its quorum.
