@@ -132,7 +132,14 @@ func (c Change) overwrite(o node.Op) []node.Op {
 		}
 		o.Base = ""
 		return []node.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
-	case op.KindTakeBackFile, op.KindShareFile:
+	case op.KindTakeBackFile:
+		changed := o
+		changed.Base = c.Now.Hash
+		if o.Base == c.Base.Hash {
+			return []node.Op{changed}
+		}
+		return []node.Op{changed, o} // the undo of a later step may have replaced the changed file by then
+	case op.KindShareFile:
 		o.Base = c.Now.Hash
 	default:
 		o.Base = ""
