@@ -18,7 +18,55 @@ const (
 	editedComment = "# edited by hand\n"
 	mergeableKey  = "max_messages"             // of the section totem
 	conflictKey   = "last_man_standing_window" // of the section quorum, whose changes no plan takes over
+
+	editedHost = " edited-by-hand" // an alias in the first line of /etc/hosts
+
+	plainSyslog, editedSyslog = "to_syslog: yes", "to_syslog: no"
+	plainAuto, editedAuto     = "auto eno1\n", "auto eno1 eno9\n"
 )
+
+// editStyle is how an admin edits. It follows from the number of the fault's call.
+type editStyle struct {
+	conflicts    bool   // clusterctl cannot keep the edit
+	changesLines bool   // existing lines are changed; otherwise lines are only added
+	versionStep  uint64 // by how much config_version is raised
+}
+
+func editStyleOf(f *Fault) editStyle {
+	if f.Call%9 == 0 { // a rare admin leaps over all versions that the plan uses
+		return editStyle{conflicts: true, versionStep: 100}
+	}
+
+	return editStyle{conflicts: f.Call%3 == 0, changesLines: f.Call%2 == 1, versionStep: 1}
+}
+
+// editText edits /etc/hosts or the interfaces file.
+func (s editStyle) editText(path, text string) string {
+	switch {
+	case !s.changesLines:
+		return text + editedComment
+	case path == hosts.Path:
+		return strings.Replace(text, "\n", editedHost+"\n", 1)
+	}
+
+	return strings.Replace(text, plainAuto, editedAuto, 1)
+}
+
+// editSettings edits corosync.conf, apart from its version.
+func (s editStyle) editSettings(f *corosyncconf.File) error {
+	root := f.Root()
+	if s.changesLines && root.Section("logging") != nil {
+		if err := root.Section("logging").Set("to_syslog", "no"); err != nil || !s.conflicts {
+			return err
+		}
+	}
+
+	if s.conflicts {
+		return root.Section("quorum").Set(conflictKey, "10013")
+	}
+
+	return root.Section("totem").Set(mergeableKey, "13")
+}
 
 // handEdits is the edit of a schedule. There is at most one.
 type handEdits struct {
@@ -32,13 +80,13 @@ type editedFile struct {
 	path string
 }
 
-// withoutEdits returns a file without the lines that the admin has added.
+// withoutEdits returns a file as it would be without the admin's edit.
 func withoutEdits(text string) string {
 	return uneditedTexts.of(text, func() string {
 		lines := slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
 			return line == editedComment || strings.Contains(line, mergeableKey+": 13") || strings.Contains(line, conflictKey+": 10013")
 		})
-		return strings.Join(lines, "")
+		return strings.NewReplacer(editedHost, "", editedSyslog, plainSyslog, editedAuto, plainAuto).Replace(strings.Join(lines, ""))
 	})
 }
 
@@ -65,18 +113,18 @@ func (w *World) editIfDue() {
 			return
 		}
 	}
-	m, conflicts := w.machines[e.due.Node], e.due.Call%3 == 0
+	m, style := w.machines[e.due.Node], editStyleOf(e.due)
 	if e.due = nil; !m.up || len(m.Open()) == 0 {
 		return
 	}
 	for _, path := range []string{hosts.Path, cluster.InterfacesPath} {
-		if text := m.File(path); text != "" && (path == hosts.Path || conflicts) {
-			m.SetFile(path, text+editedComment)
+		if text := m.File(path); text != "" && (path == hosts.Path || style.conflicts) {
+			m.SetFile(path, style.editText(path, text))
 			e.files = append(e.files, editedFile{m, path})
 		}
 	}
 	if w.isReadyForEdit(m) {
-		w.editConf(m, conflicts)
+		w.editConf(m, style)
 	}
 }
 
@@ -94,21 +142,18 @@ func (w *World) isReadyForEdit(on *Machine) bool {
 }
 
 // editConf changes a setting on all members, raises the version, and reloads.
-func (w *World) editConf(on *Machine, conflicts bool) {
+func (w *World) editConf(on *Machine, style editStyle) {
 	e, c := &w.watch.edits, on.corosync
-	section, key, value := "totem", mergeableKey, "13"
-	if conflicts {
-		section, key, value = "quorum", conflictKey, "10013"
-	}
 	f, err := corosyncconf.Parse("", []byte(c.conf.text))
 	if err == nil {
-		e.version = f.ConfigVersion() + 100
-		err = runAll(func() error { return f.Root().Section(section).Set(key, value) }, func() error { return f.SetConfigVersion(e.version) })
+		e.version = f.ConfigVersion() + style.versionStep
+		err = runAll(func() error { return style.editSettings(f) }, func() error { return f.SetConfigVersion(e.version) })
 	}
 	if err != nil {
 		w.reportTrouble("edit by hand: %v", err)
 		return
 	}
+	delete(w.watch.versions, versionKey(c.conf.Totem.ClusterName, e.version)) // see isUnawareOfEdit
 	for _, member := range c.members {
 		if backup := cluster.ConfPath + ".bak"; member.m.File(backup) == "" {
 			member.m.SetFile(backup, c.conf.text)
@@ -120,6 +165,13 @@ func (w *World) editConf(on *Machine, conflicts bool) {
 		on.publishConf(string(f.Bytes()))
 	}
 	c.requestReload(w.now)
+}
+
+// isUnawareOfEdit reports whether a machine that is about to join has a planned file with the version that the admin has
+// taken meanwhile. Neither can know of the other. That file must never run, and never reach a member.
+func (w *World) isUnawareOfEdit(m *Machine, c *config) bool {
+	e := w.watch.edits
+	return c.configVersion() == e.version && !hasEdit(c.text) && !slices.Contains(e.files, editedFile{m, cluster.ConfPath})
 }
 
 // judgeVersionAfterEdit reports a file with a lower version than the admin has given that member.
@@ -134,7 +186,7 @@ func (w *World) judgeVersionAfterEdit(m *Machine, c *config) {
 // this advice.
 func (p *player) wasShownConflict(path, advice string) bool {
 	return slices.ContainsFunc(p.reported, func(said cluster.Problem) bool {
-		return strings.Contains(said.Remedy, advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message) || strings.Contains(said.Message+"\n", editedComment))
+		return strings.Contains(said.Remedy, advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message+"\n") || strings.Contains(said.Message+"\n", editedComment))
 	})
 }
 

@@ -313,11 +313,15 @@ func (w *World) checkVersion(m *Machine, c *config) {
 	if w.watch.versions == nil {
 		w.watch.versions = map[string]string{}
 	}
-	key := fmt.Sprintf("%s/%d", c.Totem.ClusterName, c.configVersion())
+	key := versionKey(c.Totem.ClusterName, c.configVersion())
 	if other, ok := w.watch.versions[key]; ok && other != c.text {
 		w.reportTrouble("%s has a corosync.conf of version %d that differs from another one of this version", m.name, c.configVersion())
 	}
 	w.watch.versions[key] = c.text
+}
+
+func versionKey(clusterName string, version uint64) string {
+	return fmt.Sprintf("%s/%d", clusterName, version)
 }
 
 // noteExit notes that a node has ended itself because others run a higher version.
@@ -365,6 +369,7 @@ func (w *World) noteWrite(m *Machine, name string) {
 			w.reportTrouble("%s of %s is half-written after %s", cluster.ConfPath, m.name, name)
 		case m.picky && m.configFault(c) != "":
 			w.reportTrouble("corosync on %s would not take the %s it has: %s", m.name, cluster.ConfPath, m.configFault(c))
+		case w.isUnawareOfEdit(m, c):
 		default:
 			w.checkVersion(m, c)
 			w.judgeVersionAfterEdit(m, c)
