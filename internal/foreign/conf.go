@@ -259,11 +259,26 @@ func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift ui
 	// A rollback accepts higher versions, and an earlier one may have installed the file that a start waits for.
 	if act.Want != nil && act.Want.Version > 0 && (!c.Undoes || act.Conf != "") {
 		want := *act.Want
-		want.Version += shift
+		if c.Undoes || c.isPlannedVersion(want.Version, hashes) {
+			want.Version += shift
+		} else { // it waits for the file from before, which now has the version that someone else has given it
+			want.Later = true
+		}
 		act.Want = &want
 	}
 	act.Ops, act.Conf = ops, cmp.Or(hashes[act.Conf], act.Conf)
 	return act
+}
+
+// isPlannedVersion reports whether a config_version is that of a planned file which gets a new one.
+func (c *reconciling) isPlannedVersion(version uint64, hashes map[string]string) bool {
+	for hash := range hashes {
+		if versionOf(c.Plan.Blobs[hash]) == version {
+			return true
+		}
+	}
+
+	return false
 }
 
 // planCatchUp gives the nodes the new form of the files that earlier steps have installed. If the members have loaded
