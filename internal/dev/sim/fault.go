@@ -28,6 +28,7 @@ const (
 	Fail      FaultKind = "fail"      // what is being done fails
 	Hang      FaultKind = "hang"      // what is being done takes longer than anyone waits
 	Rival     FaultKind = "rival"     // another admin does the same now
+	Queue     FaultKind = "queue"     // ... and all admins wait for each other, as with --lock-timeout
 	Astray    FaultKind = "astray"    // the connection is reset, and for a while its name leads to a machine of another cluster
 	Twin      FaultKind = "twin"      // ... and so do its addresses
 	NoStart   FaultKind = "nostart"   // the resource app starts only where it ran last; if For is long, its agent calls that fatal
@@ -36,7 +37,7 @@ const (
 
 // FaultKinds lists all kinds.
 func FaultKinds() []FaultKind {
-	return []FaultKind{Kill, Interrupt, Freeze, Cut, Drop, Crash, Die, Halt, Isolate, Split, Unplug, UnplugOut, Full, Fail, Hang, Rival, Astray, Twin, NoStart, Edit}
+	return []FaultKind{Kill, Interrupt, Freeze, Cut, Drop, Crash, Die, Halt, Isolate, Split, Unplug, UnplugOut, Full, Fail, Hang, Rival, Astray, Twin, NoStart, Edit, Queue}
 }
 
 // Fault is one thing that goes wrong: when the machine handles its call number
@@ -60,7 +61,7 @@ const forever = 1000 * time.Hour
 // duration returns how long a fault disturbs the cluster, or the admins' way to it.
 func (f Fault) duration() time.Duration {
 	switch f.Kind {
-	case Kill, Interrupt, Cut, Fail, Rival, Edit:
+	case Kill, Interrupt, Cut, Fail, Rival, Queue, Edit:
 		return 0
 	case Full, Astray, Twin:
 		return f.For
@@ -133,7 +134,7 @@ func (w *World) applyFault(f *Fault, k *call, sh *shell) error {
 			k.c.m.leadAstray(f.For, f.Kind == Twin)
 		}
 		k.c.breakConn()
-	case Kill, Interrupt, Freeze, Split, Rival:
+	case Kill, Interrupt, Freeze, Split, Rival, Queue:
 		w.strikeAdmin(f, k.c.a, k.c.m)
 	default:
 		w.strikeMachine(f, k.c.m)
@@ -168,7 +169,7 @@ func (w *World) strikeAdmin(f *Fault, a *Admin, m *Machine) {
 			m.Side(0)
 			clear(a.barred)
 		})
-	case Rival:
+	case Rival, Queue:
 		if w.rival != nil {
 			w.rival()
 		}

@@ -46,6 +46,7 @@ type Machine struct {
 	peers    map[uint32]bool // whom pacemaker knows
 	trial    *trial          // the new network that it tries; nil: none
 	holder   *session        // who holds the lock
+	head     queueHead
 	sessions []*session
 
 	hasBadUpdate     bool   // its next update cuts it off the cluster networks

@@ -44,23 +44,7 @@ func renameScenarios() []Scenario {
 
 func renameNode(name, to string) Command {
 	rename := func(ctx context.Context, c *cluster.Client) error {
-		connect := c.Connector.Connect
-		c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-			switch n, err := connect(ctx, target); c := n.(type) {
-			case *conn:
-				return struct {
-					*conn
-					nameReader
-				}{c, nameReader{c}}, err
-			case pacemakerConn:
-				return struct {
-					pacemakerConn
-					nameReader
-				}{c, nameReader{c.conn}}, err
-			default:
-				return n, err
-			}
-		}
+		answerScripts(c.Connector, answerRenameScripts)
 		_, err := c.Rename(ctx, nodeTargets("n1"), cluster.RenameSpec{Node: name, Name: to})
 		return err
 	}
@@ -68,12 +52,9 @@ func renameNode(name, to string) Command {
 	return expecting(rename, isNamed(name, to))
 }
 
-// nameReader runs the scripts with which a rename is planned.
-type nameReader struct{ to *conn }
-
-// RunScript answers the scripts that only read.
-func (r nameReader) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	out, err := r.to.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
+// answerRenameScripts answers the scripts with which a rename is planned.
+func answerRenameScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte, error) {
+	out, err := to.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
 		if slices.Equal(c.Args, []string{hosts.Path}) {
 			return sh.m.File(hosts.Path), nil
 		}

@@ -31,33 +31,14 @@ func renumberScenarios() []Scenario {
 
 // renumber moves all machines to the new network.
 func renumber(ctx context.Context, c *cluster.Client) error {
-	connect := c.Connector.Connect
-	c.Connector.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-		n, err := connect(ctx, target)
-		switch c := n.(type) {
-		case *conn:
-			return networkReader{c}, err
-		case pacemakerConn:
-			return pacemakerNetworkReader{c}, err
-		}
-		return n, err
-	}
+	answerScripts(c.Connector, answerRenumberScripts)
 	_, err := c.Renumber(ctx, nodeTargets("n1"), cluster.RenumberSpec{Moves: []string{oldNetwork + "0/24=" + newNetwork + "0/24"}})
 	return err
 }
 
-// networkReader runs the scripts with which a renumbering is planned.
-type networkReader struct{ *conn }
-
-type pacemakerNetworkReader struct{ pacemakerConn }
-
-func (r pacemakerNetworkReader) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	return networkReader{r.conn}.RunScript(ctx, c)
-}
-
-// RunScript answers the scripts that only read.
-func (r networkReader) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	out, err := r.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
+// answerRenumberScripts answers the scripts with which a renumbering is planned.
+func answerRenumberScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte, error) {
+	out, err := to.callMachine(ctx, "read", time.Minute, func(sh *shell) (any, error) {
 		if slices.Equal(c.Args, []string{hosts.Path}) {
 			return sh.m.File(hosts.Path), nil
 		}
@@ -73,7 +54,7 @@ func (r networkReader) RunScript(ctx context.Context, c ssh.Command) ([]byte, er
 		var answer strings.Builder
 		for _, section := range [][2]string{
 			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(cluster.InterfacesPath)},
-			{"login", "10.0.0.99 1 " + r.address.String() + " 22"},
+			{"login", "10.0.0.99 1 " + to.address.String() + " 22"},
 			{"kernel", `[{"ifname":"eno1","addr_info":` + string(list) + `}]`}, {"cib", "<configuration/>"},
 			{"lines"}, {"monitors"}, {"listeners"}, {"groups"}, {"connections"}, {"mounts"}, {"routes"}, {"cluster.fw"}, {"host.fw"},
 			{"storage"}, {"routes6"}, {"end"},

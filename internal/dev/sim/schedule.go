@@ -473,6 +473,7 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 	defer a.cancel(nil)
 	var runErr error // a Client makes a warning of some errors
 	c := a.newClient()
+	p.useQueue(c)
 	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
 		p.preparePlan(a, t.Plan, main)
 		return true, nil
@@ -488,7 +489,15 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 		return runErr
 	}
 
+	began := time.Now()
 	err := command(p.beginRequest(ctx, a), c)
+	if hasBegun := isError[*cluster.UndoneError](runErr) || isError[*cluster.UnfinishedOpError](runErr); !hasBegun {
+		p.judgeRefusal(time.Since(began), err)
+		if c.LockTimeout > 0 { // runErr may be that of an earlier attempt
+			runErr = nil
+		}
+	}
+
 	switch {
 	case runErr != nil:
 		return runErr

@@ -158,6 +158,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 
 		sim.NoFailure: "conf-set-rolling-balks 1 undo",
 		sim.NoResume:  "conf-set 1 resume, kill n1 5.1 1s",
+		sim.NoQueue:   "restart 1 undo, queue n1 4.0 2m30s",
 
 		sim.NoStopOrder:   "pacemaker-stop-one 1 undo",
 		sim.NoMaintenance: "pacemaker-keep-resources 1 undo",

@@ -31,41 +31,15 @@ func withScripts(command Command) Command {
 	}
 }
 
-func allowScripts(c *cluster.Connector) {
-	connect := c.Connect
-	c.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
-		n, err := connect(ctx, target)
-		return withUpdate(n), err
-	}
-}
+func allowScripts(c *cluster.Connector) { answerScripts(c, answerUpgradeScripts) }
 
-// withUpdate gives a connection to a machine a packageManager.
-func withUpdate(n cluster.Node) cluster.Node {
-	switch c := n.(type) {
-	case *conn:
-		return struct {
-			*conn
-			packageManager
-		}{c, packageManager{c.m}}
-	case pacemakerConn:
-		return struct {
-			pacemakerConn
-			packageManager
-		}{pacemakerConn: c}
-	}
-	return n
-}
-
-// packageManager runs the scripts with which an upgrade is planned.
-type packageManager struct{ machine *Machine } // nil: it has no guests
-
-// RunScript answers the scripts that only read: there is one update, and corosync could start again.
-func (p packageManager) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
+// answerUpgradeScripts answers the scripts that only read: there is one update, and corosync could start again.
+func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, error) {
 	sections := map[string]string{
 		"manager": "apt-get", "refresh": "Hit:1 file:/demo stable InRelease", "updates": "Inst demo [1] (2 demo)",
 		"unit": "LoadState=loaded", "end": "",
 	}
-	if m := p.machine; m != nil {
+	if m := to.m; m.w.pacemaker == nil {
 		m.w.mu.Lock()
 		m.w.ha.describeGuests(m, sections)
 		m.describeCeph(c.Args, sections)

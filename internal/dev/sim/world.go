@@ -81,6 +81,7 @@ const (
 	NoSteps       Defect = "a plan is not carried out, and reports success"
 	NoFailure     Defect = "a rollback reports success"
 	NoResume      Defect = "op resume fails before its steps"
+	NoQueue       Defect = "the lock timeout is ignored"
 
 	NoStopOrder   Defect = "corosync is stopped before pacemaker"
 	NoMaintenance Defect = "maintenance mode is left out"
@@ -100,7 +101,7 @@ const (
 // Defects lists all defects.
 func Defects() []Defect {
 	return []Defect{NoFileSync, NoFolderSync, NoJournalSync, NoJournal, NoLock, NoBackup, OpenKey,
-		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure, NoResume,
+		NoVerify, NoGuard, NoLook, NoTest, NoUndo, NoRevive, NoCompare, NoReturn, NoKeep, NoSteps, NoFailure, NoResume, NoQueue,
 		NoStopOrder, NoMaintenance, NoUndrain, NoFencing,
 		NoCephWait, NoNoout, NoNooutEnd, NoTaskWait, NoGuestStop, NoHAGuestStop, NoReceipts, NoNameCheck}
 }

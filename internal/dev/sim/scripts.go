@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"context"
+
+	"clusterctl/cluster"
+	"clusterctl/ssh"
+)
+
+// scriptRunner answers the scripts that a command runs outside its plan.
+type scriptRunner func(ctx context.Context, c *conn, command ssh.Command) ([]byte, error)
+
+// scriptShell makes a connection a remote.Shell. Without one, planners skip the checks that need a script.
+type scriptShell struct {
+	to  *conn
+	run scriptRunner
+}
+
+// RunScript runs the queue's script, and leaves all others to the runner.
+func (s scriptShell) RunScript(ctx context.Context, command ssh.Command) ([]byte, error) {
+	if command.Script == queueScript() {
+		return s.to.awaitOthers(ctx, command.Args)
+	}
+
+	return s.run(ctx, s.to, command)
+}
+
+type scriptConn struct {
+	*conn
+	scriptShell
+}
+
+type pacemakerScriptConn struct {
+	pacemakerConn
+	scriptShell
+}
+
+// answerScripts gives all connections of a Connector a runner, in place of any that they had.
+func answerScripts(c *cluster.Connector, run scriptRunner) {
+	connect := c.Connect
+	c.Connect = func(ctx context.Context, target cluster.PlanNode) (cluster.Node, error) {
+		n, err := connect(ctx, target)
+
+		switch c := n.(type) {
+		case *conn:
+			return scriptConn{c, scriptShell{c, run}}, err
+		case scriptConn:
+			c.run = run
+			return c, err
+		case pacemakerConn:
+			return pacemakerScriptConn{c, scriptShell{c.conn, run}}, err
+		case pacemakerScriptConn:
+			c.run = run
+			return c, err
+		}
+
+		return n, err
+	}
+}
