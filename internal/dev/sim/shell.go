@@ -381,7 +381,7 @@ func (sh *shell) runStep(id string, note cluster.Note, ops []cluster.Op) error {
 		return fmt.Errorf("operation %s is not in the journal", id)
 	}
 	for _, n := range e.readNotes() {
-		if note.Phase == cluster.Doing && n.Phase != cluster.Doing && n.Phase != cluster.Did {
+		if note.Phase == cluster.Doing && (n.IsUndoing() || n.Phase == cluster.Done) { // not a torn line
 			return cluster.ErrOver
 		}
 	}
