@@ -69,7 +69,7 @@ func refusals() []refusal {
 		// Pacemaker has fenced a node. The admin must acknowledge that by clearing the fencing history.
 		{codes: []problem.Code{problem.CodeFenced}, isDue: func(p *player) bool { return p.pacemaker.remembersFencing() }},
 
-		// The operation has switched a machine off, whose journal is needed.
+		// A machine whose journal is needed is off: the operation has switched it off, or it was reset after a fault.
 		{codes: []problem.Code{problem.CodeUnreachable}, text: "its journal cannot be read", isDue: (*player).hasMachineOff},
 
 		// Some machines were switched off and on again. They would lose quorum if the rest went down now.
@@ -89,7 +89,10 @@ func (p *player) hasDeadCorosync() bool {
 }
 
 func (p *player) hasMachineOff() bool {
-	return slices.ContainsFunc(p.all, func(m *Machine) bool { return !m.up && m.wentDownFor != "" })
+	return slices.ContainsFunc(p.all, func(m *Machine) bool {
+		wasJustOff := !m.up || m.boots > 0 && p.now-m.bootedAt < settleTime // the admin has connected a moment ago
+		return wasJustOff && (m.wentDownFor != "" || p.wasStruck(m))
+	})
 }
 
 func (p *player) hasBootedIntoStandby() bool {
