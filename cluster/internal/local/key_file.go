@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
 )
 
 // NewKey makes a random authkey of size bytes. The error is Problems if
@@ -46,12 +47,13 @@ func CheckKeyFile(path string, force bool) error {
 }
 
 // WriteKey writes a key to a file on this machine, with mode 0400. An existing
-// file becomes path.bak. A missing directory is created.
+// file becomes path.bak.
 func WriteKey(path string, key []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("write the key: %w", err)
-	}
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
+	if errors.Is(err, fs.ErrNotExist) {
+		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", "create the directory: "+ssh.Quote("mkdir", "-p", filepath.Dir(path)),
+			"write the key: %s: no such file or directory", filepath.Dir(path))}
+	}
 	if err != nil {
 		return fmt.Errorf("write the key: %w", err)
 	}
