@@ -110,6 +110,8 @@ type run struct {
 
 	planned *node.Plan // as the journal has it; entry.Plan may have other people's changes too
 
+	hasJustFailed bool // the nodes have answered a step with a failure, and no earlier run has sent it
+
 	services    *serviceWatch
 	recovery    *recovery // nil until a step fails, or Undo begins
 	migratedAt  time.Time // when guests outside HA last began to move, or else when the run began

@@ -14,6 +14,7 @@ import (
 // ended with cause.
 func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) error {
 	step, last := r.entry.Plan.Steps[failed], max(failed, r.repeatsUpTo)
+	r.hasJustFailed = r.op == nil && ctx.Err() == nil && !node.MayWorkLater(cause)
 	r.recovery = r.newRecovery(ctx)
 	r.recovery.giveBack(ctx, failed, cause)
 	if r.pausesAt(failed) || isGuard(step) && r.pausesAt(last) || r.recovery.isUnsafe {

@@ -92,7 +92,7 @@ func (r *run) resumeWithForeignChanges(ctx context.Context, first, lastBegun int
 
 // keepForeignChanges prepares a rollback down to the step with index first. It waits for lost nodes as an act does.
 func (u *undoing) keepForeignChanges(ctx context.Context, first int) (err error) {
-	rest := foreign.Rest{Undoes: true, First: first, Last: u.last, IsLate: u.late != nil}
+	rest := foreign.Rest{Undoes: true, First: first, Last: u.last, IsLate: u.late != nil, HasJustFailed: u.run.hasJustFailed}
 	for attempt := range maxLosses + 1 {
 		if attempt > 0 {
 			u.lookAtNodes(ctx)

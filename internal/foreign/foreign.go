@@ -24,6 +24,9 @@ type Rest struct {
 	Last   int // the index of the last step that was begun
 
 	IsLate bool // the other nodes were rolled back before, and the cluster may have been changed since
+
+	// HasJustFailed is set if the last step has just reported a failure. Nobody has had time to edit what it has written.
+	HasJustFailed bool
 }
 
 // Change is what someone else has done to a file on a node.
@@ -193,7 +196,7 @@ func (r Rest) changeOf(name, path string, f File) Change {
 		}
 		// The last step may have refused to replace the file.
 		isOfLastStep := path != node.ConfPath && slices.Contains(r.Plan.Steps[r.Last].Do.Ops, o)
-		if !isOfLastStep || !c.Now.isText() || c.hasTraceOf(left) {
+		if !isOfLastStep || !c.Now.isText() || c.hasTraceOf(left) || !r.HasJustFailed && c.mayHaveEdited(left) {
 			c.Base = left
 		}
 	}
@@ -206,15 +209,15 @@ func installs(o node.Op) bool {
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
 }
 
-// hasTraceOf reports whether the file may have been edited after next had replaced Base. That is ruled out only if the
-// file has nothing that next adds, and still has all that next removes. Words are compared too, because the admin may
-// have edited the very line that next changes.
+// hasTraceOf reports whether the file has one of the lines that next adds to Base, or whether it adds none.
 func (c Change) hasTraceOf(next Content) bool {
 	added := slices.DeleteFunc(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op != '+' })
-	if len(added) == 0 || slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) }) {
-		return true
-	}
+	return len(added) == 0 || slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
+}
 
+// mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That is ruled out only if
+// the file has none of the words that next adds to Base, and still has all that it removes.
+func (c Change) mayHaveEdited(next Content) bool {
 	before, after, now := countWords(c.Base.Text), countWords(next.Text), countWords(c.Now.Text)
 	for word, count := range after {
 		if count > before[word] && now[word] > before[word] {
