@@ -66,12 +66,14 @@ list_resource_units() {
 }
 
 # list_enabled_resources: prints the units that start the daemon of a resource at boot. It names the OCF agents, because
-# others need the unit of their name, as docker and iscsi do.
+# others need the unit of their name, as docker and iscsi do. Pacemaker never starts an unmanaged resource, so systemd may.
 list_enabled_resources() {
-  local resources class type kind unit
+  local resources unmanaged id class type kind unit
   resources=$(list_resources) || return
-  while read -r _ class type kind; do
-    [ "$kind" = single ] || continue
+  unmanaged=$(timeout 30 cibadmin --query --no-children \
+    --xpath "//primitive[ancestor-or-self::*/meta_attributes/nvpair[@name='is-managed' and @value='false']]" 2>/dev/null)
+  while read -r id class type kind; do
+    [[ $kind == single && $unmanaged != *" id=\"$id\""* ]] || continue
     case $class:${type,,} in
     ocf:pgsql | ocf:mysql | ocf:mariadb | ocf:redis | ocf:rabbitmq-* | ocf:nfsserver | ocf:dhcpd | ocf:named | ocf:slapd | \
       ocf:apache | ocf:nginx | ocf:haproxy | ocf:squid | ocf:varnish | ocf:tomcat | ocf:proftpd)

@@ -19,3 +19,15 @@ func TestResourcesThatWereNotListedAreUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnmanagedResourceMayStartAtBoot(t *testing.T) {
+	const cibadmin = `case $* in
+*node_state*) echo '<lrm_resource id="web" class="systemd" type="web"/><lrm_resource id="agent" class="systemd" type="agent"/>' ;;
+*is-managed*) echo '<primitive id="agent"/>' ;;
+esac`
+	commands := map[string]string{"systemctl": `[ "$1" != is-enabled ] || echo enabled`, "crm_node": "echo n1", "cibadmin": cibadmin}
+	sections, err := node.ParseSections(nodetest.RunScript(t, script.Named("upgrade-look"), commands, "look_at_reboot"))
+	if units := verdict.ParseMachine(sections).EnabledUnits; err != nil || len(units) != 1 || units[0] != "web" {
+		t.Errorf("%q, %v", units, err)
+	}
+}
