@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/internal/connect"
 	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
 	"clusterctl/cluster/node"
@@ -165,7 +166,9 @@ func (c *Client) planAgain(
 	if err := machine.CheckPlugins(t.Plan, t.View.inner(), t.Facts).Err(); err != nil {
 		return err
 	}
-	err = c.testReach(ctx, t, nodes)
+	if err = c.testReach(ctx, t, nodes); err == nil {
+		err = t.forecastArrival(ctx, nodes) // only now does the machine have its packages
+	}
 	for _, note := range t.Plan.Notes[known:] {
 		c.warn(note)
 	}
@@ -180,6 +183,7 @@ func (c *Client) carryOutPrepared(
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
+	pacemaker.DropSettledWarnings(ctx, t.View.inner(), t.Plan, nodes)
 	t.Plan = p.ShowIn(t.Plan)
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err
