@@ -34,7 +34,7 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, err
 	}
 	r.warnOf("warning: ", hindered.Err)
-	r.keptAway = append(r.keptAway, hindered.Guests...)
+	r.keptAway = append(r.keptAway, withoutNames(hindered.Guests, r.keptAway)...)
 	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
 	act.Ops = []node.Op{op.MigrateGuests(back)}
 	return act, nil

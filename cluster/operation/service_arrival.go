@@ -36,7 +36,7 @@ func (r *run) watchArrival(ctx context.Context, step node.Step) {
 		}
 		return
 	}
-	if r.entry.Plan.MovesNothing {
+	if isResumed := r.op != nil; r.entry.Plan.MovesNothing && !isResumed { // the forecast may be hours old by then
 		return
 	}
 
@@ -45,6 +45,9 @@ func (r *run) watchArrival(ctx context.Context, step node.Step) {
 			w.compareWith(look.State.Baseline())
 		}
 		w.noteResources(look.State)
+		if !w.isArriving() {
+			w.inService = look.State.NodesInService()
+		}
 	}
 	w.hasMoved = true
 	w.cameFrom = maps.Clone(w.lastOn)
@@ -121,6 +124,10 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 	w.harmlessFailures = nil
 	for _, f := range w.before.NewFailures(s) {
 		if slices.Contains(w.cameFrom[f.Resource], f.Node) {
+			continue
+		}
+		// Others may move resources between the nodes that were in service already.
+		if slices.Contains(w.inService, f.Node) && !slices.Contains(down, f.Resource) {
 			continue
 		}
 		// A resource with one instance was stopped for the move, even if it has returned between two looks.

@@ -31,6 +31,7 @@ func (a *arrivalStory) look() node.PacemakerLook {
 	defer a.mu.Unlock()
 
 	s := withDatabase(func(s *crm.State) { s.Resources[0].Managed, s.Resources[1].Managed = true, true })
+	s.Nodes[0].Standby = a.arrivedAt.IsZero()
 	if !a.arrivedAt.IsZero() && a.confinedAt.IsZero() {
 		a.looksAfterArrival++
 		a.onArrival(s)
@@ -121,6 +122,9 @@ func TestWhatAnArrivalReports(t *testing.T) {
 		{"a failed start from which Pacemaker has recovered", func(s *crm.State) {
 			s.Failures = []crm.Failure{{Resource: "db", Action: "start", Node: "n1", ExitCode: 1}}
 		}, "the start of db failed on n1", ""},
+		{"someone else's move that fails on an old member", func(s *crm.State) {
+			s.Failures = []crm.Failure{{Resource: "db", Action: "start", Node: "n2", ExitCode: 1}}
+		}, "", ""},
 		{"a new instance of a clone that fails", func(s *crm.State) {
 			s.Resources = append(s.Resources, crm.Resource{ID: "web", Managed: true})
 			s.Failures = []crm.Failure{{Resource: "web", Action: "start", Node: "n1", ExitCode: 1}}

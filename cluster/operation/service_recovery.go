@@ -150,6 +150,7 @@ func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 // from the undo of their drain.
 func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 	steps := c.entry.Plan.Steps
+	c.keptAway = nil // those of earlier turns belong to other nodes
 	revives := func(a node.Act) bool { return a.HasOp(op.KindRunNotedGuests) }
 	for _, step := range slices.Backward(steps[:failed]) {
 		i := slices.IndexFunc(step.Undo, revives)

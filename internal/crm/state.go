@@ -137,6 +137,17 @@ func (s *State) HasJoined(id uint32) bool {
 	return s.DC != "" && n.Online && !n.Pending
 }
 
+// NodesInService returns the names of the nodes that are online, and not in standby.
+func (s *State) NodesInService() []string {
+	var names []string
+	for _, n := range s.Nodes {
+		if n.Online && !n.Standby {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // IDsWhere returns the ids of the resources for which is returns true, each once.
 func (s *State) IDsWhere(is func(Resource) bool) []string {
 	var ids []string
