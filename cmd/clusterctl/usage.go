@@ -198,7 +198,7 @@ func (a *app) unknownFlag(c *cobra.Command, err *pflag.NotExistError) error {
 	given, name := "--"+err.GetSpecifiedName(), err.GetSpecifiedName()
 	if letters := err.GetSpecifiedShortnames(); letters != "" {
 		given = "-" + letters
-		// pflag has consumed the leading letters that are flags themselves, such as the v of -verison.
+		// pflag has consumed the leading letters that are flags themselves, such as the v of -vacuum.
 		at := slices.IndexFunc(a.args, func(arg string) bool { return hasOneDash(arg) && strings.HasSuffix(arg, letters) })
 		if at >= 0 {
 			given = a.args[at]
