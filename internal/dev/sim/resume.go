@@ -72,6 +72,9 @@ func refusals() []refusal {
 		// A machine whose journal is needed is off: the operation has switched it off, or it was reset after a fault.
 		{codes: []problem.Code{problem.CodeUnreachable}, text: "its journal cannot be read", isDue: (*player).hasMachineOff},
 
+		// The operation's own power-off takes effect while the resume is connected.
+		{codes: []problem.Code{problem.CodeUnreachable}, text: "connection lost", isDue: (*player).hasSwitchedMachineOff},
+
 		// Some machines were switched off and on again. They would lose quorum if the rest went down now.
 		{codes: []problem.Code{problem.CodeChanged}, text: "the power-off has not reached all nodes", isDue: (*player).hasBootedAndRuns},
 
@@ -93,6 +96,10 @@ func (p *player) hasMachineOff() bool {
 		wasJustOff := !m.up || m.boots > 0 && p.now-m.bootedAt < settleTime // the admin has connected a moment ago
 		return wasJustOff && (m.wentDownFor != "" || p.wasStruck(m))
 	})
+}
+
+func (p *player) hasSwitchedMachineOff() bool {
+	return slices.ContainsFunc(p.all, func(m *Machine) bool { return !m.up && m.wentDownFor != "" })
 }
 
 func (p *player) hasBootedIntoStandby() bool {
