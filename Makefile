@@ -128,7 +128,7 @@ bench: setup ## time the reading of corosync.conf
 	$(GO) test -tags node -run '^$$' -bench . ./internal/dev/oracle
 
 # clusterctl beside pcs, with Pacemaker and fencing: docs/dev/performance.md. A quarter
-# of an hour; ROWS=status,nodes measures only some rows.
+# of an hour; ROWS=status,add measures only some rows.
 bench-peers: setup build ## times beside pcs
 	$(GO) run ./internal/dev/bench --peers $(if $(ROWS),--rows $(ROWS)) --json dist/bench-peers.json
 

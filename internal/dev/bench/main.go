@@ -30,7 +30,7 @@ func main() {
 	flag.StringVar(&o.tool, "clusterctl", "bin/clusterctl", "the `program` to measure")
 	flag.StringVar(&o.suite, "suite", "bookworm", "the Debian release on the nodes: bookworm or trixie")
 	flag.BoolVar(&o.peers, "peers", false, "measure beside pcs, with Pacemaker and fencing")
-	flag.Func("rows", "with -peers, only these `groups` of rows, such as status,nodes", o.chooseRows)
+	flag.Func("rows", "with -peers, only these `groups` of rows, such as status,add", o.chooseRows)
 	flag.BoolVar(&o.upgrade, "upgrade", false, "measure a rolling upgrade beside an ssh loop")
 	flag.BoolVar(&o.queue, "queue", false, "measure eight adds at once, one by one, and by pcs")
 	flag.BoolVar(&o.growth, "growth", false, "measure the processor time per node, on 4 and on 16 nodes")

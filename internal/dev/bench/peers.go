@@ -25,7 +25,7 @@ func (b *bench) rowGroups() []rowGroup {
 		{"links", nil, b.measureLinks},
 		{"restart", nil, b.restartRow(false)},
 		{"keep", nil, b.restartRow(true)},
-		{"nodes", nil, b.measureNodes}, // after the restarts, which bring back to crm_mon a node that pcs has removed
+		{"add", nil, b.measureNodes}, // after the restarts, which bring back to crm_mon a node that pcs has removed
 		{"many", b.addManyResources, b.statusRow(fmt.Sprintf("status, %d resources", manyResources))},
 		{"create", nil, b.measureCreate},
 	}
