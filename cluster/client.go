@@ -218,10 +218,12 @@ func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) 
 	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
 	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
 	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
-	if err := arrival.Problems.Err(); err != nil {
+
+	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes)
+	if err := problems.Err(); err != nil {
 		return err
 	}
-	t.Plan.Notes = append(t.Plan.Notes, arrival.Problems...)
+	t.Plan.Notes = append(t.Plan.Notes, problems...)
 	return nil
 }
 

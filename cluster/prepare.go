@@ -184,6 +184,9 @@ func (c *Client) carryOutPrepared(
 		return err
 	}
 	pacemaker.DropSettledWarnings(ctx, t.View.inner(), t.Plan, nodes)
+	if t.View != nil { // planAgain checks whether the resources can start there
+		t.Plan.Resources = pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes).Moves
+	}
 	t.Plan = p.ShowIn(t.Plan)
 	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
 		return err

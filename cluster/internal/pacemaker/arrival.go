@@ -18,13 +18,16 @@ import (
 
 // Arrival is what becomes of the running resources when a plan starts Pacemaker on more nodes.
 type Arrival struct {
-	IsKnown  bool // the scheduler has answered, or there is nothing to move
-	Moves    []crm.Move
-	Problems problem.Problems // why a resource cannot start on the new machine to which it moves, or may not
+	IsKnown bool // the scheduler has answered, or there is nothing to move
+	Moves   []crm.Move
+
+	newNodes []*view.Node // the machines that become nodes
+	known    *crm.State   // a state that lists them
+	change   failover.Change
 }
 
 // ForecastArrival asks the scheduler about the nodes on which a plan starts Pacemaker. machines are those that become
-// nodes. They are compared with the members only if something moves to them.
+// nodes.
 func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines []*node.Facts, nodes map[string]node.Node) Arrival {
 	on, arriving := Contact(v), arrivingNodes(v, p, machines)
 	if on == nil || !HasJoined(on) || len(arriving) == 0 {
@@ -45,7 +48,7 @@ func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines [
 		phase.Nodes = append(phase.Nodes, known.Member(n.Conf.ID).Name)
 		phase.IDs = append(phase.IDs, n.Conf.ID)
 	}
-	s, err := simulateStops(ctx, on, nodes[on.Name], []crm.Phase{phase})
+	s, err := simulatePhases(ctx, on, nodes[on.Name], []crm.Phase{phase})
 	if err != nil {
 		return Arrival{}
 	}
@@ -57,12 +60,26 @@ func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines [
 			a.Moves = append(a.Moves, m)
 		}
 	}
-	if x := newExaminer(v, nodes); x != nil && phase.IsNew && len(a.Moves) > 0 {
-		x.include(arriving, known, nodes)
-		change := failover.Change{Before: s.states[0], After: s.states[1], Planned: a.Moves}
-		a.Problems = x.checkNewNodes(ctx, arriving, change)
+	if phase.IsNew {
+		a.newNodes, a.known = arriving, known
+		a.change = failover.Change{Before: s.states[0], After: s.states[1], Planned: a.Moves}
 	}
 	return a
+}
+
+// CheckNewNodes returns why a resource cannot start on the new machine to which it moves, or may not.
+// It reads the nodes only if something moves.
+func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[string]node.Node) problem.Problems {
+	if len(a.newNodes) == 0 || len(a.Moves) == 0 {
+		return nil
+	}
+	x := newExaminer(v, nodes)
+	if x == nil {
+		return nil
+	}
+
+	x.include(a.newNodes, a.known, nodes)
+	return x.checkNewNodes(ctx, a.newNodes, a.change)
 }
 
 // arrivingNodes returns the nodes on which a plan starts Pacemaker. It returns nil if the id of one is not known.

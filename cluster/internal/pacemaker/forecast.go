@@ -65,7 +65,7 @@ func forecastStops(ctx context.Context, v *view.View, stops []downtime.Stop, nod
 	if len(phases) == 0 {
 		return forecasts
 	}
-	s, err := simulateStops(ctx, on, nodes[on.Name], phases)
+	s, err := simulatePhases(ctx, on, nodes[on.Name], phases)
 	if err == nil && x != nil && slices.ContainsFunc(stops, func(stop downtime.Stop) bool { return !stop.IsWholeCluster }) {
 		s.checkTargets(ctx, x)
 	}
@@ -93,7 +93,7 @@ type simulation struct {
 	planned [][]crm.Move   // by phase, the moves that the scheduler tries first
 }
 
-func simulateStops(ctx context.Context, on *view.Node, n node.Node, phases []crm.Phase) (*simulation, error) {
+func simulatePhases(ctx context.Context, on *view.Node, n node.Node, phases []crm.Phase) (*simulation, error) {
 	reader, canSimulate := n.(node.PacemakerReader)
 	if !canSimulate {
 		return nil, errors.New("the connection cannot run crm_simulate")
