@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/op"
+	"clusterctl/ssh"
 )
 
 const (
@@ -146,11 +147,21 @@ func (r *run) incidentError(name string, incidents []crm.Incident) error {
 		}
 		if i.Fenced != "" {
 			r.fenced.Store(i.Fenced, true)
-			code, remedy = problem.CodeFenced, "usually a resource has failed to stop there: see journalctl -u pacemaker on the DC; "+
-				"when the node is back and repaired: "+problem.ToolCommand("start", i.Fenced)
+			code, remedy = problem.CodeFenced, r.fencingRemedy(i.Fenced)
 		}
 	}
 	return (&problem.NodeError{Node: name, Code: code, Err: errors.New(strings.Join(texts, "; "))}).Advise(remedy)
+}
+
+func (r *run) fencingRemedy(name string) string {
+	remedy := "usually a resource has failed to stop there: see journalctl -u pacemaker on the DC; " +
+		"when the node is back and repaired: " + problem.ToolCommand("start", name)
+
+	// The waits of the plan stop at every fencing that is newer than the plan.
+	if mayBeResumed := r.entry.Plan.Pauses || r.op != nil; mayBeResumed {
+		remedy += "; before you resume, clear the fencing history on a member: " + ssh.Quote("stonith_admin", "--cleanup", "--history", name)
+	}
+	return remedy
 }
 
 // isFenced reports whether pacemaker has fenced the node during this run. A rollback starts nothing there.

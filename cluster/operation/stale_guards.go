@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -88,9 +89,28 @@ func (o *Operation) skipsStep(step node.Step) bool {
 	return o.stepIndex(step.ID) < last && o.mustShutGuestsDownAgain(last)
 }
 
-// CheckResume returns the reason why the operation can only be undone, or nil. The power-off of a cluster that runs again
-// cannot be finished: the machines that were off would stay on, and lose quorum.
+// CheckResume returns the reason why the operation can only be undone, or nil.
 func (o *Operation) CheckResume() error {
+	return cmp.Or(o.checkFailedDrain(), o.checkPartialPowerOff())
+}
+
+// checkFailedDrain refuses to repeat a drain that has taken a service down. Only a plan that pauses checks again
+// whether the other nodes can run the services.
+func (o *Operation) checkFailedDrain() error {
+	if o.entry.Plan.Pauses || o.State != StateInterrupted || o.givenBack() < 0 {
+		return nil
+	}
+	return o.refuseResume("a service failed when it was moved, and the drain was canceled")
+}
+
+func (o *Operation) refuseResume(reason string) error {
+	remedy := problem.ToolCommand("op", "undo", o.ID) + ", then run the command again"
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy, "%s", reason)}
+}
+
+// checkPartialPowerOff refuses to finish the power-off of a cluster that runs again: the machines that were off would
+// stay on, and lose quorum.
+func (o *Operation) checkPartialPowerOff() error {
 	begun := o.entry.Plan.Steps[:o.lastBegun()+1]
 	keepsCorosync := o.entry.Plan.WasQuorate() && !slices.ContainsFunc(begun, stopsCorosync)
 	if o.State == StateDone || len(begun) == 0 || keepsCorosync {
@@ -108,9 +128,7 @@ func (o *Operation) CheckResume() error {
 	if !slices.ContainsFunc(step.Do.Nodes, isDue) || !slices.ContainsFunc(step.Do.Nodes, runs) {
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "",
-		problem.ToolCommand("op", "undo", o.ID)+", then run the command again",
-		"the power-off has not reached all nodes, and corosync has started again since")}
+	return o.refuseResume("the power-off has not reached all nodes, and corosync has started again since")
 }
 
 func stopsAllGuests(s node.Step) bool {

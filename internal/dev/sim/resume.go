@@ -66,6 +66,9 @@ func refusals() []refusal {
 		// The other nodes have rolled the operation back while one was away.
 		{codes: []problem.Code{problem.CodeUnfinished}, text: "was being undone", isDue: (*player).hasRollbackInJournal},
 
+		// A drain was canceled because a service failed, and its rollback could not begin.
+		{codes: []problem.Code{problem.CodeChanged}, text: "the drain was canceled", isDue: (*player).hasCanceledDrain},
+
 		// Pacemaker has fenced a node. The admin must acknowledge that by clearing the fencing history.
 		{codes: []problem.Code{problem.CodeFenced}, isDue: func(p *player) bool { return p.pacemaker.remembersFencing() }},
 
@@ -108,10 +111,16 @@ func (p *player) hasBootedIntoStandby() bool {
 	})
 }
 
-func (p *player) hasRollbackInJournal() bool {
+func (p *player) hasRollbackInJournal() bool { return p.hasJournalNote(cluster.Note.IsUndoing) }
+
+func (p *player) hasCanceledDrain() bool {
+	return p.hasJournalNote(func(n cluster.Note) bool { return strings.HasSuffix(n.Step, "/back") })
+}
+
+func (p *player) hasJournalNote(matches func(cluster.Note) bool) bool {
 	for _, m := range p.all {
 		for _, file := range m.disk.files {
-			if file.entry != nil && slices.ContainsFunc(file.entry.readNotes(), cluster.Note.IsUndoing) {
+			if file.entry != nil && slices.ContainsFunc(file.entry.readNotes(), matches) {
 				return true
 			}
 		}
@@ -155,7 +164,7 @@ func (p *player) judgeFailedResume(began time.Duration, expected []refusal, err 
 		p.Trouble(fmt.Sprintf("op resume fails although the faults are over: %v (%s)", onOneLine(err), said[0].Code))
 	}
 
-	if slices.ContainsFunc(said, func(one cluster.Problem) bool { return one.Code == problem.CodeFenced }) {
+	if slices.ContainsFunc(said, func(one cluster.Problem) bool { return strings.Contains(one.Remedy, "stonith_admin --cleanup") }) {
 		p.pacemaker.clearFencingHistory()
 	}
 }
