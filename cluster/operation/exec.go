@@ -243,7 +243,8 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 			"operation %s had been carried out in full; only its journal was still open, and is closed now", o.ID)}
 	}
 	r.recovery = r.newRecovery(ctx)
-	r.services.hasMoved = slices.ContainsFunc(r.planned.Steps[:o.lastBegun()+1], movesServices)
+	begun := r.planned.Steps[:o.lastBegun()+1]
+	r.services.hasMoved = slices.ContainsFunc(begun, movesServices) || slices.ContainsFunc(begun, admitsWork)
 	owed := o.owedNodes()
 	if owed != nil && len(owed) == 0 { // only its journal is still open
 		if err := r.newUndoing(o.lastBegun(), owed).finish(ctx); err != nil {
