@@ -221,12 +221,19 @@ func checkVotesWithout(a node.Act, seen sighting) error {
 			continue
 		}
 		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back",
-			"to stop it now would cost quorum: %s of %d would be left, %d needed",
-			problem.CountOf(left.Votes, "vote"), left.Expected, left.Quorum)
+		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back", "to stop it now would cost quorum: %s", describeMissingVotes(left))
 		return ps
 	}
 	return nil
+}
+
+// describeMissingVotes says why the members that would be left have no quorum.
+func describeMissingVotes(left quorum.Tally) string {
+	votes := problem.CountOf(left.Votes, "vote")
+	if left.Votes >= left.Quorum {
+		return fmt.Sprintf("%s of %d would be left, and wait_for_all still requires all of them", votes, left.Expected)
+	}
+	return fmt.Sprintf("%s of %d would be left, %d needed", votes, left.Expected, left.Quorum)
 }
 
 // stopsDeviceAlone reports whether an act takes the vote of the quorum device from nodes that stay members.
