@@ -275,6 +275,20 @@ func TestGrowingAndShrinkingUnderOtherRules(t *testing.T) {
 	}
 }
 
+func TestRemovingADeadNodeLowersExpectedVotes(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, func(f *corosyncconf.File) error {
+		return f.Root().Section("quorum").Set("expected_votes", "4")
+	})
+	w.Lose("n4")
+
+	p, err := cluster.PlanDelete(cluster.DeleteSpec{Nodes: []string{"n4"}, Offline: true}, w.View(t))
+	w.MustRun(t, p, err)
+
+	if got := clustertest.Parsed(w.Machine("n1").File(cluster.ConfPath)).Quorum.ExpectedVotes; got != 3 {
+		t.Errorf("expected_votes is %d, want 3", got)
+	}
+}
+
 // After a power cut corosync starts by itself on the nodes that are back. That there is
 // nothing to start does not mean that all is well.
 func TestStartSaysThatWhatRunsIsNotQuorate(t *testing.T) {
