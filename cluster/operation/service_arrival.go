@@ -1,11 +1,13 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -46,7 +48,7 @@ func (r *run) watchArrival(ctx context.Context, step node.Step) {
 		}
 		w.noteResources(look.State)
 		if !w.isArriving() {
-			w.inService = look.State.NodesInService()
+			w.beforeArrival = look.State
 		}
 	}
 	w.hasMoved = true
@@ -63,7 +65,7 @@ func (r *run) awaitArrival(ctx context.Context, i int) error {
 
 	for _, name := range steps[i].Do.Nodes {
 		err := r.awaitJoinedAndIdle(ctx, name)
-		if _, isOutage := errors.AsType[failedMoveError](err); isOutage || ctx.Err() != nil {
+		if isOutage(err) || ctx.Err() != nil {
 			return err
 		}
 		if node.LostConnection(err) {
@@ -74,7 +76,42 @@ func (r *run) awaitArrival(ctx context.Context, i int) error {
 	for _, f := range r.services.harmlessFailures {
 		r.warn("warning: " + f.String())
 	}
-	return nil
+	return r.checkAfterArrival(ctx, steps[i].Do.Nodes[0])
+}
+
+func isOutage(err error) bool {
+	failed, hasFailed := errors.AsType[*problem.NodeError](err)
+	return hasFailed && failed.Code == problem.CodeResource
+}
+
+// checkAfterArrival finds the damage that has other causes than a failed start on the new node: a resource may have failed
+// to stop, so that it is blocked or its old node was fenced.
+func (r *run) checkAfterArrival(ctx context.Context, name string) error {
+	w := r.services
+	if w.beforeArrival == nil {
+		return nil
+	}
+
+	for began := time.Now(); ; {
+		look, ok := r.lookAtServices(ctx, serviceLook{})
+		if !ok {
+			return nil
+		}
+		if fencings := look.pacemaker.FencingsSince(w.beforeArrival); len(fencings) > 0 {
+			return r.incidentError(name, fencings)
+		}
+
+		down := withoutNames(look.down, w.before.DownIn(w.beforeArrival))
+		if len(down) == 0 {
+			return nil
+		}
+		if time.Since(began) > w.patience() {
+			return cmp.Or(r.checkOutages(name, crm.Wait{}, look.pacemaker), strandedError(name, down))
+		}
+		if !pauseFor(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
 }
 
 // isAwaitedIn reports whether one of the following steps waits for Pacemaker soon enough to notice an outage.
@@ -108,12 +145,8 @@ func (r *run) awaitJoinedAndIdle(ctx context.Context, name string) error {
 	return r.awaitIdle(ctx, name, reader, wait, op.TimeLimit(op.AwaitIdle(wait)))
 }
 
-// failedMoveError reports that a service was interrupted, because it has failed on a node that came into service.
-type failedMoveError struct{ *problem.NodeError }
-
-func (e failedMoveError) Unwrap() error { return e.NodeError }
-
-// checkArrival returns a failedMoveError if a state shows one. down has the services that are down in that state.
+// checkArrival returns an error if a service was interrupted because it has failed on a node that came into service.
+// down has the services that are down in the state.
 func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 	if !w.isArriving() || s.DC == "" {
 		return nil
@@ -127,23 +160,24 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 			continue
 		}
 		// Others may move resources between the nodes that were in service already.
-		if slices.Contains(w.inService, f.Node) && !slices.Contains(down, f.Resource) {
+		wasInService := w.beforeArrival != nil && slices.Contains(w.beforeArrival.NodesInService(), f.Node)
+		if wasInService && !slices.Contains(down, f.Resource) {
 			continue
 		}
 		// A resource with one instance was stopped for the move, even if it has returned between two looks.
 		hasLeft := f.Action == "start" && len(w.cameFrom[f.Resource]) > 0 && s.IsSingleService(f.Resource)
 		if hasLeft || slices.Contains(down, f.Resource) {
-			return newFailedMoveError(s, f)
+			return failedMoveError(s, f)
 		}
 		w.harmlessFailures = append(w.harmlessFailures, f)
 	}
 	return nil
 }
 
-func newFailedMoveError(s *crm.State, f crm.Failure) error {
+func failedMoveError(s *crm.State, f crm.Failure) error {
 	remedy := strings.Join([]string{
 		"find the cause on " + f.Node + " with journalctl -u pacemaker, fix it, and run on a member: crm_resource --cleanup",
 		"or keep " + f.Resource + " off that node, by running on a member: " + ssh.Quote(s.BanCommand(f.Resource, f.Node)...),
 	}, "; ")
-	return failedMoveError{&problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}}
+	return &problem.NodeError{Node: f.Node, Code: problem.CodeResource, Remedy: remedy, Err: errors.New(f.String())}
 }

@@ -129,6 +129,15 @@ func TestWhatAnArrivalReports(t *testing.T) {
 			s.Resources = append(s.Resources, crm.Resource{ID: "web", Managed: true})
 			s.Failures = []crm.Failure{{Resource: "web", Action: "start", Node: "n1", ExitCode: 1}}
 		}, "", "the start of web failed on n1"},
+		{"a failed stop that blocks the resource", func(s *crm.State) {
+			s.Resources[0].Failed, s.Resources[0].Blocked = true, true
+			s.Failures = []crm.Failure{{Resource: "db", Action: "stop", Node: "n3", ExitCode: 1}}
+		}, "the stop of db failed on n3", ""},
+		{"a fencing of the old node", func(s *crm.State) {
+			s.Resources[0].Nodes = []string{"n1"}
+			s.FenceEvents = []crm.FenceEvent{{Action: "reboot", Target: "n3", Status: "success"}}
+		}, "pacemaker has fenced n3", ""},
+		{"a resource that stops without a failure", func(s *crm.State) { s.Resources[0].Nodes = nil }, "starts db on no other node", ""},
 		{"a node that does not join", func(s *crm.State) { s.Nodes[0].Online = false }, "", "could not check"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -48,7 +48,7 @@ type serviceWatch struct {
 	isAwaitingMove bool // the current step waits for the effect of the move
 
 	cameFrom         map[string][]string // where the resources served when a node came into service; nil until then
-	inService        []string            // the nodes that could run resources before that, by Pacemaker's names
+	beforeArrival    *crm.State          // the state before that; nil if it is not known
 	harmlessFailures []crm.Failure       // the actions that have failed since, without an outage
 
 	mu      sync.Mutex

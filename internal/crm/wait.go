@@ -95,6 +95,15 @@ func (s *State) Incidents() []Incident {
 	return all
 }
 
+// FencingsSince returns the fencings that an earlier state did not have.
+func (s *State) FencingsSince(earlier *State) []Incident {
+	var known Wait
+	for _, i := range earlier.Incidents() {
+		known.Known = append(known.Known, i.Key)
+	}
+	return slices.DeleteFunc(known.NewIncidents(s), func(i Incident) bool { return i.Fenced == "" })
+}
+
 func incidentKey(what string) string {
 	sum := sha256.Sum256([]byte(what))
 	return fmt.Sprintf("%x", sum[:5])
