@@ -213,7 +213,17 @@ func (b builder) endEarlierDrain() []node.Step {
 	}
 	b.Nodes = b.nodesWhere(func(n *view.Node) bool { return !n.Facts.IsDrainedByHand })
 	isDrained := func(n *view.Node) bool { return n.Facts.IsDrained }
-	return append(b.endDrainOf(b.nodesWhere(isDrained), op.ByAnyOperation), b.eachNode(builder.returnDisplaced)...)
+	drained := b.nodesWhere(isDrained)
+	steps := append(b.endDrainOf(drained, op.ByAnyOperation), b.eachNode(builder.returnDisplaced)...)
+	if len(drained) > 0 && b.v.IsPVE() && len(pve.ReadHA(b.v).Guests) > 0 {
+		b.Nodes = drained
+		steps = append(steps, b.awaitHAGuests())
+	}
+	return steps
+}
+
+func (b builder) awaitHAGuests() node.Step {
+	return b.step("settled", node.ClassPrepare, "wait until the HA guests have returned to %s", op.AwaitHASettled())
 }
 
 // endDrainOf ends standby or maintenance mode.
@@ -240,7 +250,7 @@ func (b builder) endAnyDrain() []node.Step {
 	}
 	switch {
 	case len(steps) > 0 && b.usesHA(n):
-		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until the HA guests have returned to %s", op.AwaitHASettled())}
+		wait = []node.Step{b.awaitHAGuests()}
 	case len(steps) > 0 && pacemaker.Runs(n.Facts):
 		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until pacemaker is idle with %s", pacemaker.IdleOp(b.v, b.Nodes))}
 	}
