@@ -197,11 +197,11 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	if err := t.forecastArrival(ctx, nodes); err != nil {
-		return err
-	}
 	accepted := accept.New(c.Accept...)
 	accepted.MarkUsed(t.Plan.Accepted)
+	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
+		return err
+	}
 	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
 	if refusals, isRefused := errors.AsType[problem.Problems](err); isRefused && len(accepted.Unused()) > 0 {
 		return append(refusals, accepted.Unused()...)
@@ -211,7 +211,7 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 }
 
 // forecastArrival adds to the plan what moves to the nodes that it starts. If it stops them first, the verdict does that.
-func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) error {
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *accept.List) error {
 	if t.View == nil || len(t.Plan.Stops) > 0 {
 		return nil
 	}
@@ -219,7 +219,7 @@ func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) 
 	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
 	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
 
-	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes)
+	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes, accepted)
 	if err := problems.Err(); err != nil {
 		return err
 	}
@@ -227,12 +227,21 @@ func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node) 
 	return nil
 }
 
+// forecastLifetime is how long the executor may rely on a forecast that nothing moves. Other admins keep working while
+// a question is open.
+const forecastLifetime = 5 * time.Second
+
 func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {
 	t.attempt.IsPlanned = true
 	if c.Approve == nil {
 		return true, nil
 	}
+
+	began := time.Now()
 	t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
+	if t.Plan != nil && time.Since(began) > forecastLifetime {
+		t.Plan.MovesNothing = false
+	}
 	return isApproved, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/accept"
 )
 
 // PrepareSpec is everything that prepare was asked for.
@@ -167,7 +168,7 @@ func (c *Client) planAgain(
 		return err
 	}
 	if err = c.testReach(ctx, t, nodes); err == nil {
-		err = t.forecastArrival(ctx, nodes) // only now does the machine have its packages
+		err = t.forecastArrival(ctx, nodes, accept.New(c.Accept...)) // only now does the machine have its packages
 	}
 	for _, note := range t.Plan.Notes[known:] {
 		c.warn(note)

@@ -89,7 +89,7 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
 	o.pvecm.addFlags(f)
-	return c
+	return a.withAcceptFlag(c)
 }
 
 func (a *app) joinCmd() *cobra.Command {
@@ -123,7 +123,7 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
-	return c
+	return a.withAcceptFlag(c)
 }
 
 // finishSpec adds the flags to the spec. ps has the problems that were found before.

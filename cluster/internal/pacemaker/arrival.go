@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/accept"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/op"
 	"clusterctl/internal/remote"
@@ -69,7 +70,7 @@ func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines [
 
 // CheckNewNodes returns why a resource cannot start on the new machine to which it moves, or may not.
 // It reads the nodes only if something moves.
-func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[string]node.Node) problem.Problems {
+func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[string]node.Node, accepted *accept.List) problem.Problems {
 	if len(a.newNodes) == 0 || len(a.Moves) == 0 {
 		return nil
 	}
@@ -79,7 +80,7 @@ func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[stri
 	}
 
 	x.include(a.newNodes, a.known, nodes)
-	return x.checkNewNodes(ctx, a.newNodes, a.change)
+	return x.checkNewNodes(ctx, a.newNodes, a.change, accepted)
 }
 
 // arrivingNodes returns the nodes on which a plan starts Pacemaker. It returns nil if the id of one is not known.
@@ -149,7 +150,7 @@ func (x *examiner) include(arriving []*view.Node, known *crm.State, nodes map[st
 }
 
 // checkNewNodes refuses a move that would stop a resource and then fail to start it. Other risks of the new nodes are warnings.
-func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, change failover.Change) (ps problem.Problems) {
+func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, change failover.Change, accepted *accept.List) (ps problem.Problems) {
 	site := x.readSite(ctx)
 	risks, _ := site.Risks(change)
 	for _, risk := range risks {
@@ -158,11 +159,13 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 		}
 		i := slices.IndexFunc(change.Planned, func(m crm.Move) bool { return m.Resource == risk.Subject && len(m.From) > 0 })
 		if i < 0 || !site.Blocks(change.Planned[i:i+1]) || !risk.IsFault || site.LacksAgent(risk.Subject, risk.Node) {
-			ps.Warn(risk.Code, "", risk.Remedy, "%s", risk.Message)
+			if !accepted.Covers(risk.AcceptCode(), risk.Subject) {
+				ps.Warn(risk.Code, "", risk.Remedy, "%s", risk.Message)
+			}
 			continue
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
-		ps.Add(risk.Code, "", risk.Remedy+"; or keep "+risk.Subject+" off that node: "+ban,
+		accepted.Refuse(&ps, risk.AcceptCode(), risk.Subject, "", risk.Remedy+"; or keep "+risk.Subject+" off that node: "+ban,
 			"pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}
 	return ps
