@@ -79,6 +79,20 @@ func (s *Site) configTestOf(r *resource, m *machine) configTest {
 	return configTest{}
 }
 
+// hasOwnTest reports whether a resource's program has a configuration test, whether or not clusterctl can run it.
+func (r *resource) hasOwnTest(m *machine) bool {
+	u := m.units[r.unitName()]
+	if u == nil {
+		_, isTested := testedAgents[r.Type]
+		return isTested
+	}
+
+	const suseApache = "start_apache2"
+	return slices.ContainsFunc(u["Program"], func(program string) bool {
+		return testedPrograms[path.Base(program)] != "" || path.Base(program) == suseApache
+	})
+}
+
 func (m *machine) programOfAgent(agent string) string {
 	if agent != "apache" {
 		return agent

@@ -115,6 +115,8 @@ func (s *Site) AddEvidence(e *failure.Effects) {
 		}
 		if to := s.machines[m.To]; to != nil && to.configs[primitiveID(m.ID)].hasPassed {
 			e.AddChecked("configuration tests")
+		} else if to != nil && s.byID[primitiveID(m.ID)].hasOwnTest(to) {
+			e.AddUntested("the configuration of " + primitiveID(m.ID))
 		}
 	}
 }

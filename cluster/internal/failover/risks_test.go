@@ -3,6 +3,8 @@ package failover_test
 import (
 	"strings"
 	"testing"
+
+	"clusterctl/internal/failure"
 )
 
 type places = map[string]string
@@ -212,6 +214,24 @@ func TestNetworkRisks(t *testing.T) {
 			if got, want := pair[0], pair[1]; !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("%s: want %q, got %q", name, want, got)
 			}
+		}
+	}
+}
+
+func TestAYesNamesAConfigurationThatWasNotTested(t *testing.T) {
+	for unit, isNamed := range map[string]bool{
+		"Program=/usr/sbin/nginx\n":                false,
+		"Program=/usr/sbin/nginx\nUser=www-data\n": true,
+		"Program=/usr/sbin/start_apache2\n":        true,
+		"Program=/usr/sbin/postfix\n":              false,
+	} {
+		s := scene{resources: primitive("web", "systemd:web"), all: records{"units": unit, "config-test:0": ""}}
+		site, _ := s.read(t.Context())
+		effects := failure.Effects{Moves: []failure.Move{{ID: "web", From: "n1", To: "n2"}}}
+		site.AddEvidence(&effects)
+
+		if strings.Contains(effects.Basis(), "the configuration of web") != isNamed {
+			t.Errorf("%q: %s", unit, effects.Basis())
 		}
 	}
 }
