@@ -71,7 +71,7 @@ func (machines Machines) BootRisks(v *view.View) []failure.Risk {
 		names, disable := enabledOn[unit], ssh.Quote("systemctl", "disable", unit)
 		r := failure.Risk{
 			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true, Remedy: "run on each of them: " + disable,
-			Message: fmt.Sprintf("%s is a resource of pacemaker and also starts at boot on %s, so it would run twice after a reboot",
+			Message: fmt.Sprintf("%s is a resource of pacemaker and also starts at boot on %s, so a reboot would start it outside the cluster's control",
 				unit, problem.NamesOrCount(names)),
 		}
 		if len(names) == 1 {
