@@ -51,8 +51,10 @@ type haManager struct {
 	others []*plainGuest // the guests outside HA
 	// areOwnersGentle keeps owners from starting guests and from moving running ones, which may pause a run.
 	areOwnersGentle bool
-	receipts        map[string]*receipt
-	units           map[*Machine]*migrationUnit
+
+	hasOwnerStartedGuest bool // or has moved a running one
+	receipts             map[string]*receipt
+	units                map[*Machine]*migrationUnit
 }
 
 // haNode is what HA keeps of a machine.

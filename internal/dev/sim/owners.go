@@ -46,6 +46,7 @@ func (h *haManager) changeAsOwner(g *plainGuest, target *Machine) {
 	case 0: // it is destroyed, and a new one gets its id
 		isOff := h.areOwnersGentle || h.w.rng.IntN(2) == 0
 		h.others[slices.Index(h.others, g)] = &plainGuest{id: g.id, home: target, node: target, isTied: g.isTied, isRunning: !isOff, isWantedOff: isOff}
+		h.hasOwnerStartedGuest = h.hasOwnerStartedGuest || !isOff
 		return
 	case 1:
 		if h.areOwnersGentle || g.isRunning {
@@ -60,6 +61,7 @@ func (h *haManager) changeAsOwner(g *plainGuest, target *Machine) {
 		}
 		g.node, g.isWantedOff = target, g.isWantedOff || isOwedAStart
 	}
+	h.hasOwnerStartedGuest = h.hasOwnerStartedGuest || g.isRunning
 	g.home = g.node
 	if r != nil {
 		r.isOverruled = true

@@ -86,7 +86,7 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeChanged}, text: "changed since the operation was interrupted", isDue: (*player).hasHandEdits},
 
 		// An owner has started a guest on the node that is to go down.
-		{codes: []problem.Code{problem.CodeStep}, text: "runs there now", isDue: (*player).hasOwners},
+		{codes: []problem.Code{problem.CodeStep}, text: "runs there now", isDue: (*player).hasOwnersGuest},
 	}
 }
 
@@ -111,16 +111,19 @@ func (p *player) hasBootedIntoStandby() bool {
 	})
 }
 
-func (p *player) hasRollbackInJournal() bool { return p.hasJournalNote(cluster.Note.IsUndoing) }
-
-func (p *player) hasCanceledDrain() bool {
-	return p.hasJournalNote(func(n cluster.Note) bool { return strings.HasSuffix(n.Step, "/back") })
+func (p *player) hasRollbackInJournal() bool {
+	return p.hasJournalEntry(func(e *entry) bool { return slices.ContainsFunc(e.readNotes(), cluster.Note.IsUndoing) })
 }
 
-func (p *player) hasJournalNote(matches func(cluster.Note) bool) bool {
+func (p *player) hasCanceledDrain() bool {
+	isGiveBack := func(n cluster.Note) bool { return strings.HasSuffix(n.Step, "/back") }
+	return p.hasJournalEntry(func(e *entry) bool { return !e.pauses && slices.ContainsFunc(e.readNotes(), isGiveBack) })
+}
+
+func (p *player) hasJournalEntry(matches func(*entry) bool) bool {
 	for _, m := range p.all {
 		for _, file := range m.disk.files {
-			if file.entry != nil && slices.ContainsFunc(file.entry.readNotes(), matches) {
+			if file.entry != nil && matches(file.entry) {
 				return true
 			}
 		}
@@ -139,7 +142,7 @@ func (p *player) hasBootedAndRuns() bool {
 
 func (p *player) hasHandEdits() bool { return p.watch.edits.files != nil }
 
-func (p *player) hasOwners() bool { return p.sc.guests != nil && p.sc.guests.hasOwners }
+func (p *player) hasOwnersGuest() bool { return p.ha != nil && p.ha.hasOwnerStartedGuest }
 
 // expectedRefusals returns those whose reason exists now.
 func (p *player) expectedRefusals() []refusal {

@@ -188,6 +188,7 @@ func (sh *shell) removeFile(name string) error {
 // entry is an operation in a machine's journal.
 type entry struct {
 	id      string
+	pauses  bool // Plan.Pauses
 	log     *inode
 	linked  bool // the log's name is on the platter
 	reserve bool // room for the log on a full disk
@@ -325,7 +326,10 @@ func (sh *shell) beginEntry(x cluster.Entry, blobs map[string][]byte, paths, uni
 	if d.full {
 		return errFull
 	}
-	e := &entry{id: x.ID, log: &inode{}, reserve: true, blobs: blobs, before: map[string]*inode{}, units: map[string]unit{}}
+	e := &entry{
+		id: x.ID, pauses: x.Plan.Pauses, log: &inode{}, reserve: true,
+		blobs: blobs, before: map[string]*inode{}, units: map[string]unit{},
+	}
 	for _, p := range paths {
 		for _, name := range []string{p, p + ".new", p + ".bak"} {
 			if i := d.files[name]; i != nil {
