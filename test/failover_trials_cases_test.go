@@ -119,6 +119,8 @@ var failedFailovers = []failoverCase{
 		configure: `redis_clone; ipmi_for_all`,
 		ready:     `redis-cli -h $VIP set order paid | grep OK`,
 		client:    `redis_has_order`,
+
+		firstFinding: "redis",
 	},
 
 	// Constraints and attributes.

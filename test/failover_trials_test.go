@@ -35,7 +35,8 @@ type failoverCase struct {
 	noticed        string   // succeeds on the standby when the agents have noticed the crash
 	client         string   // succeeds if the service works; by default it gets a web page
 
-	reason string // whatif must give it, if it is set
+	reason       string // whatif must give it, if it is set
+	firstFinding string // doctor must begin with it, if it is set
 }
 
 // Each case asks whatif about the crash of a node, crashes that node, and compares the answer with what a client sees.
@@ -185,6 +186,22 @@ func (s *failoverSite) forecast() bool {
 	return isYes
 }
 
+// checkDiagnosis checks that doctor's first line tells a sound cluster from one whose failover would not work.
+func (s *failoverSite) checkDiagnosis(isSound bool) {
+	if isSound {
+		s.doctorSaysHealthy()
+		return
+	}
+
+	r := s.ctl("doctor")
+	s.t.Logf("doctor: %v", r)
+	if !strings.HasPrefix(r.out, "something is broken") && !strings.HasPrefix(r.out, "the cluster needs checking") {
+		s.t.Error("doctor's first line does not warn")
+	}
+	entries := strings.Split(r.out, "\n\n")
+	s.mentions(result{out: entries[min(1, len(entries)-1)]}, s.c.firstFinding)
+}
+
 // crash is a kernel panic: the node falls silent, and its power stays on. It reports whether the service comes back.
 func (s *failoverSite) crash() bool {
 	try(s.site, s.active.Freeze(s.t.Context()), s.active.CutAll(s.t.Context()))
@@ -196,6 +213,7 @@ func (s *failoverSite) crash() bool {
 
 func (s *failoverSite) compareWithCrash(isSound bool) {
 	isYes := s.forecast()
+	s.checkDiagnosis(isSound)
 	switch isBack := s.crash(); {
 	case isBack != isSound:
 		s.t.Errorf("the case does not show what it should: the service is back: %v, whatif said yes: %v", isBack, isYes)

@@ -26,13 +26,12 @@ func TestNodeWorkloadForecastsOfAPair(t *testing.T) {
 	s.onEach("systemctl kill -s KILL pacemaker; systemctl stop pacemaker corosync; rm -f /var/lib/pacemaker/cib/*\n" + prepareProxies)
 	s.must(cli.ExitOK, append(s.createOf("n1", "n2"), "--no-start")...)
 
-	gateway := s.Node("n3").Addr(1).String()
 	cib := `<cib validate-with="pacemaker-3.7" admin_epoch="0" epoch="1" num_updates="0"><configuration>
 <crm_config><cluster_property_set id="options">` + attribute("dc-deadtime", "2s") + `</cluster_property_set></crm_config><nodes/><resources>` +
 		primitiveXML("fence", "stonith:"+lab.FenceAgent, "pcmk_host_list=n1 n2 n3", "pcmk_delay_max=5") + `<group id="site">` +
 		primitiveXML("address", "ocf:heartbeat:IPaddr2", "ip=10.99.0.100", "cidr_netmask=24") + primitiveXML("nginx", "systemd:nginx") +
 		primitiveXML("haproxy", "systemd:haproxy") + primitiveXML("apache", "systemd:apache2") + `</group><clone id="pings">` +
-		primitiveXML("ping", "ocf:pacemaker:ping", "host_list="+gateway, "dampen=0", "attempts=1", "timeout=1") + `</clone></resources>
+		primitiveXML("ping", "ocf:pacemaker:ping", "host_list="+s.gateway(), "dampen=0", "attempts=1", "timeout=1") + `</clone></resources>
 <constraints><rsc_location id="home" rsc="site" node="n1" score="100"/><rsc_location id="connected" rsc="site">
 <rule id="unconnected" score="-INFINITY"><expression id="no-host" attribute="pingd" operation="lt" value="1"/></rule></rsc_location>
 </constraints></configuration><status/></cib>`
@@ -43,74 +42,107 @@ func TestNodeWorkloadForecastsOfAPair(t *testing.T) {
 	try(s, err)
 	t.Cleanup(fencing.Stop)
 	s.must(cli.ExitOK, "start", "--all", "--wait")
+	s.awaitServer("n1")
 
-	server := func() string {
-		return s.client(`exec 3<>/dev/tcp/10.99.0.100/81; printf 'GET / HTTP/1.0\r\n\r\n' >&3; tail -n 1 <&3`)
+	for _, part := range []struct {
+		name string
+		run  func(*site)
+	}{
+		{"a sound pair gets a yes", (*site).saysYesWithoutTraces},
+		{"a unit that starts at boot", (*site).refusesAUnitThatStartsAtBoot},
+		{"the gateway is in the network of link 1", (*site).forecastsTheLossOfTheGateway},
+		{"the same mistake on both nodes", (*site).refusesBrokenConfigurations},
+		{"the fence device lists n3 and has a delay", (*site).omitsSettledFencingWarnings},
+		{"corosync-qdevice has exited on the standby", (*site).namesTheStoppedQdevice},
+		{"nginx does not start with that mistake", (*site).losesNginxInAMove},
+	} {
+		t.Run(part.name, func(t *testing.T) { part.run(&site{s.Lab, t, s.home}) })
 	}
-	awaitServer := func(name string) {
-		t.Helper()
-		s.await("the client gets the answer '"+name+"'", func() bool { return server() == name })
-		s.awaitServices()
-	}
-	awaitServer("n1")
+}
 
-	t.Log("a sound pair gets a yes, and the tests leave nothing behind")
+func (s *site) gateway() string { return s.Node("n3").Addr(1).String() }
+
+// askServer returns the node that answers a client at the floating address, or "".
+func (s *site) askServer() string {
+	return s.client(`exec 3<>/dev/tcp/10.99.0.100/81; printf 'GET / HTTP/1.0\r\n\r\n' >&3; tail -n 1 <&3`)
+}
+
+func (s *site) awaitServer(name string) {
+	s.t.Helper()
+	s.await("the client gets the answer '"+name+"'", func() bool { return s.askServer() == name })
+	s.awaitServices()
+}
+
+func (s *site) saysYesWithoutTraces() {
 	const listTraces = "find /var/log/nginx /var/log/apache2 /var/lib/nginx /run/nginx* /run/apache2 /run/lock -printf '%p %T@\n' 2>&1; cat /proc/mounts"
 	before := s.on("n2", listTraces)
 	s.mentions(s.shows(cli.ExitOK, "ok-to-stop", "n1"), "configuration tests")
 	s.shows(cli.ExitOK, "whatif", "node", "n1")
 	s.shows(cli.ExitOK, "whatif", "link", "0")
 	if after := s.on("n2", listTraces); after != before {
-		t.Errorf("before:\n%s\nafter:\n%s", before, after)
+		s.t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
+}
 
-	t.Log("a unit that starts at boot")
+func (s *site) refusesAUnitThatStartsAtBoot() {
 	s.on("n2", "systemctl -q enable haproxy")
+	defer s.on("n2", "systemctl -q disable haproxy")
+
 	const twice = "haproxy is a resource of pacemaker and also starts at boot on n2"
 	s.mentions(s.shows(cli.ExitBad, "doctor"), twice)
 	s.mentions(s.shows(cli.ExitFailed, "reboot", "n2", "--no-outage", "--yes"), twice)
-	s.on("n2", "systemctl -q disable haproxy")
+}
 
-	t.Log("the gateway is in the network of link 1")
-	s.mentions(s.shows(cli.ExitBad, "whatif", "link", "1"), "the constraint connected may stop address, nginx, haproxy and apache: ping pings "+gateway)
-	s.each(func(n *lab.Node) error { return n.Cut(t.Context(), 1) })
-	awaitServer("")
-	s.each(func(n *lab.Node) error { return n.HealAll(t.Context()) })
-	awaitServer("n1")
+func (s *site) forecastsTheLossOfTheGateway() {
+	s.mentions(s.shows(cli.ExitBad, "whatif", "link", "1"),
+		"the constraint connected may stop address, nginx, haproxy and apache: ping pings "+s.gateway())
 
-	t.Log("the same mistake on both nodes")
-	for _, c := range []struct{ file, line, message string }{
-		{"/etc/haproxy/haproxy.cfg", "typo", "haproxy -c fails on n2: parsing [/etc/haproxy/haproxy.cfg:"},
-		{"/etc/apache2/ports.conf", "typo", "Invalid command 'typo'"},
-		{"/etc/nginx/sites-enabled/default", "typo;", `nginx -t fails on n2: unknown directive "typo"`},
-	} {
-		s.onEach("echo '" + c.line + "' >>" + c.file)
-		s.mentions(s.shows(cli.ExitBad, "whatif", "node", "n1"), c.message)
-		s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n1"), c.message)
-		s.mentions(s.must(cli.ExitFailed, "reboot", "n1", "--no-outage", "--yes"), c.message)
-		s.onEach("sed -i /^typo/d " + c.file)
+	s.each(func(n *lab.Node) error { return n.Cut(s.t.Context(), 1) })
+	s.awaitServer("")
+	s.each(func(n *lab.Node) error { return n.HealAll(s.t.Context()) })
+	s.awaitServer("n1")
+}
+
+func (s *site) refusesBrokenConfigurations() {
+	s.refusesTypo("/etc/nginx/sites-enabled/default", "typo;", `nginx -t fails on n2: unknown directive "typo"`)
+	s.refusesTypo("/etc/haproxy/haproxy.cfg", "typo", "haproxy -c fails on n2: parsing [/etc/haproxy/haproxy.cfg:")
+	s.refusesTypo("/etc/apache2/ports.conf", "typo", "Invalid command 'typo'")
+	if got := s.askServer(); got != "n1" {
+		s.t.Errorf("after the refusals, the client gets %q", got)
 	}
-	if got := server(); got != "n1" {
-		t.Errorf("after the refusals, the client gets %q", got)
-	}
+}
 
-	t.Log("the fence device lists n3, and has a delay")
+func (s *site) refusesTypo(file, line, message string) {
+	s.onEach("echo '" + line + "' >>" + file)
+	defer s.onEach("sed -i /^typo/d " + file)
+
+	s.mentions(s.shows(cli.ExitBad, "whatif", "node", "n1"), message)
+	s.mentions(s.must(cli.ExitBad, "ok-to-stop", "n1"), message)
+	s.mentions(s.must(cli.ExitFailed, "reboot", "n1", "--no-outage", "--yes"), message)
+}
+
+func (s *site) omitsSettledFencingWarnings() {
 	for _, line := range []string{"add n3 --wait", "delnode n3 --keep-key"} {
-		if r := s.shows(cli.ExitOK, strings.Fields(line)...); strings.Contains(r.err, "fence device") || strings.Contains(r.err, "fence race") {
-			t.Errorf("a needless warning: %v", r)
+		r := s.shows(cli.ExitOK, strings.Fields(line)...)
+		if strings.Contains(r.err, "fence device") || strings.Contains(r.err, "fence race") {
+			s.t.Errorf("a needless warning: %v", r)
 		}
 	}
+}
 
-	t.Log("corosync-qdevice has exited on the standby")
+func (s *site) namesTheStoppedQdevice() {
 	s.must(cli.ExitOK, "qdevice", "add", "q1")
 	s.on("n2", "systemctl stop corosync-qdevice")
 	s.mentions(s.shows(cli.ExitBad, "ok-to-stop", "n1"), "corosync-qdevice is not running on n2")
+
 	s.must(cli.ExitOK, "start", "n2")
 	s.await("n1 may stop", func() bool { return s.ctl("ok-to-stop", "n1").code == cli.ExitOK })
+}
 
-	t.Log("the forecast was right: nginx does not start on n2")
+// losesNginxInAMove shows that refusesBrokenConfigurations is right.
+func (s *site) losesNginxInAMove() {
 	s.onEach("echo 'typo;' >>/etc/nginx/sites-enabled/default")
 	s.on("n1", "crm_attribute --node n1 --name standby --update on")
 	s.await("the start fails", func() bool { return strings.Contains(s.on("n1", "crm_mon -1"), "Failed Resource Actions") })
-	awaitServer("")
+	s.awaitServer("")
 }

@@ -130,9 +130,9 @@ func TestNodeQuorumDeviceOfOtherTools(t *testing.T) {
 	s.must(cli.ExitOK, s.createOf(two...)...)
 	s.deviceByHand(fmt.Sprintf("model: net\nvotes: 1\nnet {\nalgorithm: ffsplit\nhost: %s\ntls: on\n}", s.Arbiter().Addr(lab.Mgmt)), two...)
 	s.voting(two...)
+	s.doctorSaysHealthy()
 
-	n3 := s.Node("n3")
-	try(s, n3.CopyIn(tool, "/usr/local/bin/clusterctl"), n3.CopyIn(s.home+"/.ssh/id_ed25519", "/root/.ssh/id_ed25519"), n3.CopyIn(s.home+"/.ssh/known_hosts", "/root/.ssh/known_hosts"))
+	s.makeAdminMachine("n3")
 	s.keepQuorum(func() { s.on("n3", "clusterctl join n1") }, two...)
 	s.voting("n1", "n2", "n3")
 	s.change(two, "separate", "n3")

@@ -39,8 +39,14 @@ const failsFatallyOnN3 = `sed -i '/^case /i [ "$1" != start ] || [ ! -e /var/tmp
 // survivesArrival checks that a command does not succeed, and that the client soon finds the service on n1 again.
 func (s *site) survivesArrival(code int, args ...string) {
 	s.t.Helper()
+	s.survivesArrivalBy(args[0], func() result { return s.must(code, append([]string{"--yes"}, args...)...) })
+}
+
+func (s *site) survivesArrivalBy(command string, run func() result) {
+	s.t.Helper()
 	s.on("n3", "rm -f /var/tmp/failed-at")
-	r, backAt := s.whileAsking(code, args...)
+	var r result
+	backAt := s.askDuring(func() { r = run() })
 	s.says(r, "the start of app failed on n3", "again on n1, after an outage of")
 	if got := s.askGreeter(); got != "n1" || backAt.IsZero() {
 		s.t.Fatalf("the service answers on %q: %v", got, r)
@@ -48,11 +54,11 @@ func (s *site) survivesArrival(code int, args ...string) {
 
 	failedAt, err := strconv.ParseFloat(strings.TrimSpace(s.on("n3", "cat /var/tmp/failed-at")), 64)
 	try(s, err)
-	s.t.Logf("%s: the client had its answer %s after the failed start", args[0], backAt.Sub(time.UnixMilli(int64(failedAt*1000))))
+	s.t.Logf("%s: the client had its answer %s after the failed start", command, backAt.Sub(time.UnixMilli(int64(failedAt*1000))))
 	s.checkUnharmed()
 }
 
-//suite:containers 180s
+//suite:containers 240s
 func TestNodeAServiceFailsOnANewNode(t *testing.T) {
 	t.Parallel()
 	s := arrivalSite(t)
@@ -70,7 +76,17 @@ cibadmin --create --scope constraints --xml-text '<rsc_location id="not-on-n2" r
 pcs resource create ip ocf:heartbeat:IPaddr2 ip=10.99.50.50 cidr_netmask=24 nic=service0 --disabled
 pcs constraint colocation add ip with app && pcs resource enable ip`)
 	s.awaitServices()
-	s.says(s.must(cli.ExitFailed, "add", "n3", "--wait"), "ip cannot start on n3", "the interface service0 is missing")
+	refusal := s.must(cli.ExitFailed, "add", "n3", "--wait")
+	s.says(refusal, "ip cannot start on n3", "the interface service0 is missing")
+	const word = "cannot-fail-over:ip"
+	s.mentions(refusal, "--accept "+word)
+	s.must(cli.ExitOK, "add", "n3", "--dry-run", "--accept", word)
+
+	t.Log("the printed ban keeps the address where it is")
+	s.takeSteps(refusal)
+	s.must(cli.ExitOK, "add", "n3", "--wait")
+	s.hasOutput("n1", "ip -brief address show service0 | grep -c 10.99.50.50", "1")
+	s.must(cli.ExitOK, "delnode", "n3", "--keep-key")
 	s.on("n1", "pcs resource delete ip")
 	s.awaitServices()
 
@@ -78,6 +94,10 @@ pcs constraint colocation add ip with app && pcs resource enable ip`)
 	s.on("n3", failsFatallyOnN3)
 	s.survivesArrival(cli.ExitFailed, "add", "n3")
 	s.hasOutput("n1", "grep -c n3 /etc/corosync/corosync.conf; true", "0")
+
+	t.Log("the same with join")
+	s.makeAdminMachine("n3")
+	s.survivesArrivalBy("join", func() result { return s.mustOn("n3", cli.ExitFailed, "join", "n1") })
 
 	s.on("n3", "rm /var/tmp/broken")
 	s.says(s.must(cli.ExitOK, "add", "n3"), "app: n1 -> n3")

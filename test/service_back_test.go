@@ -51,6 +51,13 @@ func (s *site) askGreeter() string {
 // whileAsking runs clusterctl while a client asks twice a second. It returns when the client's last outage ended.
 func (s *site) whileAsking(code int, args ...string) (r result, backAt time.Time) {
 	s.t.Helper()
+	backAt = s.askDuring(func() { r = s.must(code, append([]string{"--yes"}, args...)...) })
+	return r, backAt
+}
+
+// askDuring is whileAsking for any work.
+func (s *site) askDuring(work func()) (backAt time.Time) {
+	s.t.Helper()
 	ctx, stop := context.WithCancel(s.t.Context())
 	defer stop()
 	done := make(chan struct{})
@@ -65,10 +72,10 @@ func (s *site) whileAsking(code int, args ...string) (r result, backAt time.Time
 			wasDown = isDown
 		}
 	}()
-	r = s.must(code, append([]string{"--yes"}, args...)...)
+	work()
 	stop()
 	<-done
-	return r, backAt
+	return backAt
 }
 
 // bringsBack checks that a command fails, and that the client finds the service on n1 again when it has ended.

@@ -83,14 +83,18 @@ func (s *site) command(ctx context.Context, args ...string) *exec.Cmd {
 // ctl runs clusterctl.
 func (s *site) ctl(args ...string) result {
 	s.t.Helper()
-	cmd := s.command(s.t.Context(), args...)
+	return s.resultOf(s.command(s.t.Context(), args...))
+}
+
+func (s *site) resultOf(cmd *exec.Cmd) result {
+	s.t.Helper()
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && !ok {
-		s.t.Fatalf("clusterctl %v: %v", args, err)
+		s.t.Fatalf("%v: %v", cmd, err)
 	} else if ok && exit.ExitCode() < 0 {
-		s.t.Fatalf("clusterctl %v ended by %v", args, exit)
+		s.t.Fatalf("%v ended by %v", cmd, exit)
 	}
 	return result{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
@@ -101,6 +105,26 @@ func (s *site) must(code int, args ...string) result {
 	r := s.ctl(args...)
 	if r.code != code {
 		s.t.Fatalf("clusterctl %s: want exit code %d, got %v", strings.Join(args, " "), code, r)
+	}
+	return r
+}
+
+// makeAdminMachine gives a node clusterctl, and the admin's SSH key and known hosts.
+func (s *site) makeAdminMachine(name string) {
+	s.t.Helper()
+	n := s.Node(name)
+	try(s, n.CopyIn(tool, "/usr/local/bin/clusterctl"))
+	for _, file := range []string{"/.ssh/id_ed25519", "/.ssh/known_hosts"} {
+		try(s, n.CopyIn(s.home+file, "/root"+file))
+	}
+}
+
+// mustOn is must for the clusterctl of a node.
+func (s *site) mustOn(name string, code int, args ...string) result {
+	s.t.Helper()
+	r := s.resultOf(s.Node(name).Command(s.t.Context(), "/usr/local/bin/clusterctl", args...))
+	if r.code != code {
+		s.t.Fatalf("%s: clusterctl %v: want exit code %d: %v", name, args, code, r)
 	}
 	return r
 }
@@ -413,6 +437,7 @@ func (s *site) createsOnce() {
 	}
 	s.must(cli.ExitOK, s.create()...)
 	s.healthy()
+	s.doctorSaysHealthy()
 	s.must(cli.ExitOK, "-H", "root@n1", "status") // the README's first command
 	for n, key := range s.readEach("stat -c %a:%U:%s /etc/corosync/authkey; cmp -s /etc/corosync/corosync.conf /etc/corosync/corosync.conf.bak && echo the same; true") {
 		if key != "400:root:256\n" {
