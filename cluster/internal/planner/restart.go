@@ -21,13 +21,20 @@ import (
 // is stopped. Nodes on which corosync does not run are left alone. A plan
 // without steps means that it runs on none of them.
 func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
-	var ps problem.Problems
+	var ps, stopped problem.Problems
 	var chosen []*view.Node
 	for _, n := range ChooseNodes(s, &ps, v, "restart") {
-		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) || !view.IsActive(n) {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
 			continue
 		}
-		chosen = append(chosen, n)
+		if view.IsActive(n) {
+			chosen = append(chosen, n)
+		} else {
+			stopped.Warn(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "not restarted, because corosync is not running")
+		}
+	}
+	if len(chosen) > 0 {
+		ps = append(ps, stopped...)
 	}
 	CheckRestartable(&ps, v, chosen)
 	p := v.NewPlan()

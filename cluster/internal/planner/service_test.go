@@ -275,6 +275,20 @@ func TestGrowingAndShrinkingUnderOtherRules(t *testing.T) {
 	}
 }
 
+func TestARestartNamesTheStoppedNodesThatItLeavesOut(t *testing.T) {
+	w := clustertest.Running(t, 5, 5, nil)
+	w.Machine("n4").Stop("corosync")
+	w.Settle()
+
+	p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n3", "n4"}}, w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if notes := p.Notes.Error(); !strings.Contains(notes, "n4: not restarted, because corosync is not running") {
+		t.Errorf("notes: %s", notes)
+	}
+}
+
 func TestRemovingADeadNodeLowersExpectedVotes(t *testing.T) {
 	w := clustertest.Running(t, 4, 4, func(f *corosyncconf.File) error {
 		return f.Root().Section("quorum").Set("expected_votes", "4")
