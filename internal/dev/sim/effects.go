@@ -83,11 +83,12 @@ func (p *player) isMeant(e effect, m *Machine) bool {
 	return isListed
 }
 
-// wasOutOfReach reports whether a command had to do without a machine.
+// wasOutOfReach reports whether a command had to do without a machine, or has said that it leaves a failed one stopped.
 func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	_, tookPart := a.saw[m.name]
 	if r.plan != nil {
-		tookPart = slices.Contains(r.plan.NodeNames(), m.name)
+		isSkipped := func(note cluster.Problem) bool { return note.Node == m.name && strings.HasPrefix(note.Message, "not restarted") }
+		tookPart = slices.Contains(r.plan.NodeNames(), m.name) && !slices.ContainsFunc(r.plan.Notes, isSkipped)
 	}
 
 	hasReason := m.buried || slices.Contains(p.sc.Deaf, m.name) || p.hasHadFault(nil)

@@ -203,6 +203,9 @@ func (p *player) judgeEdits(ctx context.Context) {
 			if _, isMember := p.parseConfig(text).nodeNamed(m.name); !isMember { // the edit belongs to the cluster that it has left
 				text = p.all[0].File(edited.path)
 			}
+			if isDestroyed := text == ""; isDestroyed && hasEdit(m.File(edited.path+".bak")) {
+				continue
+			}
 		}
 		if !hasEdit(text) && (!hasCopy || !p.wasShownConflict(edited.path, "--force")) {
 			p.Trouble("the edit of " + edited.path + " is lost on " + m.name)

@@ -63,6 +63,9 @@ func refusals() []refusal {
 		// A node has booted after a fault, and PCMK_node_start_state has put it into standby.
 		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasBootedIntoStandby},
 
+		// A node has crashed with its resources, and the admin's maintenance mode keeps Pacemaker from starting them.
+		{codes: []problem.Code{problem.CodeResource}, text: "not everything runs as before", isDue: (*player).hasCrashedInMaintenance},
+
 		// The other nodes have rolled the operation back while one was away.
 		{codes: []problem.Code{problem.CodeUnfinished}, text: "was being undone", isDue: (*player).hasRollbackInJournal},
 
@@ -109,6 +112,11 @@ func (p *player) hasBootedIntoStandby() bool {
 	return p.pacemaker != nil && p.pacemaker.setup.startsInStandby && slices.ContainsFunc(p.all, func(m *Machine) bool {
 		return p.wasStruck(m) && p.pacemaker.configs[m].standby.has(m)
 	})
+}
+
+func (p *player) hasCrashedInMaintenance() bool {
+	return p.pacemaker != nil && p.pacemaker.watch.before.maintenance &&
+		slices.ContainsFunc(p.all, func(m *Machine) bool { return p.wasStruck(m) && m.boots > 0 })
 }
 
 func (p *player) hasRollbackInJournal() bool {

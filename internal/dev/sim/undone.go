@@ -114,6 +114,9 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 
 	// a member may have been dead before, and the others had not noticed
 	counts := func(name string) bool {
+		if p.Machine(name).hasOperationAfter(planner) { // which may have stopped it
+			return false
+		}
 		return stays(name) && (stood == "" || slices.Contains(p.plannedFrom[planner][name].service, "corosync runs"))
 	}
 	for _, m := range p.all {
