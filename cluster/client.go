@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
@@ -150,6 +151,7 @@ func (c *Client) create(ctx context.Context, t *Task, s CreateSpec) error {
 	if err != nil {
 		return err
 	}
+	s = planner.CreateWithDatabases(s, pve.ReadForJoin(ctx, nil, t.Facts, m.Nodes))
 	bare := prepare.ForCorosync(t.Facts, m.Nodes)
 	if s.Pacemaker {
 		bare.NeedPacemaker()

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/queue"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -114,8 +115,9 @@ func (c *Client) addMachines(
 	if err != nil {
 		return err
 	}
+	spec := planner.AddWithDatabases(planner.AddSpec(s), pve.ReadForJoin(ctx, t.View.inner(), t.Facts, nodes))
 	return c.carryOutOn(ctx, t, s.Names(), nodes, func(facts []*node.Facts) (*node.Plan, error) {
-		plan, err := planner.AddWith(planner.AddSpec(s), t.View.inner(), facts, key, handover)
+		plan, err := planner.AddWith(spec, t.View.inner(), facts, key, handover)
 		if err != nil {
 			return nil, err
 		}

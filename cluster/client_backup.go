@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -100,6 +101,7 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 	if r.Handover, err = pacemaker.ReadSavedHandover(ctx, r.Backup, saved, t.Facts, nodes); err != nil {
 		return err
 	}
+	r.Databases = pve.ReadForRestore(ctx, r.Backup, t.Facts, nodes)
 	bare := prepare.ForCorosync(t.Facts, nodes)
 	bare.FollowBackup(r.Backup, r.HasArbiter())
 	return c.carryOutOnBare(ctx, t, bare, hosts, nodes, func(facts []*node.Facts) (*node.Plan, error) {

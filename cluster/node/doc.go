@@ -34,7 +34,7 @@
 //	lock, holder, ids, keyowed, purged  in the same folder; they stay
 //	request, in the same folder         a new key for the quorum device; op.KindInstallCertificate, or the next request
 //	drained, in the same folder         op.KindUndrain, when it ends the standby or maintenance mode
-//	/var/lib/pve-cluster/backup         pmxcfs's database from before a join; it stays
+//	/var/lib/pve-cluster/backup         pmxcfs's database from before a join, and a copy of its files; they stay
 //	/run/clusterctl.*                   the shell, when it ends
 //	a copy of clusterctl for check      deleted before it starts
 //	an invitation's folder, timer, key  its own script, when it is used or expires

@@ -66,6 +66,7 @@ const (
 	CodeLayout         Code = "layout"
 	CodePmxcfs         Code = "pmxcfs"
 	CodeGuests         Code = "guests"
+	CodeOwnSettings    Code = "own-settings"
 	CodeLogin          Code = "login"
 	CodeLeftover       Code = "leftover"
 	CodeMigration      Code = "migration"
@@ -265,6 +266,7 @@ func CodeTable() []CodeInfo {
 		{CodeLayout, Refused, "nodes of Proxmox VE and others in one cluster, or a command for Proxmox VE on another cluster"},
 		{CodePmxcfs, Refused, "Proxmox VE's cluster file system does not run, or cannot be written"},
 		{CodeGuests, Refused, "a node of Proxmox VE has guests that would be shut down, cannot move, or would lose their configuration"},
+		{CodeOwnSettings, Finding, "a machine that joins Proxmox VE loses settings that only its own /etc/pve has"},
 		{CodeLogin, Refused, "a key that lets someone log in to a node of Proxmox VE would be lost, or an invitation cannot be used"},
 		{CodeLeftover, Refused, "what a node that left leaves behind in /etc/pve"},
 		{CodeMigration, Refused, "what Proxmox VE's datacenter.cfg says of migration does not do what it seems to"},

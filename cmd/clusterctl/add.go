@@ -33,7 +33,8 @@ func (a *app) addCmd() *cobra.Command {
 		Long: `Add nodes to a running cluster, several in one operation. They get the cluster's
 files and are started. Their votes count only when they are members; with a
 quorum device or last_man_standing, at once. If one node fails, everything is
-undone. On Proxmox VE, the cluster's /etc/pve always replaces theirs.
+undone. On Proxmox VE, the cluster's /etc/pve replaces theirs; what only they
+have is listed first, and a copy is kept.
 
 ` + nodeHelp + `
 If neither names an address, the node gets its address in the members' network
@@ -176,7 +177,7 @@ func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []nod
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	p := a.progress()
-	client := a.client(conn, p, nil)
+	client := a.client(conn, p, a.askAboutOwnSettings)
 	client.PrepareFirst, client.SkipReachTest = o.prepare, o.skipCheck
 	t, err := client.Add(ctx, seeds, o.spec, o.ifMissing)
 	p.Close()

@@ -158,6 +158,9 @@ func (a *app) applyOver(ctx context.Context, conn *cluster.Connector, seeds []no
 func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *cluster.Application) error {
 	var questions, asking []string
 	for _, p := range all.Plans {
+		if q := ownSettingsQuestion(p.Plan); q != "" && a.canAsk("apply") == nil { // scripts are not asked
+			questions = append(questions, q)
+		}
 		switch {
 		case p.Command == "create":
 			if err := a.checkNewName(ctx, conn, p.Plan.Cluster, p.Task); err != nil {

@@ -212,7 +212,10 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	}
 	p := a.progress()
 	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
-		return a.checkNewName(ctx, conn, spec.Name, t)
+		if err := a.checkNewName(ctx, conn, spec.Name, t); err != nil {
+			return err
+		}
+		return a.askAboutOwnSettings(ctx, t)
 	})
 	client.PrepareFirst, client.SkipReachTest = o.prepare, o.skipCheck
 	t, err := client.Create(ctx, spec)

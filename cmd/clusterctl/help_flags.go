@@ -20,7 +20,7 @@ var (
 	}
 	// askingCommands may ask for confirmation, which --yes gives.
 	askingCommands = []string{
-		"drill",
+		"add", "drill", "join",
 		"apply", "conf edit", "conf restore", "conf set", "conf unset", "create", "delnode", "destroy", "doctor", "drain", "expected",
 		"link add", "link remove", "link set", "op resume", "op undo", "park", "qdevice remove", "reboot", "rename", "renumber",
 		"restart", "restore", "separate", "stop", "upgrade",

@@ -167,6 +167,9 @@ restart_pmxcfs() {
   if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
     has_conf=yes
   fi
+  if [[ $name == fresh || $name == off ]]; then
+    keep_readable_copy "$backup" || return
+  fi
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   case $name in
@@ -182,6 +185,36 @@ restart_pmxcfs() {
   esac
   await_pmxcfs_joined || return
   update_pve_certificates
+}
+
+# keep_readable_copy BACKUP: copies the files of a database that is about to be replaced to BACKUP.files, and points the
+# link etc-pve at them. Plans name that link, because they do not know the id of the operation.
+keep_readable_copy() {
+  local backup=$1
+  [ ! -e "$backup" ] || return 0 # /etc/pve may be the cluster's by now
+  if is_pve_mounted; then
+    copy_pve_files "$backup.files" || return
+  fi
+  [ -e "$backup.files" ] || return 0
+  ln -sfnT "${backup##*/}.files" "${backup%/*}/etc-pve" || return
+  sync "${backup%/*}"
+}
+
+copy_pve_files() { # DIRECTORY: only root can read the copy
+  local copy=$1
+  rm -rf "$copy.tmp" || return
+  install -d -m 0700 "${copy%/*}" "$copy.tmp" || return
+  # The pattern leaves out pmxcfs's status files. Locks come and go, so they are left out too.
+  (
+    set -o pipefail
+    cd /etc/pve || exit
+    timeout -s KILL 60 tar -c --exclude=priv/lock --exclude='*.tmp.[0-9]*' --warning=none -- * |
+      tar -x -m --no-same-owner --no-same-permissions -C "$copy.tmp"
+    [ "$?" -le 1 ] # 1: a file has changed meanwhile, such as HA's status
+  ) || fail "cannot copy /etc/pve to $copy" || return
+  sync_tree "$copy.tmp" || return
+  rm -rf "$copy" || return
+  mv "$copy.tmp" "$copy"
 }
 
 # Root's authorized_keys is a link into /etc/pve. While pmxcfs is off or has an empty database, a copy of the keys is in

@@ -27,6 +27,7 @@ op_loadcib() {
 op_loadpve() {
   local database=/var/lib/pve-cluster backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
   lend_login_keys
+  keep_readable_copy "$backup" || return
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   rm -f "$database/config.db" "$database/config.db-wal" "$database/config.db-shm" || return

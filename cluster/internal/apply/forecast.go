@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/planner"
 	"clusterctl/cluster/internal/prepare"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/verdict"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -259,7 +260,7 @@ func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	p.Create = f.File.CreateSpec(f.newcomers)
-	s := p.Create
+	s := planner.CreateWithDatabases(p.Create, pve.ReadForJoin(ctx, nil, f.newcomers, f.nodes))
 	s.Nodes = f.withOwnNames(s.Nodes)
 	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }
 	if err := f.planJoining(ctx, p, planFor); err != nil {
@@ -282,7 +283,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 	if p.Add, err = c.AddSpec(p.Step.Newcomers, f.newcomers); err != nil {
 		return err
 	}
-	s := p.Add
+	s := planner.AddWithDatabases(p.Add, pve.ReadForJoin(ctx, f.view, f.newcomers, f.nodes))
 	s.Nodes = f.withOwnNames(s.Nodes)
 	handover, err := pacemaker.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
 	if err != nil {

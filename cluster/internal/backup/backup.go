@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -160,23 +160,11 @@ func compareCIBs(a, b *source) int {
 
 // readPVE adds /etc/pve of a node to files.
 func readPVE(ctx context.Context, n node.Node, files map[string][]byte) error {
-	out, err := runScript(ctx, n, "print_pve")
-	if err != nil {
-		return err
+	db, err := pve.ReadDatabase(ctx, n)
+	for name, content := range db {
+		files[backupfile.PVEDir+name] = []byte(content)
 	}
-	if len(out) == 0 {
-		return errors.New("the database of pmxcfs is empty")
-	}
-	for line := range strings.Lines(string(out)) {
-		hexName, hexContent, isRow := strings.Cut(strings.TrimSpace(line), "|")
-		name, nameErr := hex.DecodeString(hexName)
-		content, contentErr := hex.DecodeString(hexContent)
-		if !isRow || nameErr != nil || contentErr != nil {
-			return errors.New("the answer of sqlite3 is damaged")
-		}
-		files[backupfile.PVEDir+string(name)] = content
-	}
-	return nil
+	return err
 }
 
 func makeManifest(v *view.View, sources []*source) backupfile.Manifest {

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/internal/machine"
 	"clusterctl/cluster/internal/pacemaker"
 	"clusterctl/cluster/internal/phrase"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -23,6 +24,8 @@ type AddSpec struct {
 	Links []machine.LinkSpec
 	Force bool // set the files of another cluster aside
 	Wait  bool // wait until pacemaker has joined on the nodes, too
+
+	databases pve.Databases // see AddWithDatabases
 }
 
 // Names returns the names that the nodes have to resolve before Add.
@@ -117,6 +120,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 	companion.CheckJoin(ps, join)
+	s.databases.WarnOfLosses(ps, facts)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
 	companion.CheckDeviceVotes(ps, v, s.Nodes)
 	totem := v.EffectiveConfig().Totem

@@ -48,6 +48,7 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	ps := s.Check()
 	s, nodes := CheckFounders(s, &ps, facts)
 	s.adaptToPVE(&ps, facts)
+	s.databases.WarnOfLosses(&ps, facts)
 	if s.Transport == "udp" {
 		warnOfMulticast(&ps, s.Name)
 	}
@@ -356,6 +357,8 @@ type CreateSpec struct {
 	IsLinkModeSet bool // with IfMissing, the cluster must have this link mode even if it is the default
 
 	edit func(*corosyncconf.File) error // see WithEdit
+
+	databases pve.Databases // see CreateWithDatabases
 
 	// adaptToPVE sets this.
 	isLikePvecm bool // corosync.conf has the keys that the tools of Proxmox VE read, and no comments

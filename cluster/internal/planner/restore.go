@@ -26,6 +26,8 @@ type Restoring struct {
 	Key      []byte             // the new authkey
 	Handover pacemaker.SavedHandover
 	Arbiter  *node.Arbiter // the host of the quorum device; nil: there is none, or it does not answer
+
+	Databases pve.Databases // those that the backup replaces
 }
 
 // NewRestoring finds the nodes that were asked for in a backup. Without any, it takes all.
@@ -118,6 +120,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	}
 	spec, nodes := CheckFounders(r.createSpec(facts), &ps, facts)
 	ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeLogin }) // no machine loses its keys
+	r.Databases.WarnOfLosses(&ps, facts)
 	handover := r.Handover.Decide(&ps, facts)
 	if err := ps.Err(); err != nil {
 		return nil, err
