@@ -167,9 +167,10 @@ restart_pmxcfs() {
   if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
     has_conf=yes
   fi
-  if [[ $name == fresh || $name == off ]]; then
-    keep_readable_copy "$backup" || return
-  fi
+  case $name in
+  fresh | off) keep_readable_copy "$backup" || return ;;
+  back) keep_undone_files "$backup" ;;
+  esac
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   case $name in
@@ -180,6 +181,7 @@ restart_pmxcfs() {
   keep) [ -n "$has_conf" ] || in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
   esac || return
   start_pmxcfs || return
+  [ "$name" != back ] || warn_of_undone_files "$backup"
   case $name in
   back | alone) return 0 ;;
   esac
@@ -198,6 +200,28 @@ keep_readable_copy() {
   [ -e "$backup.files" ] || return 0
   ln -sfnT "${backup##*/}.files" "${backup%/*}/etc-pve" || return
   sync "${backup%/*}"
+}
+
+# keep_undone_files BACKUP: copies /etc/pve before a rollback discards what was written since the backup. A node that
+# has joined needs no copy, because the cluster keeps those files. A failure does not stop the rollback.
+keep_undone_files() {
+  local backup=$1
+  if [[ ! -e $backup.files && ! -e $backup.undone ]] && is_pve_mounted; then
+    copy_pve_files "$backup.undone" 2>/dev/null
+  fi
+}
+
+warn_of_undone_files() { # BACKUP
+  local copy=$1.undone file changed=()
+  [ ! -e /etc/pve/corosync.conf ] || return 0 # the node gets the cluster's files again
+  for file in "$copy"/{*.cfg,firewall/*.fw,nodes/*/{qemu-server,lxc}/*.conf}; do
+    if [ -s "$file" ] && ! cmp -s "$file" "/etc/pve/${file#"$copy/"}"; then
+      changed+=("${file#"$copy/"}")
+    fi
+  done
+  if [ ${#changed[@]} -gt 0 ]; then
+    warn "the rollback discards the latest changes in /etc/pve (${changed[*]}); a copy is in $copy"
+  fi
 }
 
 copy_pve_files() { # DIRECTORY: only root can read the copy
