@@ -22,7 +22,7 @@ var pmxcfsKinds = table{
 	KindShareFile:          {file: "pmxcfs.sh", limit: pveLimit},
 	KindSwitchPmxcfs:       {file: "pmxcfs.sh", limit: pveLimit},
 	KindBeginPmxcfsStop:    {file: "pmxcfs.sh", isRetired: true},
-	KindAwaitWritable:      {file: "pmxcfs.sh"},
+	KindAwaitWritable:      {file: "pve.sh"},
 	KindPurgeNodeDirectory: {file: "pmxcfs.sh", checkName: checkNodeDirectory},
 	KindSetPVEAddress:      {file: "pve_address.sh", limit: pveLimit, checkName: checkAddress, flags: NeedsQuorum},
 }

@@ -1,5 +1,5 @@
 # The Op that removes nodes from the receipts of guests, after those nodes have left the cluster.
-# Needs: guest_receipts.sh guest_state.sh pmxcfs.sh
+# Needs: guest_receipts.sh guest_state.sh pve.sh
 
 op_forgethomes() {
   local ids guest homes files

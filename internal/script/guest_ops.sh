@@ -1,5 +1,5 @@
 # The Ops for Proxmox VE's guests outside HA, except those of guest_jobs.sh and guest_homes.sh; see internal/op/guests.go.
-# Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh pmxcfs.sh updates.sh
+# Needs: guest_receipts.sh guest_state.sh guests.sh ha.sh pve.sh updates.sh
 
 # --- Before the guests leave ---
 

@@ -3,17 +3,6 @@
 
 # --- Files in /etc/pve ---
 
-op_writable() { # pmxcfs looks for corosync every six seconds, and then catches up
-  local deadline=$((SECONDS + 30))
-  until is_pve_writable; do
-    if [ "$SECONDS" -ge "$deadline" ]; then
-      fail "/etc/pve cannot be written after half a minute (systemctl status pve-cluster)"
-      return
-    fi
-    sleep 0.2
-  done
-}
-
 # retry_in_pve LOCK COMMAND...: repeats the command until /etc/pve accepts the change. It fails with EACCES without
 # quorum, with EPERM after quorum was lost, with EBUSY soon after it is back, and with ENOENT in between.
 # It waits longer while LOCK exists, because a lock that was left behind expires on its own.

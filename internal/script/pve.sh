@@ -14,3 +14,14 @@ is_pve_writable() {
   permissions=$(timeout -s KILL 5 stat -c %a /etc/pve/local 2>/dev/null) || return
   [ $((0$permissions & 0200)) != 0 ] && is_pve_mounted
 }
+
+op_writable() { # pmxcfs looks for corosync every six seconds, and then catches up
+  local deadline=$((SECONDS + 30))
+  until is_pve_writable; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "/etc/pve cannot be written after half a minute (systemctl status pve-cluster)"
+      return
+    fi
+    sleep 0.2
+  done
+}
