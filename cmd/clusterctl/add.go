@@ -25,6 +25,8 @@ type addOptions struct {
 	pvecm     pvecmNodeOptions
 }
 
+const keepGuestsUsage = "Proxmox VE: bring guests along, with their storage and backup jobs"
+
 func (a *app) addCmd() *cobra.Command {
 	o := &addOptions{}
 	c := &cobra.Command{
@@ -55,6 +57,8 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
   clusterctl add root@10.0.0.4
   # a new machine, on which corosync is not installed yet
   clusterctl add n4 --prepare
+  # a machine of Proxmox VE whose guests keep running
+  clusterctl add n4 --keep-guests
   # name a node of the cluster, and how to reach the new one
   clusterctl -H n1 add n4,ssh=admin@10.0.0.4 --sudo
   # in a script that may run twice
@@ -86,6 +90,7 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
 	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if the nodes are in the cluster already, as asked for")
+	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")
@@ -121,6 +126,7 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 	o.pvecm.addFlags(f, "link0", "link1", "nodeid", "votes")
 	f.BoolVar(&o.spec.Force, "force", false, "replace the files of another cluster (a copy is kept)")
 	f.BoolVar(&o.ifMissing, "if-missing", false, "exit 0 if this machine is in the cluster already, as asked for")
+	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	f.BoolVar(&o.spec.Wait, "wait", false, "with Pacemaker: return when it has joined too")

@@ -101,6 +101,7 @@ and --votes N.`,
 	f.BoolVar(&o.spec.Wait, "wait", false, "like --pacemaker, but only on the nodes that have Pacemaker")
 	f.BoolVar(&o.spec.Force, "force", false, "replace the files of an earlier cluster (they are kept as .bak)")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "exit 0 if the cluster exists already, as asked for")
+	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
 	for n := range cluster.MaxLink + 1 {

@@ -34,7 +34,8 @@ func (o Op) On(node string) Op {
 
 // WritesToPVE reports whether the operation writes to /etc/pve, through pmxcfs.
 func (o Op) WritesToPVE() bool {
-	return o.Kind == KindPublishConf || o.Kind == KindShareFile || o.Kind == KindMoveNodeDirectory
+	return o.Kind == KindPublishConf || o.Kind == KindShareFile || o.Kind == KindMoveNodeDirectory ||
+		o.Kind == KindImportGuests || o.Kind == KindWithdrawGuests
 }
 
 // ChangesNetwork reports whether the operation may disconnect the node for a while.

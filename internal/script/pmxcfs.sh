@@ -156,6 +156,9 @@ restart_pmxcfs() {
   if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
     has_conf=yes
   fi
+  if [[ $name == fresh && ! -e /etc/pve/corosync.conf && -z ${HAS_TRANSFER-} ]]; then
+    check_no_own_guests || return
+  fi
   case $name in
   fresh | off) keep_readable_copy "$backup" || return ;;
   back) keep_undone_files "$backup" ;;
@@ -176,6 +179,16 @@ restart_pmxcfs() {
   esac
   await_pmxcfs_joined || return
   update_pve_certificates
+}
+
+check_no_own_guests() { # the machine may have been in use while the operation was interrupted
+  local file
+  for file in /etc/pve/local/{qemu-server,lxc}/*.conf; do
+    if [ -e "$file" ]; then
+      fail_as_changed "guest $(basename "$file" .conf) was created after the plan was made, and would be lost"
+      return
+    fi
+  done
 }
 
 # keep_readable_copy BACKUP: copies the files of a database that is about to be replaced to BACKUP.files, and points the

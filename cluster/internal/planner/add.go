@@ -25,6 +25,8 @@ type AddSpec struct {
 	Force bool // set the files of another cluster aside
 	Wait  bool // wait until pacemaker has joined on the nodes, too
 
+	KeepGuests bool // the machines bring their guests of Proxmox VE, with their storage and backup jobs
+
 	databases pve.Databases // see AddWithDatabases
 }
 
@@ -68,6 +70,7 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 	v = withoutListed(v.WithoutMachines(facts...), returning)
 	join := view.NewJoining(v, facts)
 	join.Force, join.Wait, join.OffAtBoot = s.Force, s.Wait, unitsOffAtBoot(v.ReachedFacts())
+	join.KeepsGuests = s.KeepGuests
 	s.checkMachines(&found, v, join)
 	handoverFiles := handover.Decide(&found, join)
 	nodes := s.placeNodes(&found, v, facts, returning)
@@ -88,6 +91,7 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 		p.RelyOn(facts...)
 		p.Nodes = append(p.Nodes, waysToNewNodes(s.Nodes, nodes)...)
 		join.Added = nil
+		join.AddTransfers(p)
 		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), facts: facts, key: key, join: join, returning: returning}
 		a.handoverFiles, a.roll.joining = handoverFiles, handoverFiles.WithoutOwnSBD(facts)
 		for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
@@ -120,7 +124,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 	companion.CheckJoin(ps, join)
-	s.databases.WarnOfLosses(ps, facts)
+	s.databases.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
 	companion.CheckDeviceVotes(ps, v, s.Nodes)
 	totem := v.EffectiveConfig().Totem

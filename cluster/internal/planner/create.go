@@ -48,7 +48,8 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	ps := s.Check()
 	s, nodes := CheckFounders(s, &ps, facts)
 	s.adaptToPVE(&ps, facts)
-	s.databases.WarnOfLosses(&ps, facts)
+	join := s.joining(facts)
+	s.databases.CheckJoin(&ps, join)
 	if s.Transport == "udp" {
 		warnOfMulticast(&ps, s.Name)
 	}
@@ -72,6 +73,8 @@ func Create(s CreateSpec, facts []*node.Facts, key []byte) (*node.Plan, error) {
 	p.RelyOn(facts...)
 	p.Quorum.After = view.WholeQuorum(conf.Config())
 	f := newFounding(s, p, conf, nodes, facts)
+	f.join.Transfers = join.Transfers
+	join.AddTransfers(p)
 	p.Steps = slices.Concat(
 		planDefaultStop(f.running),
 		companion.BeforeJoin(&p.Notes, f.join),
@@ -95,10 +98,16 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 			pacemaker.CheckFounder(ps, f)
 		}
 	}
-	companion.CheckJoin(ps, view.NewJoining(nil, facts))
+	companion.CheckJoin(ps, s.joining(facts))
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())
 	return s, s.placeNodes(ps, facts)
+}
+
+func (s CreateSpec) joining(facts []*node.Facts) *view.Joining {
+	j := view.NewJoining(nil, facts)
+	j.KeepsGuests = s.KeepGuests
+	return j
 }
 
 // forCorosyncOf fills in what depends on the nodes' release of corosync, and
@@ -365,6 +374,8 @@ type CreateSpec struct {
 
 	Wait      bool // return when pacemaker has joined and is idle
 	Pacemaker bool // all nodes run pacemaker: it is required, started, enabled like corosync, and waited for
+
+	KeepGuests bool // all machines bring their guests of Proxmox VE, and not only the first
 }
 
 // Check returns the mistakes in the request that can be found without asking a

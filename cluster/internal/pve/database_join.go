@@ -80,25 +80,22 @@ func readOwnDatabases(ctx context.Context, machines []*node.Facts, nodes map[str
 	return d
 }
 
+const howToRecreate = "recreate what you need from the copy that it keeps for root in " + CopyDir
+
 // WarnOfLosses lists for each machine what only its own database has.
 func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
-	const remedy = "recreate what you need from the copy that it keeps for root in " + CopyDir
 	for _, f := range machines {
 		if err := d.unread[f.Node]; err != nil {
-			ps.Warn(problem.CodeOwnSettings, f.Node, remedy,
+			ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate,
 				"the cluster's /etc/pve replaces its own, and the two could not be compared (%v)", err)
-			continue
-		}
-		if lost := d.lossesOf(f); len(lost) > 0 {
-			ps.Warn(problem.CodeOwnSettings, f.Node, remedy, "the cluster's /etc/pve replaces its own, so it loses: %s", lost)
+		} else if own, wasRead := d.own[f.Node]; wasRead {
+			warnOfLost(ps, f, own.MissingFrom(d.cluster, f.Hostname))
 		}
 	}
 }
 
-func (d Databases) lossesOf(f *node.Facts) Settings {
-	own, wasRead := d.own[f.Node]
-	if !wasRead {
-		return nil
+func warnOfLost(ps *problem.Problems, f *node.Facts, lost Settings) {
+	if len(lost) > 0 {
+		ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate, "the cluster's /etc/pve replaces its own, so it loses: %s", lost)
 	}
-	return own.MissingFrom(d.cluster, f.Hostname)
 }

@@ -112,8 +112,10 @@ func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
 			continue
 		}
 		checkDatabase(j, ps, f)
-		if f != source {
+		if f != source && !j.KeepsGuests {
 			checkNoGuests(ps, f, source)
+		}
+		if f != source {
 			checkNoStrayGuests(ps, f, source)
 			warnOfLostKeys(ps, f, source)
 		}
@@ -184,7 +186,7 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
-	remedy := "move them to the cluster by backup and restore, or make this node the first one"
+	remedy := "add --keep-guests to bring them along, or move them to the cluster by backup and restore"
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
 			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
@@ -273,7 +275,8 @@ func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFil
 	case len(nodes) == 1:
 		return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes)}
 	}
-	return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])}
+	first, others := joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])
+	return slices.Concat([]node.Step{first}, importSteps(j, nodes[:1]), []node.Step{others})
 }
 
 // HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
@@ -303,9 +306,10 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 		}
 	}
 	fresh := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return j.Members != nil && HasOldDatabase(j, name) })
-	leave(fresh, restorePmxcfsOps()...)
+	leave(fresh, slices.Concat(transferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transferOps(j, fresh, op.ReturnOwnGuests))...)
 	leave(view.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
-	do := node.ActOn(nodes, append(stopHAInUseOps(j, nodes), op.JoinPmxcfs(how, blob))...)
+	before := append(stopHAInUseOps(j, nodes), transferOps(j, nodes, op.CheckTransfer)...)
+	do := node.ActOn(nodes, append(before, op.JoinPmxcfs(how, blob))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 

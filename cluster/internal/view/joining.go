@@ -20,6 +20,24 @@ type Joining struct {
 	IsUnparking bool // the nodes were parked: their /etc/pve and their CIB are the cluster's, and stay
 
 	OffAtBoot []string // the units that the members do not start at boot, or that a new cluster must not
+
+	KeepsGuests bool       // the new nodes of Proxmox VE bring their guests
+	Transfers   []Transfer // what each of them brings
+}
+
+// Transfer is what a new node of Proxmox VE brings into the cluster's /etc/pve.
+type Transfer struct {
+	Node    string
+	Home    string // its directory in /etc/pve/nodes
+	What    string // the description of the step
+	Content []byte // an encoded op.Transfer, which may have secrets
+}
+
+// AddTransfers gives a plan the contents that the steps of the transfers name.
+func (j *Joining) AddTransfers(p *node.Plan) {
+	for _, t := range j.Transfers {
+		p.AddBlob(t.Content)
+	}
 }
 
 // NewJoining describes the join of machines to the cluster of members.

@@ -233,6 +233,12 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindLoadCIB: (*shell).opLoadCIB,
 	op.KindLoadPVE: (*shell).opLoadPVE,
 
+	op.KindImportGuests:    (*shell).opImportGuests,
+	op.KindWithdrawGuests:  (*shell).opWithdrawGuests,
+	op.KindCheckTransfer:   (*shell).opCheckTransfer,
+	op.KindSaveOwnGuests:   (*shell).opKeepOwnGuests,
+	op.KindReturnOwnGuests: (*shell).opKeepOwnGuests,
+
 	op.KindHoldUnits:    (*shell).opHoldUnits,
 	op.KindReleaseUnits: (*shell).opReleaseUnits,
 	op.KindSetNodeType:  withPacemaker((*shell).opSetNodeType),

@@ -1,0 +1,123 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+)
+
+const clusterFirewall = "firewall/cluster.fw"
+
+// checkFirewall refuses guests whose rules would not protect them in the cluster as they do now.
+func (t *transfer) checkFirewall() {
+	own, theirs := parseFirewallFile(t.own[clusterFirewall]), parseFirewallFile(t.cluster[clusterFirewall])
+	var enabled []string
+	for _, g := range t.guests {
+		rules := parseFirewallFile(t.own[g.firewall()])
+		needed := own.definitionsFor(rules)
+		if rules.isEnabled() {
+			enabled = append(enabled, g.id)
+		}
+		if rules.isEnabled() && own.isEnabled() && len(own[blacklist]) > 0 {
+			needed = own.withDefinition(needed, blacklist)
+		}
+		for _, name := range needed {
+			if !theirs.defines(name) || !slices.EqualFunc(own.definition(name), theirs.definition(name), slices.Equal) {
+				t.refuseReference(g, "the firewall "+name, clusterFirewall)
+			}
+		}
+	}
+
+	const setOption = "pvesh set /cluster/firewall/options --enable"
+	switch guests := problem.AndList(enabled); {
+	case len(enabled) == 0:
+	case own.isEnabled() && !theirs.isEnabled():
+		t.refuse(fmt.Sprintf("check that the cluster's rules let you in, and run on %s: %s 1; or, to do without the firewall, run on %s: %[2]s 0",
+			t.member, setOption, t.machine.Node),
+			"the firewall protects %s, but is disabled in the cluster", guests)
+	case own.isEnabled():
+		t.warn("", "the firewall of %s may be off for some seconds while pmxcfs restarts", guests)
+	case theirs.isEnabled():
+		t.warn("check these rules first", "the firewall is enabled in the cluster, so the rules of %s will take effect", guests)
+	}
+}
+
+// blacklist is the IP set that applies to all guests without a rule.
+const blacklist = "ipset blacklist"
+
+func (f firewallFile) isEnabled() bool { return cmp.Or(f.value("options", "enable"), "0") != "0" }
+
+// definition returns the lines of "group NAME", "ipset NAME" or "alias NAME"; nil if the file has no such thing.
+func (f firewallFile) definition(name string) [][]string {
+	alias, isAlias := strings.CutPrefix(name, "alias ")
+	if !isAlias {
+		return f[name]
+	}
+	if address := f.value("aliases", alias); address != "" {
+		return [][]string{{address}}
+	}
+	return nil
+}
+
+func (f firewallFile) defines(name string) bool { return f.definition(name) != nil }
+
+// definitionsFor returns the definitions in cluster.fw that a guest's file needs, directly or through others.
+func (f firewallFile) definitionsFor(guest firewallFile) []string {
+	var needed []string
+	for _, section := range slices.Sorted(maps.Keys(guest)) {
+		for _, name := range guest.namesIn(section) {
+			if !guest.defines(name) { // its own definitions come first, unless the name begins with dc/
+				needed = f.withDefinition(needed, name)
+			}
+		}
+	}
+	return needed
+}
+
+// withDefinition adds a name to needed if the file defines it, and then all that the definition uses.
+func (f firewallFile) withDefinition(needed []string, name string) []string {
+	name = strings.Replace(name, " dc/", " ", 1)
+	if !f.defines(name) || slices.Contains(needed, name) {
+		return needed
+	}
+	needed = append(needed, name)
+	for _, used := range f.namesIn(name) {
+		needed = f.withDefinition(needed, used)
+	}
+	return needed
+}
+
+// namesIn returns what a section may refer to, such as "group web" or "ipset dc/admins". Disabled rules are left out.
+func (f firewallFile) namesIn(section string) []string {
+	var names []string
+	for _, words := range f[section] {
+		switch {
+		case strings.HasPrefix(section, "ipset "):
+			names = append(names, "alias "+strings.TrimPrefix(words[0], "!"))
+		case words[0] == "group" && len(words) > 1:
+			names = append(names, "group "+words[1])
+		case words[0] == "in" || words[0] == "out":
+			names = append(names, namesInRule(words)...)
+		}
+	}
+	return names
+}
+
+func namesInRule(words []string) []string {
+	var names []string
+	for i, word := range words[1:] {
+		if flag := strings.TrimLeft(words[i], "-"); flag != "source" && flag != "dest" {
+			continue
+		}
+		if set, isSet := strings.CutPrefix(word, "+"); isSet {
+			names = append(names, "ipset "+set)
+		} else {
+			names = append(names, "alias "+word)
+		}
+	}
+	return names
+}

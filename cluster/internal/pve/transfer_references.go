@@ -1,0 +1,87 @@
+package pve
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// pveReference matches a path in /etc/pve, as in a guest's args or lxc.include.
+var pveReference = regexp.MustCompile(`/etc/pve/([^\s,'"]+)`)
+
+// checkReferences refuses a guest that needs something which only the machine's own /etc/pve defines.
+func (t *transfer) checkReferences(g guestFile) {
+	var reported []string
+	refuse := func(what, file string) {
+		if !slices.Contains(reported, what) { // snapshots repeat it
+			reported = append(reported, what)
+			t.refuseReference(g, what, file)
+		}
+	}
+	checkEntry := func(what, file, id string) {
+		own, exists := t.own.findEntry(file, id)
+		if theirs, _ := t.cluster.findEntry(file, id); exists && !maps.Equal(own.options(), theirs.options()) {
+			refuse(what+" "+id, file)
+		}
+	}
+	checkMapping := func(kind, id string) {
+		file := "mapping/" + kind + ".cfg"
+		if t.hasMapping(t.own[file], id) && !t.hasMapping(t.cluster[file], id) {
+			refuse(kind+" mapping "+id, file)
+		}
+	}
+
+	for line := range strings.Lines(t.own[g.path]) {
+		if strings.HasPrefix(line, "#") {
+			continue
+		}
+		key, value := splitGuestLine(line)
+		switch strings.TrimRight(key, "0123456789") {
+		case "hostpci":
+			checkMapping("pci", option(value, "mapping"))
+		case "usb":
+			checkMapping("usb", option(value, "mapping"))
+		case "virtiofs":
+			checkMapping("directory", mainOption(value, "dirid"))
+		case "net":
+			checkEntry("SDN VNet", "sdn/vnets.cfg", option(value, "bridge"))
+		case "cpu":
+			if model, isCustom := strings.CutPrefix(mainOption(value, "cputype"), "custom-"); isCustom {
+				checkEntry("CPU model", "virtual-guest/cpu-models.conf", model)
+			}
+		}
+		for _, match := range pveReference.FindAllStringSubmatch(value, -1) {
+			file := match[1]
+			if rest, isLocal := strings.CutPrefix(file, "local/"); isLocal {
+				file = "nodes/" + t.home + "/" + rest
+			}
+			if t.own.has(file) && t.own[file] != t.cluster[file] {
+				refuse("the file "+match[0], file)
+			}
+		}
+	}
+}
+
+func (t *transfer) refuseReference(g guestFile, what, file string) {
+	remedy := fmt.Sprintf("copy its definition from /etc/pve/%s there into the same file on %s, or remove it from the guest", file, t.member)
+	if strings.HasPrefix(file, "sdn/") {
+		remedy = "create the same zone and VNet in the cluster and apply them, or connect the guest to a plain bridge"
+	}
+	t.refuse(remedy, "%s uses %s, which the cluster lacks or defines differently", g.id, what)
+}
+
+// hasMapping reports whether a file of resource mappings maps an id on this machine. The head of a section is only its id.
+func (t *transfer) hasMapping(text, id string) bool {
+	section := ""
+	for line := range strings.Lines(text) {
+		match := entryKey.FindStringSubmatch(line)
+		if match == nil {
+			section = strings.TrimSpace(line)
+		} else if section == id && match[1] == "map" && option(match[2], "node") == t.home {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,88 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/op"
+)
+
+// Nobody uses the guests of a simulated machine during its join, so these Ops model only what transfer.sh does then.
+
+// Database returns the files in the machine's /etc/pve.
+func (m *Machine) Database() map[string]string { return maps.Clone(m.pve.files) }
+
+// eachTransferItem calls do for the items of an Op, while /etc/pve can be written.
+func (sh *shell) eachTransferItem(o cluster.Op, do func(op.TransferItem) error) error {
+	blob, err := sh.readBlob(o.Blob)
+	if err != nil {
+		return err
+	}
+	items, err := op.DecodeTransfer(blob)
+	if err != nil {
+		return err
+	}
+	for _, item := range items {
+		if !sh.m.canWritePVE() {
+			if err := sh.opAwaitWritable(o); err != nil {
+				return err
+			}
+		}
+		if err := errors.Join(do(item), sh.takeQuickStep()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (sh *shell) opImportGuests(o cluster.Op) error {
+	return sh.eachTransferItem(o, func(item op.TransferItem) error {
+		switch text := sh.m.Shared(item.File); item.Kind {
+		case op.GuestConfig, op.GuestFirewall, op.Credential:
+			if text != "" && text != item.Text {
+				return fmt.Errorf("someone else has created /etc/pve/%s meanwhile", item.File)
+			}
+			sh.m.SetShared(item.File, item.Text)
+		case op.NewEntry:
+			if !strings.Contains(text, item.Text) {
+				sh.m.SetShared(item.File, text+"\n"+item.Text)
+			}
+		case op.ExtendedEntry:
+			return errors.New("the simulator does not edit lists of nodes")
+		}
+		return nil
+	})
+}
+
+func (sh *shell) opWithdrawGuests(o cluster.Op) error {
+	return sh.eachTransferItem(o, func(item op.TransferItem) error {
+		switch item.Kind {
+		case op.GuestConfig, op.GuestFirewall, op.Credential:
+			sh.m.SetShared(item.File, "")
+		case op.NewEntry:
+			sh.m.SetShared(item.File, strings.Replace(sh.m.Shared(item.File), "\n"+item.Text, "", 1))
+		}
+		return nil
+	})
+}
+
+func (sh *shell) opCheckTransfer(o cluster.Op) error {
+	if _, isReplaced := sh.m.pve.saved[sh.entry.id]; isReplaced {
+		return nil
+	}
+	return sh.eachTransferItem(o, func(item op.TransferItem) error {
+		hash := cluster.Absent
+		if text := sh.m.Shared(item.File); text != "" {
+			hash = cluster.Hash([]byte(text))
+		}
+		if item.Kind == op.SourceFile && hash != item.ID {
+			return fmt.Errorf("/etc/pve/%s was changed after the plan was made", item.File)
+		}
+		return nil
+	})
+}
+
+func (sh *shell) opKeepOwnGuests(cluster.Op) error { return sh.takeQuickStep() }

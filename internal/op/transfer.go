@@ -1,0 +1,97 @@
+package op
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+)
+
+// The kinds of Op by which a machine of Proxmox VE brings its guests into a cluster.
+const (
+	KindImportGuests    Kind = "importguests"
+	KindWithdrawGuests  Kind = "withdrawguests"
+	KindCheckTransfer   Kind = "checktransfer"
+	KindSaveOwnGuests   Kind = "saveguests"
+	KindReturnOwnGuests Kind = "returnguests"
+)
+
+var transferKinds = table{
+	KindImportGuests:    {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory},
+	KindWithdrawGuests:  {file: "transfer.sh", limit: 2 * pveLimit, checkName: checkNodeDirectory, flags: NeedsQuorum},
+	KindCheckTransfer:   {file: "transfer.sh", checkName: checkNodeDirectory},
+	KindSaveOwnGuests:   {file: "transfer.sh", checkName: checkNodeDirectory},
+	KindReturnOwnGuests: {file: "transfer.sh", checkName: checkNodeDirectory},
+}
+
+// Each of these Ops takes the machine's directory in /etc/pve/nodes, and the hash of its encoded Transfer.
+
+// ImportGuests writes the files and entries of a Transfer into the cluster's /etc/pve. It overwrites nothing.
+func ImportGuests(home, hash string) Op { return Op{Kind: KindImportGuests, Name: home, Blob: hash} }
+
+// WithdrawGuests undoes ImportGuests, and removes what the machine has added by joining. It keeps copies in purged/ in JournalDir.
+func WithdrawGuests(home, hash string) Op {
+	return Op{Kind: KindWithdrawGuests, Name: home, Blob: hash}
+}
+
+// CheckTransfer fails on the machine if its guests have changed since the Transfer was made.
+func CheckTransfer(home, hash string) Op { return Op{Kind: KindCheckTransfer, Name: home, Blob: hash} }
+
+// SaveOwnGuests saves the machine's guests as they are in the cluster, before it gets its old database back.
+// It fails if a guest has moved to or from the machine.
+func SaveOwnGuests(home, hash string) Op { return Op{Kind: KindSaveOwnGuests, Name: home, Blob: hash} }
+
+// ReturnOwnGuests writes what SaveOwnGuests has saved into the machine's old database.
+func ReturnOwnGuests(home, hash string) Op {
+	return Op{Kind: KindReturnOwnGuests, Name: home, Blob: hash}
+}
+
+// Transfer lists what a machine brings into the cluster's /etc/pve, in the order in which it is written.
+type Transfer []TransferItem
+
+// TransferItem is one line of a Transfer.
+type TransferItem struct {
+	Kind TransferKind
+	File string // below /etc/pve; it has no spaces
+	ID   string // see the kinds; it has no spaces
+	Text string
+}
+
+// TransferKind says what a TransferItem stands for.
+type TransferKind string
+
+// The kinds of TransferItem.
+const (
+	SourceFile    TransferKind = "source"   // the machine's File has the hash ID, or is Absent
+	OwnGuest      TransferKind = "own"      // File is the machine's guest with the number ID
+	ResidentGuest TransferKind = "resident" // the cluster has guest ID in the machine's directory already, as File
+	GuestConfig   TransferKind = "guest"    // File of guest ID is created with Text
+	GuestFirewall TransferKind = "firewall" // the same for its firewall
+	Credential    TransferKind = "secret"   // File of storage ID is created with Text
+	NewEntry      TransferKind = "entry"    // File gets the section Text, whose name is ID
+	ExtendedEntry TransferKind = "extend"   // the section ID in File gets the machine in its list of nodes
+	NewDirectory  TransferKind = "home"     // the cluster lacks the machine's directory File
+	NewLoginKey   TransferKind = "key"      // the cluster lacks the machine's public key ID in File
+)
+
+// Encode returns the content that the Ops read: a line for each item, with Text in base64.
+func (t Transfer) Encode() []byte {
+	var lines []byte
+	for _, item := range t {
+		lines = fmt.Appendln(lines, item.Kind, item.File, item.ID, base64.StdEncoding.EncodeToString([]byte(item.Text)))
+	}
+	return lines
+}
+
+// DecodeTransfer reads what Encode returns.
+func DecodeTransfer(content string) (Transfer, error) {
+	var t Transfer
+	for line := range strings.Lines(content) {
+		words := append(strings.Fields(line), "", "", "", "")
+		text, err := base64.StdEncoding.DecodeString(words[3])
+		if err != nil {
+			return nil, fmt.Errorf("decode %s: %w", words[1], err)
+		}
+		t = append(t, TransferItem{TransferKind(words[0]), words[1], words[2], string(text)})
+	}
+	return t, nil
+}

@@ -1,0 +1,146 @@
+package op_test
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/op"
+)
+
+const (
+	guestPath    = "nodes/n3/qemu-server/100.conf"
+	nasEntry     = "nfs: nas\n\tserver s\n\tnodes n1,n2\n\n"
+	tankEntry    = "dir: tank\n\tpath /srv/tank\n\tnodes n3\n"
+	nightlyEntry = "vzdump: nightly\n\tall 1\n\tnode n3\n"
+)
+
+var transferOfN3 = op.Transfer{
+	{Kind: op.NewDirectory, File: "nodes/n3", ID: "n3"},
+	{Kind: op.NewLoginKey, File: "priv/authorized_keys", ID: "AAAAn3"},
+	{Kind: op.OwnGuest, File: guestPath, ID: "100"},
+	{Kind: op.SourceFile, File: "firewall/100.fw", ID: op.Absent},
+	{Kind: op.GuestConfig, File: guestPath, ID: "100", Text: "memory: 48\n"},
+	{Kind: op.GuestFirewall, File: "firewall/100.fw", ID: "100", Text: "[RULES]\n"},
+	{Kind: op.Credential, File: "priv/storage/tank.pw", ID: "tank", Text: "secret"},
+	{Kind: op.NewEntry, File: "storage.cfg", ID: "tank", Text: tankEntry},
+	{Kind: op.ExtendedEntry, File: "storage.cfg", ID: "nas"},
+	{Kind: op.NewEntry, File: "jobs.cfg", ID: "nightly", Text: nightlyEntry},
+}
+
+// runTransfer runs commands of transfer.sh on a directory in place of /etc/pve. It returns their output, and the files.
+func runTransfer(t *testing.T, files map[string]string, commands string) (string, map[string]string) {
+	t.Helper()
+	root := t.TempDir()
+	write := func(name, text string) {
+		if err := os.MkdirAll(filepath.Dir(root+name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(root+name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, text := range files {
+		write("/etc/pve/"+name, text)
+	}
+	write("/var/lib/clusterctl/op/7/blobs/b", string(transferOfN3.Encode()))
+
+	const lead = `
+is_pve_mounted() { :; }; is_pve_writable() { :; }
+ENTRY=$JOURNAL/op/7 name=n3 blob=b BACKUP=/var/lib/pve-cluster/backup/clusterctl-7
+cd /etc/pve || exit
+`
+	code := strings.TrimSuffix(op.ScriptFor([]op.Op{op.ImportGuests("n3", "")}), "\"$@\"\n") + lead + "{ " + commands + "; } 2>&1; echo $?"
+	out := nodetest.RunScript(t, strings.NewReplacer("/etc/pve", root+"/etc/pve", "/var/lib", root+"/var/lib").Replace(code), nil)
+
+	after, pve := map[string]string{}, os.DirFS(root+"/etc/pve")
+	err := fs.WalkDir(pve, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(pve, name)
+		after[name] = string(text)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(out), root, ""), after
+}
+
+func TestGuestsAreImportedAndWithdrawn(t *testing.T) {
+	before := map[string]string{"storage.cfg": nasEntry, "priv/authorized_keys": "ssh-rsa AAAAn1 root@n1\n"}
+	const join = "op_importguests && echo cert >nodes/n3/pve-ssl.pem && echo 'ssh-rsa AAAAn3 root@n3' >>priv/authorized_keys"
+	for _, tt := range []struct {
+		name, commands, want string
+		changed              map[string]string
+	}{
+		{"an import can be repeated", "op_importguests && op_importguests", "0\n", map[string]string{
+			guestPath: "memory: 48\n", "firewall/100.fw": "[RULES]\n", "priv/storage/tank.pw": "secret", "jobs.cfg": nightlyEntry,
+			"storage.cfg": strings.Replace(nasEntry, "n2", "n2,n3", 1) + "\n" + tankEntry,
+		}},
+		{"nothing is left", join + " && op_withdrawguests && op_withdrawguests", "0\n", nil},
+		{"nothing was imported", "op_withdrawguests", "0\n", nil},
+		{
+			"storage that was added meanwhile stays", join + ` && printf '\ndir: new\n\tpath /new\n' >>storage.cfg && op_withdrawguests`, "0\n",
+			map[string]string{"storage.cfg": nasEntry + "\ndir: new\n\tpath /new\n"},
+		},
+		{
+			"storage that another node uses by now stays", join + " && sed -i 's/nodes n3/nodes n1,n3/' storage.cfg && op_withdrawguests", "0\n",
+			map[string]string{"storage.cfg": nasEntry + "\n" + strings.Replace(tankEntry, "n3", "n1", 1), "priv/storage/tank.pw": "secret"},
+		},
+		{
+			"the id was taken meanwhile",
+			"mkdir -p nodes/n1/lxc firewall && echo other | tee nodes/n1/lxc/100.conf >firewall/100.fw; op_importguests || op_withdrawguests",
+			"guest id 100 was taken meanwhile", map[string]string{"nodes/n1/lxc/100.conf": "other\n", "firewall/100.fw": "other\n"},
+		},
+		{"a damaged journal", `echo 'secret priv/storage/../authkey.key x eA==' >"$ENTRY/blobs/b"; op_importguests`, "does not transfer", nil},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			out, after := runTransfer(t, before, tt.commands)
+			want := maps.Clone(before)
+			maps.Copy(want, tt.changed)
+			if diff := cmp.Diff(want, after); diff != "" || !strings.Contains(out, tt.want) {
+				t.Errorf("it printed %q, want %q\n%s", out, tt.want, diff)
+			}
+		})
+	}
+}
+
+func TestAMachineLosesNothingThatWasDoneWithItsGuests(t *testing.T) {
+	const (
+		joined  = `mkdir -p "$BACKUP" nodes/n1/qemu-server && touch corosync.conf && `
+		restore = " && rm -rf corosync.conf nodes/n1 && echo old >" + guestPath + " && "
+		migrate = "mv " + guestPath + " nodes/n1/qemu-server && "
+	)
+	for _, tt := range []struct{ name, commands, want, guest string }{
+		{"nothing has changed before the join", "op_checktransfer", "0\n", "old\n"},
+		{"it got firewall rules", "mkdir firewall && touch firewall/100.fw && op_checktransfer", "changed after the plan was made\n77", "old\n"},
+		{"there is a new guest", "touch nodes/n3/qemu-server/101.conf && op_checktransfer", "guest 101 was created", "old\n"},
+		{"it was changed in the cluster", joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_returnguests", "keeps", "new\n"},
+		{
+			"the rollback is interrupted",
+			joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_saveguests && op_returnguests", "keeps", "new\n",
+		},
+		{"it has migrated", joined + migrate + "op_saveguests", "migrate it back to n3, and undo again\n1", ""},
+		{"it is migrating", joined + "echo 'lock: migrate' >" + guestPath + " && op_saveguests", "is locked", "lock: migrate\n"},
+		{"another guest has arrived", joined + "touch nodes/n3/qemu-server/300.conf && op_saveguests", "guest 300 belongs to the cluster", "old\n"},
+		{
+			"it has migrated, and the machine has no quorum",
+			joined + migrate + "(is_pve_writable() { false; }; op_saveguests)" + restore + "op_returnguests", "stays in the cluster", "",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			out, after := runTransfer(t, map[string]string{guestPath: "old\n"}, tt.commands)
+			if !strings.Contains(out, tt.want) || after[guestPath] != tt.guest {
+				t.Errorf("it printed %q, want %q; the guest has %q, want %q", out, tt.want, after[guestPath], tt.guest)
+			}
+		})
+	}
+}

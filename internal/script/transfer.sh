@@ -1,0 +1,321 @@
+# The Ops by which a machine of Proxmox VE brings its guests into a cluster.
+# Needs: pmxcfs.sh pve.sh units.sh
+
+# In all of them, name is the machine's directory in /etc/pve/nodes. The blob has the items that op/transfer.go describes.
+
+# each_item KIND COMMAND...: runs the command for each item of a kind, with the arguments FILE ID TEXT-IN-BASE64.
+each_item() {
+  local wanted=$1 item_kind file id text
+  shift
+  while read -r item_kind file id text; do
+    [ "$item_kind" = "$wanted" ] || continue
+    if ! is_transferable "$item_kind" "$file"; then
+      fail "clusterctl does not transfer $file: the plan or its journal is damaged"
+      return
+    fi
+    "$@" "$file" "$id" "$text" </dev/null || return
+  done <"$ENTRY/blobs/$blob"
+}
+
+is_transferable() { # KIND FILE
+  [[ $2 != *..* ]] || return
+  case $1:$2 in
+  source:* | home:"nodes/$name" | key:priv/authorized_keys) ;;
+  own:"nodes/$name/"*.conf | guest:"nodes/$name/"*.conf | firewall:firewall/[0-9]*.fw) ;;
+  secret:priv/storage/* | secret:priv/ceph/* | secret:priv/zfs/*) ;;
+  entry:storage.cfg | entry:jobs.cfg | extend:storage.cfg) ;;
+  *) return 1 ;;
+  esac
+}
+
+# find_guest ID: prints the path of a guest's configuration on any node, or fails.
+find_guest() {
+  compgen -G "/etc/pve/nodes/*/qemu-server/$1.conf" || compgen -G "/etc/pve/nodes/*/lxc/$1.conf"
+}
+
+# find_unlisted_guest KINDS: prints the id of a guest in the machine's directory that is no item of these kinds, or fails.
+find_unlisted_guest() {
+  local file
+  for file in "/etc/pve/nodes/$name"/{qemu-server,lxc}/*.conf; do
+    if [ -e "$file" ] && ! grep -qE "^($1) ${file#/etc/pve/} " "$ENTRY/blobs/$blob"; then
+      basename "$file" .conf
+      return
+    fi
+  done
+  return 1
+}
+
+# write_pve_file FILE: replaces a file below /etc/pve with standard input. pmxcfs refuses a guest whose id is in use.
+write_pve_file() {
+  local target=/etc/pve/$1
+  local draft=$target.tmp.$$
+  [ -d "${target%/*}" ] || mkdir -p "${target%/*}" || return
+  cat >"$draft" && mv -f "$draft" "$target" && return
+  rm -f "$draft"
+  return 1
+}
+
+while_writable() { # COMMAND...
+  if ! is_pve_writable; then
+    fail "/etc/pve cannot be written: pmxcfs has no quorum, or does not run"
+    return
+  fi
+  "$@"
+}
+
+# --- Sections of storage.cfg and jobs.cfg ---
+
+# edit_locked FILTER FILE ID TEXT: passes a file through a filter, under the lock of Proxmox VE's tools.
+edit_locked() {
+  local lock=/etc/pve/priv/lock/file-${2//./_}
+  retry_in_pve "$lock" while_writable try_to_edit "$lock" "$@"
+}
+
+try_to_edit() { # LOCK FILTER FILE ID TEXT
+  local lock=$1 status
+  shift
+  take_pve_lock "$lock" || return
+  filter_pve_file "$@"
+  status=$?
+  rmdir "$lock"
+  return "$status"
+}
+
+filter_pve_file() { # FILTER FILE ID TEXT
+  local filter=$1 file=$2 old=/etc/pve/$2 text
+  shift
+  [ -e "$old" ] || old=/dev/null
+  text=$("$filter" "$@" <"$old" && echo .) || return # the dot preserves the last newlines
+  text=${text%.}
+  if printf %s "$text" | cmp -s - "$old"; then
+    return 0
+  elif [ -n "$text" ]; then
+    printf %s "$text" | write_pve_file "$file"
+  else
+    rm "/etc/pve/$file"
+  fi
+}
+
+has_entry() { # FILE ID
+  [ -e "/etc/pve/$1" ] && awk -v id="$2" '/^[^ \t#]+:/ && $2 == id { found = 1 } END { exit !found }' "/etc/pve/$1"
+}
+
+with_entry() { # FILE ID TEXT
+  local file=$1 id=$2 text=$3
+  if ! has_entry "$file" "$id"; then
+    awk '{ print } END { if (NR > 0) print "" }' && base64 -d <<<"$text"
+  elif [[ $(<"/etc/pve/$file") == *"$(base64 -d <<<"$text")"* ]]; then
+    cat
+  else
+    fail_as_changed "someone else has added $id to /etc/pve/$file meanwhile"
+  fi
+}
+
+with_node() { # FILE ID
+  if ! has_entry "$1" "$2"; then
+    fail_as_changed "someone else has removed $2 from /etc/pve/$1 meanwhile"
+    return
+  fi
+  edit_node_list "$2" add
+}
+
+without_node() { # FILE ID
+  edit_node_list "$2" remove
+}
+
+# edit_node_list ID add|remove: a filter. A section that has no node left is removed, with the empty line before it.
+edit_node_list() {
+  awk -v id="$1" -v action="$2" -v node="$name" '
+    function flush() {
+      if (!is_dropped) printf "%s", section
+      section = ""
+      is_dropped = is_wanted = 0
+    }
+    NF == 0 { flush() }
+    /^[^ \t#]+:/ { is_wanted = ($2 == id) }
+    is_wanted && /^[ \t]+nodes?[ \t]/ {
+      count = split($0, words, /[ \t,;]+/)
+      list = ""
+      for (i = 3; i <= count; i++)
+        if (words[i] != node && words[i] != "") list = list "," words[i]
+      if (action == "add") list = list "," node
+      is_dropped = (list == "")
+      $0 = "\t" $1 " " substr(list, 2)
+    }
+    { section = section $0 "\n" }
+    END { flush() }'
+}
+
+# --- On a member ---
+
+# The guests come first. That reserves their ids, so that no other guest gets their firewall rules.
+op_importguests() {
+  retry_in_pve '' while_writable create_guest_files || return
+  each_item entry edit_locked with_entry || return
+  each_item extend edit_locked with_node
+}
+
+create_guest_files() {
+  each_item guest create_guest || return
+  each_item firewall create_pve_file || return
+  each_item secret create_pve_file
+}
+
+create_guest() { # FILE ID TEXT
+  local found
+  if found=$(find_guest "$2") && [ "$found" != "/etc/pve/$1" ]; then
+    fail_as_changed "guest id $2 was taken meanwhile, by $found"
+    return
+  fi
+  create_pve_file "$@"
+}
+
+create_pve_file() { # FILE ID TEXT
+  local file=$1 text=$3
+  if [ ! -e "/etc/pve/$file" ]; then
+    base64 -d <<<"$text" | write_pve_file "$file"
+  elif ! base64 -d <<<"$text" | cmp -s - "/etc/pve/$file"; then
+    fail_as_changed "someone else has created /etc/pve/$file meanwhile"
+  fi
+}
+
+# What other people have begun to use stays: a guest on another node, and storage that they have given to more nodes.
+op_withdrawguests() {
+  local archive=$JOURNAL/purged/${ENTRY##*/}
+  each_item extend edit_locked without_node || return
+  each_item entry edit_locked without_node || return
+  retry_in_pve '' while_writable remove_guest_files || return
+  each_item guest warn_if_in_cluster
+}
+
+remove_guest_files() {
+  each_item guest archive_pve_file || return
+  each_item firewall remove_unused_firewall || return
+  each_item secret remove_unused_secret || return
+  each_item home remove_home || return
+  each_item key filter_pve_file without_key
+}
+
+archive_pve_file() { # FILE: moves it from /etc/pve to the archive
+  local file=/etc/pve/$1 copy=$archive/withdrawn/$1
+  [ -e "$file" ] || return 0
+  mkdir -p "${copy%/*}" || return
+  cat "$file" >"$copy" || return
+  sync_tree "$archive" || return
+  rm "$file"
+}
+
+remove_unused_firewall() { # FILE GUEST
+  find_guest "$2" >/dev/null || archive_pve_file "$1"
+}
+
+remove_unused_secret() { # FILE STORAGE TEXT: the machine has it, so no copy is kept
+  if ! has_entry storage.cfg "$2" && base64 -d <<<"$3" | cmp -s - "/etc/pve/$1"; then
+    rm "/etc/pve/$1"
+  fi
+}
+
+remove_home() { # DIRECTORY
+  find_unlisted_guest guest >/dev/null || try_to_purge "/etc/pve/$1" "$archive"
+}
+
+without_key() { # FILE KEY: a filter
+  awk -v key="$2" '$2 != key'
+}
+
+warn_if_in_cluster() { # FILE ID
+  local found
+  if found=$(find_guest "$2"); then
+    warn "the cluster keeps $found: if that is guest $2 of $name, do not run it on both"
+  fi
+}
+
+# --- On the machine ---
+
+op_checktransfer() {
+  local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/} id
+  HAS_TRANSFER=yes # for op_pmxcfs, which follows in the same step
+  if [ -e "$backup.files" ] && { ! is_pve_mounted || [ -e /etc/pve/corosync.conf ]; }; then
+    return 0 # the step is repeated, and the machine's own database is no longer in use
+  fi
+  while_writable each_item source check_source || return
+  if id=$(find_unlisted_guest own); then
+    fail_as_changed "guest $id was created after the plan was made, and would be lost"
+  fi
+}
+
+check_source() { # FILE DIGEST
+  has_digest "/etc/pve/$1" "$2" || fail_as_changed "/etc/pve/$1 was changed after the plan was made"
+}
+
+# An admin may have used the guests between an interruption and the rollback. Their old configuration could then lack
+# a disk or a snapshot, or start a guest that runs on another node.
+op_saveguests() {
+  local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/} id
+  local saved=$backup.guests
+  [ -e "$backup" ] && is_pve_mounted || return 0
+  if [ -e /etc/pve/corosync.conf ]; then
+    if is_pve_writable; then
+      each_item own check_guest_at_home || return
+      if id=$(find_unlisted_guest 'own|resident'); then
+        fail "guest $id belongs to the cluster, and is on $name: migrate it to another node, and undo again"
+        return
+      fi
+    fi
+  elif [ ! -e "$saved/returned" ]; then
+    return 0 # this is the old database, and what was saved is newer
+  fi
+  mkdir -p "$saved" || return
+  each_item own save_guest || return
+  rm -f "$saved/returned" || return
+  sync_tree "$saved"
+}
+
+check_guest_at_home() { # FILE ID
+  local found lock
+  found=$(find_guest "$2") || return 0
+  if [ "$found" != "/etc/pve/$1" ]; then
+    fail "guest $2 has moved to $found: migrate it back to $name, and undo again"
+    return
+  fi
+  lock=$(sed -n '/^\[/q; s/^lock: *//p' "$found")
+  [[ $lock == '' || $lock == suspended ]] || fail "guest $2 is locked ($lock): wait for its task or unlock it, and undo again"
+}
+
+save_guest() { # FILE ID
+  local file=/etc/pve/$1 id=$2
+  if [ -e "$file" ]; then
+    rm -f "$saved/$id".{fw,moved} || return
+    [ ! -e "/etc/pve/firewall/$id.fw" ] || cat "/etc/pve/firewall/$id.fw" >"$saved/$id.fw" || return
+    cat "$file" >"$saved/$id.tmp" && mv "$saved/$id.tmp" "$saved/$id.conf"
+  elif find_guest "$id" >/dev/null; then # without quorum, it cannot be migrated back
+    : >"$saved/$id.moved"
+  fi
+}
+
+op_returnguests() {
+  local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
+  local saved=$backup.guests
+  [ -e "$saved" ] || return 0
+  while_writable each_item own return_guest || return
+  : >"$saved/returned"
+}
+
+return_guest() { # FILE ID
+  local file=$1 id=$2 firewall=firewall/$2.fw
+  if [ -e "$saved/$id.moved" ]; then
+    warn "guest $id has moved to another node, and stays in the cluster; its old configuration is in $backup.files"
+    rm -f "/etc/pve/$file"
+    return
+  fi
+  [ -e "$saved/$id.conf" ] || return 0
+  if ! cmp -s "$saved/$id.conf" "/etc/pve/$file"; then
+    warn "guest $id was changed in the cluster, and keeps these changes; its old configuration is in $backup.files"
+    write_pve_file "$file" <"$saved/$id.conf" || return
+  fi
+  if [ ! -e "$saved/$id.fw" ]; then
+    rm -f "/etc/pve/$firewall"
+  elif ! cmp -s "$saved/$id.fw" "/etc/pve/$firewall"; then
+    write_pve_file "$firewall" <"$saved/$id.fw"
+  fi
+}
