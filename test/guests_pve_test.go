@@ -49,7 +49,7 @@ const (
 	localStorage  = "local"
 )
 
-var storageDirs = map[string]string{sharedStorage: lab.SharedDir, localStorage: "/var/lib/vz"}
+var storageDirs = map[string]string{sharedStorage: lab.SharedDir, localStorage: "/var/lib/vz", "tank": "/srv/tank"}
 
 // prepareForGuests gives the cluster shared storage, and each node the bridge vmbr0. The bridge outlasts a reboot.
 func (s pveSite) prepareForGuests() {

@@ -1,0 +1,50 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+)
+
+const copyDir = "/var/lib/pve-cluster/backup/etc-pve/"
+
+//suite:pve
+func TestNodePVEJoinListsOwnSettings(t *testing.T) {
+	s := newPVESite(t, 3)
+	s.step("a fresh installation gets no warning", func(s pveSite) {
+		if r := s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String()); strings.Contains(r.err, copyDir) {
+			s.t.Error(r)
+		}
+	})
+	s.step("a resume does not drop a new guest", func(s pveSite) {
+		add := []string{"-H", "n1", "add", "n3"}
+		s.killAfter(s.stepsOf(add...)[0], add...)
+		s.on("n3", "echo 'memory: 48' >/etc/pve/local/qemu-server/101.conf")
+		s.mentions(s.must(cli.ExitFailed, "-H", "n1", "op", "resume"), "guest 101 was created after the plan was made")
+		s.on("n3", "rm /etc/pve/local/qemu-server/101.conf")
+	})
+	s.step("storage, a job, a user and an unknown file are listed and kept", func(s pveSite) {
+		s.on("n3", `set -e
+mkdir -p /var/lib/pve-manager/jobs
+pvesm add dir archive --path /srv/archive --content backup
+pvesh create /cluster/backup --id nightly --schedule 02:00 --all 1 --storage archive
+pveum user add alice@pve
+echo mine >/etc/pve/notes.txt`)
+		out := s.on("n3", fmt.Sprintf("clusterctl join %s --link0 %s 2>&1", s.letLogIn("n3", "n1"), s.Node("n3").Addr(1)))
+		s.t.Log(out)
+		s.mentions(result{err: out}, "storage archive; backup job nightly; user alice@pve; file notes.txt", copyDir)
+		s.isPVECluster("n1", "n2", "n3")
+		s.on("n3", "cd "+copyDir+` && grep -q archive storage.cfg && grep -q nightly jobs.cfg && grep -q alice user.cfg &&
+test -s priv/pve-root-ca.key && test -z "$(find . ! -type l -perm /077)"`)
+	})
+	s.step("a former member has nothing of its own", func(s pveSite) {
+		s.must(cli.ExitOK, "-H", "n1", "--yes", "delnode", "n3")
+		if r := s.must(cli.ExitOK, "-H", "n1", "add", "n3", "--dry-run"); strings.Contains(r.err, copyDir) {
+			s.t.Error(r)
+		}
+	})
+}
