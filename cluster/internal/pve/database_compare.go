@@ -248,11 +248,17 @@ func cronSettings(text string) Settings {
 	return all
 }
 
+// implicitUser always exists. Proxmox VE writes this line with the first change of user.cfg.
+const implicitUser = "user:root@pam:1:0"
+
 // accessSettings returns the lines of user.cfg, such as "user:alice@pve:1:0:::" and "acl:1:/vms:alice@pve:PVEAdmin:".
 func accessSettings(text string) Settings {
 	var all Settings
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
+		if strings.TrimRight(line, ":") == implicitUser {
+			continue
+		}
 		fields := append(strings.Split(line, ":"), "", "", "")
 		s := Setting{Kind: fields[0], Name: fields[1], File: usersFile, content: line}
 		switch s.Kind {

@@ -53,7 +53,7 @@ func TestWhatOnlyANodeHasIsListed(t *testing.T) {
 			name: "storage, a job and a user",
 			own: pve.Database{
 				"storage.cfg": installedLocal + installedZFS + nasStorage, "jobs.cfg": "vzdump: daily\n\tschedule 02:00\n\tall 1\n",
-				"user.cfg": "user:alice@pve:1:0:::::\n\nacl:1:/vms:alice@pve:PVEVMAdmin:\n", "datacenter.cfg": "",
+				"user.cfg": "user:alice@pve:1:0:::::\nuser:root@pam:1:0::::::\n\nacl:1:/vms:alice@pve:PVEVMAdmin:\n", "datacenter.cfg": "",
 			},
 			want: "storage local-zfs, nas; backup job daily; user alice@pve; permission PVEVMAdmin for alice@pve on /vms",
 		},
