@@ -35,8 +35,8 @@ func (a *app) addCmd() *cobra.Command {
 		Long: `Add nodes to a running cluster, several in one operation. They get the cluster's
 files and are started. Their votes count only when they are members; with a
 quorum device or last_man_standing, at once. If one node fails, everything is
-undone. On Proxmox VE, the cluster's /etc/pve replaces theirs; what only they
-have is listed first, and a copy is kept.
+undone. On Proxmox VE, the cluster's /etc/pve always replaces theirs; what only
+they have is listed first, and a copy is kept.
 
 ` + nodeHelp + `
 If neither names an address, the node gets its address in the members' network
