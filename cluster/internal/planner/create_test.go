@@ -309,7 +309,7 @@ func TestCreateRefuses(t *testing.T) {
 		{"pmxcfs that does not run", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{} }),
 			cluster.CodePmxcfs, "n2: pmxcfs does not run there, or does not answer; systemctl restart pve-cluster"},
 		{"guests on a node that joins", spec, edit(2, func(f *cluster.Facts) { f.PVE = &cluster.PVE{Mounted: true, Guests: []string{"100", "101"}} }),
-			cluster.CodeGuests, "n2: it has 2 guests (100 and 101), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster; add --keep-guests to bring them along, or move them to the cluster by backup and restore"},
+			cluster.CodeGuests, "n2: it has 2 guests (100 and 101), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster; create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"},
 		{"another operation under way", spec, edit(2, func(f *cluster.Facts) {
 			f.Holder = &cluster.Holder{Command: "clusterctl create x", User: "eve", Host: "admin2", Since: "2026-01-02T03:04:05Z"}
 		}), cluster.CodeHeld, "n2: held by eve@admin2 since 2026-01-02T03:04:05Z: clusterctl create x; wait until that has ended"},

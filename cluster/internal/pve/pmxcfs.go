@@ -186,7 +186,7 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
 func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
-	remedy := "add --keep-guests to bring them along, or move them to the cluster by backup and restore"
+	remedy := "create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
 			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"

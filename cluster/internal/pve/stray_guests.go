@@ -34,7 +34,7 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 		}
 		if len(ids) > 0 {
 			ps.Add(problem.CodeGuests, f.Node,
-				"if that was its name, move the files into its own directory, and add --keep-guests; "+
+				"if that was its name, move the files into its own directory, and use create, add or join with --keep-guests; "+
 					"if they belong to another machine, move the directory out of /etc/pve",
 				"it has %s (%s) in /etc/pve/nodes/%s, whose configuration would be lost: "+
 					"/etc/pve of a node that joins is replaced by that of the cluster",

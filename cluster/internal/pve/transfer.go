@@ -95,7 +95,7 @@ func (t *transfer) plan() view.Transfer {
 	}
 	t.checkFirewall()
 	t.addBackupJobs()
-	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall} {
+	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
 		t.relyOn(file)
 	}
 
@@ -239,7 +239,8 @@ func (t *transfer) howToFreeID(g guestFile) string {
 	if g.tool() == "pct" {
 		restore = "pct restore " + free + " ARCHIVE"
 	}
-	remedy := fmt.Sprintf("give it a free id there: shut it down, run vzdump %s, then %s --storage STORAGE, and if that works, %s destroy %[1]s --purge; "+
+	remedy := fmt.Sprintf("give it a free id there: shut it down, attach its unused disks, and set backup=1 on all disks and mount points, "+
+		"because vzdump skips the others; run vzdump %s, then %s --storage STORAGE; only if the copy has all data, run %s destroy %[1]s --purge; "+
 		"the copy has no snapshots, and must be added to backup jobs again", g.number, restore, g.tool())
 	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
 		return fmt.Sprintf("the machine was in this cluster before; if it is the same guest, make sure that it is stopped there, "+

@@ -39,11 +39,21 @@ func (t *transfer) checkFirewall() {
 		t.refuse(fmt.Sprintf("check that the cluster's rules let you in, and run on %s: %s 1; or, to do without the firewall, run on %s: %[2]s 0",
 			t.member, setOption, t.machine.Node),
 			"the firewall protects %s, but is disabled in the cluster", guests)
+	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
+		t.refuse(fmt.Sprintf("create the directory /etc/pve/nodes/%s on %s, and give it the machine's host.fw, or none if it has none",
+			t.home, t.member),
+			"the option nftables in %s would change, so the firewall might not filter %s until a restart", t.hostFirewall(), guests)
 	case own.isEnabled():
 		t.warn("", "the firewall of %s may be off for some seconds while pmxcfs restarts", guests)
 	case theirs.isEnabled():
 		t.warn("check these rules first", "the firewall is enabled in the cluster, so the rules of %s will take effect", guests)
 	}
+}
+
+func (t *transfer) hostFirewall() string { return "nodes/" + t.home + "/host.fw" }
+
+func (t *transfer) usesNftables(db Database) bool {
+	return isTrue(parseFirewallFile(db[t.hostFirewall()]).value("options", "nftables"))
 }
 
 // blacklist is the IP set that applies to all guests without a rule.

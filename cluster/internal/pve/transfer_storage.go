@@ -3,6 +3,7 @@ package pve
 import (
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -170,10 +171,16 @@ func (t *transfer) howToRenameStorage(own entry) string {
 	if t.own[jobsFile] != "" {
 		files += " /etc/pve/" + jobsFile
 	}
-	if slices.Contains(shareable, own.kind) { // its mount point and credentials go by the name
-		return fmt.Sprintf("add the storage there again as %s, shut its guests down, and run there: %s %s; then unmount it, and run: pvesm remove %s",
-			name, inGuests, files, own.id)
+	copies := "" // credentials go by the name, and pvesm remove deletes them
+	for _, file := range credentialFiles(own) {
+		if t.own.has(file) && !strings.HasPrefix(file, "priv/zfs/") {
+			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.id))
+		}
 	}
-	return fmt.Sprintf(`rename it there, also while guests run: sed -i 's/^%s: %s$/%[1]s: %[3]s/' /etc/pve/storage.cfg && %[4]s %[5]s`,
-		own.kind, pattern, name, inGuests, files)
+	rename := fmt.Sprintf(`%ssed -i 's/^%s: %s$/%[2]s: %[4]s/' /etc/pve/storage.cfg && %[5]s %[6]s`, copies, own.kind, pattern, name, inGuests, files)
+	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
+		return fmt.Sprintf("shut its guests down, and rename it there: %s; then set its path in storage.cfg to /mnt/pve/%s, and unmount %s",
+			rename, name, own.text("path"))
+	}
+	return "rename it there, also while guests run: " + rename
 }

@@ -168,7 +168,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{
 			name: "another encryption key", cluster: pve.Database{"storage.cfg": pbsStorage},
 			own:  pve.Database{"storage.cfg": pbsStorage, "priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: j\n\tall 1\n\tstorage pbs\n"},
-			want: "(different credentials)",
+			want: "cp /etc/pve/priv/storage/pbs.enc /etc/pve/priv/storage/pbs-n2.enc && sed",
 		},
 		{
 			name: "disks on local", guest: "scsi0: local:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": ""},
@@ -196,6 +196,11 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{
 			name: "the cluster's firewall is off",
 			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn}, want: "the firewall protects vm:100",
+		},
+		{
+			name: "nftables", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn, "nodes/n2/host.fw": "[OPTIONS]\nnftables: 1\n"},
+			want: "the option nftables",
 		},
 		{
 			name: "the blacklist", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
