@@ -36,6 +36,11 @@ func WithdrawGuests(home, hash string) Op {
 // CheckTransfer fails on the machine if its guests have changed since the Transfer was made.
 func CheckTransfer(home, hash string) Op { return Op{Kind: KindCheckTransfer, Name: home, Blob: hash} }
 
+// CheckArrival fails on the machine that has joined if the cluster's /etc/pve lacks its guests, storage or jobs.
+func CheckArrival(home, hash string) Op {
+	return Op{Kind: KindCheckTransfer, Name: home, Blob: hash, N: 1}
+}
+
 // SaveOwnGuests saves the machine's guests as they are in the cluster, before it gets its old database back.
 // It fails if a guest has moved to or from the machine.
 func SaveOwnGuests(home, hash string) Op { return Op{Kind: KindSaveOwnGuests, Name: home, Blob: hash} }

@@ -123,6 +123,8 @@ func TestAMachineLosesNothingThatWasDoneWithItsGuests(t *testing.T) {
 		{"nothing has changed before the join", "op_checktransfer", "0\n", "old\n"},
 		{"it got firewall rules", "mkdir firewall && touch firewall/100.fw && op_checktransfer", "changed after the plan was made\n77", "old\n"},
 		{"there is a new guest", "touch nodes/n3/qemu-server/101.conf && op_checktransfer", "guest 101 was created", "old\n"},
+		{"its storage was removed from the cluster", "n=1 op_checktransfer", "tank was removed from the cluster", "old\n"},
+		{"it was removed from the cluster", "rm " + guestPath + " && n=1 op_checktransfer", "guest 100 was removed", ""},
 		{"it was changed in the cluster", joined + "echo new >" + guestPath + " && op_saveguests" + restore + "op_returnguests", "keeps", "new\n"},
 		{
 			"the rollback is interrupted",

@@ -156,13 +156,13 @@ restart_pmxcfs() {
   if [ "$name" = keep ] && [ ! -e "$backup" ] && write_conf_while_running "$database" "$backup"; then
     has_conf=yes
   fi
-  if [[ $name == fresh && ! -e /etc/pve/corosync.conf && -z ${HAS_TRANSFER-} ]]; then
-    check_no_own_guests || return
-  fi
   case $name in
   fresh | off) keep_readable_copy "$backup" || return ;;
   back) keep_undone_files "$backup" ;;
   esac
+  if [[ $name == fresh && ! -e /etc/pve/corosync.conf ]] && is_pve_mounted; then
+    "${CHECK_OWN_GUESTS:-check_no_own_guests}" || return # transfer.sh has another check
+  fi
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   case $name in
@@ -208,7 +208,8 @@ keep_readable_copy() {
 # has joined needs no copy, because the cluster keeps those files. A failure does not stop the rollback.
 keep_undone_files() {
   local backup=$1
-  if [[ ! -e $backup.files && ! -e $backup.undone ]] && is_pve_mounted; then
+  [[ ! -e $backup.files || ! -e /etc/pve/corosync.conf ]] || return 0
+  if [ ! -e "$backup.undone" ] && is_pve_mounted; then
     copy_pve_files "$backup.undone" 2>/dev/null
   fi
 }

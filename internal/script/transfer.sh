@@ -233,11 +233,30 @@ warn_if_in_cluster() { # FILE ID
 # --- On the machine ---
 
 op_checktransfer() {
-  local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/} id
-  HAS_TRANSFER=yes # for op_pmxcfs, which follows in the same step
+  local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/}
+  if [ "${n-}" = 1 ]; then
+    each_item own check_guest_arrived || return
+    each_item entry check_entry_arrived
+    return
+  fi
+  # op_pmxcfs follows in the same step, and checks again just before it stops pmxcfs.
+  CHECK_OWN_GUESTS=check_sources TRANSFER_HOME=$name TRANSFER_BLOB=$blob
   if [ -e "$backup.files" ] && { ! is_pve_mounted || [ -e /etc/pve/corosync.conf ]; }; then
     return 0 # the step is repeated, and the machine's own database is no longer in use
   fi
+  check_sources
+}
+
+check_guest_arrived() { # FILE ID
+  find_guest "$2" >/dev/null || fail_as_changed "guest $2 was removed from the cluster's /etc/pve meanwhile"
+}
+
+check_entry_arrived() { # FILE ID
+  has_entry "$1" "$2" || fail_as_changed "$2 was removed from the cluster's /etc/pve/$1 meanwhile"
+}
+
+check_sources() {
+  local name=$TRANSFER_HOME blob=$TRANSFER_BLOB id
   while_writable each_item source check_source || return
   if id=$(find_unlisted_guest own); then
     fail_as_changed "guest $id was created after the plan was made, and would be lost"
@@ -253,7 +272,11 @@ check_source() { # FILE DIGEST
 op_saveguests() {
   local backup=/var/lib/pve-cluster/backup/clusterctl-${ENTRY##*/} id
   local saved=$backup.guests
-  [ -e "$backup" ] && is_pve_mounted || return 0
+  [ -e "$backup" ] || return 0
+  if ! is_pve_mounted; then
+    warn "pmxcfs does not run, so the guests get their configuration from before the join: check that none was changed or migrated since"
+    return
+  fi
   if [ -e /etc/pve/corosync.conf ]; then
     if is_pve_writable; then
       each_item own check_guest_at_home || return
@@ -261,6 +284,8 @@ op_saveguests() {
         fail "guest $id belongs to the cluster, and is on $name: migrate it to another node, and undo again"
         return
       fi
+    elif id=$(find_unlisted_guest 'own|resident'); then
+      warn "guest $id belongs to the cluster, and loses its configuration on $name: stop it there before you start it elsewhere"
     fi
   elif [ ! -e "$saved/returned" ]; then
     return 0 # this is the old database, and what was saved is newer
@@ -290,6 +315,8 @@ save_guest() { # FILE ID
     cat "$file" >"$saved/$id.tmp" && mv "$saved/$id.tmp" "$saved/$id.conf"
   elif find_guest "$id" >/dev/null; then # without quorum, it cannot be migrated back
     : >"$saved/$id.moved"
+  else
+    warn "guest $id is not in /etc/pve, and gets its old configuration back: remove that if you have destroyed the guest"
   fi
 }
 

@@ -309,7 +309,7 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	leave(fresh, slices.Concat(transferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transferOps(j, fresh, op.ReturnOwnGuests))...)
 	leave(view.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
 	before := append(stopHAInUseOps(j, nodes), transferOps(j, nodes, op.CheckTransfer)...)
-	do := node.ActOn(nodes, append(before, op.JoinPmxcfs(how, blob))...)
+	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transferOps(j, nodes, op.CheckArrival))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 
