@@ -48,6 +48,8 @@ type PVE struct {
 	Key   string              // the public key with which root logs in to the other nodes
 
 	HasKeyCopy bool // root's authorized_keys2 has the copy of the keys that is meant for the time without pmxcfs
+
+	RefusesRoot bool // sshd does not let root log in with a key; only read on a machine that is in no cluster
 }
 
 // PVEPeer is a node of the cluster as pmxcfs knows it.
@@ -113,6 +115,8 @@ func parsePVE(sec map[string]Section) *PVE {
 	}
 	lent, asked := sec["pvelent"]
 	p.HasKeyCopy = asked && lent.status == 0
+	rootOff, asked := sec["pverootoff"]
+	p.RefusesRoot = asked && rootOff.status == 0
 	p.parseTree(sec)
 	if ca := sec["pveca"].uncheckedBytes(); len(ca) > 0 {
 		p.CA = Hash(ca)

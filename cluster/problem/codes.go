@@ -71,6 +71,7 @@ const (
 	CodeLeftover       Code = "leftover"
 	CodeMigration      Code = "migration"
 	CodeSharedStore    Code = "shared-storage"
+	CodeUnusable       Code = "unusable"
 	CodeHAOff          Code = "ha-off"
 	CodeHADisarmed     Code = "ha-disarmed"
 	CodeHAMaintenance  Code = "ha-maintenance"
@@ -267,10 +268,11 @@ func CodeTable() []CodeInfo {
 		{CodePmxcfs, Refused, "Proxmox VE's cluster file system does not run, or cannot be written"},
 		{CodeGuests, Refused, "a node of Proxmox VE has guests that would be shut down, cannot move, or would lose their configuration"},
 		{CodeOwnSettings, Finding, "a machine that joins Proxmox VE loses settings that only its own /etc/pve has"},
-		{CodeLogin, Refused, "a key that lets someone log in to a node of Proxmox VE would be lost, or an invitation cannot be used"},
+		{CodeLogin, Refused, "an SSH login to a node of Proxmox VE fails or would be lost, or an invitation cannot be used"},
 		{CodeLeftover, Refused, "what a node that left leaves behind in /etc/pve"},
 		{CodeMigration, Refused, "what Proxmox VE's datacenter.cfg says of migration does not do what it seems to"},
 		{CodeSharedStore, Refused, "storage that a node which is separated would share with the cluster"},
+		{CodeUnusable, Finding, "a member lacks files, a valid certificate or a service that Proxmox VE needs"},
 		{CodeHAOff, Finding, "HA of Proxmox VE does not run on a node, and is started at boot there or on others"},
 		{CodeHADisarmed, Finding, "HA of Proxmox VE is disarmed: it fences no node, and recovers no guest"},
 		{CodeHAMaintenance, Finding, "a node of Proxmox VE is in HA maintenance mode"},

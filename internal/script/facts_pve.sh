@@ -60,6 +60,9 @@ put_pmxcfs() {
   else
     put pvefiles "$pmxcfs_status" ''
   fi
+  if [ ! -e /etc/corosync/corosync.conf ]; then # only a machine that may join is asked, because sshd takes time
+    put_status pverootoff refuses_root_login
+  fi
   file pvekey /root/.ssh/id_rsa.pub
   if [ -s /root/.ssh/authorized_keys2 ]; then
     put_status pvelent grep -qs ' clusterctl-while-pmxcfs-is-off$' /root/.ssh/authorized_keys2

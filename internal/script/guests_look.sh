@@ -62,7 +62,8 @@ print_container_memory() { # in bytes, with cgroup v2 or v1
   grep -sHE '^total_(rss|shmem|swap) ' /sys/fs/cgroup/memory/lxc/[0-9]*/memory.stat
 }
 
-look_at_guests() {
+look_at_guests() { # NAME=ADDRESS...: the logins to try
+  look_at_logins "$@"
   look_at_ha
   run guests list_running_guests
   run vm-states ask_vm_states

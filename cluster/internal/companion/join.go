@@ -18,6 +18,7 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 	}
 	pve.CheckPmxcfsJoin(ps, j)
 	pve.CheckHAJoin(ps, j)
+	pve.WarnOfRootLogin(ps, j)
 }
 
 // CheckDefaultStop refuses a machine that would be fenced if its corosync, which is in no

@@ -77,6 +77,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findOtherVersions,
 		(*diagnosis).findUnitFaults,
 		(*diagnosis).findPmxcfsFaults,
+		(*diagnosis).findUnusableMembers,
 		(*diagnosis).findHAPauses,
 		(*diagnosis).findFormerNames,
 		(*diagnosis).findStrayGuests,

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/internal/bootnet"
 	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/op"
@@ -20,6 +21,7 @@ type followUp struct {
 	lastChange *node.Entry   // the operation that wrote the corosync.conf that runs, if that was overwritten
 
 	pacemaker    pacemaker.Examination
+	members      pve.Members
 	bootNetworks map[string]bootnet.Config // by node
 }
 
@@ -34,6 +36,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 		wg.Go(func() { asked.arbiter, asked.arbiterErr = readArbiter(ctx, v.ArbiterTarget()) })
 	}
 	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
+	wg.Go(func() { asked.members = pve.ExamineMembers(ctx, v, nodes) })
 	asked.bootNetworks = bootnet.Read(ctx, v.Nodes, nodes)
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {

@@ -35,6 +35,7 @@ type Host struct {
 	QEMU                    qemuVersion
 	Interfaces              []string
 
+	name           string
 	cpu            processor
 	mtus           map[string]int // by interface
 	sharedKinds    []string       // of storage; only a node with plugins of other vendors is asked
@@ -43,6 +44,7 @@ type Host struct {
 
 	ha          haAnswer
 	replication replicationState
+	ssh         sshState
 }
 
 // RunningGuest is a guest that runs on a node.
@@ -83,8 +85,18 @@ func (v qemuVersion) String() string { return fmt.Sprintf("%d.%d", v[0], v[1]) }
 // inventoryLimit leaves time for VMs that do not answer.
 const inventoryLimit = 3 * time.Minute
 
-// ReadInventory asks each node of Proxmox VE once. Elsewhere it asks nobody, and returns nil.
+// ReadInventory asks each node of Proxmox VE once. Elsewhere it asks nobody, and returns nil. If there are guests, the
+// nodes also try the logins that a migration needs.
 func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node) (Inventory, error) {
+	return readInventory(ctx, v, nodes, HasGuests(v))
+}
+
+// ReadInventoryForFailures is ReadInventory without the logins: after a failure, no guest migrates.
+func ReadInventoryForFailures(ctx context.Context, v *view.View, nodes map[string]node.Node) (Inventory, error) {
+	return readInventory(ctx, v, nodes, false)
+}
+
+func readInventory(ctx context.Context, v *view.View, nodes map[string]node.Node, triesLogins bool) (Inventory, error) {
 	if !v.IsPVE() {
 		return nil, nil
 	}
@@ -96,7 +108,12 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 		if !isShell || f == nil || f.PVE == nil {
 			return nil
 		}
-		out, err := shell.RunScript(ctx, ssh.Command{Script: code, Args: []string{"look_at_guests"}, Timeout: inventoryLimit})
+		var targets []string
+		if triesLogins {
+			targets = loginTargets(v, name)
+		}
+		args := append([]string{"look_at_guests"}, targets...)
+		out, err := shell.RunScript(ctx, ssh.Command{Script: code, Args: args, Timeout: inventoryLimit})
 		var sec map[string]node.Section
 		if err == nil {
 			sec, err = node.ParseSections(out)
@@ -108,6 +125,7 @@ func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 		if err != nil {
 			return node.WrapError(name, fmt.Errorf("look at its guests: %w", err))
 		}
+		host.ssh = parseSSHState(sec, targets)
 		mu.Lock()
 		defer mu.Unlock()
 		inventory[name] = host
@@ -189,6 +207,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		files = "" // the last file may lack lines. No guest is known then
 	}
 	h := &Host{
+		name:        name,
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
 		QEMU: parseQEMUVersion(qemu), cpu: parseProcessor(text("cpu")), Interfaces: strings.Fields(text("interfaces")),
 	}

@@ -175,6 +175,7 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 // whatHinders returns why a running guest cannot migrate to one node, or "". It leaves memory out.
 func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) string {
 	to, forbidden := s.Inventory[name], s.whatReplicationForbids(g, name, isHA)
+	noLogin := s.Inventory.whyNoLogin(from.name, name)
 	switch missing := s.WhatIsMissing(g.GuestConfig, name); {
 	case to == nil:
 		return name + " does not answer"
@@ -182,6 +183,8 @@ func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) s
 		return missing
 	case slices.Contains(s.offNetwork, name):
 		return name + " does not have one address in the migration network"
+	case noLogin != "":
+		return noLogin
 	case forbidden != "":
 		return forbidden
 	case g.IsContainer():

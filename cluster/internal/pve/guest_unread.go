@@ -26,7 +26,7 @@ func (s *Site) MigrationRisks(fates []downtime.Guest, stopping []string) (risks 
 	online := slices.DeleteFunc(s.v.Names(), func(name string) bool {
 		return slices.Contains(stopping, name) || s.HA.Nodes[name] != HANode{State: "online"}
 	})
-	var changingVendor []string
+	var changingVendor, noWayBack []string
 	for _, fate := range fates {
 		guests := cmp.Or(s.Inventory[fate.From], &Host{}).Guests
 		i := slices.IndexFunc(guests, func(g RunningGuest) bool { return g.ID == fate.ID })
@@ -47,6 +47,10 @@ func (s *Site) MigrationRisks(fates []downtime.Guest, stopping []string) (risks 
 			changingVendor = append(changingVendor, fate.ID)
 		}
 		risks = appendNewRisks(risks, d.risks)
+		if reason := s.Inventory.whyNoLogin(fate.To, fate.From); reason != "" && !slices.Contains(noWayBack, reason) {
+			noWayBack = append(noWayBack, reason)
+			warnings.Warn(problem.CodeLogin, fate.From, "", "its guests may be unable to return: %s", reason)
+		}
 	}
 	if len(changingVendor) > 0 {
 		warnings.Warn(problem.CodeGuests, "", "try it with a guest that may crash",

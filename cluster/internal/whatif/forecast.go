@@ -135,7 +135,7 @@ func (c *cluster) readEvidence(
 		}
 	}
 	if c.v.IsPVE() {
-		inventory, err := pve.ReadInventory(ctx, c.v, nodes)
+		inventory, err := pve.ReadInventoryForFailures(ctx, c.v, nodes)
 		if err != nil {
 			return known, err
 		}

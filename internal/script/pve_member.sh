@@ -1,0 +1,68 @@
+# Reads whether a node has what a complete pvecm add leaves behind (Setup.pm, finish_join), and whether its guests are configured.
+
+list_missing_files() {
+  local path
+  for path in /etc/pve/{pve-root-ca.pem,pve-www.key,authkey.pub} /etc/pve/priv/{pve-root-ca.key,authkey.key} \
+    /etc/pve/local/{qemu-server,lxc,priv,pve-ssl.key,pve-ssl.pem}; do
+    [ -e "$path" ] || echo "$path"
+  done
+  if grep -qs '^[^#]* vzdump ' /etc/pve/vzdump.cron && [ ! -L /etc/cron.d/vzdump ]; then
+    echo /etc/cron.d/vzdump
+  fi
+}
+
+list_stopped_services() {
+  local unit
+  for unit in pvedaemon pveproxy pvestatd; do
+    case $(systemctl is-active "$unit") in
+    inactive | failed) echo "$unit" ;;
+    esac
+  done
+}
+
+# put_certificate: the API of one node forwards requests to another only if that presents its certificate from /etc/pve.
+put_certificate() {
+  local certificate=/etc/pve/local/pve-ssl.pem key=/etc/pve/local/pve-ssl.key served
+  [[ -e $certificate && -e $key && -e /etc/pve/pve-root-ca.pem ]] || return 0
+  run_tool verify openssl verify -CAfile /etc/pve/pve-root-ca.pem "$certificate"
+  run certificate-key openssl x509 -in "$certificate" -noout -pubkey
+  run own-key openssl pkey -in "$key" -pubout
+  [ ! -e /etc/pve/local/pveproxy-ssl.pem ] || return 0 # the admin's certificate does not change in a join
+  served=$(timeout "${tool_limit:-5}" openssl s_client -connect 127.0.0.1:8006 2>/dev/null </dev/null | openssl x509 2>/dev/null)
+  if [[ -n $served && $served != "$(openssl x509 -in "$certificate")" ]]; then
+    put old-certificate 0 ''
+  fi
+}
+
+# list_unconfigured_guests: prints each running guest that has no file on this node, and the file that another node has for it.
+list_unconfigured_guests() {
+  local guest file elsewhere
+  for guest in $(list_running_guests); do
+    file=qemu-server/${guest#*:}.conf
+    [[ $guest == vm:* ]] || file=lxc/${guest#*:}.conf
+    elsewhere=$(compgen -G "/etc/pve/nodes/*/$file")
+    if [ -e "/etc/pve/local/$file" ] || grep -qsx 'lock: migrate' /etc/pve/nodes/*/"$file"; then
+      continue
+    fi
+    if is_still_running "$guest"; then
+      echo "$guest $elsewhere"
+    fi
+  done
+}
+
+is_still_running() { # GUEST: a migration may just have ended, and another process may have the id in an old pid file
+  local pid_file=/run/qemu-server/${1#*:}.pid
+  list_running_guests | grep -qx "$1" || return
+  [[ $1 == ct:* ]] || grep -qaF "$pid_file" "/proc/$(<"$pid_file")/cmdline"
+}
+
+# look_at_member NAME=ADDRESS...: the arguments are the logins to try.
+look_at_member() {
+  run missing list_missing_files
+  run stopped list_stopped_services
+  put_certificate
+  run unconfigured list_unconfigured_guests
+  run certified compgen -G '/etc/pve/nodes/*/pve-ssl.pem'
+  run ssh-faults list_ssh_faults
+  try_logins "$@"
+}
