@@ -28,8 +28,9 @@ type clock struct {
 func parseAll(cl *cluster, logs []*nodeLog) []*entry {
 	logged := map[string][]time.Time{}
 	var clocks []*clock
+	arrivals := findArrivals(logs, cl.names)
 	for _, l := range logs {
-		c := &clock{skew: l.skew, entries: parse(l.node, l.lines, cl.names)}
+		c := &clock{skew: l.skew, entries: parseAround(arrivals, l, cl.names)}
 		clocks = append(clocks, c)
 		c.findRings()
 		for ring, t := range c.rings {

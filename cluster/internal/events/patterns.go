@@ -66,6 +66,9 @@ const (
 	kindPromoted    Kind = "resource-promoted"
 	kindRecovered   Kind = "guest-recovered" // the node that was fenced
 
+	kindNodeAdded   Kind = "node-added" // by pvecm
+	kindNodeRemoved Kind = "node-removed"
+
 	kindMTUUnknown  Kind = "mtu-unknown"
 	kindDiskLost    Kind = "sbd-disk-lost"
 	kindDisksLost   Kind = "sbd-majority-lost"
@@ -86,6 +89,7 @@ var (
 	sbd      = []string{"sbd"}
 	pveHA    = []string{"pve-ha-crm", "pve-ha-lrm", "watchdog-mux"}
 	pmxcfs   = []string{"pmxcfs"}
+	pvecm    = []string{"pvecm", "pvedaemon"}
 	syslog   = []string{"rsyslogd", "syslog-ng"}
 	kernel   = []string{"kernel"}
 	systemd  = []string{"systemd"}
@@ -241,6 +245,8 @@ var nodePatterns = append([]pattern{
 	{kindArmed, pveHA, "watchdog active", nil},
 	{kindDisarmed, pveHA, "watchdog closed (disabled)", nil},
 	{kindRecovered, pveHA, "' from fenced node '", re(`service '(?P<detail>[^']+' from fenced node '(?P<name>[^']+)' to node '[^']+)'`)},
+	{kindNodeAdded, pvecm, "> adding node ", re(`adding node (?P<name>\S+) to cluster`)},
+	{kindNodeRemoved, pvecm, "> deleting node ", re(`deleting node (?P<name>\S+) from cluster`)},
 	{kindSyncHang, pmxcfs, "cpg_send_message retry ", nil},
 	{kindSyncHang, pmxcfs, "cpg_join retry ", nil},
 

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"strings"
 
 	"clusterctl/cluster/internal/phrase"
 	"clusterctl/cluster/node"
@@ -44,7 +45,7 @@ func (v *View) hasOlderCorosync(version node.Version) bool {
 func (v *View) LastVersion(id node.ID) uint64 {
 	last := uint64(0)
 	for _, n := range v.Nodes {
-		if !IsActive(&n) || n.Facts.Runtime.Err != nil {
+		if !IsActive(&n) || n.Facts.Runtime.Err != nil || remembersOtherNode(n.Facts, v.ByID(id)) {
 			continue
 		}
 		value, _ := n.Facts.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.config_version", id))
@@ -54,6 +55,24 @@ func (v *View) LastVersion(id node.ID) uint64 {
 		}
 	}
 	return last
+}
+
+// remembersOtherNode reports whether what a member remembers under the id of n is about an earlier node with that id.
+// pvecm reuses ids. corosync remembers the addresses of a former member, and pmxcfs has one for each name that it has seen.
+func remembersOtherNode(member *node.Facts, n *Node) bool {
+	if n == nil {
+		return false
+	}
+	if p := member.PVE; p != nil && len(p.Addresses) > 0 {
+		return p.Addresses[n.Name] == ""
+	}
+	used, _ := member.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.ip", n.Conf.ID))
+	for _, ring := range n.Conf.Addrs {
+		if a, known := ResolveOn(member, ring); !known || strings.Contains(used.Text, "ip("+a.String()+")") {
+			return false
+		}
+	}
+	return used.Text != ""
 }
 
 // OldFileDanger describes the harm that a node can do if it starts corosync
