@@ -202,7 +202,7 @@ func (f *Facts) CheckJoined(ps *problem.Problems, node string) bool {
 		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"),
 			"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster", PVEConfPath)
 	default:
-		ps.Add(problem.CodePmxcfs, node, RejoinPmxcfs,
+		ps.Add(problem.CodePmxcfs, node, problem.ToolCommand("doctor"),
 			"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve")
 	}
 	return false

@@ -72,6 +72,7 @@ const (
 	CodeMigration      Code = "migration"
 	CodeSharedStore    Code = "shared-storage"
 	CodeUnusable       Code = "unusable"
+	CodeHalfDone       Code = "half-done"
 	CodeHAOff          Code = "ha-off"
 	CodeHADisarmed     Code = "ha-disarmed"
 	CodeHAMaintenance  Code = "ha-maintenance"
@@ -273,6 +274,7 @@ func CodeTable() []CodeInfo {
 		{CodeMigration, Refused, "what Proxmox VE's datacenter.cfg says of migration does not do what it seems to"},
 		{CodeSharedStore, Refused, "storage that a node which is separated would share with the cluster"},
 		{CodeUnusable, Finding, "a member lacks files, a valid certificate or a service that Proxmox VE needs"},
+		{CodeHalfDone, Finding, "the manual join, removal or separation of a Proxmox VE node has stopped midway"},
 		{CodeHAOff, Finding, "HA of Proxmox VE does not run on a node, and is started at boot there or on others"},
 		{CodeHADisarmed, Finding, "HA of Proxmox VE is disarmed: it fences no node, and recovers no guest"},
 		{CodeHAMaintenance, Finding, "a node of Proxmox VE is in HA maintenance mode"},

@@ -163,11 +163,12 @@ restart_pmxcfs() {
   if [[ $name == fresh && ! -e /etc/pve/corosync.conf ]] && is_pve_mounted; then
     "${CHECK_OWN_GUESTS:-check_no_own_guests}" || return # transfer.sh has another check
   fi
+  [ -e "$backup" ] || note_local_mode "$backup" || return
   stop_pmxcfs || return
   [ -e "$backup" ] || back_up_pmxcfs_database "$database" "$backup" || return
   case $name in
   off) return 0 ;;
-  back) copy_pmxcfs_database "$backup" "$database" ;;
+  back) restore_pmxcfs_database "$backup" "$database" ;;
   fresh) rm -f "$database/config.db" "$database/config.db-wal" "$database/config.db-shm" ;;
   alone) in_local_mode rm -f /etc/pve/corosync.conf ;;
   keep) [ -n "$has_conf" ] || in_local_mode cp "$ENTRY/blobs/$blob" /etc/pve/corosync.conf ;;
@@ -290,6 +291,22 @@ back_up_pmxcfs_database() { # DIRECTORY BACKUP
   copy_pmxcfs_database "$database" "$backup.tmp" || return
   mv "$backup.tmp" "$backup" || return
   sync "${backup%/*}"
+}
+
+# note_local_mode BACKUP: notes that pmxcfs runs with -l. Its database may have changes that the cluster's lacks then.
+note_local_mode() {
+  local backup=$1
+  if [ -e /etc/pve/corosync.conf ] && is_pve_writable && ! grep -q '"nodelist"' /etc/pve/.members; then
+    install -d -m 0700 "${backup%/*}" || return
+    touch "$backup.local" || return
+  fi
+}
+
+# restore_pmxcfs_database BACKUP DIRECTORY: a database that was in local mode comes back without corosync.conf. With it,
+# pmxcfs would join the others, and one of the two databases would replace the other.
+restore_pmxcfs_database() {
+  copy_pmxcfs_database "$1" "$2" || return
+  [ ! -e "$1.local" ] || in_local_mode rm -f /etc/pve/corosync.conf
 }
 
 copy_pmxcfs_database() { # FROM TO: with the latest writes, which are in config.db-wal

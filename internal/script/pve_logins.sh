@@ -1,14 +1,28 @@
 # Tries the SSH logins from this node of Proxmox VE to others, and reads what could make them fail.
 
-# try_login NAME=ADDRESS: logs in with the options of Proxmox VE (SSHInfo.pm). Its daemons have no agent.
+# try_login NAME=ADDRESS: logs in with the options of Proxmox VE (SSHInfo.pm), whose daemons have no agent. It records what
+# the login prints or, if it fails, the last line of its errors.
 try_login() {
-  local name=${1%%=*} address=${1#*=} seconds=$((2 * ${tool_limit:-5}))
-  local known_hosts=/etc/pve/nodes/$name/ssh_known_hosts tool_limit=$((2 * seconds))
+  local name=${1%%=*} address=${1#*=} seconds=$((2 * ${tool_limit:-5})) separator=$'\036' answer status errors
+  local known_hosts=/etc/pve/nodes/$name/ssh_known_hosts
   local options=(-e none -o BatchMode=yes -o "HostKeyAlias=$name" -o "ConnectTimeout=$seconds" -o UpdateHostKeys=no)
   if [ -f "$known_hosts" ]; then
     options+=(-o "UserKnownHostsFile=$known_hosts" -o GlobalKnownHostsFile=none)
   fi
-  run_tool "login:$1" env -u SSH_AUTH_SOCK ssh "${options[@]}" "root@$address" true
+  answer=$(
+    unset SSH_AUTH_SOCK
+    exec 3>&1
+    errors=$(timeout -k 1 $((2 * seconds)) ssh "${options[@]}" "root@$address" true 2>&1 >&3 3>&- </dev/null)
+    status=$?
+    printf '%s' "$separator${errors##*$'\n'}"
+    exit "$status"
+  )
+  status=$?
+  if [ "$status" = 0 ]; then
+    put "login:$1" 0 "${answer%"$separator"*}"
+  else
+    put "login:$1" "$status" "${answer##*"$separator"}"
+  fi
 }
 
 # try_logins NAME=ADDRESS...: only four at a time, because sshd drops connections if more than ten are logging in.

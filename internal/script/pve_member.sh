@@ -20,11 +20,15 @@ list_stopped_services() {
   done
 }
 
+verify_certificate() { # FILE
+  openssl verify -CAfile /etc/pve/pve-root-ca.pem "$1" 2>&1
+}
+
 # put_certificate: the API of one node forwards requests to another only if that presents its certificate from /etc/pve.
 put_certificate() {
   local certificate=/etc/pve/local/pve-ssl.pem key=/etc/pve/local/pve-ssl.key served
   [[ -e $certificate && -e $key && -e /etc/pve/pve-root-ca.pem ]] || return 0
-  run_tool verify openssl verify -CAfile /etc/pve/pve-root-ca.pem "$certificate"
+  run verify verify_certificate "$certificate"
   run certificate-key openssl x509 -in "$certificate" -noout -pubkey
   run own-key openssl pkey -in "$key" -pubout
   [ ! -e /etc/pve/local/pveproxy-ssl.pem ] || return 0 # the admin's certificate does not change in a join

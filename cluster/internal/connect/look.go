@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -159,6 +160,9 @@ func notClustered(facts []*node.Facts) error {
 			ps = append(ps, f.Unread()...)
 		case f.Conf.Err != nil:
 			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
+		case formerPeer(f) != "":
+			ps.Add(problem.CodeNoCluster, f.Node, "if its separation is not finished, ask there: "+problem.ToolCommand("-H", formerPeer(f), "doctor"),
+				"not in a cluster, but its /etc/pve has a directory of %s", formerPeer(f))
 		case f.Conf.Exists:
 			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
 				"not in a cluster: its %s is the default one", node.ConfPath)
@@ -168,6 +172,19 @@ func notClustered(facts []*node.Facts) error {
 		}
 	}
 	return ps
+}
+
+// formerPeer returns another node of which a machine's /etc/pve has a directory, or "".
+func formerPeer(f *node.Facts) string {
+	if f.PVE == nil {
+		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
+		if !node.IsHostname(f.Hostname, name) {
+			return name
+		}
+	}
+	return ""
 }
 
 // alreadyAsked returns a function that reports whether a node of a nodelist was

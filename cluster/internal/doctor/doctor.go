@@ -31,6 +31,7 @@ type Cause struct {
 	rank     rank
 	nodes    []string       // the nodes that have the cause; none: the whole cluster
 	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
+	hides    bool           // those problems would mislead, so they do not become evidence
 	fix      fix
 }
 
@@ -60,6 +61,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
 	for _, rule := range []func(*diagnosis){
 		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
+		(*diagnosis).findHalfDone,
 		(*diagnosis).findReinstalled,
 		(*diagnosis).findHeldNodes,
 		(*diagnosis).findOpenOperations,
@@ -73,6 +75,7 @@ func diagnose(v *view.View, asked followUp) []Cause {
 		(*diagnosis).findNameFaults,
 		(*diagnosis).findOldAddresses,
 		(*diagnosis).findBootFaults,
+		(*diagnosis).findSplittingEdits,
 		(*diagnosis).findOutdatedApart,
 		(*diagnosis).findOtherVersions,
 		(*diagnosis).findUnitFaults,
@@ -132,6 +135,9 @@ type diagnosis struct {
 	mendable *problem.Problems // the errors with which PlanMend refuses; nil: not tried yet
 
 	overwritten []string // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
+	halfDone    []string // see findHalfDone
+
+	isSplitByEdit bool // see findSplittingEdits
 }
 
 // add adds a cause for a node. If n is nil, the cause concerns the whole cluster.
@@ -182,10 +188,12 @@ func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
 }
 
 // eachPartlyExamined calls f for each node of the nodelist that was examined as root.
-// Reinstalled machines are left out: they have nothing of the cluster that could be wrong.
+// Reinstalled machines are left out: they have nothing of the cluster that could be wrong. So are those of findHalfDone.
 func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
 	for i := range d.v.Nodes {
-		if n := &d.v.Nodes[i]; n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && n.Facts.UID == 0 && !d.v.IsNewMachine(n) {
+		n := &d.v.Nodes[i]
+		isExamined := n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && n.Facts.UID == 0
+		if isExamined && !d.v.IsNewMachine(n) && !slices.Contains(d.halfDone, n.Name) {
 			f(n, n.Facts.Signs)
 		}
 	}
@@ -218,13 +226,18 @@ func (d *diagnosis) mergeCauses() {
 // absorbProblems adds each problem that status finds to the evidence of the first cause
 // that explains it. If no cause does, the problem becomes a cause of its own.
 func (d *diagnosis) absorbProblems() {
-	for _, p := range d.status.Problems {
+	problems := d.status.Problems
+	if d.status.Quorum.Unknown && len(problems) > 0 && problems[0].Code == problem.CodeNotQuorate { // it only points to the others
+		problems = slices.Concat(problems[1:], problems[:1])
+	}
+	for _, p := range problems {
 		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p) })
-		if i >= 0 {
+		switch {
+		case i < 0:
+			d.causes = append(d.causes, d.causeOfProblem(p))
+		case !d.causes[i].hides:
 			d.causes[i].addEvidence(plainProblem(p))
-			continue
 		}
-		d.causes = append(d.causes, d.causeOfProblem(p))
 	}
 }
 

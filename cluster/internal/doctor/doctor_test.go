@@ -239,11 +239,11 @@ var faults = []fault{
 		facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) {
 			f.Signs.PVELog = []cluster.LogLine{{Text: "[main] crit: Unable to resolve node name 'n2' to a non-loopback IP address"}}
 		}}, code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 systemctl restart pve-cluster", shows: "Unable to resolve node name"},
-	{name: "pmxcfs that is by itself", pve: true, facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) {
+	{name: "no corosync.conf in /etc/pve", pve: true, facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) {
 		f.PVE.Conf, f.PVE.Version = cluster.FileState{Hash: cluster.Absent}, 0
-	}}, code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 'systemctl stop pve-cluster; mkdir -p /var/lib/pve-cluster/aside && mv /var/lib/pve-cluster/config.db* /var/lib/pve-cluster/aside; systemctl start pve-cluster'"},
+	}}, code: cluster.CodeConfigDrift, node: "n2", command: "clusterctl conf sync"},
 	{name: "pmxcfs that was started by itself", pve: true, plant: func(w *clustertest.World) { w.Machine("n2").Part() },
-		code: cluster.CodePmxcfs, node: "n2", shows: "another /etc/pve"}, // the remedy may lose changes, so it is no safe command
+		code: "half-done", node: "n2", shows: "local mode"}, // there are two directions, so there is no one command
 	{name: "pmxcfs that cannot be written", pve: true, facts: map[string]func(*cluster.Facts){"n2": func(f *cluster.Facts) { f.PVE.Writable = false }},
 		code: cluster.CodePmxcfs, node: "n2", command: "ssh root@n2 systemctl restart pve-cluster"},
 	{name: "files that are newer than the one in /etc/pve", pve: true, plant: func(w *clustertest.World) {

@@ -22,6 +22,7 @@ type followUp struct {
 
 	pacemaker    pacemaker.Examination
 	members      pve.Members
+	databases    pve.Comparisons
 	bootNetworks map[string]bootnet.Config // by node
 }
 
@@ -37,6 +38,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 	}
 	wg.Go(func() { asked.pacemaker = pacemaker.Examine(ctx, v, nodes) })
 	wg.Go(func() { asked.members = pve.ExamineMembers(ctx, v, nodes) })
+	wg.Go(func() { asked.databases = pve.CompareDatabases(ctx, v, nodes) })
 	asked.bootNetworks = bootnet.Read(ctx, v.Nodes, nodes)
 	asked.paths = readLostPaths(ctx, v, nodes)
 	if members, _ := overwrittenMembers(v); len(members) > 0 && nodes[members[0].Name] != nil {

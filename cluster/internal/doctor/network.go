@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -151,16 +152,16 @@ func (d *diagnosis) findFirewalls() {
 			for _, link := range d.conf.Links() {
 				p := node.LinkPort(d.conf, link)
 				a, known := view.AddressOnLink(n, link)
-				if known && !f.AppliesTo(a) || !f.Blocks(p) || !d.hasLinkDown(n, link) {
+				device := ""
+				if known && s.OnLink(a) != nil {
+					device = s.OnLink(a).Name
+				}
+				if known && !f.AppliesTo(a) || !f.Blocks(p) || !d.hasLinkDown(n, link) && !d.keepsUnreachedOut(n, f, link, device) {
 					continue
 				}
 				way := "incoming"
 				if f.Hook == "output" || f.Hook == "postrouting" {
 					way = "outgoing"
-				}
-				device := ""
-				if known && s.OnLink(a) != nil {
-					device = s.OnLink(a).Name
 				}
 				from, to := node.PortsToOpen(p)
 				open := f.OpeningFor(from, to, device)
@@ -173,6 +174,27 @@ func (d *diagnosis) findFirewalls() {
 				return
 			}
 		}
+	})
+}
+
+// narrowingMatch finds the matches of nft and iptables that limit a rule to some addresses or interfaces.
+var narrowingMatch = regexp.MustCompile(`\b(?:[sd]addr|[io]if(?:name)?)\b|(?:^| )-[sdio] `)
+
+// keepsUnreachedOut reports whether a filter explains why a node misses a peer that clusterctl could not reach either, such
+// as one that is joining. That peer may simply be off, so the rule must name it, or apply to a link that connects nobody.
+func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, device string) bool {
+	if !view.IsActive(n) || n.Facts.Runtime.Err != nil {
+		return false
+	}
+	words := strings.FieldsFunc(f.RuleText(), func(r rune) bool { return strings.ContainsRune(` ,{}"/`, r) })
+	isGeneral := !narrowingMatch.MatchString(f.RuleText()) || slices.Contains(words, device)
+	isAlone := len(n.Facts.Runtime.Quorum.Members) == 1
+	return slices.ContainsFunc(d.v.Nodes, func(peer view.Node) bool {
+		if peer.Conf == nil || peer.Facts != nil || d.v.CountsMember(peer.Conf.ID) {
+			return false
+		}
+		address, known := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
+		return isGeneral && isAlone || known && slices.Contains(words, address.String())
 	})
 }
 

@@ -99,7 +99,7 @@ func lastLogLines(s *node.Signs, texts ...string) []string {
 func (d *diagnosis) findReinstalled() {
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		if !d.v.IsNewMachine(n) {
+		if !d.v.IsNewMachine(n) || slices.Contains(d.halfDone, n.Name) {
 			continue
 		}
 		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id",

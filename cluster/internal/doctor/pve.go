@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"slices"
+
 	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
@@ -30,21 +32,16 @@ func (d *diagnosis) findPmxcfsFaults() {
 			if !view.IsActive(n) { // the unit of pve-cluster wants corosync's unit, and would start it
 				c.command = view.CommandOnNode(n, "systemctl restart --job-mode=ignore-dependencies pve-cluster")
 			}
+			if n.Facts.Units["pve-cluster"].Active == "inactive" && len(d.v.Names()) > 1 {
+				c.remedy += "; or, if you stopped it to separate the node, finish that: " + problem.ToolCommand("separate", n.Name)
+			}
 		case !runs:
+		case n.Facts.HasLonePmxcfs(): // no other node has shown the cluster's /etc/pve, or this would be half done
+			tells(d.add(rankHung, problem.CodePmxcfs, n, d.howToShareAgain(n),
+				"pmxcfs runs on its own there, although corosync runs in the cluster"), "local mode")
 		case !p.Conf.Exists:
-			// Without a database, pmxcfs imports the node's own corosync.conf. config.db-wal has the latest changes.
-			const dir = "/var/lib/pve-cluster"
-			tells(d.add(rankHung, problem.CodePmxcfs, n,
-				"start it without its database, which is kept beside: it then joins the others, "+
-					"and has what they have in /etc/pve; what it had by itself can be looked up in the database",
-				"there is no %s, so that pmxcfs is by itself, although corosync runs in the cluster",
-				node.PVEConfPath)).command = view.CommandOnNode(n,
-				"systemctl stop pve-cluster; mkdir -p "+dir+"/aside && mv "+dir+"/config.db* "+dir+"/aside; systemctl start pve-cluster")
-		case n.Facts.HasLonePmxcfs():
-			tells(d.add(rankHung, problem.CodePmxcfs, n,
-				"save what was changed in /etc/pve on this node alone, since it may be lost, or reach all nodes; then run there: "+node.RejoinPmxcfs,
-				"pmxcfs is by itself there, although corosync runs in the cluster: the other nodes have another /etc/pve"),
-				"local mode")
+			d.fixByPublishing(tells(d.add(rankVersion, problem.CodeConfigDrift, n, "",
+				"there is no %s, so pmxcfs leaves the cluster at its next start", node.PVEConfPath)))
 		case p.Conf.Hash == local.Hash || p.Conf.Hash == node.Hash(d.v.Conf.Bytes()):
 			if !p.Writable && n.Facts.Runtime.Quorum.Quorate {
 				tells(d.add(rankHung, problem.CodePmxcfs, n, "wait some seconds; if it stays so, restart pmxcfs",
@@ -63,6 +60,19 @@ func (d *diagnosis) findPmxcfsFaults() {
 				node.PVEConfPath, p.Version, d.v.Conf.ConfigVersion()), "unable to parse cluster config_version"))
 		}
 	})
+}
+
+// howToShareAgain is the remedy for a pmxcfs on its own whose database could not be compared with the cluster's.
+func (d *diagnosis) howToShareAgain(n *view.Node) string {
+	isUnseen := func(other view.Node) bool { return other.Conf != nil && !view.IsDetached(other.Facts) }
+	if slices.ContainsFunc(d.v.Nodes, isUnseen) {
+		return "do not restart it yet, or one /etc/pve replaces the other; make pmxcfs answer on another node, and ask again"
+	}
+	script := node.RejoinPmxcfs
+	if !n.Facts.PVE.Conf.Exists {
+		script = "cp " + node.ConfPath + " " + node.PVEConfPath + "; " + script
+	}
+	return "on the one node whose /etc/pve is to be the cluster's, and on no other, run: " + script + "; then ask again"
 }
 
 // fixByPublishing makes --fix put the configuration that the cluster runs into /etc/pve.

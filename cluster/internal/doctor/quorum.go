@@ -29,7 +29,13 @@ func (d *diagnosis) findQuorumLoss() {
 		d.findExpectedVotes(q)
 		return
 	}
+	if d.lacksOnlyHalfDone() { // findHalfDone says how to get quorum
+		return
+	}
 	away, startable := d.offlineNodes()
+	if d.isSplitByEdit && !slices.ContainsFunc(away, func(name string) bool { return !d.isRunning(name) }) {
+		return
+	}
 	code, message := problem.CodeNotQuorate, ""
 	if q.Total >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 		code = problem.CodeWaiting
@@ -80,7 +86,7 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 		}
 		away = append(away, n.Name)
 		if n.Facts != nil && !view.IsActive(n) && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
-			!d.hasOutdatedClusterFile() &&
+			!d.hasOutdatedClusterFile() && !slices.Contains(d.halfDone, n.Name) &&
 			d.v.HasClusterFile(n.Facts) && !d.hasCause(rankFile, n) && !d.hasCause(rankKey, n) && !d.hasCause(rankDisk, n) {
 			startable = append(startable, n.Name)
 		}

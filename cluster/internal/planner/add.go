@@ -53,9 +53,15 @@ func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, 
 // AddWith is Add that also gives the nodes what the members have for Pacemaker and sbd.
 func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pacemaker.Handover) (*node.Plan, error) {
 	returning := make([]*corosyncconf.Node, len(facts)) // nil for a new node
+	var rejoining, voting []string
 	for i, f := range facts {
 		if n := v.ListedEntry(f); n != nil && v.CanReturn(*n, f) {
 			returning[i] = n
+		} else if n != nil && v.CanRejoin(*n, f) {
+			returning[i], rejoining = n, append(rejoining, f.Node)
+			if v.RunsAsMember(n.ID, f) {
+				voting = append(voting, f.Node)
+			}
 		}
 	}
 	var ps, found problem.Problems
@@ -71,10 +77,12 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 	join := view.NewJoining(v, facts)
 	join.Force, join.Wait, join.OffAtBoot = s.Force, s.Wait, unitsOffAtBoot(v.ReachedFacts())
 	join.KeepsGuests = s.KeepGuests
+	join.Rejoining = rejoining
 	s.checkMachines(&found, v, join)
 	handoverFiles := handover.Decide(&found, join)
 	nodes := s.placeNodes(&found, v, facts, returning)
 	listed := listedAsBefore(nodes, returning)
+	checkEntriesStay(&found, voting, listed)
 	if len(listed) == len(nodes) {
 		checkReturn(v, &ps)
 	} else {
@@ -100,7 +108,7 @@ func AddWith(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover 
 					"link %d does not connect all members now, and is not waited for", link)
 			}
 		}
-		a.nodes = nodes
+		a.nodes, a.voting = nodes, voting
 		return a.roll, planPhases(
 			a.clearMachines,
 			a.startReturningNodes,
@@ -120,6 +128,9 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 	facts := join.Facts
 	for i, f := range facts {
 		checkNewNode(ps, f, s.Nodes[i].Name)
+		if slices.Contains(join.Rejoining, f.Node) {
+			continue
+		}
 		// a key on the machine belongs to another cluster, even if this cluster has none
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
@@ -160,6 +171,10 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	case !v.HasOwnFile(f):
 		ps.Add(problem.CodeExists, f.Node, "give this machine a name of its own: hostnamectl set-hostname NAME",
 			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
+	case f.PVE != nil && !f.PVE.Mounted:
+		ps.Add(problem.CodePmxcfs, f.Node,
+			"if its join was interrupted, run pmxcfs -l there, and try again; otherwise: "+problem.ToolCommand("doctor"),
+			"it is in the nodelist of cluster %s already, and pmxcfs does not run there", name)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
 		ps.Add(problem.CodeExists, f.Node,
 			problem.ToolCommand("status")+
@@ -198,8 +213,10 @@ func (s AddSpec) placeNodes(ps *problem.Problems, v *view.View, facts []*node.Fa
 			nodes[i] = corosyncconf.Node{
 				Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: s.returningAddrs(ps, n, entry, facts[i], all, networks),
 			}
-			ps.Warn(problem.CodeReinstalled, n.Name, "",
-				"it was reinstalled, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
+			if !pve.IsFormerMember(v, facts[i]) {
+				ps.Warn(problem.CodeReinstalled, n.Name, "",
+					"it was reinstalled, and comes back under its node id, %d, with %s", entry.ID, problem.CountOf(entry.Votes, "vote"))
+			}
 			continue
 		}
 		id := n.ID
@@ -250,6 +267,7 @@ type adding struct {
 	handoverFiles pacemaker.HandoverFiles
 
 	returning []*corosyncconf.Node // for each node its entry in the nodelist if the node returns; nil for a new node
+	voting    []string             // those of them that are members already; corosync keeps running there
 
 	withoutPings *corosyncconf.File // the configuration planned last, before pingQuickly changed it; nil if it has not
 
@@ -265,6 +283,9 @@ type adding struct {
 func (a *adding) clearMachines() error {
 	var running []string
 	for i, n := range a.nodes {
+		if slices.Contains(a.voting, n.Name) {
+			continue
+		}
 		if slices.ContainsFunc(append(companion.Units(a.v), "corosync"), func(unit string) bool { return a.facts[i].Units[unit].Running() }) {
 			running = append(running, n.Name)
 		}

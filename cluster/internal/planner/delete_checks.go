@@ -89,6 +89,8 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	CheckReadyForChange(rest, &found, s.Force)
 	for _, p := range found {
 		switch {
+		case p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts):
+			continue
 		case p.Code == problem.CodeNotQuorate && len(parts) > 0:
 			p.SetRemedy(p.Advice() + "; --force continues without quorum")
 		case p.Code == problem.CodePartition && !slices.ContainsFunc(parts[1:], func(p *view.Partition) bool { return !leave(p) }):
@@ -98,6 +100,11 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		*ps = append(*ps, p)
 	}
 	companion.CheckDeviceLeave(v, ps, leaving)
+}
+
+// canLeaveWithoutPmxcfs reports whether pmxcfs was stopped or detached on purpose, as in a separation by hand.
+func canLeaveWithoutPmxcfs(f *node.Facts) bool {
+	return view.IsDetached(f) || f.Units["pve-cluster"].Active == "inactive"
 }
 
 // warnNotStopped warns of leaving nodes that cannot be reached, and so are not stopped.

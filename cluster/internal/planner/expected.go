@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/internal/pacemaker"
+	"clusterctl/cluster/internal/pve"
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -90,6 +91,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		Do:    node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
 		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
 	}}
+	if after.Quorate && !q.Quorate { // pmxcfs notices that a moment later, and the next command may need it
+		p.Steps = append(p.Steps, pve.AwaitWritable(v, "writable", names)...)
+	}
 	return p, nil
 }
 

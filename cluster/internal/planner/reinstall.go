@@ -98,7 +98,21 @@ func (a *adding) planReturning(nodes []corosyncconf.Node) {
 	prepare.Do.Ops = append(prepare.Do.Ops, remember)
 	a.roll.addSteps(prepare)
 	a.roll.addSteps(a.handoverSteps(nodes)...)
-	a.planStart(nodes, a.stopActs(nodes), false)
+	var undo []node.Act
+	if started := slices.DeleteFunc(slices.Clone(nodes), a.isVoting); len(started) > 0 {
+		undo = a.stopActs(started)
+	}
+	a.planStart(nodes, undo, false)
+}
+
+func (a *adding) isVoting(n corosyncconf.Node) bool { return slices.Contains(a.voting, n.Name) }
+
+// checkEntriesStay refuses members whose entries would have to be taken off the nodelist and added again.
+func checkEntriesStay(ps *problem.Problems, members []string, unchanged []corosyncconf.Node) {
+	for _, name := range view.Without(members, view.LabelsOf(unchanged)) {
+		ps.Add(problem.CodeLiveMember, name, "stop it first: "+problem.ToolCommand("stop", name),
+			"corosync runs there, and its entry in the nodelist has names or other addresses, so it has to be written again")
+	}
 }
 
 // planUnlisting plans that nodes which return under new addresses are taken off
@@ -163,5 +177,5 @@ func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[str
 	if err != nil {
 		return nil, err
 	}
-	return AddWith(s, v, facts, key, handover)
+	return AddWith(AddWithDatabases(s, pve.ReadForJoin(ctx, v, facts, nodes)), v, facts, key, handover)
 }

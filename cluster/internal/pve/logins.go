@@ -72,7 +72,7 @@ type failedLogin struct {
 
 // parseSSHState reads the answers to the logins that loginTargets has returned.
 func parseSSHState(sec map[string]node.Section, targets []string) sshState {
-	// Unchecked: the faults only explain a login that has failed, and so do the errors of ssh.
+	// Unchecked: the faults only explain a login that has failed.
 	faults, isKnown := sec["ssh-faults"]
 	s := sshState{isKnown: isKnown, faults: strings.Fields(faults.Unchecked())}
 	for _, target := range targets {
@@ -86,16 +86,11 @@ func parseSSHState(sec map[string]node.Section, targets []string) sshState {
 		if login.isNoisy = err == nil; login.isNoisy {
 			login.message, _, _ = strings.Cut(strings.TrimSpace(output), "\n")
 		} else {
-			login.message = cmp.Or(lastLineOf(sec["error:login:"+target].Unchecked()), err.Error())
+			login.message = cmp.Or(strings.TrimSpace(output), err.Error())
 		}
 		s.failed = append(s.failed, login)
 	}
 	return s
-}
-
-func lastLineOf(text string) string {
-	text = strings.TrimSpace(text)
-	return text[strings.LastIndex(text, "\n")+1:]
 }
 
 // Fault is something that keeps Proxmox VE from using a member.
@@ -141,6 +136,9 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 		f.Message, f.Remedy, f.Script = keysUnlinkedMessage, howToLinkKeys, linkKeys
 	case isDenied:
 		f.Message, f.Remedy = "its sshd rejects root's key", "journalctl -u ssh says why"
+	case strings.HasPrefix(login.message, "Connection reset"), strings.HasPrefix(login.message, "Connection closed"):
+		f.Message = "its sshd closes connections from " + from
+		f.Remedy = "journalctl -u ssh says why; after failed logins, OpenSSH 9.8 and later do so for up to ten minutes"
 	default:
 		f.Message, f.Remedy = "its sshd cannot be reached at "+login.address, "check sshd, and the firewalls on TCP port 22"
 	}

@@ -85,8 +85,8 @@ func parseMember(out []byte, targets []string) *member {
 func parseCertificate(sec map[string]node.Section) string {
 	// Unchecked: openssl prints nothing for a file that it cannot read, and that is a fault too.
 	verify, wasChecked := sec["verify"]
-	if _, err := verify.Text(); wasChecked && err != nil {
-		for line := range strings.Lines(sec["error:verify"].Unchecked()) {
+	if output, err := verify.Text(); wasChecked && err != nil {
+		for line := range strings.Lines(output) {
 			if _, reason, found := strings.Cut(line, "depth lookup:"); found {
 				return "openssl verify: " + strings.TrimSpace(reason)
 			}
@@ -99,14 +99,13 @@ func parseCertificate(sec map[string]node.Section) string {
 	return ""
 }
 
-// HasNeverJoined reports whether the cluster's /etc/pve lacks the certificate of a node, which is the last thing that a join writes.
-func (members Members) HasNeverJoined(v *view.View, name string) bool {
-	for _, other := range v.WritableMembers() {
-		if m := members[other]; m != nil && m.err == nil && slices.Contains(m.certified, other) {
-			return !slices.ContainsFunc(m.certified, func(home string) bool { return node.SameLabel(home, name) })
-		}
+// hasNeverJoined reports whether the /etc/pve of source lacks the certificate of a node, which a join writes last.
+func (members Members) hasNeverJoined(source, name string) bool {
+	m := members[source]
+	isCertified := func(name string) bool {
+		return slices.ContainsFunc(m.certified, func(home string) bool { return node.SameLabel(home, name) })
 	}
-	return false
+	return m != nil && m.err == nil && isCertified(source) && !isCertified(name)
 }
 
 // FinishJoin is what pvecm add does last.

@@ -65,7 +65,7 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.Warn(problem.CodePmxcfs, n.Name, node.RejoinPmxcfs,
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"),
 				"pmxcfs is by itself there, and does not get what the others have in /etc/pve")
 		}
 	}
@@ -126,7 +126,7 @@ func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
 // node may have files of an old cluster in /etc/pve, which are set aside. It must not be a
 // live member of that cluster.
 func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
-	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists {
+	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
 		return
 	}
 	remedy := "remove it from that cluster first"
@@ -191,10 +191,10 @@ func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
 		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
 			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
 	}
-	if n := len(f.PVE.Guests); n > 0 {
+	if guests := guestsAtStake(f, source); len(guests) > 0 {
 		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
-			problem.CountOf(n, "guest"), problem.AndList(f.PVE.Guests))
+			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
 	}
 }
 

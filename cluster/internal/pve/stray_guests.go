@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/ssh"
 )
 
 // A guest belongs to the node in whose directory its configuration is. After a change of the host name, or the removal of
@@ -82,6 +83,11 @@ func FindStrayGuests(v *view.View) problem.Problems {
 		}
 		for _, file := range guestFiles(l.pve, name) {
 			remedy, inHA := l.howToRecover(name, file)
+			if inHA == "" {
+				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
+				remedy += "; or, if it stays on a machine that has left, set this copy aside: " + view.CommandOnNode(v.Node(l.on), aside)
+			}
+			remedy += "; or, to take that machine back, run on " + name + ": " + JoinCommand(v)
 			ps.Warn(problem.CodeLeftover, "", remedy, "guest %s is configured in /etc/pve/nodes/%s, which belongs to no node of the cluster%s",
 				guestNumber(file), name, inHA)
 		}

@@ -182,6 +182,8 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			p.SetRemedy("find out why it has left: " + problem.ToolCommand("doctor"))
 		}
 		*ps = append(*ps, p)
+	case s.Corosync == "inactive" && view.IsDetached(f):
+		ps.Add(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"), "corosync is not running, and pmxcfs runs on its own")
 	case s.Corosync == "failed":
 		ps.Add(problem.CodeCorosync, n.Name,
 			"start it again: "+startAgain(v, n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")

@@ -19,6 +19,8 @@ type Joining struct {
 
 	IsUnparking bool // the nodes were parked: their /etc/pve and their CIB are the cluster's, and stay
 
+	Rejoining []string // the nodes that are listed and have the cluster's files, but not its /etc/pve: see View.CanRejoin
+
 	OffAtBoot []string // the units that the members do not start at boot, or that a new cluster must not
 
 	KeepsGuests bool       // the new nodes of Proxmox VE bring their guests

@@ -386,6 +386,9 @@ func (sh *shell) opSwitchPmxcfs(o cluster.Op) error {
 		switch mode {
 		case op.PmxcfsAsBefore:
 			m.pve.db, m.pve.files, m.pve.writes = was.db, was.files, was.writes
+			if !was.joined { // see restore_pmxcfs_database
+				m.pve.db = ""
+			}
 		case op.JoinWithoutDatabase:
 			m.pve.db, m.pve.files, m.pve.writes = "", nil, 0
 		case op.PmxcfsAlone:

@@ -1,0 +1,150 @@
+//go:build linux && node
+
+package test
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster"
+	"clusterctl/internal/dev/lab"
+)
+
+// direction says whether the admin wants a node in the cluster or out of it.
+type direction string
+
+const (
+	inward  direction = "in"
+	outward direction = "out"
+)
+
+// advice is a command in a remedy, and the node on which it is to run.
+type advice struct{ node, line string }
+
+var (
+	// remedyClause ends at a semicolon that is not quoted.
+	remedyClause = regexp.MustCompile(`(?:'[^']*'|[^;])+`)
+	adviceOnNode = regexp.MustCompile(`run on (\S+): (.*)`)
+	adviceHere   = regexp.MustCompile(`(?:^|: )((?:clusterctl|ssh|systemctl|mv) .*)`)
+	adviceThere  = regexp.MustCompile(`at its console, (systemctl restart pve-cluster)|run (pmxcfs -l) there`)
+
+	isForBoth = regexp.MustCompile(` expected `)
+	leadsOut  = regexp.MustCompile(` separate | delnode |pmxcfs -l|mv --backup|systemctl disable`)
+	leadsIn   = regexp.MustCompile(` add | join |updatecerts|restart pve-cluster`)
+)
+
+// adviceIn returns the commands of a remedy that doctor has printed on the node at, about the node there.
+func adviceIn(remedy, at, there string) (all []advice) {
+	remedy = strings.NewReplacer("cluster's", "cluster’s", "root's", "root’s").Replace(remedy)
+	for _, clause := range remedyClause.FindAllString(remedy, -1) {
+		clause = strings.TrimSpace(clause)
+		if m := adviceOnNode.FindStringSubmatch(clause); m != nil {
+			all = append(all, advice{m[1], m[2]})
+		} else if m := adviceThere.FindStringSubmatch(clause); m != nil {
+			all = append(all, advice{there, m[1] + m[2]})
+		} else if m := adviceHere.FindStringSubmatch(clause); m != nil && !strings.HasSuffix(m[1], " doctor") {
+			all = append(all, advice{at, m[1]})
+		} else if len(all) > 0 && !strings.HasPrefix(all[len(all)-1].line, "clusterctl") && shellWord.MatchString(clause) {
+			all[len(all)-1].line += "; " + clause
+		}
+	}
+	return all
+}
+
+// shellWord begins the later commands of a script for this machine, which is not quoted.
+var shellWord = regexp.MustCompile(`^(systemctl|pmxcfs|rm|kill) `)
+
+// choose returns the commands that lead in a direction, after those that both directions need. If there is none, it
+// returns those of the other direction: the admin has to get the node working first.
+func choose(all []advice, way direction) []advice {
+	wanted := leadsIn
+	if way == outward {
+		wanted = leadsOut
+	}
+	i := slices.IndexFunc(all, func(a advice) bool { return wanted.MatchString(a.line) })
+	if i < 0 {
+		return all
+	}
+	return append(slices.DeleteFunc(slices.Clone(all[:i]), func(a advice) bool { return !isForBoth.MatchString(a.line) }), all[i])
+}
+
+// followDoctor runs doctor on the node at, and then what it prints for its first cause, until it finds nothing or the node
+// is in no cluster. It reports whether there was anything to do.
+func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool) {
+	s.t.Helper()
+	const mostRounds = 5
+	for range mostRounds {
+		causes := s.causesOn(at)
+		if len(causes) == 0 {
+			return hasActed
+		}
+		hasActed = true
+		c := causes[0]
+		if s.Node(subject).State() == lab.Off && way == inward { // "bring it back"
+			try(s.site, s.Node(subject).Boot(s.t.Context()))
+			s.awaitWritable(subject)
+			continue
+		}
+		todo := choose(adviceIn(c.Remedy, at, cmp.Or(c.Node, subject)), way)
+		if c.Command != "" && (c.Code == "half-done" || way == inward || len(todo) == 0) {
+			todo = slices.Insert(todo, 0, advice{at, c.Command})
+		}
+		if len(todo) == 0 {
+			s.t.Fatalf("doctor has no command for: %s", c.Message)
+		}
+		s.followAll(todo, way)
+	}
+	s.t.Fatalf("doctor still finds faults after %d rounds", mostRounds)
+	return true
+}
+
+// followAll runs commands until one fails. Then it runs what that one prints.
+func (s pveSite) followAll(todo []advice, way direction) {
+	s.t.Helper()
+	for _, a := range todo {
+		refusals := s.runAdvice(a)
+		for _, p := range refusals {
+			for _, next := range choose(adviceIn(p.Remedy, a.node, p.Node), way) {
+				s.runAdvice(next)
+			}
+		}
+		if len(refusals) > 0 {
+			return
+		}
+	}
+}
+
+// runAdvice runs a command as an admin who answers yes, and returns the errors that clusterctl has printed.
+func (s pveSite) runAdvice(a advice) cluster.Problems {
+	s.t.Helper()
+	const answerYes = `clusterctl() { command clusterctl "$@" --yes --accept-new-host-keys -o json; }
+ssh() { command ssh -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null "$@"; }
+`
+	out := s.on(a.node, answerYes+"{ "+a.line+"; } 2>&1 </dev/null || true")
+	s.t.Logf("%s$ %s\n%.1500s", a.node, a.line, out)
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	var doc struct {
+		Error struct{ Problems cluster.Problems }
+	}
+	_ = json.Unmarshal([]byte(lines[len(lines)-1]), &doc) // other output is no refusal
+	return doc.Error.Problems.Errors()
+}
+
+// causesOn runs doctor as root on a node. A machine that is in no cluster has no causes.
+func (s pveSite) causesOn(name string) []cluster.Cause {
+	s.t.Helper()
+	out := s.on(name, "clusterctl doctor -o json --connect-timeout 3s 2>&1 || true")
+	var doc struct{ Causes []cluster.Cause }
+	if err := json.Unmarshal([]byte(out), &doc); err != nil || strings.Contains(out, `"error":{`) && !strings.Contains(out, "no-cluster") {
+		s.t.Fatalf("doctor on %s: %s", name, out)
+	}
+	causes := slices.DeleteFunc(doc.Causes, func(c cluster.Cause) bool { return c.Code == cluster.CodeUnscheduled })
+	for _, c := range causes {
+		s.t.Logf("doctor on %s: %s %s: %s [%s]\n| %s\n-> %s\n$ %s",
+			name, c.Severity, c.Node, c.Message, c.Code, strings.Join(c.Evidence, "\n| "), c.Remedy, c.Command)
+	}
+	return causes
+}

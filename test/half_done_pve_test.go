@@ -1,0 +1,149 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// manualStep is one step of a procedure in Proxmox VE's manual.
+type manualStep struct {
+	name string
+	do   func(pveSite)
+	at   string // the node on which the admin asks doctor first after this step; "": n1
+}
+
+func onNode(name, script string) func(pveSite) { return func(s pveSite) { s.on(name, script) } }
+
+const killPmxcfs = `for pid in $(pidof pmxcfs); do kill $pid; while [ -e /proc/$pid ]; do sleep 0.05; done; done`
+
+// With two nodes, the one that stays also loses quorum.
+//
+//suite:pve
+func TestNodePVEInterruptedSeparation(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--two-node", "no")
+	s.prepareForGuests()
+	vm := s.startVM("n2")
+	s.interrupt("n2", func(s pveSite) { s.keptRunning("n2", vm) }, []manualStep{
+		{name: "stop-pmxcfs", do: onNode("n2", "systemctl stop pve-cluster")},
+		{name: "stop-corosync", do: onNode("n2", "systemctl stop corosync")},
+		{name: "local-mode", do: onNode("n2", "pmxcfs -l >/dev/null 2>&1")},
+		{name: "remove-conf", do: onNode("n2", "rm /etc/pve/corosync.conf")},
+		{name: "remove-files", do: onNode("n2", "rm -r /etc/corosync/*")},
+		{name: "kill-pmxcfs", do: onNode("n2", killPmxcfs)},
+		{name: "start-pmxcfs", do: onNode("n2", "systemctl start pve-cluster")},
+		{name: "expected", do: func(s pveSite) { s.on("n1", "pvecm expected 1"); s.awaitWritable("n1") }},
+		{name: "delnode", do: onNode("n1", "pvecm delnode n2")},
+		{name: "remove-state", do: onNode("n2", "rm /var/lib/corosync/*")},
+		{name: "remove-directory", do: onNode("n2", "rm -r /etc/pve/nodes/n1")},
+	})
+}
+
+// The manual has one command for a join, so these are the steps of pvecm add (Setup.pm, finish_join).
+//
+//suite:pve
+func TestNodePVEInterruptedJoin(t *testing.T) {
+	s := newPVESite(t, 2)
+	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
+	s.awaitWritable("n1")
+	member := s.letLogIn("n2", "n1")
+	s.interrupt("n2", func(pveSite) {}, []manualStep{
+		{name: "addnode", do: func(s pveSite) {
+			s.on("n1", fmt.Sprintf("pvecm addnode n2 --force 1 --link0 %s", s.Node("n2").Addr(1)))
+			s.await("n1 expects two votes", func() bool {
+				return strings.Contains(s.on("n1", "corosync-quorumtool -s || true"), "Expected votes:   2")
+			})
+		}},
+		{name: "copy-files", do: onNode("n2", "scp root@"+member+":/etc/corosync/authkey root@"+member+":/etc/pve/corosync.conf /etc/corosync")},
+		{name: "stop-pmxcfs", do: onNode("n2", "systemctl stop pve-cluster")},
+		{name: "remove-database", do: onNode("n2", "rm /var/lib/pve-cluster/config.db")},
+		{name: "start", do: func(s pveSite) { s.on("n2", "systemctl start corosync pve-cluster"); s.awaitWritable("n2") }},
+		{name: "updatecerts", do: onNode("n2", "pvecm updatecerts --force")},
+	})
+}
+
+//suite:pve
+func TestNodePVEInterruptedRemoval(t *testing.T) {
+	s := newPVESite(t, 3)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
+	s.on("n3", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
+	s.interrupt("n3", func(s pveSite) { s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf") }, []manualStep{
+		{name: "migrate", do: onNode("n3", "mv /etc/pve/local/qemu-server/100.conf /etc/pve/nodes/n2/qemu-server/")},
+		{name: "power-off", do: func(s pveSite) {
+			try(s.site, s.Node("n3").Kill(s.t.Context()))
+			s.await("n3 has left", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s"), "Total votes:      2") })
+		}},
+		{name: "delnode", do: onNode("n1", "pvecm delnode n3")},
+		{name: "power-on", do: func(s pveSite) { try(s.site, s.Node("n3").Boot(s.t.Context())) }, at: "n3"}, // the manual forbids it
+	})
+}
+
+// interrupt stops a procedure after each of its steps, and follows the remedies in each direction. They must lead to a healthy
+// cluster, with the node in it or not. A state that is healthy already need not change.
+func (s pveSite) interrupt(name string, checkGuests func(pveSite), steps []manualStep) {
+	s.on("n1", "echo 'memory: 48' >/etc/pve/local/qemu-server/101.conf")
+	s.saveState()
+	isFresh := true
+	for i, last := range steps {
+		for _, way := range []direction{inward, outward} {
+			s.t.Run(last.name+"-"+string(way), func(t *testing.T) {
+				s := pveSite{&site{s.Lab, t, s.home}}
+				if !isFresh {
+					s.restoreState()
+				}
+				isFresh = false
+				for _, step := range steps[:i+1] {
+					step.do(s)
+				}
+				hasActed := last.at != "" && s.followDoctor(last.at, name, way)
+				hasActed = s.followDoctor("n1", name, way) || hasActed
+				isListed := strings.Contains(s.on("n1", "cat /etc/pve/corosync.conf"), "name: "+name)
+				if hasActed && isListed != (way == inward) {
+					t.Errorf("%s is in the nodelist: %t", name, isListed)
+				}
+				s.isPVECluster(slices.DeleteFunc(s.names(), func(n string) bool { return n == name && !isListed })...)
+				s.on("n1", "grep memory /etc/pve/local/qemu-server/101.conf")
+				checkGuests(s)
+			})
+		}
+	}
+}
+
+func (s pveSite) awaitWritable(name string) {
+	s.t.Helper()
+	s.await("/etc/pve is writable on "+name, func() bool { return s.on(name, "stat -c %a /etc/pve/local || true") == "755\n" })
+}
+
+// saveState saves all that makes the nodes a cluster.
+func (s pveSite) saveState() {
+	s.onEach(`mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
+cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /root/.ssh /root/saved
+sqlite3 /var/lib/pve-cluster/config.db '.backup /root/saved/var/lib/pve-cluster/config.db'`)
+}
+
+// restoreState takes less time than a new cluster. Guests keep running.
+func (s pveSite) restoreState() {
+	s.t.Helper()
+	for _, n := range s.Nodes() {
+		if n.State() == lab.Off {
+			try(s.site, n.Boot(s.t.Context()))
+		}
+	}
+	s.onEach(`systemctl stop corosync pve-cluster; ` + killPmxcfs + `
+rm -rf /etc/corosync /var/lib/corosync /var/lib/clusterctl /var/lib/pve-cluster /root/.ssh
+cp -a /root/saved/etc /root/saved/var /root/saved/root /
+systemctl reset-failed
+systemctl -q enable corosync pve-ha-crm pve-ha-lrm`)
+	s.onEach(`systemctl start --job-mode=ignore-dependencies corosync`) // first, or pmxcfs waits six seconds for it
+	s.onEach(`systemctl start pve-cluster pve-ha-crm pve-ha-lrm`)
+	for _, name := range s.names() {
+		s.awaitWritable(name)
+	}
+}
