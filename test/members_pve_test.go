@@ -34,7 +34,7 @@ var unusableMembers = []unusableMember{
 		plant: `printf 'Match Address 10.99.10.0/24\nPermitRootLogin no\n' >/etc/ssh/sshd_config.d/00.conf` + reloadSSH},
 	{name: "noisy-shell", says: "prints text", plant: "touch /root/.bashrc; sed -i '1i echo Welcome' /root/.bashrc; " +
 		"[ -s /root/.bashrc ] || echo 'echo Welcome' >/root/.bashrc", repair: "sed -i /Welcome/d /root/.bashrc"},
-	{name: "foreign-certificate", says: "certificate is not valid",
+	{name: "foreign-certificate", says: "not from the cluster's CA",
 		plant: "openssl req -x509 -key /etc/pve/local/pve-ssl.key -subj /CN=n3 -out /etc/pve/local/pve-ssl.pem"},
 	{name: "missing-directory", says: "lacks files", plant: "rmdir /etc/pve/local/lxc"},
 	{name: "stopped-service", says: "without pvestatd", plant: "systemctl stop pvestatd"},

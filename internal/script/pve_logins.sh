@@ -27,8 +27,8 @@ try_login() {
 
 # try_logins NAME=ADDRESS...: only four at a time, because sshd drops connections if more than ten are logging in.
 try_logins() {
-  local fd fds
-  while [ $# -gt 0 ]; do
+  local fd fds target deadline=$((SECONDS + 60))
+  while [[ $# -gt 0 && $SECONDS -lt $deadline ]]; do
     fds=()
     while [[ $# -gt 0 && ${#fds[@]} -lt 4 ]]; do
       exec {fd}< <(try_login "$1")
@@ -39,6 +39,9 @@ try_logins() {
       cat <&"$fd"
       exec {fd}<&-
     done
+  done
+  for target; do
+    put "login:$target" 1 'not tried, because other logins have timed out'
   done
 }
 

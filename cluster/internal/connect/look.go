@@ -161,7 +161,8 @@ func notClustered(facts []*node.Facts) error {
 		case f.Conf.Err != nil:
 			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
 		case formerPeer(f) != "":
-			ps.Add(problem.CodeNoCluster, f.Node, "if its separation is not finished, ask there: "+problem.ToolCommand("-H", formerPeer(f), "doctor"),
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster; if it was being separated from one, "+
+				"ask another node: "+problem.ToolCommand("-H", "NODE", "doctor"),
 				"not in a cluster, but its /etc/pve has a directory of %s", formerPeer(f))
 		case f.Conf.Exists:
 			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",

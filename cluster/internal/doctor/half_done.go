@@ -33,6 +33,9 @@ func (d *diagnosis) findHalfDone() {
 		}
 		c := d.add(rankHung, problem.CodeHalfDone, h.Node, d.bothDirections(h), "%s", message)
 		c.explains, c.hides = slices.Clone(ofHalfDoneNode), true
+		if h.Procedure == pve.Join { // what the members remember of its id is about an earlier node
+			c.explaining(problem.CodeOwed)
+		}
 		if d.lacksOnlyHalfDone() {
 			c.explaining(problem.CodeNotQuorate).Message += "; the cluster has no quorum without it"
 		}
@@ -59,8 +62,11 @@ func (d *diagnosis) lacksOnlyHalfDone() bool {
 // bothDirections says how to finish the procedure, and how to undo it.
 func (d *diagnosis) bothDirections(h pve.HalfDone) string {
 	text := ""
+	if len(h.HAGuests) > 0 && !h.LacksOnlyCertificate {
+		text = "shut down " + problem.AndList(h.HAGuests) + " there now, because the cluster's HA starts its guests on another node; "
+	}
 	if h.FirstScript != "" {
-		text = "first " + h.FirstWhat + ", with the command below; "
+		text += "first " + h.FirstWhat + ", with the command below; "
 	}
 	switch {
 	case d.lacksOnlyHalfDone():

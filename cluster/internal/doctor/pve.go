@@ -32,6 +32,10 @@ func (d *diagnosis) findPmxcfsFaults() {
 			if !view.IsActive(n) { // the unit of pve-cluster wants corosync's unit, and would start it
 				c.command = view.CommandOnNode(n, "systemctl restart --job-mode=ignore-dependencies pve-cluster")
 			}
+			if risk := d.asked.databases.WhatARestartRisks(n.Name); risk != "" {
+				c.addEvidence(risk).remedy += "; if its files were changed with pmxcfs -l, do not start it, because one /etc/pve " +
+					"replaces the other: stop HA there, run pmxcfs -l, and ask again"
+			}
 			if n.Facts.Units["pve-cluster"].Active == "inactive" && len(d.v.Names()) > 1 {
 				c.remedy += "; or, if you stopped it to separate the node, finish that: " + problem.ToolCommand("separate", n.Name)
 			}

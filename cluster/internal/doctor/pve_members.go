@@ -18,9 +18,10 @@ func (d *diagnosis) findUnusableMembers() {
 			continue
 		}
 		c := d.add(rankNode, f.Code, n, f.Remedy, "%s", f.Message).addEvidence(f.Evidence...)
-		switch {
-		case f.Code == problem.CodeNotKnown:
+		if f.IsWarning {
 			c.asWarning().rank = rankRisk
+		}
+		switch {
 		case f.Script == "":
 		case n.Facts == nil: // clusterctl cannot log in either
 			c.explaining(problem.CodeHostKey).remedy = onConsole(n, f.Script)

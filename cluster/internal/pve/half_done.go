@@ -3,11 +3,16 @@ package pve
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/remote"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
 )
 
 // Proxmox VE's manual has procedures of several steps for joining, removing and separating a node. This file finds the
@@ -32,6 +37,7 @@ type HalfDone struct {
 	LacksOnlyCertificate bool // it shares the cluster's /etc/pve already
 
 	OwnGuests   []string // those that only its own /etc/pve has, such as vm:100
+	HAGuests    []string // those that the cluster's HA has on it, and would start elsewhere
 	OwnSettings Settings // all that only its own /etc/pve has
 	Unread      error    // why OwnSettings is not known
 
@@ -45,7 +51,8 @@ type Comparisons map[string]comparison
 type comparison struct {
 	settings  Settings
 	hasConf   bool     // its database has a corosync.conf
-	ownGuests []string // in its own directory, and nowhere in the cluster
+	ownGuests []string // in its own directory, and either nowhere in the cluster, or running although another node has their id
+	runsOwn   bool     // one of them runs, so it is no stale copy of a guest that has been removed
 	ca        string   // as node.PVE has it
 	err       error
 }
@@ -91,26 +98,58 @@ func CompareDatabases(ctx context.Context, v *view.View, nodes map[string]node.N
 			cluster, clusterErr = ReadDatabase(ctx, nodes[source.Name])
 		}
 		own, err := ReadDatabase(ctx, nodes[n.Name])
+		var running []string
+		if err == nil {
+			running, err = readRunningGuests(ctx, nodes[n.Name].(remote.Shell)) // ReadDatabase has found the shell
+		}
 		switch {
 		case err != nil:
 			all[n.Name] = comparison{err: err}
 		case clusterErr != nil:
 			all[n.Name] = comparison{err: node.WrapError(source.Name, clusterErr)}
 		default:
-			all[n.Name] = compareDatabase(own, cluster, n.Facts.Hostname)
+			all[n.Name] = compareDatabase(own, cluster, n.Facts.Hostname, running)
 		}
 	}
 	return all
 }
 
-func compareDatabase(own, cluster Database, hostname string) comparison {
+func readRunningGuests(ctx context.Context, shell remote.Shell) ([]string, error) {
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("pve-member"), Args: []string{"run", "guests", "list_running_guests"}})
+	if err != nil {
+		return nil, err
+	}
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return nil, err
+	}
+	text, err := sec["guests"].Text()
+	return strings.Fields(text), err
+}
+
+func compareDatabase(own, cluster Database, hostname string, running []string) comparison {
 	c := comparison{settings: own.MissingFrom(cluster, hostname), hasConf: own.has("corosync.conf"), ca: node.Hash([]byte(own[caFile]))}
-	for _, s := range c.settings {
-		if g, isGuest := parseGuestPath(s.File); isGuest && !s.Differs && node.IsHostname(hostname, g.home) {
-			c.ownGuests = append(c.ownGuests, g.id)
+	theirs := cluster.guests()
+	for _, g := range own.guests() {
+		other, isTaken := theirs[g.number]
+		runs := slices.Contains(running, g.id)
+		if node.IsHostname(hostname, g.home) && (!isTaken || runs && other.path != g.path) {
+			c.ownGuests, c.runsOwn = append(c.ownGuests, g.id), c.runsOwn || runs
 		}
 	}
+	slices.SortFunc(c.ownGuests, compareGuestIDs)
 	return c
+}
+
+// WhatARestartRisks says what a node may lose if its stopped pmxcfs joins the others. It is "" if that is nothing.
+func (all Comparisons) WhatARestartRisks(name string) string {
+	switch c := all[name]; {
+	case c.err != nil && !errors.Is(c.err, ErrNoShell):
+		return "its database could not be compared with the cluster's: " + c.err.Error()
+	case len(c.settings) > 0:
+		return "the cluster's /etc/pve lacks: " + c.settings.String()
+	}
+	return ""
 }
 
 // FindHalfDone returns the nodes on which a procedure has stopped midway. It needs a node that has the cluster's /etc/pve.
@@ -126,12 +165,14 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 			continue
 		}
 		c, wasCompared := compared[n.Name]
-		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE, hasNeverJoined: members.hasNeverJoined(source.Name, n.Name)}
+		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guestFiles(j.cluster, n.Name)) == 0
 		if wasCompared && c.err == nil {
 			j.database = &c
 		}
 		if h := j.judge(); h.Procedure != "" {
 			h.Node, h.OwnGuests, h.OwnSettings, h.Unread = n, j.ownGuests(), c.settings, c.err
+			h.HAGuests = requestedOn(j.cluster, n.Name)
 			j.addHAStop(&h)
 			j.addProtection(&h)
 			all = append(all, h)
@@ -162,7 +203,7 @@ func (j halfDoneJudge) judge() HalfDone {
 		return HalfDone{}
 	case view.IsDetached(f):
 		return j.judgeDetached()
-	case j.database != nil && (!j.database.hasConf || len(j.database.ownGuests) > 0):
+	case j.database != nil && (!j.database.hasConf || j.database.runsOwn && j.cluster.Writable): // without quorum, the source may be stale
 		return j.judgeDiverged()
 	}
 	return HalfDone{}
@@ -250,10 +291,17 @@ func (j halfDoneJudge) ownGuests() []string {
 func (j halfDoneJudge) addHAStop(h *HalfDone) {
 	f := j.n.Facts
 	isAlone := view.IsDetached(f) || h.FirstScript != ""
-	if h.Procedure == Join || !isAlone || !f.Units[CrmUnit].Running() || len(sectionsOf(j.cluster.Files[haResourcesFile])) == 0 {
+	if h.Procedure == Join || !isAlone || len(sectionsOf(j.cluster.Files[haResourcesFile])) == 0 {
 		return
 	}
-	h.addFirst("stop HA there before it starts the guests of other nodes", "systemctl stop "+LrmUnit+" "+CrmUnit)
+	if !f.Units[CrmUnit].Running() && !f.Units[LrmUnit].Running() {
+		return
+	}
+	what, command := h.FirstWhat, h.FirstScript // pmxcfs on its own has quorum, so HA must be off by then
+	h.FirstWhat, h.FirstScript = "stop HA there before it starts the guests of other nodes", "systemctl stop "+LrmUnit+" "+CrmUnit
+	if command != "" {
+		h.addFirst(what, command)
+	}
 }
 
 // addProtection keeps a pmxcfs in local mode from joining the others at its next start, if that could lose guests.
@@ -268,11 +316,11 @@ func (j halfDoneJudge) addProtection(h *HalfDone) {
 // removeOwnConf does nothing if pmxcfs has joined the cluster by the time that it is run.
 const removeOwnConf = "test -e /etc/pve/.members && ! grep -q nodelist /etc/pve/.members && rm " + node.PVEConfPath
 
-func (h *HalfDone) addFirst(what, script string) {
+func (h *HalfDone) addFirst(what, command string) {
 	if h.FirstScript != "" {
-		what, script = h.FirstWhat+", and "+what, h.FirstScript+" && "+script
+		what, command = h.FirstWhat+", and "+what, h.FirstScript+" && "+command
 	}
-	h.FirstWhat, h.FirstScript = what, script
+	h.FirstWhat, h.FirstScript = what, command
 }
 
 // JoinCommand returns the command with which a machine joins the cluster. It has an address, because the machine need not

@@ -101,6 +101,8 @@ type Fault struct {
 	Evidence []string
 	Remedy   string // in words
 	Script   string // the command that fixes it on Node; "": there is none
+
+	IsWarning bool
 }
 
 const (
@@ -121,7 +123,10 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	case isHostKey && target.has(noRSAHostKey):
 		f.Message, f.Remedy = "it has no RSA host key, the only kind that Proxmox VE records", "create one, and record it in /etc/pve"
 		f.Script = "ssh-keygen -A && systemctl restart ssh && " + updateCerts
-	case isHostKey && (target.has(hostKeyUnlisted) || !target.isKnown):
+	case isHostKey && !target.isKnown:
+		f.Message = "its SSH host key in /etc/pve is outdated, or another machine has its address"
+		f.Script = updateCerts
+	case isHostKey && target.has(hostKeyUnlisted):
 		f.Message, f.Remedy = "its SSH host key in /etc/pve is outdated or missing", "record its present host key"
 		f.Script = updateCerts
 	case isHostKey:
@@ -139,8 +144,10 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	case strings.HasPrefix(login.message, "Connection reset"), strings.HasPrefix(login.message, "Connection closed"):
 		f.Message = "its sshd closes connections from " + from
 		f.Remedy = "journalctl -u ssh says why; after failed logins, OpenSSH 9.8 and later do so for up to ten minutes"
-	default:
+	case strings.Contains(login.message, "connect to host"):
 		f.Message, f.Remedy = "its sshd cannot be reached at "+login.address, "check sshd, and the firewalls on TCP port 22"
+	default:
+		f.Message, f.Remedy = "the login at "+login.address+" has not succeeded", "try it by hand, with ssh -v"
 	}
 	return f
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -84,6 +85,9 @@ func parseMember(out []byte, targets []string) *member {
 // parseCertificate returns what is wrong with the node's certificate, or "".
 func parseCertificate(sec map[string]node.Section) string {
 	// Unchecked: openssl prints nothing for a file that it cannot read, and that is a fault too.
+	if sec["certificate-key"].Unchecked() != sec["own-key"].Unchecked() {
+		return "pve-ssl.key is not the key of pve-ssl.pem"
+	}
 	verify, wasChecked := sec["verify"]
 	if output, err := verify.Text(); wasChecked && err != nil {
 		for line := range strings.Lines(output) {
@@ -92,9 +96,6 @@ func parseCertificate(sec map[string]node.Section) string {
 			}
 		}
 		return "openssl verify: " + err.Error()
-	}
-	if sec["certificate-key"].Unchecked() != sec["own-key"].Unchecked() {
-		return "pve-ssl.key is not the key of pve-ssl.pem"
 	}
 	return ""
 }
@@ -111,6 +112,14 @@ func (members Members) hasNeverJoined(source, name string) bool {
 // FinishJoin is what pvecm add does last.
 const FinishJoin = updateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
 
+const renewCertificate = "cp --backup=numbered /etc/pve/local/pve-ssl.pem /root/ && " + FinishJoin
+
+var isCertificateFile = regexp.MustCompile(`pve-ssl|pve-root-ca`)
+
+func (m *member) hasForeignIssuer() bool {
+	return strings.Contains(m.certificateErr, "self-signed") || strings.Contains(m.certificateErr, "issuer")
+}
+
 // FindFaults returns what keeps Proxmox VE from using the members that have quorum, and the guests that lack a configuration.
 func (members Members) FindFaults(v *view.View) []Fault {
 	var faults []Fault
@@ -119,7 +128,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 		if m.err != nil {
 			faults = append(faults, Fault{
 				Code: problem.CodeNotKnown, Node: name, Message: "it is not known whether Proxmox VE can use it",
-				Evidence: []string{m.err.Error()},
+				Evidence: []string{m.err.Error()}, IsWarning: true,
 			})
 			continue
 		}
@@ -133,8 +142,8 @@ func (members Members) FindFaults(v *view.View) []Fault {
 
 // findUnusable finds what the node lacks. It leaves out what the remedy for an earlier fault repairs too.
 func (m *member) findUnusable(name string) (faults []Fault) {
-	add := func(message, remedy, script string, evidence ...string) {
-		faults = append(faults, Fault{problem.CodeUnusable, name, message, evidence, remedy, script})
+	add := func(message, remedy, command string, evidence ...string) {
+		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: remedy, Script: command})
 	}
 	if len(m.stopped) > 0 {
 		add("the web interface and the API cannot use it without "+problem.AndList(m.stopped), "start what is stopped",
@@ -142,10 +151,17 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	}
 	switch {
 	case len(m.missing) > 0:
-		add("it lacks files that pvecm add creates, as after a join that was interrupted", "create them", FinishJoin,
-			"missing: "+strings.Join(m.missing, ", "))
+		command := updateCerts
+		if slices.ContainsFunc(m.missing, isCertificateFile.MatchString) {
+			command = FinishJoin
+		}
+		add("it lacks files that pvecm add creates", "create them", command, "missing: "+strings.Join(m.missing, ", "))
+	case m.hasForeignIssuer():
+		add("its certificate is not from the cluster's CA", "unless you have installed it yourself, keep a copy and issue a new one",
+			renewCertificate, m.certificateErr)
+		faults[len(faults)-1].IsWarning = true // nodes know each other by fingerprint
 	case m.certificateErr != "":
-		add("its certificate is not valid in this cluster", "issue a new one", FinishJoin, m.certificateErr)
+		add("its certificate is not valid", "keep a copy, and issue a new one", renewCertificate, m.certificateErr)
 	case m.servesOldCertificate:
 		add("pveproxy still uses an old certificate, which the other nodes reject", "restart it",
 			"systemctl reload-or-restart pvedaemon pveproxy")
@@ -183,7 +199,7 @@ func (members Members) addLoginFaults(faults []Fault) []Fault {
 			f := explainLogin(name, login, source, target)
 			f.Message += ", so migration and replication fail"
 			i := slices.IndexFunc(faults, func(other Fault) bool {
-				return other.Node == f.Node && (other.Message == f.Message || other.Script == FinishJoin && f.Script == updateCerts)
+				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == updateCerts)
 			})
 			if i < 0 {
 				faults = append(faults, f)

@@ -35,8 +35,8 @@ func TestWhatKeepsProxmoxFromUsingAMember(t *testing.T) {
 		{"unlinked-keys", "n3", "is not a link", linkKeys},
 		{"root-refused", "n3", "does not let root log in", ""},
 		{"noisy-shell", "n3", "prints text", ""},
-		{"foreign-certificate", "n3", "certificate is not valid", FinishJoin},
-		{"missing-directory", "n3", "lacks files", FinishJoin},
+		{"foreign-certificate", "n3", "not from the cluster's CA", renewCertificate},
+		{"missing-directory", "n3", "lacks files", updateCerts},
 		{"stopped-service", "n3", "without pvestatd", "systemctl start pvestatd"},
 		{"guest-without-configuration", "n2", "vm:100 runs there without a configuration", ""},
 	} {
@@ -77,13 +77,15 @@ func TestAStoppedDatabaseWithOwnGuestsIsNotStartedInTheCluster(t *testing.T) {
 		first string // "-": the node is not half done
 	}{
 		{"it has only missed changes", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/200.conf": "old"}, "-"},
+		{"its old guest was removed", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/202.conf": "old"}, "-"},
+		{"the cluster has used the id of its new guest", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/qemu-server/200.conf": "new"}, "pmxcfs -l"},
 		{"it has a new guest", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/201.conf": "new"}, "pmxcfs -l"},
 		{"it has no corosync.conf", Database{caFile: "ca"}, "ignore-dependencies"},
 	} {
 		v := siteOf(t, nil, nil, nil).v
 		v.Nodes[0].Facts.PVE.Conf.Exists = true
 		v.Nodes[1].Facts.PVE = &node.PVE{}
-		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(c.own, cluster, "n2")})
+		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(c.own, cluster, "n2", []string{"ct:201", "vm:200"})})
 		if (len(found) == 0) != (c.first == "-") || len(found) > 0 && !strings.Contains(found[0].FirstScript, c.first) {
 			t.Errorf("%s: %+v", c.name, found)
 		}

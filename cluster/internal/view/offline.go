@@ -58,13 +58,10 @@ func (v *View) LastVersion(id node.ID) uint64 {
 }
 
 // remembersOtherNode reports whether what a member remembers under the id of n is about an earlier node with that id.
-// pvecm reuses ids. corosync remembers the addresses of a former member, and pmxcfs has one for each name that it has seen.
+// pvecm reuses ids, and corosync remembers the addresses of a former member.
 func remembersOtherNode(member *node.Facts, n *Node) bool {
 	if n == nil {
 		return false
-	}
-	if p := member.PVE; p != nil && len(p.Addresses) > 0 {
-		return p.Addresses[n.Name] == ""
 	}
 	used, _ := member.Runtime.CmapValue(fmt.Sprintf("runtime.members.%d.ip", n.Conf.ID))
 	for _, ring := range n.Conf.Addrs {

@@ -24,7 +24,7 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	}
 	const way = "pmxcfs may not run there, in which Proxmox VE has the keys that root logs in with: " +
 		"at its console, systemctl restart pve-cluster (a key in /root/.ssh/authorized_keys2 works without it)"
-	unlessLocal := "; if you were separating it by hand, run pmxcfs -l there instead, and then: " + problem.ToolCommand("doctor")
+	unlessLocal := "; if you were separating it by hand, stop HA and run pmxcfs -l there instead, and then: " + problem.ToolCommand("doctor")
 	if p.Code == problem.CodeAuth && offline {
 		p.SetRemedy(way + unlessLocal)
 		return

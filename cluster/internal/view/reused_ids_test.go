@@ -14,10 +14,9 @@ func TestANewNodeDoesNotInheritTheVersionOfItsID(t *testing.T) {
 		pve     *node.PVE
 		want    uint64
 	}{
-		"the same node":                   {"10.0.0.3", nil, 4},
-		"another address":                 {"10.0.0.30", nil, 0},
-		"a name that pmxcfs has seen":     {"10.0.0.3", &node.PVE{Addresses: map[string]string{"n1": "10.0.0.1", "n4": "10.0.0.3"}}, 4},
-		"a name that pmxcfs has not seen": {"10.0.0.3", &node.PVE{Addresses: map[string]string{"n1": "10.0.0.1", "n3": "10.0.0.3"}}, 0},
+		"the same node":              {"10.0.0.3", nil, 4},
+		"another address":            {"10.0.0.30", nil, 0},
+		"pmxcfs has restarted since": {"10.0.0.3", &node.PVE{Addresses: map[string]string{"n1": "10.0.0.1"}}, 4},
 	} {
 		cmap := quorum.Cmap{
 			"nodelist.node.0.ring0_addr":       {Type: "str", Text: "10.0.0.1"},
