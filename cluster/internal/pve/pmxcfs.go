@@ -113,7 +113,7 @@ func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
 		}
 		checkDatabase(j, ps, f)
 		if f != source && !j.KeepsGuests {
-			checkNoGuests(ps, f, source)
+			checkNoGuests(j, ps, f, source)
 		}
 		if f != source {
 			checkNoStrayGuests(ps, f, source)
@@ -185,13 +185,17 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 
 // checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
 // that of a node that joins.
-func checkNoGuests(ps *problem.Problems, f, source *node.Facts) {
+func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
 	remedy := "create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
 			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
 	}
-	if guests := guestsAtStake(f, source); len(guests) > 0 {
+	guests := f.PVE.Guests
+	if j.Members != nil {
+		guests = guestsAtStake(f, source)
+	}
+	if len(guests) > 0 {
 		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
 			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
@@ -239,10 +243,11 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 	}
 }
 
-// HasOldDatabase reports whether pmxcfs of a new node has the database of an old cluster.
+// HasOldDatabase reports whether pmxcfs of a new node has the database of an old cluster. That includes a former member
+// which returns to guests that the cluster still has for it.
 func HasOldDatabase(j *view.Joining, node string) bool {
 	p := j.All.Node(node).Facts.PVE
-	return p != nil && p.Conf.Exists
+	return p != nil && (p.Conf.Exists || j.Members != nil && !j.KeepsGuests && len(p.Guests) > 0)
 }
 
 // StopOldDatabases ends pmxcfs on nodes that have the database of an old cluster. With it pmxcfs
