@@ -7,6 +7,7 @@ package pvekeys
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/schema"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -70,7 +72,7 @@ func read(ctx context.Context, dir string, connect func() (ssh.Host, error)) str
 	return string(answer.Stdout)
 }
 
-// parse returns the keys of the nodes in corosync.conf, by their names, link addresses and management addresses.
+// parse returns the keys of the listed and the parked nodes, by their names, link addresses and management addresses.
 // A node that was removed is not among them, although its directory may still be there.
 func parse(output string) map[string][]string {
 	files := map[string][]string{}
@@ -88,7 +90,7 @@ func parse(output string) map[string][]string {
 	_ = json.Unmarshal([]byte(strings.Join(files[".members"], "")), &members) // without it, the other addresses still work
 
 	keys := map[string][]string{}
-	for _, n := range conf.Config().Nodes {
+	for _, n := range append(parkedNodes(conf), conf.Config().Nodes...) {
 		name := n.Label()
 		lines := files["nodes/"+name+"/ssh_known_hosts"]
 		if lines == nil {
@@ -106,6 +108,25 @@ func parse(output string) map[string][]string {
 		}
 	}
 	return keys
+}
+
+// parkedNodes returns the names and link addresses of the parked nodes.
+func parkedNodes(conf *corosyncconf.File) []corosyncconf.Node {
+	var nodes []corosyncconf.Node
+	for _, parked := range conf.Root().Sections(schema.ParkedSection) {
+		for _, entry := range parked.Sections("node") {
+			n := corosyncconf.Node{Addrs: map[int]string{}}
+			n.Name, _ = entry.Get("name")
+			for _, o := range entry.Options() {
+				var link int
+				if _, err := fmt.Sscanf(o.Key, "ring%d_addr", &link); err == nil {
+					n.Addrs[link] = o.Value
+				}
+			}
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // keysOf returns the keys that the lines of a known_hosts file have under a name.

@@ -30,17 +30,25 @@ const conf = `nodelist {
     ring0_addr: 10.0.1.3
   }
 }
+clusterctl_parked {
+  node {
+    name: parked
+    nodeid: 4
+    ring0_addr: 10.0.1.4
+  }
+}
 `
 
 func writeFiles(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, text := range map[string]string{
-		"corosync.conf":              conf,
-		".members":                   "{\n\"nodelist\": {\n  \"Pve1\": { \"id\": 1, \"online\": 1, \"ip\": \"10.0.0.1\"}\n  }\n}\n",
-		"nodes/Pve1/ssh_known_hosts": "Pve1 ssh-rsa ONE", // Proxmox VE writes no newline
-		"nodes/gone/ssh_known_hosts": "gone ssh-rsa GONE",
-		"priv/known_hosts":           "pve1 ssh-rsa STALE\nold,10.0.0.2 ssh-rsa TWO\n@revoked new ssh-rsa BAD\nelse ssh-rsa ELSE\n",
+		"corosync.conf":                conf,
+		".members":                     "{\n\"nodelist\": {\n  \"Pve1\": { \"id\": 1, \"online\": 1, \"ip\": \"10.0.0.1\"}\n  }\n}\n",
+		"nodes/Pve1/ssh_known_hosts":   "Pve1 ssh-rsa ONE", // Proxmox VE writes no newline
+		"nodes/parked/ssh_known_hosts": "parked ssh-rsa FOUR",
+		"nodes/gone/ssh_known_hosts":   "gone ssh-rsa GONE",
+		"priv/known_hosts":             "pve1 ssh-rsa STALE\nold,10.0.0.2 ssh-rsa TWO\n@revoked new ssh-rsa BAD\nelse ssh-rsa ELSE\n",
 	} {
 		file := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
@@ -62,6 +70,7 @@ func TestMembersAreKnownByEachOfTheirAddresses(t *testing.T) {
 	one, two := []string{"ssh-rsa ONE"}, []string{"ssh-rsa TWO"}
 	for host, want := range map[string][]string{
 		"pve1": one, "10.0.0.1": one, "10.0.1.1": one, "fd00::1": one, "old": two, "10.0.1.2": two,
+		"parked": {"ssh-rsa FOUR"}, "10.0.1.4": {"ssh-rsa FOUR"},
 		"new": nil, "gone": nil, "else": nil, "": nil,
 	} {
 		if got := keysOf(host); !slices.Equal(got, want) {

@@ -91,7 +91,9 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if n.Facts == nil {
 		p := view.NodeProblem(n.Name, n.Err)
-		p.SetRemedy("switch it on; if its address has changed, correct it " + howToEditRecord())
+		if p.Code != problem.CodeHostKey && p.Code != problem.CodeAuth { // it has answered then
+			p.SetRemedy("switch it on; if its address has changed, correct it " + howToEditRecord())
+		}
 		*ps = append(*ps, p)
 		return false
 	}

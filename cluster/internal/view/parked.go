@@ -9,11 +9,12 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/schema"
 )
 
 // ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes. It is a stored format:
 // docs/parking.md describes it. Its subsections are called node, because Proxmox VE's parser lets no other name repeat.
-const ParkedSection = "clusterctl_parked"
+const ParkedSection = schema.ParkedSection
 
 // cibTypeKey is set in the entry of a parked node whose type in Pacemaker's CIB was changed.
 const cibTypeKey = "clusterctl_cib_type"
