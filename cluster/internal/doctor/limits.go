@@ -41,6 +41,9 @@ func summarizeLimits(all []whatif.Weakness) problem.Problems {
 	alike := map[string][]whatif.Weakness{}
 	for _, w := range all {
 		kind := cmp.Or(string(w.Code), w.Message)
+		if w.Code == problem.CodeGuests { // what helps one guest may not help another
+			kind += w.Remedy
+		}
 		if alike[kind] == nil {
 			kinds = append(kinds, kind)
 		}

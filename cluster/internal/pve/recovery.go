@@ -104,16 +104,16 @@ func (r *recovery) addDoubts() {
 func (r *recovery) recoverAll(quorate []string) {
 	hasMaster := slices.ContainsFunc(quorate, func(name string) bool { return !r.isStoppedOn(name, CrmUnit) })
 	var recovered []string
-	guests := map[string]RunningGuest{}
+	guests, homes := map[string]RunningGuest{}, map[string]string{}
 	for _, name := range r.lost {
 		for _, g := range cmp.Or(r.Inventory[name], &Host{}).Guests {
-			guests[g.ID] = g
+			guests[g.ID], homes[g.ID] = g, name
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(guests)) {
 		switch i := r.HA.findGuest(id); {
 		case i < 0:
-			r.addUnprotectedGuest(id, "not managed by HA", "let HA manage the guests that must survive: ha-manager add ID")
+			r.addUnmanagedGuest(guests[id], homes[id], quorate)
 		case len(quorate) == 0:
 			r.AddConsequence(id, "HA recovers nothing without quorum")
 		case !hasMaster:

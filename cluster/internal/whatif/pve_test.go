@@ -166,3 +166,29 @@ func TestTheGuestsOfANodeThatIsNoMemberAreLeftOut(t *testing.T) {
 	s.Settle()
 	mentions(t, lines(s.whatIf(t, "node n3")), "yes, quorum the others, fenced none, moves [], stops []")
 }
+
+func TestHAIsRecommendedOnlyWhereItHelps(t *testing.T) {
+	const localDisk = "scsi1: tank:vm-100-disk-1"
+	for _, tt := range []struct {
+		name  string
+		nodes int
+		more  string // of the guest's configuration
+		want  []string
+	}{
+		{"two nodes", 2, "", []string{"HA would not help: it is not safe with these votes", "quorum device"}},
+		{"a local disk", 3, localDisk, []string{"HA would not help: its local disk", "shared storage"}},
+		{"a local disk on two nodes", 2, localDisk, []string{"quorum device", "shared storage"}},
+		{"a device", 3, "hostpci0: 0000:01:00", []string{"HA would not help: it uses hostpci0"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := newPVESite(t, tt.nodes)
+			s.files["ha/resources.cfg"], s.files["ha/manager_status"] = "", "{}"
+			s.guest += tt.more
+			limits := s.diagnose(t).Limits
+			mentions(t, limits, tt.want...)
+			if said := fmt.Sprint(lines(s.whatIf(t, "")), limits); strings.Contains(said, "ha-manager add") {
+				t.Error(said)
+			}
+		})
+	}
+}
