@@ -350,24 +350,28 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 		return 1, nil // two_node keeps the cluster quorate
 	}
 	if n == 0 {
-		var away []string
-		for _, name := range a.v.Names() {
-			if !slices.ContainsFunc(a.roll.members, func(m node.Member) bool { return m.Name == name }) {
-				away = append(away, name)
-			}
-		}
 		var ps problem.Problems
-		remedy := "give it fewer votes"
-		if len(away) > 0 {
-			remedy = fmt.Sprintf("bring %s back first, or, if dead: %s",
-				problem.AndList(away), problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...))
-		}
-		ps.Add(problem.CodeQuorum, nodes[0].Name, remedy,
-			"the votes that are present do not carry %s more: the cluster would lose quorum for a moment",
-			problem.CountOf(nodes[0].Votes, "vote"))
+		ps.Add(problem.CodeQuorum, nodes[0].Name, a.howToAfford(nodes[0]),
+			"to give it %s now would cost the cluster its quorum for a moment", problem.CountOf(nodes[0].Votes, "vote"))
 		return 0, ps
 	}
 	return n, nil
+}
+
+// howToAfford returns the remedy for a node whose votes would cost quorum.
+func (a *adding) howToAfford(n corosyncconf.Node) string {
+	away := a.v.NodesWithout(a.roll.members)
+	if len(away) == 0 {
+		return "give it fewer votes"
+	}
+	names := problem.AndList(away)
+	remedy := "bring " + names + " back first"
+	if !view.NeedsEqualVotes(a.v.Conf.Config()) && !a.join.IsUnparking && !a.isReturning(n) {
+		giveVotes := problem.ToolCommand("conf", "set", "nodelist.node["+n.Name+"].quorum_votes", strconv.Itoa(n.Votes))
+		remedy += fmt.Sprintf("; or add %[1]s without a vote for now (join --votes 0, or add %[1]s,votes=0), and run after the return of %s: %s",
+			n.Name, names, giveVotes)
+	}
+	return remedy + "; or, if dead for good: " + problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
 }
 
 // planBatch plans that nodes are listed without votes, started and seen as

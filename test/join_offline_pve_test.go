@@ -1,0 +1,46 @@
+//go:build linux && node
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+)
+
+// clusterctl runs on a node here, so it knows only the host keys in /etc/pve.
+//
+//suite:pve
+func TestNodePVEJoinWhileANodeIsOff(t *testing.T) {
+	s := newPVESite(t, 4)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
+	ctlOn := func(s pveSite, name, args string) string {
+		s.t.Helper()
+		out := s.on(name, "clusterctl --yes "+args+" 2>&1; echo exit code $?")
+		s.t.Logf("%s: clusterctl %s\n%s", name, args, out)
+		return strings.Join(strings.Fields(out), " ")
+	}
+	mustOn := func(s pveSite, name, args string) {
+		s.t.Helper()
+		if !strings.HasSuffix(ctlOn(s, name, args), "exit code 0") {
+			s.t.Fatalf("%s has failed", args)
+		}
+	}
+
+	s.step("a machine joins while a node is off", func(s pveSite) {
+		mustOn(s, "n1", "stop n3")
+		try(s.site, s.Node("n3").CutAll(s.t.Context()))
+		join := fmt.Sprintf("join %s --link0 %s", s.letLogIn("n4", "n1"), s.Node("n4").Addr(1))
+		const giveVote = "conf set 'nodelist.node[n4].quorum_votes' 1"
+		s.mentions(result{out: ctlOn(s, "n4", join)}, "--votes 0", giveVote, "exit code 1")
+		mustOn(s, "n4", join+" --votes 0")
+
+		try(s.site, s.Node("n3").HealAll(s.t.Context()))
+		mustOn(s, "n1", "conf sync")
+		mustOn(s, "n1", "start n3")
+		mustOn(s, "n1", giveVote)
+		s.isPVECluster("n1", "n2", "n3", "n4")
+	})
+}
