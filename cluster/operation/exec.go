@@ -190,7 +190,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	for _, name := range r.names() {
 		if _, read := r.logs[name]; !read {
 			return (&problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("its journal cannot be read")}).
-				Advise("bring it back, or: " + problem.ToolCommand("op", "undo", o.ID))
+				Advise(adviceIfHolder(r.entry.Plan, o.lastMaybeBegun(), name, "resume", "bring it back, or: "+problem.ToolCommand("op", "undo", o.ID)))
 		}
 	}
 	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
@@ -221,6 +221,7 @@ func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]no
 	if o.givenBack() >= 0 || o.countStaleGuards() > 0 {
 		r.repeatsUpTo = o.lastBegun()
 	}
+	r.renewSpareVote(ctx, o.lastBegun())
 	return r.runSteps(ctx, o.firstOpen(), o.skipsStep)
 }
 
@@ -263,8 +264,10 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 			Remedy: "bring it back, and undo again"}, "")
 	}
 	if last > o.lastBegun() && r.entry.Plan.WasQuorate() && r.mayBeMinority(ctx) {
-		return r.failedUndoError(ctx, (&problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
-			Err: errors.New("it may be a step ahead, and none of the others has quorum")}).Advise(backOrQuorum), "")
+		lost := r.unreadNodes()[0]
+		remedy := adviceIfHolder(r.entry.Plan, last, lost, "undo", backOrQuorum)
+		return r.failedUndoError(ctx, (&problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
+			Err: errors.New("it may be a step ahead, and none of the others has quorum")}).Advise(remedy), "")
 	}
 	if err := r.undoSteps(ctx, last, owed); err != nil {
 		if refusal, ok := errors.AsType[conflictError](err); ok { // nothing was changed

@@ -40,7 +40,8 @@ func stepsToUndo(plan *node.Plan, last int) []node.Step {
 // wordedAsUndo returns a step with the words for its undo. remark ends them.
 func wordedAsUndo(plan *node.Plan, step node.Step, remark string) node.Step {
 	step.Turn, step.Stands = "", ""
-	if plan.Pauses && !step.Do.HasOp(op.KindSetNoout) {
+	changesConf := step.Do.HasOp(op.KindStageFile) || step.Do.HasOp(op.KindSwapFile)
+	if plan.Pauses && !step.Do.HasOp(op.KindSetNoout) && !changesConf {
 		step.What, step.Phase = "make sure that "+problem.AndList(step.Undo[0].Nodes)+" is back in service"+remark, ""
 		return step
 	}

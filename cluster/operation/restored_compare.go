@@ -402,7 +402,7 @@ func (c *comparison) compareVotes(name string, was, is node.Seen) {
 		c.addPassing(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
 	}
 	if before.Membership == now.Membership && before.Expected != now.Expected && !c.hasCommitPoint {
-		c.addPassing(name, problem.ToolCommand("expected", fmt.Sprint(before.Expected)),
+		c.addPassing(name, c.howToExpect(before.Expected),
 			"corosync expects %s, and expected %d before", problem.CountOf(now.Expected, "vote"), before.Expected)
 	}
 }

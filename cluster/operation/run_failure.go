@@ -18,7 +18,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	r.recovery = r.newRecovery(ctx)
 	r.recovery.giveBack(ctx, failed, cause)
 	if r.pausesAt(failed) || isGuard(step) && r.pausesAt(last) || r.recovery.isUnsafe {
-		return r.pausedError(step, r.recovery.explain(cause))
+		return r.pausedError(step, r.explainLostMajority(ctx, failed, r.recovery.explain(cause)))
 	}
 	if ctx.Err() != nil {
 		r.awaitInterrupted(ctx, step)

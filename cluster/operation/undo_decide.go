@@ -216,6 +216,9 @@ func (u *undoState) checkAct(whole, left node.Act, seen sighting) error {
 	if u.late == nil && (left.Conf != "" || changesConfOrKey(left.Ops) || u.strandsLostMember(left, seen)) {
 		err = u.checkLostNodes(seen)
 	}
+	if err == nil && u.late == nil {
+		err = u.checkShifts(left, seen)
+	}
 	if err == nil && u.late == nil && left.NeedsQuorum() {
 		err = u.checkReload(left, seen)
 	}
@@ -293,11 +296,12 @@ func (u *undoState) checkLostNodes(seen sighting) error {
 		return nil
 	}
 	names := u.plan.NodeNames()
+	lost := names[slices.IndexFunc(names, func(name string) bool { return u.leftOut[name] })]
 	remedy := "bring it back, or stop it, and undo again"
 	if !seen.seesMember(u.leftOutIDs()) {
-		remedy = backOrQuorum
+		remedy = adviceIfHolder(u.plan, u.last, lost, "undo", backOrQuorum)
 	}
-	return (&problem.NodeError{Node: names[slices.IndexFunc(names, func(name string) bool { return u.leftOut[name] })], Code: problem.CodeUnreachable,
+	return (&problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
 		Err: errors.New("it does not answer, and may run as a member with what is taken back")}).Advise(remedy)
 }
 
@@ -315,6 +319,9 @@ func (u *undoState) mayLostNodeRun(seen sighting) bool {
 // on their own, with one of the plan's configurations. A quorum device may vote for them. If the
 // plan has no configuration, the answer is yes.
 func (u *undoState) mayHaveQuorumElsewhere() bool {
+	if slices.ContainsFunc(shiftsUpTo(u.plan, u.last), func(s shift) bool { return u.leftOut[s.holder] }) {
+		return true // no configuration shows a spare vote
+	}
 	known := false
 	for _, text := range u.plan.Blobs {
 		f, err := corosyncconf.Parse(node.ConfPath, text)

@@ -32,6 +32,7 @@ type Stop struct {
 	KeepsResources   bool `json:"keeps_resources,omitempty"`   // Pacemaker is in maintenance mode meanwhile
 	UpdatesPacemaker bool `json:"updates_pacemaker,omitempty"` // the nodes come back with a newer Pacemaker
 	SparesMachine    bool `json:"spares_machine,omitempty"`    // with Maintain or Restart: there is no reboot
+	ShiftsMajority   bool `json:"shifts_majority,omitempty"`   // the other node of a pair has a spare vote meanwhile
 	Options
 
 	Guests []Guest `json:"guests,omitempty"` // those of Proxmox VE that ran on the nodes when the plan was made

@@ -53,7 +53,7 @@ type table map[Kind]kindSpec
 var kinds = merge(
 	fileKinds, unitKinds, corosyncKinds, pacemakerKinds, parkKinds, pmxcfsKinds, haKinds, drillKinds, networkKinds,
 	proofKinds, packageKinds, firewallKinds, powerKinds, drainKinds, guestKinds, recoveryKinds, restoreKinds, renameKinds, cephKinds,
-	transferKinds,
+	transferKinds, majorityKinds,
 )
 
 func merge(subjects ...table) table {

@@ -34,6 +34,12 @@ await_boot() { # systemd 239, as in RHEL 8, does not wait in is-system-running -
   done
 }
 
+op_staysup() {
+  if is_unit_up clusterctl-reboot || [ "$(systemctl is-system-running)" = stopping ]; then
+    fail "it is about to reboot; try again when it is back"
+  fi
+}
+
 op_poweroff() { # only in the boot that it has noted: a node that has been switched on again stays on
   local boot_id noted_id=''
   read -r boot_id </proc/sys/kernel/random/boot_id || return 1

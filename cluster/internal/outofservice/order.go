@@ -37,6 +37,7 @@ type Request struct {
 // Steps take nodes down from the top of this list, and bring them back towards its end. A field is empty if the
 // nodes do not have that part, or if the purpose leaves it alone.
 type Steps struct {
+	AddVote       []node.Step // with ShiftsMajority, the other node gets a spare vote
 	Drain         []node.Step // resources and guests move away, while everything still runs
 	Tasks         []node.Step // Proxmox VE's tasks end while HA still runs, because that can take hours
 	StopHA        []node.Step // HA needs quorum to release its watchdog
@@ -49,6 +50,7 @@ type Steps struct {
 	StartServices []node.Step // the quorum device, then Pacemaker, then pmxcfs
 	StartHA       []node.Step
 	Undrain       []node.Step
+	DropVote      []node.Step
 
 	// Rollback is set in place of the steps' own undos, with Maintain or UndoRestarts. It brings the nodes back into
 	// service from any of the steps.
@@ -97,6 +99,7 @@ func For(v *view.View, r Request) Steps {
 		s.StartHA = b.startHA()
 		s.Undrain = b.undrain()
 	}
+	s.AddVote, s.DropVote = b.addSpareVote(), b.dropSpareVote()
 	s.Rollback = b.rollback()
 	return s
 }

@@ -285,11 +285,11 @@ func (b builder) rollback() []node.Act {
 			node.ActOn(b.Nodes, op.AwaitUpdates()),
 			{Nodes: b.Nodes, Ops: append(b.resetBootOps(), b.reviveOps()...), Soft: true},
 			node.ActOn(b.Nodes, op.Undrain(op.ByThisOperation)),
-		}, b.haltActs(), b.returnActs())
+		}, b.haltActs(), b.returnActs(), b.dropSpareVoteActs())
 	case b.UndoRestarts:
 		ops := append(pve.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
 		restart := node.Act{Nodes: b.Nodes, Ops: ops, Want: b.Undone, Leave: b.ids()}
-		return slices.Concat(migrationActs(b.v, b.Nodes), []node.Act{restart}, pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true))
+		return slices.Concat(migrationActs(b.v, b.Nodes), b.withSpareVote(restart), pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true))
 	}
 	return nil
 }

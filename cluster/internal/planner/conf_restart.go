@@ -33,6 +33,9 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		UndoRestarts: true, Undone: r.wantAfter(conf),
 	}
 	turn.Undone.Version = 0
+	if pair, isPair := r.view.Pair(); isPair {
+		turn.ShiftsMajority = pair.IsEqualWith(conf)
+	}
 	var ps problem.Problems
 	pacemaker.WarnOfIdleSBD(&ps, nodes)
 	roll := planRollingRestart(r.view, &ps, r.plan, nodes, turn, r.values)

@@ -40,9 +40,10 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	turn := outofservice.Request{Stop: s.stopOf(downtime.Restart, nil)}
-	turn.KeepsResources = s.KeepResources
+	majority := PlanMajority(&ps, v, p, chosen)
+	turn.KeepsResources, turn.ShiftsMajority, turn.SparesMachine = s.KeepResources, majority.Shifts, true
 	roll := planRollingRestart(v, &ps, p, chosen, turn, nil)
-	p.Steps = slices.Concat(roll.stopHA, roll.turns, roll.startHA)
+	p.Steps = slices.Concat(roll.stopHA, majority.Before, roll.turns, majority.After, roll.startHA)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func planRollingRestart(
 			Members: v.RunningMembers(turn.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline,
 		}
 		s := outofservice.For(v, turn)
-		steps := view.InPhase(restartPhase(n), s.Restart()...)
+		steps := slices.Concat(s.AddVote, view.InPhase(restartPhase(n), s.Restart()...), s.DropVote)
 		roll.turns, roll.rollback = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...), append(s.Rollback, roll.rollback...)
 	}
 	return roll

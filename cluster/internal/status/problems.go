@@ -318,6 +318,10 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 				"expected votes are %d, the file says %d", q.Expected, conf.ExpectedVotes())
 		}
 	}
+	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
+	if pair, isPair := v.Pair(); isPair && !slices.ContainsFunc(v.ReachedFacts(), isBusy) {
+		pair.FindSpareVotes(ps, problem.Warning)
+	}
 }
 
 // diagnosePmxcfs finds what is wrong with Proxmox VE on a node where corosync runs.

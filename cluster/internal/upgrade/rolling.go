@@ -160,8 +160,10 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		checkPacemakerRuns(&ps, v, due)
 	}
 	planner.CheckRestartable(&ps, v, due)
-	for _, t := range turns {
-		view.NoteLowest(plan, verdict.Add(&ps, v, plan, t.request.Stop))
+	majority := planner.PlanMajority(&ps, v, plan, due)
+	for i, t := range turns {
+		turns[i].request.ShiftsMajority = majority.Shifts
+		view.NoteLowest(plan, verdict.Add(&ps, v, plan, turns[i].request.Stop))
 		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
 			ps.Warn(problem.CodeLeftToDo, t.forecast.Node, "after its reboot, finish the run with: "+problem.ToolCommand("op", "resume"),
 				"clusterctl runs on this node, and ends when it reboots")
@@ -177,10 +179,11 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 			Do: node.ActOn(view.NamesOf(due), op.DownloadUpdates()),
 		}}
 	}
+	plan.Steps = append(plan.Steps, majority.Before...)
 	for i, t := range turns {
 		plan.Steps = append(plan.Steps, view.InTurn(i+1, len(turns), t.allSteps(plan.NodeNames())...)...)
 	}
-	plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
+	plan.Steps = slices.Concat(plan.Steps, majority.After, outofservice.CompareSteps(v))
 	return plan, nil
 }
 

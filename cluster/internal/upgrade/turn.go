@@ -59,6 +59,7 @@ func (t turn) allSteps(everyNode []string) []node.Step {
 		[]node.Step{check},
 		t.hook(BeforeEach),
 		storage.Ask,
+		s.AddVote,
 		s.Drain,
 		s.StopHA,
 		s.LateTasks,
@@ -72,6 +73,7 @@ func (t turn) allSteps(everyNode []string) []node.Step {
 		storage.Back,
 		s.Undrain,
 		outofservice.SteadySteps(t.v, t.request, t.spec.HealthyFor),
+		s.DropVote,
 		t.hook(AfterEach),
 	)
 }

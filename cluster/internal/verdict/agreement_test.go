@@ -119,6 +119,13 @@ func withoutWhatDelnodeAvoids(reasons problem.Problems) problem.Problems {
 	})
 }
 
+// A restart of corosync leaves the guests running, and a turn on two nodes of Proxmox VE shifts the majority first.
+func withoutWhatATurnAvoids(reasons problem.Problems, command string, isPair bool) problem.Problems {
+	return slices.DeleteFunc(slices.Clone(reasons), func(p problem.Problem) bool {
+		return p.Code == problem.CodeQuorum && isPair || p.Code == problem.CodeGuests && command == "restart"
+	})
+}
+
 func TestEveryCommandObeysOKToStop(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range *clusters {
@@ -132,10 +139,15 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 		}
 		seen[map[bool]string{true: "yes", false: "no"}[len(reasons) == 0]]++
 
+		isPVE := s.Facts()[0].PVE != nil
+		isPair := isPVE && len(s.Machines()) == 2 && len(running) == 2
 		for _, command := range stoppingCommands {
 			binding := reasons
 			if command == "delnode" {
 				binding = withoutWhatDelnodeAvoids(reasons)
+			}
+			if isPVE && (command == "restart" || command == "reboot") {
+				binding = withoutWhatATurnAvoids(reasons, command, isPair)
 			}
 			p, err := s.plan(t, command, name, asUsual)
 			if err == nil && len(harmIn(binding)) > 0 {
@@ -151,7 +163,7 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 			}
 		}
 		for _, command := range []string{"restart --all", "conf set --restart"} {
-			if _, err := s.plan(t, command, name, asUsual); err == nil && len(harmIn(reasons)) > 0 {
+			if _, err := s.plan(t, command, name, asUsual); err == nil && len(harmIn(withoutWhatATurnAvoids(reasons, command, isPair))) > 0 {
 				t.Errorf("seed %d: %s goes ahead against: %v", seed, command, reasons)
 			}
 		}

@@ -165,6 +165,9 @@ func (j *judge) judgeQuorum() {
 	running := slices.DeleteFunc(slices.Clone(j.nodes), func(n *view.Node) bool { return !n.Facts.MayRunCorosync() })
 	var loss string
 	j.Quorum, loss = quorumWithout(j.v, running)
+	if pair, isPair := j.v.Pair(); isPair && j.stop.ShiftsMajority && !j.evidence.IsDuringRun {
+		j.Quorum, loss = shiftedQuorum(pair), ""
+	}
 	switch purpose := j.stop.Purpose; {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
 		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "leave out --no-outage", "the whole cluster would stop")
@@ -174,10 +177,10 @@ func (j *judge) judgeQuorum() {
 	case j.stop.GivesUpVotes():
 	case purpose == downtime.Rejoin || purpose == downtime.Disconnect: // they do not vote now, or corosync keeps running
 	case j.stop.ComesBack():
-		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(howToRegainDeviceVote(j.v, running), j.howToRestart()),
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running), j.howToRestart()),
 			"without it the cluster %s%s", loss, j.describeWayBack())
 	default:
-		j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(howToRegainDeviceVote(j.v, running), j.howToStop(running)),
+		j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running), j.howToStop(running)),
 			"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
 	}
 }
@@ -194,7 +197,13 @@ func (j *judge) howToStop(running []*view.Node) string {
 }
 
 func (j *judge) howToRestart() string {
-	const remedy = "bring nodes that are offline back first"
+	remedy := "bring nodes that are offline back first"
+	if len(j.v.NodesWithout(j.v.RunningMembers(nil))) == 0 {
+		remedy = "quorum needs its votes, so add a node first"
+		if !j.v.HasDevice() {
+			remedy += ", or " + pacemaker.AddDevice
+		}
+	}
 	if len(awaitedAfterFullStop(j.v)) > 0 {
 		return remedy
 	}

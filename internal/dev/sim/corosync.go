@@ -437,6 +437,7 @@ func (c *corosync) recalculateQuorum(decrease bool) {
 		needed = 1
 	}
 	c.quorum = needed
+	c.m.w.judgePair()
 	if c.waitForAll && c.waiting {
 		if total != c.us.expected {
 			c.quorate = false // nobody is told
@@ -573,6 +574,7 @@ func (c *corosync) rereadConfig(until *time.Duration) {
 			c.hasDeviceVote = false
 			c.m.units[qdevice].active = "failed"
 		}
+		w.noteSpareVoteReloaded(c)
 		c.readQuorumConfig(true)
 		votes, expects := c.us.votes, c.us.expected
 		c.sendInOrder(func(to *corosync) { to.receiveNodeInfo(c.nodeInfo()) })

@@ -44,8 +44,6 @@ func haScenarios() []Scenario {
 		s.Machines, s.Members, s.Device = 2, 2, "ffsplit"
 		return s
 	}
-	noDevice := ofTwo("restart-no-device", restart)
-	noDevice.Device, noDevice.Refused = "", true
 	mixed := haSetup{guestsOn: "n1 n3", othersOn: "n1 n2 n3 n3 n3!"}
 	busy := haSetup{guestsOn: "n1", othersOn: "n1 n2", backupOn: "n3"}
 	byHand := with("drain", Drain("n3"), mixed)
@@ -53,7 +51,7 @@ func haScenarios() []Scenario {
 	return []Scenario{
 		with("owners", rebootAll(), haSetup{guestsOn: "n1", othersOn: "n1 n1 n2 n2! n3 n3!", hasOwners: true}),
 		byHand, with("upgrade-migrate", upgradeNodes("always", "n3"), mixed),
-		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")), noDevice,
+		ofTwo("stop", Stop("n2")), ofTwo("restart", restart), ofTwo("conf-set-rolling", ConfSet("totem", "link_mode", "active")),
 		ofTwo("upgrade", upgradeNodes("always", "n2")), with("upgrade", upgradeNodes("always", "n1"), haSetup{guestsOn: "n1 n3"}),
 		create, add, addTarget, stopAll, target, lateTarget,
 		with("stop", stop, haSetup{guestsOn: "n1 n3"}),

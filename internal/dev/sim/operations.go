@@ -230,6 +230,10 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindConfineFailure: withPacemaker((*shell).opConfineFailure),
 	op.KindReclaimGuest:   (*shell).opNothing, // touches only a guest that is down already, in the state error
 
+	op.KindAddSpareVote:  (*shell).opAddSpareVote,
+	op.KindDropSpareVote: (*shell).opDropSpareVote,
+	op.KindCheckStaysUp:  (*shell).opCheckStaysUp,
+
 	op.KindLoadCIB: (*shell).opLoadCIB,
 	op.KindLoadPVE: (*shell).opLoadPVE,
 

@@ -47,6 +47,8 @@ type Scenario struct {
 	renumbers bool            // the machines have only the addresses that their interfaces files give them
 	cephKeys  string          // all machines have an OSD, and these can ask Ceph
 	hasParked bool            // the last machine is parked
+	isPair    bool            // two nodes must never both be able to have quorum alone
+	twoVotes  string          // the machine that has two votes
 }
 
 // HasWorkload reports whether HA guests or Pacemaker's resources run.
@@ -142,6 +144,7 @@ func Scenarios() []Scenario {
 	all = append(all, powerScenarios()...)
 	all = append(all, cephScenarios()...)
 	all = append(all, parkScenarios()...)
+	all = append(all, pairScenarios()...)
 	all = append(all, pacemakerScenarios()...)
 	for _, s := range all {
 		switch s.Name {
@@ -245,7 +248,7 @@ func foundingConf(ms []*Machine, sc Scenario) (string, error) {
 		return "", err
 	}
 	options := strings.Join(append([]string{"provider: corosync_votequorum"}, sc.Quorum...), "\n\t")
-	return strings.Replace(string(finalConf(p)), "provider: corosync_votequorum", options, 1), nil
+	return withTwoVotes(strings.Replace(string(finalConf(p)), "provider: corosync_votequorum", options, 1), sc.twoVotes)
 }
 
 // finalConf returns the corosync.conf that a plan leads to, or nil if the plan does not

@@ -220,7 +220,7 @@ func runSchedule(t *testing.T, s Schedule) Outcome {
 	w.startPacemaker(sc.resources, w.all[:sc.Members])
 	p.makeLastRemote()
 	w.Settle()
-	w.watch.losses = 0
+	w.watch.losses, w.watch.isPair = 0, sc.isPair
 	for _, b := range s.Broken {
 		w.Broken[b] = true
 	}

@@ -26,7 +26,8 @@ type watch struct {
 	asked    time.Duration     // ... when that was asked for
 	blind    time.Duration     // until then nobody could have known of a loss in time
 
-	edits handEdits
+	edits  handEdits
+	isPair bool // see judgePair
 
 	separated nodeSet // machines whose own networks have kept them from another machine
 	exited    nodeSet // machines whose corosync has exited because others ran a higher config_version
@@ -202,7 +203,8 @@ func (w *World) updateEntitled() {
 	}
 	for side := range sides {
 		steps := w.watch.ends
-		if w.watch.losses > 1 || steps[0].Quorum.Device != nil { // ffsplit also counts nodes that have not joined yet
+		// ffsplit also counts nodes that have not joined yet, and one of two nodes has to give up its majority for its restart.
+		if w.watch.losses > 1 || steps[0].Quorum.Device != nil || w.watch.isPair {
 			steps = append(slices.Clone(steps), w.watch.between...)
 		}
 		for _, c := range steps {
@@ -356,6 +358,7 @@ func (w *World) noteStart(m *Machine) {
 
 // noteWrite notes that a file has changed, or that the machine has crashed.
 func (w *World) noteWrite(m *Machine, name string) {
+	w.judgePair()
 	for _, file := range sortedKeys(m.disk.files) {
 		i := m.disk.files[file]
 		if w.watch.secrets[i.data] && i.mode&0o077 != 0 {

@@ -1,0 +1,60 @@
+package planner_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/internal/op"
+)
+
+func wantTexts(t *testing.T, err error, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if err == nil || !strings.Contains(cluster.ProblemsOf(err).Error(), text) {
+			t.Errorf("want %q in: %v", text, err)
+		}
+	}
+}
+
+func TestOnlyTheNodeWithMoreVotesNeedsAShift(t *testing.T) {
+	w := clustertest.WithPVE(t, 2, 2)
+	p, err := cluster.PlanConf(clustertest.SetPath(t, "nodelist.node[n1].quorum_votes", "2"), w.View(t))
+	w.MustRun(t, p, err)
+	for name, wantReloads := range map[string]int{"n1": 2, "n2": 0} {
+		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{name}}, w.View(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if reloads := len(clustertest.Reloaded(p)); reloads != wantReloads {
+			t.Errorf("%s: %d reloads, want %d", name, reloads, wantReloads)
+		}
+	}
+}
+
+func TestTheDeathOfTheNodeWithTheSpareVoteSaysHowToContinue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.WithPVE(t, 2, 2)
+		w.Trouble = nil
+		p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n2"}}, w.View(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Machine("n2").Fail = func(_ cluster.Note, o cluster.Op) error {
+			if o.Kind == op.KindStopUnit && o.Unit == "corosync" {
+				w.Die("n1")
+			}
+			return nil
+		}
+		wantTexts(t, w.CarryOut(t, p), "bring n1 back", "run on n2", "pvecm expected 1", "op undo")
+	})
+}
+
+func TestAJoinWhileANodeIsOffNamesAWayThatKeepsIt(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 4)
+	w.Lose("n3")
+	_, err := w.PlanAdd(t, "n4")
+	wantTexts(t, err, "--votes 0", "n4,votes=0", "nodelist.node[n4].quorum_votes")
+}

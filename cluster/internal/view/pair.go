@@ -1,0 +1,84 @@
+package view
+
+import (
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// Pair is a cluster of Proxmox VE with two nodes, in which nothing but their own votes decides on quorum. Both are members.
+// Either can go down while the other one has the majority: see outofservice/majority.go.
+type Pair [2]*Node
+
+// Pair returns the cluster as a pair, or false if it is none.
+func (v *View) Pair() (Pair, bool) {
+	conf := v.EffectiveConfig()
+	if !v.IsPVE() || len(conf.Nodes) != 2 || CountVoters(conf) != 2 || v.HasDevice() || hasVotingRules(v.Conf) {
+		return Pair{}, false
+	}
+	members, parts := v.RunningMembers(nil), Partitions(v)
+	if len(members) != 2 || len(parts) != 1 || !v.IsQuorate() {
+		return Pair{}, false
+	}
+	pair := Pair{v.Node(members[0].Name), v.Node(members[1].Name)}
+	return pair, conf.ExpectedVotes() == pair[0].Conf.Votes+pair[1].Conf.Votes
+}
+
+// hasVotingRules reports whether the quorum section switches on anything, such as two_node or auto_tie_breaker.
+func hasVotingRules(f *corosyncconf.File) bool {
+	for _, section := range f.Root().Sections("quorum") {
+		for _, o := range section.Options() {
+			if o.Key != "provider" && o.Key != "expected_votes" && o.Value != "0" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Other returns the node that does not have this name.
+func (p Pair) Other(name string) *Node {
+	if p[0].Name == name {
+		return p[1]
+	}
+	return p[0]
+}
+
+// EqualVotes returns the votes that each node has while the majority is shifted: those of the node that has more.
+func (p Pair) EqualVotes() int { return max(p[0].Conf.Votes, p[1].Conf.Votes) }
+
+// IsEqualWith reports whether the nodes have equal votes, and a new corosync.conf leaves that as it is.
+func (p Pair) IsEqualWith(f *corosyncconf.File) bool {
+	conf, each := f.Config(), p.EqualVotes()
+	hasOtherVotes := func(n corosyncconf.Node) bool { return n.Votes != each }
+	return p[0].Conf.Votes == p[1].Conf.Votes && conf.ExpectedVotes() == 2*each &&
+		!slices.ContainsFunc(conf.Nodes, hasOtherVotes) && !hasVotingRules(f)
+}
+
+// NeedsAny reports whether quorum needs one of the nodes.
+func (p Pair) NeedsAny(nodes []*Node) bool {
+	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Conf.Votes == p.EqualVotes() })
+}
+
+// FindSpareVotes reports the nodes that run with other votes than their corosync.conf gives them. A rollback leaves a spare
+// vote with a node that is alone.
+func (p Pair) FindSpareVotes(ps *problem.Problems, severity problem.Severity) {
+	for _, n := range p {
+		if n.Facts == nil || n.Facts.Runtime == nil || !runsOwnFile(n.Facts) {
+			continue
+		}
+		for _, m := range n.Facts.Runtime.Quorum.Members {
+			if m.NodeID == n.Conf.ID && m.Votes != n.Conf.Votes {
+				remedy := "return to the votes of the file: " + CommandOnNode(n, "corosync-cfgtool -R")
+				*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
+					"it has %s, and corosync.conf gives it %d", problem.CountOf(m.Votes, "vote"), n.Conf.Votes))
+			}
+		}
+	}
+}
+
+func runsOwnFile(f *node.Facts) bool {
+	return f.Conf.File != nil && f.Conf.File.ConfigVersion() == f.SeenState().Version
+}

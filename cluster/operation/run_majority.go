@@ -1,0 +1,169 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
+	"clusterctl/quorum"
+)
+
+// This file supports plans that give one of two nodes a spare vote while the other one is down.
+
+// shift is a step that gives a node a spare vote.
+type shift struct {
+	op.SpareVote
+	step          node.Step
+	holder, other string
+	isOver        bool // the step that takes the vote away has begun
+}
+
+// shiftsUpTo returns the shifts among the steps up to the one with index last.
+func shiftsUpTo(plan *node.Plan, last int) []shift {
+	var shifts []shift
+	for _, step := range plan.Steps[:last+1] {
+		others := withoutNames(plan.NodeNames(), step.Do.Nodes)
+		switch {
+		case step.Do.HasOp(op.KindAddSpareVote) && len(step.Do.Nodes) == 1 && len(others) == 1:
+			shifts = append(shifts, shift{SpareVote: op.SpareVoteOf(step.Do.Ops[0]), step: step, holder: step.Do.Nodes[0], other: others[0]})
+		case step.Do.HasOp(op.KindDropSpareVote) && len(shifts) > 0:
+			shifts[len(shifts)-1].isOver = true
+		}
+	}
+	return shifts
+}
+
+// currentShift returns the shift of the turn to which the step with this index belongs.
+func currentShift(plan *node.Plan, i int) (shift, bool) {
+	shifts := shiftsUpTo(plan, i)
+	if len(shifts) == 0 || shifts[len(shifts)-1].isOver {
+		return shift{}, false
+	}
+	return shifts[len(shifts)-1], true
+}
+
+// renewSpareVote repeats the shift of a turn that is resumed, because a restart or a reload may have ended the vote since.
+func (r *run) renewSpareVote(ctx context.Context, last int) {
+	if s, isShifted := currentShift(r.entry.Plan, last); isShifted {
+		r.warnOf("warning: ", r.carryOut(ctx, s.step)) // without the vote, the guards refuse to take the other node down
+	}
+}
+
+// howToContinue is the remedy for the loss of the holder. verb ends the operation when it is back: resume or undo.
+func (s shift) howToContinue(verb string) string {
+	return fmt.Sprintf("bring %[1]s back, then: %[4]s; if it is dead for good, make sure that it stays off, "+
+		"run on %[2]s: systemctl start corosync && pvecm expected %[3]d; then: %[5]s",
+		s.holder, s.other, s.Votes, problem.ToolCommand("op", verb), problem.ToolCommand("op", "undo"))
+}
+
+// adviceIfHolder returns howToContinue if a lost node has the spare vote at the step with index last, and else usual.
+func adviceIfHolder(plan *node.Plan, last int, lost, verb, usual string) string {
+	if s, isShifted := currentShift(plan, last); isShifted && s.holder == lost {
+		return s.howToContinue(verb)
+	}
+	return usual
+}
+
+// explainLostMajority adds to the cause of a pause what has become of the spare vote.
+func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) error {
+	s, isShifted := currentShift(r.entry.Plan, failed)
+	if !isShifted || ctx.Err() != nil {
+		return cause
+	}
+	seen := r.askNodes(ctx, r.names())
+	lost := &problem.NodeError{Node: s.holder, Code: problem.CodeNotQuorate}
+	resume := problem.ToolCommand("op", "resume")
+	switch {
+	case seen.hasQuorum(s.holder):
+		r.warn(fmt.Sprintf("warning: %s has a spare vote, and may need it for quorum; do not reload or restart corosync there", s.holder))
+		return cause
+	case seen.isAlone(s.holder):
+		lost.Err = errors.New("it has no spare vote, and no quorum while it is alone")
+		lost.Advise(fmt.Sprintf("bring %[1]s back, then: %[3]s; only while %[1]s is switched off, you can run on %[4]s: pvecm expected %[2]d",
+			s.other, s.Votes, resume, s.holder))
+	case seen.isRunning(s.holder) || seen.hasQuorum(s.other):
+		return cause
+	case seen.isStopped(s.holder):
+		lost.Err = fmt.Errorf("it had the majority, and its corosync has stopped, and %s cannot have quorum without it", s.other)
+		lost.Advise("run there: systemctl start corosync; then: " + resume)
+	default:
+		lost.Err = fmt.Errorf("it has the majority and does not answer, and %s cannot have quorum without it", s.other)
+		lost.Advise(s.howToContinue("resume"))
+	}
+	return node.JoinErrors(cause, lost)
+}
+
+// checkShifts refuses an act of a rollback that is not safe while a node may have a spare vote.
+func (u *undoState) checkShifts(act node.Act, seen sighting) error {
+	if act.HasOp(op.KindDropSpareVote) && seen.seesMember(u.leftOutIDs()) {
+		return u.checkLostNodes(seen) // sshd stops early in a shutdown, so that member may be about to leave
+	}
+	if act.HasOp(op.KindReloadConf) {
+		return u.checkSpareVoteReload(act, seen)
+	}
+	i := slices.IndexFunc(act.Ops, func(o node.Op) bool { return opHas(o, op.InstallsConf) })
+	shifts := shiftsUpTo(u.plan, u.last)
+	if i < 0 || len(shifts) == 0 {
+		return nil
+	}
+	conf, err := u.plan.ConfigOf(act.Ops[i].Blob)
+	if err != nil {
+		return err
+	}
+	for _, s := range shifts {
+		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
+		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !u.mayRestoreVotes(s, seen) {
+			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
+				Err: fmt.Errorf("cannot restore its majority unless both nodes are members; until then, corosync.conf gives each %s",
+					problem.CountOf(s.Votes, "vote"))}).
+				Advise("bring them together again, then: " + problem.ToolCommand("op", "undo"))
+		}
+	}
+	return nil
+}
+
+// checkSpareVoteReload refuses a reload that would end the spare vote of a node that is alone, and with it its quorum.
+func (u *undoState) checkSpareVoteReload(act node.Act, seen sighting) error {
+	for _, s := range shiftsUpTo(u.plan, len(u.plan.Steps)-1) { // a rollback that restarts nodes gives such votes too
+		members := seen.quorumStatus(s.holder).Members
+		if len(members) != 1 || members[0].Votes <= s.Votes {
+			continue
+		}
+		conf, err := u.plan.ConfigOf(act.Conf)
+		if err != nil {
+			return err
+		}
+		if votes := countReloadVotes(seen.quorumStatus(s.holder), conf, act.Waits, plannedVotes); votes.present < votes.needed {
+			return votes.asError(s.holder)
+		}
+	}
+	return nil
+}
+
+func plannedVotes(_ quorum.Member, planned int) int { return planned }
+
+// mayRestoreVotes reports whether the other node of a shift may get its majority back in corosync.conf. If the holder
+// still had its spare vote, both would have quorum alone.
+func (u *undoState) mayRestoreVotes(s shift, seen sighting) bool {
+	switch {
+	case u.leftOut[s.holder]:
+		return seen.hasQuorum(s.other)
+	case u.leftOut[s.other]:
+		return false
+	}
+	hasEndedVote := func(m quorum.Member) bool { return m.NodeID == s.Holder && m.Votes <= s.Votes }
+	return seen.isStopped(s.holder) || slices.ContainsFunc(seen.quorumStatus(s.holder).Members, hasEndedVote)
+}
+
+// howToExpect is the remedy for a node that expects other votes after a rollback than it did before.
+func (u *undoState) howToExpect(votes int) string {
+	if len(shiftsUpTo(u.plan, u.last)) > 0 {
+		return "when both nodes are members, run there: corosync-cfgtool -R"
+	}
+	return problem.ToolCommand("expected", fmt.Sprint(votes))
+}

@@ -1,0 +1,200 @@
+//go:build linux && node
+
+package test
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/dev/lab"
+)
+
+// writer writes to /etc/pve again and again, in every boot. It notes each result after the votes that its node has.
+const writer = `cat >/etc/systemd/system/writer.service <<'END'
+[Service]
+ExecStart=/bin/bash /root/writer
+[Install]
+WantedBy=multi-user.target
+END
+cat >/root/writer <<'END'
+while sleep 0.3; do
+  read -r _ votes _ < <(corosync-quorumtool -li | grep local)
+  if echo x 2>/dev/null >/etc/pve/local/written; then result=ok; else result=failed; fi
+  echo "votes=$votes $result" >>/root/writes
+done
+END
+systemctl -q enable --now writer`
+
+// newPair returns a cluster of two nodes without a quorum device.
+func newPair(t *testing.T) pveSite {
+	t.Helper()
+	s := newPVESite(t, 2)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
+	return s
+}
+
+// takesTurns runs a command, and checks that each node could write to /etc/pve while it had the majority of so many votes.
+func (s pveSite) takesTurns(majority int, args ...string) {
+	s.t.Helper()
+	const readConf = "grep -v config_version /etc/corosync/corosync.conf"
+	s.onEach(": >/root/writes")
+	before := s.readEach(readConf)
+	s.run(cli.ExitOK, append([]string{"--yes"}, args...)...)
+	for name, log := range s.readEach("cat /root/writes") {
+		good, bad := strings.Count(log, fmt.Sprintf("votes=%d ok", majority)), strings.Count(log, fmt.Sprintf("votes=%d failed", majority))
+		s.t.Logf("with the majority, %s has written %d times, and failed %d times", name, good, bad)
+		if good == 0 || bad > 0 {
+			s.t.Errorf("%s: %s", name, s.on(name, "uniq -c /root/writes"))
+		}
+	}
+	for name, conf := range s.readEach(readConf) {
+		if conf != before[name] {
+			s.t.Errorf("corosync.conf of %s has changed:\n%s", name, conf)
+		}
+	}
+	s.goodStatus()
+}
+
+// rebootWith runs clusterctl reboot for a node, and calls meanwhile during its boot.
+// The node then waits before the start of corosync until the file /root/hold is gone.
+func (s pveSite) rebootWith(name string, meanwhile func(), args ...string) result {
+	s.t.Helper()
+	s.on(name, `touch /root/hold
+printf '[Service]\nExecStartPre=/bin/sh -c "touch /root/held; while test -e /root/hold; do sleep 0.2; done"\n' |
+  install -D -m 644 /dev/stdin /etc/systemd/system/corosync.service.d/hold.conf
+rm -f /root/held`)
+	cmd := s.command(s.t.Context(), append([]string{"--yes", "reboot", name, "--healthy-for", "1s"}, args...)...)
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
+	try(s.site, cmd.Start())
+	s.await(name+" boots", func() bool {
+		_, err := s.Node(name).Run(s.t.Context(), "test -e /root/held")
+		return err == nil
+	})
+	meanwhile()
+	_ = cmd.Wait() // the result has the exit code
+	s.t.Log(&output)
+	return result{out: output.String(), code: cmd.ProcessState.ExitCode()}
+}
+
+func (s pveSite) hasQuorum(name string) bool {
+	s.t.Helper()
+	return regexp.MustCompile(`Quorate: +Yes`).MatchString(s.on(name, "corosync-quorumtool -s; true"))
+}
+
+// bootInBackground switches a node on. Its boot ends only with quorum.
+func (s pveSite) bootInBackground(name string) <-chan error {
+	booted := make(chan error, 1)
+	go func() { booted <- s.Node(name).Boot(context.WithoutCancel(s.t.Context())) }()
+	return booted
+}
+
+//suite:pve
+func TestNodePVEPairTakesTurns(t *testing.T) {
+	s := newPair(t)
+	s.onEach(writer)
+	s.step("upgrade of a package that restarts corosync", func(s pveSite) {
+		s.each(func(n *lab.Node) error {
+			if err := n.OfferPackage(t.Context(), 1, "true"); err != nil {
+				return err
+			}
+			return n.OfferPackage(t.Context(), 2, "systemctl restart corosync")
+		})
+		s.takesTurns(2, "upgrade", "--healthy-for", "1s")
+	})
+	s.prepareForGuests()
+	vm := s.startVM("n1")
+	s.step("ok-to-stop says no, and nothing recommends HA", func(s pveSite) {
+		s.mentions(s.run(cli.ExitBad, "ok-to-stop", "n2"), "loses quorum", "reboot n2")
+		s.recommendsNoHA("not safe with these votes")
+	})
+	s.step("restart --no-outage with guests in and outside HA", func(s pveSite) {
+		s.on("n1", "ha-manager add vm:100")
+		s.on("n2", s.prepareVM("n2", 101, localStorage))
+		local := s.awaitCounting("n2", 101)
+		s.recommendsNoHA("its local disk")
+		s.awaitHAGuest()
+		s.takesTurns(2, "restart", "--all", "--no-outage")
+		s.keptRunning("n1", vm)
+		s.keptRunning("n2", local)
+	})
+}
+
+func (s pveSite) recommendsNoHA(reason string) {
+	s.t.Helper()
+	for _, command := range []string{"doctor", "whatif"} {
+		r := s.ctl(command)
+		s.t.Log(command, r)
+		if s.mentions(r, reason); strings.Contains(r.out+r.err, "ha-manager add") {
+			s.t.Errorf("%s recommends HA", command)
+		}
+	}
+}
+
+//suite:pve
+func TestNodePVEPairWithUnequalVotes(t *testing.T) {
+	s := newPair(t)
+	s.onEach(writer)
+	s.step("a change of corosync.conf that needs restarts", func(s pveSite) {
+		s.run(cli.ExitOK, "--yes", "conf", "set", "totem.link_mode", "active", "--restart")
+	})
+	s.step("a node is parked and started from the other one, which knows only the host keys in /etc/pve", func(s pveSite) {
+		s.t.Log(s.on("n1", "clusterctl --yes park n2 2>&1 && touch /etc/pve/alone && clusterctl --yes start n2 2>&1"))
+		s.isPVECluster("n1", "n2")
+	})
+	s.run(cli.ExitOK, "--yes", "conf", "set", "nodelist.node[n1].quorum_votes", "2")
+
+	s.step("reboot", func(s pveSite) { s.takesTurns(3, "reboot", "--all", "--healthy-for", "1s") })
+	s.step("the node with two votes boots while it is cut off", func(s pveSite) {
+		r := s.rebootWith("n1", func() {
+			try(s.site, s.Node("n1").Cut(s.t.Context(), 1))
+			s.on("n1", "rm /root/hold")
+			s.await("corosync runs on n1", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s; true"), "Quorate") })
+			if s.hasQuorum("n1") || !s.hasQuorum("n2") {
+				s.t.Errorf("quorum: %v", s.readEach("corosync-quorumtool -s; true"))
+			}
+			try(s.site, s.Node("n1").Heal(s.t.Context(), 1))
+		})
+		if r.code != cli.ExitOK {
+			s.t.Fatal(r)
+		}
+		s.onEach("corosync-quorumtool -s | grep -E 'Total votes: +3'")
+		s.goodStatus()
+	})
+}
+
+//suite:pve
+func TestNodePVEPairLosesANode(t *testing.T) {
+	s := newPair(t)
+	s.on("n2", "systemctl -q disable pve-guests") // without quorum, it delays the end of a boot
+	kill := func(s pveSite, name string) { try(s.site, s.Node(name).Kill(s.t.Context())) }
+
+	s.step("the rebooted node stays off, and returns after op undo", func(s pveSite) {
+		s.mentions(s.rebootWith("n2", func() { s.on("n2", "rm /etc/systemd/system/corosync.service.d/hold.conf"); kill(s, "n2") },
+			"--boot-timeout", "20s"), "it is not back")
+		undo := s.ctl("--yes", "op", "undo")
+		s.t.Log(undo)
+		s.mentions(undo, "keeps its spare vote", "delnode --offline n2")
+		s.on("n1", "touch /etc/pve/still-writable")
+		try(s.site, <-s.bootInBackground("n2"))
+		s.run(cli.ExitOK, "--yes", "op", "undo")
+		s.isPVECluster("n1", "n2")
+		s.goodStatus()
+	})
+	s.step("the node with the spare vote dies for good", func(s pveSite) {
+		r := s.rebootWith("n2", func() { kill(s, "n1"); s.on("n2", "rm /root/hold") })
+		const giveQuorum = "systemctl start corosync && pvecm expected 1"
+		s.mentions(r, "it has the majority and does not answer", giveQuorum)
+		s.mentions(s.ctl("-H", "n2", "--yes", "op", "resume"), giveQuorum)
+		s.on("n2", giveQuorum)
+		undo := s.ctl("-H", "n2", "--yes", "op", "undo")
+		s.t.Log(undo)
+		s.mentions(undo, "delnode --offline n1")
+		s.run(cli.ExitOK, "-H", "n2", "--yes", "delnode", "--offline", "n1")
+		s.isPVECluster("n2")
+	})
+}
