@@ -88,6 +88,9 @@ func refusals() []refusal {
 		{codes: []problem.Code{problem.CodeChanged}, text: "someone else has changed", isDue: (*player).hasHandEdits},
 		{codes: []problem.Code{problem.CodeChanged}, text: "changed since the operation was interrupted", isDue: (*player).hasHandEdits},
 
+		// The reload after such an edit has ended the spare vote of one of two nodes, while the other one was stopped.
+		{codes: []problem.Code{problem.CodeStep}, text: "pmxcfs has no quorum", isDue: (*player).hasEditEndedSpareVote},
+
 		// An owner has started a guest on the node that is to go down.
 		{codes: []problem.Code{problem.CodeStep}, text: "runs there now", isDue: (*player).hasOwnersGuest},
 	}
@@ -149,6 +152,11 @@ func (p *player) hasBootedAndRuns() bool {
 }
 
 func (p *player) hasHandEdits() bool { return p.watch.edits.files != nil }
+
+func (p *player) hasEditEndedSpareVote() bool {
+	isQuorate := func(m *Machine) bool { return m.corosync != nil && m.corosync.quorate }
+	return p.watch.isPair && p.hasHandEdits() && !slices.ContainsFunc(p.all, isQuorate)
+}
 
 func (p *player) hasOwnersGuest() bool { return p.ha != nil && p.ha.hasOwnerStartedGuest }
 
