@@ -56,7 +56,7 @@ func TestNodePVEClusterOfPvecm(t *testing.T) {
 		s.on("n1", "test ! -e /etc/pve/nodes/n3")
 	})
 	s.step("join knows only the host key of the member that it is given", func(s pveSite) {
-		s.on("n3", fmt.Sprintf("clusterctl join %s -ring0_addr %s", s.letLogIn("n3", "n1"), s.Node("n3").Addr(1)))
+		s.on("n3", fmt.Sprintf("clusterctl join %s -ring0_addr %s", s.letLogIn("n3"), s.Node("n3").Addr(1)))
 		s.isPVECluster("n1", "n2", "n3")
 	})
 }

@@ -53,7 +53,7 @@ func TestNodePVEInterruptedJoin(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
 	s.awaitWritable("n1")
-	member := s.letLogIn("n2", "n1")
+	member := s.letLogIn("n2")
 	s.interrupt("n2", func(pveSite) {}, []manualStep{
 		{name: "addnode", do: func(s pveSite) {
 			s.on("n1", fmt.Sprintf("pvecm addnode n2 --force 1 --link0 %s", s.Node("n2").Addr(1)))

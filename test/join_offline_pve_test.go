@@ -32,7 +32,7 @@ func TestNodePVEJoinWhileANodeIsOff(t *testing.T) {
 	s.step("a machine joins while a node is off", func(s pveSite) {
 		mustOn(s, "n1", "stop n3")
 		try(s.site, s.Node("n3").CutAll(s.t.Context()))
-		join := fmt.Sprintf("join %s --link0 %s", s.letLogIn("n4", "n1"), s.Node("n4").Addr(1))
+		join := fmt.Sprintf("join %s --link0 %s", s.letLogIn("n4"), s.Node("n4").Addr(1))
 		const giveVote = "conf set 'nodelist.node[n4].quorum_votes' 1"
 		s.mentions(result{out: ctlOn(s, "n4", join)}, "--votes 0", giveVote, "exit code 1")
 		mustOn(s, "n4", join+" --votes 0")

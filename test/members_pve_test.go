@@ -127,7 +127,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 
 	s.step("a firewall keeps pvecm add waiting", func(s pveSite) {
 		s.on("n1", `nft 'table inet own { chain in { type filter hook input priority 0; udp dport 5405 drop; }; }'`)
-		add := fmt.Sprintf("pvecm add %s --use_ssh --link0 %s", s.letLogIn("n2", "n1"), s.Node("n2").Addr(1))
+		add := fmt.Sprintf("pvecm add %s --use_ssh --link0 %s", s.letLogIn("n2"), s.Node("n2").Addr(1))
 		s.on("n2", "systemd-run -q --unit join "+add)
 		s.await("n2 runs corosync", func() bool { return s.on("n2", "systemctl is-active corosync || true") == "active\n" })
 		if causes := s.causesOn("n1"); len(causes) == 0 || causes[0].Code != cluster.CodeFirewall || causes[0].Node != "n1" {

@@ -34,7 +34,7 @@ pvesm add dir archive --path /srv/archive --content backup
 pvesh create /cluster/backup --id nightly --schedule 02:00 --all 1 --storage archive
 pveum user add alice@pve
 echo mine >/etc/pve/notes.txt`)
-		out := s.on("n3", fmt.Sprintf("clusterctl join %s --link0 %s 2>&1", s.letLogIn("n3", "n1"), s.Node("n3").Addr(1)))
+		out := s.on("n3", fmt.Sprintf("clusterctl join %s --link0 %s 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1)))
 		s.t.Log(out)
 		s.mentions(result{err: out}, "storage archive; backup job nightly; user alice@pve; file notes.txt", copyDir)
 		s.isPVECluster("n1", "n2", "n3")

@@ -182,6 +182,6 @@ func TestNodePVEThreeMachinesJoinAtOnce(t *testing.T) {
 	s := newPVESite(t, 6)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.joinAtOnce(s.command(t.Context(), "add", "n4", "--if-missing"), s.command(t.Context(), "add", "n5", "--if-missing"),
-		s.Node("n6").Command(t.Context(), "/usr/local/bin/clusterctl", "join", s.letLogIn("n6", "n1"), "--if-missing"))
+		s.Node("n6").Command(t.Context(), "/usr/local/bin/clusterctl", "join", s.letLogIn("n6"), "--if-missing"))
 	s.isPVECluster(s.names()...)
 }

@@ -63,10 +63,11 @@ func (s pveSite) step(name string, part func(pveSite)) {
 	}
 }
 
-// letLogIn lets root of a new node log in to a member, in place of the password and the question about the host key.
-// It returns the member's address.
-func (s pveSite) letLogIn(from, member string) string {
+// letLogIn lets root of a new node log in to n1, in place of the password and the question about the host key.
+// It returns n1's address.
+func (s pveSite) letLogIn(from string) string {
 	s.t.Helper()
+	const member = "n1"
 	address := s.Node(member).Addr(0).String()
 	s.on(member, fmt.Sprintf("echo '%s' >>/etc/pve/priv/authorized_keys", strings.TrimSpace(s.on(from, "cat /root/.ssh/id_rsa.pub"))))
 	hostKey := strings.TrimSpace(s.on(member, "cat /etc/ssh/ssh_host_ed25519_key.pub"))
@@ -81,7 +82,7 @@ func (s pveSite) letLogIn(from, member string) string {
 func (s pveSite) pvecmAdd(name string) {
 	s.t.Helper()
 	const dropIn = "/run/systemd/system/corosync.service.d/wait.conf"
-	member := s.letLogIn(name, "n1")
+	member := s.letLogIn(name)
 	s.on("n1", `cat >/root/await-pmxcfs <<'EOF'
 until journalctl -o cat -u pve-cluster | grep -E '^.dcdb. (crit|.*up to date)' | tail -n 1 | grep -q 'up to date'; do sleep 0.2; done
 EOF`)

@@ -84,16 +84,16 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 		return cause
 	case seen.isAlone(s.holder):
 		lost.Err = errors.New("it has no spare vote, and no quorum while it is alone")
-		lost.Advise(fmt.Sprintf("bring %[1]s back, then: %[3]s; only while %[1]s is switched off, you can run on %[4]s: pvecm expected %[2]d",
+		lost = lost.Advise(fmt.Sprintf("bring %[1]s back, then: %[3]s; only while %[1]s is switched off, you can run on %[4]s: pvecm expected %[2]d",
 			s.other, s.Votes, resume, s.holder))
 	case seen.isRunning(s.holder) || seen.hasQuorum(s.other):
 		return cause
 	case seen.isStopped(s.holder):
-		lost.Err = fmt.Errorf("it had the majority, and its corosync has stopped, and %s cannot have quorum without it", s.other)
-		lost.Advise("run there: systemctl start corosync; then: " + resume)
+		lost.Err = fmt.Errorf("it had the majority, but its corosync has stopped; %s cannot have quorum without it", s.other)
+		lost = lost.Advise("run there: systemctl start corosync; then: " + resume)
 	default:
 		lost.Err = fmt.Errorf("it has the majority and does not answer, and %s cannot have quorum without it", s.other)
-		lost.Advise(s.howToContinue("resume"))
+		lost = lost.Advise(s.howToContinue("resume"))
 	}
 	return node.JoinErrors(cause, lost)
 }

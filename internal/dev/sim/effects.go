@@ -87,7 +87,9 @@ func (p *player) isMeant(e effect, m *Machine) bool {
 func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	_, tookPart := a.saw[m.name]
 	if r.plan != nil {
-		isSkipped := func(note cluster.Problem) bool { return note.Node == m.name && strings.HasPrefix(note.Message, "not restarted") }
+		isSkipped := func(note cluster.Problem) bool {
+			return note.Node == m.name && strings.HasPrefix(note.Message, "not restarted")
+		}
 		tookPart = slices.Contains(r.plan.NodeNames(), m.name) && !slices.ContainsFunc(r.plan.Notes, isSkipped)
 	}
 
