@@ -209,10 +209,14 @@ func installs(o node.Op) bool {
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
 }
 
-// hasTraceOf reports whether the file has one of the lines that next adds to Base, or whether it adds none.
+// hasTraceOf reports whether the file has one of the lines that next adds to Base. If next only removes lines, one of their
+// words must be gone. Otherwise the admin has edited such a line, and has not written it anew.
 func (c Change) hasTraceOf(next Content) bool {
 	added := slices.DeleteFunc(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op != '+' })
-	return len(added) == 0 || slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
+	if len(added) == 0 {
+		return c.mayHaveEdited(next)
+	}
+	return slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
 }
 
 // mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That is ruled out only if

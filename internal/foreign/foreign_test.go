@@ -46,6 +46,24 @@ func TestAnEditOfTheSameLineIsAConflictIfTheStepMayHaveWritten(t *testing.T) {
 	}
 }
 
+func TestAnEditOfALineThatIsYetToBeRemovedIsAConflict(t *testing.T) {
+	const path, kept = "/etc/hosts", "10.0.0.2 db2\n"
+	for now, isConflict := range map[string]bool{
+		"10.0.0.2 n2 backup\n" + kept: true,
+		kept + "10.0.0.9 nas\n":       false,
+	} {
+		p := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Seen: map[string]node.Seen{"n1": {Version: 1}}}
+		before := contentOf("10.0.0.2 n2\n" + kept)
+		put := node.Op{Kind: op.KindPutFile, Path: path, Base: p.AddBlob(before.Text), Blob: p.AddBlob([]byte(kept))}
+		p.Steps = []node.Step{{ID: "unhost", Do: node.ActOn(p.NodeNames(), put)}}
+		files := map[string]foreign.Files{"n1": {path: {Now: contentOf(now), Before: before}}}
+
+		if result := (foreign.Rest{Plan: p}).Reconcile(files, nil); len(result.Conflicts) > 0 != isConflict {
+			t.Errorf("%q: conflicts: %v", now, result.Conflicts)
+		}
+	}
+}
+
 func TestAConflictHidesWirelessPasswords(t *testing.T) {
 	for _, line := range []string{
 		"wpa-psk MADEUP", `wpa-psk "a MADEUP"`, "wpa-passphrase a MADEUP", "wpa-password MADEUP", "wpa-wep-key0 MADEUP",
