@@ -86,7 +86,7 @@ unit: ## the tests that need no root and no lab
 race: ## some of those with the race detector
 	sh hack/setup.sh race
 	CGO_ENABLED=1 $(GO) test -race ./ssh ./cluster ./cluster/node ./cluster/operation \
-		$(addprefix ./cluster/internal/,apply connect doctor events invite machine netcheck prepare report)
+		$(addprefix ./cluster/internal/,change/apply access/connect diagnose/doctor diagnose/events change/invite model/machine assess/netcheck change/prepare diagnose/report)
 
 # What programs and scripts were written against: the Go API, commands, flags and JSON of the releases.
 api: ## check that what was released still works
@@ -109,7 +109,7 @@ CLUSTERS ?= 5000
 sim: ## many schedules of faults in the simulator
 	$(GO) test ./internal/dev/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 	$(GO) test ./internal/dev/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
-	$(GO) test ./cluster/internal/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
+	$(GO) test ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
 	$(GO) test ./internal/dev/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)
 
 # How many of some sixty faults, planted on real nodes, doctor names first; test-long plants
@@ -154,7 +154,7 @@ bench-postgres: setup build ## what a client of PostgreSQL sees during an upgrad
 # Emptying a node of Proxmox VE beside pvenode migrateall; it needs the tree of test-pve. Then plans for 1,000 guests.
 bench-pve: setup ## times beside pvenode migrateall and pvecm delnode
 	$(GO) test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
-	$(GO) test -run '^$$' -bench ThousandGuests ./cluster/internal/verdict
+	$(GO) test -run '^$$' -bench ThousandGuests ./cluster/internal/assess/verdict
 
 # What clusterctl itself costs with 2 to 384 nodes, which here are SSH servers that
 # answer at once; a quarter of an hour. No root, no lab.
@@ -192,7 +192,7 @@ packages: build cross ## .deb, .rpm and archives in dist/packages
 
 # The generated pages; a test fails when they are out of date.
 docs: ## regenerate the reference pages
-	$(GO) test ./cmd/clusterctl ./cluster/internal/desired ./cluster/internal/report -run TestGeneratedDocs -update
+	$(GO) test ./cmd/clusterctl ./cluster/internal/change/desired ./cluster/internal/diagnose/report -run TestGeneratedDocs -update
 
 clean: ## remove bin and dist
 	rm -rf bin dist

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/contacts"
+	"clusterctl/cluster/internal/access/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -83,7 +84,7 @@ func (b AddressBook) NoteNewName(p *node.Plan) problem.Problems {
 // NoteMoves writes down the new SSH addresses that a finished plan has given to nodes, and adds their host keys to
 // known_hosts under these addresses. Without a Connector, that is done only for the nodes in Contacts.
 func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Problems {
-	moved := slices.DeleteFunc(slices.Clone(p.Nodes), func(n node.PlanNode) bool { return !n.MovesTo.IsValid() || len(n.Addresses) == 0 })
+	moved := lists.Filter(p.Nodes, func(n node.PlanNode) bool { return n.MovesTo.IsValid() && len(n.Addresses) != 0 })
 	if len(moved) == 0 {
 		return nil
 	}

@@ -7,8 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/netcheck"
+	"clusterctl/cluster/internal/assess/netcheck"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )
@@ -93,5 +94,5 @@ func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[
 	if slices.ContainsFunc(answered.Nodes, machine.IsUnnamed) {
 		all = append(all, machine.OwnNames(answered.Nodes, facts, nodes, nil)...)
 	}
-	return netcheck.OfNodes(answered, facts, all), nodes, nil
+	return netcheck.OfNodes(answered, facts, planner.Founding(answered, facts), all), nodes, nil
 }

@@ -9,19 +9,19 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/pacemaker"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/prepare"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/queue"
-	"clusterctl/cluster/internal/verdict"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/access/queue"
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/prepare"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/accept"
+	"clusterctl/internal/risk"
 )
 
 // Client carries out whole tasks, each with one call. The seeds of a call are any nodes of the
@@ -199,7 +199,7 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	if err := t.Preflight(ctx, nodes); err != nil {
 		return err
 	}
-	accepted := accept.New(c.Accept...)
+	accepted := risk.NewAccepted(c.Accept...)
 	accepted.MarkUsed(t.Plan.Accepted)
 	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
 		return err
@@ -213,7 +213,7 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 }
 
 // forecastArrival adds to the plan what moves to the nodes that it starts. If it stops them first, the verdict does that.
-func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *accept.List) error {
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *risk.Accepted) error {
 	if t.View == nil || len(t.Plan.Stops) > 0 {
 		return nil
 	}

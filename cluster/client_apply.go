@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/internal/apply"
-	"clusterctl/cluster/internal/desired"
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/phrase"
-	"clusterctl/cluster/internal/queue"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/queue"
+	"clusterctl/cluster/internal/change/apply"
+	"clusterctl/cluster/internal/change/desired"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/text"
 )
 
 // ApplySpec is what apply was asked for.
@@ -228,6 +228,6 @@ func (a *Application) stoppedAt(i int, err error) error {
 		done = append(done, p.What)
 	}
 	stood := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
-		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), phrase.OrNothing("; ", operation.Stood(err)))
+		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
 	return withStood(err, stood)
 }

@@ -6,18 +6,19 @@ import (
 	"net/netip"
 	"slices"
 
-	"clusterctl/cluster/internal/backup"
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/local"
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/pacemaker"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/prepare"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/internal/change/backup"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/prepare"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/backupfile"
+	"clusterctl/internal/lists"
 )
 
 // Backup returns all that makes the cluster of the seeds as a tar archive, and warnings of what that lacks. It changes nothing.
@@ -65,7 +66,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	for i, n := range r.Nodes {
 		saved = append(saved, a.NodeByID(n.ID))
 		if n.SSH == "" && len(n.Links) == 0 {
-			targets[i].Addresses = append(targets[i].Addresses, view.Without(oldAddresses(saved[i]), []string{n.Name})...)
+			targets[i].Addresses = append(targets[i].Addresses, lists.Without(oldAddresses(saved[i]), []string{n.Name})...)
 		}
 	}
 	return c.whenMachinesAreFree(ctx, targets, func(t *Task) error {

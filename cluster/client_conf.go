@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 
-	"clusterctl/cluster/internal/local"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 	"os"
 
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

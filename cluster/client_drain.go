@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 )
 

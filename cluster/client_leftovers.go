@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"clusterctl/cluster/internal/search"
+	"clusterctl/cluster/internal/model/search"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"

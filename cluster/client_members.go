@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"clusterctl/cluster/internal/local"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"

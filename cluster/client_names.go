@@ -3,16 +3,16 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"slices"
 
-	"clusterctl/cluster/internal/machine"
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // readUnnamed returns the nodes that are only known by their address, and their facts.
 func (c *Client) readUnnamed(ctx context.Context, specs []NodeSpec) ([]NodeSpec, []*node.Facts, error) {
-	unnamed := slices.DeleteFunc(slices.Clone(specs), func(n NodeSpec) bool { return !machine.IsUnnamed(n) })
+	unnamed := lists.Filter(specs, machine.IsUnnamed)
 	if len(unnamed) == 0 {
 		return nil, nil, nil
 	}

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cluster/internal/network"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/change/network"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/upgrade"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/upgrade"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/queue"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/queue"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/status"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/network"
+	"clusterctl/cluster/internal/change/network"
 	"clusterctl/cluster/node"
 )
 

@@ -3,14 +3,13 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/upgrade"
-	"clusterctl/cluster/internal/verdict"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/upgrade"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/accept"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/risk"
 )
 
 // RollingSpec is what Upgrade or Reboot was asked for.
@@ -112,6 +111,6 @@ func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s Service
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	options := downtime.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}
-	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, accept.New(c.Accept...))
+	options := risk.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}
+	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, risk.NewAccepted(c.Accept...))
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/internal/doctor"
-	"clusterctl/cluster/internal/events"
-	"clusterctl/cluster/internal/whatif"
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/diagnose/events"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"

@@ -9,12 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/internal/drill"
-	"clusterctl/cluster/internal/report"
-	"clusterctl/cluster/internal/whatif"
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/internal/diagnose/drill"
+	"clusterctl/cluster/internal/diagnose/report"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -147,7 +148,7 @@ func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Ti
 	}
 	during, cancel := context.WithDeadline(ctx, started.Add(limit))
 	defer cancel()
-	seeds := slices.DeleteFunc(slices.Clone(w.Plan.Nodes), func(n node.PlanNode) bool { return slices.Contains(w.Fenced, n.Name) })
+	seeds := lists.Filter(w.Plan.Nodes, func(n node.PlanNode) bool { return !slices.Contains(w.Fenced, n.Name) })
 	c.lookOften(during, seeds, w.Fenced, func(v *View, _ map[string]node.Node) bool {
 		elapsed := time.Since(started)
 		isOver := elapsed > faultEnd && !w.AwaitsMoves(v.inner())

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cluster/internal/events"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/diagnose/events"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"clusterctl/cluster/internal/invite"
+	"clusterctl/cluster/internal/change/invite"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

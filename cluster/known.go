@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"clusterctl/cluster/internal/contacts"
+	"clusterctl/cluster/internal/access/contacts"
 	"clusterctl/cluster/node"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/local"
+	"clusterctl/cluster/internal/access/local"
 	"clusterctl/corosyncconf"
 )
 

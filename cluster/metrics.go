@@ -8,10 +8,10 @@ import (
 	"maps"
 	"time"
 
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/metrics"
-	"clusterctl/cluster/internal/status"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/diagnose/metrics"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

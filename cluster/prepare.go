@@ -5,15 +5,15 @@ import (
 	"context"
 	"errors"
 
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/pacemaker"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/prepare"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/change/prepare"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/accept"
+	"clusterctl/internal/risk"
 )
 
 // PrepareSpec is everything that prepare was asked for.
@@ -168,7 +168,7 @@ func (c *Client) planAgain(
 		return err
 	}
 	if err = c.testReach(ctx, t, nodes); err == nil {
-		err = t.forecastArrival(ctx, nodes, accept.New(c.Accept...)) // only now does the machine have its packages
+		err = t.forecastArrival(ctx, nodes, risk.NewAccepted(c.Accept...)) // only now does the machine have its packages
 	}
 	for _, note := range t.Plan.Notes[known:] {
 		c.warn(note)

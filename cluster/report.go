@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/internal/connect"
-	"clusterctl/cluster/internal/doctor"
-	"clusterctl/cluster/internal/events"
-	"clusterctl/cluster/internal/report"
-	"clusterctl/cluster/internal/status"
-	"clusterctl/cluster/internal/whatif"
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/diagnose/events"
+	"clusterctl/cluster/internal/diagnose/report"
 	"clusterctl/cluster/node"
 )
 

@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/netcheck"
-	"clusterctl/cluster/internal/planner"
+	"clusterctl/cluster/internal/assess/netcheck"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 )

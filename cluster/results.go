@@ -3,11 +3,11 @@ package cluster
 import (
 	"net/netip"
 
-	"clusterctl/cluster/internal/pacemaker"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/status"
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"

@@ -1,20 +1,20 @@
 package cluster
 
 import (
-	"clusterctl/cluster/internal/contacts"
-	"clusterctl/cluster/internal/doctor"
-	"clusterctl/cluster/internal/machine"
-	"clusterctl/cluster/internal/netcheck"
-	"clusterctl/cluster/internal/network"
-	"clusterctl/cluster/internal/planner"
-	"clusterctl/cluster/internal/pve"
-	"clusterctl/cluster/internal/status"
-	"clusterctl/cluster/internal/view"
-	"clusterctl/internal/downtime"
+	"clusterctl/cluster/internal/access/contacts"
+	"clusterctl/cluster/internal/assess/netcheck"
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/change/network"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/diagnose/doctor"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/internal/risk"
 )
 
 // The requests and results of a Client. Each is defined in the package of its subject, which
-// also documents its fields: go doc clusterctl/cluster/internal/planner DeleteSpec
+// also documents its fields: go doc clusterctl/cluster/internal/change/planner DeleteSpec
 
 // View is a cluster as it was found: its configuration and its nodes.
 type View view.View
@@ -126,7 +126,7 @@ type LinkChange = planner.LinkChange
 type ServiceSpec = planner.ServiceSpec
 
 // GuestOptions are the part of a request that says what becomes of Proxmox VE's guests outside HA.
-type GuestOptions = downtime.GuestOptions
+type GuestOptions = risk.GuestOptions
 
 // CreateSpec is everything that create was asked for.
 type CreateSpec = planner.CreateSpec

@@ -3,10 +3,10 @@ package cluster
 import (
 	"context"
 
-	"clusterctl/cluster/internal/whatif"
+	"clusterctl/cluster/internal/assess/whatif"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/accept"
+	"clusterctl/internal/risk"
 )
 
 // FailureSpec is the request of WhatIf.
@@ -69,10 +69,10 @@ func (c *Client) completeForecast(outcomes ...whatif.Outcome) *FailureForecast {
 }
 
 func (c *Client) forecastOptions() whatif.Options {
-	return whatif.Options{Accepted: accept.New(c.Accept...), SkipsFenceTest: c.SkipFenceTest}
+	return whatif.Options{Accepted: risk.NewAccepted(c.Accept...), SkipsFenceTest: c.SkipFenceTest}
 }
 
-func (c *Client) warnOfUnused(accepted *accept.List) {
+func (c *Client) warnOfUnused(accepted *risk.Accepted) {
 	for _, p := range accepted.Unused() {
 		c.warn(p)
 	}

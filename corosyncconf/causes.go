@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Codes of a file as a whole.
@@ -102,7 +104,7 @@ func (c *checker) keepSyntax() {
 // blameInvisible drops findings whose only cause are invisible characters. The findings
 // about these characters then say that the file is refused for them.
 func (c *checker) blameInvisible() {
-	invisible := slices.DeleteFunc(slices.Clone(c.findings), func(f Finding) bool { return f.Code != CodeInvisible })
+	invisible := lists.Filter(c.findings, func(f Finding) bool { return f.Code == CodeInvisible })
 	if len(invisible) == 0 {
 		return
 	}

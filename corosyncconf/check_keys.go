@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/text"
 )
 
 // Codes of keys that a release does not know, or that have no effect.
@@ -117,7 +117,7 @@ func (c *checker) reportUnknownKey(s *Section, l *line) {
 
 // remedySpelling suggests a similar word from words. Without one, it returns otherwise.
 func remedySpelling(word string, words []string, otherwise string) string {
-	if meant := spelling.Closest(word, words); meant != "" {
+	if meant := text.ClosestWord(word, words); meant != "" {
 		return fmt.Sprintf("write %s, if that is meant, or %s", meant, otherwise)
 	}
 	return otherwise

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/text"
 )
 
 // Codes of faults in the logging section that corosync -t refuses or warns of.
@@ -79,7 +79,7 @@ func (c *checker) checkLogging() {
 			continue
 		}
 		known := append(c.knownSubsystems(), "TOTEM", "KNET", "MON", "WD")
-		if meant := spelling.Closest(name, known); meant != "" && !slices.Contains(known, name) {
+		if meant := text.ClosestWord(name, known); meant != "" && !slices.Contains(known, name) {
 			c.report(CodeNoSubsys, Accepted, c.sourceLine(s.line), fmt.Sprintf("corosync has no subsystem %s", name), fmt.Sprintf("write %s, if that is meant, or remove the section", meant))
 		}
 		if !slices.Contains(seen, name) {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/text"
 )
 
 // KeyPath is the path of a key in a corosync.conf, or of a whole section:
@@ -191,7 +191,7 @@ func (p KeyPath) unknownKeyError() error {
 		}
 		paths = append(paths, path)
 	}
-	meant := spelling.Closest(joinPath(p.section, p.key), paths)
+	meant := text.ClosestWord(joinPath(p.section, p.key), paths)
 	if link := linkLike.FindStringSubmatch(p.key); link != nil && p.section == "nodelist.node" {
 		meant = p.section + ".ring" + link[1] + "_addr"
 	}

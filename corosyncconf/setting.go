@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/text"
 )
 
 // Setting is a key of a file with the value that corosync uses.
@@ -276,7 +276,7 @@ func (f *File) findNodes(which string) ([]string, error) {
 	if len(labels) == 0 {
 		return nil, errNoNode{which, "it is empty"}
 	}
-	if meant := spelling.Closest(which, labels); meant != "" {
+	if meant := text.ClosestWord(which, labels); meant != "" {
 		return nil, errNoNode{which, "did you mean " + meant + "?"}
 	}
 	return nil, errNoNode{which, "it has " + joinFew(labels, "and")}

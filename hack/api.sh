@@ -65,7 +65,7 @@ for release in $releases; do
   fi
 done
 # The JSON fields of the releases are in the testdata of these packages.
-"$go" test ./cmd/clusterctl ./cluster/internal/report ./cluster/internal/desired -run 'HasItsReleasedJSONFields$' || broken=1
+"$go" test ./cmd/clusterctl ./cluster/internal/diagnose/report ./cluster/internal/change/desired -run 'HasItsReleasedJSONFields$' || broken=1
 # Completion offers neither aliases nor the hidden flags of pvecm.
 while IFS=: read -r typed meant; do
   [ "$("$work/clusterctl" $typed --help)" = "$("$work/clusterctl" $meant --help)" ] || {

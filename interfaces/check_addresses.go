@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unique"
+
+	"clusterctl/internal/lists"
 )
 
 // Codes of faults in addresses and routes.
@@ -235,8 +237,8 @@ func (c *checker) checkGateways() {
 // programs add the route with onlink, so it works if the gateway is on the link.
 func (c *checker) checkGatewayIsNear(r defaultRoute) {
 	e := r.owner
-	sameFamily := slices.DeleteFunc(slices.Clone(e.Addresses),
-		func(p netip.Prefix) bool { return p.Addr().Is6() != r.gateway.Is6() })
+	sameFamily := lists.Filter(e.Addresses,
+		func(p netip.Prefix) bool { return p.Addr().Is6() == r.gateway.Is6() })
 	isNear := func(p netip.Prefix) bool { return p.Contains(r.gateway) || p.IsSingleIP() }
 	isPeer := slices.ContainsFunc(e.Options,
 		func(o Option) bool { return o.Name == "pointopoint" && o.Value == r.gateway.String() })

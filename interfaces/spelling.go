@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/text"
 )
 
 // commonOptions are the options that most files have. A misspelling is compared with them.
@@ -31,5 +31,5 @@ func meantOption(name string) string {
 	if len(name) >= 7 {
 		edits = 2
 	}
-	return spelling.Within(edits, strings.ToLower(name), misspeltWords)
+	return text.WordWithin(edits, strings.ToLower(name), misspeltWords)
 }

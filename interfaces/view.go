@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Kind is what an interface is.
@@ -207,10 +209,10 @@ func (r *Reading) newInterface(stanzas []Stanza, isAuto bool, members []string) 
 // distinct returns names without repetitions, in their order.
 func distinct(names []string) []string {
 	seen := map[string]bool{}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	return lists.Filter(names, func(name string) bool {
 		isRepeated := seen[name]
 		seen[name] = true
-		return isRepeated
+		return !isRepeated
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 // primitiveXML takes an agent such as systemd:web, and parameters of the form NAME=VALUE.
@@ -66,7 +67,7 @@ func (s *site) bootAfterCrash(name string) {
 
 // forecastOf returns all that an outcome says about a resource.
 func forecastOf(o cluster.FailureOutcome, id string) string {
-	said := slices.DeleteFunc(slices.Clone(o.Unknown), func(text string) bool { return !slices.Contains(strings.Fields(text), id) })
+	said := lists.Filter(o.Unknown, func(text string) bool { return slices.Contains(strings.Fields(text), id) })
 	for _, stop := range o.Stops {
 		if stop.ID == id {
 			said = append(said, "stops: "+stop.Reason)

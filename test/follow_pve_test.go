@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 // direction says whether the admin wants a node in the cluster or out of it.
@@ -68,7 +69,7 @@ func choose(all []advice, way direction) []advice {
 	if i < 0 {
 		return all
 	}
-	return append(slices.DeleteFunc(slices.Clone(all[:i]), func(a advice) bool { return !isForBoth.MatchString(a.line) }), all[i])
+	return append(lists.Filter(all[:i], func(a advice) bool { return isForBoth.MatchString(a.line) }), all[i])
 }
 
 // followDoctor runs doctor on the node at, and then what it prints for its first cause, until it finds nothing or the node

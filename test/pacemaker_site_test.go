@@ -15,6 +15,7 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/crm"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 // pcsPackages are what a node of fencedSite has.
@@ -141,7 +142,7 @@ func (s *site) asPredicted(args ...string) result {
 				want = append(want, fmt.Sprint("start ", id, " ", m.To[0]))
 			}
 		}
-		got := slices.DeleteFunc(slices.Clone(log), func(line string) bool { return strings.Fields(line)[1] != id })
+		got := lists.Filter(log, func(line string) bool { return strings.Fields(line)[1] == id })
 		if !slices.Equal(got, want) {
 			s.t.Errorf("%v: predicted %q, but got %q", args, want, got)
 		}

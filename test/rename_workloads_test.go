@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 // resourceSite starts three nodes with fencing and these resources. The script prepare runs on each node before Pacemaker does.
@@ -145,7 +146,7 @@ done >/run/requests`
 	s.on(node, "systemd-run -q --collect --unit client bash /run/client")
 	defer func() { // also if work ends the test
 		all := strings.Fields(s.on(node, "cat /run/requests; systemctl stop client"))
-		confirmed = slices.DeleteFunc(slices.Clone(all), func(id string) bool { return id == "failed" })
+		confirmed = lists.Filter(all, func(id string) bool { return id != "failed" })
 		failed = len(all) - len(confirmed)
 		s.t.Logf("%d of %d requests have failed", failed, len(all))
 		if len(confirmed) == 0 {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 
 	"clusterctl/internal/cli"
 	"clusterctl/internal/dev/lab"
+	"clusterctl/internal/lists"
 )
 
 // moments chooses at random. The choices are the same each time, except with CLUSTERCTL_ROUNDS.
@@ -62,7 +62,7 @@ func TestNodeMemberDiesDuringAChange(t *testing.T) {
 				s := &site{s.Lab, t, s.home}
 				s.createOnly(change.from...)
 				victim := random1(random, change.from[:3])
-				rest := slices.DeleteFunc(slices.Clone(change.from[:3]), func(n string) bool { return n == victim })
+				rest := lists.Filter(change.from[:3], func(n string) bool { return n != victim })
 				watchers := s.watch(rest...)
 				r := s.struck(random, change.steps, func(*os.Process) error { return s.Node(victim).Kill(t.Context()) },
 					append([]string{"-H", "n1"}, change.args...)...) // whether it goes through depends on the moment

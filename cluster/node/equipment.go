@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -118,7 +119,7 @@ func ParseEquipment(out []byte) (*Equipment, error) {
 
 // Lacks returns those of the packages that are not installed.
 func (e *Equipment) Lacks(packages []string) []string {
-	return slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return e.programs[p] })
+	return lists.Filter(packages, func(p string) bool { return !e.programs[p] })
 }
 
 // MissingRepository returns what has to be enabled before corosync can be installed, and by

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -53,7 +52,7 @@ func TestLinkStatisticsThatTimeOutAreAnError(t *testing.T) {
 
 // fixedAnswer answers every script alike.
 type fixedAnswer struct {
-	remote.Shell
+	script.Shell
 	text string
 }
 

@@ -1,8 +1,9 @@
 package node
 
 import (
-	"net/netip"
 	"strings"
+
+	"clusterctl/internal/hosts"
 )
 
 // HostOf returns the host in [user@]host[:port].
@@ -39,12 +40,7 @@ func SameHost(a, b string) bool { return IsHostname(a, b) || IsHostname(b, a) }
 
 // AddressKey returns a text that is equal for two spellings of one IP address,
 // or of one name.
-func AddressKey(s string) string {
-	if a, err := netip.ParseAddr(s); err == nil {
-		return a.Unmap().String()
-	}
-	return strings.ToLower(s)
-}
+func AddressKey(s string) string { return hosts.Key(s) }
 
 // SameLabel reports whether the first labels of two host names are equal.
 func SameLabel(a, b string) bool {

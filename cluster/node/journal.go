@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/internal/schema"
+	"clusterctl/internal/op"
 )
 
 // Entry is what the journal of one node says about an operation.
@@ -43,7 +43,7 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 	if !operationID.MatchString(head.ID) {
 		return fmt.Errorf("operation %q: not an id", head.ID)
 	}
-	if head.Schema > schema.Journal {
+	if head.Schema > op.JournalSchema {
 		*e = Entry{Schema: head.Schema, ID: head.ID, User: head.User, Host: head.Host}
 		return nil
 	}

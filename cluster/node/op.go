@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -15,7 +16,7 @@ type OpKind = op.Kind
 
 // OpsFor returns the operations of the act that a node carries out.
 func (a Act) OpsFor(node string) []Op {
-	return slices.DeleteFunc(slices.Clone(a.Ops), func(o Op) bool { return o.Node != "" && o.Node != node })
+	return lists.Filter(a.Ops, func(o Op) bool { return o.Node == "" || o.Node == node })
 }
 
 // Absent stands for the hash of a file that does not exist.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -21,7 +20,7 @@ func (pendingError) Is(target error) bool { return target == ErrPending }
 // KeptFiles returns the files that op.InstallUpdates of an operation has left beside configuration files
 // that the admin had changed: the package's version, or the admin's own if the package has replaced it.
 func KeptFiles(ctx context.Context, n Node, op string) ([]string, error) {
-	shell, ok := n.(remote.Shell)
+	shell, ok := n.(script.Shell)
 	if !ok {
 		return nil, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -220,8 +221,8 @@ func (e *Equipment) blockingFilters(p Ports) []Filter {
 	}
 	var blocking []Filter
 	for _, f := range ParseFilter(ruleset) {
-		f.accepts = slices.DeleteFunc(slices.Clone(f.accepts), func(way []string) bool {
-			return slices.ContainsFunc(way, func(rule string) bool {
+		f.accepts = lists.Filter(f.accepts, func(way []string) bool {
+			return !slices.ContainsFunc(way, func(rule string) bool {
 				return strings.Contains(rule, "saddr") && !strings.Contains(rule, "saddr "+p.source()+" ") || strings.Contains(rule, "iif")
 			})
 		})

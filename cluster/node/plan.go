@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.
@@ -47,10 +47,10 @@ type Plan struct {
 	Resources []crm.Move `json:"-"`
 
 	// Stops lists the nodes that go out of service, in order. A Client asks their workloads about them.
-	Stops []downtime.Stop `json:"-"`
+	Stops []risk.Stop `json:"-"`
 
 	// Outages are those that a Client has announced. It is nil if no Client has asked.
-	Outages *downtime.Outages `json:"outages,omitempty"`
+	Outages *risk.Outages `json:"outages,omitempty"`
 
 	// MovesNothing is set if Pacemaker's scheduler predicts that no resource moves to the nodes on which the plan starts
 	// Pacemaker. Otherwise the Executor waits for such moves. A Client sets it.
@@ -190,9 +190,9 @@ type Step struct {
 	Hook string `json:"hook,omitempty"`
 
 	// Asks is set on the steps that take a node down in a rolling run. The Executor asks again whether it may stop.
-	Asks *downtime.Stop `json:"asks,omitempty"`
+	Asks *risk.Stop `json:"asks,omitempty"`
 	// Compares is set on the last step of a rolling run, which fails unless this work runs again.
-	Compares *downtime.Work `json:"compares,omitempty"`
+	Compares *risk.Work `json:"compares,omitempty"`
 
 	// Phase says in the admin's terms what this step and its neighbours with the same Phase achieve:
 	// "remove the vote of n4". If it is "", as in older journals, the step is a phase of its own.

@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/op"
-	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -42,7 +41,7 @@ func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(c
 	}
 	r.onNode = onNode
 	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
-	if shell, ok := n.(remote.Shell); ok {
+	if shell, ok := n.(script.Shell); ok {
 		if err := r.askNode(ctx, shell, file); err != nil {
 			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("test whether corosync can start: %w", err)))
 		}
@@ -88,7 +87,7 @@ func (r *restart) refuse(remedy, format string, args ...any) {
 }
 
 // askNode runs script/startable.sh.
-func (r *restart) askNode(ctx context.Context, n remote.Shell, file *corosyncconf.File) error {
+func (r *restart) askNode(ctx context.Context, n script.Shell, file *corosyncconf.File) error {
 	// Unchecked: the output of the test ends with its exit status, and bash itself finds the missing files.
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	out, err := n.RunScript(ctx, ssh.Command{

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/internal/printable"
+	"clusterctl/internal/text"
 )
 
 // toolFailure is what run_tool and put_required in script/sections.sh record about a tool that has failed.
@@ -26,10 +26,10 @@ func attachFailure(sections map[string]Section, record string) {
 	}
 
 	section.failure = &toolFailure{status: section.status}
-	if text := sections[record].Unchecked(); kind == "limit" {
-		section.failure.seconds, _ = strconv.Atoi(text)
+	if detail := sections[record].Unchecked(); kind == "limit" {
+		section.failure.seconds, _ = strconv.Atoi(detail)
 	} else {
-		section.failure.stderr = fmt.Sprintf("%.300s", printable.Line(strings.Join(strings.Fields(text), " ")))
+		section.failure.stderr = fmt.Sprintf("%.300s", text.PrintableLine(strings.Join(strings.Fields(detail), " ")))
 	}
 	sections[name] = section
 	delete(sections, record)

@@ -2,10 +2,10 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // WrongMachines are the machines that the addresses of a node led to instead of the
@@ -48,7 +48,7 @@ func (s *WrongMachines) AsError(last error) error {
 // WithoutAddress returns addresses without used, which led to another machine. If used is
 // not in the list, the first one is left out.
 func WithoutAddress(addresses []string, used string) []string {
-	left := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == used })
+	left := lists.Filter(addresses, func(a string) bool { return a != used })
 	if len(left) == len(addresses) {
 		return left[min(1, len(left)):]
 	}

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/schema"
+	"clusterctl/internal/op"
 )
 
 // nodeEntry is what the journal of one node says about an operation.
@@ -36,7 +36,7 @@ func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	var plans [][]nodeEntry // the entries, grouped by plan
 	var damaged []string
 	for _, e := range entries {
-		if e.Schema > schema.Journal {
+		if e.Schema > op.JournalSchema {
 			return e.Entry, disagree([]string{e.node},
 				fmt.Sprintf("resume or undo it with the clusterctl of %s@%s, or a newer one than this", e.User, e.Host),
 				"operation %s was begun by a newer clusterctl", id)

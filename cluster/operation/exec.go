@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
-	"clusterctl/internal/schema"
 )
 
 // Executor carries plans out, and rolls them back if a step fails.
@@ -135,7 +134,7 @@ type run struct {
 // operation.
 func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
 	started := time.Now().UTC().Truncate(time.Second)
-	entry := node.Entry{Schema: schema.Journal, ID: newID(started), User: x.User, Host: x.Host, Started: started, Plan: plan}
+	entry := node.Entry{Schema: op.JournalSchema, ID: newID(started), User: x.User, Host: x.Host, Started: started, Plan: plan}
 	r := x.newRun(entry, nodes)
 	defer r.close()
 	if err := r.lock(ctx); err != nil {

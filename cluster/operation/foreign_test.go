@@ -7,7 +7,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/foreign"
 	"clusterctl/internal/op"
 )
 
@@ -52,7 +51,7 @@ func TestAnEditOfCorosyncConfIsKeptOrShown(t *testing.T) {
 						t.Fatalf("want the difference, and %q: %v", tt.refusal, err)
 					}
 					err = endWith(t, w, verb, true)
-					if got := w.Machine("n1").File(foreign.CopyPath(id, node.ConfPath)); got != edited {
+					if got := w.Machine("n1").File(op.OverwrittenPath(id, node.ConfPath)); got != edited {
 						t.Errorf("the copy is %q", got)
 					}
 				}

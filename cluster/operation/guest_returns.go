@@ -7,8 +7,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 )
 
 // A node, or a guest's replication, may change while the guest is away. So each guest is checked just before it returns.
@@ -29,7 +29,7 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, nil
 	}
 	err := r.recheckReturns(ctx, act, act.Nodes[0], back.Moves[0].To)
-	hindered, isHindered := errors.AsType[*downtime.UnsafeReturnError](err)
+	hindered, isHindered := errors.AsType[*risk.UnsafeReturnError](err)
 	if !isHindered {
 		return act, err
 	}

@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 )
 
 // guestNode records the guests that migrate back. No guest starts on it.
@@ -60,7 +60,7 @@ func TestARecoveryDoesNotReturnAGuestThatItsNodeCannotRun(t *testing.T) {
 	}
 	x := w.Executor()
 	x.Recheck = func(context.Context, *node.Plan, node.Step, map[string]node.Node) error {
-		return &downtime.UnsafeReturnError{Guests: []string{"vm:100"}, Err: errors.New("n1 lacks a processor flag")}
+		return &risk.UnsafeReturnError{Guests: []string{"vm:100"}, Err: errors.New("n1 lacks a processor flag")}
 	}
 
 	err := x.Run(t.Context(), plan, nodes)

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -300,7 +301,7 @@ func (o *Operation) Left(undo bool) *node.Plan {
 			p.Steps = []node.Step{unblockStep(&p)}
 		}
 		// They say how to start the resources and guests of a restored cluster.
-		p.Notes = slices.DeleteFunc(slices.Clone(o.entry.Plan.Notes), func(n problem.Problem) bool { return n.Code != problem.CodeAfterRestore })
+		p.Notes = lists.Filter(o.entry.Plan.Notes, func(n problem.Problem) bool { return n.Code == problem.CodeAfterRestore })
 		return &p
 	}
 	if o.Stood() == "" {

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
@@ -44,8 +45,8 @@ func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act, send func(nod
 		err = send(first)
 		rest.Nodes = withoutNames(rest.Nodes, node.NamedNodes(err))
 	}
-	refusals, lost := g.awaitJoined(ctx, slices.DeleteFunc(slices.Clone(rest.Nodes), func(name string) bool {
-		return !slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.entry.Plan, name, o) })
+	refusals, lost := g.awaitJoined(ctx, lists.Filter(rest.Nodes, func(name string) bool {
+		return slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.entry.Plan, name, o) })
 	}))
 	joined := rest
 	joined.Nodes = withoutNames(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))

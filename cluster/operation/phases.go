@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -32,7 +33,7 @@ func isLastOfPhase(steps []node.Step, i int) bool {
 // last step that was begun.
 func stepsToUndo(plan *node.Plan, last int) []node.Step {
 	first, _ := plan.FirstToUndo(last)
-	steps := slices.DeleteFunc(slices.Clone(plan.Steps[first:last+1]), func(s node.Step) bool { return len(s.Undo) == 0 })
+	steps := lists.Filter(plan.Steps[first:last+1], func(s node.Step) bool { return len(s.Undo) != 0 })
 	slices.Reverse(steps)
 	return steps
 }

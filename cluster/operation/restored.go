@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation/internal/foreign"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/foreign"
 )
 
 // A rollback whose acts have all ended may still leave the cluster worse than it was: a unit did

@@ -7,8 +7,10 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation/internal/foreign"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/foreign"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
 )
 
 // keepForeignChanges fits the rest of the plan to what other people have changed on these nodes. It changes only the
@@ -56,15 +58,15 @@ func (r *run) noteStoppedNodes(facts map[string]*node.Facts) {
 }
 
 // readFiles returns the files that the rest would replace, for the nodes that have any.
-func (r *run) readFiles(ctx context.Context, rest foreign.Rest, names []string) (map[string]foreign.Files, error) {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(rest.Paths(name)) == 0 })
-	files, err := fromEachNode(ctx, r, names, func(n node.Node) (foreign.Files, error) {
+func (r *run) readFiles(ctx context.Context, rest foreign.Rest, names []string) (map[string]op.JournalFiles, error) {
+	names = lists.Filter(names, func(name string) bool { return len(rest.Paths(name)) != 0 })
+	files, err := fromEachNode(ctx, r, names, func(n node.Node) (op.JournalFiles, error) {
 		if journal := journalOf(n); journal != nil {
 			return journal.ReadFiles(ctx, r.entry.ID, rest.Paths(n.Name()))
 		}
 		return nil, nil // its Ops still refuse a file that they do not know
 	})
-	maps.DeleteFunc(files, func(_ string, own foreign.Files) bool { return own == nil })
+	maps.DeleteFunc(files, func(_ string, own op.JournalFiles) bool { return own == nil })
 	return files, err
 }
 

@@ -12,8 +12,8 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/clustertest"
 	"clusterctl/cluster/node"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 )
 
 // idleStep returns a step that changes nothing on a running node.
@@ -92,7 +92,7 @@ func TestARollingRunAsksAgainBeforeEachNode(t *testing.T) {
 	var steps []node.Step
 	for _, name := range all3 {
 		step := idleStep("turn-"+name, name)
-		step.Asks = &downtime.Stop{Purpose: downtime.Restart, Nodes: []string{name}}
+		step.Asks = &risk.Stop{Purpose: risk.Restart, Nodes: []string{name}}
 		steps = append(steps, step)
 	}
 

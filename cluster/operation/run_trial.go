@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
-	"clusterctl/internal/remote"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -147,7 +146,7 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 // readBondFaults returns nothing if the node cannot be asked. The next step reports that.
 func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault {
 	n, _ := r.node(ctx, name)
-	shell, ok := n.(remote.Shell)
+	shell, ok := n.(script.Shell)
 	if !ok {
 		return nil
 	}

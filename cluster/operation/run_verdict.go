@@ -10,8 +10,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 )
 
 // askAgain asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
@@ -53,8 +53,8 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 	for graceBegan := began; ; {
 		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx, r.names()...))
 		waited := time.Since(began)
-		switch lagging, isLagging := errors.AsType[*downtime.NoSuccessorError](err); {
-		case isLagging && waited >= cmp.Or(step.Asks.PromoteTimeout, downtime.DefaultPromoteTimeout):
+		switch lagging, isLagging := errors.AsType[*risk.NoSuccessorError](err); {
+		case isLagging && waited >= cmp.Or(step.Asks.PromoteTimeout, risk.DefaultPromoteTimeout):
 			return lagging.Err
 		case isLagging:
 			graceBegan = time.Now()
@@ -82,7 +82,7 @@ func (u *undoing) awaitSuccessor(ctx context.Context, act node.Act) error {
 		return nil
 	}
 	stop := *plan.Steps[i].Asks
-	stop.Purpose = downtime.StayOff
+	stop.Purpose = risk.StayOff
 	ps := problem.ProblemsOf(u.run.recheck(ctx, node.Step{Asks: &stop}))
 	for i := range ps {
 		ps[i].Remedy = "repair the other instances; or, if you accept the loss, run systemctl stop pacemaker on " +

@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/downtime"
 	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
 	"clusterctl/ssh"
 )
 
@@ -389,7 +389,7 @@ func (c *recovery) endedOutages() (ps problem.Problems) {
 func (c *recovery) explain(cause error) error {
 	first, last := append(c.downProblems(), c.lost...), append(c.endedOutages(), c.findings...)
 	if len(first) > 0 {
-		cause = node.JoinErrors(&downtime.DownError{What: first[0].Message, Err: first}, cause)
+		cause = node.JoinErrors(&risk.DownError{What: first[0].Message, Err: first}, cause)
 	}
 	if len(last) > 0 {
 		cause = node.JoinErrors(cause, last)

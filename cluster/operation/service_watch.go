@@ -14,9 +14,10 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/pveha"
+	"clusterctl/internal/risk"
 )
 
 // No forecast is complete, so the executor watches what becomes of the services: Pacemaker's resources, and the
@@ -134,7 +135,7 @@ func (w *serviceWatch) stillDown() []string {
 
 // hasForecast reports whether the plan says which resources stay down.
 func (w *serviceWatch) hasForecast() bool {
-	return w.plan.Outages != nil && !slices.Contains(w.plan.Outages.Names, downtime.UnknownResources)
+	return w.plan.Outages != nil && !slices.Contains(w.plan.Outages.Names, risk.UnknownResources)
 }
 
 // patience returns how long services may stay down while the cluster manager is idle. They may depend on a promotion.
@@ -248,7 +249,7 @@ func (r *run) askPacemaker(ctx context.Context, dc string) (from string, best no
 		if look.State == nil || look.State.DC == "" {
 			continue
 		}
-		online := slices.DeleteFunc(slices.Clone(look.State.Nodes), func(n crm.Node) bool { return !n.Online })
+		online := lists.Filter(look.State.Nodes, func(n crm.Node) bool { return n.Online })
 		if len(online) > most {
 			from, best, most = name, look, len(online)
 		}

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -147,7 +148,7 @@ func (s sighting) missingLink(link int, members []node.Member) string {
 // A member that was cut off during an earlier reload may run none of the links that stay.
 // No reload gives it one: corosync must be restarted there.
 func (s sighting) checkLinkLoss(stay []int, members []node.Member) error {
-	members = slices.DeleteFunc(slices.Clone(members), func(m node.Member) bool { return !s.isRunning(m.Name) || s.isAlone(m.Name) })
+	members = lists.Filter(members, func(m node.Member) bool { return s.isRunning(m.Name) && !s.isAlone(m.Name) })
 	for _, m := range members {
 		rt := s[m.Name].rt
 		if rt.Err == nil && len(rt.Links.Links) > 0 &&

@@ -1,9 +1,8 @@
 package operation
 
 import (
-	"slices"
-
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -15,5 +14,5 @@ func opHas(o node.Op, flags op.Flag) bool { return op.TraitsOf(o).Has(flags) }
 
 // withoutOps returns ops without those that have one of the flags.
 func withoutOps(ops []node.Op, flags op.Flag) []node.Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, flags) })
+	return lists.Filter(ops, func(o node.Op) bool { return !opHas(o, flags) })
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
@@ -37,7 +38,7 @@ func (u *undoState) presentNodes() []string {
 
 // remainingAct returns what is left to do of an act.
 func (u *undoState) remainingAct(name string, act node.Act, seen sighting) node.Act {
-	act.Nodes = slices.DeleteFunc(slices.Clone(act.Nodes), func(node string) bool { return u.leftOut[node] })
+	act.Nodes = lists.Filter(act.Nodes, func(node string) bool { return !u.leftOut[node] })
 	if u.late != nil {
 		act = u.lateAct(act, seen)
 	}
@@ -151,8 +152,8 @@ func (u *undoState) nodesToRestart(name string, act node.Act) []string {
 	if !actHas(act, op.RestartsUnit) {
 		return act.Nodes
 	}
-	nodes := slices.DeleteFunc(slices.Clone(act.Nodes), func(nodeName string) bool {
-		return hasUndone(u.logs[nodeName], name)
+	nodes := lists.Filter(act.Nodes, func(nodeName string) bool {
+		return !hasUndone(u.logs[nodeName], name)
 	})
 	if len(act.Ops) > 1 {
 		return nodes
@@ -190,7 +191,7 @@ func (u *undoState) oneOfEach(act node.Act, seen sighting) []string {
 // reason for the rollback. Without all members, quorum may be out of reach.
 func (u *undoState) remainingWant(w node.Want, seen sighting) node.Want {
 	all := len(w.Members)
-	w.Members = slices.DeleteFunc(slices.Clone(w.Members), func(m node.Member) bool { return !seen.isRunning(m.Name) })
+	w.Members = lists.Filter(w.Members, func(m node.Member) bool { return seen.isRunning(m.Name) })
 	w.Quorate = w.Quorate && len(w.Members) == all && !u.noQuorum
 	w.Later, w.Links = true, nil
 	return w
@@ -361,10 +362,10 @@ func (u *undoState) leftOutIDs() []node.ID {
 
 // withoutStart returns ops without those that only start a unit.
 func withoutStart(ops []node.Op) []node.Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o node.Op) bool { return opHas(o, op.StartsUnit) && !opHas(o, op.ResetsUnit) })
+	return lists.Filter(ops, func(o node.Op) bool { return !opHas(o, op.StartsUnit) || opHas(o, op.ResetsUnit) })
 }
 
 // withoutNames returns names without those in drop.
 func withoutNames(names, drop []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(drop, name) })
+	return lists.Filter(names, func(name string) bool { return !slices.Contains(drop, name) })
 }

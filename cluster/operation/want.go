@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
@@ -41,8 +42,8 @@ func (r *run) await(ctx context.Context, w node.Want) error {
 func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.Runtime, error) {
 	names := r.names()
 	a := &awaiting{run: r, Want: w, began: time.Now(), said: map[string]*node.Runtime{}, unseen: map[string]string{}}
-	left := slices.DeleteFunc(slices.Clone(w.Members), func(m node.Member) bool {
-		return !slices.Contains(names, m.Name) // offline since before the operation
+	left := lists.Filter(w.Members, func(m node.Member) bool {
+		return slices.Contains(names, m.Name) // offline since before the operation
 	})
 	defer r.explainWait(w.Deadline+r.moreTime(), a.whatIsMissing)()
 	waited := time.Duration(0)

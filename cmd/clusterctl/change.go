@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 // clientCall is a call of a Client for the cluster of the seeds. Its form is that of a method
@@ -80,7 +81,7 @@ func strandedQuestion(p *node.Plan) string {
 		}
 	}
 	if len(ids) == 0 && p.Outages != nil {
-		ids = slices.Compact(slices.Sorted(slices.Values(p.Outages.Failing)))
+		ids = lists.SortedSet(p.Outages.Failing)
 	}
 	if len(ids) == 0 {
 		return ""

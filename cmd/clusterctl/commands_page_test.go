@@ -2,11 +2,12 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"clusterctl/internal/lists"
 )
 
 // helpTree is the tree of commands, as the help has it.
@@ -57,7 +58,7 @@ func commandsPage() string {
 			fmt.Fprintf(&b, "- [%s](#%s): %s\n", commandPath(c), strings.ReplaceAll(commandPath(c), " ", "-"), c.Short)
 		}
 	}
-	pageTopics := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool { return t.name == "codes" }) // codes.md has them
+	pageTopics := lists.Filter(topics, func(t topic) bool { return t.name != "codes" }) // codes.md has them
 	b.WriteString("\n**Topics**\n\n")
 	for _, t := range pageTopics {
 		fmt.Fprintf(&b, "- [%s](#%s): %s\n", t.name, t.name, t.about)

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 // health is the field of that name in the JSON of doctor.
@@ -53,5 +54,5 @@ func isGap(c cluster.Cause) bool {
 
 // doubtsOf returns the notes that need checking.
 func doubtsOf(d *cluster.Diagnosis) problem.Problems {
-	return slices.DeleteFunc(slices.Clone(d.Notes), func(p problem.Problem) bool { return slices.Contains(d.Limits, p) })
+	return lists.Filter(d.Notes, func(p problem.Problem) bool { return !slices.Contains(d.Limits, p) })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -26,7 +27,7 @@ func pathExists(path string) bool {
 // checkFileArguments refuses the arguments for which isFile is true, as a shell leaves them after --file *.log. The error
 // shows the flags for them and for files.
 func checkFileArguments(files, arguments []string, isFile func(string) bool) error {
-	stray := slices.DeleteFunc(slices.Clone(arguments), func(arg string) bool { return !isFile(arg) })
+	stray := lists.Filter(arguments, isFile)
 	if len(stray) == 0 {
 		return nil
 	}

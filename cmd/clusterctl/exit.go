@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/risk"
 )
 
 // badNews is the error for a result that was printed, but is not good. The exit code is 3, or 4
@@ -93,7 +93,7 @@ func (a *app) reportError(ctx context.Context, err error) int {
 		message := head
 		if message == "" {
 			message = a.withName(err.Error())
-		} else if down, ok := errors.AsType[*downtime.DownError](err); ok {
+		} else if down, ok := errors.AsType[*risk.DownError](err); ok {
 			message = down.What + "; " + message
 		}
 		// If stderr cannot be written, nothing can report that.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 // This file shortens the output for large clusters: what many nodes have in common is printed once.
@@ -31,7 +32,7 @@ func foldByNode[T any](s *cli.Streams, items []T, nodeOf func(*T) *string, key f
 		return items
 	}
 	var folded []T
-	for _, alike := range cli.GroupBy(items, func(item T) string { return fmt.Sprint(*nodeOf(&item) == "", key(item)) }) {
+	for _, alike := range lists.GroupBy(items, func(item T) string { return fmt.Sprint(*nodeOf(&item) == "", key(item)) }) {
 		var names []string
 		for _, item := range alike {
 			names = append(names, *nodeOf(&item))
@@ -76,7 +77,7 @@ func foldNodeLines(text string) string {
 	lines := strings.Split(text, "\n")
 	folded := []string{lines[0]}
 	cause := func(line string) string { return line[max(0, strings.Index(line, ": ")):] }
-	for _, alike := range cli.GroupBy(lines[1:], cause) {
+	for _, alike := range lists.GroupBy(lines[1:], cause) {
 		if len(alike) > cli.MostUnfolded {
 			alike = []string{alike[0], fmt.Sprintf("the same on %d more nodes; -v lists them", len(alike)-1)}
 		}
@@ -92,8 +93,8 @@ func foldNodeLines(text string) string {
 func (a *app) foldFindings(ps problem.Problems) problem.Problems {
 	ps = a.foldProblems(ps)
 	var folded problem.Problems
-	for _, alike := range cli.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy) }) {
-		nodes := len(cli.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
+	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy) }) {
+		nodes := len(lists.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
 		if a.streams.Folds(nodes) && alike[0].Severity == problem.Warning {
 			alike[0].Message += fmt.Sprintf("; %d nodes have such a warning, and -v lists them", nodes)
 			alike = alike[:1]
@@ -130,7 +131,7 @@ func printPathStates(s *cli.Streams, header string, paths []pathState, nodes int
 func mergePaths(paths []pathState, end func(*pathState) *string) []pathState {
 	const widest = 32
 	var merged []pathState
-	for _, alike := range cli.GroupBy(paths, func(p pathState) pathState { *end(&p) = ""; return p }) {
+	for _, alike := range lists.GroupBy(paths, func(p pathState) pathState { *end(&p) = ""; return p }) {
 		var names []string
 		for _, p := range alike {
 			if names = append(names, *end(&p)); len(names) == 1 || len(cli.Ranges(names)) > widest {

@@ -1,14 +1,13 @@
 package main
 
 import (
-	"slices"
-
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
 )
 
 // addMigrateFlags adds --migrate and --with-local-disks.
@@ -31,24 +30,24 @@ func addParallelFlag(c *cobra.Command, parallel *int) {
 }
 
 // addPlacementFlags adds --to and --shutdown.
-func (a *app) addPlacementFlags(c *cobra.Command, o *downtime.GuestOptions) {
+func (a *app) addPlacementFlags(c *cobra.Command, o *risk.GuestOptions) {
 	c.Flags().StringArrayVar(&o.To, "to", nil, "migrate guests outside HA only to this `node`; repeatable")
 	_ = c.RegisterFlagCompletionFunc("to", a.completeNodes(-1))
 	c.Flags().StringArrayVar(&o.Shutdown, "shutdown", nil, "do not move this `guest` (an id or tag:NAME): shut it down, and start it again; repeatable")
 }
 
 // addGuestFlags adds these, and --guest-timeout.
-func (a *app) addGuestFlags(c *cobra.Command, o *downtime.GuestOptions) {
+func (a *app) addGuestFlags(c *cobra.Command, o *risk.GuestOptions) {
 	a.addPlacementFlags(c, o)
 	addGuestTimeoutFlag(c, o)
 }
 
-func addGuestTimeoutFlag(c *cobra.Command, o *downtime.GuestOptions) {
-	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", downtime.DefaultGuestTimeout,
+func addGuestTimeoutFlag(c *cobra.Command, o *risk.GuestOptions) {
+	c.Flags().DurationVar(&o.GuestTimeout, "guest-timeout", risk.DefaultGuestTimeout,
 		"how long a guest may take to shut down; then the run pauses")
 }
 
-func addStoppedFlag(c *cobra.Command, o *downtime.GuestOptions) {
+func addStoppedFlag(c *cobra.Command, o *risk.GuestOptions) {
 	c.Flags().BoolVar(&o.Stopped, "stopped", false, "also move stopped guests and templates")
 }
 
@@ -64,15 +63,15 @@ func checkMigrationFlags(c *cobra.Command, migrates bool, parallel int) error {
 	if timeout, err := c.Flags().GetDuration("guest-timeout"); err == nil && timeout <= 0 {
 		return usageText("--guest-timeout must be longer than 0s")
 	}
-	if c.Flags().Changed("parallel") && (parallel < 1 || parallel > downtime.MaxParallel) {
-		return usageText("--parallel must be between 1 and %d", downtime.MaxParallel)
+	if c.Flags().Changed("parallel") && (parallel < 1 || parallel > risk.MaxParallel) {
+		return usageText("--parallel must be between 1 and %d", risk.MaxParallel)
 	}
 	return nil
 }
 
 // plannedGuests returns the guests on the nodes that a plan takes out of service.
-func plannedGuests(p *node.Plan) []downtime.Guest {
-	var guests []downtime.Guest
+func plannedGuests(p *node.Plan) []risk.Guest {
+	var guests []risk.Guest
 	for _, stop := range p.Stops {
 		guests = append(guests, noticingGuests(stop)...)
 	}
@@ -80,9 +79,9 @@ func plannedGuests(p *node.Plan) []downtime.Guest {
 }
 
 // noticingGuests leaves out the guests that stay on a machine which keeps running.
-func noticingGuests(stop downtime.Stop) []downtime.Guest {
-	return slices.DeleteFunc(slices.Clone(stop.Guests), func(g downtime.Guest) bool {
-		return stop.SparesMachine && g.Effect == downtime.ShutDown
+func noticingGuests(stop risk.Stop) []risk.Guest {
+	return lists.Filter(stop.Guests, func(g risk.Guest) bool {
+		return !stop.SparesMachine || g.Effect != risk.ShutDown
 	})
 }
 
@@ -106,7 +105,7 @@ func guestWarning(p *node.Plan) string {
 	count, hint := 0, ""
 	for _, stop := range p.Stops {
 		for _, g := range noticingGuests(stop) {
-			if g.Effect == downtime.ShutDown {
+			if g.Effect == risk.ShutDown {
 				count++
 			}
 		}

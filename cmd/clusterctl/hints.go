@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"clusterctl/internal/spelling"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
 )
 
 // otherWords has, for each of our commands, what admins type for it who know pvecm, pcs or crmsh,
@@ -216,8 +217,8 @@ func similarCommands(c *cobra.Command, word string) []string {
 // similarWords returns those of words for which word may be a typing error.
 func similarWords(word string, words []string) []string {
 	word = strings.ToLower(word)
-	return slices.Compact(slices.DeleteFunc(slices.Clone(words), func(w string) bool {
+	return slices.Compact(lists.Filter(words, func(w string) bool {
 		w = strings.ToLower(w)
-		return !strings.HasPrefix(w, word) && spelling.Within(min(2, max(1, len(word)/3)), word, []string{w}) == ""
+		return strings.HasPrefix(w, word) || text.WordWithin(min(2, max(1, len(word)/3)), word, []string{w}) != ""
 	}))
 }

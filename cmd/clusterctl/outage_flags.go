@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/risk"
 )
 
 // addNoOutageFlag adds --no-outage and --accept to a command that takes nodes out of service.
@@ -24,7 +24,7 @@ func (a *app) addOutageFlags(c *cobra.Command, noOutage, force *bool) {
 
 // addPromoteTimeoutFlag adds --promote-timeout to a command that takes one node down after the other.
 func addPromoteTimeoutFlag(c *cobra.Command, timeout *time.Duration) {
-	c.Flags().DurationVar(timeout, "promote-timeout", downtime.DefaultPromoteTimeout,
+	c.Flags().DurationVar(timeout, "promote-timeout", risk.DefaultPromoteTimeout,
 		"how long to wait for a standby to catch up before the next node")
 }
 

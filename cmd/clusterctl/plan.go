@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/risk"
 )
 
 // printPlan prints what would be done, for --dry-run.
@@ -142,8 +142,8 @@ type planJSON struct {
 	Steps    []stepJSON       `json:"steps"`
 	Warnings problem.Problems `json:"warnings"`
 
-	Resources []crm.Move       `json:"resources,omitempty"`
-	Guests    []downtime.Guest `json:"guests,omitempty"`
+	Resources []crm.Move   `json:"resources,omitempty"`
+	Guests    []risk.Guest `json:"guests,omitempty"`
 }
 
 type stepJSON struct {

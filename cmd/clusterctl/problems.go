@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 // printProblems prints problems on stderr. The remedy of each is on a line of its own. Problems of
@@ -48,7 +49,7 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 		p := &unique[i]
 		p.Node = problem.NamesOrCount(nodes[i])
 		lines := strings.Split(p.Message, "\n")
-		unseen := slices.DeleteFunc(slices.Clone(lines[1:]), func(line string) bool { return slices.Contains(logs[p.Node], line) })
+		unseen := lists.Filter(lines[1:], func(line string) bool { return !slices.Contains(logs[p.Node], line) })
 		if len(unseen) < len(lines[1:]) {
 			p.Message = strings.Join(append([]string{lines[0] + " (see above)"}, unseen...), "\n")
 		}

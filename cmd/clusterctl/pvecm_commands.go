@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -79,7 +80,7 @@ func pvecmFlags(options *pvecmNodeOptions) *pflag.FlagSet {
 
 // expandPrefix returns the only name that begins with word, or word if that is a name, or "".
 func expandPrefix(word string, names []string) string {
-	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, word) })
+	found := lists.Filter(names, func(name string) bool { return strings.HasPrefix(name, word) })
 	switch {
 	case slices.Contains(names, word):
 		return word

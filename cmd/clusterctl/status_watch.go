@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 const (
@@ -196,9 +197,9 @@ func (w *statusWatch) chooseNodes(count int) []cluster.StatusNode {
 
 // nodesWithProblems returns those of the nodes that have a problem.
 func (w *statusWatch) nodesWithProblems(nodes []cluster.StatusNode) []cluster.StatusNode {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n cluster.StatusNode) bool {
+	return lists.Filter(nodes, func(n cluster.StatusNode) bool {
 		isInOrder := n.Parked || n.Member && n.Reachable
-		return isInOrder && !slices.ContainsFunc(w.status.Problems, func(p problem.Problem) bool { return p.Node == n.Name })
+		return !isInOrder || slices.ContainsFunc(w.status.Problems, func(p problem.Problem) bool { return p.Node == n.Name })
 	})
 }
 

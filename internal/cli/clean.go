@@ -9,12 +9,12 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"clusterctl/internal/printable"
+	"clusterctl/internal/text"
 )
 
 // Clean makes text from anywhere fit for one line of a terminal. Characters that are not shown,
 // but could move the cursor or do worse, become "?".
-func Clean(text string) string { return printable.Line(text) }
+func Clean(line string) string { return text.PrintableLine(line) }
 
 // Lines is Clean for text of several lines. All lines but the first are marked, so that none
 // looks like a line of clusterctl's own.
@@ -39,39 +39,39 @@ type cleaner struct {
 func (c *cleaner) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	text := p
+	data := p
 	if len(c.rest) > 0 {
-		text = append(c.rest, p...)
+		data = append(c.rest, p...)
 		c.rest = nil
 	}
-	if bytes.ContainsFunc(text, func(r rune) bool { return r == utf8.RuneError || printable.IsUnsafe(r) && r != '\n' && r != '\t' }) {
-		text = c.cleanText(text)
+	if bytes.ContainsFunc(data, func(r rune) bool { return r == utf8.RuneError || text.IsUnsafe(r) && r != '\n' && r != '\t' }) {
+		data = c.cleanText(data)
 	}
-	if _, err := c.to.Write(text); err != nil {
+	if _, err := c.to.Write(data); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-func (c *cleaner) cleanText(text []byte) []byte {
+func (c *cleaner) cleanText(data []byte) []byte {
 	var out []byte
-	for len(text) > 0 {
-		if style := c.styleLength(text); style > 0 {
-			out, text = append(out, text[:style]...), text[style:]
+	for len(data) > 0 {
+		if style := c.styleLength(data); style > 0 {
+			out, data = append(out, data[:style]...), data[style:]
 			continue
 		}
-		r, size := utf8.DecodeRune(text)
+		r, size := utf8.DecodeRune(data)
 		invalid := r == utf8.RuneError && size == 1
 		switch {
-		case invalid && !utf8.FullRune(text):
-			c.rest = bytes.Clone(text)
+		case invalid && !utf8.FullRune(data):
+			c.rest = bytes.Clone(data)
 			return out
-		case invalid || printable.IsUnsafe(r) && r != '\n' && r != '\t':
+		case invalid || text.IsUnsafe(r) && r != '\n' && r != '\t':
 			out = append(out, '?')
 		default:
-			out = append(out, text[:size]...)
+			out = append(out, data[:size]...)
 		}
-		text = text[size:]
+		data = data[size:]
 	}
 	return out
 }
@@ -102,7 +102,7 @@ func underlyingWriter(w io.Writer) io.Writer {
 // escapeJSON writes characters that a terminal must not get as \u escapes. In a JSON document
 // they occur only in strings, whose values stay the same.
 func escapeJSON(doc []byte) []byte {
-	unsafe := func(r rune) bool { return printable.IsUnsafe(r) && r != '\n' }
+	unsafe := func(r rune) bool { return text.IsUnsafe(r) && r != '\n' }
 	if !bytes.ContainsFunc(doc, unsafe) {
 		return doc
 	}

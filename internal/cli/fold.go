@@ -3,6 +3,8 @@ package cli
 import (
 	"fmt"
 	"slices"
+
+	"clusterctl/internal/lists"
 )
 
 // MostUnfolded is the number of nodes up to which each has its own line.
@@ -12,20 +14,6 @@ const widestFolded = 24 // the longest list in a cell
 
 // Folds reports whether output about so many nodes says only once what they have in common.
 func (s *Streams) Folds(nodes int) bool { return nodes > MostUnfolded && !s.Unfolded }
-
-// GroupBy puts items with the same key together. The groups are in the order of their first items.
-func GroupBy[T any, K comparable](items []T, key func(T) K) [][]T {
-	var groups [][]T
-	index := map[K]int{}
-	for _, item := range items {
-		k := key(item)
-		if _, ok := index[k]; !ok {
-			index[k], groups = len(groups), append(groups, nil)
-		}
-		groups[index[k]] = append(groups[index[k]], item)
-	}
-	return groups
-}
 
 // Fold names columns of a table, by their headers.
 type Fold struct {
@@ -40,7 +28,7 @@ func (t *Table) RenderFolded(s *Streams, f Fold) error {
 	name, own, per := slices.Index(t.header, f.Name), slices.Index(t.header, f.Own), slices.Index(t.header, f.Per)
 	parts := [][][]Cell{t.rows}
 	if per >= 0 {
-		parts = GroupBy(t.rows, func(row []Cell) Cell { return row[per] })
+		parts = lists.GroupBy(t.rows, func(row []Cell) Cell { return row[per] })
 	}
 	if !slices.ContainsFunc(parts, func(rows [][]Cell) bool { return s.Folds(len(rows)) }) {
 		return t.Render(s)
@@ -63,7 +51,7 @@ func foldRows(rows [][]Cell, name, own int) [][]Cell {
 		return key
 	}
 	var named, counted [][]Cell
-	for _, alike := range GroupBy(rows, common) {
+	for _, alike := range lists.GroupBy(rows, common) {
 		row := slices.Clone(alike[0])
 		if own >= 0 && len(alike) > 1 {
 			if row[own].Text = columnRanges(alike, own); len(row[own].Text) > widestFolded {

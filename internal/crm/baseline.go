@@ -3,6 +3,8 @@ package crm
 import (
 	"maps"
 	"slices"
+
+	"clusterctl/internal/lists"
 )
 
 // Baseline is what a journal keeps of the state before an operation, to tell after a rollback
@@ -92,7 +94,7 @@ type Outage struct {
 
 // NewFailures returns the failed actions of s that b does not know.
 func (b *Baseline) NewFailures(s *State) []Failure {
-	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool { return slices.Contains(b.Failures, f.attemptKey()) })
+	return lists.Filter(s.Failures, func(f Failure) bool { return !slices.Contains(b.Failures, f.attemptKey()) })
 }
 
 // ShortfallIn returns the resources that have fewer instances in a later state, or no longer a promoted one. It leaves out

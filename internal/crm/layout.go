@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Layout is what a CIB says about the parameters of resources, their dependencies, and the attributes that place them.
@@ -47,7 +49,7 @@ func ParseLayout(cib []byte) (*Layout, error) {
 	l.readPrimitives(&root, nil)
 	for _, e := range all {
 		for _, ref := range l.children(e, "obj_ref") {
-			l.members[e.get("id")] = sortedSet(slices.Concat(l.members[e.get("id")], l.members[ref.get("id")]))
+			l.members[e.get("id")] = lists.SortedSet(slices.Concat(l.members[e.get("id")], l.members[ref.get("id")]))
 		}
 	}
 	for _, e := range all {
@@ -68,8 +70,6 @@ func ParseLayout(cib []byte) (*Layout, error) {
 	}
 	return l, nil
 }
-
-func sortedSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
 func addPairs(pairs map[string]string, e *cibTree) map[string]string {
 	for _, pair := range e.all() {

@@ -3,6 +3,8 @@ package crm
 import (
 	"slices"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // ServingNodes returns, by resource, the nodes on which a client finds it now. Of a resource that was promoted in the
@@ -50,8 +52,8 @@ func (s *State) IsSingleService(id string) bool {
 
 // FirstFailures returns the failed actions of s that had not failed on their node in the baseline.
 func (b *Baseline) FirstFailures(s *State) []Failure {
-	return slices.DeleteFunc(slices.Clone(s.Failures), func(f Failure) bool {
-		return slices.ContainsFunc(b.Failures, func(known string) bool { return strings.HasPrefix(known, f.key()+"/") })
+	return lists.Filter(s.Failures, func(f Failure) bool {
+		return !slices.ContainsFunc(b.Failures, func(known string) bool { return strings.HasPrefix(known, f.key()+"/") })
 	})
 }
 

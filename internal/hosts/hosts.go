@@ -80,3 +80,12 @@ func editEntries(text []byte, edit func(*Entry)) []byte {
 	}
 	return []byte(out.String())
 }
+
+// Key returns a text that is equal for two spellings of one IP address,
+// or of one name.
+func Key(s string) string {
+	if a, err := netip.ParseAddr(s); err == nil {
+		return a.Unmap().String()
+	}
+	return strings.ToLower(s)
+}

@@ -4,6 +4,8 @@ package nic
 import (
 	"slices"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Stack has the interfaces right below each interface: the ports of a bridge or a bond, or the parent of a VLAN.
@@ -30,7 +32,7 @@ func (s Stack) NICs(name string) []string {
 
 // Common returns the NICs that are in both lists.
 func Common(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(name string) bool { return !slices.Contains(b, name) })
+	return lists.Filter(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 // IsOfGuest reports whether an interface belongs to a virtual machine or container.

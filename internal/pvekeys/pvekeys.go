@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/schema"
+	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -41,7 +41,7 @@ func Lookup(ctx context.Context, dir string, connect func() (ssh.Host, error)) f
 	return func(host string) []string {
 		mu.Lock()
 		defer mu.Unlock()
-		host = node.AddressKey(host)
+		host = hosts.Key(host)
 		if keys[host] == nil && time.Since(readAt) > rereadAfter {
 			if found := parse(read(ctx, dir, connect)); len(found) > 0 {
 				keys = found
@@ -80,7 +80,7 @@ func parse(output string) map[string][]string {
 		name, text, _ := strings.Cut(line, ":")
 		files[name] = append(files[name], text)
 	}
-	conf, err := corosyncconf.Parse(node.PVEConfPath, []byte(strings.Join(files["corosync.conf"], "")))
+	conf, err := corosyncconf.Parse(Dir+"/corosync.conf", []byte(strings.Join(files["corosync.conf"], "")))
 	if err != nil {
 		return nil
 	}
@@ -97,13 +97,13 @@ func parse(output string) map[string][]string {
 			lines = files["priv/known_hosts"]
 		}
 		own := keysOf(name, lines)
-		hosts := []string{name, members.Nodelist[name].IP}
+		names := []string{name, members.Nodelist[name].IP}
 		for _, address := range n.Addrs {
-			hosts = append(hosts, address)
+			names = append(names, address)
 		}
-		for _, host := range hosts {
+		for _, host := range names {
 			if host != "" && len(own) > 0 {
-				keys[node.AddressKey(host)] = own
+				keys[hosts.Key(host)] = own
 			}
 		}
 	}
@@ -113,7 +113,7 @@ func parse(output string) map[string][]string {
 // parkedNodes returns the names and link addresses of the parked nodes.
 func parkedNodes(conf *corosyncconf.File) []corosyncconf.Node {
 	var nodes []corosyncconf.Node
-	for _, parked := range conf.Root().Sections(schema.ParkedSection) {
+	for _, parked := range conf.Root().Sections(op.ParkedSection) {
 		for _, entry := range parked.Sections("node") {
 			n := corosyncconf.Node{Addrs: map[int]string{}}
 			n.Name, _ = entry.Get("name")

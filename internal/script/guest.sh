@@ -2,7 +2,7 @@
 # the id of the invitation, and then gives the host a bash.
 # Arguments: the id, the host's port, its public key, and its addresses. Standard input: the private key, in one line.
 #
-# The admin pastes this as one line: see oneLine in cluster/internal/invite. So put comments on lines of their own,
+# The admin pastes this as one line: see oneLine in cluster/internal/change/invite. So put comments on lines of their own,
 # and use neither case, here-documents nor single quotes.
 if [ "$UID" != 0 ]; then
   echo "run this line as root" >&2

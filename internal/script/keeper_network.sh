@@ -230,7 +230,7 @@ adopt_outside_changes() {
 
 # --- What the programs leave undone ---
 
-is_guest_interface() { # as IsGuestInterface in cluster/internal/netcheck
+is_guest_interface() { # as IsGuestInterface in cluster/internal/assess/netcheck
   case $1 in
   tap* | veth* | vnet* | fwpr* | fwln* | vif*) return 0 ;;
   *) return 1 ;;

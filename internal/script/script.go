@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"clusterctl/internal/lists"
 )
 
 //go:embed *.sh joined.txt
@@ -31,7 +33,7 @@ var changes sync.Map
 // Change returns the script that has change.sh, these files, and all that they need. Its first argument names the
 // function to call.
 func Change(files ...string) string {
-	key := strings.Join(slices.Compact(slices.Sorted(slices.Values(files))), " ")
+	key := strings.Join(lists.SortedSet(files), " ")
 	text, isKnown := changes.Load(key)
 	if !isKnown {
 		text, _ = changes.LoadOrStore(key, Functions(files...)+scriptFile("call.sh"))

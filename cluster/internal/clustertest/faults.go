@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/schema"
+	"clusterctl/internal/op"
 )
 
 const OpID = "20260102T030405-00ff"
@@ -50,7 +50,7 @@ func StepsLeftAfter(t *testing.T, p *cluster.Plan, last string, facts []*cluster
 	if end < 0 {
 		t.Fatalf("the plan has no step %s", last)
 	}
-	entry := cluster.Entry{Schema: schema.Journal, ID: OpID, Plan: p}
+	entry := cluster.Entry{Schema: op.JournalSchema, ID: OpID, Plan: p}
 	for _, step := range p.Steps[:end+1] {
 		entry.Log = append(entry.Log, cluster.Note{Phase: cluster.Did, Step: step.ID})
 	}

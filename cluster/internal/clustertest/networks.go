@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
-	"clusterctl/cluster/internal/network"
+	"clusterctl/cluster/internal/change/network"
 	"clusterctl/internal/dev/nodetest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"clusterctl/cluster/internal/view"
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 )
 

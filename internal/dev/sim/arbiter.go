@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // ArbiterName is the host of quorum devices. It is no machine of the cluster, and every
@@ -100,8 +101,8 @@ func (w *World) chooseGroup(groups [][]*corosync) {
 	var best []*corosync
 	nodes := 0
 	for _, group := range groups {
-		clients := slices.DeleteFunc(slices.Clone(group), func(c *corosync) bool {
-			return !c.isAlive() || c.conf.Quorum.Device == nil || !c.m.Active(qdevice) || w.ArbiterDead
+		clients := lists.Filter(group, func(c *corosync) bool {
+			return c.isAlive() && c.conf.Quorum.Device != nil && c.m.Active(qdevice) && !w.ArbiterDead
 		})
 		for _, c := range group {
 			if !slices.Contains(clients, c) {

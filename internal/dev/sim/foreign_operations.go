@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
-	"clusterctl/internal/foreign"
+	"clusterctl/internal/op"
 )
 
 // What script/foreign.sh does.
@@ -42,35 +42,35 @@ func (m *Machine) anyFile(path string) *inode {
 	return nil
 }
 
-func (c *conn) ReadFiles(ctx context.Context, operation string, paths []string) (foreign.Files, error) {
+func (c *conn) ReadFiles(ctx context.Context, operation string, paths []string) (op.JournalFiles, error) {
 	out, err := c.callMachine(ctx, "files", 0, func(sh *shell) (any, error) {
 		err := sh.takeQuickStep()
 		e := sh.m.findEntry(operation)
 		if err != nil || e == nil || e.torn || c.w.Broken[NoKeep] {
 			return nil, err
 		}
-		files := foreign.Files{}
+		files := op.JournalFiles{}
 		for _, path := range paths {
-			content := func(i *inode) foreign.Content {
+			content := func(i *inode) op.FileContent {
 				if i == nil {
-					return foreign.Content{Hash: cluster.Absent}
+					return op.FileContent{Hash: cluster.Absent}
 				}
 				if path == cluster.KeyPath {
-					return foreign.Content{Hash: c.w.hashOf(i.data)}
+					return op.FileContent{Hash: c.w.hashOf(i.data)}
 				}
-				return foreign.Content{Hash: c.w.hashOf(i.data), Text: []byte(i.data)}
+				return op.FileContent{Hash: c.w.hashOf(i.data), Text: []byte(i.data)}
 			}
 			if now := c.m.anyFile(path); now != nil || !strings.HasPrefix(path, "/etc/pve/") {
-				files[path] = foreign.File{Now: content(now), Before: content(e.before[path]), Mode: "0644"}
+				files[path] = op.JournalFile{Now: content(now), Before: content(e.before[path]), Mode: "0644"}
 			}
 		}
 		return files, nil
 	})
-	files, _ := out.(foreign.Files)
+	files, _ := out.(op.JournalFiles)
 	return files, err
 }
 
-func (c *conn) Amend(ctx context.Context, operation string, blobs map[string][]byte, accepted []foreign.Accepted) error {
+func (c *conn) Amend(ctx context.Context, operation string, blobs map[string][]byte, accepted []op.AcceptedFile) error {
 	_, err := c.callMachine(ctx, "amend", 0, func(sh *shell) (any, error) {
 		if err := runAll(sh.checkLock, sh.takeQuickStep); err != nil {
 			return nil, err
@@ -85,7 +85,7 @@ func (c *conn) Amend(ctx context.Context, operation string, blobs map[string][]b
 		maps.Copy(e.blobs, blobs)
 		for _, a := range accepted {
 			if now := sh.m.anyFile(a.Path); a.IsOverwritten && now != nil {
-				sh.m.disk.putSaved(foreign.CopyPath(operation, a.Path), now.data, 0o600)
+				sh.m.disk.putSaved(op.OverwrittenPath(operation, a.Path), now.data, 0o600)
 			}
 			e.accepted = append(e.accepted, a.Hash)
 		}

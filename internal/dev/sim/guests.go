@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -72,7 +73,7 @@ func (h *haManager) plainGuestsOn(m *Machine) []*plainGuest {
 	if h == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(h.others), func(g *plainGuest) bool { return g.node != m })
+	return lists.Filter(h.others, func(g *plainGuest) bool { return g.node == m })
 }
 
 func (g *plainGuest) file() string { return "qemu-server/" + strings.TrimPrefix(g.id, "vm:") + ".conf" }

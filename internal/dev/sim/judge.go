@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // openOperations lists where operations are open.
@@ -203,7 +204,7 @@ func (p *player) startStopped(ctx context.Context, from string) error {
 		return err
 	}
 	var spec cluster.ServiceSpec
-	behind := slices.DeleteFunc(slices.Clone(p.all), func(m *Machine) bool { return !p.mayBeBehind(m) })
+	behind := lists.Filter(p.all, p.mayBeBehind)
 	for _, n := range view.Nodes {
 		if n.Conf != nil && !slices.Contains(p.sc.Dead, n.Name) && !slices.Contains(behind, p.Machine(n.Name)) {
 			spec.Nodes = append(spec.Nodes, n.Name)

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"clusterctl/internal/lists"
 )
 
 // Pacemaker with resources and fencing, with its default options. This file has the controller
@@ -36,7 +38,7 @@ func setOf(m *Machine) nodeSet        { return 1 << m.number }
 func (s nodeSet) has(m *Machine) bool { return s&setOf(m) != 0 }
 
 func (w *World) machinesIn(s nodeSet) []*Machine {
-	return slices.DeleteFunc(slices.Clone(w.all), func(m *Machine) bool { return !s.has(m) })
+	return lists.Filter(w.all, s.has)
 }
 
 // cibConfig is the configuration section of the CIB.

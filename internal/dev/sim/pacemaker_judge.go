@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
-	"clusterctl/internal/downtime"
+	"clusterctl/internal/risk"
 )
 
 // resourceWatch is what the admins were told, and what faults have done. Everything else that
@@ -43,7 +43,7 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 		}
 	}
 	for _, stop := range plan.Stops {
-		if slices.Contains([]downtime.Purpose{downtime.StayOff, downtime.Leave, downtime.Park, downtime.PowerOff}, stop.Purpose) {
+		if slices.Contains([]risk.Purpose{risk.StayOff, risk.Leave, risk.Park, risk.PowerOff}, stop.Purpose) {
 			for _, name := range stop.Nodes {
 				told.mayBeOut |= setOf(p.w.Machine(name))
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -132,8 +133,8 @@ func (w *World) spoilForPacemaker(act *cluster.Act) {
 	if w.pacemaker == nil {
 		return
 	}
-	act.Ops = slices.DeleteFunc(slices.Clone(act.Ops), func(o cluster.Op) bool {
-		return w.Broken[NoStopOrder] && o == op.StopUnit(pacemakerUnit) ||
-			w.Broken[NoMaintenance] && o.Kind == op.KindSetMaintenance || w.Broken[NoUndrain] && o.Kind == op.KindUndrain
+	act.Ops = lists.Filter(act.Ops, func(o cluster.Op) bool {
+		return (!w.Broken[NoStopOrder] || o != op.StopUnit(pacemakerUnit)) &&
+			(!w.Broken[NoMaintenance] || o.Kind != op.KindSetMaintenance) && (!w.Broken[NoUndrain] || o.Kind != op.KindUndrain)
 	})
 }

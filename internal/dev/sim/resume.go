@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // settleTime is how long a cluster takes to notice that a fault is over.
@@ -203,6 +204,6 @@ func (p *pacemakerCluster) remembersFencing() bool {
 // clearFencingHistory is stonith_admin --history '*' --cleanup.
 func (p *pacemakerCluster) clearFencingHistory() {
 	for _, c := range p.controllers {
-		c.status.fencings = slices.DeleteFunc(slices.Clone(c.status.fencings), func(f *fencing) bool { return f.status != "pending" })
+		c.status.fencings = lists.Filter(c.status.fencings, func(f *fencing) bool { return f.status == "pending" })
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -78,8 +79,8 @@ func ParseSchedule(line string) (Schedule, error) {
 // and in what ends it. Two seeds in five get a scenario with a workload. traces has the calls of the scenarios to choose from.
 func Random(seed uint64, traces map[string][]Call) Schedule {
 	rng := rand.New(rand.NewPCG(seed, 0xfa17))
-	all := slices.DeleteFunc(slices.Clone(knownScenarios()), func(s Scenario) bool {
-		return s.Refused && s.Severed == "" || traces[s.Name] == nil // a severed upgrade pauses, and leaves the most to do
+	all := lists.Filter(knownScenarios(), func(s Scenario) bool {
+		return (!s.Refused || s.Severed != "") && traces[s.Name] != nil // a severed upgrade pauses, and leaves the most to do
 	})
 	isOtherKind := func(s Scenario) bool { return s.HasWorkload() != (seed%5 < 2) }
 	if ofKind := slices.DeleteFunc(slices.Clone(all), isOtherKind); len(ofKind) > 0 {
@@ -584,7 +585,7 @@ func (p *player) spoilPlan(plan *cluster.Plan) {
 		}
 		for _, act := range append([]*cluster.Act{&s.Do}, actPointers(s.Undo)...) {
 			p.spoilForPacemaker(act)
-			act.Ops = slices.DeleteFunc(slices.Clone(act.Ops), func(o cluster.Op) bool { return p.Broken[leftOutBy[o.Kind]] })
+			act.Ops = lists.Filter(act.Ops, func(o cluster.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
 			if p.Broken[NoVerify] {
 				act.Want = nil
 			}

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // watch is what is watched at every moment.
@@ -154,7 +155,7 @@ func (w *World) noteUnplugged(m *Machine) {
 		w.cutOff()
 		return
 	}
-	deaf := slices.DeleteFunc(slices.Clone(c.members), func(o *corosync) bool { return o.isInContact(c) })
+	deaf := lists.Filter(c.members, func(o *corosync) bool { return !o.isInContact(c) })
 	if len(deaf) == 0 {
 		return
 	}

@@ -18,6 +18,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/internal/dev/nodetest"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -128,7 +129,7 @@ func startCluster(t *testing.T, sc Scenario, seed uint64) *World {
 
 // randomFailure returns the words of a failure, and what makes it happen.
 func randomFailure(rng *rand.Rand, w *World, sc Scenario) (words []string, strike func()) {
-	members := slices.DeleteFunc(slices.Clone(w.all), func(m *Machine) bool { return m.name == sc.Down })
+	members := lists.Filter(w.all, func(m *Machine) bool { return m.name != sc.Down })
 	rng.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	some := members[:1+rng.IntN(len(members)-1)]
 	var names []string

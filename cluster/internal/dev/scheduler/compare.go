@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"slices"
 
-	"clusterctl/cluster/internal/failover"
-	"clusterctl/cluster/internal/fencing"
+	"clusterctl/cluster/internal/workload/pacemaker/failover"
+	"clusterctl/cluster/internal/workload/pacemaker/fencing"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 )
 
@@ -76,7 +77,7 @@ func (s simulator) compare(ctx context.Context, cib string) (result, error) {
 		return result{outcome: ifEqual, details: after.describe()}, nil
 	}
 	return result{outcome: ifNot, details: fmt.Sprintf("  %s fails\n  only in the forecast: %v\n  only in the simulation: %v\n%s",
-		lost, without(ours, theirs), without(theirs, ours), after.describe())}, nil
+		lost, lists.Without(ours, theirs), lists.Without(theirs, ours), after.describe())}, nil
 }
 
 // forecast takes whatif's way from the script to the state. It assumes quorum and fencing, as the simulation does.
@@ -115,7 +116,7 @@ func busiestMember(s *crm.State) (name string) {
 // instancesIn returns what runs where, sorted. Pacemaker still lists on a dead node what it does not manage or cannot recover.
 func instancesIn(s *crm.State, dead []string) (all []string) {
 	for _, r := range s.Resources {
-		for _, name := range without(r.Nodes, dead) {
+		for _, name := range lists.Without(r.Nodes, dead) {
 			all = append(all, r.ID+"@"+name)
 			if r.Role == crm.Promoted {
 				all = append(all, r.ID+"@"+name+"(promoted)")
@@ -126,13 +127,9 @@ func instancesIn(s *crm.State, dead []string) (all []string) {
 	return all
 }
 
-func without(all, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(one string) bool { return slices.Contains(others, one) })
-}
-
 func (r rest) describe() (text string) {
 	for i, t := range r.transitions {
-		actions := slices.DeleteFunc(slices.Clone(t.Actions), func(a crm.Action) bool { return !a.ChangesPlacement() })
+		actions := lists.Filter(t.Actions, func(a crm.Action) bool { return a.ChangesPlacement() })
 		text += fmt.Sprintf("  transition %d: fences %v, %v\n", i+1, t.Fencings, actions)
 	}
 	return text

@@ -1,0 +1,276 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// Look reads the cluster that the seeds belong to. It connects to the seeds, learns
+// from them which other nodes the cluster has, and connects to those. The nodes
+// stay connected, under the names that they have in the View. The caller closes
+// them.
+//
+// Look fails only if no seed answers, or if none of them is in a cluster.
+func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	return c.LookWithin(ctx, seeds, 0)
+}
+
+// LookWithin is Look, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
+// asked first, and the other nodes in up to two more rounds. Each round has that time.
+func (c *Connector) LookWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
+	l := &looker{Connector: c, limit: limit}
+	l.askAll(ctx, seeds, nil)
+	for i := range l.found {
+		l.found[i].Asked = true
+	}
+	if conf := l.seedsConf(); conf != nil {
+		l.leaveOtherClusters(node.NewIdentity(conf, l.foundFacts()))
+	}
+	facts := l.foundFacts()
+	if len(facts) == 0 {
+		return nil, nil, l.whyNobodyAnswered()
+	}
+	// The nodelist of a seed may be out of date. So the nodes that a newer one adds are
+	// asked too.
+	for range 2 {
+		conf := l.chooseConf()
+		if conf == nil {
+			break
+		}
+		var more []node.PlanNode
+		id := node.NewIdentity(conf, l.foundFacts())
+		known := l.alreadyAsked(id)
+		for _, n := range id.Conf.Nodes {
+			if !known(n) {
+				more = append(more, l.loginLike(seeds, l.withPVEAddress(l.memberTarget(n))))
+			}
+		}
+		if len(more) == 0 {
+			break
+		}
+		l.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
+			n := id.NodeOf(f)
+			return n != nil && n.Label() == target.Name
+		})
+	}
+	conf := l.chooseConf()
+	if conf == nil {
+		l.closeAll()
+		return nil, nil, notClustered(facts)
+	}
+	parked := l.takeParked(conf, seeds)
+	if err := l.checkCluster(conf); err != nil {
+		l.closeAll()
+		return nil, nil, err
+	}
+	v, nodes := l.makeView(conf)
+	v.Parked = parked
+	return v, nodes, nil
+}
+
+// withPVEAddress adds the management address that a member has in Proxmox VE, if it is dialled from another node.
+// Nodes need not resolve each other's names there, and its firewall allows SSH only in the management network.
+func (l *looker) withPVEAddress(member node.PlanNode) node.PlanNode {
+	for _, v := range l.found {
+		dialsFromThere := v.Local || l.Through != nil && v.Asked
+		if !dialsFromThere || v.Facts == nil || v.Facts.PVE == nil {
+			continue
+		}
+		if address := v.Facts.PVE.Addresses[member.Name]; address != "" && !slices.Contains(member.Addresses, address) {
+			member.Addresses = append(member.Addresses, address)
+		}
+	}
+	return member
+}
+
+// LookEvenIfBroken finds the cluster even if corosync would accept no node's corosync.conf.
+func (c *Connector) LookEvenIfBroken(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	v, nodes, err := c.Look(ctx, seeds)
+	if slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeConfigInvalid }) {
+		c.Closely = true
+		return c.Look(ctx, seeds)
+	}
+	return v, nodes, err
+}
+
+// seedsConf returns the configuration that the seeds have. If they are the nodes
+// that one cluster is known by, those that still are in it come first: another
+// cluster may have taken one of the others.
+func (l *looker) seedsConf() *corosyncconf.File {
+	var known []*node.Facts
+	for _, f := range withoutParkedFiles(l.foundFacts()) {
+		if l.Cluster != "" && f.Conf.File != nil && f.Conf.ClusterName() == l.Cluster {
+			known = append(known, f)
+		}
+	}
+	if conf := node.ChooseReference(known); conf != nil {
+		return conf
+	}
+	return l.chooseConf()
+}
+
+// checkCluster refuses a cluster of another name than the one that the seeds are
+// known by, unless it has all of them: then it was renamed. Of a cluster without a
+// name, one seed is enough, since the others may have been removed.
+func (l *looker) checkCluster(conf *corosyncconf.File) error {
+	id := node.NewIdentity(conf, l.foundFacts())
+	name := id.Conf.Totem.ClusterName
+	if l.Cluster == "" || name == l.Cluster {
+		return nil
+	}
+	var others []string
+	hasSeed := false
+	for _, v := range l.found {
+		isListed := slices.ContainsFunc(id.Conf.Nodes, func(n corosyncconf.Node) bool { return node.SameHost(n.Label(), v.Name) })
+		switch {
+		case !v.Asked:
+		case isListed || v.Facts != nil && id.NodeOf(v.Facts) != nil:
+			hasSeed = true
+		default:
+			others = append(others, v.Name)
+		}
+	}
+	if len(others) == 0 || name == "" && hasSeed {
+		return nil
+	}
+	var ps problem.Problems
+	ps.Add(problem.CodeNoCluster, "", "name a node of the cluster that you mean, with -H HOST",
+		"the nodes that are known as cluster %s lead to cluster %s, which does not have %s", l.Cluster, name, others[0])
+	return ps
+}
+
+func notClustered(facts []*node.Facts) error {
+	var ps problem.Problems
+	for _, op := range operation.Operations(facts) {
+		ps.Add(problem.CodeUnfinished, "", problem.ToolCommand("op", "list")+" with the same -H",
+			"operation %s is open on it: %s", op.ID, op.Command)
+	}
+	for _, f := range facts {
+		switch {
+		case !f.Knows(node.PartConf):
+			ps = append(ps, f.Unread()...)
+		case f.Conf.Err != nil:
+			ps.Add(problem.CodeConfigInvalid, f.Node, "fix the file, or ask another member with -H", "%v", f.Conf.Err)
+		case formerPeer(f) != "":
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster; if it was being separated from one, "+
+				"ask another node: "+problem.ToolCommand("-H", "NODE", "doctor"),
+				"not in a cluster, but its /etc/pve has a directory of %s", formerPeer(f))
+		case f.Conf.Exists:
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
+				"not in a cluster: its %s is the default one", node.ConfPath)
+		default:
+			ps.Add(problem.CodeNoCluster, f.Node, problem.ToolCommand("create")+" makes a cluster",
+				"not in a cluster: there is no %s", node.ConfPath)
+		}
+	}
+	return ps
+}
+
+// formerPeer returns another node of which a machine's /etc/pve has a directory, or "".
+func formerPeer(f *node.Facts) string {
+	if f.PVE == nil {
+		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
+		if !node.IsHostname(f.Hostname, name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// alreadyAsked returns a function that reports whether a node of a nodelist was
+// asked already, perhaps under another name.
+func (l *looker) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
+	asked := map[string]bool{} // names and hosts of the nodes that did not answer
+	found := map[int]bool{}
+	for _, v := range l.found {
+		if v.Facts == nil {
+			asked[v.Name], asked[node.HostOf(v.Name)] = true, true
+		} else if own := id.NodeOf(v.Facts); own != nil {
+			found[own.Index] = true
+		}
+	}
+	return func(n corosyncconf.Node) bool {
+		wasAsked := func(address string) bool { return asked[address] }
+		return found[n.Index] || asked[n.Label()] || slices.ContainsFunc(view.MemberTarget(n).Addresses, wasAsked)
+	}
+}
+
+// makeView returns the nodes that were found as a View. They get the order and the
+// names of the nodelist.
+func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.Node) {
+	id := node.NewIdentity(conf, l.foundFacts())
+	config := id.Conf
+	v := &view.View{Conf: conf}
+	used := make([]bool, len(l.found))
+	own := make([]*corosyncconf.Node, len(l.found))
+	for j, f := range l.found {
+		if f.Facts != nil {
+			own[j] = id.NodeOf(f.Facts)
+		}
+	}
+	conns := map[string]node.Node{}
+	answered := map[string]bool{} // by name
+	for i := range config.Nodes {
+		cn := &config.Nodes[i]
+		entry := view.Node{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn)}
+		entry.Err = errors.New("its name and addresses led to other machines")
+		for j, f := range l.found {
+			same := own[j] == cn
+			if f.Facts == nil {
+				same = f.Name == cn.Label() || slices.Contains(entry.Reach.Addresses, node.HostOf(f.Name))
+			}
+			if !same || used[j] {
+				continue
+			}
+			used[j] = true
+			entry.Facts, entry.Err, entry.Local, entry.Asked = f.Facts, f.Err, f.Local, f.Asked
+			for _, a := range entry.Reach.Addresses { // first the address that worked, then those that may work from elsewhere
+				if !slices.Contains(f.Reach.Addresses, a) {
+					f.Reach.Addresses = append(f.Reach.Addresses, a)
+				}
+			}
+			entry.Reach.Addresses = f.Reach.Addresses
+			if n := l.conns[j]; n != nil {
+				conns[entry.Name] = node.RenameNode(n, entry.Name)
+			}
+			if f.Facts != nil {
+				f.Facts.Node = entry.Name
+				answered[entry.Name] = true
+			}
+			break
+		}
+		if cn.ID == 0 {
+			cn.ID = view.MadeID(&entry)
+		}
+		v.Nodes = append(v.Nodes, entry)
+	}
+	for j, f := range l.found {
+		if used[j] {
+			continue
+		}
+		n := l.conns[j]
+		if f.Facts != nil && answered[f.Name] { // a second connection to a node that the View has already
+			if n != nil {
+				_ = n.Close()
+			}
+			continue
+		}
+		if n != nil {
+			conns[f.Name] = n
+		}
+		answered[f.Name] = f.Facts != nil
+		v.Nodes = append(v.Nodes, f)
+	}
+	return v, conns
+}

@@ -1,0 +1,402 @@
+package netcheck
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/nic"
+	"clusterctl/internal/text"
+)
+
+// Limits for a good network. Proxmox VE's manual asks for less than 5 ms between all nodes
+// (older versions: 2 ms), and for less than 1 % of omping's packets lost. corosync sends
+// lost packets again, so every loss costs time.
+const (
+	goodRTT       = 2 * time.Millisecond
+	maxRTT        = 5 * time.Millisecond
+	maxLoss       = 1.0       // percent
+	leastMemoryKB = 256 << 10 // corosync uses about that much, and locks it in memory
+)
+
+// Result judges what the check has found and measured.
+func (c *Check) Result() *Result {
+	ps := slices.Clone(c.found)
+	c.findNames(&ps)
+	c.findLibraries(&ps)
+	for _, name := range c.names {
+		s := c.surveys[name]
+		if s == nil {
+			continue
+		}
+		var rings []netip.Addr
+		for _, l := range c.links {
+			rings = append(rings, l.addrs[name])
+		}
+		s.Boot.Warn(&ps, c.machine(name), rings...)
+		for _, f := range s.inFile {
+			ps.Warn(problem.CodeInterfaces, name, f.Remedy, "%s: %s", node.InterfacesPath, f.Message)
+		}
+		if s.availableKB > 0 && s.availableKB < leastMemoryKB {
+			ps.Warn(problem.CodeMemory, name, "give the machine more memory, or run less on it",
+				"%d MiB of memory are available, and corosync may need %d", s.availableKB>>10, leastMemoryKB>>10)
+		}
+	}
+	c.findDevices(&ps)
+	for _, l := range c.links {
+		c.findPaths(&ps, l)
+	}
+	c.findArbiter(&ps)
+	slices.SortStableFunc(ps, func(a, b problem.Problem) int { // errors first
+		return strings.Compare(string(a.Severity), string(b.Severity))
+	})
+	f := &Result{Schema: 1, Fit: ps.Err() == nil, Paths: c.paths, Arbiter: c.arbiter, Findings: ps}
+	if f.Paths == nil {
+		f.Paths = []Path{}
+	}
+	if f.Findings == nil {
+		f.Findings = problem.Problems{}
+	}
+	return f
+}
+
+// findNames finds node names that resolve to a loopback address, to another machine, or to
+// different addresses on different nodes.
+func (c *Check) findNames(ps *problem.Problems) {
+	report := ps.Warn
+	if c.named {
+		report = ps.Add
+	}
+	for _, name := range c.names {
+		if !c.facts[name].Knows(node.PartAddresses) {
+			continue
+		}
+		answers := map[string][]string{} // the nodes that got an answer, by answer
+		for _, at := range c.names {
+			s := c.surveys[at]
+			if s == nil || s.hasBrokenResolver {
+				continue
+			}
+			var loop, other []string
+			for _, a := range s.resolved[name] {
+				if a = a.Unmap(); a.IsLoopback() {
+					loop = append(loop, a.String())
+				} else {
+					other = append(other, a.String())
+				}
+			}
+			where := "there"
+			if at != name {
+				where = "on " + at
+			}
+			if len(loop) > 0 && !ps.HasCode(problem.CodeLoopback, name) {
+				ps.Warn(problem.CodeLoopback, name, fmt.Sprintf("write one of these addresses for it into /etc/hosts: %s",
+					machine.UsableAddresses(c.facts[name])), "its name is %s %s", loop[0], where)
+			}
+			slices.Sort(other)
+			if text := strings.Join(other, ", "); text != "" || len(loop) == 0 {
+				answers[text] = append(answers[text], at)
+			}
+			for _, text := range other {
+				if a := netip.MustParseAddr(text); !node.HasAddress(c.facts[name], a) &&
+					!a.IsLinkLocalUnicast() && !ps.HasCode(problem.CodeAddress, name) {
+					report(problem.CodeAddress, name, "fix /etc/hosts or DNS; it has "+machine.UsableAddresses(c.facts[name]),
+						"its name is %s %s, an address that it does not have%s", a, where, machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
+				}
+			}
+		}
+		if len(answers) > 1 {
+			var texts []string
+			for _, text := range slices.Sorted(maps.Keys(answers)) {
+				who := problem.AndList(answers[text])
+				if text == "" {
+					text = "unknown"
+				}
+				texts = append(texts, text+" on "+who)
+			}
+			report(problem.CodeResolve, name, "make /etc/hosts the same on all nodes",
+				"its name is not the same everywhere: %s", problem.AndList(texts))
+		}
+	}
+}
+
+// machine returns how the command in a remedy reaches a node.
+func (c *Check) machine(name string) *view.Node {
+	if c.cluster != nil {
+		return c.cluster.Node(name)
+	}
+	n := &view.Node{Name: name}
+	for _, target := range machine.Targets(c.spec.Nodes) {
+		if target.Name == name {
+			n.Reach = target
+		}
+	}
+	return n
+}
+
+func (c *Check) allFacts() []*node.Facts {
+	all := make([]*node.Facts, len(c.names))
+	for i, n := range c.names {
+		all[i] = c.facts[n]
+	}
+	return all
+}
+
+func (c *Check) findLibraries(ps *problem.Problems) {
+	for _, lib := range []string{"libqb", "libknet"} {
+		have := map[string][]string{}
+		for _, name := range c.names {
+			if s := c.surveys[name]; s != nil && s.libraries[lib] != "" {
+				have[s.libraries[lib]] = append(have[s.libraries[lib]], name)
+			}
+		}
+		if len(have) > 1 {
+			var texts []string
+			for _, version := range slices.Sorted(maps.Keys(have)) {
+				texts = append(texts, version+" on "+problem.AndList(have[version]))
+			}
+			ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "%s versions differ: %s", lib, problem.AndList(texts))
+		}
+	}
+}
+
+// BondRemedy is the remedy for a bond whose mode does not suit corosync.
+const BondRemedy = "use active-backup, or give corosync two links and no bond"
+
+// findDevices finds interfaces that corosync would share with other traffic, and bonds that are
+// degraded or in a mode that does not suit corosync.
+func (c *Check) findDevices(ps *problem.Problems) {
+	for _, name := range c.names {
+		s := c.surveys[name]
+		if s == nil {
+			continue
+		}
+		for _, err := range s.failedTools {
+			ps.Warn(problem.CodeNoAnswer, name, "run that tool there to see why", "it was checked only in part: %v", err)
+		}
+		for _, f := range s.bondFaults {
+			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
+		}
+		nics := map[int][]string{} // by link
+		for _, l := range c.links {
+			dev := s.on[l.addrs[name]]
+			if dev == "" {
+				continue
+			}
+			findLoss(ps, name, s, l, dev)
+			for _, part := range s.stack.Parts(dev) {
+				mode := s.devices[part].mode
+				if mode == "" || mode == "active-backup" {
+					if mode = s.bondModes[part]; mode == "" || mode == "active-backup" {
+						continue
+					}
+				}
+				ps.Warn(problem.CodeBond, name, BondRemedy, "link %d goes over the bond %s in mode %s", l.number, part, mode)
+			}
+			c.findSharing(ps, name, s, l.number, dev)
+			nics[l.number] = s.stack.NICs(dev)
+		}
+		machine.CompareLinkNICs(ps, name, nics)
+	}
+}
+
+// findLoss finds addresses that a node will lose without anyone changing them: temporary
+// IPv6 addresses, and those that another interface gets at the next boot.
+func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev string) {
+	a := l.addrs[name]
+	if s.temporary[a] {
+		ps.Add(problem.CodeAddress, name,
+			"use an address that stays, or have the machine make no temporary ones: sysctl net.ipv6.conf."+dev+".use_tempaddr=0",
+			"link %d: %s is a temporary address, which the machine changes every day", l.number, a)
+	}
+	if boot := s.atBoot[a]; boot != "" && boot != dev {
+		ps.Warn(problem.CodeAddress, name, "use the same name for the interface in /etc/network/interfaces",
+			"link %d: %s is on %s now, and /etc/network/interfaces gives it to %s at the next boot", l.number, a, dev, boot)
+	}
+}
+
+func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link int, dev string) {
+	const remedy = "give corosync an interface of its own; traffic that fills this one costs the cluster its token"
+	var guests []string
+	for _, part := range s.stack.Parts(dev) {
+		for _, lower := range s.stack[part] {
+			if nic.IsOfGuest(lower) {
+				guests = append(guests, lower)
+			}
+		}
+	}
+	if len(guests) > 0 {
+		ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries guests (%s)", link, dev, text.ShortList(guests))
+	}
+	for _, a := range slices.SortedFunc(maps.Keys(s.on), netip.Addr.Compare) {
+		if other := s.on[a]; !s.sharesHardware(dev, other) {
+			continue
+		}
+		if s.Storage[a] {
+			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries storage (connections from %s)", link, dev, a)
+		}
+		if s.Migration.IsValid() && s.Migration.Contains(a) {
+			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries migrations (network %s)", link, dev, s.Migration.Masked())
+		}
+	}
+}
+
+// findPaths judges the measurements of a link.
+func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
+	wrongMTU := problem.Warning
+	if c.transport != "knet" { // knet finds out the right size and sends smaller packets
+		wrongMTU = problem.Error
+	}
+	mtus := c.mtusOnLink(l)
+	FindMTUs(ps, wrongMTU, fmt.Sprintf("link %d", l.number), mtus)
+	t := c.troublesOf(l, mtus)
+	for _, g := range node.GroupTroubles(t.blocked) {
+		text := fmt.Sprintf("link %d: nothing gets through %s, sent to the UDP port of the link", l.number, g.Where)
+		fix := fmt.Sprintf("let UDP port %d through, in every firewall on the way, and check the network", l.port)
+		if s := c.surveys[g.Node]; s != nil {
+			if f := s.findBlocking(l.addrs[g.Node], t.blocked[0].Port); f != nil {
+				from, to := node.PortsToOpen(l.port)
+				text += "; its firewall: " + f.RuleText()
+				fix = "on that node: " + f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).String()
+			}
+		}
+		ps.Add(problem.CodePort, g.Node, fix, "%s", text)
+	}
+	say := func(severity problem.Severity, code problem.Code, remedy, format string, ts []node.Trouble, unit string) {
+		for _, g := range node.GroupTroubles(ts) {
+			*ps = append(*ps, problem.New(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
+		}
+	}
+	say(problem.Error, problem.CodeUnmeasured, "let UDP ports 5405 to 5412 through, or check while corosync does not run",
+		"link %[1]d: corosync is connected, but packets to the port that was measured with do not get through %[2]s", t.hidden, "")
+	say(problem.Error, problem.CodeLoss, "check cables, switch and load of the network",
+		"link %[1]d: %[3]s of the packets are lost %[2]s (limit 1 %%)", t.lossy, "%")
+	say(problem.Warning, problem.CodeLoss, "check cables, switch and load of the network",
+		"link %[1]d: %[3]s of the packets are lost %[2]s", t.leaky, "%")
+	say(problem.Error, problem.CodeLatency, "use a network between nodes that are near each other",
+		"link %[1]d: a round trip takes %[3]s %[2]s (limit 5 ms)", t.slow, "ms")
+	say(problem.Warning, problem.CodeLatency, "use a network without other traffic",
+		"link %[1]d: a round trip takes %[3]s %[2]s (2 ms are good, 5 ms the limit)", t.slowish, "ms")
+	say(wrongMTU, problem.CodeMTU, "set the same MTU on all interfaces and switches of the link",
+		"link %[1]d: packets of more than %[3]s do not get through %[2]s, although the interfaces send them", t.narrow, "bytes")
+	say(problem.Error, problem.CodeMulticast, "make the switch forward it (an IGMP querier where it snoops), or use transport knet or udpu",
+		"link %[1]d: %[3]s of the multicast packets are lost %[2]s", t.deaf, "%")
+}
+
+// linkTroubles are the paths of a link on which something is wrong.
+type linkTroubles struct {
+	blocked []node.Trouble // nothing gets through
+	hidden  []node.Trouble // the same, but corosync is connected: only the measured port is closed
+	lossy   []node.Trouble // more packets are lost than corosync bears
+	leaky   []node.Trouble // some packets are lost
+	slow    []node.Trouble // a round trip takes longer than corosync bears
+	slowish []node.Trouble // a round trip takes longer than is good
+	narrow  []node.Trouble // packets as large as the interfaces send do not get through
+	deaf    []node.Trouble // multicast does not get through
+}
+
+// troublesOf sorts the measured paths of a link by what is wrong with them. mtus is what
+// mtusOnLink returns.
+func (c *Check) troublesOf(l checkLink, mtus map[int][]string) linkTroubles {
+	var t linkTroubles
+	for i := range c.paths {
+		p := &c.paths[i]
+		if p.Link != l.number {
+			continue
+		}
+		if !p.PortOpen {
+			if p.Port != l.port && c.connected(l.number, p.From, p.To) {
+				t.hidden = append(t.hidden, p.withValue(0))
+			} else {
+				t.blocked = append(t.blocked, p.withValue(0))
+			}
+			continue
+		}
+		switch {
+		case p.Loss > maxLoss:
+			t.lossy = append(t.lossy, p.withValue(p.Loss))
+		case p.Loss > 0:
+			t.leaky = append(t.leaky, p.withValue(p.Loss))
+		}
+		switch avg, p99 := roundTrip(p.RTTAvg), roundTrip(p.RTTP99); {
+		case avg > maxRTT:
+			t.slow = append(t.slow, p.withValue(*p.RTTAvg))
+		case avg > goodRTT:
+			t.slowish = append(t.slowish, p.withValue(*p.RTTAvg))
+		case p99 > maxRTT:
+			t.slowish = append(t.slowish, p.withValue(*p.RTTP99))
+		}
+		if 0 < p.MTU && p.MTU < leastMTU(mtus, p.From, p.To) {
+			t.narrow = append(t.narrow, p.withValue(float64(p.MTU)))
+		}
+		if p.Multicast != nil && !*p.Multicast {
+			t.deaf = append(t.deaf, p.withValue(p.multicastLoss))
+		}
+	}
+	return t
+}
+
+// roundTrip returns a time in milliseconds, or 0 if it was not measured.
+func roundTrip(ms *float64) time.Duration {
+	if ms == nil {
+		return 0
+	}
+	return time.Duration(*ms * float64(time.Millisecond))
+}
+
+// mtusOnLink returns the nodes on a link by the MTU of their interface. Nodes whose MTU is
+// not known are left out.
+func (c *Check) mtusOnLink(l checkLink) map[int][]string {
+	mtus := map[int][]string{}
+	for _, name := range c.names {
+		if s := c.surveys[name]; s != nil && l.addrs[name].IsValid() {
+			if mtu := s.devices[s.on[l.addrs[name]]].mtu; mtu > 0 {
+				mtus[mtu] = append(mtus[mtu], name)
+			}
+		}
+	}
+	return mtus
+}
+
+// leastMTU is the smallest MTU of the given nodes' interfaces; 0 if none is known.
+func leastMTU(mtus map[int][]string, nodes ...string) int {
+	least := 0
+	for mtu, names := range mtus {
+		if (least == 0 || mtu < least) && slices.ContainsFunc(nodes, func(n string) bool { return slices.Contains(names, n) }) {
+			least = mtu
+		}
+	}
+	return least
+}
+
+// FindMTUs finds interfaces whose MTU differs from that of most nodes in a network.
+func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, mtus map[int][]string) {
+	if len(mtus) < 2 {
+		return
+	}
+	sizes := slices.Sorted(maps.Keys(mtus))
+	usual := slices.MaxFunc(sizes, func(a, b int) int { return len(mtus[a]) - len(mtus[b]) })
+	for _, mtu := range sizes {
+		for _, name := range mtus[mtu] {
+			if mtu != usual {
+				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, "set the same MTU on all interfaces of this network",
+					"%s: the MTU of its interface is %d, and %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
+			}
+		}
+	}
+}
+
+// CheckLinkDevices warns of the bonds and the other traffic under the links of a cluster. It
+// measures nothing.
+func CheckLinkDevices(ps *problem.Problems, v *view.View, surveys map[string]*Survey) {
+	c := OfCluster(Spec{}, v)
+	c.surveys = surveys
+	c.findDevices(ps)
+}

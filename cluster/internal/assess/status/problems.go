@@ -1,0 +1,466 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/text"
+	"clusterctl/quorum"
+)
+
+// findProblems finds faults. It leaves out those that another problem explains: if a node
+// is down, its links are down too.
+func findProblems(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) problem.Problems {
+	var ps problem.Problems
+	diagnoseQuorum(&ps, v, s, parts)
+	if len(parts) > 1 {
+		diagnoseSplit(&ps, s, parts)
+	}
+	if !v.CheckNodelist(&ps) {
+		return append(ps, v.WhyUnknown()...)
+	}
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
+			continue // corosync-quorumtool has nothing to print
+		}
+		diagnoseNode(&ps, v, &v.Nodes[i], s.Nodes[i])
+		if v.Nodes[i].Facts == nil {
+			v.HintAtPmxcfs(&ps[len(ps)-1])
+		}
+	}
+	diagnoseMembers(&ps, v, s, names, parts)
+	diagnoseConfig(&ps, v, s, conf)
+	diagnoseLinks(&ps, v, s)
+	diagnoseDevice(&ps, v)
+	diagnoseOperations(&ps, v)
+	return v.MergeNotRoot(ps)
+}
+
+// diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
+func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
+	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
+	switch {
+	case len(parts) == 0 && hasUnseenLiveNode(v): // diagnoseNode names the nodes that did not answer
+	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
+	case len(parts) == 0 && runs:
+		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" says why", "corosync runs, and on no node it says who the members are")
+	case len(parts) == 0 && !v.HaveOneFile():
+		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(), "corosync runs on no node that answers, and they do not have the same corosync.conf")
+	case len(parts) == 0:
+		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+	case s.Quorum.Unknown:
+		ps.Add(problem.CodeNotQuorate, "", "fix the errors on the other nodes first",
+			"the partition of %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
+	case !parts[0].IsQuorate():
+		q := s.Quorum
+		needed := fmt.Sprintf("%d are needed", q.Quorum)
+		switch more := q.Quorum - q.TotalVotes; {
+		case more > 0:
+			needed += fmt.Sprintf(": %d more", more)
+		case slices.Contains(q.Flags, "WaitForAll"):
+			needed = "all are waited for (wait_for_all)"
+		}
+		if away := view.AbsentFrom(parts[0], v); away != "" {
+			needed += "; missing: " + away
+		}
+		if only := v.ReadOnly(); only != "" {
+			needed += "; " + only
+		}
+		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v, s), "no quorum: %d of %d votes are present, %s", q.TotalVotes, q.ExpectedVotes, needed)
+	}
+}
+
+// diagnoseDevice finds nodes on which the quorum device does not vote.
+func diagnoseDevice(ps *problem.Problems, v *view.View) {
+	var silent []string
+	for _, n := range v.Nodes {
+		if v.HasDevice() && view.IsActive(&n) && n.Conf != nil && n.Facts.Runtime.Err == nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
+			silent = append(silent, n.Name)
+		}
+	}
+	if len(silent) > 0 {
+		ps.Warn(problem.CodeDeviceSilent, "", problem.ToolCommand("qdevice", "status")+" says why",
+			"the quorum device does not vote on %s", problem.AndList(silent))
+	}
+}
+
+// diagnoseSplit reports a split: the nodes that answer have more than one membership.
+func diagnoseSplit(ps *problem.Problems, s *Status, parts []*view.Partition) {
+	var texts []string
+	for _, p := range s.Partitions {
+		texts = append(texts, plusList(p))
+	}
+	remedy := cmp.Or(view.HowToRejoin(parts), "check the network between them; "+problem.ToolCommand("doctor")+" looks for the cause")
+	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
+		remedy = "the others do not have " + problem.AndList(view.NamesOf(gone)) +
+			" in their configuration (any more), and corosync is to be stopped there"
+		for _, n := range gone {
+			remedy += ": " + view.CommandOnNode(n, "systemctl disable --now corosync")
+		}
+	}
+	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
+}
+
+// diagnoseOperations finds operations that are running, and those that were interrupted.
+func diagnoseOperations(ps *problem.Problems, v *view.View) {
+	for _, op := range v.Operations() {
+		user, host, started := op.By()
+		by := fmt.Sprintf("by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
+		if op.State == operation.StateRunning {
+			ps.Warn(problem.CodeRunning, "", op.Advice(), "operation %s is going on, %s", op.ID, by)
+		} else if op.State == operation.StateDone {
+			ps.Warn(problem.CodeUnfinished, "", op.Advice(),
+				"operation %s was carried out, but not every node has noted its end; started %s", op.ID, by)
+		} else if op.State != operation.StateBegun {
+			ps.Add(problem.CodeUnfinished, "", op.Advice(), "operation %s stopped midway (%s), started %s", op.ID, op.Step, by)
+		}
+	}
+}
+
+// unlistedPartitions returns the nodes that are a partition of their own and are not in the
+// configuration of the first partition.
+func unlistedPartitions(parts []*view.Partition) []*view.Node {
+	var nodes []*view.Node
+	for _, p := range parts[1:] {
+		if len(p.IDs) == 1 && len(p.Seen) == 1 && p.Seen[0].Conf == nil {
+			nodes = append(nodes, p.Seen[0])
+		}
+	}
+	return nodes
+}
+
+func notQuorateRemedy(v *view.View, s *Status) string {
+	var down []string
+	for i, n := range s.Nodes {
+		if v.Nodes[i].Facts != nil && v.Nodes[i].Conf != nil && n.Corosync != "active" && n.Corosync != "unknown" && !n.Reinstalled {
+			down = append(down, n.Name)
+		}
+	}
+	if len(down) > 0 {
+		return problem.ToolCommand(append([]string{"start"}, down...)...)
+	}
+	if v.HasDevice() {
+		return "bring back the nodes that are offline; if the host of the quorum device is dead for good: " +
+			problem.ToolCommand("qdevice", "remove", "--host-gone")
+	}
+	return "bring back the nodes that are offline"
+}
+
+func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
+	unread := n.Facts.Unread()
+	*ps = append(*ps, unread...)
+
+	switch f := n.Facts; {
+	case f == nil:
+		*ps = append(*ps, unreachedProblem(v, n))
+	case f.UID != 0, n.Conf == nil && len(unread) > 0: // too little is known to say more
+	case f.IsUnmanaged:
+		*ps = append(*ps, view.Unmanaged(n))
+	case n.Conf == nil:
+		ps.Warn(problem.CodeEditedConfig, n.Name, "only if it is to be one of its nodes: "+problem.ToolCommand("add", n.Name),
+			"it answers, but is not in the cluster's nodelist")
+	case s.Reinstalled:
+		*ps = append(*ps, v.NewMachine(n))
+	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
+		ps.Add(problem.CodeNotInstalled, n.Name, "install it: "+machine.InstallHint(f.OS, "corosync"), "corosync is not installed")
+	case f.NoAnswer() != nil:
+		p := *f.NoAnswer()
+		if s.Member {
+			p.Message += " (the other nodes count it as a member)"
+		} else if len(view.Partitions(v)) > 0 {
+			p.Message += " (the nodes that answer do not count it as a member)"
+			p.SetRemedy("find out why it has left: " + problem.ToolCommand("doctor"))
+		}
+		*ps = append(*ps, p)
+	case s.Corosync == "inactive" && view.IsDetached(f):
+		ps.Add(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"), "corosync is not running, and pmxcfs runs on its own")
+	case s.Corosync == "failed":
+		ps.Add(problem.CodeCorosync, n.Name,
+			"start it again: "+startAgain(v, n)+"; if that fails, "+problem.ToolCommand("doctor")+" says why", "corosync failed")
+	case s.Corosync == "inactive":
+		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
+	case f.Runtime == nil:
+		ps.Add(problem.CodeCorosync, n.Name, "wait some seconds; if it stays so, "+problem.ToolCommand("doctor")+" says why", "corosync is starting")
+	}
+}
+
+// unreachedProblem returns the one problem of a node without facts, with what the other nodes say about it.
+func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
+	p := view.NodeProblem(n.Name, n.Err)
+	switch {
+	case n.Conf == nil || len(view.Partitions(v)) == 0:
+	case v.CountsMember(n.Conf.ID):
+		p.Message += " (the other nodes count it as a member)"
+	case p.Code == problem.CodeUnreachable && !view.IsUnreadable(n):
+		p.Message = "not a member, and unreachable: " + p.Message
+		p.SetRemedy(p.Advice() + "; if it is gone for good, remove it: " + problem.ToolCommand("delnode", "--offline", n.Name))
+	default:
+		p.Message += " (the nodes that answer do not count it as a member)"
+	}
+	return p
+}
+
+// startAgain returns the command that starts a node. If the node's file is not the
+// cluster's, it first fetches that.
+func startAgain(v *view.View, n *view.Node) string {
+	start := problem.ToolCommand("start", n.Name)
+	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
+		return start
+	}
+	syncAndStart := problem.ToolCommand("conf", "sync") + "; then: " + start
+	if n.Facts.MayRunCorosync() {
+		return problem.ToolCommand("stop", n.Name) + "; then: " + syncAndStart
+	}
+	return syncAndStart
+}
+
+// diagnoseMembers finds offline nodes that have missed a change, and members that
+// corosync.conf does not list.
+func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[node.ID]string, parts []*view.Partition) {
+	if len(parts) == 0 {
+		return
+	}
+	for _, n := range s.Nodes {
+		if last := v.LastVersion(n.ID); n.ID != 0 && !n.Member && !n.Reachable && last > 0 && last < s.Cluster.ConfigVersion {
+			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name), "%s", strings.TrimSuffix(
+				fmt.Sprintf("it last ran version %d of corosync.conf, and the cluster runs version %d by now; %s",
+					last, s.Cluster.ConfigVersion, v.OldFileDanger()), "; "))
+		}
+	}
+	for _, p := range parts {
+		for _, id := range p.IDs {
+			if names[id] == "" {
+				ps.Add(problem.CodeUnknownMember, "", "stop corosync there, or list the node in corosync.conf",
+					"node id %d is a member, but corosync.conf does not list it", id)
+			}
+		}
+	}
+	if q := s.Quorum; q.Quorate && q.HighestExpected > 0 && q.ExpectedVotes < q.HighestExpected {
+		ps.Warn(problem.CodeExpected, "", "", "expected votes are %d here, %d elsewhere", q.ExpectedVotes, q.HighestExpected)
+	}
+}
+
+// NamesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
+// a change do not count for a majority.
+func NamesWithOddKey(v *view.View) []string {
+	keys := v.NamesByKey()
+	if len(keys) < 2 {
+		return nil
+	}
+	outdated := view.NamesOf(view.OutdatedApart(view.Partitions(v)))
+	counts, total := map[string]int{}, 0
+	for hash, names := range keys {
+		for _, name := range names {
+			if !slices.Contains(outdated, name) {
+				counts[hash]++
+				total++
+			}
+		}
+	}
+	var odd []string
+	for _, hash := range slices.Sorted(maps.Keys(keys)) {
+		if 2*counts[hash] <= total {
+			odd = append(odd, keys[hash]...)
+		}
+	}
+	return odd
+}
+
+// diagnoseConfig finds files that differ between nodes, and files that differ from the
+// running configuration.
+func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosyncconf.Config) {
+	files := v.NewFileJudge()
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {
+			continue
+		}
+		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
+			files.CheckLoaded(ps, n)
+		}
+		if !n.Facts.Knows(node.PartPmxcfs) {
+			continue
+		}
+		pve.HAResets(ps, n.Facts, n.Name)
+		if n.Facts.PVE != nil && view.IsActive(n) {
+			diagnosePmxcfs(ps, v, n)
+		}
+	}
+	view.DiagnoseUnloaded(ps, v)
+	diagnoseVersions(ps, v, s)
+	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
+		for _, name := range NamesWithOddKey(v) {
+			ps.Add(problem.CodeKeyDrift, name, problem.ToolCommand("conf", "sync"), "its authkey is not that of the other nodes")
+		}
+	}
+	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
+		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+			"the key is still the one that %s %s, which left", problem.AndList(gone), text.SingularOrPlural(len(gone), "has", "have"))
+	}
+	if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
+		q := parts[0].QuorumStatus()
+		most := ExpectedBy(conf, q)
+		if conf.Quorum.Device != nil { // corosync goes on expecting its vote beside those of nodes that have left
+			most = max(most, conf.ExpectedVotes())
+		}
+		if q.Expected < ExpectedBy(conf, q) || q.Expected > most {
+			ps.Warn(problem.CodeExpected, "", "the next reload takes the file's number again",
+				"expected votes are %d, the file says %d", q.Expected, conf.ExpectedVotes())
+		}
+	}
+	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
+	if pair, isPair := v.Pair(); isPair && !slices.ContainsFunc(v.ReachedFacts(), isBusy) {
+		pair.FindSpareVotes(ps, problem.Warning)
+	}
+}
+
+// diagnosePmxcfs finds what is wrong with Proxmox VE on a node where corosync runs.
+func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
+	p := n.Facts.PVE
+	switch {
+	case !pve.CheckConf(v, ps, n):
+	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
+		remedy := problem.ToolCommand("start", n.Name)
+		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
+			remedy = view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm")
+		}
+		ps.Warn(problem.CodeHAOff, n.Name, remedy, "HA does not run there, and does not watch over its guests")
+	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
+		ps.Add(problem.CodePmxcfs, n.Name, "wait some seconds; if it stays so: "+view.CommandOnNode(n, "systemctl restart pve-cluster"),
+			"corosync is quorate there, but /etc/pve cannot be written")
+	}
+}
+
+// diagnoseVersions finds nodes that run different versions of corosync.conf or of corosync.
+func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
+	running, corosyncs := map[uint64][]string{}, map[string][]string{}
+	for i, n := range v.Nodes {
+		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {
+			continue
+		}
+		if seen := n.Facts.SeenState(); seen.Active {
+			running[seen.Version] = append(running[seen.Version], n.Name)
+		}
+		if version := s.Nodes[i].Version; version != "" {
+			corosyncs[version] = append(corosyncs[version], n.Name)
+		}
+	}
+	if len(running) > 1 {
+		ps.Add(problem.CodeVersionDrift, "", problem.ToolCommand("conf", "sync"), "different config_versions run: %s", nodesByVersion(running))
+	}
+	if len(corosyncs) > 1 {
+		ps.Warn(problem.CodeVersionMix, "", "install the same version everywhere", "corosync versions differ: %s", nodesByVersion(corosyncs))
+	}
+}
+
+// nodesByVersion lists versions and the nodes that have them: "4 on n1 and n2, 5 on n3".
+func nodesByVersion[V cmp.Ordered](nodes map[V][]string) string {
+	var texts []string
+	for _, version := range slices.Sorted(maps.Keys(nodes)) {
+		texts = append(texts, fmt.Sprintf("%v on %s", version, problem.AndList(nodes[version])))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// ExpectedBy is the number of votes that corosync expects by its file while the members in
+// q are present. It is never less than the votes that are present.
+func ExpectedBy(conf corosyncconf.Config, q quorum.Status) int {
+	present := 0
+	for _, m := range q.Members {
+		if m.NodeID != 0 { // id 0 is the quorum device
+			present += m.Votes
+		}
+	}
+	return max(conf.ExpectedVotesWith(present), q.Total)
+}
+
+// diagnoseLinks finds links that are down between members of one partition. It reports them
+// by node, starting with the node that has most of them. So a node that is cut off is one
+// problem, and not one for each of its peers.
+func diagnoseLinks(ps *problem.Problems, v *view.View, s *Status) {
+	conf := v.EffectiveConfig()
+	listed := map[string]bool{}
+	for _, n := range s.Nodes {
+		listed[n.Name] = true
+	}
+	for _, link := range conf.Links() {
+		if faulty := faultyOn(v, link); len(faulty) > 0 {
+			ps.Add(problem.CodeLinkDown, "",
+				"check its network and firewall; corosync takes the ring back when it works again, or by: corosync-cfgtool -r",
+				"ring %d is out of use, as it was found faulty on %s", link, problem.AndList(faulty))
+			continue
+		}
+		down := map[string]map[string]bool{} // by node: the nodes that it does not reach, or that do not reach it
+		note := func(name, other string) {
+			if down[name] == nil {
+				down[name] = map[string]bool{}
+			}
+			down[name][other] = true
+		}
+		seen := map[string]Peers{}
+		for _, n := range s.Nodes {
+			for _, l := range n.Links {
+				if l.Number == link {
+					seen[n.Name] = l.Peers
+				}
+			}
+		}
+		for _, n := range s.Nodes {
+			for _, other := range seen[n.Name].In(quorum.Disconnected.String()) {
+				if listed[other] && s.areTogether(n.Name, other) {
+					note(n.Name, other)
+					note(other, n.Name)
+				}
+			}
+		}
+		for len(down) > 0 {
+			names := slices.Sorted(maps.Keys(down))
+			worst := slices.MaxFunc(names, func(a, b string) int { return len(down[a]) - len(down[b]) })
+			peers := slices.Sorted(maps.Keys(down[worst]))
+			side := ""
+			if len(peers) == 1 {
+				for _, pair := range [][2]string{{worst, peers[0]}, {peers[0], worst}} {
+					if seen[pair[0]].State(pair[1]) == quorum.Connected.String() {
+						side = ", although " + pair[0] + " sees it connected"
+					}
+				}
+			}
+			ps.Add(problem.CodeLinkDown, worst, fmt.Sprintf("check network and firewall (UDP port %d)", node.LinkPort(conf, link)),
+				"link %d does not connect it with %s%s", link, problem.AndList(peers), side)
+			for _, p := range peers {
+				delete(down[p], worst)
+				if len(down[p]) == 0 {
+					delete(down, p)
+				}
+			}
+			delete(down, worst)
+		}
+	}
+}
+
+// faultyOn lists the nodes on which corosync 2 has marked a ring faulty. All nodes mark it
+// if a single node is cut off from it.
+func faultyOn(v *view.View, ring int) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if view.IsActive(&n) && slices.ContainsFunc(n.Facts.Runtime.Links.Links, func(l quorum.Link) bool { return l.Number == ring && l.Faulty }) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// areTogether tells whether both nodes are in one partition.
+func (s *Status) areTogether(a, b string) bool {
+	return slices.ContainsFunc(s.Partitions, func(p []string) bool { return slices.Contains(p, a) && slices.Contains(p, b) })
+}

@@ -1,0 +1,82 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+	"clusterctl/ssh"
+)
+
+// bootsAgain reports whether the machines of a stop may go through a boot, sooner or later.
+func bootsAgain(s risk.Stop) bool {
+	return !s.IsWholeCluster && (mayReboot(s) || s.Purpose == risk.PowerOff)
+}
+
+// judgeBootUnits makes an outage of a resource that a node would start at boot. Pacemaker then finds two copies, and restarts it.
+func (j *judge) judgeBootUnits(n *view.Node) {
+	if !bootsAgain(j.stop) {
+		return
+	}
+
+	for _, r := range (Machines{n.Name: j.evidence.Machines[n.Name]}).BootRisks(j.v) {
+		j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message), risk: &r})
+	}
+}
+
+// ReadBootUnits reads which resources of Pacemaker the nodes start at boot. A node that fails gets an EnabledErr.
+func ReadBootUnits(ctx context.Context, names []string, nodes map[string]node.Node) Machines {
+	var mu sync.Mutex
+	machines := Machines{}
+	_ = node.Each(names, func(name string) error { // a machine keeps its own error
+		answers, err := LookAtEach(ctx, []string{name}, nodes, "look_at_reboot")
+		m := ParseMachine(answers[name])
+		if err != nil {
+			m.EnabledErr = err
+		}
+
+		mu.Lock()
+		defer mu.Unlock()
+		machines[name] = m
+		return nil
+	})
+	return machines
+}
+
+// BootRisks returns a risk for each unit that Pacemaker manages and machines start at boot, and for each machine
+// where that is not known.
+func (machines Machines) BootRisks(v *view.View) []risk.Risk {
+	var risks []risk.Risk
+	enabledOn := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(machines)) {
+		for _, unit := range machines[name].EnabledUnits {
+			enabledOn[unit] = append(enabledOn[unit], name)
+		}
+		if err := machines[name].EnabledErr; err != nil {
+			risks = append(risks, risk.Risk{
+				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true, Remedy: "see whether cibadmin --query works on " + name,
+				Message: fmt.Sprintf("it is unknown whether a resource of pacemaker also starts at boot on %s: %v", name, err),
+			})
+		}
+	}
+
+	for _, unit := range slices.Sorted(maps.Keys(enabledOn)) {
+		names, disable := enabledOn[unit], ssh.Quote("systemctl", "disable", unit)
+		r := risk.Risk{
+			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true, Remedy: "run on each of them: " + disable,
+			Message: fmt.Sprintf("%s is a resource of pacemaker and also starts at boot on %s, so a reboot would start it outside the cluster's control",
+				unit, problem.NamesOrCount(names)),
+		}
+		if len(names) == 1 {
+			r.Node, r.Remedy = names[0], view.CommandOnNode(v.Node(names[0]), disable)
+		}
+		risks = append(risks, r)
+	}
+	return risks
+}

@@ -1,0 +1,130 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+// readGuests returns the guests of Proxmox VE if one of the stops is about them, and else nil.
+func readGuests(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (*pve.Site, error) {
+	if !v.IsPVE() || !slices.ContainsFunc(stops, isAboutMachines) {
+		return nil, nil
+	}
+	inventory, err := pve.ReadInventory(ctx, v, nodes)
+	return pve.NewSite(v, inventory), err
+}
+
+// leavesGuestsAlone reports whether all guests keep running where they are, including those of HA.
+func leavesGuestsAlone(s risk.Stop) bool { return s.SparesMachine && !s.Drains() }
+
+// judgeGuests finds the guests of Proxmox VE that cannot move, and the tasks that a plan has to wait for.
+func (j *judge) judgeGuests() {
+	site := j.evidence.Guests
+	if !j.evidence.IsDuringRun && (site != nil || !j.v.IsPVE()) {
+		j.Refusals = append(j.Refusals, site.CheckGuestOptions(j.stop)...)
+	}
+	if site == nil || !isAboutMachines(j.stop) {
+		return
+	}
+	if leavesGuestsAlone(j.stop) {
+		tasks, _ := site.CheckTasks(j.stop.Nodes) // a task needs /etc/pve, but a lock is no obstacle
+		j.Delays = append(j.Delays, tasks...)
+		return
+	}
+	if !j.stop.SparesMachine || j.stop.Migrate {
+		tasks, locks := site.CheckTasks(j.stop.Nodes)
+		j.Delays, j.Refusals = append(j.Delays, tasks...), append(j.Refusals, locks...)
+	}
+	forecast := j.judgeHA(site, site.Forecast(j.stop, j.stop.Purpose != risk.Shutdown))
+	for _, doubt := range forecast.Doubts {
+		if doubt.Severity == problem.Error {
+			j.Outages = append(j.Outages, Outage{Problem: doubt, Names: []string{lackOfMemory}})
+		} else {
+			j.Warnings = append(j.Warnings, doubt)
+		}
+	}
+	risks, warnings := site.MigrationRisks(forecast.Guests, j.stop.Nodes)
+	j.addRisks(append(forecast.Risks, risks...))
+	j.Warnings = append(j.Warnings, warnings...)
+	unmoved := map[string][]string{}
+	for _, g := range forecast.Guests {
+		switch {
+		case g.Effect == risk.Stuck:
+			j.Refusals.Add(problem.CodeHAGuest, g.From, "change that, or shut it down first: ha-manager set "+g.ID+" --state stopped",
+				"HA cannot move %s away: %s", g.ID, g.Reason)
+		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
+		case g.IsPaused && (j.stop.Drains() || g.IsRequested):
+			j.Refusals.Add(problem.CodeGuests, g.From, "resume it, hibernate it or stop it first",
+				"%s does not move, and cannot shut down because it is paused", g.ID)
+		case g.IsRequested:
+		case j.stop.Migrate:
+			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "", "%s cannot move, and is shut down: %s", g.ID, g.Reason)
+		default:
+			unmoved[g.From] = append(unmoved[g.From], g.ID)
+		}
+	}
+	for _, name := range j.stop.Nodes {
+		if guests := unmoved[name]; len(guests) > 0 {
+			j.addOutage(guests, problem.CodeGuests, name, j.howToMigrate(name),
+				"guests outside HA do not move, and are shut down if the machine goes down: %s", problem.AndList(guests))
+		}
+	}
+}
+
+func (j *judge) howToMigrate(name string) string {
+	switch {
+	case j.evidence.IsDuringRun:
+		return "migrate them, or shut them down"
+	case j.stop.Drains() || j.stop.Purpose == risk.Shutdown:
+		return "to keep them running, give --migrate"
+	}
+	return "to keep them running, migrate them first: " + problem.ToolCommand("drain", name)
+}
+
+// checkGuestReturns returns a risk.UnsafeReturnError if an act would bring VMs back to a processor on which they could crash.
+// It refuses an act that would let HA do so, or break a replication.
+func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
+	if act.HasOp(op.KindUndrain) {
+		return checkReturnsOfHA(ctx, v, act.Nodes, nodes)
+	}
+	inventory, err := pve.ReadInventory(ctx, v, nodes)
+	if err != nil {
+		return err
+	}
+	var ps problem.Problems
+	var guests []string
+	for _, move := range op.MigrationOf(act.Ops[0]).Moves {
+		if reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To); reason != "" {
+			guests = append(guests, move.Guest)
+			remedy := fmt.Sprintf("to move it, run there qm shutdown %[1]s && qm migrate %[1]s %[2]s, and on %[2]s qm start %[1]s",
+				strings.TrimPrefix(move.Guest, "vm:"), move.To)
+			ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s stays there: %s", move.Guest, reason)
+		}
+	}
+	if len(guests) == 0 {
+		return nil
+	}
+	return &risk.UnsafeReturnError{Guests: guests, Err: ps}
+}
+
+// checkReturnsOfHA reads the inventory only if a VM returns. A container restarts, so its processor may change.
+func checkReturnsOfHA(ctx context.Context, v *view.View, undrained []string, nodes map[string]node.Node) (err error) {
+	var inventory pve.Inventory
+	if pve.MayHAReturnAVM(v, undrained) {
+		if inventory, err = pve.ReadInventory(ctx, v, nodes); err != nil {
+			return err
+		}
+	}
+	var ps problem.Problems
+	pve.CheckReturnsOfHA(&ps, v, undrained, inventory)
+	return ps.Err()
+}

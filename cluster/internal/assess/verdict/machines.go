@@ -1,0 +1,144 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/ceph"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// Machine is what goes down with a machine, beyond the cluster's own services.
+type Machine struct {
+	Guests []string // those of Proxmox VE that run there, such as vm:101
+	Ceph   ceph.Host
+
+	CephRefusals problem.Problems // why Ceph cannot do without it now, together with the other nodes of its stop
+
+	EnabledUnits []string // resources of Pacemaker that also start at boot; read only if it may boot
+	EnabledErr   error    // why they are not known
+}
+
+// Machines are by the name of the node.
+type Machines map[string]Machine
+
+// ParseMachine reads the answer of look_at_work or look_at_reboot.
+func ParseMachine(sec map[string]node.Section) Machine {
+	// Unchecked: bash lists the guests without a tool.
+	m := Machine{Guests: strings.Fields(sec["guests"].Unchecked()), Ceph: ceph.ParseHost(sec)}
+
+	r := script.NewReader(sec)
+	m.EnabledUnits = strings.Fields(r.Optional("enabled", "crm_node or cibadmin"))
+	m.EnabledErr = r.Err()
+	return m
+}
+
+// isAboutMachines reports whether the verdict on a stop covers what goes down with the machines. A stop of the cluster's
+// services alone is held to that only with --no-outage.
+func isAboutMachines(s risk.Stop) bool { return !s.IsWholeCluster && (s.Drains() || s.NoOutage) }
+
+// stopsMachines reports whether it also covers Ceph, which a drain leaves alone.
+func stopsMachines(s risk.Stop) bool { return isAboutMachines(s) && s.Purpose != risk.Drain }
+
+// readMachines reads the machines of stops that follow each other.
+func readMachines(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (Machines, error) {
+	var names []string
+	for _, s := range stops {
+		if stopsMachines(s) || leavesPVE(v, s) {
+			names = append(names, s.Nodes...)
+		}
+	}
+	entry := "look_at_work"
+	if slices.ContainsFunc(stops, bootsAgain) {
+		entry = "look_at_reboot"
+	}
+	answers, err := LookAtEach(ctx, names, nodes, entry)
+	if err != nil {
+		return nil, err
+	}
+	machines := Machines{}
+	for name, sec := range answers {
+		machines[name] = ParseMachine(sec)
+	}
+	return machines, machines.askCeph(ctx, stops, nodes)
+}
+
+// askCeph sets CephRefusals. It never asks about a stop of the whole cluster, which may be running on a UPS.
+func (machines Machines) askCeph(ctx context.Context, stops []risk.Stop, nodes map[string]node.Node) error {
+	var groups []ceph.Hosts
+	for _, s := range stops {
+		if !stopsMachines(s) {
+			continue
+		}
+		hosts := ceph.Hosts{}
+		for _, name := range s.Nodes {
+			hosts[name] = machines[name].Ceph.AtRisk(s.SparesMachine)
+		}
+		groups = append(groups, hosts)
+	}
+	refusals, err := ceph.AskToStop(ctx, groups, nodes)
+	for _, p := range refusals {
+		m := machines[p.Node]
+		m.CephRefusals = append(m.CephRefusals, p)
+		machines[p.Node] = m
+	}
+	return err
+}
+
+// leavesPVE reports whether the nodes lose the cluster's /etc/pve. Elsewhere Ceph does not depend on corosync.
+func leavesPVE(v *view.View, s risk.Stop) bool { return s.Purpose == risk.Leave && v.IsPVE() }
+
+// judgeCeph goes by Ceph's own answer, and says what becomes of daemons whose node does not come back.
+func (j *judge) judgeCeph(n *view.Node) {
+	m := j.evidence.Machines[n.Name]
+	j.Refusals = append(j.Refusals, m.CephRefusals...)
+	switch {
+	case leavesPVE(j.v, j.stop) && j.stop.IsWholeCluster:
+		ceph.WarnOfDestroy(&j.Warnings, n.Name, m.Ceph)
+	case leavesPVE(j.v, j.stop):
+		j.check(func(ps *problem.Problems) { ceph.CheckRemoval(ps, n.Name, m.Ceph, j.stop.Force) })
+	case j.stop.Purpose == risk.PowerOff || j.stop.Purpose == risk.Park:
+		ceph.WarnOfPowerOff(&j.Warnings, n.Name, m.Ceph)
+	}
+}
+
+// LookAtEach runs an entry point of script/upgrade_look.sh on those of the nodes that were reached.
+func LookAtEach(ctx context.Context, names []string, nodes map[string]node.Node, entry string) (map[string]map[string]node.Section, error) {
+	answers := map[string]map[string]node.Section{}
+	var mu sync.Mutex
+	err := node.Each(names, func(name string) error {
+		n, ok := nodes[name].(script.Shell)
+		if !ok {
+			return nil
+		}
+		sec, err := look(ctx, n, entry)
+		if err != nil {
+			return node.WrapError(name, fmt.Errorf("look at its packages, guests and Ceph: %w", err))
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		answers[name] = sec
+		return nil
+	})
+	return answers, err
+}
+
+// lookLimit leaves time for a slow mirror.
+const lookLimit = 10 * time.Minute
+
+func look(ctx context.Context, n script.Shell, args ...string) (map[string]node.Section, error) {
+	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("upgrade-look"), Args: args, Timeout: lookLimit})
+	if err != nil {
+		return nil, err
+	}
+	return node.ParseSections(out)
+}

@@ -1,0 +1,166 @@
+package verdict
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/risk"
+	"clusterctl/quorum"
+)
+
+// Check adds the problems of a stop to ps, and returns the votes that are left. A planner calls it, and
+// then lists the stop in Plan.Stops for Enforce.
+func Check(ps *problem.Problems, v *view.View, s risk.Stop) quorum.Tally {
+	d := Of(v, s, Evidence{})
+	addNew(ps, d.Problems(s.Options))
+	return d.Quorum
+}
+
+// Add is Check that also lists the stop in the plan.
+func Add(ps *problem.Problems, v *view.View, p *node.Plan, s risk.Stop) quorum.Tally {
+	p.Stops = append(p.Stops, s)
+	return Check(ps, v, s)
+}
+
+// addNew adds the problems that ps does not have yet. The turns of a rolling run share many.
+func addNew(ps *problem.Problems, more problem.Problems) {
+	for _, p := range more {
+		if !slices.Contains(*ps, p) {
+			*ps = append(*ps, p)
+		}
+	}
+}
+
+// Enforce asks the workloads' tools about the stops of a finished plan. It refuses the plan, or adds the moves
+// and outages to it. It also drops the warnings that those tools show to be needless. v may be nil if the plan has
+// no stops. If it has to wait, it tells the admin with warn.
+func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, accepted *risk.Accepted, warn func(string)) error {
+	pacemaker.DropSettledWarnings(ctx, v, p, nodes)
+	if len(p.Stops) == 0 {
+		return nil
+	}
+	evidence, err := gatherConfirmed(ctx, v, p.Stops, nodes, warn)
+	if err != nil {
+		return err
+	}
+	ps := slices.Clone(p.Notes)
+	p.Outages = &risk.Outages{}
+	for i, s := range p.Stops {
+		evidence[i].Accepted = accepted
+		d := Of(v, s, evidence[i])
+		addNew(&ps, d.Problems(s.Options))
+		warnOfLostReserve(&ps, v, p.Quorum, s)
+		askBeforePowerOff(p, s, evidence[i].Machines)
+		p.Resources = slices.Concat(p.Resources, evidence[i].Resources.Down, evidence[i].Resources.Back)
+		for _, o := range d.Outages {
+			p.Outages.Names = append(p.Outages.Names, o.Names...)
+			p.Outages.Failing = append(p.Outages.Failing, o.failing()...)
+		}
+		if s.NoOutage {
+			addNew(&ps, findOperations(v))
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return err
+	}
+	p.Notes = ps
+	return nil
+}
+
+// Answer is that of ok-to-stop.
+type Answer struct {
+	Reasons  problem.Problems // why the cluster, or what it runs, cannot do without the machines now; none means yes
+	Warnings problem.Problems // what is no reason to stay, such as an outage that is accepted
+	Basis    string           // what a yes rests on, and what was not tested
+}
+
+// AskToStop answers whether some machines may go down now.
+func AskToStop(
+	ctx context.Context, v *view.View, chosen []*view.Node, o risk.Options, nodes map[string]node.Node, accepted *risk.Accepted,
+) (*Answer, error) {
+	o.NoOutage = true
+	stop := risk.Stop{Purpose: risk.Shutdown, Nodes: view.NamesOf(chosen), Options: o}
+	evidence, err := gather(ctx, v, []risk.Stop{stop}, nodes)
+	if err != nil {
+		return nil, err
+	}
+	var reasons problem.Problems
+	view.CheckAnswered(&reasons, v)
+	for _, n := range chosen {
+		view.CheckUsable(n, &reasons)
+	}
+	evidence[0].Accepted = accepted
+	d := Of(v, stop, evidence[0])
+	addNew(&reasons, d.Reasons())
+	addNew(&reasons, findOperations(v))
+	for _, f := range v.ReachedFacts() { // a yes needs evidence
+		addNew(&reasons, f.Unread())
+	}
+	answer := &Answer{Reasons: v.RootCauses(reasons), Warnings: append(d.Warnings, accepted.Unused()...), Basis: basisOf(v, evidence[0])}
+	for _, outage := range d.Outages {
+		if outage.isAccepted {
+			answer.Warnings.Report(true, outage.Problem)
+		}
+	}
+	return answer, nil
+}
+
+// findOperations returns the operations that are under way or open. They may take another node down at any moment.
+func findOperations(v *view.View) problem.Problems {
+	var ps problem.Problems
+	for _, n := range v.Nodes {
+		if n.Facts != nil && len(ps) == 0 {
+			view.CheckIdle(&ps, n.Facts, n.Name)
+		}
+	}
+	return ps
+}
+
+// gatherConfirmed is gather. If a successor has only just started, it waits until its score is current, and asks again.
+func gatherConfirmed(
+	ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node, warn func(string),
+) ([]Evidence, error) {
+	evidence, err := gather(ctx, v, stops, nodes)
+	var latest crm.Candidate
+	for i, e := range evidence {
+		for _, c := range e.Resources.Unconfirmed {
+			if !stops[i].Force && !stops[i].IsWholeCluster && c.UnconfirmedFor > latest.UnconfirmedFor {
+				latest = c
+			}
+		}
+	}
+	if err != nil || latest.UnconfirmedFor == 0 {
+		return evidence, err
+	}
+	warn("waiting " + latest.UnconfirmedFor.String() + " until " + pacemaker.DescribeWait(latest))
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(latest.UnconfirmedFor):
+		return gather(ctx, v, stops, nodes)
+	}
+}
+
+// gather asks the workloads' tools about stops that follow each other.
+func gather(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) ([]Evidence, error) {
+	machines, err := readMachines(ctx, v, stops, nodes)
+	if err != nil {
+		return nil, err
+	}
+	guests, err := readGuests(ctx, v, stops, nodes)
+	if err != nil {
+		return nil, err
+	}
+	networks := readBootNetworks(ctx, v, stops, nodes)
+	var all []Evidence
+	for _, f := range pacemaker.ForecastStops(ctx, v, stops, nodes) {
+		all = append(all, Evidence{Resources: f, Machines: machines, Guests: guests, BootNetworks: networks})
+	}
+	return all, ctx.Err()
+}

@@ -1,0 +1,37 @@
+package verdict
+
+import (
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+// askBeforePowerOff makes the executor ask again before it switches off machines with daemons of Ceph. The answer that the
+// plan was made with is old after a long drain, or when the operation is resumed.
+func askBeforePowerOff(p *node.Plan, s risk.Stop, machines Machines) {
+	hasDaemons := func(name string) bool { return machines[name].Ceph.HasDaemons() }
+	for i, step := range p.Steps {
+		if step.Do.HasOp(op.KindPowerOff) && step.Asks == nil && slices.ContainsFunc(step.Do.Nodes, hasDaemons) {
+			s.Nodes = step.Do.Nodes
+			p.Steps[i].Asks = &s
+		}
+	}
+}
+
+// askOnlyCeph returns why Ceph cannot do without the machines of a stop. They need not be in the nodelist.
+func askOnlyCeph(ctx context.Context, v *view.View, s risk.Stop, nodes map[string]node.Node) error {
+	machines, err := readMachines(ctx, v, []risk.Stop{s}, nodes)
+	if err != nil {
+		return err
+	}
+	var ps problem.Problems
+	for _, name := range s.Nodes {
+		ps = append(ps, machines[name].CephRefusals...)
+	}
+	return ps.Err()
+}

@@ -1,0 +1,92 @@
+package verdict_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+)
+
+// atStep makes something happen when a node carries out a step.
+func (s *site) atStep(name, step string, happen func()) {
+	s.Machine(name).Fail = func(note node.Note, _ node.Op) error {
+		if note == (node.Note{Phase: node.Doing, Step: step}) {
+			happen()
+		}
+		return nil
+	}
+}
+
+func TestARollingRunEndsBeforeAnOutageThatItsPlanDidNotAnnounce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 3).withPacemaker(t, resource{id: "db", bans: map[string]string{"n1": "db-not-n1"}})
+		s.atStep("n1", "pace-1", func() { s.standby = []string{"n3"} })
+		s.atStep("n2", "unpace-2", func() { t.Error("pacemaker stops on n2") })
+		_, err := s.client(nil).Restart(t.Context(), seeds, cluster.ServiceSpec{All: true})
+		mentions(t, "restart --all", err, "no other node can run db", "n3 is in standby", "the plan did not say so")
+	})
+}
+
+func TestARollingRunGoesThroughAnOutageThatItsPlanHasAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
+		if task, err := s.client(nil).Restart(t.Context(), seeds, cluster.ServiceSpec{All: true}); err != nil || !task.Done {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAResumedRunAsksAgainInTheMiddleOfATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 3).withPacemaker(t, resource{id: "db"})
+		s.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+			if note.Step == "unpace-1" {
+				return errors.New("systemd does not answer")
+			}
+			return nil
+		}
+		c := s.client(nil)
+		_, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1"}})
+		mentions(t, "reboot", err, "systemd does not answer")
+		s.featureSets = map[string]string{"n2": "3.19.0", "n3": "3.19.0"}
+		s.atStep("n1", "unpace-1", func() { t.Error("pacemaker stops on n1") })
+		_, err = c.Resume(t.Context(), seeds, "")
+		mentions(t, "op resume", err, "pacemaker could not join again")
+	})
+}
+
+func TestARollingRunStaysOpenIfSomethingDoesNotRunAtItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 3).withPacemaker(t, onlyOnN1())
+		s.atStep("n1", "pace-1", func() { s.standby = []string{"n1"} })
+		c := s.client(nil)
+		_, err := c.Restart(t.Context(), seeds, cluster.ServiceSpec{Nodes: []string{"n1"}})
+		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused {
+			t.Fatal(err)
+		}
+		mentions(t, "restart", err, "not everything runs as before: db")
+		s.standby = nil
+		if task, err := c.Resume(t.Context(), seeds, ""); err != nil || !task.Done {
+			t.Errorf("op resume: %v", err)
+		}
+	})
+}
+
+func TestARollingRunFindsANodeThatItHasRenamed(t *testing.T) {
+	s := newSite(t, 3)
+	p, err := s.plan(t, "restart --all", "", asUsual)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.WriteConf(strings.Replace(s.Machine("n1").File(node.ConfPath), "name: n2", "name: db2", 1), "n1", "n2", "n3")
+	for _, stop := range p.Stops {
+		if err := verdict.Recheck(t.Context(), p, node.Step{Asks: &stop}, s.Nodes()); err != nil {
+			t.Errorf("%v: %v", stop.Nodes, err)
+		}
+	}
+}

@@ -1,0 +1,241 @@
+package whatif
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// route is a node's connection to the arbiter.
+type route struct {
+	source  netip.Addr
+	arbiter netip.AddrPort
+	mac     string // the arbiter's; "" if it is behind a router
+}
+
+// readRoutes asks the members how they reach the arbiter. A node without a connection has no route.
+func (c *cluster) readRoutes(ctx context.Context, nodes map[string]node.Node) {
+	c.routes = map[string]route{}
+	if !c.v.HasDevice() {
+		return
+	}
+	var mu sync.Mutex
+	command := ssh.Command{Script: script.Named("arbiter-route"), Args: []string{strconv.Itoa(c.conf.Quorum.Device.Port)}}
+	_ = node.Each(view.NamesOf(c.members), func(name string) error { // findDeviceVoters reports a missing route where it matters
+		shell, hasShell := nodes[name].(script.Shell)
+		if !hasShell {
+			return nil
+		}
+		out, _ := shell.RunScript(ctx, command)
+		sec, err := node.ParseSections(out)
+		answer := script.NewReader(sec)
+		connection, neighbours := answer.Text("connection", "ss"), ""
+		if c.v.IsPVE() { // the arbiter may be a guest
+			neighbours = answer.Text("neighbours", "ip neigh")
+		}
+		if r, isFound := parseRoute(connection, neighbours); isFound && answer.Err() == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			c.routes[name] = r
+		}
+		return err
+	})
+}
+
+// parseRoute reads a line of ss, which ends with both addresses, and the output of ip neigh.
+func parseRoute(connection, neighbours string) (r route, isFound bool) {
+	var ends []netip.AddrPort
+	for word := range strings.FieldsSeq(connection) {
+		if end, err := netip.ParseAddrPort(word); err == nil {
+			ends = append(ends, netip.AddrPortFrom(end.Addr().Unmap().WithZone(""), end.Port()))
+		}
+	}
+	if len(ends) < 2 {
+		return r, false
+	}
+	r.source, r.arbiter = ends[0].Addr(), ends[1]
+	for line := range strings.Lines(neighbours) {
+		words := strings.Fields(line)
+		if i := slices.Index(words, "lladdr"); i > 0 && i+1 < len(words) && words[0] == r.arbiter.Addr().String() {
+			r.mac = words[i+1]
+		}
+	}
+	return r, true
+}
+
+// arbiterHome is the member on which the arbiter runs. The zero value means that it runs elsewhere.
+type arbiterHome struct {
+	node  string
+	guest string // "": it runs on the node itself
+}
+
+// findArbiterHome looks for the arbiter's address among the members, and for its MAC address among the guests, which may be nil.
+func (c *cluster) findArbiterHome(guests *pve.Site) (home arbiterHome) {
+	var r route
+	for _, n := range c.members {
+		if own, hasRoute := c.routes[n.Name]; hasRoute && r.mac == "" && !own.arbiter.Addr().IsLoopback() {
+			r = own
+		}
+	}
+	for _, n := range c.members {
+		if n.Facts != nil && slices.ContainsFunc(n.Facts.Addrs, func(a netip.Prefix) bool { return a.Addr() == r.arbiter.Addr() }) {
+			return arbiterHome{node: n.Name}
+		}
+	}
+	if guests != nil && c.v.HasDevice() {
+		home.guest, home.node = guests.FindGuest(r.mac, c.conf.Quorum.Device.Host, r.arbiter.Addr())
+	}
+	return home
+}
+
+func (h arbiterHome) String() string {
+	if h.guest == "" {
+		return "the arbiter runs on " + h.node
+	}
+	return "the arbiter is the guest " + h.guest + " on " + h.node
+}
+
+// cutsArbiter reports whether a failure takes the arbiter from a node.
+func (c *cluster) cutsArbiter(f Failure, n *view.Node) bool {
+	r, hasRoute := c.routes[n.Name]
+	switch isNamed := f.names(n); {
+	case f.Kind == Arbiter || f.losesNodes() && isNamed:
+		return true
+	case hasRoute && f.Kind == Link:
+		address, _ := view.AddressOnLink(n, *f.Link)
+		return address == r.source
+	case hasRoute && f.Kind == NIC && isNamed:
+		return slices.Equal(n.Facts.NICs[r.source], []string{f.NIC})
+	}
+	return false
+}
+
+// findDeviceVoters returns the nodes on which the quorum device votes afterwards. The arbiter chooses one group at most
+// (qnetd-algo-ffsplit.c, qnetd-algo-lms.c).
+func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.Node, isArbiterLost bool) []*view.Node {
+	device := c.conf.Quorum.Device
+	if device == nil {
+		return nil
+	}
+	if f.losesNodes() && len(c.routes) == 0 && slices.ContainsFunc(c.members, c.hasDeviceVote) {
+		e.AddUnknown("make sure that ss and ip work on the nodes", "it is unknown whether the arbiter runs on the node that fails")
+	}
+	isLMS := strings.HasSuffix(device.Algorithm, "lms")
+	var voters []*view.Node
+	var contenders []contender
+	for _, group := range groups {
+		var clients []*view.Node
+		for _, n := range group {
+			if _, hasRoute := c.routes[n.Name]; !hasRoute && len(groups) > 1 && f.Kind != Split && c.hasDeviceVote(n) {
+				e.AddUnknown("make sure that ss works there", "it is unknown over which network %s reaches the arbiter", n.Name)
+			}
+			switch {
+			case !c.hasDeviceVote(n):
+			case !isArbiterLost && !c.cutsArbiter(f, n):
+				clients = append(clients, n)
+			case device.Algorithm == "lms" && c.conf.Quorum.WaitForAll: // it keeps the vote that it has (qdevice-net-algo-lms.c)
+				voters = append(voters, n)
+			}
+		}
+		if len(clients) > 0 && (isLMS || 2*len(group) >= len(c.conf.Nodes)) {
+			contenders = append(contenders, contender{group, clients})
+		}
+	}
+	if len(contenders) == 0 {
+		return voters
+	}
+	if mode, _ := c.runtime.CmapValue("quorum.device.heuristics.mode"); len(contenders) > 1 && cmp.Or(mode.Text, "off") != "off" {
+		e.AddUnknown("see what they test: "+problem.ToolCommand("conf", "show"), "the heuristics of the quorum device decide which side wins")
+	}
+	return append(voters, c.chooseContender(e, contenders)...)
+}
+
+// contender is a group that may get the vote of the quorum device.
+type contender struct {
+	members []*view.Node
+	clients []*view.Node // those that reach the arbiter
+}
+
+// tieBreaker returns the id of the node that wins a tie. ffsplit chooses it from the nodelist, and lms from its clients.
+func (c *cluster) tieBreaker(contenders []contender) (id string, isNamed bool) {
+	var ids []node.ID
+	for _, n := range c.conf.Nodes {
+		isClient := func(group contender) bool { return findByID(group.clients, fmt.Sprint(n.ID)) != nil }
+		if c.conf.Quorum.Device.Algorithm != "lms" || slices.ContainsFunc(contenders, isClient) {
+			ids = append(ids, n.ID)
+		}
+	}
+	switch setting := c.conf.Quorum.Device.TieBreaker; {
+	case len(ids) > 0 && (setting == "" || setting == "lowest"):
+		return fmt.Sprint(slices.Min(ids)), false
+	case len(ids) > 0 && setting == "highest":
+		return fmt.Sprint(slices.Max(ids)), false
+	default:
+		return setting, true
+	}
+}
+
+func findByID(nodes []*view.Node, id string) *view.Node {
+	if i := slices.IndexFunc(nodes, func(n *view.Node) bool { return fmt.Sprint(n.Conf.ID) == id }); i >= 0 {
+		return nodes[i]
+	}
+	return nil
+}
+
+// chooseContender returns the clients of the group that has most of them. Among equals, tie_breaker decides.
+func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*view.Node {
+	most := len(slices.MaxFunc(contenders, func(a, b contender) int { return cmp.Compare(len(a.clients), len(b.clients)) }).clients)
+	largest := lists.Filter(contenders, func(group contender) bool { return len(group.clients) >= most })
+	if len(largest) == 1 {
+		return largest[0].clients
+	}
+	id, isNamed := c.tieBreaker(contenders)
+	for _, group := range largest {
+		winner := findByID(group.members, id)
+		if winner == nil {
+			continue
+		}
+		if isNamed && c.conf.Quorum.Device.Algorithm == "lms" && len(group.members) > 1 { // qnetd-algo-lms.c compares only the asking node
+			e.AddHarm("set quorum.device.net.tie_breaker to lowest or highest",
+				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum", winner.Name)
+			return []*view.Node{winner}
+		}
+		return group.clients
+	}
+	e.AddUnknown("let quorum.device.net.tie_breaker name a node that runs", "the largest partitions are equal, and none has the tie-breaker")
+	return nil
+}
+
+func (c *cluster) hasDeviceVote(n *view.Node) bool {
+	status := c.runtime.Quorum
+	status.NodeID = n.Conf.ID
+	return node.HasDeviceVote(status)
+}
+
+// timeToMissArbiter returns how long it takes on average until the loss of a connection to the arbiter is noticed. The arbiter
+// drops a node 1.5 heartbeats after its last message. A node notices only when an echo request is still unanswered at the next one.
+func (c *cluster) timeToMissArbiter(f Failure) time.Duration {
+	const defaultTimeout = 10000
+	value, _ := c.runtime.CmapValue("quorum.device.timeout")
+	timeout, _ := strconv.Atoi(value.Text)
+	heartbeat := time.Duration(cmp.Or(timeout, defaultTimeout)) * time.Millisecond * 8 / 10
+	if f.losesNodes() {
+		return heartbeat
+	}
+	return heartbeat * 3 / 2
+}

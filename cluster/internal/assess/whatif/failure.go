@@ -1,0 +1,155 @@
+// Package whatif forecasts what a failure does to a cluster: to its membership and quorum, and to the work that it runs.
+// It changes nothing. See Ask.
+package whatif
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/nic"
+)
+
+// The kinds of Failure.
+const (
+	Node    = "node"    // the nodes crash or hang at the same moment
+	Power   = "power"   // the nodes lose power, and their BMCs with them
+	Link    = "link"    // corosync loses a link on all nodes
+	NIC     = "nic"     // a NIC of one node fails
+	Arbiter = "arbiter" // the host of the quorum device fails
+	Split   = "split"   // the nodes lose all links to the others; both sides keep running, and reach the arbiter
+)
+
+// Failure is something that can fail.
+type Failure struct {
+	Kind  string   `json:"kind"` // node, power, link, nic, arbiter or split
+	Nodes []string `json:"nodes"`
+	Link  *int     `json:"link"`          // nil for the other kinds
+	NIC   string   `json:"nic,omitempty"` // the name of the interface
+
+	isCutOff bool // the nodes of the kind Node keep running, each alone and without the arbiter
+}
+
+// ParseFailure reads the words of a failure: node NODE..., power NODE..., link N, arbiter, or split NODE,NODE.
+func ParseFailure(words []string) (Failure, error) {
+	const forms = "node NODE..., power NODE..., link N, arbiter, or split NODE,NODE"
+	if len(words) == 0 {
+		return Failure{}, fmt.Errorf("name a failure: %s", forms)
+	}
+	f, rest := Failure{Kind: words[0]}, strings.Fields(strings.ReplaceAll(strings.Join(words[1:], " "), ",", " "))
+	switch f.Kind {
+	case Node, Power, Split:
+		if f.Nodes = rest; len(rest) == 0 {
+			return f, fmt.Errorf("%s needs the names of nodes, as in: %[1]s n1", f.Kind)
+		}
+		if f.Kind == Split && len(words) > 2 {
+			return f, fmt.Errorf("split takes the nodes of one side, joined by commas, as in: split n1,n2")
+		}
+	case Link:
+		number, err := strconv.Atoi(strings.Join(rest, " "))
+		if err != nil || number < 0 || number > view.MaxLink {
+			return f, fmt.Errorf("link needs one number from 0 to %d, as in: link 0", view.MaxLink)
+		}
+		f.Link = &number
+	case Arbiter:
+		if len(rest) > 0 {
+			return f, fmt.Errorf("arbiter takes no argument, but got %q", rest[0])
+		}
+	default:
+		return f, fmt.Errorf("%q is no failure: give %s", f.Kind, forms)
+	}
+	return f, nil
+}
+
+// String returns the failure as the admin would type it.
+func (f Failure) String() string {
+	switch {
+	case f.Link != nil:
+		return "link " + strconv.Itoa(*f.Link)
+	case f.Kind == NIC:
+		return "NIC " + f.NIC + " of " + strings.Join(f.Nodes, ", ")
+	case f.Kind == Split:
+		return "split " + strings.Join(f.Nodes, ",")
+	}
+	return strings.Join(append([]string{f.Kind}, f.Nodes...), " ")
+}
+
+func (f Failure) losesNodes() bool { return f.Kind == Node || f.Kind == Power }
+
+func (f Failure) names(n *view.Node) bool { return slices.Contains(f.Nodes, n.Name) }
+
+// resolve checks that the cluster has what is to fail, and returns the failure with the names of the nodelist, in its order.
+func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
+	for _, name := range f.Nodes {
+		if c.v.FindNode(name) < 0 {
+			c.v.RefuseUnknownNode(ps, name)
+		}
+	}
+	named := c.v.Named(f.Nodes)
+	f.Nodes = slices.DeleteFunc(c.v.Names(), func(name string) bool { return !slices.Contains(named, name) })
+	members := view.NamesOf(c.members)
+	switch others := lists.Without(members, f.Nodes); {
+	case len(*ps) > 0:
+	case !slices.Contains([]string{Node, Power, Link, Arbiter, Split}, f.Kind) || (f.Kind == Link) != (f.Link != nil):
+		ps.Add(problem.CodeBadOption, "", "", "%q is no failure", f)
+	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
+		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("link", "list")+" shows the links", "the cluster has no link %d", *f.Link)
+	case f.Kind == Arbiter && !c.v.HasDevice():
+		ps.Add(problem.CodeBadOption, "", "", "the cluster has no quorum device, and so no arbiter")
+	case f.Kind == Split && (len(others) == 0 || len(others) == len(members)):
+		ps.Add(problem.CodeBadOption, "", "name the nodes of one side", "a split needs members on both sides")
+	}
+	return f
+}
+
+// singleFailures returns a failure for each member, link and shared NIC, and for the arbiter.
+func (c *cluster) singleFailures() []Failure {
+	var all []Failure
+	for _, n := range c.members {
+		all = append(all, Failure{Kind: Node, Nodes: []string{n.Name}})
+	}
+	if pacemaker.Contact(c.v) != nil { // only its fence devices tell a loss of power from a crash
+		for _, n := range c.members {
+			all = append(all, Failure{Kind: Power, Nodes: []string{n.Name}})
+		}
+	}
+	for _, link := range c.conf.Links() {
+		all = append(all, Failure{Kind: Link, Link: &link})
+	}
+	for _, n := range c.members {
+		for _, name := range sharedNICs(n) {
+			all = append(all, Failure{Kind: NIC, Nodes: []string{n.Name}, NIC: name})
+		}
+	}
+	if c.v.HasDevice() {
+		all = append(all, Failure{Kind: Arbiter})
+	}
+	return all
+}
+
+// nicsOf returns the NICs that carry a link of a node.
+func nicsOf(n *view.Node, link int) []string {
+	if n.Facts == nil {
+		return nil
+	}
+	address, _ := view.AddressOnLink(n, link)
+	return n.Facts.NICs[address]
+}
+
+// sharedNICs returns the NICs of a node that carry more than one link.
+func sharedNICs(n *view.Node) []string {
+	var shared []string
+	links := slices.Collect(maps.Keys(n.Conf.Addrs))
+	for i, first := range links {
+		for _, second := range links[i+1:] {
+			shared = append(shared, nic.Common(nicsOf(n, first), nicsOf(n, second))...)
+		}
+	}
+	return lists.SortedSet(shared)
+}

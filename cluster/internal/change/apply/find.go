@@ -1,0 +1,134 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/access/connect"
+	"clusterctl/cluster/internal/change/desired"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// findCluster reads the cluster of the file. f.view stays nil if it does not exist yet.
+func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) error {
+	ofFile := machine.Targets(desired.Specs(f.File.Nodes))
+	if len(seeds) > 0 {
+		err := f.lookFrom(ctx, seeds)
+		if err == nil {
+			return f.lookForUnreached(ctx)
+		}
+		if !isNoCluster(err) || !slices.ContainsFunc(seeds, f.isInFile) { // a seed may be one of the new nodes
+			return err
+		}
+	}
+	if len(ofFile) == 0 {
+		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", "list them, or name one with -H",
+			"which cluster? The file lists no nodes")}
+	}
+	if err := f.lookFrom(ctx, ofFile); !isNoCluster(err) {
+		return err
+	}
+	return nil
+}
+
+// isNoCluster reports whether Look has failed only because the machines that answer are in no cluster.
+func isNoCluster(err error) bool {
+	return err != nil && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
+		return p.Code != problem.CodeNoCluster || p.Node == ""
+	})
+}
+
+func (f *forecaster) isInFile(seed node.PlanNode) bool {
+	host := node.HostOf(seed.Name)
+	return slices.ContainsFunc(f.File.Nodes, func(n desired.Node) bool {
+		return node.SameHost(n.Name, host) || node.HostOf(n.SSH) == host || slices.Contains(slices.Collect(maps.Values(n.Links)), host)
+	})
+}
+
+// lookFrom reads the cluster of the seeds, and refuses one of another name. Machines that are
+// not in its nodelist are left out.
+func (f *forecaster) lookFrom(ctx context.Context, seeds []node.PlanNode) error {
+	v, nodes, err := f.Connector.Look(ctx, seeds)
+	if err != nil {
+		return err
+	}
+	connect.CloseAll(f.nodes)
+	f.nodes = nodes
+	v.EachReached(f.Reached)
+	var ps problem.Problems
+	if name := v.Conf.Config().Totem.ClusterName; name != f.File.Cluster {
+		ps.Add(problem.CodeOtherCluster, "", "check the file's nodes and its key cluster, and -H or -c",
+			"the file is for cluster %s, but these nodes are in cluster %s: %s", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
+			problem.NamesOrCount(v.Names()))
+		return ps
+	}
+	if !v.CheckAsked(&ps) {
+		return ps
+	}
+	if len(v.Names()) > 0 { // with multicast, corosync needs no nodelist
+		v.Nodes = slices.DeleteFunc(v.Nodes, func(n view.Node) bool { return n.Conf == nil })
+	}
+	f.view = v
+	return nil
+}
+
+// lookForUnreached looks again if the file knows another way to a node that did not answer.
+func (f *forecaster) lookForUnreached(ctx context.Context) error {
+	var more []node.PlanNode
+	for _, n := range f.File.Nodes {
+		entry := n.FindIn(f.view)
+		if entry == nil || entry.Facts != nil {
+			continue
+		}
+		target := machine.Targets([]machine.NodeSpec{n.Spec()})[0]
+		if slices.ContainsFunc(target.Addresses, func(a string) bool { return !slices.Contains(entry.Reach.Addresses, a) }) {
+			more = append(more, node.PlanNode{Name: entry.Name, Addresses: target.Addresses})
+		}
+	}
+	if len(more) == 0 {
+		return nil
+	}
+	return f.lookFrom(ctx, append(reachedMembers(f.view), more...))
+}
+
+// reachedMembers returns the ways to the nodes that have answered. v may be nil.
+func reachedMembers(v *view.View) []node.PlanNode {
+	if v == nil {
+		return nil
+	}
+	var seeds []node.PlanNode
+	for _, n := range v.Nodes {
+		if n.Facts != nil {
+			seeds = append(seeds, n.Reach)
+		}
+	}
+	return seeds
+}
+
+// resolveNames has the members resolve the host names of the file that are new to them.
+func (f *forecaster) resolveNames(ctx context.Context) error {
+	names := f.File.NamesToResolve(f.view)
+	if len(names) == 0 {
+		return nil
+	}
+	return node.Each(f.view.ReachedFacts(), func(known *node.Facts) error {
+		if f.nodes[known.Node] == nil {
+			return nil
+		}
+		asked, err := f.nodes[known.Node].Facts(ctx, names)
+		if err != nil {
+			return connect.FactsError(known.Node, err)
+		}
+		all := map[string][]netip.Addr{}
+		maps.Copy(all, known.Resolved)
+		maps.Copy(all, asked.Resolved)
+		known.Resolved = all
+		return nil
+	})
+}

@@ -1,0 +1,181 @@
+package network
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/assess/netcheck"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
+)
+
+// Finding is a fault in the network of a node. Its remedy may have commands as data: see
+// problem.CompleteCommands.
+type Finding struct {
+	interfaces.Finding
+	Node string
+}
+
+// Check finds what is wrong with the networks of the nodes: faults in each file, and
+// what only the machines show. A node that was not read, or that has another program for its
+// network, has one finding that says so.
+func Check(v *view.View, all []Host) []Finding {
+	var found []Finding
+	owners := map[netip.Addr]string{}
+	for k := range all {
+		n := &all[k]
+		if err := n.CheckSupported(); err != nil {
+			found = append(found, n.finding(interfaces.CodeUnsupported, interfaces.Bad, "check its network by hand", "%v", err))
+			continue
+		}
+		found = append(found, n.findSharedAddresses(owners)...)
+		if n.Pending != nil {
+			found = append(found, n.finding(interfaces.CodePending, interfaces.Warning,
+				"use them: "+problem.ToolCommand("net", "apply")+"; or revert them in the GUI, since the next boot activates them",
+				"changes wait in %s", PendingPath))
+		}
+		if n.File == nil {
+			continue
+		}
+		for _, f := range n.checkFile(n.File) {
+			found = append(found, Finding{f, n.Node})
+		}
+		for _, i := range n.File.Read(n.Programs[0]).Interfaces() {
+			found = append(found, n.compareInterface(i)...)
+		}
+	}
+	for _, p := range findBadUse(v, all) {
+		found = append(found, Finding{
+			interfaces.Finding{
+				Code: interfaces.Code(p.Code), Severity: interfaces.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy,
+			}, p.Node,
+		})
+	}
+	return found
+}
+
+// checkFile returns the faults that a file has on this node. An alternative name of one of its
+// devices may be longer than a first name.
+func (n *Host) checkFile(file *interfaces.File) []interfaces.Finding {
+	return slices.DeleteFunc(file.Check(n.programTarget()), func(f interfaces.Finding) bool {
+		hasName := func(d Device) bool { return slices.Contains(d.AltNames, f.Interface) }
+		return f.Code == interfaces.CodeName && f.Subject == "length" && slices.ContainsFunc(n.Devices, hasName)
+	})
+}
+
+// findBadUse finds what check finds without a measurement: bonds and other traffic under the links
+// of corosync, and MTUs that differ within a network.
+func findBadUse(v *view.View, all []Host) problem.Problems {
+	var ps problem.Problems
+	surveys := map[string]*netcheck.Survey{}
+	mtus := map[netip.Prefix]map[int][]string{}
+	for k := range all {
+		n := &all[k]
+		surveys[n.Node] = &n.survey
+		for d, address := range n.outerAddresses() {
+			if address.IsSingleIP() { // it says nothing about who is on the same network
+				continue
+			}
+			network := address.Masked()
+			if mtus[network] == nil {
+				mtus[network] = map[int][]string{}
+			}
+			if !slices.Contains(mtus[network][d.MTU], n.Node) {
+				mtus[network][d.MTU] = append(mtus[network][d.MTU], n.Node)
+			}
+		}
+	}
+	netcheck.CheckLinkDevices(&ps, v, surveys)
+	for _, network := range slices.SortedFunc(maps.Keys(mtus), netip.Prefix.Compare) {
+		netcheck.FindMTUs(&ps, problem.Error, "network "+network.String(), mtus[network])
+	}
+	return ps
+}
+
+// outerAddresses returns the addresses by which the node reaches other machines. A bridge without
+// ports reaches none, so each node may have the same address there. The addresses in a VRF are a
+// world of their own.
+func (n *Host) outerAddresses() iter.Seq2[Device, netip.Prefix] {
+	return func(yield func(Device, netip.Prefix) bool) {
+		for _, d := range n.Devices {
+			if len(d.Addresses) == 0 || n.isInnerDevice(d) {
+				continue
+			}
+			for _, address := range d.Addresses {
+				if !yield(d, address) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (n *Host) isInnerDevice(d Device) bool {
+	switch d.Kind {
+	case "vrf":
+		return true
+	case "bridge":
+		if !slices.ContainsFunc(n.Devices, func(p Device) bool { return p.Master == d.Name && !p.IsOfGuest() }) {
+			return true
+		}
+	case "openvswitch": // Linux does not show its ports
+		if n.survey.WithSources != nil {
+			i := n.survey.WithSources.Interface(d.Name)
+			return i != nil && i.Value("ovs-type") == "OVSBridge" && i.Value("ovs-ports") == ""
+		}
+	}
+	master := n.FindDevice(d.Master)
+	return d.Name == "lo" || master != nil && master.Kind == "vrf"
+}
+
+func (n *Host) finding(code interfaces.Code, severity interfaces.Severity, remedy, format string, args ...any) Finding {
+	return Finding{interfaces.Finding{Code: code, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: remedy}, n.Node}
+}
+
+// findSharedAddresses finds addresses of the node that another node has. owners has the
+// nodes of the addresses so far.
+func (n *Host) findSharedAddresses(owners map[netip.Addr]string) []Finding {
+	var found []Finding
+	for d, p := range n.outerAddresses() {
+		if other := owners[p.Addr()]; other != "" && other != n.Node {
+			found = append(found, n.finding(interfaces.CodeAddressTwice, interfaces.Bad, "give one of them another address",
+				"%s has the address %s, and so has node %s", d.Name, p.Addr(), other))
+		}
+		owners[p.Addr()] = n.Node
+	}
+	return found
+}
+
+// compareInterface compares an interface of the file with what the node has.
+func (n *Host) compareInterface(i interfaces.Interface) []Finding {
+	var found []Finding
+	device := n.FindDevice(i.Name)
+	if device == nil && !i.Auto {
+		return nil // it is not meant to run
+	}
+	for _, name := range i.NamedPorts() {
+		switch port := n.FindDevice(name); {
+		case port == nil:
+			found = append(found, n.finding(interfaces.CodePortMissing, interfaces.Bad,
+				"correct the name, which may have changed with the hardware or the kernel", "%s: its port %s does not exist",
+				i.Name, name))
+		case device != nil && device.Kind == "bond" && port.Master != device.Name:
+			found = append(found, n.finding(interfaces.Code(problem.CodeBondDegraded), interfaces.Warning,
+				"see what the kernel log says about it there",
+				"the bond %s runs without its port %s", i.Name, name))
+		}
+	}
+	isInUse := i.Auto || len(device.Addresses) > 0 // as after allow-hotplug
+	for _, p := range globalAddresses(&i) {
+		isIt := func(has netip.Prefix) bool { return has == p || has.Addr() == p.Addr() && i.Value("pointopoint") != "" }
+		if isInUse && (device == nil || !slices.ContainsFunc(device.Addresses, isIt)) {
+			found = append(found, n.finding(interfaces.CodeNotActive, interfaces.Warning, "see what ifreload -a prints there",
+				"%s does not have the address %s that the file gives it", i.Name, p))
+		}
+	}
+	return found
+}

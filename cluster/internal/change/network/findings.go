@@ -1,0 +1,107 @@
+package network
+
+import (
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/interfaces"
+)
+
+// A change answers only for the findings that it brings into a file. With --force, the admin
+// answers for them.
+
+// newFaults returns the faults of the new file that none of the earlier ones has.
+func (c *nodeChange) newFaults(earlier ...*interfaces.File) []interfaces.Finding {
+	faults := c.checkFile(c.file)
+	for _, file := range earlier {
+		known := map[faultKey]int{}
+		for _, f := range c.checkFile(file) {
+			known[c.keyOfFault(f)]++
+		}
+		faults = slices.DeleteFunc(faults, func(f interfaces.Finding) bool {
+			key := c.keyOfFault(f)
+			known[key]--
+			return known[key] >= 0
+		})
+	}
+	return faults
+}
+
+// faultKey is what makes a fault the same one before and after a change. Its addresses and
+// its line may differ.
+type faultKey struct {
+	code     interfaces.Code
+	severity interfaces.Severity
+	names    [2]string // the interface and the subject, in any order
+}
+
+func (c *nodeChange) keyOfFault(f interfaces.Finding) faultKey {
+	key := faultKey{f.Code, f.Severity, [2]string{f.Interface, f.Subject}}
+	for i, name := range key.names {
+		if name == c.taken.from { // its faults move with its addresses
+			key.names[i] = c.taken.to
+		}
+	}
+	slices.Sort(key.names[:])
+	return key
+}
+
+// checkFaults returns the errors that the change brings into the file. With force they are warnings.
+// mayForce says that nothing else refuses the change.
+func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
+	earlier := []*interfaces.File{c.File}
+	if t.stage && c.Pending != nil { // its faults were accepted when it was staged
+		earlier = append(earlier, c.Pending)
+	}
+	var ps problem.Problems
+	for _, f := range c.newFaults(earlier...) {
+		switch {
+		case f.Severity != interfaces.Bad || t.force:
+			ps.Warn(problem.CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
+		case mayForce:
+			ps.Add(problem.CodeNetwork, c.Node, f.Remedy+forceAdvice, "%s", f.Message)
+		default:
+			ps.Add(problem.CodeNetwork, c.Node, f.Remedy, "%s", f.Message)
+		}
+	}
+	return ps
+}
+
+// forceAdvice ends the remedy of each refusal that --force overrides.
+const forceAdvice = "; if you know that it works, add --force"
+
+// checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
+// a finding for that too, but --force overrides findings.
+func (c *nodeChange) checkLinkPorts() error {
+	was, is := c.read(c.File), c.read(c.file)
+	for _, name := range c.changed {
+		master, old := is.Interface(name), was.Interface(name)
+		if master == nil {
+			continue
+		}
+		for _, port := range master.Ports {
+			if old != nil && slices.Contains(old.Ports, port) {
+				continue
+			}
+			for link := range view.MaxLink + 1 {
+				if c.carriesLink(port, link) && c.hasOtherUse(is, port, name, link) {
+					return c.refuse("use another port, or move the address with --take, or the ports of a bridge with --under",
+						"link %d of corosync goes over %s, and would fail with it as a port of %s", link, port, name)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// hasOtherUse reports whether a file gives a port of master the address of a link, or a second master.
+func (c *nodeChange) hasOtherUse(file *reading, port, master string, link int) bool {
+	isPort := func(name string) bool { return c.deviceName(name) == c.deviceName(port) }
+	isOfLink := func(p netip.Prefix) bool { return c.isLinkAddress(link, p.Addr()) }
+	return slices.ContainsFunc(file.Interfaces(), func(i interfaces.Interface) bool {
+		return i.Name != master && slices.ContainsFunc(i.Ports, isPort) ||
+			isPort(i.Name) && slices.ContainsFunc(i.Addresses, isOfLink)
+	})
+}

@@ -1,0 +1,244 @@
+package network
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/netcheck"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/interfaces"
+	"clusterctl/internal/nic"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+var readScript = script.Named("network")
+
+// InterfacesPath is the file that configures the interfaces of a node. Proxmox VE's GUI
+// writes its changes to PendingPath, and the next boot activates them.
+const (
+	InterfacesPath = node.InterfacesPath
+	PendingPath    = InterfacesPath + ".new"
+)
+
+// Host is how the interfaces of a node are configured, and how they are now.
+type Host struct {
+	Node string
+	// Programs are those that read the file. The first one configures the interfaces. There
+	// is none if neither ifupdown nor ifupdown2 is installed.
+	Programs []interfaces.Program
+	Version  string // of ifupdown2
+	// Hooks are the scripts that run before an interface comes up. ifupdown makes bridges and
+	// bonds with them.
+	Hooks []string
+	// Manager is a program that clusterctl does not support: netplan, systemd-networkd or
+	// NetworkManager. It is empty if there is none.
+	Manager string
+	File    *interfaces.File // nil: there is none
+	Pending *interfaces.File // the file at PendingPath; nil: there is none
+	Devices []Device
+	IPv6    IPv6State
+	Login   netip.Addr // the node's end of the SSH connection; the zero Addr: not known
+	Client  netip.Addr // its other end
+	Err     error      // why the node was not read
+
+	survey netcheck.Survey // what check knows of the node
+}
+
+// Device is a network interface of a node as it is now.
+type Device struct {
+	Name      string
+	Kind      string // bridge, bond, vlan, veth or so; empty for a NIC
+	Up        bool
+	Carrier   bool
+	MTU       int
+	Master    string // the bridge or bond that it is a port of
+	Parent    string // of a VLAN
+	Addresses []netip.Prefix
+	Gateways  []netip.Addr
+	AltNames  []string // its alternative names
+	MAC       string   // empty if it is not Ethernet
+}
+
+// IsOfGuest reports whether the interface belongs to a virtual machine or a container.
+func (d *Device) IsOfGuest() bool { return d.Master != "" && nic.IsOfGuest(d.Name) }
+
+// ReadAll reads the networks of all nodes, in the order of the view.
+func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Host {
+	all := make([]Host, len(v.Nodes))
+	index := map[string]int{}
+	for i, n := range v.Nodes {
+		all[i] = Host{Node: n.Name, Err: n.Err}
+		index[n.Name] = i
+	}
+	_ = node.Each(v.Names(), func(name string) error { // each node has its own error
+		if n, ok := nodes[name].(script.Shell); ok {
+			all[index[name]] = readNetwork(ctx, name, v.Nodes[index[name]].Facts, n)
+		}
+		return nil
+	})
+	return all
+}
+
+func readNetwork(ctx context.Context, name string, f *node.Facts, n script.Shell) Host {
+	out, err := n.RunScript(ctx, ssh.Command{Script: readScript})
+	if err == nil {
+		var found Host
+		if found, err = Parse(out); err == nil || errors.Is(err, errSockets) {
+			found.Node, found.Err = name, err
+			if len(found.Programs) > 0 && f != nil && f.PVE != nil {
+				found.Programs = append(found.Programs, interfaces.ProxmoxVE)
+			}
+			return found
+		}
+	}
+	return Host{Node: name, Err: fmt.Errorf("read its network: %w", err)}
+}
+
+// Parse reads the output of script/network.sh.
+func Parse(out []byte) (Host, error) {
+	// Unchecked: a node need not have ifupdown, hooks or another manager, and a local run has no SSH connection.
+	var n Host
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return n, err
+	}
+	switch version := strings.TrimSpace(sec["version"].Unchecked()); {
+	case version == "ifupdown":
+		n.Programs = []interfaces.Program{interfaces.Ifupdown}
+	case version != "":
+		n.Programs = []interfaces.Program{interfaces.Ifupdown2}
+		n.Version = strings.TrimPrefix(version, "ifupdown2:")
+	}
+	r, sockets := script.NewReader(sec), script.NewReader(sec)
+	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(r, sockets)
+	sockets.Text("storage", "ss") // the survey does without it, but a change must not take an address from under a mount
+	for words := range netcheck.RowsOf(sec["login"].Unchecked(), 4) {
+		n.Client, _ = netip.ParseAddr(words[0])
+		n.Login, _ = netip.ParseAddr(words[2])
+	}
+	n.Manager = sec["manager"].Unchecked()
+	n.Hooks = strings.Fields(sec["hooks"].Unchecked())
+	if r.Has("main") {
+		n.File = interfaces.Parse([]byte(r.Text("main", "read "+node.InterfacesPath)))
+	}
+	if r.Has("pending") {
+		n.Pending = interfaces.Parse([]byte(r.Text("pending", "read "+node.InterfacesPath+".new")))
+	}
+	const noTable = 2 // some versions of ip fail for a routing table that is empty
+	kernel, tables := r.Text("kernel", "ip addr"), []string{r.Text("routes", "ip route", noTable), r.Text("routes6", "ip -6 route", noTable)}
+	if r.Err() != nil {
+		return n, r.Err()
+	}
+	if n.Devices, err = parseDevices([]byte(kernel)); err != nil {
+		return n, fmt.Errorf("ip addr: %w", err)
+	}
+	for _, table := range tables {
+		var routes []struct {
+			Gateway, Dev string
+		}
+		if table != "" && json.Unmarshal([]byte(table), &routes) != nil {
+			return n, fmt.Errorf("ip route prints no JSON")
+		}
+		for _, r := range routes {
+			if a, err := netip.ParseAddr(r.Gateway); err == nil && n.FindDevice(r.Dev) != nil {
+				d := n.FindDevice(r.Dev)
+				d.Gateways = append(d.Gateways, a)
+			}
+		}
+	}
+	if sockets.Err() != nil {
+		return n, fmt.Errorf("%w: %w", errSockets, sockets.Err())
+	}
+	return n, nil
+}
+
+// errSockets is the error of a Host of which everything but the connections was read.
+var errSockets = errors.New("list its connections")
+
+// parseDevices reads `ip -j -d addr`.
+func parseDevices(out []byte) ([]Device, error) {
+	var found []struct {
+		IfName   string
+		AltNames []string
+		LinkType string `json:"link_type"`
+		Address  string
+		Flags    []string
+		MTU      int
+		Master   string
+		Link     string
+		LinkInfo struct {
+			InfoKind string `json:"info_kind"`
+		}
+		AddrInfo []struct {
+			Local     string
+			PrefixLen int
+			Scope     string
+		} `json:"addr_info"`
+	}
+	if err := json.Unmarshal(out, &found); err != nil {
+		return nil, err
+	}
+	var all []Device
+	for _, f := range found {
+		d := Device{Name: f.IfName, Kind: f.LinkInfo.InfoKind, MTU: f.MTU, Master: f.Master, AltNames: f.AltNames,
+			Up: slices.Contains(f.Flags, "UP"), Carrier: slices.Contains(f.Flags, "LOWER_UP")}
+		if f.LinkType == "ether" {
+			d.MAC = f.Address
+		}
+		if d.Kind == "vlan" {
+			d.Parent = f.Link
+		}
+		for _, own := range f.AddrInfo {
+			if a, err := netip.ParseAddr(own.Local); err == nil && own.Scope != "link" {
+				d.Addresses = append(d.Addresses, netip.PrefixFrom(a, own.PrefixLen))
+			}
+		}
+		if d.Name != "" {
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// CheckSupported returns an error if clusterctl cannot change the network of the node.
+func (n *Host) CheckSupported() error {
+	switch {
+	case n.Err != nil:
+		return n.Err
+	case n.Manager != "":
+		return fmt.Errorf("its network is configured by %s, and clusterctl supports only %s", n.Manager, InterfacesPath)
+	case len(n.Programs) == 0:
+		return fmt.Errorf("neither ifupdown2 nor ifupdown is installed, and clusterctl supports only %s", InterfacesPath)
+	}
+	return nil
+}
+
+// programTarget names the programs that read the node's file. Only they decide what is wrong with it.
+func (n *Host) programTarget() interfaces.Target {
+	return interfaces.Target{Programs: n.Programs}
+}
+
+// reading is an interfaces.Reading that finds an interface without a search through all stanzas.
+type reading struct {
+	*interfaces.Reading
+	byName map[string]*interfaces.Interface
+}
+
+// read returns what the program that configures the node's interfaces makes of a file.
+func (n *Host) read(file *interfaces.File) *reading {
+	r := &reading{Reading: file.Read(n.Programs[0]), byName: map[string]*interfaces.Interface{}}
+	for _, i := range r.Interfaces() {
+		r.byName[i.Name] = &i
+	}
+	return r
+}
+
+// Interface returns the interface with a name; nil if there is none.
+func (r *reading) Interface(name string) *interfaces.Interface { return r.byName[name] }

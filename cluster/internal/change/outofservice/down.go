@@ -1,0 +1,310 @@
+package outofservice
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
+)
+
+// drain moves the work of one node after the other to the other nodes. HA moves its guests beside the others.
+func (b builder) drain() []node.Step {
+	if !b.v.IsQuorate() {
+		return nil
+	}
+	return b.eachNode(func(one builder) []node.Step {
+		begin, wait := one.drainManager(one.v.Node(one.Nodes[0]))
+		if away := one.migrateAway(); len(away) > 0 {
+			begin = slices.Concat(view.InPhase("", begin...), away)
+			view.InPhase("", wait...)
+		}
+		return slices.Concat(one.markDrained(), one.noteGuests(), begin, wait)
+	})
+}
+
+// markDrained keeps start from ending a drain that the admin has asked for.
+func (b builder) markDrained() []node.Step {
+	if b.Purpose != risk.Drain || b.v.Node(b.Nodes[0]).Facts.IsDrainedByHand {
+		return nil
+	}
+	mark := b.step("mark", node.ClassPrepare, "note that %s is drained", op.MarkDrained(true))
+	mark.Undo = []node.Act{node.ActOn(b.Nodes, op.MarkDrained(false))}
+	return []node.Step{mark}
+}
+
+// drainManager returns the steps that begin standby or maintenance mode, and wait for its effect.
+func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
+	var mode, work string
+	var wait []node.Op
+	switch {
+	case b.usesHA(n): // without quorum, as after a boot, HA is at rest although its guests have not left
+		mode, work, wait = "maintenance mode", "HA guests", []node.Op{op.AwaitWritable(), op.AwaitHASettled()}
+	case pacemaker.Runs(n.Facts):
+		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
+		if b.Updates {
+			wait = append(wait, op.NoteResourceUnits())
+		}
+	default:
+		return nil, nil
+	}
+	first := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), op.Drain())...))
+	if first.Asks == nil && b.usesHA(n) { // a replicated guest may have arrived while the plan waited
+		first.Asks = &b.Stop
+	}
+	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(op.Undrain(op.ByThisOperation)))
+	last := b.step("drained", node.ClassPrepare, "wait until the "+work+" have left %s", wait...)
+	phase := first.What + ", and move its " + work + " away"
+	return view.InPhase(phase, first), view.InPhase(phase, last)
+}
+
+// memberAct is a part of a drain's undo that needs quorum. A node that has missed the rollback of its votes is no member
+// by then, so the undo continues, and start ends the drain.
+func (b builder) memberAct(o node.Op) node.Act {
+	return node.Act{Nodes: b.Nodes, Ops: []node.Op{o}, Soft: b.GivesUpVotes()}
+}
+
+// reviveAct begins the undo of a drain on Proxmox VE, which needs corosync. No other step of the plan would start it.
+func (b builder) reviveAct() node.Act {
+	if !b.v.IsPVE() {
+		return node.Act{}
+	}
+	return node.Act{Nodes: b.Nodes, Ops: b.reviveOps(), Soft: true}
+}
+
+func (b builder) usesHA(n *view.Node) bool {
+	return b.v.IsPVE() && len(pve.ReadHA(b.v).Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+}
+
+// stopHA releases the watchdogs of Proxmox VE. Where corosync keeps running, only an update needs that: the HA master holds
+// the watchdog even in maintenance mode, and packages restart corosync and pmxcfs.
+func (b builder) stopHA() []node.Step {
+	if !b.keepsCorosync() {
+		return pve.StopHA(b.v, b.Nodes, b.outdated())
+	}
+	if ops := b.stopMasterOps(); len(ops) > 0 {
+		return []node.Step{b.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s", ops...)}
+	}
+	return nil
+}
+
+// stopHAAgain is a step of its own, because HA needs quorum to stop, and several nodes may stop corosync at once. The check of
+// the watchdog is not enough: HA takes it some seconds after a boot. Nodes that have given up their votes do this in stopCorosyncOps.
+func (b builder) stopHAAgain() []node.Step {
+	if b.keepsCorosync() || b.GivesUpVotes() && !b.IsWholeCluster {
+		return nil
+	}
+	if b.Nodes = pve.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
+		return nil
+	}
+	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still off on %s", pve.ReleaseWatchdogOps(b.v)...)
+	if b.IsTurn && b.Purpose != risk.Disconnect { // the verdict may wait, and HA should be off before the votes are counted
+		step.Asks = b.question()
+	}
+	return []node.Step{step}
+}
+
+func (b builder) stopMasterOps() []node.Op {
+	runsMaster := func(n *view.Node) bool { return n.Facts.Units[pve.CrmUnit].Running() }
+	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
+		return nil
+	}
+	return []node.Op{op.StopHAService(pve.CrmUnit)}
+}
+
+// pacemakerNodes returns the nodes on which Pacemaker stops. In maintenance mode it fences nobody, so it may be disconnected.
+func (b builder) pacemakerNodes() []string {
+	return b.nodesWhere(func(n *view.Node) bool {
+		mayBeCutOff := b.Purpose == risk.Disconnect && n.Facts.Maintenance && !n.Facts.DLM
+		return pacemaker.Runs(n.Facts) && !mayBeCutOff
+	})
+}
+
+func (b builder) stopPacemaker() []node.Step {
+	nodes := b.pacemakerNodes()
+	if len(nodes) == 0 {
+		return nil
+	}
+	id := b.stepID("unpace")
+	if b.ID == "" {
+		id = "pacemaker"
+	}
+	stop := node.Step{
+		ID: id, What: "stop pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
+		Do:   node.ActOn(nodes, op.StopUnit(pacemaker.Unit)),
+		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, lists.Without(nodes, b.outdated()), b.ID != "")...),
+	}
+	if b.holdsPacemakerAtBoot() {
+		stop.Do.Ops = append(stop.Do.Ops, op.DisableUnit(pacemaker.Unit))
+	}
+	if b.pauses() {
+		return []node.Step{b.guarded(stop)} // the drain has waited for the resources
+	}
+	idle := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait until pacemaker is idle on the other nodes", nodes)
+	return view.InPhase(stop.What, append([]node.Step{stop}, idle...)...)
+}
+
+// holdsPacemakerAtBoot reports whether Pacemaker is disabled until the node has joined the others again. If the node booted
+// without its cluster network, Pacemaker would fence them.
+func (b builder) holdsPacemakerAtBoot() bool {
+	isDangerous := func(n *view.Node) bool {
+		return pacemaker.Runs(n.Facts) && n.Facts.Units[pacemaker.Unit].Enabled && pacemaker.CouldActAlone(b.v, n)
+	}
+	return b.Purpose == risk.Maintain && !b.SparesMachine && len(b.nodesWhere(isDangerous)) > 0
+}
+
+func (b builder) stopCorosync() []node.Step {
+	if b.keepsCorosync() || b.Purpose == risk.Disconnect {
+		return nil
+	}
+	stop := b.step("stop", node.ClassStop, "stop corosync on %s", b.stopCorosyncOps()...)
+	stop.Do.Want, stop.Asks = b.Gone, b.question()
+	switch {
+	case b.Purpose == risk.Rejoin:
+		stop.What += fmt.Sprintf(", %s apart from the others", text.SingularOrPlural(len(b.Nodes), "which is", "which are"))
+	case b.IsWholeCluster && b.ComesBack():
+		stop.What += " (the whole cluster is down)"
+	case !b.IsWholeCluster && (!b.GivesUpVotes() || b.KeepsVotes):
+		stop.Do.Leave = b.ids()
+	}
+	stop.Undo = b.ownUndo(b.reviveCorosyncActs()...)
+	return []node.Step{stop}
+}
+
+// stopCorosyncOps check first that nothing would reset the node. Where the plan may be resumed after a reboot, they
+// also stop once more what has to stop before corosync.
+func (b builder) stopCorosyncOps() []node.Op {
+	forGood := []node.Op{op.StopAndDisableWith("corosync", companion.Units(b.v))}
+	switch {
+	case b.Purpose == risk.Park:
+		return b.parkOps()
+	case b.Purpose == risk.Leave && b.IsWholeCluster:
+		return append(pve.WatchdogCheckOps(b.v), forGood...)
+	case b.Purpose == risk.Leave:
+		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
+	case b.pauses() && len(b.pacemakerNodes()) > 0:
+		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
+	case b.IsTurn && len(pve.NodesThatMayArm(b.v, b.Nodes)) > 0: // the node may also reboot after stopHAAgain; the others keep quorum
+		return append(pve.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
+	}
+	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
+}
+
+// reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
+func (b builder) reviveCorosyncActs() []node.Act {
+	// In a turn, a corosync that does not start is only a warning: nothing else has to be undone.
+	revive := node.Act{Nodes: lists.Without(b.Nodes, b.outdated()), Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Want: b.Undone, Soft: b.IsTurn}
+	if !b.GivesUpVotes() {
+		return append([]node.Act{revive}, b.AfterUndo...)
+	}
+	if b.v.HasDevice() {
+		revive.Ops = append(revive.Ops, op.StartUnitIfItRan(companion.QdeviceUnit))
+	}
+	if b.Purpose == risk.Park {
+		return b.unparkActs(revive)
+	}
+	return []node.Act{node.ActOn(b.Nodes, append(companion.OnUnits(b.v, op.ResetBoot), op.ResetBoot("corosync"))...), revive}
+}
+
+// outdated returns the nodes that a rollback must not start: they have another corosync.conf, and are outside the main partition.
+// A plan that brings them back, or that removes them from a running cluster, has checked or replaced their files.
+func (b builder) outdated() []string {
+	parts := view.Partitions(b.v)
+	if len(parts) == 0 || b.ComesBack() || b.Purpose == risk.Leave && !b.IsWholeCluster {
+		return nil
+	}
+	return b.nodesWhere(func(n *view.Node) bool { return !b.v.HasClusterFile(n.Facts) && !slices.Contains(parts[0].Seen, n) })
+}
+
+// question returns what the executor asks the verdict before a step, or nil. Outside a rolling run it asks only about
+// promoted resources, because the plan may be resumed much later, and does not wait for long.
+func (b builder) question() *risk.Stop {
+	hasPromoted := func(n *view.Node) bool { return len(pacemaker.PromotedOn(b.v, n)) > 0 }
+	switch {
+	case b.IsTurn:
+		return &b.Stop
+	case b.ComesBack() || b.IsWholeCluster || b.Force || len(b.nodesWhere(hasPromoted)) == 0:
+		return nil
+	}
+	stop := b.Stop
+	stop.PromoteTimeout = time.Minute
+	return &stop
+}
+
+// guarded makes a step of a drained node fail if quorum needs the node by then, or if the verdict has changed.
+func (b builder) guarded(s node.Step) node.Step {
+	if s.Asks = b.question(); b.Purpose == risk.Drain {
+		return s
+	}
+	if !b.GivesUpVotes() {
+		s.Do.Leave = b.ids()
+	}
+	s.Do.Want = &node.Want{Members: b.v.RunningMembers(b.Nodes), Quorate: true, Deadline: view.FormTime(len(b.v.Nodes))}
+	return s
+}
+
+// UpdateStep returns the step that installs packages on the node of a request with Maintain. It follows Steps.Down.
+func UpdateStep(v *view.View, r Request, format string) node.Step {
+	b := builder{v: v, Request: r}
+	refused, _ := v.RefusedByNextCorosync(v.EffectiveConfig())
+	update := op.InstallUpdates(op.Update{HoldsServices: !b.keepsCorosync(), RefusesNextCorosync: refused != ""})
+	if b.keepsCorosync() {
+		return b.guarded(b.step("update", node.ClassStop, format, append(b.stopMasterOps(), update)...))
+	}
+	return b.guarded(b.step("update", node.ClassStop, format, append(b.stopCorosyncOps(), update)...))
+}
+
+// StraySteps check that the update and the reboot have started none of Pacemaker's resources. They come before Steps.Up.
+func StraySteps(v *view.View, r Request) []node.Step {
+	b := builder{v: v, Request: r}
+	if !b.Updates || len(b.pacemakerNodes()) == 0 {
+		return nil
+	}
+	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resource runs on %s", op.StopStrayResources())}
+}
+
+// GuestSteps wait for the tasks of Proxmox VE's guests, shut down those that stay, and fail for one that has arrived since
+// the drain. They come before MachineStep.
+func GuestSteps(v *view.View, r Request) []node.Step {
+	return builder{v: v, Request: r}.eachNode(builder.clearGuests)
+}
+
+// MachineStep returns the step that reboots the machines of a request or switches them off, with the last of ops.
+// It follows Steps.Down.
+func MachineStep(v *view.View, r Request, format string, ops ...node.Op) node.Step {
+	b := builder{v: v, Request: r}
+	step := b.step(string(ops[len(ops)-1].Kind), node.ClassStop, format, ops...)
+	if b.pauses() || b.keepsCorosync() {
+		return b.guarded(step)
+	}
+	return step
+}
+
+// StopAgainActs returns the acts with which a rollback stops a whole cluster that the plan has started, and then carries out ops.
+// HA and Pacemaker stop on all nodes before corosync does on any: they cannot stop without quorum. The last act
+// stops HA once more, in case a node reboots in between.
+func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
+	first := pve.StopAgainOps(v, nodes)
+	last := node.ActOn(nodes, slices.Concat(first, pve.WatchdogCheckOps(v), ops)...)
+	if len(pacemaker.RunningOn(v, nodes)) > 0 {
+		first = append(slices.Clone(first), op.StopUnit(pacemaker.Unit))
+	}
+	if len(first) == 0 {
+		return append(migrationActs(v, nodes), last)
+	}
+	return append(migrationActs(v, nodes), node.ActOn(nodes, first...), last)
+}
+
+// StopUnitsOps stop corosync and its companions at once, without any check. They are for nodes that carry no work yet.
+func StopUnitsOps(v *view.View) []node.Op {
+	return append(companion.OnUnits(v, op.StopUnit), op.StopUnit("corosync"))
+}

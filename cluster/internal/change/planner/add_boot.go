@@ -1,0 +1,100 @@
+package planner
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+)
+
+// isOffAtBoot reports whether most of the members that have a unit do not start it at boot. Admins
+// choose that so that a fenced node stays out until somebody has looked at it.
+func isOffAtBoot(members []*node.Facts, unit string) bool {
+	off := 0
+	for _, f := range members {
+		switch u := f.Units[unit]; {
+		case u.Enabled:
+			off--
+		case u.Loaded:
+			off++
+		}
+	}
+	return off > 0
+}
+
+// startsCorosyncAtBoot reports whether corosync starts at boot, directly or through pacemaker.
+// crmsh enables only pacemaker.
+func startsCorosyncAtBoot(f *node.Facts) bool {
+	return f.Units["corosync"].Enabled || f.Units["pacemaker"].Enabled
+}
+
+// stayOutAtBoot reports whether corosync does not start at boot on most of the members.
+func stayOutAtBoot(members []*node.Facts) bool {
+	out := slices.DeleteFunc(slices.Clone(members), startsCorosyncAtBoot)
+	return 2*len(out) > len(members)
+}
+
+// warnOfDisabledDevice warns of nodes on which corosync-qdevice does not start at boot.
+func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
+	if len(nodes) == 0 {
+		return
+	}
+	remedy := "start both with " + problem.ToolCommand(append([]string{"start"}, nodes...)...) +
+		"; or start them at boot: " + problem.ToolCommand(append([]string{"enable"}, nodes...)...)
+	notes.Warn(problem.CodeDevice, "", remedy,
+		"corosync-qdevice is not enabled on %s, because corosync is not: after a reboot, the quorum device votes there only if both are started",
+		problem.AndList(nodes))
+}
+
+// unitsOffAtBoot returns the units that new nodes do not start at boot, like the members.
+func unitsOffAtBoot(members []*node.Facts) []string {
+	var units []string
+	for _, unit := range []string{"corosync", pacemaker.Unit} {
+		if isOffAtBoot(members, unit) {
+			units = append(units, unit)
+		}
+	}
+	if stayOutAtBoot(members) && isOffAtBoot(members, companion.QdeviceUnit) {
+		units = append(units, companion.QdeviceUnit)
+	}
+	return units
+}
+
+// startCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
+func (a *adding) startCompanions() error {
+	a.roll.addSteps(companion.AfterJoin(&a.plan.Notes, a.join)...)
+	if a.v.HasDevice() && slices.Contains(a.join.OffAtBoot, companion.QdeviceUnit) {
+		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
+	}
+	if len(pacemaker.NewNodesToStart(a.join)) == 0 {
+		a.planIdlePacemaker()
+	}
+	return nil
+}
+
+// planIdlePacemaker plans that Pacemaker starts at boot as on the members, which do not run it now.
+func (a *adding) planIdlePacemaker() {
+	members := a.v.ReachedFacts()
+	o, what := op.EnableUnit("pacemaker"), "start pacemaker at boot, as on the members"
+	switch {
+	case stayOutAtBoot(members) || isOffAtBoot(members, "pacemaker"): // it would also start corosync
+		o, what = op.DisableUnit("pacemaker"), "do not "+what
+	case !slices.ContainsFunc(members, func(f *node.Facts) bool { return f.Units["pacemaker"].Enabled }):
+		return
+	}
+	var names []string
+	for _, f := range a.facts {
+		if u := f.Units["pacemaker"]; u.Loaded && u.Enabled != (o.Kind == op.KindEnableUnit) {
+			names = append(names, f.Node)
+		}
+	}
+	if len(names) > 0 {
+		a.roll.addSteps(node.Step{
+			ID: "boot", What: what, Class: node.ClassStart,
+			Do: node.ActOn(names, o), Undo: []node.Act{node.ActOn(names, op.ResetBoot("pacemaker"))},
+		})
+	}
+}

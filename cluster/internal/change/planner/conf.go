@@ -1,0 +1,340 @@
+package planner
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/secret"
+	"clusterctl/internal/text"
+)
+
+// ConfSpec is a change of the corosync.conf of a running cluster.
+type ConfSpec struct {
+	What string // in words, for the plan: "set totem.token to 5000"
+	Edit func(*corosyncconf.File) error
+	Text []byte // the new content, instead of Edit; its config_version is ignored
+	// Restart allows changes that need a restart of corosync. Nodes restart one
+	// after the other if that is enough, and otherwise all at once.
+	Restart bool
+	Force   bool // also allow settings that this release of corosync ignores
+	// FirstKey becomes the authkey if the change switches encryption on, and no node has a key.
+	// If it is nil, Client.ChangeConf makes one.
+	FirstKey []byte
+
+	KeepResources bool // pacemaker's resources keep running where they are during a restart
+	NoOutage      bool // refuse a restart during which a resource or guest would stay down
+}
+
+// apply returns the configuration after the change, still with the version of
+// conf. r is the release of corosync that will read it.
+func (s ConfSpec) apply(conf *corosyncconf.File, r corosyncconf.Release) (*corosyncconf.File, error) {
+	wanted := conf.Clone()
+	wanted.EditFor(r)
+	var err error
+	if s.Edit == nil {
+		wanted, err = corosyncconf.Parse(node.ConfPath, s.Text)
+	} else {
+		err = s.Edit(wanted)
+	}
+	if err == nil && wanted.ConfigVersion() != conf.ConfigVersion() {
+		err = wanted.SetConfigVersion(conf.ConfigVersion())
+	}
+	return wanted, err
+}
+
+// Conf plans that a running cluster gets a changed corosync.conf, on every
+// node. It chooses the least disruptive way that brings the whole change into
+// effect. That is one reload, after which the running values are compared with
+// the file. If s allows it, nodes may restart too.
+//
+// A change that makes the file worse than it was is refused. A plan without
+// steps means that the file has this content already.
+func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
+	var changes []corosyncconf.Change
+	var r *rollout
+	rebuild := s.addsProvider(v)
+	if rebuild {
+		v = withStopped(v, v.Names())
+	}
+	plan, err := planTwice(func(rollouts int) (*rollout, error) {
+		var ps problem.Problems
+		CheckReadyForChange(v, &ps, false)
+		if rebuild {
+			ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeNotQuorate })
+		}
+		wanted, err := s.apply(v.Conf, node.OldestRelease(v.ReachedFacts()))
+		if err != nil {
+			ps.Add(problem.CodeBadOption, "", "", "%v", err)
+			return nil, ps
+		}
+		same := node.Hash(wanted.Bytes()) == node.Hash(v.Conf.Bytes())
+		changes = corosyncconf.Compare(v.Conf, wanted, node.OldestRelease(v.ReachedFacts()))
+		effect := s.checkAllowed(&ps, changes)
+		warnOfSettings(v, &ps, wanted.Config())
+		warnOfNewNames(v, &ps, wanted.Config())
+		checkParkedKeepName(v, &ps, wanted.Config())
+		v.CheckSameKey(&ps, wanted)
+		if was, is := v.Conf.Config().Totem.KeyFile, wanted.Config().Totem.KeyFile; was != is {
+			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
+				"totem.keyfile: whether %s is the same on all nodes is not known", is)
+		}
+		checkNoWorse(v, &ps, wanted)
+		checkAddresses(v, &ps, wanted.Config())
+		if err := ps.Err(); err != nil {
+			return nil, err
+		}
+		p := v.NewPlan()
+		p.Notes = ps
+		if s.FirstKey != nil && needsFirstKey(v, wanted.Config()) {
+			planFirstKey(p, s.FirstKey)
+		}
+		r = newRollout(v, p, rollouts)
+		r.values, r.keepsResources, r.stopOptions.NoOutage = cmapValues(changes), s.KeepResources, s.NoOutage
+		r.reloadsTwice = slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Twice })
+		// A value that is in the file already may still need its reload.
+		if same && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {
+			p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
+			return r, nil
+		}
+		if rebuild {
+			return r, r.planRebuild(s.What, wanted)
+		}
+		return r, r.planActivation(s, effect, changes, wanted)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := r.planMaintenanceMode(v); err != nil {
+		return nil, err
+	}
+	if r.isRolling {
+		plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
+	}
+	plan.Changes = changes
+	return plan, nil
+}
+
+// cmapValues returns what corosync's cmap shows once changes have taken effect. It leaves out heuristics commands,
+// because the plan goes into the journal.
+func cmapValues(changes []corosyncconf.Change) []node.CmapValue {
+	var values []node.CmapValue
+	for _, c := range changes {
+		if c.CmapKey != "" && !secret.IsCommandKey(c.CmapKey) {
+			values = append(values, node.CmapValue{Key: c.CmapKey, Value: c.CmapValue, Absent: c.Kind == corosyncconf.Removed})
+		}
+	}
+	return values
+}
+
+// planActivation plans the steps that bring another configuration into effect.
+func (r *rollout) planActivation(s ConfSpec, effect corosyncconf.Effect, changes []corosyncconf.Change, wanted *corosyncconf.File) error {
+	if effect < corosyncconf.FullRestart {
+		err := r.prepareLinks(changes, wanted)
+		switch {
+		case err == nil && effect == corosyncconf.RollingRestart:
+			return r.planRollingConf(s.What, wanted)
+		case err == nil:
+			return r.planSettings(s.What, wanted, changes)
+		case !s.Restart || effect != corosyncconf.LinkReplace:
+			return err
+		}
+	}
+	r.planReachTests(wanted.Config())
+	return r.planFullRestart(s.What, wanted, false)
+}
+
+// prepareLinks prepares for links that are added or removed by another
+// configuration. It refuses to remove a link if no other link connects all
+// members. corosync cannot change some settings of a link in place. A reload
+// removes such a link first.
+func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncconf.File) error {
+	var replaced []int
+	for _, c := range changes {
+		if c.Effect == corosyncconf.LinkReplace && !slices.Contains(replaced, c.Link) {
+			replaced = append(replaced, c.Link)
+		}
+	}
+	slices.Sort(replaced)
+	was, is := r.conf.Config().Links(), wanted.Config().Links()
+	goes := func(l int) bool { return slices.Contains(replaced, l) || !slices.Contains(is, l) }
+	links := slices.DeleteFunc(slices.Clone(r.linksAfter), goes)
+	if lost := lists.Filter(was, goes); len(lost) > 0 && len(links) == 0 && len(r.members) > 1 {
+		var ps problem.Problems
+		ps.Add(problem.CodeLinkDown, "", "fix the other links first, or add one: "+problem.ToolCommand("link", "add", "N", "CIDR"),
+			"no other link connects all members now, so %s cannot be removed", andLinks(lost))
+		return ps
+	}
+	come := func(comes func(int) bool) {
+		for _, l := range is {
+			if comes(l) && len(r.members) > 1 {
+				links = append(links, l)
+			}
+		}
+		slices.Sort(links)
+		r.linksAfter = slices.Clone(links)
+	}
+	come(func(l int) bool { return !slices.Contains(was, l) })
+	if len(replaced) == 0 {
+		return nil
+	}
+	r.planReachTests(wanted.Config())
+	without := wanted.Clone()
+	for _, link := range replaced {
+		if err := dropLink(without, link); err != nil {
+			return err
+		}
+	}
+	if err := r.planReplacement("remove "+andLinks(replaced)+" temporarily", without); err != nil {
+		return err
+	}
+	come(func(l int) bool { return slices.Contains(replaced, l) })
+	return nil
+}
+
+// planReachTests plans a test of the network for each link whose addresses change.
+func (r *rollout) planReachTests(wanted corosyncconf.Config) {
+	for _, link := range movedLinks(r.conf.Config(), wanted) {
+		r.planReachTest(link, wanted)
+	}
+}
+
+// andLinks names links: "link 0", "links 0 and 1".
+func andLinks(links []int) string {
+	var words []string
+	for _, l := range links {
+		words = append(words, strconv.Itoa(l))
+	}
+	return text.SingularOrPlural(len(links), "link", "links") + " " + problem.AndList(words)
+}
+
+// movedLinks returns the links on which a node gets another address.
+func movedLinks(old, wanted corosyncconf.Config) []int {
+	was := map[node.ID]map[int]string{}
+	for _, n := range old.Nodes {
+		was[n.ID] = n.Addrs
+	}
+	var links []int
+	for _, n := range wanted.Nodes {
+		for l, a := range n.Addrs {
+			if a != was[n.ID][l] && !slices.Contains(links, l) {
+				links = append(links, l)
+			}
+		}
+	}
+	slices.Sort(links)
+	return links
+}
+
+// checkAddresses checks that the nodes have the new addresses that the
+// configuration gives them.
+func checkAddresses(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
+	for _, n := range v.Nodes {
+		if n.Conf == nil || n.Facts == nil {
+			continue
+		}
+		i := slices.IndexFunc(wanted.Nodes, func(c corosyncconf.Node) bool { return c.ID == n.Conf.ID })
+		if i < 0 {
+			continue
+		}
+		spec := machine.NodeSpec{Name: n.Name, Links: map[int]string{}}
+		for l, a := range wanted.Nodes[i].Addrs {
+			if _, err := netip.ParseAddr(a); err == nil && a != n.Conf.Addrs[l] { // the nodes were not asked to resolve names
+				spec.Links[l] = a
+			}
+		}
+		if len(spec.Links) > 0 {
+			machine.PickAddresses(spec, ps, nil, n.Facts, v.ReachedFacts())
+		}
+	}
+}
+
+// warnOfSettings warns of new settings that the admin should know about beforehand.
+func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
+	was, is := v.Conf.Config().Totem, wanted.Totem
+	if is.Transport == "udp" && (was.Transport != "udp" || was.ClusterName != is.ClusterName) {
+		warnOfMulticast(ps, is.ClusterName)
+	}
+	if was.ClusterName != is.ClusterName {
+		pacemaker.WarnOfNewClusterName(ps, v, is.ClusterName)
+	}
+	if is.RRPMode == "active" && was.RRPMode != "active" && node.OldestRelease(v.ReachedFacts()) == corosyncconf.V24 {
+		ps.Warn(problem.CodeVersion, "", "use passive", "rrp_mode active is not supported by corosync's authors")
+	}
+}
+
+// checkAllowed returns what the changes need to take effect, and refuses those
+// that s does not allow. It also refuses to add or remove nodes. That is more
+// than an edit: votes have to change, and corosync has to start or stop, before
+// or after it.
+func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Change) corosyncconf.Effect {
+	effect := corosyncconf.EffectOf(changes)
+	stops := s.Restart && effect == corosyncconf.FullRestart // a full restart brings everything into effect, except changes of a quorum device
+	for _, c := range changes {
+		text := c.Words
+		if c.Remark != "" {
+			text += " (" + c.Remark + ")"
+		}
+		checkDeviceChange(ps, c)
+		switch e := c.Effect; {
+		case c.Node:
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" or "+problem.ToolCommand("delnode"),
+				"%s: nodes do not come and go by an edit", c.Words)
+		case c.Ignored && !s.Force && s.Edit != nil:
+			remedy := "leave it out, or add --force"
+			if c.Path == "totem.rrp_mode" {
+				remedy = "totem.link_mode is what corosync 3 has in its place"
+			}
+			ps.Add(problem.CodeVersion, "", remedy, "%s", text)
+		case e <= corosyncconf.Reload:
+			if c.Remark != "" && !c.Twice {
+				ps.Warn(problem.CodeNeedsRestart, "", "", "%s", text)
+			}
+		case e == corosyncconf.LinkReplace && !stops:
+			ps.Warn(problem.CodeNeedsRestart, "", "", "%s: corosync does not change a link in place; it is removed and added again", text)
+		case stops:
+		case !s.Restart && e == corosyncconf.RollingRestart:
+			ps.Add(problem.CodeNeedsRestart, "", "--restart restarts one node after the other",
+				"%s: a reload is not enough: corosync must be restarted on one node after the other", text)
+		case !s.Restart && e == corosyncconf.FullRestart:
+			ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
+				"%s: a reload is not enough: all nodes must be stopped before any is started", text)
+		}
+	}
+	return effect
+}
+
+// checkNoWorse refuses a configuration with errors that the present one does not
+// have. It reports new warnings as warnings.
+func checkNoWorse(v *view.View, ps *problem.Problems, wanted *corosyncconf.File) {
+	reportNewFindings(ps, v.Conf, wanted, v.Target())
+}
+
+func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, target corosyncconf.Target) {
+	for _, f := range corosyncconf.Worse(old, wanted, target) {
+		if f.Severity == corosyncconf.Bad {
+			ps.Add(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
+		} else if f.Code != corosyncconf.CodeTwoNodeGuests { // the plan warns of RiskGuestsTwice
+			ps.Warn(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
+		}
+	}
+}
+
+// addsProvider reports whether s gives a quorum provider to a cluster that runs
+// without one. No node has quorum to lose there. So the change is planned as if
+// corosync ran on no node.
+func (s ConfSpec) addsProvider(v *view.View) bool {
+	if !s.Restart || v.CheckProvider(&problem.Problems{}) {
+		return false
+	}
+	wanted, err := s.apply(v.Conf, node.OldestRelease(v.ReachedFacts()))
+	return err == nil && wanted.Config().Quorum.Provider != ""
+}

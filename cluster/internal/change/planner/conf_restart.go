@@ -1,0 +1,128 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/risk"
+)
+
+// planRollingConf plans a configuration that needs a restart of each node. All nodes
+// have the file, and its version runs, before the first node is restarted.
+func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
+	c, err := r.beginChange(what, conf)
+	if err != nil {
+		return err
+	}
+	var nodes []*view.Node
+	for _, m := range r.view.RunningMembers(nil) {
+		nodes = append(nodes, r.view.Node(m.Name))
+	}
+	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
+	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.
+	turn := outofservice.Request{
+		Stop:         risk.Stop{Purpose: risk.Restart, SparesMachine: true, KeepsResources: r.keepsResources, Options: r.stopOptions},
+		UndoRestarts: true, Undone: r.wantAfter(conf),
+	}
+	turn.Undone.Version = 0
+	if pair, isPair := r.view.Pair(); isPair {
+		turn.ShiftsMajority = pair.IsEqualWith(conf)
+	}
+	var ps problem.Problems
+	pacemaker.WarnOfIdleSBD(&ps, nodes)
+	roll := planRollingRestart(r.view, &ps, r.plan, nodes, turn, r.values)
+	if err := ps.Err(); err != nil {
+		return err
+	}
+	r.plan.Notes, r.restarted, r.isRolling = append(r.plan.Notes, ps...), view.NamesOf(nodes), true
+	c.undoLast = append(c.undoLast, roll.rollback...)
+	r.addSteps(roll.stopHA...)
+	r.planChange(c)
+	r.addSteps(slices.Concat(roll.turns, roll.startHA)...)
+	return nil
+}
+
+// planFullRestart plans a configuration that cannot run beside the old one.
+// corosync is stopped on all nodes, and then started with it on all.
+// wasApart is set if the nodes were no cluster before, so that a rollback cannot make them one.
+func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart bool) error {
+	v := r.view
+	var ps problem.Problems
+	var nodes []*view.Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		switch {
+		case n.Conf == nil:
+			continue
+		case n.Facts == nil:
+			p := view.NodeProblem(n.Name, n.Err)
+			p.Message = "it must take part, since it could not join the others afterwards: " + p.Message
+			ps = append(ps, p)
+			continue
+		case !view.IsActive(n):
+			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster",
+				"corosync does not run there, and every node must take part")
+		}
+		nodes = append(nodes, n)
+	}
+	stop := risk.Stop{Purpose: risk.Restart, Nodes: view.NamesOf(nodes), IsWholeCluster: true, KeepsResources: r.keepsResources}
+	stop.Options = r.stopOptions
+	verdict.Add(&ps, v, r.plan, stop)
+	pacemaker.WarnOfIdleSBD(&ps, nodes)
+	if err := ps.Err(); err != nil {
+		return err
+	}
+	c, err := r.nextConf(what, conf)
+	if err != nil {
+		return err
+	}
+	p := r.plan
+	p.Notes = append(p.Notes, ps...)
+	now, _ := v.VotingNow(c.old.Config())
+	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
+	names := node.MemberNames(r.members)
+	want := r.wantAfter(c.conf)
+	want.Links, want.Quorate = view.MonitoredLinks(c.conf.Config()), true
+	back := *want
+	back.Links, back.Version = r.linksBefore, c.old.ConfigVersion()
+	want.Cmap = r.values
+	stage, swap := r.stageStep(c), r.swapStep(c)
+	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
+	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
+		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
+	}
+	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(r.count), Back: want}
+	if wasApart {
+		want.Soft = true // other links may be down
+	} else {
+		request.Undone, request.AfterUndo = &back, r.publishActs(c.back.Hash)
+	}
+	s := outofservice.For(v, request)
+	// A node that restarted meanwhile runs the new version. It is stopped, so that the others do not join it.
+	swap.Undo = outofservice.StopAgainActs(v, names, append(outofservice.StopUnitsOps(v), c.back.Put(), v.RememberIDs(c.old, r.top))...)
+	started := view.InPhase(s.StartCorosync[0].What, append(s.StartCorosync, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
+	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, started, s.StartServices, s.StartHA)
+	r.conf, r.restarted = c.conf, names
+	return nil
+}
+
+// planMaintenanceMode makes the steps so far run in Pacemaker's maintenance mode, if resources are to keep running.
+func (r *rollout) planMaintenanceMode(v *view.View) error {
+	if !r.keepsResources {
+		return nil
+	}
+	kept, err := pacemaker.KeepResources(v, &r.plan.Notes, r.restarted)
+	if err != nil {
+		return err
+	}
+	r.plan.Steps = slices.Concat(kept.Before, kept.Idle, r.plan.Steps, kept.After)
+	return nil
+}

@@ -1,0 +1,177 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+// DestroySpec is what destroy was asked for.
+type DestroySpec struct {
+	Name    string // must be the name of the cluster
+	Offline bool   // nodes that do not answer are dead, and are skipped
+}
+
+// destroyStepID names the last step of Destroy.
+const destroyStepID = "destroy"
+
+// Destroy plans that a cluster is taken apart. Every node ends as after Separate. The error, if
+// any, is Problems.
+//
+// The cluster need not run, have quorum or have equal files. Each step is done on all nodes before
+// the next begins: what needs quorum to stop still has it, and no file is touched while corosync
+// runs anywhere. There is no commit point, so a failure brings the whole cluster back.
+func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	if !checkClusterName(v, &ps, s.Name) || !v.CheckAsked(&ps) || !v.CheckNodelist(&ps) {
+		return nil, ps
+	}
+	v = withoutFormerNodes(v, &ps)
+	var names []string
+	for i := range v.Nodes {
+		switch n := &v.Nodes[i]; {
+		case n.Conf == nil:
+		case n.Facts == nil:
+			checkSkippable(v, &ps, n, s)
+		case view.CheckUsable(n, &ps):
+			names = append(names, n.Name)
+		}
+	}
+	for _, n := range view.ParkedIn(v.Conf) {
+		ps.Warn(problem.CodeParked, n.Label(), "to set them aside, first run "+problem.ToolCommand("separate", n.Label()),
+			"it is parked, and keeps the cluster's files")
+	}
+	stop := risk.Stop{Purpose: risk.Leave, Nodes: names, IsWholeCluster: true}
+	verdict.Check(&ps, v, stop)
+	pve.CheckDestroy(v, &ps)
+	if len(names) == 0 {
+		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H", "no node that answers has the cluster's files")
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p := v.NewPlan()
+	p.Notes, p.Stops = ps, []risk.Stop{stop}
+	p.Quorum.Before, _ = v.VotingNow(v.EffectiveConfig())
+	p.Steps = append(planLastStop(v, stop), setAllAside(v, p, names))
+	return p, nil
+}
+
+// Destroys reports whether Destroy has made the plan.
+func Destroys(p *node.Plan) bool {
+	return slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.ID == destroyStepID })
+}
+
+// checkClusterName refuses any name but the cluster's. The remedy has no command to paste,
+// because the admin may have reached the wrong cluster.
+func checkClusterName(v *view.View, ps *problem.Problems, name string) bool {
+	nodes := problem.NamesOrCount(v.Names())
+	switch own := v.Conf.Config().Totem.ClusterName; own {
+	case name:
+		return true
+	case "":
+		ps.Add(problem.CodeBadName, "", "if you mean this cluster, give '' as its name", "the cluster of %s has no name", nodes)
+	default:
+		ps.Add(problem.CodeBadName, "", "correct the name, or name a node of the cluster that you mean with -H",
+			"the cluster of %s is called %q, not %q", nodes, own, name)
+	}
+	return false
+}
+
+// withoutFormerNodes leaves out listed machines that have nothing of the cluster any more. They
+// were reinstalled, or an earlier destroy has cleaned them up.
+func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
+	var former []*node.Facts
+	for _, n := range v.Nodes {
+		if n.Conf != nil && n.Facts != nil && v.CanReturn(*n.Conf, n.Facts) {
+			ps.Warn(problem.CodeReinstalled, n.Name, "", "it has neither the cluster's corosync.conf nor its key, and is left as it is")
+			former = append(former, n.Facts)
+		}
+	}
+	return v.WithoutMachines(former...)
+}
+
+// checkSkippable refuses a node that does not answer, unless it may be taken for dead.
+func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroySpec) {
+	switch {
+	case v.CountsMember(n.Conf.ID):
+		ps.Add(problem.CodeLiveMember, n.Name, "make it reachable, or switch it off",
+			"it cannot be reached, but the other nodes count it as a member: it is not dead")
+	case s.Offline:
+		ps.Warn(problem.CodeOffline, n.Name, "make sure that it is switched off; "+howToDestroyLater(n.Name, s.Name),
+			"it is skipped: it keeps the cluster's files, and may still run resources")
+	default:
+		p := view.NodeProblem(n.Name, n.Err)
+		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.Advice() == "" {
+			p.SetRemedy("bring it back, or, if it is dead: " + problem.ToolCommand("destroy", s.Name, "--offline"))
+		}
+		*ps = append(*ps, p)
+	}
+}
+
+func howToDestroyLater(name, cluster string) string {
+	return "if it comes back: " + problem.ToolCommand("-H", name, "destroy", cluster, "--offline")
+}
+
+// planLastStop returns the steps that stop the nodes on which corosync runs. Its start at boot is disabled in the same
+// step, so that nodes which reboot form no cluster.
+func planLastStop(v *view.View, stop risk.Stop) []node.Step {
+	request := outofservice.Request{Stop: stop}
+	request.Nodes = lists.Filter(stop.Nodes, func(name string) bool { return v.Node(name).Facts.MayRunCorosync() })
+	if len(request.Nodes) == 0 {
+		return nil
+	}
+	if len(view.Partitions(v)) == 1 { // in a rollback Pacemaker starts after that, and would fence a member that is late
+		request.Undone = &node.Want{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(stop.Nodes))}
+	}
+	return outofservice.For(v, request).Down()
+}
+
+// setAllAside returns the step that makes each node a machine of its own.
+func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
+	// With the file in the journal, a rollback can tell whether nodes that it has lost may have quorum.
+	confBack := op.RestoreFile(node.ConfPath)
+	confBack.Blob = p.ConfFile(v.Conf).Hash
+	do, undo := lockOutOps(v), undoLockOutOps(v, confBack)
+	for _, name := range names {
+		for _, path := range statePaths(v.Node(name)) {
+			aside, back := op.MoveAside(path), op.RestoreFile(path)
+			aside.Node, back.Node = name, name
+			do, undo = append(do, aside), append(undo, back)
+		}
+	}
+	step := node.Step{
+		ID: destroyStepID, What: "set configuration, keys and state of " + problem.NamesOrCount(names) + " aside", Class: node.ClassSwitch,
+		Do: node.ActOn(names, do...), Undo: []node.Act{node.ActOn(names, undo...)},
+	}
+	if v.IsPVE() {
+		step.What += ", disable HA, and give each its own /etc/pve"
+	}
+	return step
+}
+
+// LeftAfterDestroy lists what only the admin can do after the plan of Destroy was carried out.
+func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteCommand) []string {
+	var left []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && n.Facts == nil {
+			left = append(left, n.Name+" still has the cluster's files; "+howToDestroyLater(n.Name, p.Cluster))
+		}
+	}
+	left = append(left, companion.LeftAfterDestroy(v, p.NodeNames())...)
+	left = append(left, fmt.Sprintf("on each node, delete %s.bak and %s.bak when they are not needed any more", node.ConfPath, node.KeyPath))
+	for i := range left {
+		left[i] = problem.CompleteCommands(left[i], complete)
+	}
+	return left
+}

@@ -1,0 +1,158 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
+)
+
+// RemoveDevice plans that a running cluster loses its quorum device. The host of the device
+// is not asked. If hostGone is set, it is dead for good, and the cluster need not have
+// quorum: no other node can have the vote of the device. The error, if any, is Problems.
+//
+// The device leaves corosync.conf before its daemons are stopped. The other way round, the
+// last node that is left would lose quorum in between.
+func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	CheckReadyForChange(v, &ps, hostGone)
+	for i := range ps {
+		if ps[i].Code == problem.CodeNotQuorate {
+			ps[i].SetRemedy(ps[i].Advice() + "; if the host of the quorum device is dead for good: " +
+				problem.ToolCommand("qdevice", "remove", "--host-gone"))
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	if !v.HasDevice() {
+		p := v.NewPlan()
+		p.Quorum = v.UnchangedQuorum(v.Conf.Config())
+		return p, nil
+	}
+	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
+	if hostGone {
+		ps.Warn(problem.CodeDevice, "", "make sure that it is dead for good",
+			"if other nodes still reach %s, they keep quorum too (split brain)", host)
+	}
+	for _, n := range v.Nodes {
+		if n.Conf != nil && n.Facts == nil && !hostGone {
+			ps.Warn(problem.CodeDevice, n.Name, "",
+				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone", host)
+		}
+	}
+	return planTwice(func(rollouts int) (*rollout, error) {
+		p := v.NewPlan()
+		p.Notes = slices.Clone(ps)
+		r := newRollout(v, p, rollouts)
+		return r, r.planNoDevice()
+	})
+}
+
+// planNoDevice plans the steps of RemoveDevice.
+func (r *rollout) planNoDevice() error {
+	if err := r.planFewerDeviceVotes(); err != nil {
+		return err
+	}
+	const removed = "the quorum device is removed"
+	now := r.conf.Config()
+	present := votesOfMembers(now, r.members) + now.DeviceVotes()
+	r.noRollback = removed // a single node could not return to the device: it would expect its vote before it has it
+	c, err := r.beginEdit("remove the quorum device", r.dropDevice)
+	if err != nil {
+		return err
+	}
+	off := node.ActOn(r.nodes, op.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), op.MoveAside(node.CertificatePath))
+	// Members that were apart may expect the votes of offline nodes again.
+	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.TryExpectVotes(present)}}}
+	c.undoLast = []node.Act{off}
+	r.planChange(c)
+	r.noRollback = ""
+	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {
+		pacemaker.WarnOfGainedQuorum(&r.plan.Notes, r.view, r.members)
+		want := r.wantAfter(r.conf)
+		want.Quorate = true
+		r.addSteps(node.Step{
+			ID: "expect", What: "let " + problem.AndList(node.MemberNames(r.members)) + " have quorum without the others", Class: node.ClassReload,
+			// this ends wait_for_all
+			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.ExpectVotes(conf.ExpectedVotes())}, Want: want},
+		})
+	}
+	r.addCommitPoint(removed)
+	r.addSteps(node.Step{
+		ID: "undevice", What: "stop corosync-qdevice, and set its keys and certificates aside", Class: node.ClassSwitch,
+		Do: off, Undo: []node.Act{off}, // what is begun is finished, since the device is gone
+	})
+	return nil
+}
+
+// dropDevice removes the device from a corosync.conf. Two nodes get two_node in its place.
+// Where that does harm, they get it only if one of them is alone and needs it for quorum.
+func (r *rollout) dropDevice(f *corosyncconf.File) error {
+	for _, q := range f.Root().Sections("quorum") {
+		for _, device := range q.Sections("device") {
+			q.RemoveSection(device)
+		}
+	}
+	conf := f.Config()
+	survivor, _ := LoneSurvivor(r.view, conf)
+	if survivor != nil && lacksTieBreaker(conf) && !view.VotesAfter(conf, r.members).Tally().Quorate {
+		return f.SetTwoNode(true)
+	}
+	return r.setTwoNodeIfWanted(f)
+}
+
+// planFewerDeviceVotes plans that the votes of the device go in steps, if they cannot all go
+// at once. When a member has read the new corosync.conf, it no longer counts the votes of
+// the device. But it hears a moment later that the others expect fewer votes.
+func (r *rollout) planFewerDeviceVotes() error {
+	now, voting := r.view.VotingNow(r.conf.Config())
+	nodes := votesOfMembers(r.conf.Config(), r.members)
+	expected := now.Expected
+	for votes := voting.Device; r.quorate && r.device && len(r.members) > 1 && nodes < quorumOf(expected); {
+		if nodes+votes < expected {
+			r.planExpected(nodes + votes)
+			expected = nodes + votes
+		}
+		fewer := max(0, quorumOf(expected)-nodes)
+		if fewer == 0 || fewer >= votes {
+			return nil
+		}
+		if err := r.planEdit(fmt.Sprintf("leave the quorum device %s", problem.CountOf(fewer, "vote")), func(f *corosyncconf.File) error {
+			return f.Root().Section("quorum").Section("device").Set("votes", fmt.Sprint(fewer))
+		}); err != nil {
+			return err
+		}
+		votes, expected = fewer, r.conf.Config().ExpectedVotesWith(nodes)
+	}
+	return nil
+}
+
+// planExpected plans that the members expect so many votes until the next reload.
+func (r *rollout) planExpected(votes int) {
+	want := r.wantAfter(r.conf)
+	want.Version, want.Expected = 0, votes
+	names := node.MemberNames(r.members)
+	r.addSteps(node.Step{
+		ID:   fmt.Sprintf("expect-%d", r.count),
+		What: fmt.Sprintf("let the members expect %s", problem.CountOf(votes, "vote")), Class: node.ClassReload,
+		Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
+	})
+}
+
+func votesOfMembers(conf corosyncconf.Config, members []node.Member) int {
+	votes := 0
+	for _, n := range conf.Nodes {
+		if slices.ContainsFunc(members, func(m node.Member) bool { return m.ID == n.ID }) {
+			votes += n.Votes
+		}
+	}
+	return votes
+}

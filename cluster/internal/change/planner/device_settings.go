@@ -1,0 +1,69 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
+)
+
+// checkDeviceChange refuses to edit what makes a quorum device another one. That takes other
+// certificates, votes that change in steps, or daemons that start or stop.
+func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
+	if slices.Contains([]string{
+		"quorum.device", "quorum.device.model", "quorum.device.votes", "quorum.device.net.host", "quorum.device.net.algorithm",
+	}, c.Path) {
+		ps.Add(problem.CodeDevice, "", problem.ToolCommand("qdevice", "remove")+", and "+problem.ToolCommand("qdevice", "add", "HOST"),
+			"%s: a quorum device does not come, go or move by an edit", c.Words)
+	}
+}
+
+// planSettings plans a reload, and then a restart of corosync-qdevice if its settings change: it
+// reads them only when it starts. It restarts on one node after the other. But the arbiter refuses
+// a node with another tie breaker than the others have. So then all daemons are stopped first.
+func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []corosyncconf.Change) error {
+	needsRestart := slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Effect == corosyncconf.DeviceRestart })
+	if !needsRestart || len(r.members) == 0 {
+		return r.planReplacement(what, conf)
+	}
+	change, err := r.beginChange(what, conf)
+	if err != nil {
+		return err
+	}
+	if now := view.VotesAfter(r.conf.Config(), r.members).Tally(); r.quorate && !now.Quorate {
+		var ps problem.Problems
+		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
+			"to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
+			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+		return ps
+	}
+	all := node.MemberNames(r.members)
+	change.undoLast = []node.Act{{
+		Nodes: all, Ops: []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)}, Soft: true,
+	}}
+	r.planChange(change)
+	again := []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
+	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
+		r.addSteps(node.Step{
+			ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop,
+			Do: node.ActOn(all, op.StopUnit(companion.QdeviceUnit)),
+		})
+		r.addSteps(node.Step{
+			ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart,
+			Do: node.Act{Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device)},
+		})
+		return nil
+	}
+	for i, m := range r.members {
+		r.addSteps(view.InTurn(i+1, len(r.members), node.Step{
+			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,
+			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Want: companion.WantDevice([]node.Member{m}, !r.device)},
+		})...)
+	}
+	return nil
+}

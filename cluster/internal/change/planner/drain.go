@@ -1,0 +1,67 @@
+package planner
+
+import (
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// Drain plans to move all work away from nodes. They stay members.
+func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
+	var ps problem.Problems
+	s.Migrate = true
+	p, stop := beginDrain(&ps, s, v, risk.Drain, "drain")
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	stop = pve.NewSite(v, guests).Place(stop, nil)
+	verdict.Add(&ps, v, p, stop)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	request := outofservice.Request{Stop: stop}
+	p.Notes, p.Steps = ps, append(outofservice.For(v, request).Drain, outofservice.GuestSteps(v, request)...)
+	return p, nil
+}
+
+// Undrain plans to give nodes their work back. A plan without steps means that none of them is drained.
+func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	p, stop := beginDrain(&ps, s, v, risk.Undrain, "undrain")
+	pve.CheckReturnsOfHA(&ps, v, stop.Nodes, nil)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes, p.Steps = ps, outofservice.For(v, outofservice.Request{Stop: stop}).Undrain
+	return p, nil
+}
+
+// checkReturnOfGuests is for a start, which ends any drain that the admin has not asked for.
+func checkReturnOfGuests(ps *problem.Problems, v *view.View, n *view.Node) {
+	if n.Facts.IsDrained && !n.Facts.IsDrainedByHand {
+		pve.CheckReturnsOfHA(ps, v, []string{n.Name}, nil)
+	}
+}
+
+// beginDrain returns a plan without steps. The nodes must be members of a cluster with quorum.
+func beginDrain(ps *problem.Problems, s ServiceSpec, v *view.View, purpose risk.Purpose, verb string) (*node.Plan, risk.Stop) {
+	chosen := ChooseNodes(s, ps, v, verb)
+	if ps.Err() != nil || !view.CheckAnswered(ps, v) {
+		return nil, risk.Stop{}
+	}
+	for _, n := range chosen {
+		if view.CheckUsable(n, ps) && !view.IsActive(n) {
+			ps.Add(problem.CodeInactive, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
+		}
+	}
+	if ps.Err() == nil && view.CheckOnePartition(ps, view.Partitions(v)) && !v.IsQuorate() {
+		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("status"), "the cluster has no quorum, so nothing can move")
+	}
+	p := v.NewPlan()
+	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	return p, s.stopOf(purpose, view.NamesOf(chosen))
+}

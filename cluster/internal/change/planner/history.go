@@ -1,0 +1,186 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// ConfVersion is a corosync.conf that a cluster has or had.
+type ConfVersion struct {
+	Version uint64
+	Hash    string   // SHA-256 in hex
+	Text    []byte   // never nil
+	Nodes   []string // nodes that have it or had it, in the order of the nodelist
+	Current bool     // the cluster has it now
+
+	// The operation that wrote the file. These fields are empty if that is not
+	// known, for example after an edit by hand.
+	Operation string
+	Command   string
+	User      string
+	Host      string
+	Written   time.Time
+}
+
+// Label returns what restore takes to mean this version. That is its
+// config_version. If another file has the same config_version, the beginning of
+// the hash follows.
+func (c ConfVersion) Label(all []ConfVersion) string {
+	for _, other := range all {
+		if other.Version == c.Version && other.Hash != c.Hash {
+			return fmt.Sprintf("%d@%s", c.Version, c.Hash[:8])
+		}
+	}
+	return fmt.Sprint(c.Version)
+}
+
+// History reads from the nodes of v which configurations the cluster has had,
+// the newest first. For the last 50 operations of clusterctl, a node keeps the
+// file that it had when the operation began.
+func History(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]ConfVersion, error) {
+	var mu sync.Mutex
+	past := map[string][]node.Past{}
+	err := node.Each(slices.Sorted(maps.Keys(nodes)), func(name string) error {
+		p, err := nodes[name].Past(ctx)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		past[name] = p
+		return nil
+	})
+	return confHistory(v, past), err
+}
+
+// confHistory combines what the nodes keep into one list.
+func confHistory(v *view.View, past map[string][]node.Past) []ConfVersion {
+	current := node.Hash(v.Conf.Bytes())
+	byHash := map[string]*ConfVersion{}
+	note := func(nodeName string, text []byte) {
+		hash := node.Hash(text)
+		c := byHash[hash]
+		if c == nil {
+			f, _ := corosyncconf.Parse(node.ConfPath, text)
+			c = &ConfVersion{Version: f.ConfigVersion(), Hash: hash, Text: text, Current: hash == current}
+			byHash[hash] = c
+		}
+		if !slices.Contains(c.Nodes, nodeName) {
+			c.Nodes = append(c.Nodes, nodeName)
+		}
+	}
+	name := v.Conf.Config().Totem.ClusterName
+	for _, n := range v.Nodes {
+		if n.Conf == nil {
+			continue
+		}
+		if n.Facts != nil && n.Facts.Conf.IsOfCluster() {
+			note(n.Name, n.Facts.Conf.Bytes)
+		}
+		for _, p := range past[n.Name] {
+			if len(p.Conf) > 0 && p.Entry.Plan != nil && p.Entry.Plan.Cluster == name {
+				note(n.Name, p.Conf)
+			}
+		}
+	}
+	for _, entries := range past {
+		for _, p := range entries {
+			for _, hash := range p.Entry.Plan.ConfHashes() {
+				if c := byHash[hash]; c != nil && (c.Operation == "" || p.Entry.ID < c.Operation) {
+					c.Operation, c.Command, c.User, c.Host, c.Written = p.Entry.ID, p.Entry.Plan.Command, p.Entry.User, p.Entry.Host, p.Entry.Started
+				}
+			}
+		}
+	}
+	var all []ConfVersion
+	for _, c := range byHash {
+		all = append(all, *c)
+	}
+	slices.SortFunc(all, func(a, b ConfVersion) int {
+		if a.Current != b.Current {
+			return map[bool]int{true: -1, false: 1}[a.Current]
+		}
+		return cmp.Or(cmp.Compare(b.Version, a.Version), strings.Compare(b.Operation, a.Operation), strings.Compare(a.Hash, b.Hash))
+	})
+	return all
+}
+
+// FindVersion returns the version that an admin means by its Label. The
+// config_version is enough if only one file has it.
+func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
+	var ps problem.Problems
+	var found []int
+	for i, c := range all {
+		if c.Label(all) == label || fmt.Sprint(c.Version) == label {
+			found = append(found, i)
+		}
+	}
+	switch len(found) {
+	case 1:
+		return &all[found[0]], nil
+	case 0:
+		ps.Add(problem.CodeNoSuchVersion, "", problem.ToolCommand("conf", "history")+" lists those that there are",
+			"no version %q of corosync.conf is kept on the nodes", label)
+	default:
+		var labels []string
+		for _, i := range found {
+			labels = append(labels, all[i].Label(all))
+		}
+		ps.Add(problem.CodeNoSuchVersion, "", "name one of "+problem.AndList(labels), "there are %d files with config_version %s", len(found), label)
+	}
+	return nil, ps
+}
+
+// Restore plans that a running cluster returns to an earlier configuration,
+// by the rules of Conf. restart allows changes that need a restart of
+// corosync.
+func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	old, err := corosyncconf.Parse(node.ConfPath, was.Text)
+	if err != nil {
+		ps.Add(problem.CodeConfigInvalid, "", "restore another version", "%v", err)
+		return nil, ps
+	}
+	key := func(n corosyncconf.Node) string { return fmt.Sprintf("%s (id %d)", n.Label(), n.ID) }
+	var then, now []string
+	for _, n := range old.Config().Nodes {
+		then = append(then, key(n))
+	}
+	for _, n := range v.Conf.Config().Nodes {
+		now = append(now, key(n))
+	}
+	for _, n := range view.ParkedIn(old) {
+		then = append(then, "parked "+key(n.Node))
+	}
+	for _, n := range view.ParkedIn(v.Conf) {
+		now = append(now, "parked "+key(n.Node))
+	}
+	for _, n := range then {
+		if !slices.Contains(now, n) {
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" it first",
+				"that version has the node %s, which the cluster does not have now", n)
+		}
+	}
+	for _, n := range now {
+		if !slices.Contains(then, n) {
+			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("delnode")+" it first",
+				"that version does not have the node %s, which the cluster has now", n)
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	s.What, s.Text, s.Edit = fmt.Sprintf("go back to version %d", was.Version), was.Text, nil
+	return Conf(s, v)
+}

@@ -1,0 +1,233 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
+	"clusterctl/internal/text"
+)
+
+// rejoinTime is how long a member may take to return that was lost when the key
+// changed. Such a member has the new key too; see RotateKey.
+const rejoinTime = 20 * time.Second
+
+// RotateKey plans that a running cluster changes its key. The error, if any,
+// is Problems.
+//
+// Every node gets the new key beside the old one, and then in its place. One
+// reload makes all members take it. Each member first decrypts with both keys,
+// then encrypts with the new one, and then drops the old one (exec/cfg.c of
+// corosync 3.1, message_handler_req_exec_cfg_reconfig_crypto). A member whose
+// reload fails breaks the ring for all. So everything that a reload reads is
+// tested on every node first. The change is refused unless every node can be
+// reached: none may be left behind with the old key.
+//
+// The members do not wait for each other. A member that reads its files a
+// moment later misses what the others already send with the new key. Its own
+// message to change over then waits behind the messages that it missed. It asks
+// for those only at the fifth token (miss_count_const). By then the others have
+// dropped the old key, with which it still sends. So the configuration that
+// comes with the key makes members ask at the first token. One more reload
+// resets that.
+//
+// If a member falls out all the same, it has the new key too. It returns on its
+// own after the token timeout and the consensus timeout. The plan waits for the
+// member. Going back to the old key would separate the members once more.
+func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
+	var all, ps problem.Problems
+	CheckReadyForChange(v, &all, false)
+	for _, p := range all {
+		if p.Code != problem.CodeOwed { // unreachable nodes are reported below, as errors
+			ps = append(ps, p)
+		}
+	}
+	for _, n := range v.CheckRekeyable(&ps, nil) {
+		p := view.NodeProblem(n.Name, n.Err)
+		if view.IsUnreadable(n) { // it is up, so only the cause matters
+			if !ps.HasCode(p.Code, p.Node) {
+				ps = append(ps, p)
+			}
+			continue
+		}
+		p.Message = "a new key would lock it out, and it cannot be reached: " + p.Message
+		p.SetRemedy("bring it back first, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
+		ps = append(ps, p)
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	return planTwice(func(rollouts int) (*rollout, error) {
+		p := v.NewPlan()
+		p.Notes = ps
+		r := newRollout(v, p, rollouts)
+
+		gone := formerKeyHolders(v)
+		steps, blockers := planCsync2Removal(v, p, gone)
+		if len(blockers) > 0 {
+			return nil, blockers
+		}
+		p.Notes = slices.Concat(p.Notes, v.CompareCsync2Without(gone))
+		r.addSteps(steps...)
+		return r, r.planRekey(key)
+	})
+}
+
+// missCount is the miss_count_const while the key changes: a member asks for a
+// message that it missed at the first token.
+const missCount = "1"
+
+// planRekey plans that all nodes change the key. The configuration changes with
+// it, even if only in its version. That version shows which members have taken
+// the key.
+func (r *rollout) planRekey(key []byte) error {
+	old, file, before := r.keyHash(), r.plan.KeyFile(key), r.conf
+	hasPeers := len(r.members) > 1
+	c, err := r.beginEdit("rotate the authkey", func(f *corosyncconf.File) error {
+		if !hasPeers {
+			return nil
+		}
+		return f.Root().Section("totem").Set("miss_count_const", missCount)
+	})
+	if err != nil {
+		return err
+	}
+	if len(r.members) > 0 {
+		c.reload = r.asReread(c.reload, file.Hash, op.SwitchKey)
+		c.reloadBack = r.asReread(c.reloadBack, old, op.SwitchAndProveKey)
+	}
+	if hasPeers {
+		c.reload.Want = nil // the second reload shows it
+	}
+	r.addSteps(r.stageKeyStep(c, file, old))
+
+	// The key comes last, so a node that starts in between joins with the old one.
+	swap := r.swapStep(c)
+	swap.What = "put the new key and corosync.conf in place"
+	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
+	swap.Undo = r.undoSwap(c, op.RestoreFile(node.KeyPath))
+	reload := r.reloadSteps(c, "reload: make all members use the new key")
+	if !hasPeers {
+		r.addSteps(swap)
+		r.addSteps(reload...)
+		return nil
+	}
+
+	reset, err := r.beginChange("set miss_count_const back", before.Clone())
+	if err != nil {
+		return err
+	}
+	reset.phase = c.phase
+	reset.reload = r.asReread(reset.reload, file.Hash, op.ProveKey)
+	reset.reload.Want.Deadline = rejoinTime
+	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip
+	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{op.RetransmitAtOnce()}, stageReset.Do.Ops)
+	swap.Undo = append(stageReset.Undo, swap.Undo...)
+	r.addSteps(swap)
+	r.addSteps(reload...)
+	// The second swap has no undo. If the members do not hear each other with the new key, a reload
+	// that waits for them would never end. The undo of the first swap brings back the file, too.
+	r.addSteps(r.swapStep(reset))
+	r.addSteps(r.reloadSteps(reset, "reload: "+reset.what+", and see that all members hear each other with the new key")...)
+	return nil
+}
+
+// stageKeyStep returns the step that stages a new key together with its configuration. old is the
+// hash of the present key.
+func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) node.Step {
+	c.stageUndo = []node.Op{key.Unstage()}
+	var first []node.Op
+	if len(r.members) > 0 {
+		first = []node.Op{op.CheckKeyReload()}
+		// An absent member would miss the reload, and one whose last reload has failed may fail again.
+		c.stageWant = r.wantAfter(c.old)
+		if r.count > 1 { // an earlier reload of this plan has shown that reloads work
+			c.stageWant = r.wantMembers()
+		}
+	}
+	stage := r.stageStep(c)
+	stage.What = "write a new key beside the old one, and test that it can be used"
+	stage.Do.Ops = slices.Concat(first, []node.Op{key.Write(old)}, stage.Do.Ops)
+	return stage
+}
+
+// asReread returns a reload in which each member takes part, because the key has changed or changes
+// with it. The reload is not guarded: if members have fallen out, it brings them back. key is
+// the hash of the key.
+func (r *rollout) asReread(reload node.Act, key string, round op.Round) node.Act {
+	reload.One, reload.Conf, reload.Ops = false, "", []node.Op{op.RereadKey(key, r.members[0].ID, round)}
+	return reload
+}
+
+// keyHash returns the hash of the key that all nodes have.
+func (r *rollout) keyHash() string {
+	return r.view.Nodes[r.view.FindNode(r.nodes[0])].Facts.Key.Hash
+}
+
+// keyAfterRemoval is what a removal of nodes does about the key that they know.
+type keyAfterRemoval struct {
+	isOwed      bool // the cluster records that it needs a new key
+	isRekeyable bool // its corosync can change the key while it runs
+	changesNow  bool // and all remaining nodes can be reached
+}
+
+// checkRekey decides whether the key changes after nodes have left. If it cannot, that is only a
+// warning: the nodes leave all the same.
+func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
+	stays := fmt.Sprintf("the key stays the one that %s %s",
+		problem.AndList(view.NamesOf(leaving)), text.SingularOrPlural(len(leaving), "has", "have"))
+	var ps problem.Problems
+	away := view.NamesOf(v.CheckRekeyable(&ps, leaving))
+	for _, p := range ps {
+		if p.Code != problem.CodeKeyUnused {
+			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "%s: %s", stays, p.Message)
+		}
+	}
+	if len(ps) > 0 {
+		return keyAfterRemoval{isOwed: !ps.HasCode(problem.CodeKeyUnused, "")}
+	}
+	if len(away) > 0 {
+		theyAre := problem.AndList(away) + " " + text.SingularOrPlural(len(away), "is", "are")
+		notes.Warn(problem.CodeKeyOwed, "", problem.ToolCommand("key", "rotate")+", when "+theyAre+" back",
+			"%s, since %s offline", stays, theyAre)
+	}
+	return keyAfterRemoval{isOwed: true, isRekeyable: true, changesNow: len(away) == 0}
+}
+
+// SharedKey reads the cluster's authkey from a member. It returns nil if the
+// cluster does not encrypt, or has its key in corosync.conf.
+func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	totem := v.EffectiveConfig().Totem
+	if !totem.Encrypted() || v.HasKeyInConf() {
+		return nil, nil
+	}
+	if totem.KeyFile != node.KeyPath {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyElsewhere, "", "move it to "+node.KeyPath+" on every node first",
+			"totem.keyfile says that the key is %s", totem.KeyFile)
+		return nil, ps
+	}
+	var last error
+	for _, n := range v.Nodes {
+		if view.IsActive(&n) && n.Facts.Key.Exists && nodes[n.Name] != nil && n.Facts.UID == 0 && v.HasOwnFile(n.Facts) {
+			key, err := nodes[n.Name].Key(ctx)
+			if err == nil {
+				return key, nil
+			}
+			last = node.WrapError(n.Name, err)
+		}
+	}
+	if last == nil {
+		var ps problem.Problems
+		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
+			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
+		return nil, ps
+	}
+	return nil, last
+}

@@ -1,0 +1,37 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/corosyncconf"
+)
+
+// planUsedAddresses plans a reload that replaces moved names by the addresses in use. The
+// step is never rolled back, because corosync would refuse to return to the names.
+func (r *rollout) planUsedAddresses(conf *corosyncconf.File, moved []view.MovedName) error {
+	var names []string
+	for _, m := range moved {
+		names = append(names, fmt.Sprintf("%s by %s", m.Name, m.Used))
+	}
+	slices.Sort(names)
+	if err := r.planReplacement("replace "+strings.Join(names, ", ")+", which corosync uses", conf); err != nil {
+		return err
+	}
+	r.addCommitPoint("corosync.conf has the addresses that corosync uses")
+	return nil
+}
+
+// withUsedAddresses returns the View with another configuration: each moved name is
+// replaced by the address that corosync uses.
+func withUsedAddresses(v *view.View, moved []view.MovedName) (*view.View, error) {
+	conf := v.Conf.Clone()
+	for _, m := range moved {
+		if err := setPath(conf, m.Used.String(), "nodelist.node[%d].ring%d_addr", m.Node, m.Link); err != nil {
+			return nil, err
+		}
+	}
+	return &view.View{Conf: conf, Nodes: v.Nodes}, nil
+}

@@ -1,0 +1,64 @@
+package planner
+
+import (
+	"maps"
+	"net/netip"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// RenumberLinks plans that corosync uses new addresses, on all links that have one of the old ones. moves has the new
+// address for each old one, and the nodes of v must have both. The caller has made CheckReadyForChange.
+//
+// knet's links move one after the other, as in SetLink. With other transports, all nodes stop and start once.
+func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, error) {
+	return planTwice(func(rollouts int) (*rollout, error) {
+		l := newLinkPlan(v, &problem.Problems{}, LinkChange{}, rollouts)
+		wanted, needsRestart := v.Conf.Clone(), false
+		for _, l.Number = range l.conf.Links() {
+			addrs := l.movedAddresses(moves)
+			if maps.Equal(addrs, l.presentAddresses()) {
+				continue
+			}
+			if !l.hot {
+				if err := l.writeLink(wanted, addrs); err != nil {
+					return nil, err
+				}
+				l.r.planReachTest(l.Number, wanted.Config())
+				needsRestart = true
+				continue
+			}
+			var ps problem.Problems
+			if l.checkTemporaryNumber(&ps); ps.Err() != nil {
+				return nil, ps
+			}
+			if err := l.planMove(addrs, true); err != nil {
+				return nil, err
+			}
+			l.base = l.r.conf
+		}
+		if !needsRestart {
+			return l.r, nil
+		}
+		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", "do it when nobody needs the cluster",
+			"only knet changes its links while it runs, so corosync and all that depends on it stop on all nodes")
+		return l.r, l.planFullRestart("use the new addresses", wanted, nil)
+	})
+}
+
+// movedAddresses returns the addresses of the link after the moves, by node id. A name that stands for an old address is
+// replaced too, because corosync refuses to reload once it stands for another.
+func (l *linkPlan) movedAddresses(moves map[netip.Addr]netip.Addr) map[node.ID]string {
+	addrs := l.presentAddresses()
+	for _, n := range l.v.Nodes {
+		if n.Conf == nil || n.Facts == nil {
+			continue
+		}
+		if old, _ := view.AddressOnLink(&n, l.Number); moves[old].IsValid() {
+			addrs[n.Conf.ID] = moves[old].String()
+		}
+	}
+	return addrs
+}

@@ -1,0 +1,85 @@
+package planner
+
+import (
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// CheckReadyForChange makes the checks of CheckReadyIgnoringAddresses, and checks that the ring
+// addresses are still right. Changes of links do without the second part,
+// because they can fix such addresses.
+func CheckReadyForChange(v *view.View, ps *problem.Problems, force bool) {
+	var found problem.Problems
+	CheckReadyIgnoringAddresses(v, &found, force)
+	if found.HasCode(problem.CodePartition, "") { // lost addresses may explain the partition, and come with a remedy
+		found = append(found, lostAddresses(v)...)
+	}
+	v.CheckRingNames(&found)
+	*ps = append(*ps, found...)
+}
+
+// CheckReadyIgnoringAddresses checks that the cluster can take a new configuration. Every
+// member must be reachable, and all must have the same configuration now.
+func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool) {
+	if !v.CheckAsked(ps) || !view.CheckAnswered(ps, v) || !v.CheckProvider(ps) {
+		return
+	}
+	if parts := view.Partitions(v); view.CheckOnePartition(ps, parts) && !parts[0].IsQuorate() && !force {
+		ps.Add(problem.CodeNotQuorate, "", "bring nodes back first", "the cluster is not quorate")
+	}
+	if !v.CheckNodelist(ps) {
+		return
+	}
+	pve.CheckWritable(ps, v)
+	v.CheckNodeIDs(ps)
+	files := v.NewFileJudge()
+	for i := range v.Nodes {
+		switch n := &v.Nodes[i]; {
+		case n.Conf == nil:
+		case n.Facts == nil:
+			v.CheckAway(ps, n)
+		case view.CheckUsable(n, ps) && n.Facts.UID == 0:
+			checkInSync(v, ps, n, files)
+		}
+	}
+	v.CheckSameKey(ps, v.Conf)
+}
+
+// checkInSync checks that the node has the configuration of the cluster, and runs it if
+// corosync runs there.
+func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.FileJudge) {
+	if v.IsNewMachine(n) {
+		ps.Report(false, v.NewMachine(n))
+		return
+	}
+	machine.CheckCorosync(ps, n.Facts, n.Name)
+	*ps = append(*ps, n.Facts.Unread(node.PartAddresses, node.PartNames)...)
+	if !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID)) {
+		ps.Add(problem.CodeCorosync, n.Name, "wait until it has started, or stop it", "corosync is neither up nor down there")
+	}
+	if p := n.Facts.NoAnswer(); p != nil {
+		*ps = append(*ps, *p)
+		return
+	}
+	files.CheckLoaded(ps, n)
+}
+
+// checkNewNode checks that a machine can become a node of a cluster, and that
+// it is the machine that name means.
+func checkNewNode(ps *problem.Problems, f *node.Facts, name string) {
+	if !node.IsHostname(f.Hostname, name) {
+		machine.RefuseOtherName(ps, f, name)
+	}
+	machine.CheckMachine(ps, f, name)
+	if f.IsParked {
+		ps.Add(problem.CodeParked, name,
+			"if its cluster has removed it or is gone, run there: rm /etc/systemd/system/*.d/clusterctl-parked.conf",
+			"it was parked, so corosync cannot start there")
+	}
+	companion.CheckDefaultStop(ps, f, name)
+	view.CheckIdle(ps, f, name)
+}

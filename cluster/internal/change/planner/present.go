@@ -1,0 +1,247 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// Present reports whether the cluster exists already and is as asked. If it
+// exists but is different, the result is false, with Problems. If it does not
+// exist, the result is false, without Problems.
+func (s CreateSpec) Present(facts []*node.Facts) (bool, problem.Problems) {
+	at := slices.IndexFunc(facts, func(f *node.Facts) bool { own, _ := ClusterOf(f); return own == s.Name })
+	if at < 0 {
+		return false, nil
+	}
+	var ps problem.Problems
+	s.checkSameCluster(&ps, facts, facts[at])
+	if len(ps) == 0 {
+		s.checkSameConf(&ps, facts, facts[at])
+	}
+	return len(ps) == 0, ps
+}
+
+// checkSameCluster checks that all nodes have the same corosync.conf as the first one that is
+// in the cluster, and have quorum.
+func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
+	differs := func(name, remedy, format string, args ...any) {
+		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
+	}
+	files := view.FileJudge{Cluster: s.Name, Hash: first.Conf.Hash}
+	for _, f := range facts {
+		switch files.Verdict(f) {
+		case view.FileMissing, view.FileDefault, view.FileForeign:
+			differs(f.Node, problem.ToolCommand("-H", first.Node, "add", f.Node), "it is not in cluster %s, which exists", s.Name)
+		case view.FileInvalid:
+			differs(f.Node, "fix the file", "%v", f.Conf.Err)
+		case view.FileDiffers:
+			differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "its corosync.conf is not that of %s", first.Node)
+		default: // it has the same file
+			if unknown := f.NoAnswer(); unknown != nil && !s.NoStart {
+				*ps = append(*ps, *unknown)
+			} else if !s.NoStart && (f.Runtime == nil || !f.Runtime.Quorum.Quorate) {
+				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "it is not up and quorate")
+			} else if s.Pacemaker && !f.Units["pacemaker"].Running() {
+				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "pacemaker does not run there")
+			}
+		}
+	}
+}
+
+// checkSameConf checks that the cluster has the nodes and the settings that were asked for.
+func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
+	differs := func(name, remedy, format string, args ...any) {
+		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
+	}
+	have := first.Conf.File.ConfigIn(node.OldestRelease(facts))
+	var none problem.Problems
+	s = s.forCorosyncOf(&none, facts)
+	want := s.placeNodes(&none, facts)
+	for i, n := range s.Nodes {
+		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool { return node.SameHost(h.Name, n.Name) })
+		if j < 0 {
+			differs(n.Name, problem.ToolCommand("-H", first.Node, "add", n.Name), "it is not in the nodelist")
+			continue
+		}
+		checkSameEntry(n, ps, have.Nodes[j])
+		if addrs := have.Nodes[j].Addrs; len(n.Links)+len(s.Links) > 0 && !maps.Equal(want[i].Addrs, addrs) {
+			differs(n.Name, "", "its links are %s, not %s", addrList(addrs), addrList(want[i].Addrs))
+		}
+	}
+	for _, h := range have.Nodes {
+		if !slices.ContainsFunc(s.Nodes, func(n machine.NodeSpec) bool { return node.SameHost(h.Name, n.Name) }) {
+			differs(h.Label(), "", "it is in the cluster, and was not named")
+		}
+	}
+	s.checkSameTotem(ps, have.Totem)
+	s.checkSameChoices(ps, have)
+}
+
+// checkSameChoices compares the settings that count only if the request has chosen a value.
+func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Config) {
+	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
+	if is, want := cmp.Or(have.Totem.LinkMode, "passive"), cmp.Or(s.LinkMode, "passive"); is != want && (s.IsLinkModeSet || want != "passive") {
+		differs("the link mode is %s, not %s", is, want)
+	}
+	if s.TwoNode == "yes" && !have.Quorum.TwoNode || s.TwoNode == "no" && have.Quorum.TwoNode {
+		differs("two_node is not as --two-node %s asks", s.TwoNode)
+	}
+	priorities := map[int]int{}
+	for _, i := range have.Interfaces {
+		priorities[i.Number] = i.Priority
+	}
+	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
+		if is, want := max(priorities[link], 1), max(s.Priorities[link], 1); is != want {
+			differs("the priority of link %d is %d, not %d", link, is, want)
+		}
+	}
+}
+
+// checkSameTotem refuses a request for other settings than the cluster has.
+func (s CreateSpec) checkSameTotem(ps *problem.Problems, have corosyncconf.Totem) {
+	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
+	if have.Transport != s.Transport {
+		differs("the transport is %s, not %s", have.Transport, s.Transport)
+	}
+	if have.RRPMode != s.RRPMode {
+		differs("rrp_mode is %q, not %q", have.RRPMode, s.RRPMode)
+	}
+	if cipher, hash := have.Crypto(); cipher != s.CryptoCipher || hash != s.CryptoHash {
+		differs("the encryption is %s/%s, not %s/%s", cipher, hash, s.CryptoCipher, s.CryptoHash)
+	}
+	if s.Token != 0 && have.Token != s.Token {
+		differs("the token timeout is %d ms, not %d ms", have.Token, s.Token)
+	}
+	if s.TokenCoefficient != nil && have.TokenCoefficient != *s.TokenCoefficient {
+		differs("the token coefficient is %d ms, not %d ms", have.TokenCoefficient, *s.TokenCoefficient)
+	}
+}
+
+func addrList(addrs map[int]string) string {
+	var parts []string
+	for _, link := range slices.Sorted(maps.Keys(addrs)) {
+		parts = append(parts, fmt.Sprintf("link%d=%s", link, addrs[link]))
+	}
+	return strings.Join(parts, " ")
+}
+
+// Present reports whether the cluster already has the nodes as asked: listed,
+// members, and with their votes. missing lists the nodes that it does not have.
+// ps reports the nodes that it has, but not as asked.
+func (s AddSpec) Present(v *view.View) (missing []machine.NodeSpec, ps problem.Problems) {
+	for _, asked := range s.Nodes {
+		n := v.ListedNode(asked.Name)
+		if n == nil || machine.IsUnnamed(asked) || isLocalNamesake(asked, n) || mayReturn(n, v) {
+			missing = append(missing, asked)
+			continue
+		}
+		checkSameEntry(asked, &ps, *n.Conf)
+		checkSameLinks(asked, &ps, s.Links, n)
+		checkMembership(n, &ps, v, asked)
+	}
+	return missing, ps
+}
+
+// isLocalNamesake reports whether this machine was given by one of its addresses, and only shares its name with a node.
+func isLocalNamesake(asked machine.NodeSpec, listed *view.Node) bool {
+	address, isIP := machine.TypedIP(asked)
+	if !isIP || asked.SSH != "" || listed.Facts == nil {
+		return false
+	}
+	return !slices.ContainsFunc(listed.Facts.Addrs, func(p netip.Prefix) bool { return p.Addr() == address })
+}
+
+// checkSameEntry refuses a request for another node id or other votes than the
+// node's entry has.
+func checkSameEntry(n machine.NodeSpec, ps *problem.Problems, entry corosyncconf.Node) {
+	differs := func(format string, args ...any) {
+		ps.Add(problem.CodeDifferent, n.Name, "ask for what it has, or leave it out", format, args...)
+	}
+	if n.ID != 0 && n.ID != entry.ID {
+		differs("its node id is %d, not %d", entry.ID, n.ID)
+	}
+	if n.Votes != nil && *n.Votes != entry.Votes {
+		differs("it has %s, not %d", problem.CountOf(entry.Votes, "vote"), *n.Votes)
+	}
+}
+
+// checkSameLinks refuses a request for other addresses than the node has. links are the
+// networks that were asked for.
+func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.LinkSpec, listed *view.Node) {
+	differs := func(format string, args ...any) {
+		ps.Add(problem.CodeDifferent, n.Name, "ask for what it has, or leave it out", format, args...)
+	}
+	have := listed.Conf.Addrs
+	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
+		if node.AddressKey(n.Links[link]) != node.AddressKey(have[link]) {
+			differs("its link %d is %s, not %s", link, have[link], n.Links[link])
+		}
+	}
+	for _, l := range links {
+		switch {
+		case l.Interface != "":
+			isRing := func(a netip.Addr) bool { return listed.Facts.IsRingAddress(have[l.Number], a) }
+			_, isOverridden := n.Links[l.Number]
+			if !isOverridden && listed.Facts != nil && !slices.ContainsFunc(machine.OnLink(listed.Facts, l), isRing) {
+				differs("its link %d is %s, which is not on %s", l.Number, have[l.Number], l.Interface)
+			}
+		case !isInNetwork(listed, have[l.Number], l.Network):
+			differs("its link %d is %s, not in %s", l.Number, have[l.Number], l.Network)
+		}
+	}
+}
+
+// isInNetwork reports whether a ring address of the node, which may be a name, is in the
+// network.
+func isInNetwork(n *view.Node, ring string, network netip.Prefix) bool {
+	if n.Facts == nil {
+		a, err := netip.ParseAddr(ring)
+		return err == nil && network.Contains(a)
+	}
+	return slices.ContainsFunc(n.Facts.Addrs, func(p netip.Prefix) bool {
+		return network.Contains(p.Addr()) && n.Facts.IsRingAddress(ring, p.Addr())
+	})
+}
+
+// checkMembership checks that a listed node is a member of its cluster. It may
+// have been reinstalled, another machine may have its name, or an operation may
+// still be adding it.
+func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked machine.NodeSpec) {
+	if n.Facts == nil {
+		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
+		return
+	}
+	var busy problem.Problems
+	if view.CheckIdle(&busy, n.Facts, n.Name); len(busy) > 0 {
+		*ps = append(*ps, busy...)
+		return
+	}
+	var differs problem.Problems
+	if v.NewFileJudge().Check(&differs, n); len(differs) > 0 {
+		differs[0].Code = problem.CodeDifferent
+		*ps = append(*ps, differs...)
+		return
+	}
+	isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool {
+		return p.IsQuorate() && slices.Contains(p.IDs, n.Conf.ID) && slices.Contains(p.Seen, n)
+	})
+	switch {
+	case !view.IsActive(n):
+		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("start", n.Name), "it is in the cluster, but corosync does not run there")
+	case !isMember:
+		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("status")+" shows what is wrong",
+			"it is in the cluster, but not a member of what is quorate")
+	case n.Conf.Votes == 0 && asked.Votes == nil:
+		ps.Add(problem.CodeDifferent, n.Name, "if that is meant, ask for votes=0", "it is in the cluster, but has no vote")
+	}
+}

@@ -1,0 +1,469 @@
+package planner
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/search"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/hosts"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+const hostnamePath = "/etc/hostname"
+
+// renaming is the state of Rename.
+type renaming struct {
+	v        *view.View
+	n        *view.Node
+	survey   NameSurvey
+	from, to string
+	accepted *risk.Accepted
+	noOutage bool
+
+	lostHostnames []string      // the names that are no longer the host name afterwards, or no longer in an /etc/hosts
+	editedHosts   []string      // the nodes whose /etc/hosts changes
+	refusedLines  []search.Line // lines of files that a refusal covers already
+
+	plan     *node.Plan
+	problems problem.Problems
+	reload   []node.Step // the rollout of corosync.conf
+	cleanup  []node.Step // these follow the commit point and the steps of planDrop
+}
+
+// Rename plans that a node gets another name: as its host name, in /etc/hosts, and in corosync, Pacemaker and Proxmox VE.
+// It leaves out what has the name already, so it also finishes a rename. A plan without steps means that nothing is left.
+// accepted has the words of --accept.
+func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (*node.Plan, error) {
+	n, from, err := s.subject(v)
+	if err != nil {
+		return nil, err
+	}
+	r := &renaming{v: v, n: n, survey: survey, from: from, to: s.Name, accepted: risk.NewAccepted(accepted...), noOutage: s.NoOutage}
+	if r.check(); r.problems.Err() != nil {
+		return nil, r.problems
+	}
+	if r.plan, err = planTwice(r.planConf); err != nil {
+		return nil, err
+	}
+	p := r.plan
+	r.reload = p.Steps
+	if r.changesHostname() && v.HasOwnHostname(n) {
+		r.lostHostnames = r.formerNames()
+		if !node.IsHostname(r.hostname(), n.Facts.Hostname) {
+			r.lostHostnames = append(r.lostHostnames, n.Facts.Hostname)
+		}
+	}
+	addName, dropName := r.planHosts()
+	for path, edited := range r.sbdFiles() { // a node has one of them
+		old := survey.Nodes[n.Name][path].Unchecked() // only a file that was read has been edited
+		p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+path, n.Name+":"+path, []byte(old), edited)
+	}
+	var steps []node.Step
+	switch {
+	case v.IsPVE():
+		steps = r.planPVE()
+	case pacemaker.Contact(v) != nil:
+		steps = r.planPacemaker()
+	default: // corosync finds its node by the ring address, and needs no restart
+		steps = append(r.planHostname(), r.reload...)
+	}
+	if len(addName)+len(steps)+len(dropName) > 0 {
+		survey.Found.CheckComplete(&r.problems, r.accepted)
+		r.checkBoot()
+	}
+	r.checkFiles()
+	if refusals := r.problems.Errors(); len(refusals) > 0 {
+		return nil, append(refusals, r.accepted.Unused()...)
+	}
+	steps, dropName = r.withProofOfResources(append(addName, steps...), dropName)
+	p.Steps = view.ThenCommit(n.Name+" is called "+r.to+"; the same command removes what is left of its old name", steps...)
+	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
+	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
+		if s.isFormerName(v) {
+			r.problems.Warn(problem.CodeNoSuchNode, "", "", "neither a node nor anything that rename changes has the name %s", s.Node)
+		}
+	} else {
+		p.Steps = slices.Concat(p.Steps, r.planDrop(dropName), r.cleanup)
+		p.Retires = r.formerNames()
+	}
+	if len(p.Steps) > 0 && s.isFormerName(v) {
+		r.problems.Warn(problem.CodeLeftover, "", "if that was another machine, do not continue",
+			"%s is taken for the former name of %s, which gets all that the cluster has under it", from, r.to)
+	}
+	p.Notes, p.Accepted = slices.Concat(p.Notes, r.problems), r.accepted.Used()
+	return p, p.Check() // the old name comes from the nodes
+}
+
+func (r *renaming) check() {
+	v, n, ps := r.v, r.n, &r.problems
+	CheckReadyForChange(v, ps, false)
+	if !view.IsActive(n) {
+		ps.Add(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
+	}
+	for i, other := range v.Nodes {
+		isTaken := node.SameLabel(other.Name, r.to) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, r.to)
+		if isTaken && &v.Nodes[i] != n {
+			ps.Add(problem.CodeBadName, "", "choose another name", "%s is the name of node %s", r.to, other.Name)
+		}
+	}
+	for _, parked := range view.ParkedIn(v.Conf) {
+		if r.from != r.to {
+			ps.Warn(problem.CodeLeftToDo, parked.Label(), "when it is back: "+problem.ToolCommand("rename", r.from, r.to),
+				"it is parked, so its /etc/hosts is not changed, and its files are not searched")
+		}
+	}
+	hasCIB := func(f *node.Facts) bool { return pacemaker.Runs(f) || f.CIB }
+	if on := pacemaker.Contact(v); slices.ContainsFunc(v.ReachedFacts(), hasCIB) && !v.IsPVE() && (on == nil || !pacemaker.HasJoined(on)) {
+		ps.Add(problem.CodePacemaker, "",
+			problem.ToolCommand("start", "--all", "--wait")+"; if it is no longer used, move "+node.CIBPath+" away",
+			"pacemaker has a configuration, which only a running pacemaker can change")
+	}
+	if own := n.Facts.Hostname; v.IsPVE() && !node.IsHostname(own, r.from) && !node.IsHostname(own, r.to) {
+		ps.Add(problem.CodeHostname, n.Name, "finish that rename first: "+problem.ToolCommand("rename", n.Name, firstLabel(own)),
+			"the machine calls itself %s", own)
+	}
+	if v.IsPVE() && ps.Err() == nil {
+		pve.CheckRename(ps, v, n, strings.TrimSpace(r.survey.sharedText("busy")), r.to)
+	}
+	r.survey.check(ps, v, n, r.from, r.to)
+}
+
+// formerNames returns the names that the machine no longer has afterwards, without their domains.
+func (r *renaming) formerNames() []string {
+	names := []string{firstLabel(r.from), firstLabel(r.n.Conf.Name)}
+	if r.v.HasOwnHostname(r.n) {
+		names = append(names, firstLabel(r.n.Facts.Hostname))
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" || name == firstLabel(r.to) })
+}
+
+// planConf plans the new corosync.conf. A ring address that is the old name becomes the address that corosync uses, because
+// the new name may not be in DNS.
+func (r *renaming) planConf(rollouts int) (*rollout, error) {
+	p, id, conf := r.v.NewPlan(), r.n.Conf.ID, r.v.Conf.Clone()
+	err := setPath(conf, r.to, "nodelist.node[%d].name", id)
+	own := &p.Nodes[slices.Index(p.NodeNames(), r.n.Name)]
+	for link, ring := range r.n.Conf.Addrs {
+		used, _ := r.n.Facts.OldAddress(id, link, ring)
+		isFormer := slices.ContainsFunc(r.formerNames(), func(name string) bool { return node.SameLabel(ring, name) })
+		if isFormer && !used.IsValid() {
+			return nil, fmt.Errorf("%s: link %d has the old name as its address, and corosync does not say what that stands for",
+				r.n.Name, link)
+		}
+		if isFormer && err == nil {
+			err = setPath(conf, used.String(), "nodelist.node[%d].ring%d_addr", id, link)
+			own.Addresses = append(slices.Clone(own.Addresses), used.String()) // op resume knows the machine by it
+		}
+	}
+	roll := newRollout(r.v, p, rollouts)
+	if err != nil || bytes.Equal(conf.Bytes(), r.v.Conf.Bytes()) {
+		return roll, err
+	}
+	return roll, roll.planReplacement("call the node "+r.to+" in corosync.conf", conf)
+}
+
+// planHosts returns the steps that add the new name to /etc/hosts, and that remove the old one. In between both resolve:
+// pmxcfs does not start unless the host name does, and corosync refuses to roll back to a ring address that does not.
+func (r *renaming) planHosts() (add, drop []node.Step) {
+	var own []netip.Addr
+	for _, prefix := range r.n.Facts.Addrs {
+		own = append(own, prefix.Addr())
+	}
+	var unresolved []string
+	final, both := map[string][]byte{}, map[string][]byte{}
+	for _, name := range r.plan.NodeNames() {
+		old, wasRead := r.survey.Hosts[name]
+		text := old
+		if strings.Contains(r.from, ".") && strings.Contains(r.to, ".") {
+			text = hosts.ReplaceName(text, r.from, r.to, own)
+		}
+		for _, former := range r.formerNames() {
+			text = hosts.ReplaceName(text, former, firstLabel(r.to), own)
+		}
+		r.checkHostsFile(name, old, text)
+		r.noteLostHostnames(old, text)
+		isListed := slices.ContainsFunc(hosts.Entries(text), func(e hosts.Entry) bool { return e.HasName(r.to) })
+		switch address := r.managementAddress(); {
+		case !wasRead || isListed || len(r.survey.resolved(name, r.to)) > 0:
+		case name == r.n.Name && address != "":
+			text = withLine(text, address+" "+r.to)
+		case address == "": // the nodes of Proxmox VE need not resolve each other
+			unresolved = append(unresolved, name)
+		}
+		if !bytes.Equal(text, old) {
+			r.editedHosts = append(r.editedHosts, name)
+		}
+		final[name], both[name] = text, old
+		for line := range strings.Lines(string(text)) {
+			if !slices.Contains(slices.Collect(strings.Lines(string(old))), line) {
+				both[name] = withLine(both[name], strings.TrimSuffix(line, "\n"))
+			}
+		}
+	}
+	if len(unresolved) > 0 {
+		r.problems.Warn(problem.CodeNames, "", "if anything there needs it, add it to DNS or /etc/hosts",
+			"the name %s does not resolve on %s", r.to, problem.NamesOrCount(unresolved))
+	}
+	diff := r.plan.Diff
+	add = r.survey.Hosts.PlanEdit(r.plan, "hosts", "add "+r.to+" to /etc/hosts", func(name string, _ []byte) []byte { return both[name] })
+	r.plan.Diff = diff // it shows only how the files end up
+	drop = r.survey.Hosts.PlanEdit(r.plan, "unhost", "remove "+r.from+" from /etc/hosts",
+		func(name string, _ []byte) []byte { return final[name] })
+	for i := range drop {
+		for j, o := range drop[i].Do.Ops {
+			drop[i].Do.Ops[j].Base = node.Hash(both[o.Node])
+			drop[i].Undo[0].Ops[j].Blob = r.plan.AddBlob(both[o.Node])
+		}
+	}
+	return add, drop
+}
+
+// checkHostsFile refuses an edit that gives the node's name to an address that it had under a former name, and has no longer.
+func (r *renaming) checkHostsFile(on string, old, edited []byte) {
+	before := hosts.Entries(old)
+	for i, e := range hosts.Entries(edited) {
+		isOwn := e.Address.IsLoopback() || node.HasAddress(r.n.Facts, e.Address)
+		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(firstLabel(r.n.Name)) {
+			r.problems.Add(problem.CodeNames, on, "remove that line", "%s gives %s the address %s, which %s does not have",
+				hosts.Path, before[i].Names[0], e.Address, r.n.Name)
+		}
+	}
+}
+
+// managementAddress returns the address that Proxmox VE has for the node, or "".
+func (r *renaming) managementAddress() string {
+	if p := r.n.Facts.PVE; p != nil {
+		return p.Addresses[r.n.Name]
+	}
+	return ""
+}
+
+func withLine(text []byte, line string) []byte {
+	if len(text) > 0 && !bytes.HasSuffix(text, []byte("\n")) {
+		line = "\n" + line
+	}
+	return slices.Concat(text, []byte(line+"\n"))
+}
+
+// hostname returns the machine's host name after the rename.
+func (r *renaming) hostname() string {
+	if _, domain, hasDomain := strings.Cut(r.n.Facts.Hostname, "."); hasDomain && !strings.Contains(r.to, ".") {
+		return r.to + "." + domain
+	}
+	if r.n.Facts.Hostname == firstLabel(r.n.Facts.Hostname) && r.n.Facts.Hostname == firstLabel(r.to) { // corosync accepts that
+		return r.n.Facts.Hostname
+	}
+	return r.to
+}
+
+// sbdFiles returns the node's settings of sbd that have to change, by their paths.
+func (r *renaming) sbdFiles() map[string][]byte {
+	// Unchecked: a node has at most one of these files.
+	files := map[string][]byte{}
+	for _, path := range []string{"/etc/default/sbd", "/etc/sysconfig/sbd"} {
+		old := r.survey.Nodes[r.n.Name][path].Unchecked()
+		if edited := pacemaker.RenameInSBD(old, r.to, r.hostname()); edited != old {
+			files[path] = []byte(edited)
+		}
+	}
+	return files
+}
+
+// hostnameStep returns the step that sets the host name, and the name in sbd's settings. The operations in first come
+// before that, also in its undo.
+func (r *renaming) hostnameStep(first ...node.Op) node.Step {
+	on, name, files := []string{r.n.Name}, r.hostname(), r.sbdFiles()
+	what := "set the host name of " + r.n.Name + " to " + name
+	if len(files) > 0 {
+		what += ", and give sbd the new name"
+	}
+	files[hostnamePath] = []byte(name + "\n")
+	do, back := slices.Clone(first), slices.Clone(first)
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		do = append(do, op.NewFile(path, "0644", r.plan.AddBlob(files[path])).Put())
+		back = append(back, op.RestoreFile(path))
+	}
+	return node.Step{
+		ID: "hostname", What: what, Class: node.ClassSwitch,
+		Do:   node.ActOn(on, append(do, op.SetHostname(name))...),
+		Undo: []node.Act{node.ActOn(on, append(back, op.SetHostname(r.n.Facts.Hostname))...)},
+	}
+}
+
+// planHostname returns hostnameStep, unless the machine and its sbd have the name now and after a reboot.
+func (r *renaming) planHostname() []node.Step {
+	saved := r.survey.text(r.n.Name, "hostname")
+	if r.n.Facts.Hostname == r.hostname() && (saved == "" || node.SameLabel(saved, r.to)) && len(r.sbdFiles()) == 0 {
+		return nil
+	}
+	return []node.Step{r.hostnameStep()}
+}
+
+// planPVE returns the steps for Proxmox VE. Corosync and the guests keep running. HA stops on all nodes, because its master
+// keeps the nodes of the guests in memory.
+func (r *renaming) planPVE() []node.Step {
+	v, on := r.v, []string{r.n.Name}
+	var moved pve.Renaming
+	if r.from != r.to {
+		moved = pve.PlanRename(v, r.plan, r.survey.pveFiles(v), r.from, r.to)
+		pve.WarnOfNewHome(&r.problems, v, r.n, r.from, r.to, r.survey.sharedText("firewall") != "")
+	}
+	if len(r.reload)+len(moved.Purge)+len(r.planHostname()) == 0 {
+		return moved.Move
+	}
+	restart := r.hostnameStep(pve.ReleaseWatchdogOps(v)...)
+	restart.What += ", and restart pmxcfs there"
+	if r.n.Facts.Hostname == r.hostname() {
+		restart.What = "make Proxmox VE use the new host name on " + r.n.Name
+	}
+	certify := node.Step{
+		ID: "certificate", What: "make a certificate for " + r.to, Class: node.ClassPrepare,
+		Do: node.ActOn(on, op.AwaitWritable(), op.RenewNodeCertificate()),
+	}
+	stopHA, startHA := outofservice.HAAround(v, node.MemberNames(v.RunningMembers(nil)))
+	r.cleanup = moved.Purge
+	return slices.Concat(stopHA, r.reload, moved.Move, []node.Step{restart, certify}, startHA, r.planProof("compare"))
+}
+
+// planProof returns the step that rolls the rename back unless the workloads run as before.
+func (r *renaming) planProof(id string) []node.Step {
+	return outofservice.ProofSteps(r.v, id, r.v.IsPVE())
+}
+
+// withProofOfResources returns the steps before and after the commit point. A resource on any node may look up the old name
+// where no search finds it. So if resources run, that name leaves /etc/hosts while a rollback is still possible.
+func (r *renaming) withProofOfResources(steps, dropName []node.Step) (before, after []node.Step) {
+	proof := pacemaker.NewProof(r.v)
+	switch {
+	case len(dropName) == 0:
+		return steps, nil
+	case !proof.HasResources():
+		dropName[0].Undo = nil
+		return steps, dropName
+	}
+	dropName[0].Undo = append(dropName[0].Undo, proof.RetryActs()...)
+	checks := append([]node.Step{proof.MonitorStep("monitor"), proof.WatchStep()}, r.planProof("compare-last")...)
+	checks = view.InPhase("check that the resources run without the old name", checks...)
+	return slices.Concat(steps, view.InPhase(dropName[0].What, proof.NoteStep(), dropName[0]), checks), nil
+}
+
+// planPacemaker returns the steps for Pacemaker. It stops on the node, and another member edits the CIB. Then corosync
+// restarts there: the controllers that have dropped the node from their caches learn of it only from a new membership.
+func (r *renaming) planPacemaker() []node.Step {
+	v, n, p, ps := r.v, r.n, r.plan, &r.problems
+	cib := pacemaker.EditsForRename(ps, v, n, []byte(r.survey.sharedText("cib")), r.from, r.to)
+	r.checkResources(cib)
+	edits := cib.Edits
+	before, after := edits.Describe()
+	p.Diff += corosyncconf.UnifiedDiff("CIB", "CIB", before, after)
+	editors := r.editors()
+	if len(editors) == 0 || !pacemaker.HasJoined(n) {
+		remedy := problem.ToolCommand("start", "--all", "--wait")
+		if len(v.Nodes) == 1 {
+			remedy = "add a second node first"
+		}
+		ps.Add(problem.CodePacemaker, n.Name, remedy, "pacemaker must run there, and on another member")
+		return nil
+	}
+	var stale, staleAfterUndo string
+	if pacemaker.NameOf(v, n) != r.to {
+		stale, staleAfterUndo = r.from, r.to
+	}
+	do, undo := op.EditCIB(p.AddBlob(edits.Script(false)), stale), op.EditCIB(p.AddBlob(edits.Script(true)), staleAfterUndo)
+	// A rollback leaves an act for one node to the others if it is late, and a single editor has no others.
+	back := node.ActOn(editors, op.StartUnitIfItRan("corosync"), op.StartUnitIfItRan(pacemaker.Unit), op.AwaitPacemaker(), undo)
+	back.One = len(editors) > 1
+	edit := node.Step{
+		ID: "cib", What: "call the node " + r.to + " in pacemaker's configuration", Class: node.ClassSwitch,
+		Do: node.Act{Nodes: editors, One: true, Ops: []node.Op{do}},
+	}
+	if stale == "" && len(r.reload)+len(r.planHostname()) == 0 {
+		if edit.Undo = []node.Act{back}; len(edits) == 0 {
+			return nil
+		}
+		ps.Warn(problem.CodeResource, "", "", "what the CIB says about %s applies to %s from now on, so resources may move", r.from, r.to)
+		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait until pacemaker is idle", nil)...)
+	}
+	request := r.planTurn()
+	s, hostname := outofservice.For(v, request), r.hostnameStep()
+	stop := node.ActOn(request.Nodes, op.StopUnit(pacemaker.Unit))
+	restart := node.Act{
+		Nodes: request.Nodes, Ops: []node.Op{op.RestartAfter(hostname.ID, "corosync")}, Want: request.Back, Leave: []node.ID{n.Conf.ID},
+	}
+	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have rebooted by then.
+	hostname.Undo = slices.Concat([]node.Act{stop}, hostname.Undo, []node.Act{back, restart})
+	// If the node was cut off, or the editors were down, the node's own CIB may be the newer one. It wins when the node joins.
+	hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: back.Ops, Soft: true})
+	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
+	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
+	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
+	joined.Do.Want, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
+	// The node gets its work back before the commit point. It must run nothing while a rollback changes its name again.
+	s.Undrain[0].Undo = []node.Act{{Nodes: request.Nodes, Ops: s.Drain[0].Do.Ops, Soft: true}}
+	restarted := view.InPhase("restart corosync and pacemaker on "+n.Name,
+		slices.Concat(s.StopCorosync, s.StartCorosync, s.StartServices, []node.Step{joined})...)
+	return slices.Concat(s.Drain, s.StopPacemaker, []node.Step{hostname}, r.reload, []node.Step{edit}, restarted, s.Undrain, r.planProof("compare"))
+}
+
+// editors returns the other members that run Pacemaker.
+func (r *renaming) editors() []string {
+	return pacemaker.RunningOn(r.v, node.MemberNames(r.v.RunningMembers([]string{r.n.Name})))
+}
+
+// planTurn checks that the node may go out of service. It returns the request that drains and restarts it.
+func (r *renaming) planTurn() outofservice.Request {
+	v, n := r.v, r.n
+	stop := risk.Stop{Purpose: risk.Maintain, Nodes: []string{n.Name}, SparesMachine: true}
+	stop.NoOutage = r.noOutage
+	CheckRestartable(&r.problems, v, []*view.Node{n})
+	view.NoteLowest(r.plan, verdict.Add(&r.problems, v, r.plan, stop))
+	members, deadline := v.RunningMembers(nil), view.FormTime(len(v.Nodes))
+	return outofservice.Request{
+		Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true,
+		Gone: &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline},
+		Back: &node.Want{Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: deadline},
+	}
+}
+
+// planDrop returns the steps that remove the old name from each node. Every rename has them: see Plan.RenamedNode.
+// They come right after the commit point, so that all nodes note it. Otherwise the others would roll back if the renamed node died.
+func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
+	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
+	drop := node.Step{
+		ID: "drop", What: "rename the node in the files of pcs and Proxmox VE", Class: node.ClassSwitch,
+		Do: node.ActOn(r.plan.NodeNames(), op.DropOldName(r.from, r.to, changesHostname)),
+	}
+	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)
+}
+
+// warnOfNewNames warns of an edit that renames a node in corosync.conf alone, where others keep the name too.
+func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
+	lost := "pacemaker's constraints and fence devices keep the old name"
+	if v.IsPVE() {
+		lost = "Proxmox VE keeps its guests under the host name"
+	} else if !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB || pacemaker.Runs(f) }) {
+		return
+	}
+	for _, is := range wanted.Nodes {
+		if n := v.ByID(is.ID); n != nil && n.Conf.Name != "" && is.Name != "" && is.Name != n.Conf.Name {
+			ps.Warn(problem.CodeHostname, n.Name,
+				problem.ToolCommand("rename", n.Name, is.Name)+" changes the name everywhere, also afterwards",
+				"this renames the node only in corosync.conf: %s", lost)
+		}
+	}
+}

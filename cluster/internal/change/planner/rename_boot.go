@@ -1,0 +1,64 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/search"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+)
+
+// This file finds what would go wrong at the first boot after a rename.
+
+// checkBoot refuses a rename that a boot would undo.
+func (r *renaming) checkBoot() {
+	for _, name := range r.plan.NodeNames() {
+		boot := machine.Boot{Node: r.v.Node(name), Answer: r.survey.Nodes[name], Problems: &r.problems, Accepted: r.accepted}
+		if name == r.n.Name {
+			boot.Hostname = r.hostname()
+		}
+		if name == r.n.Name || slices.Contains(r.editedHosts, name) {
+			r.refusedLines = append(r.refusedLines, boot.CheckKeeps(r.to, r.hasNewName)...)
+		}
+	}
+	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
+		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
+			"on its host, run pct set ID --hostname "+r.hostname()+", and then accept this",
+			"it is a container of Proxmox VE, which sets its host name at each start")
+	}
+	r.checkVolumeGroups()
+}
+
+func (r *renaming) changesHostname() bool { return r.n.Facts.Hostname != r.hostname() }
+
+// checkVolumeGroups refuses to hide a volume group that belongs to the host name: see lvmsystemid(7).
+func (r *renaming) checkVolumeGroups() {
+	// Unchecked: if lvmconfig says nothing, the host name counts as the only system ID, which is the strict case.
+	answer, hasLVM := r.survey.Subject["volume-groups"]
+	old, source := r.n.Facts.Hostname, r.survey.Subject["lvm-settings"].Unchecked()
+	usesHostname := strings.Contains(cmp.Or(source, "uname"), "uname")
+	staysOwner := strings.Contains(r.survey.Subject["lvm-extra-ids"].Unchecked(), `"`+old+`"`)
+	if !hasLVM || !r.changesHostname() || !usesHostname || staysOwner {
+		return
+	}
+	text, err := answer.Text()
+	if err != nil {
+		search.RefuseFailure(&r.problems, r.accepted, r.n.Name, fmt.Errorf("run vgs: %w", err))
+	}
+	cib := r.survey.Found.CIB
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		takesOver := func(d crm.Definition) bool {
+			return d.Type == "LVM-activate" && cib.Parameter(d.ID, "vgname") == words[0]
+		}
+		if len(words) == 2 && words[1] == old && !slices.ContainsFunc(cib.Definitions, takesOver) {
+			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, words[0], r.n.Name,
+				fmt.Sprintf("add extra_system_ids = [%q] to the section local of /etc/lvm/lvmlocal.conf", old),
+				"the volume group %s has the system ID %s, so LVM would ignore it under another host name", words[0], old)
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package planner
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/search"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/ssh"
+)
+
+// This file finds the resources of Pacemaker that would fail under a node's new name.
+
+// checkResources judges what the edits of the CIB leave as it is.
+func (r *renaming) checkResources(cib crm.Renaming) {
+	lost, isRenamed := r.lostHostnames, pacemaker.NameOf(r.v, r.n) != r.to
+	if isRenamed {
+		lost = append(slices.Clone(lost), r.from)
+	}
+	unsure, breaking := slices.Clone(cib.Unsure), map[string][]search.Setting{}
+	drop := func(element string) { unsure = slices.DeleteFunc(unsure, func(e string) bool { return e == element }) }
+	for _, s := range r.survey.Found.Settings {
+		if s.Resource.ID != "" && !slices.Contains(cib.Handled, s.ID) && hasOneOf(s.Matches, lost) && !r.survey.isIgnoredByAgent(s.Setting) {
+			breaking[s.Resource.ID] = append(breaking[s.Resource.ID], s)
+			drop(s.Tag + " " + s.ID)
+		}
+	}
+	for _, d := range r.survey.Found.CIB.Definitions {
+		if settings := breaking[d.ID]; len(settings) > 0 {
+			r.refuseParameters(d, settings, lost)
+		}
+		if d.Type == "pgsqlms" && isRenamed {
+			r.checkPAF(d)
+		}
+	}
+	for _, element := range cib.Unsure {
+		if id, isLevel := strings.CutPrefix(element, "fencing-level "); isLevel && isRenamed {
+			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, id, "", "first make its target-pattern match both names, or neither",
+				"the fencing level %s applies to only one of %s and %s", id, r.from, r.to)
+			drop(element)
+		}
+	}
+	if len(unsure) > 0 {
+		r.problems.Warn(problem.CodeLeftToDo, "", "if they mean the node, put it into standby first, and change them before you end that",
+			"these entries of the CIB may mean %s, and are not changed: %s", r.from, problem.AndList(unsure))
+	}
+}
+
+// agentOf returns the file of an OCF agent below resource.d, or "".
+func agentOf(d crm.Definition) string {
+	if agent := d.Provider + "/" + d.Type; d.Class == "ocf" && plainAgent.MatchString(agent) {
+		return agent
+	}
+	return ""
+}
+
+var plainAgent = regexp.MustCompile(`^\w[\w.-]*/\w[\w.-]*$`)
+
+// isIgnoredByAgent reports whether an agent is known to have no parameters at all, and not to read this one anyway.
+func (s NameSurvey) isIgnoredByAgent(p crm.Setting) bool {
+	script, scriptErr := s.Subject["agent:"+agentOf(p.Resource)].Text()
+	metadata, metadataErr := s.Subject["metadata:"+agentOf(p.Resource)].Text()
+	if scriptErr != nil || metadataErr != nil || !strings.HasPrefix(script, "#!") || p.Name == "remote-addr" {
+		return false
+	}
+	return !strings.Contains(metadata, "<parameter ") && !strings.Contains(script, "OCF_RESKEY") && !strings.Contains(script, p.Name)
+}
+
+func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting, lost []string) {
+	const restarts = " (the change restarts the resource on all nodes)"
+	var names []string
+	for _, s := range settings {
+		names = append(names, s.Name)
+	}
+	effect, remedy := "it may fail after the rename", r.generalRemedy()+restarts
+	isOther := func(name string) bool { return name != "wsrep_cluster_address" && name != "cluster_host_map" }
+	switch {
+	case d.Class == "stonith":
+		effect = "it may no longer fence the node"
+		remedy = "write an IP address there instead; if it has to be the name, write " + r.to + " there, and rename the node right afterwards"
+	case slices.Contains(names, "node_list"): // it has Pacemaker's names of nodes
+		remedy = r.resolveFirst() + r.whileDrained("write "+r.to+" there") + restarts
+	case d.Type == "galera" && !slices.ContainsFunc(names, isOther):
+		effect, remedy = "the database would stop on all nodes", r.galeraSteps(d, settings, lost)
+	}
+	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, "", remedy,
+		"the resource %s has the name %s in %s, so %s", d.ID, settings[0].Words()[0], problem.AndList(names), effect)
+}
+
+// galeraSteps changes the list of members while the other nodes keep serving. Pacemaker restarts all instances when a
+// parameter changes, unless it has probed them with the new value before it manages them again.
+func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost []string) string {
+	steps := []string{r.onPeer("crm_resource", "-r", d.Top, "--meta", "-p", "maintenance", "-v", "true")}
+	for _, s := range settings {
+		value := s.Value
+		for _, m := range slices.Backward(s.Matches) {
+			if hasOneOf([]search.Match{m}, lost) {
+				value = value[:m.Offset] + r.newNameFor(m.Word) + value[m.Offset+len(m.Word):]
+			}
+		}
+		if members, _, hasOptions := strings.Cut(value, "?"); hasOptions { // they may have a password
+			steps = append(steps, "set "+s.Name+" to "+members+", with the options that it has now")
+			continue
+		}
+		steps = append(steps, r.onPeer("crm_resource", "-r", d.ID, "-p", s.Name, "-v", value))
+	}
+	steps = append(steps, r.onPeer("crm_resource", "-r", d.Top, "--refresh"), r.onPeer("crm_resource", "--wait"),
+		r.onPeer("crm_resource", "-r", d.Top, "--meta", "-d", "maintenance"))
+	return stepList(r.stepsAround(steps, nil))
+}
+
+// newNameFor returns what becomes of one of the node's names, which keeps its domain.
+func (r *renaming) newNameFor(old string) string {
+	if strings.EqualFold(old, r.from) {
+		return r.to
+	}
+	return firstLabel(r.to) + strings.TrimPrefix(old, firstLabel(old))
+}
+
+// checkPAF refuses a node on which PostgreSQL has the old name as its application_name. Under any other node name, each action
+// of the agent pgsqlms fails, including the probe and the stop. A constraint prevents probes while the two names differ, as
+// they would after a rollback.
+func (r *renaming) checkPAF(d crm.Definition) {
+	pattern := `(application_name *= *\W*)` + regexp.QuoteMeta(r.from) + `\b`
+	setting := regexp.MustCompile(pattern)
+	var files []string
+	for _, l := range r.survey.Found.Lines {
+		if l.Node == r.n.Name && slices.Contains(l.Resources, d) && setting.MatchString(l.Text) {
+			files, r.refusedLines = append(files, l.Path), append(r.refusedLines, l)
+		}
+	}
+	runsThere := slices.ContainsFunc(pacemaker.Contact(r.v).Facts.Pacemaker.Resources, func(res crm.Resource) bool {
+		return res.ID == d.ID && slices.Contains(res.Nodes, r.from)
+	})
+	edit := "on " + r.n.Name + ", set application_name=" + r.to + " in PostgreSQL's primary_conninfo"
+	switch {
+	case len(files) > 0:
+		edit = view.CommandOnNode(r.n, "sed -i -E "+doubleQuoted("s/"+pattern+`/\1`+r.to+"/")+" "+ssh.Quote(slices.Compact(files)...))
+	case !runsThere:
+		return
+	}
+	constraint := fmt.Sprintf(`<rsc_location id="rename-%s"`, d.ID)
+	ban := fmt.Sprintf(`%s rsc="%s" node="%s" score="-INFINITY" resource-discovery="never"/>`, constraint, d.Top, r.from)
+	steps := r.stepsAround(
+		[]string{view.CommandOnNode(r.peer(), "cibadmin --create -o constraints -X "+doubleQuoted(ban)), edit},
+		[]string{view.CommandOnNode(r.peer(), "cibadmin --delete -X "+doubleQuoted(constraint+"/>"))})
+	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, r.n.Name, stepList(steps),
+		"the resource %s needs the node's name as PostgreSQL's application_name, so it would fail to stop, and the node would be fenced", d.ID)
+}
+
+// doubleQuoted quotes a word for a shell. Unlike ssh.Quote, it stays readable inside the single quotes of an ssh command.
+func doubleQuoted(word string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(word) + `"`
+}
+
+// peer returns a member that runs Pacemaker and keeps its name, if there is one.
+func (r *renaming) peer() *view.Node {
+	return r.v.Node(append(r.editors(), r.n.Name)[0])
+}
+
+func (r *renaming) onPeer(words ...string) string {
+	return view.CommandOnNode(r.peer(), ssh.Quote(words...))
+}
+
+// stepList returns a remedy with one step on each line.
+func stepList(steps []string) string {
+	return "take these steps one at a time, and stop if one fails:\n  " + strings.Join(steps, "\n  ") + "\n"
+}

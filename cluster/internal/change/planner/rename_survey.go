@@ -1,0 +1,227 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/search"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/ceph"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// RenameSpec is what rename was asked for.
+type RenameSpec struct {
+	// Node is the node's name or id. If the nodelist has Name already, it may be the name that the node had before.
+	Node string
+	Name string // the new name. The host name keeps its domain, unless this has one
+
+	NoOutage bool // refuse if a resource would stay down while the node restarts
+}
+
+// NameSurvey is what the nodes have, beyond their facts, that a rename changes or reports.
+type NameSurvey struct {
+	Hosts machine.HostsFiles
+	Nodes map[string]map[string]node.Section // the answers of look_at_names in script/rename_look.sh, by node
+	// Shared is the answer of look_at_shared from one member.
+	Shared map[string]node.Section
+	// Subject is the answer of look_at_subject from the node that is renamed.
+	Subject map[string]node.Section
+	Found   search.Result // the places that have its old names
+}
+
+// subject returns the node that is to be renamed, and the name that the cluster has for it, or had.
+func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error) {
+	var ps problem.Problems
+	if !machine.IsNodeName(s.Name) || len(s.Name) > 64 || strings.Trim(s.Name, "0123456789.") == "" || node.SameLabel(s.Name, "localhost") {
+		ps.Add(problem.CodeBadName, "", "use at most 64 letters, digits, '-' and '.', with at least one letter",
+			"%q is not a host name", s.Name)
+		return nil, "", ps
+	}
+	for _, name := range []string{s.Node, s.Name} { // what the cluster has under the name of a parked node is no leftover
+		if v.FindParked(name) != nil {
+			view.RefuseParked(&ps, name)
+			return nil, "", ps
+		}
+	}
+	switch i := v.FindNode(s.Node); {
+	case s.isFormerName(v):
+		n, from = v.Node(s.Name), s.Node
+	case i >= 0:
+		n, from = &v.Nodes[i], v.Nodes[i].Conf.Name
+	default:
+		v.RefuseUnknownNode(&ps, s.Node)
+		return nil, "", ps
+	}
+	if !view.CheckUsable(n, &ps) {
+		return nil, "", ps
+	}
+	if name := pacemaker.NameOf(v, n); name != "" && name != s.Name {
+		from = name
+	}
+	if own := firstLabel(n.Facts.Hostname); from == "" || from == s.Name && v.IsPVE() {
+		from = own
+	}
+	return n, from, nil
+}
+
+// isFormerName reports whether the node already has its new name, so that only leftovers of s.Node remain to be renamed.
+func (s RenameSpec) isFormerName(v *view.View) bool {
+	isName := machine.IsNodeName(s.Node) && !machine.IsAddress(s.Node)
+	return isName && v.FindByName(s.Node) < 0 && slices.Contains(v.Names(), s.Name)
+}
+
+func firstLabel(name string) string {
+	label, _, _ := strings.Cut(name, ".")
+	return label
+}
+
+// SurveyNames reads what Rename needs to know. It changes nothing.
+func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[string]node.Node) (NameSurvey, error) {
+	survey := NameSurvey{Nodes: map[string]map[string]node.Section{}}
+	n, from, err := s.subject(v)
+	if err != nil {
+		return survey, err
+	}
+	look := func(name string, args ...string) (map[string]node.Section, error) {
+		shell, ok := nodes[name].(script.Shell)
+		if !ok {
+			return nil, nil
+		}
+		out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("rename-look"), Args: args})
+		var sections map[string]node.Section
+		if err == nil {
+			sections, err = parseNameAnswer(out)
+		}
+		if err != nil {
+			return nil, node.WrapError(name, fmt.Errorf("look for the name %s: %w", from, err))
+		}
+		return sections, nil
+	}
+	var mu sync.Mutex
+	err = node.Each(v.Names(), func(name string) error {
+		answer, err := look(name, "look_at_names", firstLabel(from), s.Name)
+		mu.Lock()
+		defer mu.Unlock()
+		survey.Nodes[name] = answer
+		return err
+	})
+	if on := pacemaker.Contact(v); err == nil && on != nil {
+		survey.Shared, err = look(on.Name, "look_at_shared", from)
+	} else if member := v.PVEMember(); err == nil && member != nil {
+		survey.Shared, err = look(member.Node, append([]string{"look_at_shared", from}, pve.FilesWithNames()...)...)
+	}
+	if err == nil {
+		r := renaming{v: v, n: n, from: from, to: s.Name}
+		survey.Found = search.Run(ctx, r.query(), nodes)
+		survey.Subject, err = look(n.Name, append([]string{"look_at_subject"}, survey.agentsWithName()...)...)
+	}
+	if err == nil {
+		survey.Hosts, err = machine.ReadHostsFiles(ctx, v, nodes)
+	}
+	return survey, err
+}
+
+// parseNameAnswer fails if something that a rename has to change could not be read.
+func parseNameAnswer(out []byte) (map[string]node.Section, error) {
+	sections, err := node.ParseSections(out)
+	if err != nil {
+		return nil, err
+	}
+	const noMatch, noFile = 1, 2
+	r := script.NewReader(sections)
+	r.Optional("cib", "cibadmin")
+	r.Optional("pcs", "grep", noMatch, noFile)
+	r.Optional("firewall", "grep", noMatch, noFile)
+	r.Optional("busy", "list the locked guests")
+	for _, file := range pve.FilesWithNames() {
+		r.Optional("pve:"+file, "read /etc/pve/"+file)
+	}
+	return sections, r.Err()
+}
+
+// query returns the names to search for. If only the domain changes, Pacemaker's resources still see another name.
+func (r *renaming) query() search.Query {
+	names := r.formerNames()
+	if len(names) == 0 && r.from != r.to {
+		return search.Query{firstLabel(r.from)}
+	}
+	return names
+}
+
+// agentsWithName returns the OCF agents of the resources that have the old name in a parameter.
+func (s NameSurvey) agentsWithName() []string {
+	var agents []string
+	for _, setting := range s.Found.Settings {
+		if agent := agentOf(setting.Resource); agent != "" && !slices.Contains(agents, agent) {
+			agents = append(agents, agent)
+		}
+	}
+	return agents
+}
+
+func (s NameSurvey) text(name, section string) string {
+	// Unchecked: a node need not have /etc/hostname or a manager of Ceph. parseNameAnswer has checked the rest.
+	return strings.TrimSpace(s.Nodes[name][section].Unchecked())
+}
+
+func (s NameSurvey) sharedText(section string) string {
+	return s.Shared[section].Unchecked() // parseNameAnswer has checked it
+}
+
+// pveFiles returns the files of /etc/pve that may name a node.
+func (s NameSurvey) pveFiles(v *view.View) map[string]string {
+	files := maps.Clone(v.PVEMember().PVE.Files)
+	for name := range s.Shared {
+		if file, ok := strings.CutPrefix(name, "pve:"); ok {
+			files[file] = s.sharedText(name)
+		}
+	}
+	return files
+}
+
+// resolved returns the addresses that a node finds for a name, which is the new one.
+func (s NameSurvey) resolved(on, name string) []netip.Addr {
+	var found []netip.Addr
+	for word := range strings.FieldsSeq(s.text(on, "resolve:"+name)) {
+		if a, err := netip.ParseAddr(word); err == nil {
+			found = append(found, a)
+		}
+	}
+	return found
+}
+
+// check reports what the survey has found against a rename, and what the admin must change by hand.
+func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from, to string) {
+	if daemons := ceph.ParseHost(s.Nodes[n.Name]).Daemons; len(daemons) > 0 || s.text(n.Name, "ceph-managers") != "" {
+		ps.Add(problem.CodeCeph, n.Name, "remove them from the node first, and create them again afterwards",
+			"it has daemons of Ceph (%s), which Ceph knows by the host name", cmp.Or(problem.AndList(daemons), "a manager"))
+	}
+	var strangers []string
+	for _, name := range v.Names() {
+		found := s.resolved(name, to)
+		if len(found) > 0 && !slices.ContainsFunc(found, func(a netip.Addr) bool { return a.IsLoopback() || node.HasAddress(n.Facts, a) }) {
+			strangers = append(strangers, name)
+		}
+		if v.Node(name).Facts == nil {
+			ps.Warn(problem.CodeLeftToDo, name, "when it is back: "+problem.ToolCommand("rename", from, to),
+				"its /etc/hosts is not changed, and its files are not searched")
+		}
+	}
+	if len(strangers) > 0 { // Proxmox VE takes that address for the node's own
+		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", "correct /etc/hosts or DNS, or choose another name",
+			"on %s the name %s resolves to an address that %s does not have", problem.NamesOrCount(strangers), to, n.Name))
+	}
+}

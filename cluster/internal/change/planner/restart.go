@@ -1,0 +1,160 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+// Restart plans a restart of corosync on one node after the other, and of
+// its companions there. Each node is a member again before the next one
+// is stopped. Nodes on which corosync does not run are left alone. A plan
+// without steps means that it runs on none of them.
+func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	var ps, stopped problem.Problems
+	var chosen []*view.Node
+	for _, n := range ChooseNodes(s, &ps, v, "restart") {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+			continue
+		}
+		if view.IsActive(n) {
+			chosen = append(chosen, n)
+		} else {
+			stopped.Warn(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "not restarted, because corosync is not running")
+		}
+	}
+	if len(chosen) > 0 {
+		ps = append(ps, stopped...)
+	}
+	CheckRestartable(&ps, v, chosen)
+	p := v.NewPlan()
+	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	turn := outofservice.Request{Stop: s.stopOf(risk.Restart, nil)}
+	majority := PlanMajority(&ps, v, p, chosen)
+	turn.KeepsResources, turn.ShiftsMajority, turn.SparesMachine = s.KeepResources, majority.Shifts, true
+	roll := planRollingRestart(v, &ps, p, chosen, turn, nil)
+	p.Steps = slices.Concat(roll.stopHA, majority.Before, roll.turns, majority.After, roll.startHA)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes = ps
+	if s.KeepResources {
+		kept, err := pacemaker.KeepResources(v, &p.Notes, view.NamesOf(chosen))
+		if err != nil {
+			return nil, err
+		}
+		p.Steps = slices.Concat(kept.Before, p.Steps, kept.After) // a rolling restart waits by itself until pacemaker is idle
+	}
+	if len(chosen) > 0 {
+		p.Steps = append(p.Steps, outofservice.CompareSteps(v)...)
+	}
+	return p, nil
+}
+
+// CheckRestartable refuses to restart corosync on nodes whose files would not bring them back into the cluster.
+func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
+	files := v.NewFileJudge()
+	for _, n := range nodes {
+		files.Check(ps, n)
+	}
+	v.CheckSameKey(ps, v.Conf)
+	v.CheckNothingPending(ps)
+	view.CheckStartBeside(ps, v, view.NamesOf(nodes))
+	pacemaker.WarnOfIdleSBD(ps, nodes)
+}
+
+// rollingRestart has the steps that restart nodes one after the other.
+type rollingRestart struct {
+	stopHA, turns, startHA []node.Step
+	rollback               []node.Act // with UndoRestarts; the node that was stopped last goes first
+}
+
+// planRollingRestart plans a turn like the given one for each node. It adds their stops to p.
+// The members must run with values.
+func planRollingRestart(
+	v *view.View, ps *problem.Problems, p *node.Plan, nodes []*view.Node, turn outofservice.Request, values []node.CmapValue,
+) rollingRestart {
+	if len(nodes) == 0 {
+		return rollingRestart{}
+	}
+	roll := rollingRestart{turns: pacemaker.BeforeRollingRestart(v)}
+	turn.Nodes = view.NamesOf(nodes)
+	roll.stopHA, roll.startHA = outofservice.HAAround(v, turn.Nodes)
+	roll.stopHA = append(outofservice.TaskSteps(v, turn.Stop), roll.stopHA...)
+	quorate, members, deadline := v.IsQuorate(), v.RunningMembers(nil), view.FormTime(len(v.Names()))
+	turn.IsTurn, turn.IsWholeCluster = true, len(v.Names()) == 1
+	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}
+	for i, n := range pacemaker.InRollingOrder(v, nodes, nil) {
+		turn.Nodes, turn.ID = []string{n.Name}, fmt.Sprint(i+1)
+		away := verdict.Add(ps, v, p, turn.Stop)
+		view.NoteLowest(p, away)
+		if len(nodes) > 1 {
+			pacemaker.CheckKnown(ps, n, "restart one node at a time")
+		}
+		turn.Gone = &node.Want{
+			Members: v.RunningMembers(turn.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline,
+		}
+		s := outofservice.For(v, turn)
+		steps := slices.Concat(s.AddVote, view.InPhase(restartPhase(n), s.Restart()...), s.DropVote)
+		roll.turns, roll.rollback = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...), append(s.Rollback, roll.rollback...)
+	}
+	return roll
+}
+
+func restartPhase(n *view.Node) string {
+	if n.Facts.Units["pacemaker"].Running() {
+		return "restart corosync and pacemaker on " + n.Name
+	}
+	return "restart corosync on " + n.Name
+}
+
+// Enable plans that corosync starts at boot, or no longer does. The same
+// goes for its companions that are installed. A plan without steps means that
+// nothing has to change.
+func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
+	var ps problem.Problems
+	verb, setBoot, class := "enable", op.EnableUnit, node.ClassPrepare
+	if !enable {
+		verb, setBoot = "disable", op.DisableUnit
+	}
+	units, byUnit := append([]string{"corosync"}, companion.Units(v)...), map[string][]string{}
+	for _, n := range ChooseNodes(s, &ps, v, verb) {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+			continue
+		}
+		if !enable {
+			pve.WarnOfDisable(&ps, n)
+		}
+		for _, unit := range units {
+			if u := n.Facts.Units[unit]; u.Loaded && u.Enabled != enable {
+				byUnit[unit] = append(byUnit[unit], n.Name)
+			}
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p := v.NewPlan()
+	p.Notes = ps
+	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
+	for _, unit := range units {
+		if nodes := byUnit[unit]; len(nodes) > 0 {
+			p.Steps = append(p.Steps, node.Step{
+				ID: verb + "-" + unit, What: fmt.Sprintf("%s %s on %s", verb, unit, problem.AndList(nodes)), Class: class,
+				Do:   node.ActOn(nodes, setBoot(unit)),
+				Undo: []node.Act{node.ActOn(nodes, op.ResetBoot(unit))},
+			})
+		}
+	}
+	return p, nil
+}

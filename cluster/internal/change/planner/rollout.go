@@ -1,0 +1,245 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+	"clusterctl/quorum"
+)
+
+// rollout plans how a running cluster gets new configurations, one after the
+// other. Each is put on every node that was reached, and activated by one
+// reload.
+//
+// Forward, the versions count up from the highest that exists. The rollback
+// counts up too, because corosync must never be asked to return to a lower
+// version. So undoing the i-th of n rollouts installs the content from before
+// it under a version that is higher than all that may have run by then.
+type rollout struct {
+	view        *view.View
+	plan        *node.Plan
+	nodes       []string      // nodes that get the file: all that were reached
+	members     []node.Member // those of nodes on which corosync runs
+	before      []node.Member // the members before the operation; an undo returns to them
+	linksAfter  []int         // links that have to connect all members after the next configuration
+	linksBefore []int         // the same for the configuration planned last
+	quorate     bool          // whether the cluster is quorate, and so has to stay quorate
+	force       bool          // whether the admin accepts a loss of quorum
+	device      bool          // whether the quorum device votes on all members, if there is one
+
+	// If noRollback is set, the next file cannot be rolled back, because that could cost quorum.
+	// An undo finishes installing it. The text is shown to the user.
+	noRollback string
+	conf       *corosyncconf.File
+	version    uint64 // the config_version planned last
+	back       uint64 // the version under which the next rollout is undone
+	top        uint64 // the highest version of all, including those for the rollback
+	count      int    // number of rollouts planned so far
+
+	joining []*node.Facts // the machines that become nodes
+
+	values         []node.CmapValue // what members must run with after each reload and start, except in a rollback
+	reloadsTwice   bool             // every reload is repeated, forward and back
+	keepsResources bool             // pacemaker is in maintenance mode during restarts
+	stopOptions    risk.Options     // of restarts
+	isRolling      bool             // the nodes restart one after the other
+	restarted      []string         // the nodes on which the steps so far restart corosync
+}
+
+// newRollout begins to plan for the cluster that v shows. steps is the number
+// of configurations that the plan will have.
+func newRollout(v *view.View, p *node.Plan, steps int) *rollout {
+	r := &rollout{view: v, plan: p, conf: v.Conf, version: v.HighestVersion(), quorate: v.IsQuorate(), device: v.HasDeviceVotes()}
+	p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
+	r.back = r.version + uint64(2*steps)
+	r.top = r.back
+	for _, n := range v.Nodes {
+		if n.Conf == nil || n.Facts == nil {
+			continue
+		}
+		r.nodes = append(r.nodes, n.Name)
+		if view.IsActive(&n) {
+			r.members = append(r.members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+	r.before = r.members
+	r.linksAfter = v.ConnectedLinks(r.members)
+	r.linksBefore = r.linksAfter
+	return r
+}
+
+// stepID returns the id of a step in the rollout that was planned last.
+func (r *rollout) stepID(kind string) string { return fmt.Sprintf("%s-%d", kind, r.count) }
+
+// addSteps adds steps to the end of the plan.
+func (r *rollout) addSteps(steps ...node.Step) { r.plan.Steps = append(r.plan.Steps, steps...) }
+
+// addCommitPoint makes the steps so far final: a later failure rolls back to here and no further.
+// reached says what is achieved by then.
+func (r *rollout) addCommitPoint(reached string) {
+	r.plan.Steps = view.ThenCommit(reached, r.plan.Steps...)
+}
+
+// planTwice calls plan twice, so plan must do the same each time. The first
+// call shows how many rollouts there are. With that number, the second call
+// gives each the right version for its rollback. planTwice also fills in what
+// all such plans have in common.
+func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
+	r, err := plan(0)
+	if err != nil {
+		return nil, err
+	}
+	if r, err = plan(r.count); err != nil {
+		return nil, err
+	}
+	p, v := r.plan, r.view
+	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), r.conf.Bytes())
+	p.Quorum.Before, _ = v.VotingNow(v.Conf.Config())
+	p.Quorum.After = view.QuorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
+	v.WarnMixedVersions(p)
+	WarnOfManagedConf(p, v.Conf)
+	var ps problem.Problems
+	checkWatchdogs(&ps, v, r.conf, r.joining)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p.Notes = append(p.Notes, ps...)
+	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
+	r.warnOfSharedNICs()
+	if err := r.checkVotes(); err != nil {
+		return nil, err
+	}
+	if err := r.noteUnloaded(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// checkQuorumAfter refuses a reload that would cost the cluster its quorum. now
+// counts the votes that are present as the new configuration does.
+func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
+	var ps problem.Problems
+	version, waits := findWaitForAll(r.view)
+	switch {
+	case !r.quorate || r.force:
+	case !now.Quorate:
+		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
+			"to %s would cost quorum: %s of %d, %d needed", what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+	case waits && now.Votes < now.Expected:
+		remedy := "bring nodes that are offline back first, or take them out, or update corosync"
+		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
+			remedy = "update corosync, or first: " + problem.ToolCommand("conf", "set", "quorum.wait_for_all", "0", "--restart")
+		}
+		ps.Add(problem.CodeQuorum, "", remedy,
+			"to %s would cost quorum: with wait_for_all a reload of corosync %s needs all votes, and there are %d of %d",
+			what, version, now.Votes, now.Expected)
+	}
+	return ps.Err()
+}
+
+// votesAfter returns the votes right after conf takes effect. A quorum device keeps its
+// vote in a reload.
+func (r *rollout) votesAfter(conf corosyncconf.Config, members []node.Member) quorum.Votes {
+	v := view.VotesAfter(conf, members)
+	for i := range v.Nodes {
+		v.Nodes[i].Device = r.device
+	}
+	return v
+}
+
+// addExpectedVotes adds votes, which may be negative, to quorum.expected_votes.
+// If f does not set that key, corosync takes the sum over the nodelist, and
+// nothing has to change.
+func addExpectedVotes(f *corosyncconf.File, votes int) error {
+	q := f.Root().Section("quorum")
+	text, set := q.Get("expected_votes")
+	if !set {
+		return nil
+	}
+	expected, err := strconv.Atoi(text)
+	if err != nil {
+		return fmt.Errorf("quorum.expected_votes: %w", err)
+	}
+	return q.Set("expected_votes", strconv.Itoa(max(1, expected+votes)))
+}
+
+// leaveOut leaves nodes out of all rollouts that are planned from now on.
+func (r *rollout) leaveOut(goes func(name string) bool) {
+	r.nodes = slices.DeleteFunc(slices.Clone(r.nodes), goes)
+	r.members = lists.Filter(r.members, func(m node.Member) bool { return !goes(m.Name) })
+}
+
+// wantAfter returns what must be seen once conf has taken effect. Every member
+// runs its version, and the cluster has lost neither links nor quorum.
+func (r *rollout) wantAfter(conf *corosyncconf.File) *node.Want {
+	return &node.Want{
+		Members: slices.Clone(r.members), Links: r.linksAfter, Version: conf.ConfigVersion(),
+		Quorate:  r.quorate && r.votesAfter(conf.Config(), r.members).Tally().Quorate,
+		Deadline: view.FormTime(len(r.members)),
+	}
+}
+
+// wantMembers returns what must be seen after a step that changes no configuration: the members
+// are together, and have not lost quorum.
+func (r *rollout) wantMembers() *node.Want {
+	want := r.wantAfter(r.conf)
+	want.Links, want.Version = nil, 0
+	return want
+}
+
+// findWaitForAll looks for a member that waits for all votes after a reload. It
+// returns that member's version of corosync, or false if there is none.
+//
+// Up to 2.4.5 and 3.0.3, every reload sets the state of wait_for_all again.
+// Quorum is then lost unless all expected votes are present. Since 2.4.6, 3.0.4
+// and 3.1.0, only a start does that (votequorum_readconfig). What counts is
+// whether wait_for_all was in force when corosync was started.
+func findWaitForAll(v *view.View) (node.Version, bool) {
+	listed := v.Conf.Config().Quorum.WaitForAll // then it is also in force on nodes that are added
+	for _, n := range v.Nodes {
+		if !view.IsActive(&n) || !listed && !slices.Contains(n.Facts.Runtime.Quorum.Flags, "WaitForAll") {
+			continue
+		}
+		if c := n.Facts.Corosync; c.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0 ||
+			c.Major == 3 && c.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0 {
+			return c, true
+		}
+	}
+	return node.Version{}, false
+}
+
+// planPhases plans the phases of a command in order, up to the first that refuses it.
+func planPhases(phases ...func() error) error {
+	for _, plan := range phases {
+		if err := plan(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropTwoNode returns the phase that takes two_node out, if the remaining voters must not have it. extend adds to its change.
+func (r *rollout) dropTwoNode(extend ...func(confChange) confChange) func() error {
+	return func() error {
+		if !r.dropsTwoNode(r.conf.Config()) {
+			return nil
+		}
+		c, err := r.beginTwoNodeDrop()
+		if err != nil {
+			return err
+		}
+		for _, more := range extend {
+			c = more(c)
+		}
+		r.planChange(c)
+		return nil
+	}
+}

@@ -1,0 +1,258 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// confChange is one new configuration of a rollout. Its steps are: stage (write and test the
+// file), swap (install it), publish (only on Proxmox VE) and reload.
+//
+// A command that needs more than that calls beginChange, fills in the extras, and calls planChange.
+type confChange struct {
+	what, phase     string
+	old, conf, undo *corosyncconf.File // undo is old under a higher version
+	was, is, back   node.PlannedFile   // the same as files of the plan
+
+	stayed     []string // the members that the rollback keeps
+	reload     node.Act // makes the members load conf
+	reloadBack node.Act // makes those that stay load undo
+
+	// The extras.
+	stageOps, stageUndo []node.Op   // come last in stage, and in its undo
+	stageWant           *node.Want  // is awaited at the end of stage
+	stageWantText       string      // says what that is
+	stagePhase          string      // the phase of stage, if that is not the change itself
+	beforeSwap          []node.Step // come between stage and swap
+	undoBeforeReload    []node.Act  // in the undo of swap: before the members reload the old file,
+	undoAfterReload     []node.Act  // right after that,
+	undoLast            []node.Act  // and at the end
+}
+
+// planEdit edits the configuration and plans that the result takes effect.
+func (r *rollout) planEdit(what string, edit func(*corosyncconf.File) error) error {
+	c, err := r.beginEdit(what, edit)
+	if err == nil {
+		r.planChange(c)
+	}
+	return err
+}
+
+// planReplacement plans that conf takes effect under the next version.
+func (r *rollout) planReplacement(what string, conf *corosyncconf.File) error {
+	c, err := r.beginChange(what, conf)
+	if err == nil {
+		r.planChange(c)
+	}
+	return err
+}
+
+// beginEdit is beginChange with an edited copy of the configuration.
+func (r *rollout) beginEdit(what string, edit func(*corosyncconf.File) error) (confChange, error) {
+	conf := r.conf.Clone()
+	if err := edit(conf); err != nil {
+		return confChange{}, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return r.beginChange(what, conf)
+}
+
+// beginChange makes conf the rollout's configuration, under the next version, unless that costs
+// quorum. It adds no steps. what describes the change in the steps.
+func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange, error) {
+	c, err := r.nextConf(what, conf)
+	if err != nil {
+		return c, err
+	}
+	from, to, back := c.old.Config(), c.conf.Config(), c.undo.Config()
+	now := r.votesAfter(to, r.members).Tally()
+	if err := r.checkQuorumAfter(what, now); err != nil {
+		return c, err
+	}
+	view.NoteLowest(r.plan, now)
+	want := r.wantAfter(c.conf)
+	want.Cmap = r.values
+	c.reload = r.reloadAct(r.members, c.is.Hash, want, expectFewer(from, to)...)
+	c.reload.Carry, c.reload.Force = carryingLinks(r.members, r.linksBefore, r.linksAfter), r.force
+
+	// During the undo, nodes that were added may be leaving already.
+	stayed := lists.Filter(r.members, func(m node.Member) bool { return slices.Contains(r.before, m) })
+	seen := r.wantAfter(c.undo)
+	seen.Members, seen.Links = stayed, r.linksBefore
+	c.stayed = node.MemberNames(stayed)
+	c.reloadBack = r.reloadAct(stayed, c.back.Hash, seen, append(regainOps(to, back), expectFewer(to, back)...)...)
+	c.reloadBack.Carry = carryingLinks(stayed, r.linksAfter, r.linksBefore)
+	if old := c.old.Config().Links(); len(old) == 1 && len(stayed) > 1 && len(c.conf.Config().Links()) > 1 {
+		c.reloadBack.Carry = old // also if it was down for a moment when the plan was made
+	}
+
+	r.conf, r.linksBefore = c.conf, r.linksAfter
+	return c, nil
+}
+
+// planChange adds the steps of the change that was begun last.
+func (r *rollout) planChange(c confChange) {
+	r.addSteps(r.stageStep(c))
+	r.addSteps(c.beforeSwap...)
+	swap := r.swapStep(c)
+	swap.Undo = r.undoSwap(c)
+	r.addSteps(swap)
+	r.addSteps(r.reloadSteps(c, "reload: "+c.what)...)
+}
+
+// stageStep returns the step that writes the new file beside the old one and tests it.
+func (r *rollout) stageStep(c confChange) node.Step {
+	ops := []node.Op{r.view.RememberIDs(c.old, r.top)}
+	// Test only the first rollback file. Later ones differ from a tested file only in config_version.
+	if r.count == 1 || c.undo.Config().Quorum.TwoNode != c.old.Config().Quorum.TwoNode {
+		ops = append(ops, c.back.Test())
+	}
+	ops = append(ops, c.is.Stage(c.was.Hash))
+	what := "test the new corosync.conf: " + c.what
+	if c.stageWant != nil {
+		what = c.stageWantText + ", and " + what
+	}
+	return node.Step{
+		ID: r.stepID("stage"), What: what, Class: node.ClassPrepare, Stands: r.noRollback, Phase: cmp.Or(c.stagePhase, c.phase),
+		Do:   node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
+		Undo: []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
+	}
+}
+
+// swapStep returns the step that installs the new file. It has no undo yet: that depends on what
+// runs by then.
+func (r *rollout) swapStep(c confChange) node.Step {
+	return node.Step{
+		ID: r.stepID("swap"), What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: c.phase,
+		Do: node.ActOn(r.nodes, c.is.Swap(c.was.Hash), r.view.RememberIDs(c.conf, r.top)),
+	}
+}
+
+// undoSwap returns the acts that undo swap and reload. restore comes before the old file is installed.
+func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
+	if len(r.members) == 0 {
+		return append([]node.Act{node.ActOn(r.nodes, append(restore, c.is.TakeBack(c.was.Hash))...)}, c.undoLast...)
+	}
+	// After the swap a node that restarts runs the new version, before any reload. So the rollback
+	// needs a higher version.
+	return slices.Concat(
+		[]node.Act{node.ActOn(r.nodes, append(restore, c.back.Put())...), node.ActOn(c.stayed, op.StartUnit("corosync"))},
+		c.undoBeforeReload,
+		[]node.Act{c.reloadBack},
+		c.undoAfterReload,
+		r.publishActs(c.back.Hash), // /etc/pve may need the quorum that the reload brings back
+		c.undoLast,
+	)
+}
+
+// reloadSteps returns the steps that make the members run the new file, if there are any members.
+func (r *rollout) reloadSteps(c confChange, what string) []node.Step {
+	if len(r.members) == 0 {
+		return nil
+	}
+	reload := node.Step{ID: r.stepID("reload"), What: what, Class: node.ClassReload, Do: c.reload}
+	return view.InPhase(c.phase, r.withPublish(reload, c.is.Hash, c.was.Hash)...)
+}
+
+// nextConf gives conf the next version and adds it to the plan.
+func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, err error) {
+	c.what, c.phase, c.old = what, cmp.Or(what, "change corosync.conf"), r.conf
+	if c.conf, err = r.withNextVersion(conf); err != nil {
+		return c, err
+	}
+	earlier := c.old
+	if r.noRollback != "" {
+		earlier = c.conf
+	}
+	if c.undo, err = r.withRollbackVersion(earlier); err != nil {
+		return c, err
+	}
+	if old := c.old.Config(); r.count > 0 && view.CountVoters(old) == 1 && c.conf.Config().Quorum.TwoNode && !old.Quorum.TwoNode {
+		// Undoing this takes the vote of the second of two voters while it is
+		// still a member. Meanwhile two_node keeps the first one quorate.
+		// Undoing the rollout before this one removes two_node again.
+		if err := c.undo.SetTwoNode(true); err != nil {
+			return c, fmt.Errorf("edit corosync.conf: %w", err)
+		}
+	}
+	r.back--
+	r.count++
+	c.was, c.is, c.back = r.plan.ConfFile(c.old), r.plan.ConfFile(c.conf), r.plan.ConfFile(c.undo)
+	return c, nil
+}
+
+// withNextVersion returns conf with the next version.
+func (r *rollout) withNextVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
+	r.version++
+	if err := conf.SetConfigVersion(r.version); err != nil {
+		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	conf, err := corosyncconf.Parse(node.ConfPath, conf.Bytes())
+	if err != nil {
+		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return conf, nil
+}
+
+// withRollbackVersion returns a copy of conf with the version for the rollback.
+func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
+	conf = conf.Clone()
+	if err := conf.SetConfigVersion(r.back); err != nil {
+		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return conf, nil
+}
+
+// reloadAct returns the act that makes members load the configuration with the
+// hash conf. The operations in first come before the reload.
+func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
+	_, waits := findWaitForAll(r.view)
+	reloads := []node.Op{op.ReloadConf()}
+	if r.reloadsTwice {
+		reloads = slices.Repeat(reloads, 2)
+	}
+	return node.Act{Nodes: node.MemberNames(members), One: true, Ops: append(first, reloads...), Conf: conf, Waits: waits, Want: want}
+}
+
+// carryingLinks returns the links that connect the members while a reload
+// removes another link. It returns nil if no link is removed.
+func carryingLinks(members []node.Member, before, after []int) []int {
+	gone := func(n int) bool { return !slices.Contains(after, n) }
+	if len(members) < 2 || !slices.ContainsFunc(before, gone) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(before), gone)
+}
+
+// regainOps returns the operations that give nodes their votes back, right
+// before a reload makes that permanent. Without them, each member would expect
+// these votes a moment before it counts them. If another member has died
+// meanwhile, that could cost quorum.
+func regainOps(from, to corosyncconf.Config) []node.Op {
+	var ops []node.Op
+	for _, n := range to.Nodes {
+		for _, old := range from.Nodes {
+			if old.ID == n.ID && n.Votes > old.Votes {
+				ops = append(ops, op.GiveVotes(n.ID, n.Votes))
+			}
+		}
+	}
+	return ops
+}
+
+// expectFewer returns the operation that makes members expect fewer votes, right before a
+// reload takes votes from the quorum device. Without it, each member would stop to count
+// these a moment before it expects fewer. Corosync refuses if all votes are present. Then
+// they are enough for quorum in any case.
+func expectFewer(from, to corosyncconf.Config) []node.Op {
+	if to.DeviceVotes() == 0 || to.DeviceVotes() >= from.DeviceVotes() {
+		return nil
+	}
+	return []node.Op{op.TryExpectVotes(to.ExpectedVotes())}
+}

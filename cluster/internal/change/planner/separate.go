@@ -1,0 +1,69 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// SeparateSpec is what separate was asked for. The options are those of DeleteSpec.
+type SeparateSpec struct {
+	Node string // a name or a node id
+
+	Force, Purge, KeepKey, NoOutage bool
+}
+
+// Separate plans that a node leaves a running cluster and can be used on
+// its own afterwards. It leaves as with Delete. The state that corosync and
+// pacemaker keep of the cluster is set aside too, as if the node had never been
+// in one. newKey is the authkey that the remaining nodes change to. The error,
+// if any, is Problems.
+func Separate(s SeparateSpec, newKey []byte, v *view.View) (*node.Plan, error) {
+	if s.KeepKey {
+		newKey = nil
+	}
+	return planRemoval(DeleteSpec{
+		Nodes: []string{s.Node}, NewKey: newKey, Force: s.Force, Purge: s.Purge, KeepKey: s.KeepKey, NoOutage: s.NoOutage,
+	}, v, true)
+}
+
+// statePaths returns the files in which corosync and its companions keep a node's state of the cluster.
+func statePaths(n *view.Node) []string {
+	ringID := fmt.Sprintf(node.RingIDPath, n.Conf.ID)
+	if a, known := view.AddressOnLink(n, 0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
+		ringID = fmt.Sprintf(node.RingIDPath, a)
+	}
+	return append([]string{ringID, node.EventTrackingPath}, pacemaker.StatePaths(n)...)
+}
+
+// LeftToDo lists what only the admin can do after a node was separated. It is
+// about the things that the node and the cluster still share.
+func LeftToDo(node string, v *view.View) []string {
+	return LeftToDoBy(node, v, false, func(c problem.Command) problem.Command { return c })
+}
+
+// LeftToDoBy is LeftToDo with completed commands. isPurged says that the node is gone from the cluster's /etc/pve.
+func LeftToDoBy(name string, v *view.View, isPurged bool, complete problem.CompleteCommand) []string {
+	n := &v.Nodes[v.FindNode(name)]
+	left := []string{
+		"storage that it shares with the cluster must not be used by both: give it storage of its own, and unmount and disable the rest there",
+	}
+	left[0] += pve.HowToDisableShared(n)
+	left = slices.Concat(left, pacemaker.LeftAfterSeparation(n), pve.LeftAfterSeparation(n, v, isPurged))
+	left = append(left,
+		"addresses and names that moved with the cluster's services, and what clients know of them",
+		"logins between it and the nodes: /root/.ssh/authorized_keys, and /etc/hosts, on both sides",
+		fmt.Sprintf("%s.bak and %s.bak on it, when they are not needed any more", node.ConfPath, node.KeyPath),
+	)
+	left = append(left,
+		"to make a cluster of it: "+problem.ToolCommand("create", "NAME", n.Name)+"; to take it back: "+problem.ToolCommand("add", n.Name))
+	for i := range left {
+		left[i] = problem.CompleteCommands(left[i], complete)
+	}
+	return left
+}

@@ -1,0 +1,235 @@
+package planner
+
+import (
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// ServiceSpec is what start, stop, restart, enable or disable was asked for.
+type ServiceSpec struct {
+	Nodes []string // names or node ids
+	All   bool     // every node of the cluster
+	Each  bool     // a node that does not start does not stop the others from starting; All implies it
+
+	Wait          bool // for Start: return when pacemaker has joined and is idle
+	KeepResources bool // for Restart: pacemaker's resources keep running where they are
+	NoOutage      bool // for Stop, Restart and PowerOff: refuse what OKToStop would not allow
+	Force         bool // for the same: go ahead although a promoted resource has no successor
+
+	Within time.Duration // for PowerOff with All: the machines are off after this time; 0: no limit
+
+	PromoteTimeout time.Duration // for Restart: how long to wait for a promoted resource's successor; 0 means 30 minutes
+
+	Migrate        bool // for PowerOff and OKToStopWith: Proxmox VE's guests outside HA move away
+	WithLocalDisks bool // with Migrate, and for Drain: also those whose disks have to be copied
+	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
+	risk.GuestOptions
+}
+
+// stopOf returns the stop of nodes that a request asks for.
+func (s ServiceSpec) stopOf(purpose risk.Purpose, nodes []string) risk.Stop {
+	options := risk.Options{
+		NoOutage: s.NoOutage, Force: s.Force, PromoteTimeout: s.PromoteTimeout,
+		Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
+	}
+	return risk.Stop{Purpose: purpose, Nodes: nodes, Options: options}
+}
+
+// ChooseNodes returns the nodes that a request is about, in the order of the
+// nodelist. If the request names none, this machine is meant, provided that it
+// is a node of the cluster. verb is the command, for the remedy.
+func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string) []*view.Node {
+	var chosen []*view.Node
+	if !v.CheckAsked(ps) {
+		return nil
+	}
+	needsVotes := verb == "restart" || verb == "stop" && !s.All || verb == "start" && !namesOnlyStoppedNodes(s, v)
+	if needsVotes && !view.CheckAnswered(ps, v) {
+		return nil
+	}
+	if s.All && len(s.Nodes) > 0 {
+		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and %s exclude each other", problem.AndList(s.Nodes))
+		return nil
+	}
+	wanted := map[int]bool{}
+	for _, name := range s.Nodes {
+		i := v.FindNode(name)
+		if i < 0 {
+			v.RefuseUnknownNode(ps, name)
+			continue
+		}
+		wanted[i] = true
+	}
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf != nil && (s.All || wanted[i] || len(s.Nodes) == 0 && n.Local) {
+			chosen = append(chosen, n)
+		}
+	}
+	if len(chosen) == 0 && len(*ps) == 0 {
+		ps.Add(problem.CodeBadOption, "", problem.ToolCommand(verb, "NODE...")+", or "+problem.ToolCommand(verb, "--all"),
+			"no node named, and this machine is not one of the cluster's")
+	}
+	return chosen
+}
+
+// namesOnlyStoppedNodes reports whether a request names nodes, and corosync is known to be stopped on each of them.
+func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
+	for _, name := range v.Named(s.Nodes) {
+		if n := v.Node(name); n == nil || n.Facts == nil || n.Facts.Runtime != nil {
+			return false
+		}
+	}
+	return len(s.Nodes) > 0
+}
+
+// skipOffline reports whether to leave out a node because it does not answer,
+// and adds a warning. Only a request for all nodes leaves a node out: a node
+// that was named must answer.
+func (s ServiceSpec) skipOffline(ps *problem.Problems, n *view.Node) bool {
+	if !s.All || n.Facts != nil {
+		return false
+	}
+	p := view.NodeProblem(n.Name, n.Err)
+	p.Severity = problem.Warning
+	*ps = append(*ps, p)
+	return true
+}
+
+// Start plans the start of nodes. A plan without steps means that all of
+// them run already.
+func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	var ps problem.Problems
+	conf := v.EffectiveConfig()
+	files := v.NewFileJudge()
+	var nodes, names []string // names are those of the nodes on which corosync does not run yet
+	var members []node.Member
+	v.CheckSameKey(&ps, v.Conf)
+	v.CheckNothingPending(&ps)
+	for _, n := range ChooseNodes(s, &ps, v, "start") {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+			continue
+		}
+		if v.IsNewMachine(n) {
+			ps.Report(s.All, v.NewMachine(n))
+			continue
+		}
+		files.Check(&ps, n)
+		checkReturnOfGuests(&ps, v, n)
+		if !pacemaker.Runs(n.Facts) {
+			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
+		}
+		nodes = append(nodes, n.Name)
+		if view.IsActive(n) {
+			continue
+		}
+		names = append(names, n.Name)
+		members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+	}
+	view.CheckStartBeside(&ps, v, names)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p := v.NewPlan()
+	p.Notes = ps
+	before, voting := v.VotingNow(conf)
+	var ids []node.ID
+	for _, m := range members {
+		ids = append(ids, m.ID)
+	}
+	after := voting.With(ids...).Tally()
+	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
+	if len(names) > 0 {
+		for _, n := range v.Nodes { // nodes that run already must see the new members
+			if view.IsActive(&n) && n.Conf != nil && v.HasClusterFile(n.Facts) {
+				members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+			}
+		}
+		if !after.Quorate {
+			p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(names[0], after.Votes),
+				"the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
+				after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
+		}
+	}
+	if running := v.RunningMembers(nil); len(names) == 0 && len(running) > 0 && !v.IsQuorate() {
+		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
+			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
+			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
+	}
+	quorumWait := awaitQuorum(s, v)
+	seen := &node.Want{
+		Members: members, Quorate: after.Quorate || len(quorumWait) > 0,
+		Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
+	}
+	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: seen}
+	if s.All || s.Each {
+		request.Stands = WhatStartedRuns
+	}
+	up := outofservice.For(v, request)
+	p.Steps = slices.Concat(quorumWait, outofservice.ReleaseLeftSteps(v, nodes), up.StartCorosync, up.StartServices, up.StartHA)
+	if after.Quorate {
+		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
+	}
+	if wait := pacemaker.AwaitStarted(v, nodes); s.Wait && len(wait) > 0 {
+		p.Steps = append(view.ThenCommit("the nodes are started", p.Steps...), wait...)
+	}
+	if len(up.Undrain) > 0 {
+		p.Steps = append(view.ThenCommit("what was started runs", p.Steps...), up.Undrain...)
+	}
+	return p, nil
+}
+
+// WhatStartedRuns is the commit point after each start of a whole cluster, as after a power cut. A node that does not
+// start must not keep the others down, so nothing is undone.
+const WhatStartedRuns = "what could be started runs"
+
+// Stop plans the stop of nodes. A plan without steps means that none of them runs.
+func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
+	p, request, err := BeginStop(s, v, risk.StayOff)
+	if err == nil && len(request.Nodes) > 0 {
+		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
+		p.Steps = outofservice.For(v, request).Down()
+	}
+	return p, err
+}
+
+// BeginStop asks the verdict about the nodes of a request. It returns a plan without steps, and the request for the
+// steps that stop those of the nodes on which corosync runs.
+func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, outofservice.Request, error) {
+	var ps problem.Problems
+	var reached, running []string
+	var ids []node.ID
+	for _, n := range ChooseNodes(s, &ps, v, "stop") {
+		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+			continue
+		}
+		reached = append(reached, n.Name)
+		if n.Facts.MayRunCorosync() {
+			running, ids = append(running, n.Name), append(ids, n.Conf.ID)
+		}
+	}
+	stop := s.stopOf(purpose, reached)
+	stop.IsWholeCluster = s.All
+	after := verdict.Check(&ps, v, stop)
+	if err := ps.Err(); err != nil {
+		return nil, outofservice.Request{}, err
+	}
+	conf := v.EffectiveConfig()
+	p := v.NewPlan()
+	p.Notes, p.Stops = ps, []risk.Stop{stop}
+	p.Quorum.Before, _ = v.VotingNow(conf)
+	p.Quorum.Lowest, p.Quorum.After = view.QuorumPoint(after), view.QuorumPoint(after)
+	stop.Nodes = running
+	gone := &node.Want{Members: v.RunningMembers(running), Gone: ids, Quorate: after.Quorate, Deadline: view.FormTime(len(conf.Nodes))}
+	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
+}

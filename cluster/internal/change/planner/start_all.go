@@ -1,0 +1,50 @@
+package planner
+
+import (
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// NotStarted returns an error for each node that a start of all nodes leaves out. The plan cannot fail for these nodes,
+// because it does not reach them, and may have no step at all.
+func NotStarted(v *view.View) problem.Problems {
+	var running []string
+	var left []*view.Node
+	for i := range v.Nodes {
+		switch n := &v.Nodes[i]; {
+		case n.Conf == nil:
+		case n.Facts == nil || v.IsNewMachine(n):
+			left = append(left, n)
+		default:
+			running = append(running, n.Name)
+		}
+	}
+	kept := "corosync runs on no node that answers"
+	if len(running) > 0 {
+		kept = "corosync keeps running on " + problem.NamesOrCount(running)
+	}
+	var ps problem.Problems
+	for _, n := range left {
+		if n.Facts == nil {
+			ps.Add(problem.CodeAbsent, n.Name, "when it answers again: "+problem.ToolCommand("start", "--all"),
+				"it was not started, because it does not answer; %s", kept)
+		} else {
+			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(), "it was not started, because it lacks the cluster's files; %s", kept)
+		}
+	}
+	return ps
+}
+
+// awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs everywhere already, but
+// has none. That is so right after the nodes have booted, and in a split.
+func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
+	members := v.RunningMembers(nil)
+	if !s.All || v.IsQuorate() || len(v.NodesWithout(members)) > 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "quorum", What: "wait until the cluster has quorum", Class: node.ClassStart,
+		Do: node.Act{Nodes: node.MemberNames(members), Want: &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))}},
+	}}
+}

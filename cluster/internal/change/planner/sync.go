@@ -1,0 +1,459 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// SyncSpec is what conf sync was asked for.
+type SyncSpec struct {
+	From string // the node, by name or id, whose file is right; "": the file that the quorate partition runs is right
+}
+
+// Sync plans that every reached node gets the cluster's corosync.conf and
+// key. This is for nodes that were down during a change, and for files that
+// were changed by hand. key is the cluster's authkey.
+//
+// If all members run that configuration already, only files are put in place.
+// Otherwise one reload, under a new config_version, makes them run it. A plan
+// without steps means that all nodes are equal.
+func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
+	var ps problem.Problems
+	if !v.CheckAsked(&ps) || !view.CheckAnswered(&ps, v) {
+		return nil, ps
+	}
+	sy := newSyncing(v)
+	truth := sy.chooseTruth(&ps, s.From)
+	if truth == nil {
+		return nil, ps
+	}
+	truth, err := sy.withOwnVersion(truth)
+	if err != nil {
+		return nil, err
+	}
+	sy.chooseNodes(&ps, truth, key)
+	newVotes{view: v, after: truth.Config()}.check(&ps)
+	checkWatchdogs(&ps, v, truth, nil)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	p := v.NewPlan()
+	p.Notes = ps
+	p.Quorum = v.UnchangedQuorum(truth.Config())
+	sy.planKey(p, key)
+	if sy.reload {
+		err = sy.planReload(p, truth)
+		v.WarnMixedVersions(p)
+	} else {
+		sy.planFiles(p, truth)
+	}
+	WarnOfManagedConf(p, truth)
+	return p, err
+}
+
+// syncing is the state of Sync while it plans.
+type syncing struct {
+	view   *view.View
+	parts  []*view.Partition
+	runs   []*view.Node    // members of the main partition: one for each different file that runs there
+	nodes  []string        // nodes that are to have the files
+	confs  []string        // those of nodes whose corosync.conf is different
+	keys   []string        // those of nodes whose key is different
+	reload bool            // a member runs another configuration, so a reload is needed
+	edits  []view.Unloaded // what the members have to load
+}
+
+func newSyncing(v *view.View) *syncing {
+	sy := &syncing{view: v, parts: view.Partitions(v)}
+	if sy.mainPartition() == nil {
+		return sy
+	}
+	for _, n := range sy.mainPartition().Seen {
+		c := n.Facts.Conf
+		if !view.IsRunningOwnFile(n.Facts) {
+			continue
+		}
+		if !slices.ContainsFunc(sy.runs, func(f *view.Node) bool { return f.Facts.Conf.Hash == c.Hash }) {
+			sy.runs = append(sy.runs, n)
+		}
+	}
+	return sy
+}
+
+// mainPartition returns the partition that speaks for the cluster, or nil if
+// there is none.
+func (sy *syncing) mainPartition() *view.Partition {
+	if len(sy.parts) == 0 {
+		return nil
+	}
+	return sy.parts[0]
+}
+
+// chooseTruth returns the configuration that all nodes are to have, or nil if
+// it finds a problem.
+func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.File {
+	if from != "" {
+		return fileOf(sy.view, ps, from)
+	}
+	remedy := "look with " + problem.ToolCommand("status") + ", and name the node whose file is right: " +
+		problem.ToolCommand("conf", "sync", "--from", "NODE")
+	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
+		ps.Add(problem.CodeNotQuorate, "", remedy, "no partition is quorate, so nothing says whose corosync.conf is right")
+		return nil
+	}
+	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
+		ps.Add(problem.CodeConfigDrift, "", "end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
+			"%s and %s have different files under the same config_version, and each has quorum", sy.runs[0].Name, rivals[0].Name)
+		return nil
+	}
+	switch len(sy.runs) {
+	case 1:
+		return sy.runs[0].Facts.Conf.File
+	case 0:
+		ps.Add(problem.CodeConfigPending, "", remedy, "no member has the corosync.conf that it runs: every file was changed since")
+	default:
+		ps.Add(problem.CodeConfigDrift, "", remedy,
+			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
+	}
+	return nil
+}
+
+// rivalsWithQuorum returns the nodes of other partitions with quorum that have another file under the same config_version.
+// With two_node, both sides of a split have quorum.
+func (sy *syncing) rivalsWithQuorum() (rivals []*view.Node) {
+	if len(sy.runs) == 0 {
+		return nil
+	}
+	own := sy.runs[0].Facts.Conf
+	for _, p := range sy.parts[1:] {
+		for _, n := range p.Seen {
+			c := n.Facts.Conf
+			hasOtherFile := view.IsRunningOwnFile(n.Facts) && c.Hash != own.Hash && c.File.ConfigVersion() == own.File.ConfigVersion()
+			if hasOtherFile && p.IsQuorate() {
+				rivals = append(rivals, n)
+			}
+		}
+	}
+	return rivals
+}
+
+// fileOf returns the corosync.conf of a node, given by its name or id. It returns nil if that
+// file cannot be the cluster's.
+func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File {
+	i := v.FindNode(name)
+	if i < 0 {
+		v.RefuseUnknownNode(ps, name)
+		return nil
+	}
+	n := &v.Nodes[i]
+	if n.Facts == nil {
+		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
+		return nil
+	}
+	files := v.NewFileJudge()
+	switch files.Verdict(n.Facts) {
+	case view.FileMissing, view.FileDefault, view.FileInvalid:
+		p := files.Problem(n)
+		p.SetRemedy("name another node, or fix the file")
+		*ps = append(*ps, *p)
+		return nil
+	}
+	return n.Facts.Conf.File
+}
+
+// chooseNodes finds out which nodes need the file or the key, and reports what
+// prevents the sync.
+func (sy *syncing) chooseNodes(ps *problem.Problems, truth *corosyncconf.File, key []byte) {
+	want, listed := node.Hash(truth.Bytes()), truth.Config().Nodes
+	for i := range sy.view.Nodes {
+		n := &sy.view.Nodes[i]
+		if !sy.getsFiles(ps, n, n.Conf != nil && view.HasNodeID(listed, n.Conf.ID)) {
+			continue
+		}
+		sy.nodes = append(sy.nodes, n.Name)
+		if n.Facts.Conf.Hash != want {
+			sy.confs = append(sy.confs, n.Name)
+		}
+		if len(key) > 0 && n.Facts.Key.Hash != node.Hash(key) {
+			sy.keys = append(sy.keys, n.Name)
+		}
+		if view.IsActive(n) && n.Facts.Runtime.Err == nil && n.Facts.SeenState().Version != truth.ConfigVersion() {
+			sy.reload = true
+		}
+	}
+	if sy.mainPartition() != nil && (len(sy.runs) != 1 || sy.runs[0].Facts.Conf.Hash != want) {
+		sy.reload = true // this file is not the one that runs, even if it has the same version
+	}
+	if main := sy.mainPartition(); main != nil {
+		sy.edits = view.FindUnloaded(sy.view, main.Seen, truth)
+	}
+	if sy.reload = sy.reload || len(sy.edits) > 0; sy.reload {
+		sy.checkReload(ps, truth)
+	}
+}
+
+// getsFiles reports whether a node is to have the same files as the others. If not, it
+// reports why. listed tells whether the configuration that all are to have lists the node.
+func (sy *syncing) getsFiles(ps *problem.Problems, n *view.Node, listed bool) bool {
+	switch {
+	case n.Facts == nil && listed:
+		sy.view.WarnOffline(ps, n.Name)
+	case n.Facts == nil:
+	case !listed:
+		checkUnlisted(n, ps)
+	case !view.CheckUsable(n, ps):
+	case sy.view.IsNewMachine(n):
+		ps.Report(true, sy.view.NewMachine(n))
+	default:
+		machine.CheckCorosync(ps, n.Facts, n.Name)
+		return true
+	}
+	return false
+}
+
+// checkUnlisted refuses to continue without a member that the configuration does not list.
+func checkUnlisted(n *view.Node, ps *problem.Problems) {
+	if view.IsActive(n) && n.Conf != nil {
+		ps.Add(problem.CodeUnknownMember, n.Name, problem.ToolCommand("delnode", n.Name)+" first, or name another node",
+			"it is a member, and this configuration does not list it")
+		return
+	}
+	ps.Warn(problem.CodeEditedConfig, n.Name, problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none",
+		"it is no node of this configuration and gets nothing")
+}
+
+// checkReload refuses a reload that would cut off members, or that would not bring truth
+// into effect.
+func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
+	sy.view.CheckRingNames(ps)
+	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
+	switch {
+	case len(sy.parts) > 1:
+		ps.Add(problem.CodePartition, "", view.HowToEndSplit(sy.parts),
+			"the cluster is split into %d partitions that run different configurations", len(sy.parts))
+	case len(separatedNodes) > 0:
+		ps.Add(problem.CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again",
+			"a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
+	}
+	if len(sy.runs) == 1 { // it is known which file runs
+		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, truth, node.OldestRelease(sy.view.ReachedFacts())) {
+			if c.Effect > corosyncconf.Reload || c.Node {
+				ps.Add(problem.CodeNeedsRestart, "",
+					problem.ToolCommand("conf", "sync")+" without --from takes the file back; "+problem.ToolCommand("conf",
+						"set", "--restart")+", link, add and delnode make such changes",
+					"%s: a reload is not enough, it takes: %s", c.Words, c.Effect)
+			}
+		}
+	}
+	if !ps.HasCode(problem.CodeNeedsRestart, "") {
+		sy.checkEdits(ps)
+	}
+	for _, n := range sy.view.Nodes {
+		if p := n.Facts.NoAnswer(); p != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
+			*ps = append(*ps, *p)
+		}
+		if n.Facts == nil && n.Conf != nil &&
+			slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) }) {
+			p := view.NodeProblem(n.Name, n.Err)
+			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
+			*ps = append(*ps, p)
+		}
+	}
+}
+
+// checkEdits refuses a reload that is not enough for an edit that no member has loaded, or
+// that would take a running member off the nodelist.
+func (sy *syncing) checkEdits(ps *problem.Problems) {
+	if len(sy.edits) != 1 || len(sy.edits[0].Nodes) < len(sy.mainPartition().Seen) {
+		return // some members run the file, and the others are behind
+	}
+	u := sy.edits[0]
+	if slices.ContainsFunc(u.Changes, func(c corosyncconf.Change) bool { return c.Node }) {
+		sy.view.CheckNodeIDs(ps)
+	}
+	if u.IsReloadable() {
+		return
+	}
+	p := u.AsProblem(sy.view, "; a reload is not enough for it")
+	p.Code = problem.CodeNeedsRestart
+	// restart refuses while the files differ, or have a version that does not run. Then the
+	// reload has to come first.
+	ps.Report(!u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes), p)
+}
+
+// isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the config_version of truth.
+// An offline node could join with that file. On Proxmox VE, the file in /etc/pve decides what a version stands for.
+func (sy *syncing) isVersionAmbiguous(truth *corosyncconf.File) bool {
+	version, hash := truth.ConfigVersion(), node.Hash(truth.Bytes())
+	if sy.mainPartition() != nil || sy.view.IsPVE() || version == 0 {
+		return false
+	}
+	return slices.ContainsFunc(sy.view.Nodes, func(n view.Node) bool {
+		if n.Conf == nil || n.Facts == nil || n.Facts.Conf.File == nil {
+			return false
+		}
+		c := n.Facts.Conf
+		return c.File.ConfigVersion() == version && c.Hash != hash && c.Err == nil && view.FirstRefusal(c.File, n.Facts) == nil
+	})
+}
+
+// withOwnVersion returns the configuration that the nodes get. Normally that is truth. If its version
+// is ambiguous, or pmxcfs would replace it by the file that it has itself, it is truth under a higher
+// version.
+func (sy *syncing) withOwnVersion(truth *corosyncconf.File) (*corosyncconf.File, error) {
+	if !pve.HasNewerConf(sy.view, truth) && !sy.isVersionAmbiguous(truth) {
+		return truth, nil
+	}
+	above := truth.Clone()
+	if err := above.SetConfigVersion(sy.view.HighestVersion() + 1); err != nil {
+		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	above, err := corosyncconf.Parse(node.ConfPath, above.Bytes())
+	if err != nil {
+		return nil, fmt.Errorf("edit corosync.conf: %w", err)
+	}
+	return above, nil
+}
+
+// planKey plans that nodes with a missing or different key get the cluster's.
+func (sy *syncing) planKey(p *node.Plan, key []byte) {
+	if len(sy.keys) > 0 {
+		p.Steps = append(p.Steps, node.Step{
+			ID: "key", What: "put the cluster's key on " + problem.AndList(sy.keys), Class: node.ClassSwitch,
+			Do:   node.ActOn(sy.keys, p.KeyFile(key).Put()),
+			Undo: []node.Act{node.ActOn(sy.keys, op.RestoreUnlessUsed(node.KeyPath, "corosync"))},
+		})
+	}
+}
+
+// planFiles plans that nodes get the files that the members run already. A node
+// that boots meanwhile becomes a member with them, and keeps them if this is
+// undone.
+func (sy *syncing) planFiles(p *node.Plan, truth *corosyncconf.File) {
+	for _, n := range sy.view.Nodes {
+		if slices.Contains(sy.confs, n.Name) {
+			p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+node.ConfPath, node.ConfPath, n.Facts.Conf.Bytes, truth.Bytes())
+		}
+	}
+	if len(sy.confs) > 0 {
+		file := p.ConfFile(truth)
+		p.Steps = append(p.Steps, node.Step{
+			ID: "conf", What: fmt.Sprintf("put corosync.conf, version %d, on %s", truth.ConfigVersion(), problem.AndList(sy.confs)),
+			Class: node.ClassSwitch,
+			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(truth, 0)),
+			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
+		})
+	}
+	pve.SyncConf(sy.view, p, truth)
+}
+
+// planReload plans that every node gets the file under a new version, and that
+// every member runs it. The nodes may have had different files, so there is no
+// common state to restore. An undo puts the same content on every node, under a
+// still higher version.
+func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
+	v := sy.view
+	is, again := truth.Clone(), truth.Clone()
+	for i, f := range []*corosyncconf.File{is, again} {
+		if err := f.SetConfigVersion(max(v.HighestVersion(), truth.ConfigVersion()) + 1 + uint64(i)); err != nil {
+			return fmt.Errorf("edit corosync.conf: %w", err)
+		}
+	}
+	r := newRollout(v, p, 1)
+	r.count = 1
+	if len(sy.runs) == 1 {
+		r.conf = sy.runs[0].Facts.Conf.File
+	}
+	if err := r.prepareLinks(nil, is); err != nil {
+		return err
+	}
+	do := r.reloadAct(r.members, "", r.wantAfter(is))
+	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
+	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
+	after := r.votesAfter(is.Config(), r.members).Tally()
+	p.Quorum.After = view.QuorumPoint(after)
+	view.NoteLowest(r.plan, after)
+	if err := r.checkQuorumAfter("make every member use this configuration", after); err != nil {
+		return err
+	}
+	file, back := p.ConfFile(is), p.ConfFile(again)
+	do.Conf = file.Hash
+	phase := fmt.Sprintf("load the same corosync.conf everywhere, as version %d", is.ConfigVersion())
+	p.Steps = append(p.Steps,
+		node.Step{
+			ID: "stage-1", What: "test corosync.conf", Class: node.ClassPrepare, Phase: phase,
+			Do: node.ActOn(sy.nodes, v.RememberIDs(is, again.ConfigVersion()), back.Test(), file.Test()),
+		},
+		node.Step{
+			ID: "swap-1", What: "put the new corosync.conf in place", Class: node.ClassSwitch, Phase: phase,
+			Do:   node.ActOn(sy.nodes, file.Put()),
+			Undo: []node.Act{node.ActOn(sy.nodes, file.TakeBack(""))},
+		},
+	)
+	reload := node.Step{
+		ID: "reload-1", What: "reload: every member runs the same corosync.conf", Class: node.ClassReload,
+		Do: do,
+		Undo: append([]node.Act{
+			node.ActOn(sy.nodes, back.Put()),
+			node.ActOn(node.MemberNames(r.members), op.StartUnit("corosync")),
+			r.reloadAct(r.members, back.Hash, r.wantAfter(again)),
+		}, r.publishActs(back.Hash)...),
+	}
+	p.Steps = append(p.Steps, view.InPhase(phase, r.withPublish(reload, file.Hash, "")...)...)
+	if len(sy.edits) > 0 {
+		p.Changes = sy.edits[0].Changes
+	}
+	return nil
+}
+
+// SyncKey reads the authkey that all nodes are to have. It comes from the
+// running members, or from the node whose file is right. The result is nil if
+// there is no key.
+func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	i := v.FindNode(s.From)
+	if s.From == "" || i < 0 {
+		var ps problem.Problems
+		seen := map[string][]string{}
+		if main := newSyncing(v).mainPartition(); main != nil && v.NeedsKeyFile(v.Conf) {
+			for _, n := range main.Seen {
+				seen[n.Facts.Key.Hash] = append(seen[n.Facts.Key.Hash], n.Name)
+			}
+		}
+		if len(seen) > 1 {
+			ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
+				"the members do not have the same authkey, so nothing says which is right")
+			return nil, ps
+		}
+		return SharedKey(ctx, v, nodes)
+	}
+	n := v.Nodes[i]
+	if n.Facts == nil || !n.Facts.Key.Exists || n.Facts.UID != 0 {
+		return nil, nil
+	}
+	if view.UsesInlineKey(v.Conf) && view.UsesInlineKey(n.Facts.Conf.File) {
+		return nil, nil
+	}
+	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() &&
+		len(main.IDs) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
+		for _, m := range main.Seen {
+			if m.Facts.Key.Hash != n.Facts.Key.Hash { // otherwise each member that restarts would fall out
+				var ps problem.Problems
+				ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+
+					problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
+				return nil, ps
+			}
+		}
+	}
+	key, err := nodes[n.Name].Key(ctx)
+	return key, node.WrapError(n.Name, err)
+}

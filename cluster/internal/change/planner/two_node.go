@@ -1,0 +1,313 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// This file decides for all commands what two voting nodes, or two equal halves, get.
+//
+//	on the nodes             two_node                     otherwise
+//	Pacemaker with fencing   is set, with a warning
+//	no fencing, or unknown   is set, with a warning
+//	Proxmox VE               only on request; a warning   a warning: both nodes are needed
+//	sbd without a disk       is refused                   create sets auto_tie_breaker, delnode refuses, others warn
+//
+// A reload cannot switch auto_tie_breaker on: corosync reads it only when it starts.
+
+// NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
+type NodeSetup struct {
+	pve         bool // Proxmox VE's HA takes a node without quorum for fenced
+	disklessSBD bool // the watchdog resets a node without quorum, and with two_node one that is left alone
+	fencingOn   bool // Pacemaker reports that fencing is enabled
+	FencingOff  bool // Pacemaker reports that it is disabled
+}
+
+func setupOf(facts []*node.Facts) NodeSetup {
+	var s NodeSetup
+	for _, f := range facts {
+		s.pve = s.pve || f.PVE != nil
+		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
+		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn
+		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && f.Units["pacemaker"].Active == "active" && !f.Maintenance
+	}
+	return s
+}
+
+// VoterSetup returns the setup of those nodes of the cluster that have votes in conf, and of
+// machines that join it.
+func VoterSetup(v *view.View, conf corosyncconf.Config, joining ...*node.Facts) NodeSetup {
+	var facts []*node.Facts
+	for _, n := range v.Nodes {
+		isVoter := func(c corosyncconf.Node) bool { return c.Label() == n.Name && c.Votes > 0 }
+		if n.Facts != nil && slices.ContainsFunc(conf.Nodes, isVoter) {
+			facts = append(facts, n.Facts)
+		}
+	}
+	s, added := setupOf(facts), setupOf(joining)
+	s.disklessSBD = s.disklessSBD || added.disklessSBD // a new node gets Pacemaker's settings from the members
+	s.pve = v.IsPVE()
+	return s
+}
+
+// avoidsTwoNode reports whether two_node does harm on these nodes.
+func (s NodeSetup) avoidsTwoNode() bool { return s.pve || s.disklessSBD }
+
+// wantsTwoNode reports whether a command that changes the voters to those of conf sets two_node.
+func (s NodeSetup) wantsTwoNode(conf corosyncconf.Config) bool {
+	return lacksTieBreaker(conf) && view.CountVoters(conf) == 2 && !s.avoidsTwoNode()
+}
+
+// wantsTieBreaker reports whether a new cluster gets auto_tie_breaker, as pcs sets it.
+func (s NodeSetup) wantsTieBreaker(conf corosyncconf.Config) bool {
+	return s.disklessSBD && canTie(conf)
+}
+
+// lacksTieBreaker reports whether nothing decides between two equal halves.
+func lacksTieBreaker(conf corosyncconf.Config) bool {
+	return !conf.Quorum.AutoTieBreaker && conf.Quorum.Device == nil
+}
+
+// canTie reports whether the votes can split into equal halves.
+func canTie(conf corosyncconf.Config) bool {
+	return view.CountVoters(conf) > 1 && conf.ExpectedVotes()%2 == 0
+}
+
+// refusesOddVotes reports whether corosync exits when it starts with conf (votequorum_readconfig).
+// corosync -t does not find that.
+func refusesOddVotes(conf corosyncconf.Config) bool {
+	q := conf.Quorum
+	return q.AutoTieBreaker && q.LastManStanding && !q.WaitForAll && conf.ExpectedVotes()%2 == 1
+}
+
+// VoteRisk is what a single failure does to a cluster because of its votes.
+type VoteRisk int
+
+// The risks, with the setups that have them.
+const (
+	NoVoteRisk       VoteRisk = iota
+	RiskSplitBrain            // two_node without fencing
+	RiskGuestsTwice           // two_node on Proxmox VE
+	RiskBothNeeded            // two nodes of Proxmox VE without two_node
+	RiskTwoNodeReset          // two_node beside sbd without a disk
+	RiskLastReset             // two nodes beside such an sbd, without two_node
+	RiskWinnerNeeded          // the same with auto_tie_breaker
+	RiskHalvesReset           // more nodes beside such an sbd, which can split into equal halves
+)
+
+// RiskOf returns what a single failure does to these nodes with the votes of conf.
+func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
+	q, isPair := conf.Quorum, view.CountVoters(conf) == 2
+	switch {
+	case q.Device != nil:
+	case s.disklessSBD && isPair && q.TwoNode: // sbd reads the key, even if corosync ignores it beside auto_tie_breaker
+		return RiskTwoNodeReset
+	case s.disklessSBD && isPair && q.AutoTieBreaker && canTie(conf):
+		return RiskWinnerNeeded
+	case s.disklessSBD && isPair:
+		return RiskLastReset
+	case s.disklessSBD && canTie(conf) && !q.AutoTieBreaker:
+		return RiskHalvesReset
+	case !isPair || q.AutoTieBreaker:
+	case s.pve && q.TwoNode:
+		return RiskGuestsTwice
+	case s.pve && canTie(conf):
+		return RiskBothNeeded
+	case q.TwoNode && !s.fencingOn:
+		return RiskSplitBrain
+	}
+	return NoVoteRisk
+}
+
+// Warning describes the risk. Its remedy is for a cluster that has the risk already.
+func (r VoteRisk) Warning() problem.Problem {
+	code, remedy, message := problem.CodeTwoNode, pacemaker.AddDevice+"; or "+pacemaker.SetTieBreaker, ""
+	switch r {
+	case NoVoteRisk:
+	case RiskSplitBrain:
+		message = "with two_node and without fencing, both nodes continue if they lose each other (split brain)"
+		remedy = "make sure that fencing (STONITH) is set up, or " + pacemaker.AddDevice
+	case RiskGuestsTwice:
+		message = "with two_node, both nodes keep quorum if they lose each other (split brain), " +
+			"and Proxmox VE's HA starts the same guests on both"
+		remedy = pacemaker.AddDevice + "; or let quorum need both nodes: " + pacemaker.UnsetTwoNode
+	case RiskBothNeeded:
+		code, message = problem.CodeQuorum, "with two nodes neither is quorate while the other is offline"
+		remedy = "add a third node, or " + pacemaker.AddDevice
+	case RiskTwoNodeReset:
+		message = "with two_node and sbd without a disk, the watchdog resets the surviving node when the other one fails"
+	case RiskLastReset:
+		message = "with two voting nodes and sbd without a disk, one failure costs quorum, and the watchdog resets the surviving node"
+	case RiskWinnerNeeded:
+		message = "auto_tie_breaker lets only one of the two nodes continue alone, by default that with the lowest id: " +
+			"if it fails, sbd without a disk resets the other one"
+		remedy = "add a third node, or give sbd a shared disk"
+	case RiskHalvesReset:
+		message = "if the cluster splits into equal halves, neither has quorum, and sbd without a disk resets all nodes"
+	}
+	return problem.New(problem.Warning, code, "", remedy, "%s", message)
+}
+
+// checkFoundingVotes warns of what one failure does to a new cluster, or refuses it.
+func checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosyncconf.Config) {
+	setup := setupOf(facts)
+	setup.fencingOn = false // Pacemaker begins with an empty configuration, without fence devices
+	switch risk := setup.RiskOf(conf); risk {
+	case NoVoteRisk:
+	case RiskTwoNodeReset:
+		ps.Add(problem.CodeTwoNode, "", "leave out --two-node yes: the cluster then gets auto_tie_breaker",
+			"%s", risk.Warning().Message)
+	default:
+		*ps = append(*ps, risk.Warning())
+	}
+}
+
+// newVotes are the votes and voting rules that a change gives to a cluster that exists.
+type newVotes struct {
+	view     *view.View
+	after    corosyncconf.Config
+	joining  []*node.Facts
+	force    bool
+	restarts bool // the change stops and starts all nodes
+}
+
+// runningVotes returns the cluster's configuration with the voting rules that are in force. The
+// file may have an edit that corosync has not loaded.
+func runningVotes(v *view.View) corosyncconf.Config {
+	conf, parts := v.Conf.Config(), view.Partitions(v)
+	if len(parts) == 0 {
+		return conf
+	}
+	rt := parts[0].Seen[0].Facts.Runtime
+	loaded, isLoaded := rt.CmapValue("quorum.two_node") // the flag is off where corosync ignores the key
+	conf.Quorum.TwoNode = slices.Contains(rt.Quorum.Flags, "2Node") || isLoaded && loaded.Text != "0"
+	conf.Quorum.AutoTieBreaker = conf.Quorum.AutoTieBreaker && !IgnoresTieBreaker(v)
+	return conf
+}
+
+// IgnoresTieBreaker reports whether the file has auto_tie_breaker, but corosync was started without
+// it. With an odd number of votes that is not known: corosync suspends it then, and does not show it.
+func IgnoresTieBreaker(v *view.View) bool {
+	conf, parts := v.Conf.Config(), view.Partitions(v)
+	return conf.Quorum.AutoTieBreaker && canTie(conf) && len(parts) > 0 &&
+		!slices.Contains(parts[0].QuorumStatus().Flags, "AutoTieBreaker")
+}
+
+// check warns of a risk that the change brings, or refuses the change. A risk that the cluster
+// has already is left to doctor.
+func (c newVotes) check(ps *problem.Problems) {
+	before, setup := runningVotes(c.view), VoterSetup(c.view, c.after, c.joining...)
+	if setup.disklessSBD && view.CountVoters(before) == 1 && view.CountVoters(c.after) > 1 && len(c.joining) > 0 {
+		ps.Warn(problem.CodeTwoNode, "", "", "two_node is set while the second node gets its vote: "+
+			"if that node fails then, or the add is rolled back, sbd without a disk can reset the first one")
+	}
+	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
+		ps.Add(problem.CodeQuorum, "", "first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
+			"with an odd number of votes, auto_tie_breaker and last_man_standing, corosync does not start without wait_for_all")
+	}
+	if !c.restarts && IgnoresTieBreaker(c.view) {
+		c.after.Quorum.AutoTieBreaker = false
+	}
+	risk := setup.RiskOf(c.after)
+	if q := c.after.Quorum; risk == NoVoteRisk && q.TwoNode && lacksTieBreaker(c.after) && view.CountVoters(c.after) == 2 && !before.Quorum.TwoNode {
+		*ps = append(*ps, pacemaker.FenceRaceWarning())
+	}
+	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
+		return
+	}
+	p := risk.Warning()
+	survivor, missing := LoneSurvivor(c.view, c.after)
+	isRemoval := len(c.after.Nodes) < len(before.Nodes)
+	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
+		"; or " + pacemaker.SetTieBreaker + "; delnode --force continues without any of these"
+	switch {
+	case risk == RiskLastReset && isRemoval && !c.force:
+		p.Severity = problem.Error
+		p.SetRemedy("first " + beforeRemoval)
+	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
+		p.Severity = problem.Error
+		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + beforeRemoval)
+	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
+		p.Severity = problem.Error
+		p.SetRemedy(pacemaker.UnsetTwoNode + "; then " + p.Advice())
+	case risk == RiskTwoNodeReset && survivor == nil:
+		p.Severity = problem.Error
+		p.SetRemedy("leave two_node off, and " + p.Advice())
+	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
+		p.Severity = problem.Error
+		p.Message = fmt.Sprintf("%s needs two_node to have quorum alone, but sbd has no disk and would reset it at once", survivor.Name)
+		p.SetRemedy(fmt.Sprintf("bring %s back; if it is dead, restart sbd, which stops all resources: "+
+			"run systemctl stop pacemaker corosync on %s, then %s, and this command again",
+			missing.Label(), survivor.Name, problem.ToolCommand("start", survivor.Name)))
+	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
+		p.SetRemedy(WhileAlone(survivor, missing))
+	}
+	*ps = append(*ps, p)
+}
+
+// WhileAlone is the remedy for a two_node that one node needs for quorum.
+func WhileAlone(survivor *view.Node, missing corosyncconf.Node) string {
+	return fmt.Sprintf("%s needs two_node while it is alone; if %s is dead: %s; if it comes back: %s",
+		survivor.Name, missing.Label(), problem.ToolCommand("delnode", "--offline", missing.Label()), pacemaker.UnsetTwoNode)
+}
+
+// LoneSurvivor returns the only node that runs corosync, and the other of two voters. It
+// returns nil if the cluster is not in that state.
+func LoneSurvivor(v *view.View, conf corosyncconf.Config) (survivor *view.Node, missing corosyncconf.Node) {
+	members := v.RunningMembers(nil)
+	if len(members) != 1 || view.CountVoters(conf) != 2 {
+		return nil, missing
+	}
+	for _, n := range conf.Nodes {
+		if n.Votes > 0 && n.ID != members[0].ID && v.FindNode(n.Label()) >= 0 {
+			return &v.Nodes[v.FindNode(members[0].Name)], n
+		}
+	}
+	return nil, missing
+}
+
+// hasSeenMember reports whether a node has been a member since this corosync was started. sbd
+// starts with corosync, and misses the second node only if it has seen it (sbd-cluster.c).
+func hasSeenMember(rt *node.Runtime, id node.ID) bool {
+	_, seen := rt.CmapValue(fmt.Sprintf("runtime.members.%d.status", id))
+	_, seenByCorosync2 := rt.CmapValue(fmt.Sprintf("runtime.totem.pg.mrp.srp.members.%d.status", id))
+	return seen || seenByCorosync2
+}
+
+// checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
+func (r *rollout) checkVotes() error {
+	var ps problem.Problems
+	newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force, restarts: r.plan.StopsAll()}.check(&ps)
+	r.plan.Notes = append(r.plan.Notes, ps...)
+	return ps.Err()
+}
+
+// setupAfter returns the setup of the nodes that have votes in conf.
+func (r *rollout) setupAfter(conf corosyncconf.Config) NodeSetup {
+	return VoterSetup(r.view, conf, r.joining...)
+}
+
+// setTwoNodeIfWanted sets two_node in a file that is left with two voters, unless it does harm.
+func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
+	if conf := f.Config(); conf.Quorum.TwoNode || !r.setupAfter(conf).wantsTwoNode(conf) {
+		return nil
+	}
+	return f.SetTwoNode(true)
+}
+
+// dropsTwoNode reports whether conf has a two_node that has to go again after a change of the nodes:
+// it was off before, and does harm. It kept the cluster quorate while one vote became two, or two became one.
+func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
+	return conf.Quorum.TwoNode && !r.view.Conf.Config().Quorum.TwoNode && r.setupAfter(conf).avoidsTwoNode()
+}
+
+// beginTwoNodeDrop begins the change that removes such a two_node.
+func (r *rollout) beginTwoNodeDrop() (confChange, error) {
+	return r.beginEdit("remove two_node again", func(f *corosyncconf.File) error { return f.SetTwoNode(false) })
+}

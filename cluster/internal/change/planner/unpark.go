@@ -1,0 +1,202 @@
+package planner
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
+)
+
+// UnparkKey reads the key that parked nodes get. It is nil if clusterctl does not manage the cluster's key.
+func UnparkKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	if len(view.Partitions(v)) == 0 || v.EffectiveConfig().Totem.KeyFile != node.KeyPath { // Unpark refuses the first
+		return nil, nil
+	}
+	return SharedKey(ctx, v, nodes)
+}
+
+// Unpark plans that parked nodes return to a running cluster. They join by the steps of Add: a reload lists them without
+// votes, they start with the cluster's files, and another reload returns their votes. That is a commit point. Then
+// Pacemaker or HA starts, and their drain ends; Start can repeat that part.
+func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node.Plan, error) {
+	var ps problem.Problems
+	CheckReadyForChange(v, &ps, false)
+	checkOthersRun(&ps, v, s, parked)
+	var facts []*node.Facts
+	for _, n := range parked {
+		if checkParked(&ps, v, n) {
+			pacemaker.CheckHasSBD(&ps, v, n.Facts)
+			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
+			checkReturnOfGuests(&ps, v, n)
+			facts = append(facts, n.Facts)
+		}
+	}
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	entries := placeParked(&ps, v, parked, facts)
+	join := view.NewJoining(v, facts)
+	join.IsUnparking, join.OffAtBoot = true, unitsOffAtBoot(v.ReachedFacts())
+	companion.CheckJoin(&ps, join)
+	machine.CheckSideBySide(&ps, append(v.ReachedFacts(), facts...))
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+	return planTwice(func(rollouts int) (*rollout, error) {
+		p := v.NewPlan()
+		p.Notes, join.Added = slices.Clone(ps), nil
+		p.RelyOn(facts...)
+		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), nodes: entries, facts: facts, key: key, join: join}
+		a.roll.joining = facts
+		for i, n := range parked {
+			p.Nodes, a.returning = append(p.Nodes, n.Reach), append(a.returning, &entries[i])
+		}
+		a.roll.addSteps(companion.BeforeJoin(&p.Notes, join)...)
+		return a.roll, planPhases(
+			func() error { return a.listInBatches(entries) },
+			a.roll.dropTwoNode(),
+			func() error { return a.putBackIntoService(s) },
+		)
+	})
+}
+
+// checkOthersRun refuses a request that also names nodes which have to be started in the usual way.
+func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []*view.Node) {
+	for _, name := range s.Nodes {
+		switch i := v.FindNode(name); {
+		case v.FindParked(name) != nil:
+		case i < 0:
+			v.RefuseUnknownNode(ps, name)
+		case !view.IsActive(&v.Nodes[i]):
+			ps.Add(problem.CodeBadOption, name, "first run "+problem.ToolCommand("start", name),
+				"it cannot be started together with %s, which is parked", parked[0].Name)
+		}
+	}
+}
+
+// checkParked checks that a parked node can return. The result is false if it does not answer.
+func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
+	if n.Facts == nil {
+		p := view.NodeProblem(n.Name, n.Err)
+		if p.Code != problem.CodeHostKey && p.Code != problem.CodeAuth { // it has answered then
+			p.SetRemedy("switch it on; if its address has changed, correct it " + howToEditRecord())
+		}
+		*ps = append(*ps, p)
+		return false
+	}
+	machine.CheckMachine(ps, n.Facts, n.Name)
+	view.CheckIdle(ps, n.Facts, n.Name)
+	switch other := v.ByID(n.Conf.ID); {
+	case !n.Facts.Conf.IsOfCluster():
+		ps.Add(problem.CodeReinstalled, n.Name, problem.ToolCommand("delnode", n.Name)+"; then: "+problem.ToolCommand("add", n.Name),
+			"it was reinstalled while it was parked, or has lost its files")
+	case n.Facts.MayRunCorosync():
+		ps.Add(problem.CodeCorosync, n.Name, "stop it first: "+view.CommandOnNode(n, "systemctl stop corosync"),
+			"corosync runs there, although the node is parked")
+	case other != nil:
+		ps.Add(problem.CodeDuplicate, n.Name, "give it a free one "+howToEditRecord(),
+			"its node id, %d, has been given to %s", n.Conf.ID, other.Name)
+	case v.FindParked(n.Name).IsRemoteInCIB && !pacemaker.CanChangeCIB(v, nil):
+		ps.Add(problem.CodePacemaker, n.Name, "first run "+problem.ToolCommand("start", "--all", "--wait"),
+			"pacemaker has to be told that it returns, but runs on no member")
+	}
+	return true
+}
+
+func howToEditRecord() string {
+	return "in the section " + view.ParkedSection + ": " + problem.ToolCommand("conf", "edit")
+}
+
+// placeParked returns the entries under which parked nodes return. Links may have come, gone or moved meanwhile.
+func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts []*node.Facts) []corosyncconf.Node {
+	conf, all, networks := v.Conf.Config(), append(v.ReachedFacts(), facts...), machine.MemberNetworks(v)
+	var entries []corosyncconf.Node
+	for _, n := range parked {
+		entry := v.FindParked(n.Name).Node
+		entry.Addrs = map[int]string{}
+		var moved []int
+		for _, link := range conf.Links() {
+			if old := n.Conf.Addrs[link]; stillFits(old, n.Facts, networks[link]) {
+				entry.Addrs[link] = old
+			} else {
+				moved = append(moved, link)
+			}
+		}
+		var found problem.Problems
+		maps.Copy(entry.Addrs, machine.AddressesBeside(machine.NodeSpec{Name: n.Name}, &found, moved, networks, n.Facts, all))
+		for _, p := range found {
+			p.SetRemedy("give it one there, or name the right one " + howToEditRecord())
+			*ps = append(*ps, p)
+		}
+		if view.NeedsEqualVotes(conf) {
+			entry.Votes = conf.Nodes[0].Votes
+		}
+		entries = append(entries, entry)
+	}
+	machine.CheckMTUs(ps, entries, conf.Nodes, all)
+	return entries
+}
+
+// stillFits reports whether a machine still has the address that it had on a link, and the link is still there.
+func stillFits(ring string, f *node.Facts, network machine.LinkNetwork) bool {
+	return ring != "" && slices.ContainsFunc(f.Addrs, func(p netip.Prefix) bool {
+		return f.IsRingAddress(ring, p.Addr()) && network.MayHave(p.Addr())
+	})
+}
+
+// expectInPacemaker returns the step that makes parked nodes members of Pacemaker's cluster again, once corosync runs there.
+func (a *adding) expectInPacemaker(nodes []corosyncconf.Node) []node.Step {
+	if !pacemaker.CanChangeCIB(a.v, nil) {
+		return nil
+	}
+	return []node.Step{{
+		ID: a.roll.stepID("member"), Class: node.ClassPrepare,
+		What: "tell pacemaker to expect " + problem.AndList(view.LabelsOf(nodes)) + " again",
+		Do:   pacemaker.SetTypeAct(a.v, op.MemberNode, idsOf(nodes), nil),
+		Undo: []node.Act{pacemaker.RestoreTypeAct(a.v, op.RemoteNode, idsOf(nodes), nil)},
+	}}
+}
+
+// putBackIntoService plans what Start does after corosync runs.
+func (a *adding) putBackIntoService(s ServiceSpec) error {
+	names := view.LabelsOf(a.nodes)
+	a.roll.addCommitPoint(problem.AndList(names) + text.SingularOrPlural(len(names), " is a member", " are members") + " again")
+	a.roll.addSteps(outofservice.ReleaseStep(names, a.roll.nodes)) // so all journals show that the commit point is passed
+	v := &view.View{Conf: a.roll.conf, Nodes: slices.Clone(a.v.Nodes)}
+	for i, f := range a.facts {
+		if f.Units[companion.QdeviceUnit].Enabled && !v.HasDevice() { // the device was removed meanwhile
+			a.roll.addSteps(node.Step{
+				ID: "no-qdevice-" + fmt.Sprint(a.nodes[i].ID), What: "disable corosync-qdevice on " + names[i], Class: node.ClassPrepare,
+				Do: node.ActOn(names[i:i+1], op.DisableUnit(companion.QdeviceUnit)),
+			})
+		}
+		started := *f
+		started.Units = maps.Clone(f.Units)
+		started.Units[companion.QdeviceUnit] = node.Unit{Active: "active"} // it has started with corosync
+		v.Nodes = append(v.Nodes, view.Node{Name: names[i], Conf: &a.nodes[i], Facts: &started})
+	}
+	up := outofservice.For(v, outofservice.Request{Stop: s.stopOf(risk.Start, names), Back: a.roll.wantMembers()})
+	a.roll.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
+	if wait := pacemaker.AwaitStarted(v, names); s.Wait && len(wait) > 0 {
+		a.roll.addCommitPoint("the nodes are started")
+		a.roll.addSteps(wait...)
+	}
+	if len(up.Undrain) > 0 {
+		a.roll.addCommitPoint("what was started runs")
+		a.roll.addSteps(up.Undrain...)
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+	"clusterctl/internal/script"
+)
+
+// Deadline has the moments at which the nodes of a power-off act by themselves: see script/poweroff.sh.
+type Deadline struct {
+	TakeOver time.Time // each node stops its workloads, and shuts down when all nodes have done that
+	ShutDown time.Time // each node shuts down, whatever still runs
+	Force    time.Time // each node kills what is left, and switches off; zero: never
+}
+
+const (
+	forceTime    = 10 * time.Second // what force_poweroff takes
+	shutdownTime = 30 * time.Second // less than the minute after which Proxmox VE resets a node without quorum
+	stopTime     = 30 * time.Minute // the limit of Pacemaker's unit
+	minStopTime  = 5 * time.Second  // no workload stops in less
+	armLimit     = 20 * time.Second
+)
+
+// NewDeadline divides the time of a power-off that begins at start. Without a limit, the nodes take over at once.
+func NewDeadline(start time.Time, within time.Duration) Deadline {
+	if within == 0 {
+		return Deadline{TakeOver: start, ShutDown: start.Add(stopTime)}
+	}
+	force := max(0, within-forceTime)
+	shutDown := force - min(shutdownTime, force/3)
+	return Deadline{TakeOver: start.Add(shutDown * 2 / 3), ShutDown: start.Add(shutDown), Force: start.Add(force)}
+}
+
+// ConnectLimit returns how long a power-off waits for a node to answer; 0: there is no limit. It is never so short
+// that a healthy node would be left on.
+func ConnectLimit(within time.Duration) time.Duration {
+	if within == 0 {
+		return 0
+	}
+	return max(within/8, 10*time.Second)
+}
+
+// DeadlineNotes returns what the plan of a power-off that began at start says about its time limit.
+func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
+	if within == 0 {
+		return nil
+	}
+	const remedy = "if the workloads need longer, give more time with --within, or --within 0 for no limit"
+	var ps problem.Problems
+	d := NewDeadline(start, within)
+	ps.Warn(problem.CodeTimeout, "", remedy, "after %s whatever still runs is killed", d.Force.Sub(start))
+	if time.Until(d.ShutDown) < minStopTime {
+		ps.Warn(problem.CodeTimeout, "", remedy, "no time is left to stop the workloads in order")
+	}
+	return ps
+}
+
+// MembersLeftOn returns an error for each node that was not reached, and that the others count as a member.
+func MembersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
+	var ps problem.Problems
+	reset := ""
+	if pve.ReadHA(v).MayHaveGuests() {
+		reset = "; if HA is armed there, its watchdog resets it a minute after it has lost quorum, and its guests are not shut down"
+	}
+	for _, n := range chosen {
+		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
+			ps.Add(problem.CodeAbsent, n.Name, "switch it off on its console",
+				"it is not switched off: it does not answer, but was a member; the other nodes power off%s", reset)
+		}
+	}
+	return ps
+}
+
+// Arm makes a node keep the deadline without clusterctl. It takes no lock, and does not wait for a script that runs there.
+func (d Deadline) Arm(ctx context.Context, n node.Node) error {
+	host, ok := n.(script.Programs)
+	if !ok {
+		return errors.New("it cannot run a timer")
+	}
+	ctx, cancel := context.WithTimeout(ctx, armLimit)
+	defer cancel()
+	force := "never"
+	if !d.Force.IsZero() {
+		force = secondsUntil(d.Force)
+	}
+	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), "arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), force)
+	if err != nil {
+		return fmt.Errorf("start the timer of the power-off: %w", err)
+	}
+	context.AfterFunc(ctx, func() { _ = p.Close() })
+	if out, _ := io.ReadAll(p); strings.TrimSpace(string(out)) != "armed" {
+		return fmt.Errorf("start the timer of the power-off: %s", cmp.Or(strings.TrimSpace(p.Stderr()), "no answer"))
+	}
+	return nil
+}
+
+// secondsUntil is relative, because the clocks of the nodes may be wrong.
+func secondsUntil(t time.Time) string { return strconv.Itoa(max(0, int(time.Until(t)/time.Second))) }
+
+// LastResort returns what is shown in place of the plan of PowerOff, if that was refused. The nodes carry it out
+// by themselves.
+func LastResort(v *view.View, chosen []*view.Node, refusal error) *node.Plan {
+	plan := v.NewPlan()
+	plan.Notes = WhyNodesTakeOver(refusal)
+	var names []string
+	for _, n := range chosen {
+		if n.Facts != nil {
+			names = append(names, n.Name)
+		} else if p := view.NodeProblem(n.Name, n.Err); !plan.Notes.HasCode(p.Code, n.Name) {
+			p.Severity = problem.Warning
+			plan.Notes = append(plan.Notes, p)
+		}
+	}
+	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	plan.Quorum.Lowest.Votes, plan.Quorum.After.Votes = 0, 0
+	plan.Steps = []node.Step{{
+		ID: "poweroff", What: "let " + problem.AndList(names) + " stop their workloads and power off", Class: node.ClassStop,
+		Do: node.ActOn(names, op.PowerOff()),
+	}}
+	return plan
+}
+
+// WhyNodesTakeOver returns the reasons why the plan of PowerOff was given up, as warnings. They have no
+// remedies, because nobody waits for these.
+func WhyNodesTakeOver(err error) problem.Problems {
+	var ps problem.Problems
+	for _, p := range problem.ProblemsOf(err) {
+		ps.Warn(p.Code, p.Node, "", "%s", p.Message)
+	}
+	ps.Warn(problem.CodeLeftToDo, "", "after the boot, if "+problem.ToolCommand("start", "--all")+" names an open operation: "+
+		problem.ToolCommand("op", "undo"), "the planned shutdown is not possible, so each node stops its workloads and powers off by itself")
+	return ps
+}

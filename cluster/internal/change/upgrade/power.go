@@ -1,0 +1,101 @@
+package upgrade
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/change/outofservice"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/internal/risk"
+)
+
+// PowerOff plans to switch the chosen nodes off. Their work moves away first. With s.All there is
+// nowhere to move it, so it stops.
+func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.Plan, error) {
+	plan, request, err := planner.BeginStop(s, v, risk.PowerOff)
+	if err != nil {
+		return nil, err
+	}
+	names := view.NamesOf(lists.Filter(chosen, func(n *view.Node) bool { return n.Facts != nil }))
+	if !s.All {
+		plan.Stops[0] = pve.NewSite(v, surveys.inventory()).Place(plan.Stops[0], nil)
+		request.Guests, request.Parallel = plan.Stops[0].Guests, plan.Stops[0].Parallel
+		warnOfGuestsWithoutQuorum(&plan.Notes, v, names, request)
+	}
+	var down outofservice.Steps
+	if len(request.Nodes) > 0 {
+		down = outofservice.For(v, request)
+	}
+	lastChecks := outofservice.GuestSteps(v, request)
+	request.Nodes = names
+	off := outofservice.MachineStep(v, request, "power off %s", op.PowerOff())
+	plan.Steps = append(down.Down(), lastChecks...)
+	if s.All && v.IsPVE() {
+		var migrations []node.Step
+		if s.Within == 0 && pve.HasGuests(v) {
+			migrations = outofservice.MigrationSteps(v, names)
+			plan.Notes.Warn(problem.CodeGuests, "", "shut slow guests down first",
+				"even without a deadline, Proxmox VE forces a guest off after 180s, or its own down=; under HA after 60s")
+		}
+		plan.Steps = slices.Concat(migrations, shutDownGuests(v, names, surveys), down.StopHA, shutDownHAGuests(&plan.Notes, v, names),
+			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
+	}
+	plan.Steps = append(plan.Steps, view.ThenCommit("the machines power off", off)...)
+	return plan, nil
+}
+
+// warnOfGuestsWithoutQuorum says where guests are left to the machine's own shutdown. The steps for guests need quorum.
+func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []string, r outofservice.Request) {
+	const effect = ", so its guests may be forced off, and clusterctl will not start them again"
+	for _, name := range names {
+		switch {
+		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
+		case !slices.Contains(r.Nodes, name):
+			ps.Warn(problem.CodeGuests, name, "first run "+problem.ToolCommand("start", name), "corosync does not run there"+effect)
+		case !v.IsQuorate():
+			ps.Warn(problem.CodeGuests, name, "bring quorum back first", "it has no quorum"+effect)
+		}
+	}
+}
+
+// shutDownGuests returns the step that shuts the guests outside HA down while quorum holds. A failure
+// must not keep the machines on while a UPS runs empty: their own shutdown tries again.
+//
+// All nodes take part, because one that has just booted may be about to start guests.
+func shutDownGuests(v *view.View, names []string, surveys Surveys) []node.Step {
+	if !pve.HasGuests(v) && !slices.ContainsFunc(names, func(name string) bool { return len(surveys[name].Guests) > 0 }) {
+		return nil
+	}
+	return []node.Step{{
+		ID: "guests", What: "shut down the guests outside HA on " + problem.AndList(names), Class: node.ClassStop,
+		Do:     node.Act{Nodes: names, Ops: []node.Op{op.StopAllGuests()}, Soft: true},
+		Stands: "guests that were shut down stay off",
+	}}
+}
+
+// shutDownHAGuests returns the step that shuts the HA guests down in a full stop. It comes
+// when HA has frozen them and has stopped everywhere, and before quorum is lost. So none of them
+// moves, whatever the shutdown_policy is. HA still wants them started, and starts them after the boot.
+//
+// All nodes take part, because a guest may move until HA has stopped.
+func shutDownHAGuests(ps *problem.Problems, v *view.View, names []string) []node.Step {
+	ha := pve.ReadHA(v)
+	if !ha.MayHaveGuests() {
+		return nil
+	}
+	if ha.Disarm != "" {
+		ps.Warn(problem.CodeHADisarmed, "", "when all nodes are back: ha-manager crm-command arm-ha",
+			"HA is disarmed, so it starts no guests after the boot")
+	}
+	return []node.Step{{
+		ID: "ha-guests", What: "shut down the HA guests; HA starts them again after the boot", Class: node.ClassStop,
+		// HA runs again on a node that has rebooted.
+		Do:     node.Act{Nodes: names, Ops: []node.Op{op.CheckWatchdogReleased(), op.StopFrozenGuests()}, Soft: true},
+		Stands: "HA is stopped, and its guests stay off until it is started again",
+	}}
+}

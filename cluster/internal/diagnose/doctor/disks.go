@@ -1,0 +1,127 @@
+package doctor
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+const (
+	sharedMemory = "/dev/shm"
+
+	// minSharedMemory is in KiB. corosync takes 8 MiB for its blackbox when it starts, and each
+	// program that talks to it takes about 3 MiB.
+	minSharedMemory = 16 * 1024
+	minInodes       = 32
+)
+
+// fileSystemsOf returns the file systems that a node needs. If df could not say more, these are the
+// two whose free space is among the facts.
+func fileSystemsOf(f *node.Facts) []node.FileSystem {
+	if len(f.Signs.FileSystems) > 0 {
+		return f.Signs.FileSystems
+	}
+	var all []node.FileSystem
+	for _, dir := range []string{"/etc", "/var/lib"} {
+		if free, known := f.FreeKB[dir]; known {
+			all = append(all, node.FileSystem{Directory: dir, Mount: dir, FreeKB: free, FreeInodes: -1})
+		}
+	}
+	return all
+}
+
+// neededKB returns how much free space a directory needs.
+func neededKB(fs node.FileSystem) int64 {
+	if fs.Directory == sharedMemory {
+		return minSharedMemory
+	}
+	return machine.MinFree
+}
+
+func lacksInodes(fs node.FileSystem) bool { return fs.FreeInodes >= 0 && fs.FreeInodes < minInodes }
+
+func isUnusable(fs node.FileSystem) bool {
+	return fs.ReadOnly || lacksInodes(fs) || fs.FreeKB < neededKB(fs)
+}
+
+// lacksSharedMemory reports whether no program can talk to corosync on the node, for want of shared memory.
+func (d *diagnosis) lacksSharedMemory(n *view.Node) bool {
+	return slices.ContainsFunc(fileSystemsOf(n.Facts), func(fs node.FileSystem) bool {
+		return fs.Directory == sharedMemory && isUnusable(fs)
+	})
+}
+
+// findFullDisks finds file systems that are full, out of inodes or read-only.
+func (d *diagnosis) findFullDisks() {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+		var reported []string
+		for _, fs := range fileSystemsOf(n.Facts) {
+			if isUnusable(fs) && !slices.Contains(reported, fs.Mount) {
+				reported = append(reported, fs.Mount)
+				d.addUnusableDisk(n, fs).addEvidence(lastLogLines(s, "No space left", "Read-only file system")...)
+			}
+		}
+	})
+}
+
+// addUnusableDisk adds the cause for one file system.
+func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
+	largest := func(options ...string) string {
+		du := slices.Concat([]string{"du", "-ax"}, options, []string{fs.Mount})
+		return view.CommandOnNode(n, ssh.Quote(du...)+" | sort -n | tail")
+	}
+	var c *Cause
+	switch {
+	case fs.ReadOnly:
+		remedy := "look for disk errors in dmesg there, and for an immutable flag with lsattr -d; if it is only mounted read-only: " +
+			view.CommandOnNode(n, ssh.Quote("mount", "-o", "remount,rw", fs.Mount))
+		c = d.add(rankDisk, problem.CodeNotWritable, n, remedy, "%s is read-only, on the file system %s", fs.Directory, fs.Mount)
+	case lacksInodes(fs):
+		c = d.add(rankDisk, problem.CodeDiskFull, n, "delete files there; this shows where most are: "+largest("--inodes"),
+			"the file system %s is out of inodes", fs.Mount).
+			addEvidence(fmt.Sprintf("df -i: %s has %d inodes left", fs.Directory, fs.FreeInodes))
+	default:
+		remedy := fmt.Sprintf("free at least %d MiB there; this shows what takes the space: %s", neededKB(fs)/1024, largest("-m"))
+		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is full", fs.Mount).
+			addEvidence(fmt.Sprintf("df: %s has %d KiB left", fs.Directory, fs.FreeKB))
+	}
+	if fs.IsForLog && !fs.ReadOnly && !lacksInodes(fs) { // corosync can open its log, and so it starts
+		c.rank, c.Message = rankRisk, c.Message+": corosync cannot write its log file"
+		return c.asWarning()
+	}
+	if fs.ReadOnly && (fs.Directory == path.Dir(node.ConfPath) || fs.Directory == node.JournalDir) { // corosync only reads there
+		c.rank, c.Message = rankRisk, c.Message+": clusterctl cannot change this node"
+		return c
+	}
+	c.explaining(notThere...).explaining(problem.CodeConfigInvalid, problem.CodeConfigDrift)
+	if fs.Directory == sharedMemory {
+		d.explainSharedMemory(c, n)
+	}
+	return c
+}
+
+// explainSharedMemory says what a lack of shared memory does to a node. corosync goes on voting, and
+// the programs that are connected keep their connection.
+func (d *diagnosis) explainSharedMemory(c *Cause, n *view.Node) {
+	c.explaining(problem.CodeNoAnswer)
+	if len(d.parts) == 0 {
+		c.explaining(problem.CodeNotQuorate)
+	}
+	if !view.IsActive(n) {
+		return
+	}
+	if n.Facts.Runtime.Err != nil {
+		c.Message += ", so no program can connect to corosync"
+		if d.v.CountsMember(n.Conf.ID) {
+			c.Message += "; the other nodes still count it as a member"
+		}
+	}
+	c.remedy = strings.Replace(c.remedy, " there", " there, but keep the files qb-*, and leave corosync running", 1)
+}

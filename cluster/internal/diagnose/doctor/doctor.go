@@ -1,0 +1,324 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/secret"
+)
+
+// Cause is one thing to fix in an unhealthy cluster, with its evidence. Its JSON is that of
+// `doctor -o json`. Code is one of problem.CodeTable or, if the content of corosync.conf is the
+// cause, one of corosyncconf's.
+type Cause struct {
+	Code     problem.Code     `json:"code"`
+	Severity problem.Severity `json:"severity"`
+	Node     string           `json:"node"` // "": the cause concerns several nodes, or the whole cluster
+	Message  string           `json:"message"`
+	Evidence []string         `json:"evidence"` // log lines and other observations
+	Remedy   string           `json:"remedy"`   // in words
+	Command  string           `json:"command"`  // the command that fixes it without risk to quorum or data; "": there is none
+
+	remedy   string // becomes Remedy
+	command  string // becomes Command
+	rank     rank
+	nodes    []string       // the nodes that have the cause; none: the whole cluster
+	explains []problem.Code // the codes of problems that follow from it, on these nodes and in the whole cluster
+	hides    bool           // those problems would mislead, so they do not become evidence
+	fix      fix
+}
+
+// rank orders causes. A cause that may lead to others comes before them.
+type rank int
+
+const (
+	rankRunning rank = iota // an operation is running, or the login is not root: other faults may only seem to exist
+	rankOpen                // an operation was interrupted
+	rankDisk                // a file system is full or read-only
+	rankFile                // corosync refuses its file, or has none
+	rankKey                 // corosync refuses its key, or the key differs
+	rankNetwork             // packets do not arrive
+	rankVersion             // files differ between nodes
+	rankHung                // a service is stopped, hangs or has failed
+	rankQuorum              // too few votes are present
+	rankNode                // a node is missing
+	rankRisk                // nothing is broken yet, but may be later
+)
+
+// Diagnose finds out why a cluster is unhealthy. Its nodes must have been examined. The
+// most likely cause comes first. Problems that follow from a cause become its evidence. The
+// result is empty if nothing is wrong.
+func Diagnose(v *view.View) []Cause { return diagnose(v, followUp{}) }
+
+func diagnose(v *view.View, asked followUp) []Cause {
+	d := &diagnosis{v: v, asked: asked, conf: v.EffectiveConfig(), status: status.New(v), parts: view.Partitions(v)}
+	for _, rule := range []func(*diagnosis){
+		(*diagnosis).findOverwrittenFiles, // first, because it keeps the other rules from choosing a file
+		(*diagnosis).findHalfDone,
+		(*diagnosis).findReinstalled,
+		(*diagnosis).findHeldNodes,
+		(*diagnosis).findOpenOperations,
+		(*diagnosis).findFullDisks,
+		(*diagnosis).findKeyFaults,
+		(*diagnosis).findBadFiles,
+		(*diagnosis).findMissingPlugins,
+		(*diagnosis).findPathFaults,
+		(*diagnosis).findFirewalls,
+		(*diagnosis).findInterfaceFaults,
+		(*diagnosis).findNameFaults,
+		(*diagnosis).findOldAddresses,
+		(*diagnosis).findBootFaults,
+		(*diagnosis).findSplittingEdits,
+		(*diagnosis).findOutdatedApart,
+		(*diagnosis).findOtherVersions,
+		(*diagnosis).findUnitFaults,
+		(*diagnosis).findPmxcfsFaults,
+		(*diagnosis).findUnusableMembers,
+		(*diagnosis).findHAPauses,
+		(*diagnosis).findFormerNames,
+		(*diagnosis).findStrayGuests,
+		(*diagnosis).findDrainedNodes,
+		(*diagnosis).findPacemakerFaults,
+		(*diagnosis).findLeftKeyCopies,
+		(*diagnosis).findDeviceFaults,
+		(*diagnosis).findQuorumLoss,
+		(*diagnosis).findClockFaults,
+		(*diagnosis).findWatchdogTimeouts,
+		(*diagnosis).findRisks,
+		(*diagnosis).findLogFaults,
+		(*diagnosis).findVoteRisks,
+		(*diagnosis).findUnsavedAddresses,
+		(*diagnosis).findBondFaults,
+		(*diagnosis).findFailedTools,
+		(*diagnosis).findSharedNICs,
+		(*diagnosis).findCsync2Drift,
+		(*diagnosis).findUpdateRisks,
+	} {
+		rule(d)
+	}
+	d.mergeCauses()
+	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
+	d.absorbProblems()
+	slices.SortStableFunc(d.causes, func(a, b *Cause) int { return cmp.Compare(a.rank, b.rank) })
+	out := make([]Cause, len(d.causes))
+	for i, c := range d.causes {
+		out[i] = *c
+		out[i].Remedy, out[i].Command = problem.PlainText(c.remedy), problem.PlainText(c.command)
+		out[i].Evidence = append([]string{}, withoutDuplicates(c.Evidence)...)
+	}
+	return out
+}
+
+// WithCommands returns the cause with all commands in it completed.
+func (c Cause) WithCommands(complete problem.CompleteCommand) Cause {
+	c.Remedy, c.Command = problem.CompleteCommands(c.remedy, complete), problem.CompleteCommands(c.command, complete)
+	return c
+}
+
+// diagnosis is the state of Diagnose. Each rule is a method, and each file has the rules of
+// one subject.
+type diagnosis struct {
+	v      *view.View
+	asked  followUp
+	conf   corosyncconf.Config
+	status *status.Status
+	parts  []*view.Partition
+	causes []*Cause
+
+	mendable *problem.Problems // the errors with which PlanMend refuses; nil: not tried yet
+
+	overwritten []string // members whose corosync.conf was overwritten; while there are any, --fix chooses no file
+	halfDone    []string // see findHalfDone
+
+	isSplitByEdit bool // see findSplittingEdits
+}
+
+// add adds a cause for a node. If n is nil, the cause concerns the whole cluster.
+func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy, format string, args ...any) *Cause {
+	c := &Cause{Code: code, Severity: problem.Error, Message: fmt.Sprintf(format, args...), remedy: remedy, rank: r}
+	if n != nil {
+		c.Node, c.nodes = n.Name, []string{n.Name}
+	}
+	d.causes = append(d.causes, c)
+	return c
+}
+
+func (c *Cause) addEvidence(lines ...string) *Cause {
+	for _, l := range lines {
+		if l, _, _ = strings.Cut(l, "\n"); l != "" {
+			c.Evidence = append(c.Evidence, secret.InLog(l))
+		}
+	}
+	return c
+}
+
+func (c *Cause) explaining(codes ...problem.Code) *Cause {
+	c.explains = append(c.explains, codes...)
+	return c
+}
+
+// fixedBy sets what --fix does about the cause, and the command for it.
+func (c *Cause) fixedBy(f fix, command string) *Cause {
+	c.fix, c.command = f, command
+	return c
+}
+
+func (c *Cause) asWarning() *Cause {
+	c.Severity = problem.Warning
+	return c
+}
+
+// notThere has the codes of the problems that a node causes by not taking part.
+var notThere = []problem.Code{problem.CodeInactive, problem.CodeCorosync, problem.CodePartition, problem.CodeLinkDown}
+
+// eachExamined is eachPartlyExamined for the nodes whose facts are complete. For the others, status has the reason.
+func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+		if len(n.Facts.Unread()) == 0 {
+			f(n, s)
+		}
+	})
+}
+
+// eachPartlyExamined calls f for each node of the nodelist that was examined as root.
+// Reinstalled machines are left out: they have nothing of the cluster that could be wrong. So are those of findHalfDone.
+func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		isExamined := n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && n.Facts.UID == 0
+		if isExamined && !d.v.IsNewMachine(n) && !slices.Contains(d.halfDone, n.Name) {
+			f(n, n.Facts.Signs)
+		}
+	}
+}
+
+// mergeCauses merges equal causes of several nodes into one.
+func (d *diagnosis) mergeCauses() {
+	var all []*Cause
+	for _, c := range d.causes {
+		i := slices.IndexFunc(all, func(o *Cause) bool { return o.Code == c.Code && o.Message == c.Message && o.rank == c.rank })
+		if i < 0 {
+			all = append(all, c)
+			continue
+		}
+		o := all[i]
+		o.nodes, o.Evidence, o.Node = append(o.nodes, c.nodes...), append(o.Evidence, c.Evidence...), ""
+		o.fix = o.fix.combinedWith(c.fix)
+		o.command = o.fix.command(d.v, cmp.Or(o.command, c.command))
+	}
+	for _, c := range all {
+		if n := len(c.nodes); n > 1 && n < len(d.v.Names()) {
+			c.Message = "on " + problem.AndList(c.nodes) + ": " + c.Message
+		} else if n > 1 {
+			c.Message = "on all nodes: " + c.Message
+		}
+	}
+	d.causes = all
+}
+
+// absorbProblems adds each problem that status finds to the evidence of the first cause
+// that explains it. If no cause does, the problem becomes a cause of its own.
+func (d *diagnosis) absorbProblems() {
+	problems := d.status.Problems
+	if d.status.Quorum.Unknown && len(problems) > 0 && problems[0].Code == problem.CodeNotQuorate { // it only points to the others
+		problems = slices.Concat(problems[1:], problems[:1])
+	}
+	for _, p := range problems {
+		i := slices.IndexFunc(d.causes, func(c *Cause) bool { return c.accountsFor(p) })
+		switch {
+		case i < 0:
+			d.causes = append(d.causes, d.causeOfProblem(p))
+		case !d.causes[i].hides:
+			d.causes[i].addEvidence(plainProblem(p))
+		}
+	}
+}
+
+func plainProblem(p problem.Problem) string {
+	text := p.Message
+	if p.Node != "" {
+		text = p.Node + ": " + text
+	}
+	return "status: " + text
+}
+
+// accountsFor tells whether a problem follows from the cause. Its code must be one that the
+// cause explains. If the cause concerns certain nodes, the problem must be on one of them,
+// mention one, or concern the whole cluster.
+func (c *Cause) accountsFor(p problem.Problem) bool {
+	if !slices.Contains(c.explains, p.Code) {
+		return false
+	}
+	return p.Node == "" || len(c.nodes) == 0 || slices.Contains(c.nodes, p.Node) ||
+		slices.ContainsFunc(c.nodes, func(n string) bool { return hasWord(p.Message, n) })
+}
+
+func hasWord(text, word string) bool {
+	return slices.Contains(strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()+|", r) }), word)
+}
+
+// causeOfProblem makes a cause of a problem that no other cause explains.
+func (d *diagnosis) causeOfProblem(p problem.Problem) *Cause {
+	c := &Cause{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, remedy: p.Advice(), rank: rankNode}
+	if p.Node != "" {
+		c.nodes = []string{p.Node}
+	}
+	switch p.Code {
+	case problem.CodePartition, problem.CodeLinkDown:
+		c.rank = rankNetwork
+		d.addWhereCut(c)
+	case problem.CodeNotRoot:
+		c.rank = rankRunning
+	case problem.CodeInactive:
+		d.fixByStart(c, d.v.Node(p.Node))
+	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
+		c.rank = rankVersion
+		d.fixBySync(c, d.v.Node(p.Node))
+	case problem.CodeUnknownMember, problem.CodeConfigPending, problem.CodeEditedConfig:
+		c.rank = rankVersion
+	}
+	if p.Severity == problem.Warning {
+		c.rank = rankRisk
+	}
+	return c
+}
+
+// fixBySync makes --fix give a node, or all nodes, the file that the quorate partition
+// runs. If a member has a different file under the same version, the file that most nodes
+// have is used.
+func (d *diagnosis) fixBySync(c *Cause, n *view.Node) {
+	if len(d.parts) == 0 || !d.parts[0].IsQuorate() || len(d.overwritten) > 0 {
+		return
+	}
+	f := fix{verb: fixSync}
+	if slices.Contains(d.parts[0].Seen, n) && view.IsRunningOwnFile(n.Facts) && !d.v.HasClusterFile(n.Facts) {
+		for _, o := range d.parts[0].Seen {
+			if d.v.HasClusterFile(o.Facts) && f.from == "" {
+				f.from = o.Name
+			}
+		}
+	}
+	c.fixedByCommand(d.v, f)
+}
+
+func withoutDuplicates(lines []string) []string {
+	var out []string
+	for _, l := range lines {
+		if !slices.Contains(out, l) {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
+// hasCode reports whether a rule has found a cause with this code so far.
+func (d *diagnosis) hasCode(code problem.Code) bool {
+	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.Code == code })
+}

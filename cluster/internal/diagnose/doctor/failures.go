@@ -1,0 +1,121 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
+)
+
+// Outlook is what doctor learns from the forecast of every single failure.
+type Outlook struct {
+	Outcomes []whatif.Outcome // nil: there is no forecast
+	Faults   []Cause
+	Doubts   problem.Problems // what has to be checked before a failover can be trusted, the most definite first
+	Limits   problem.Problems // the failures that the cluster is not built to survive, one for each kind
+}
+
+// forecastLimit keeps a tool that hangs from holding back the other findings.
+const forecastLimit = 2 * time.Minute
+
+// LookAhead asks whatif, unless one of the causes that were found so far has to be repaired first.
+func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause, options whatif.Options) Outlook {
+	var o Outlook
+	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
+		if v.IsQuorate() && pacemaker.Contact(v) != nil {
+			o.Doubts.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
+		}
+		return o
+	}
+	ctx, cancel := context.WithTimeout(ctx, forecastLimit)
+	defer cancel()
+	var err error
+	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
+		o.Doubts.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
+			"it is not known which failures the cluster survives: %s", problem.ProblemsOf(err)[0].Message)
+	}
+	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
+	return o
+}
+
+// addWeaknesses sorts weaknesses into faults, doubts and limits. One that is not known to be a limit is a doubt.
+func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
+	link := onlyLink(o.Outcomes)
+	var doubts, ofOnlyLink, limits []whatif.Weakness
+	for _, w := range all {
+		isFound := func(c Cause) bool { return c.Code == w.Code && w.Code == problem.CodeCannotFence && c.Node == w.Node }
+		switch {
+		case slices.ContainsFunc(causes, isFound):
+		case w.IsFault:
+			o.Faults = append(o.Faults, faultOf(w))
+		case slices.Equal(w.Failures, []string{link}):
+			ofOnlyLink = append(ofOnlyLink, w)
+		case w.IsLimit():
+			limits = append(limits, w)
+		default:
+			doubts = append(doubts, w)
+		}
+	}
+
+	slices.SortStableFunc(doubts, func(a, b whatif.Weakness) int { return cmp.Compare(vagueness(a), vagueness(b)) })
+	for _, w := range doubts {
+		o.Doubts = append(o.Doubts, noteOf(w, w.Describe()+whereItShows(w)))
+	}
+
+	o.Limits = summarizeLimits(limits)
+	if len(ofOnlyLink) > 0 {
+		o.Limits = append(o.Limits, summarizeOnlyLink(ofOnlyLink))
+	}
+}
+
+// vagueness orders doubts: a certain outage, a sign of a defect, a check without a result, a setting that nothing reads.
+func vagueness(w whatif.Weakness) int {
+	switch {
+	case !w.IsUnknown:
+		return 0
+	case w.Code == problem.CodeUnreadSetting:
+		return 3
+	case w.Code == problem.CodeNotKnown || w.Code == "":
+		return 2
+	}
+	return 1
+}
+
+func faultOf(w whatif.Weakness) Cause {
+	return Cause{
+		Code: cmp.Or(w.Code, problem.CodeNotSurvived), Severity: problem.Error, Node: w.Node, Message: w.Describe(),
+		Evidence: []string{"it shows in whatif: " + text.ShortList(w.Failures)},
+		Remedy:   problem.PlainText(w.Remedy), remedy: w.Remedy, rank: rankRisk,
+	}
+}
+
+func noteOf(w whatif.Weakness, message string) problem.Problem {
+	return problem.New(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...), "%s", message)
+}
+
+func whereItShows(w whatif.Weakness) string { return " (whatif: " + text.ShortList(w.Failures) + ")" }
+
+// WithFaults returns causes together with the outlook's faults. Those come before the warnings about what may break later.
+func (o Outlook) WithFaults(causes []Cause) []Cause {
+	i := slices.IndexFunc(causes, func(c Cause) bool { return c.rank == rankRisk && c.Severity != problem.Error })
+	if i < 0 {
+		i = len(causes)
+	}
+	return slices.Insert(causes, i, o.Faults...)
+}
+
+// spoilsForecast reports whether the cluster is changing, or is broken below its resources. Tools may hang then.
+func (c Cause) spoilsForecast() bool {
+	aboutResources := []problem.Code{
+		problem.CodeResource, problem.CodeCannotFence, problem.CodeCannotRun, problem.CodeNoSuccessor, problem.CodeUnmanaged,
+	}
+	return c.rank <= rankOpen || c.rank < rankRisk && c.Severity == problem.Error && !slices.Contains(aboutResources, c.Code)
+}

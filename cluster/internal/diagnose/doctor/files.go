@@ -1,0 +1,247 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/text"
+)
+
+// findBadFiles finds faults in corosync.conf: those for which corosync refuses the file,
+// and those that cost quorum.
+func (d *diagnosis) findBadFiles() {
+	files := d.v.NewFileJudge()
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		c := n.Facts.Conf
+		switch files.Verdict(n.Facts) {
+		case view.FileMissing, view.FileDefault, view.FileForeign:
+			p := files.Problem(n)
+			d.addRefusedFile(n, p.Code, p.Message, "put the cluster's file there, then start it")
+			return
+		}
+		refused := false
+		add := func(f corosyncconf.Finding) {
+			refused = true
+			d.addRefusedFile(n, problem.Code(f.Code), f.Message, f.Remedy).addEvidence(quotedLine(c, f)).addEvidence(d.testOutput(s)...).
+				addEvidence(lastLogLines(s, "parser error", "parse error", "failed to load for reason", "rror reading")...)
+		}
+		found := n.Facts.CheckFile(c.File)
+		for _, by := range []corosyncconf.Refusal{corosyncconf.ByParser, corosyncconf.ByTest, corosyncconf.ByStart} {
+			for _, f := range found {
+				if f.RefusedBy != by || f.Code == corosyncconf.CodeAuthkey {
+					continue
+				}
+				if refused && by == corosyncconf.ByParser { // this one may follow from the first
+					d.causes[len(d.causes)-1].addEvidence(quotedLine(c, f))
+					continue
+				}
+				add(f)
+			}
+			if refused && by == corosyncconf.ByParser {
+				break // further checks need a file that the parser accepts
+			}
+		}
+		if len(s.Test) > 0 && !refused && n.Facts.Corosync.Major > 0 && n.Facts.Key.Exists &&
+			n.Facts.UID == 0 && !d.hasCause(rankDisk, n) && !d.hasCause(rankKey, n) {
+			d.addRefusedFile(n, problem.CodeConfigInvalid, s.Test[0], "corosync -t there says what is wrong").addEvidence(d.testOutput(s)...)
+		}
+	})
+	d.findHarmfulSettings()
+}
+
+// findHarmfulSettings finds settings of the cluster's corosync.conf that corosync accepts,
+// and that cost quorum.
+func (d *diagnosis) findHarmfulSettings() {
+	for _, f := range d.v.Conf.Check(corosyncconf.Target{Release: node.OldestRelease(d.v.ReachedFacts())}) {
+		if f.RefusedBy != corosyncconf.Accepted || f.Severity != corosyncconf.Bad {
+			continue
+		}
+		c := d.add(rankFile, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+			addEvidence(quotedLine(node.ConfFile{File: d.v.Conf, Bytes: d.v.Conf.Bytes()}, f)).
+			explaining(problem.CodeExpected, problem.CodeNotQuorate)
+		c.command = unsetCommand(d.v.Conf, f)
+		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
+			c.remedy = missing[0].Advice()
+		}
+		if len(d.parts) == 0 {
+			c.explaining(notThere...)
+		}
+	}
+}
+
+// addRefusedFile adds the cause that corosync does not start with the file of a node.
+func (d *diagnosis) addRefusedFile(n *view.Node, code problem.Code, message, remedy string) *Cause {
+	c := d.add(rankFile, code, n, remedy, "%s", message).explaining(notThere...).
+		explaining(problem.CodeConfigInvalid, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeEditedConfig)
+	switch {
+	case len(d.parts) == 0:
+		c.explaining(problem.CodeNotQuorate)
+		if good := d.v.NewestGoodNode(); good != nil {
+			c.fixedByCommand(d.v, fix{verb: fixSync, from: good.Name})
+		} else {
+			d.fixByLastGoodFile(c)
+		}
+	case !d.v.HasClusterFile(n.Facts):
+		d.fixBySync(c, n)
+	}
+	return c
+}
+
+// fixByLastGoodFile makes --fix put the last good file on all nodes, if PlanMend allows it.
+// If it is refused because offline nodes may be running, the remedy says what to do.
+func (d *diagnosis) fixByLastGoodFile(c *Cause) {
+	if d.mendable == nil {
+		_, err := PlanMend(d.v)
+		ps := problem.ProblemsOf(err).Errors()
+		d.mendable = &ps
+	}
+	if len(*d.mendable) == 0 {
+		c.fixedByCommand(d.v, fix{verb: fixMend})
+	}
+	for _, p := range *d.mendable {
+		if p.Code == problem.CodeAhead {
+			c.remedy += "; --fix does nothing yet: " + p.InText()
+		}
+	}
+}
+
+// quotedLine is the line of the file that a finding is about, with path and line number.
+func quotedLine(c node.ConfFile, f corosyncconf.Finding) string {
+	lines := strings.Split(string(c.Bytes), "\n")
+	if f.Line == 0 || f.Line > len(lines) {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d: %s", node.ConfPath, f.Line, corosyncconf.HideSecrets(strings.TrimSpace(lines[f.Line-1])))
+}
+
+// unsetCommand is the command that removes the option which a finding is about. It is ""
+// unless corosync works better without that option.
+func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) string {
+	lines := strings.Split(string(file.Bytes()), "\n")
+	if f.Line == 0 || f.Line > len(lines) {
+		return ""
+	}
+	switch key, _, _ := strings.Cut(strings.TrimSpace(lines[f.Line-1]), ":"); key {
+	case "two_node", "expected_votes":
+		return problem.ToolCommand("conf", "unset", "quorum."+key)
+	case "token", "token_coefficient", "consensus", "join":
+		return problem.ToolCommand("conf", "unset", "totem."+key)
+	}
+	return ""
+}
+
+// findOutdatedApart finds nodes that have missed a change, and run on their own.
+func (d *diagnosis) findOutdatedApart() {
+	remedy := view.HowToRejoin(d.parts)
+	for _, n := range view.OutdatedApart(d.parts) {
+		d.add(rankVersion, problem.CodeBehind, n, remedy,
+			"it has missed a change, and runs config_version %d apart from the others", n.Facts.SeenState().Version).
+			explaining(notThere...).explaining(problem.CodeConfigDrift, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeDeviceSilent)
+	}
+}
+
+// findOtherVersions finds nodes whose file is older or newer than the cluster's.
+func (d *diagnosis) findOtherVersions() {
+	files := d.v.NewFileJudge()
+	var pending []string
+	runs := d.status.Cluster.ConfigVersion
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if slices.Contains(d.overwritten, n.Name) {
+			return
+		}
+		verdict := files.Verdict(n.Facts)
+		if verdict == view.FilePending {
+			pending = append(pending, n.Name)
+		}
+		if verdict != view.FileDiffers || d.hasCause(rankFile, n) {
+			return
+		}
+		has := n.Facts.Conf.File.ConfigVersion()
+		ended := lastLogLines(s, "different than my config version")
+		sync := func(cause *Cause) {
+			if d.fixBySync(cause, n); len(d.parts) == 0 {
+				cause.remedy = d.v.WhoseFile()
+				cause.nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
+				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
+			}
+		}
+		switch {
+		case !view.IsActive(n) && len(ended) > 0:
+			sync(d.add(rankVersion, problem.CodeBehind, n, "give it the cluster's file, then start it",
+				"its corosync.conf is version %d, and the others ran a newer one when it came up, so that it ended; systemd takes that for success%s",
+				has, text.OrNothing("; ", d.v.OldFileDanger())).
+				addEvidence(ended...).explaining(notThere...).explaining(problem.CodeConfigDrift))
+		case has > max(runs, d.v.Conf.ConfigVersion()):
+			sync(d.add(rankVersion, problem.CodeAhead, n,
+				"undo the change there; or, if all nodes are to use it: "+problem.ToolCommand("conf", "sync", "--from", n.Name),
+				"its corosync.conf is version %d, ahead of %d, which the cluster runs: when all start together the others would end",
+				has, max(runs, d.v.Conf.ConfigVersion())).
+				explaining(problem.CodeConfigDrift, problem.CodeConfigPending))
+		case !view.IsActive(n):
+			danger := ""
+			if runs > has {
+				danger = text.OrNothing("; ", d.v.OldFileDanger())
+			}
+			sync(d.add(rankVersion, problem.CodeConfigDrift, n, "give it the cluster's file, then start it",
+				"it is not running, and its corosync.conf (version %d) is not that of the cluster (version %d)%s",
+				has, d.v.Conf.ConfigVersion(), danger).
+				explaining(notThere...).explaining(problem.CodeConfigDrift))
+		}
+	})
+	if len(pending) > 0 {
+		d.addPendingReload(pending, runs)
+	}
+}
+
+// addPendingReload adds the cause that members have the cluster's file and do not run it.
+// runs is the version that they run.
+func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
+	c := d.add(rankVersion, problem.CodeConfigPending, nil, "reload corosync once, so that every member uses it",
+		"version %d of corosync.conf is on %s, and %d runs", d.v.Conf.ConfigVersion(), problem.AndList(pending), runs).
+		explaining(problem.CodeConfigPending)
+	c.nodes = pending
+	if 2*len(pending) > len(d.v.Names()) && !d.hasOtherFileInPVE(pending) {
+		c.fixedByCommand(d.v, fix{verb: fixSync, from: pending[0]})
+		return
+	}
+	if len(pending) == 1 {
+		c.Node = pending[0]
+	}
+	c.explaining(problem.CodeConfigDrift).remedy = "undo what was changed on " + problem.AndList(pending) +
+		", by hand; only if all are to run it: " + problem.ToolCommand("conf", "sync", "--from", pending[0])
+}
+
+// hasOtherFileInPVE tells whether, on one of the nodes, /etc/pve has the version that runs
+// and /etc/corosync has another one.
+func (d *diagnosis) hasOtherFileInPVE(nodes []string) bool {
+	return slices.ContainsFunc(nodes, func(name string) bool {
+		f := d.v.Node(name).Facts
+		return f.PVE != nil && f.Conf.File != nil && f.Conf.File.ConfigVersion() != f.SeenState().Version &&
+			f.PVE.Conf.Exists && f.PVE.Version == f.SeenState().Version
+	})
+}
+
+// biting has the codes of findings that corosync accepts, but that explain trouble.
+var biting = []corosyncconf.Code{
+	corosyncconf.CodeShortToken, corosyncconf.CodeTimersMismatch, corosyncconf.CodeExpectedVotes, corosyncconf.CodeLinkPriority,
+	corosyncconf.CodePingTimers, corosyncconf.CodeTrailing, corosyncconf.CodeZeroVotes, corosyncconf.CodeSharedAddr, corosyncconf.CodeInvisible,
+}
+
+// findRisks finds settings in corosync.conf that may cause trouble later.
+func (d *diagnosis) findRisks() {
+	for _, f := range d.v.Conf.Check(d.v.Target()) {
+		if f.Code.PVE() && f.Code != corosyncconf.CodePVEComment && f.Code != corosyncconf.CodePVEName {
+			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning()
+		}
+		if f.RefusedBy == corosyncconf.Accepted && f.Severity == corosyncconf.Warning && slices.Contains(biting, f.Code) {
+			d.add(rankRisk, problem.Code(f.Code), nil, f.Remedy, "%s", f.Message).
+				addEvidence(quotedLine(node.ConfFile{Bytes: d.v.Conf.Bytes()}, f)).asWarning().command = unsetCommand(d.v.Conf, f)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// onlyLink returns the failure of the cluster's link as whatif names it, or "" if there are several links.
+func onlyLink(outcomes []whatif.Outcome) string {
+	var links []string
+	for _, o := range outcomes {
+		if o.Kind == whatif.Link {
+			links = append(links, o.String())
+		}
+	}
+	if len(links) != 1 {
+		return ""
+	}
+	return links[0]
+}
+
+// summarizeOnlyLink makes one limit of all that happens when the only link fails. It names the first weakness, because
+// the others follow from that: two partitions that cannot fence each other also both keep quorum.
+func summarizeOnlyLink(all []whatif.Weakness) problem.Problem {
+	limit := merge(all)
+	if addLink := problem.ToolCommand("link", "add", "N", "CIDR"); !strings.Contains(limit.Remedy, addLink) {
+		limit.Remedy = strings.TrimSuffix("add a second link: "+addLink+"; or "+limit.Remedy, "; or ")
+	}
+	return noteOf(limit, "if the only link fails: "+all[0].Describe())
+}
+
+// summarizeLimits returns one note for each kind of limit, however many nodes or resources have it.
+func summarizeLimits(all []whatif.Weakness) problem.Problems {
+	var kinds []string
+	alike := map[string][]whatif.Weakness{}
+	for _, w := range all {
+		kind := cmp.Or(string(w.Code), w.Message)
+		if w.Code == problem.CodeGuests { // what helps one guest may not help another
+			kind += w.Remedy
+		}
+		if alike[kind] == nil {
+			kinds = append(kinds, kind)
+		}
+		alike[kind] = append(alike[kind], w)
+	}
+
+	var notes problem.Problems
+	for _, kind := range kinds {
+		first, limit := alike[kind][0], merge(alike[kind])
+		message := first.Describe()
+		if first.Code == problem.CodePowerLoss {
+			message = "a node that loses power cannot be fenced: its BMC loses power with it"
+		} else if others := lists.Without(limit.Resources, first.Resources); len(others) > 0 {
+			message += "; also affected: " + text.ShortList(others)
+		}
+		notes = append(notes, noteOf(limit, message+whereItShows(limit)))
+	}
+	return notes
+}
+
+// merge returns the first weakness with the resources, failures and words of all. It has no words if one cannot be accepted.
+func merge(all []whatif.Weakness) whatif.Weakness {
+	merged := all[0]
+	merged.Resources, merged.Failures, merged.Accept = nil, nil, nil
+	for _, w := range all {
+		merged.Resources = withoutDuplicates(append(merged.Resources, w.Resources...))
+		merged.Failures = withoutDuplicates(append(merged.Failures, w.Failures...))
+		merged.Accept = withoutDuplicates(append(merged.Accept, w.Accept...))
+	}
+
+	if slices.ContainsFunc(all, func(w whatif.Weakness) bool { return len(w.Accept) == 0 }) {
+		merged.Accept = nil
+	}
+	return merged
+}

@@ -1,0 +1,284 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/quorum"
+	"clusterctl/ssh"
+)
+
+// usualInterface is the name of the interface that most nodes use for a link.
+func (d *diagnosis) usualInterface(link int) string {
+	names := map[string]int{}
+	best := ""
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if a, ok := view.AddressOnLink(n, link); ok {
+			if i := s.OnLink(a); i != nil {
+				if names[i.Name]++; names[i.Name] > names[best] {
+					best = i.Name
+				}
+			}
+		}
+	})
+	return best
+}
+
+// findInterfaceFaults finds interfaces that are down, and nodes without the address that
+// corosync.conf gives them.
+func (d *diagnosis) findInterfaceFaults() {
+	network := append(slices.Clone(notThere), problem.CodeNotQuorate)
+	type key struct {
+		code problem.Code
+		node string
+	}
+	said := map[key]*Cause{}
+	add := func(code problem.Code, n *view.Node, link int, remedy, format string, args ...any) *Cause {
+		text := fmt.Sprintf("link %d: ", link) + fmt.Sprintf(format, args...)
+		if c := said[key{code, n.Name}]; c != nil { // the same fault on another link
+			c.Message += "; " + text
+			return c
+		}
+		c := d.add(rankNetwork, code, n, remedy, "%s", text).explaining(network...)
+		said[key{code, n.Name}] = c
+		return c
+	}
+	working := map[int][]linkInterface{}
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		for _, link := range d.conf.Links() {
+			a, ok := view.AddressOnLink(n, link)
+			if !ok || len(s.Interfaces) == 0 {
+				continue
+			}
+			switch i := s.OnLink(a); {
+			case a.IsLoopback():
+				if n.Facts.Conf.File != nil {
+					add(problem.CodeLoopback, n, link, "write its own address into /etc/hosts there, or into corosync.conf",
+						"%s stands for the loopback address %s there", n.Conf.Addrs[link], a).
+						addEvidence(fmt.Sprintf("getent ahosts %s: %s", n.Conf.Addrs[link], a))
+				}
+			case i == nil:
+				var holder *view.Node
+				d.eachExamined(func(o *view.Node, os *node.Signs) {
+					if o != n && os.OnLink(a) != nil {
+						holder = o
+					}
+				})
+				move := d.moveLink(n, link)
+				if holder != nil {
+					there := holder.Facts.Signs.OnLink(a)
+					at := slices.IndexFunc(there.Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a })
+					take := view.CommandOnNode(holder, ssh.Quote("ip", "addr", "del", there.Addrs[at].String(), "dev", there.Name))
+					add(problem.CodeWrongNode, n, link, "take it from "+holder.Name+", if nothing there needs it: "+take+move,
+						"its address %s is on %s", a, holder.Name)
+					continue
+				}
+				c := add(problem.CodeNoAddr, n, link, "give it the address again, and check that it has it after a boot too"+move,
+					"it does not have its address %s", a)
+				if dev := d.usualInterface(link); dev != "" {
+					bits := 24
+					d.eachExamined(func(_ *view.Node, os *node.Signs) {
+						for _, i := range os.Interfaces {
+							for _, p := range i.Addrs {
+								if p.Contains(a) && !p.Addr().IsLoopback() {
+									bits = p.Bits()
+								}
+							}
+						}
+					})
+					if c.command == "" {
+						c.command = view.CommandOnNode(n, ssh.Quote("ip", "addr", "add", fmt.Sprintf("%s/%d", a, bits), "dev", dev))
+					}
+				}
+				c.addEvidence("ip addr: " + machine.UsableAddresses(n.Facts))
+			case !i.Up:
+				c := add(problem.CodeIfaceDown, n, link, "set it up again, and check that it is after a boot too",
+					"its interface %s, with %s, is down", i.Name, a)
+				if c.command == "" {
+					c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", i.Name, "up"))
+				}
+			case !i.Carrier:
+				add(problem.CodeNoCarrier, n, link, "look after the cable, or the switch port or bridge that it ends in"+d.moveLink(n, link),
+					"its interface %s, with %s, has no carrier", i.Name, a)
+			default:
+				working[link] = append(working[link], linkInterface{n, i, configuredInterface(s, i.Name)})
+			}
+		}
+	})
+	d.findMTUFaults(working)
+}
+
+// moveLink is the second half of a remedy. It says how a node can keep its present address
+// on a link instead of the one in corosync.conf, or how the link moves to another network
+// if no node is connected to its own. It is "" if neither is possible.
+func (d *diagnosis) moveLink(n *view.Node, link int) string {
+	if a, known := planner.NewAddress(d.v, n, link); known && planner.HasLost(n, link) {
+		return "; or, if it is to keep " + a.String() + ": " + planner.FollowCommand(d.v, link)
+	}
+	old, _ := view.AddressOnLink(n, link)
+	if network, found := planner.SpareNetwork(d.v, old); found && !d.isPluggedIn(link) {
+		return "; or, if that network is gone for good: " + problem.ToolCommand("link", "set", strconv.Itoa(link), "--network", network.String())
+	}
+	return ""
+}
+
+// isPluggedIn reports whether any node has its address on a link, on an interface that works.
+func (d *diagnosis) isPluggedIn(link int) bool {
+	found := false
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if a, known := view.AddressOnLink(n, link); known {
+			i := s.OnLink(a)
+			found = found || i != nil && i.Up && i.Carrier
+		}
+	})
+	return found
+}
+
+// findFirewalls finds packet filters that block links which are down.
+func (d *diagnosis) findFirewalls() {
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		for _, f := range s.Filter {
+			for _, link := range d.conf.Links() {
+				p := node.LinkPort(d.conf, link)
+				a, known := view.AddressOnLink(n, link)
+				device := ""
+				if known && s.OnLink(a) != nil {
+					device = s.OnLink(a).Name
+				}
+				if known && !f.AppliesTo(a) || !f.Blocks(p) || !d.hasLinkDown(n, link) && !d.keepsUnreachedOut(n, f, link, device) {
+					continue
+				}
+				way := "incoming"
+				if f.Hook == "output" || f.Hook == "postrouting" {
+					way = "outgoing"
+				}
+				from, to := node.PortsToOpen(p)
+				open := f.OpeningFor(from, to, device)
+				c := d.add(rankNetwork, problem.CodeFirewall, n, cmp.Or(open.ByHand, "let corosync's ports through, now and after the next boot"),
+					"its firewall blocks %s packets to UDP port %d", way, p).addEvidence(f.String()).
+					explaining(notThere...).explaining(problem.CodeNotQuorate)
+				if len(open.Commands) > 0 {
+					c.command = view.CommandOnNode(n, strings.Join(open.Commands, "; "))
+				}
+				return
+			}
+		}
+	})
+}
+
+// narrowingMatch finds the matches of nft and iptables that limit a rule to some addresses or interfaces.
+var narrowingMatch = regexp.MustCompile(`\b(?:[sd]addr|[io]if(?:name)?)\b|(?:^| )-[sdio] `)
+
+// keepsUnreachedOut reports whether a filter explains why a node misses a peer that clusterctl could not reach either, such
+// as one that is joining. That peer may simply be off, so the rule must name it, or apply to a link that connects nobody.
+func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, device string) bool {
+	if !view.IsActive(n) || n.Facts.Runtime.Err != nil {
+		return false
+	}
+	words := strings.FieldsFunc(f.RuleText(), func(r rune) bool { return strings.ContainsRune(` ,{}"/`, r) })
+	isGeneral := !narrowingMatch.MatchString(f.RuleText()) || slices.Contains(words, device)
+	isAlone := len(n.Facts.Runtime.Quorum.Members) == 1
+	return slices.ContainsFunc(d.v.Nodes, func(peer view.Node) bool {
+		if peer.Conf == nil || peer.Facts != nil || d.v.CountsMember(peer.Conf.ID) {
+			return false
+		}
+		address, known := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
+		return isGeneral && isAlone || known && slices.Contains(words, address.String())
+	})
+}
+
+// hasLinkDown tells whether a link between this node and another one is down, although
+// corosync runs on both.
+func (d *diagnosis) hasLinkDown(n *view.Node, link int) bool {
+	for _, s := range d.status.Nodes {
+		for _, l := range s.Links {
+			if l.Number != link {
+				continue
+			}
+			for peer, state := range l.Peers.All() {
+				if state == quorum.Disconnected.String() && (s.Name == n.Name || peer == n.Name) && d.isRunning(peer) && d.isRunning(s.Name) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// isRunning tells whether corosync is known to run on a node.
+func (d *diagnosis) isRunning(name string) bool {
+	n := d.v.Node(name)
+	return n != nil && view.IsActive(n)
+}
+
+// findNameFaults finds ring addresses that are names and resolve differently on different
+// nodes. It also finds machines whose host name is not the one in corosync.conf.
+func (d *diagnosis) findNameFaults() {
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if n.Conf == nil {
+			continue
+		}
+		for _, link := range d.conf.Links() {
+			host := n.Conf.Addrs[link]
+			if _, err := netip.ParseAddr(host); err == nil || host == "" {
+				continue
+			}
+			means := map[string][]string{}
+			d.eachExamined(func(o *view.Node, _ *node.Signs) {
+				if all := o.Facts.Resolved[host]; len(all) > 0 {
+					means[all[0].Unmap().String()] = append(means[all[0].Unmap().String()], o.Name)
+				}
+			})
+			odd := ""
+			for a, by := range means {
+				if len(means) > 1 && (odd == "" || len(by) < len(means[odd]) || len(by) == len(means[odd]) && a < odd) {
+					odd = a
+				}
+			}
+			for _, by := range means[odd] {
+				o := d.v.Node(by)
+				if parsed, err := netip.ParseAddr(odd); err == nil && parsed.IsLoopback() && o == n {
+					continue // findInterfaceFaults reports this case
+				}
+				d.add(rankNetwork, problem.CodeNames, o, "write addresses into corosync.conf, or the same line into every /etc/hosts",
+					"link %d: %s, of %s, stands for %s there, and for another address elsewhere", link, host, n.Name, odd).
+					addEvidence(fmt.Sprintf("getent ahosts %s: %s", host, odd)).explaining(notThere...)
+			}
+		}
+		if n.Facts != nil && n.Conf.Name != "" && !node.SameLabel(n.Facts.Hostname, n.Conf.Name) {
+			d.addOtherHostname(n)
+		}
+	}
+}
+
+// addOtherHostname adds the cause that a machine's own name is not the one in corosync.conf.
+func (d *diagnosis) addOtherHostname(n *view.Node) {
+	if slices.ContainsFunc(d.causes, func(c *Cause) bool {
+		return c.Code == problem.Code(corosyncconf.CodeLocalNode) && slices.Contains(c.nodes, n.Name)
+	}) {
+		return
+	}
+	own := n.Facts.Hostname
+	if !strings.Contains(n.Conf.Name, ".") {
+		own, _, _ = strings.Cut(own, ".")
+	}
+	remedy := "give the machine the name in corosync.conf again"
+	if d.v.HasOwnHostname(n) {
+		remedy += "; or, if it is to keep its own: " + problem.ToolCommand("rename", n.Name, own)
+	}
+	d.add(rankRisk, problem.CodeHostname, n, remedy, "the machine calls itself %s", n.Facts.Hostname).
+		addEvidence("uname -n: " + n.Facts.Hostname).
+		asWarning().command = view.CommandOnNode(n, ssh.Quote("hostnamectl", "set-hostname", n.Conf.Name))
+}

@@ -1,0 +1,336 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/text"
+)
+
+// findHeldNodes finds nodes whose lock another clusterctl holds, if no running operation
+// explains that.
+func (d *diagnosis) findHeldNodes() {
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if n.Facts == nil || n.Facts.Holder == nil || slices.ContainsFunc(d.v.Operations(), func(o *operation.Operation) bool {
+			return o.State == operation.StateRunning
+		}) {
+			continue
+		}
+		d.add(rankRunning, problem.CodeHeld, n, "wait until it has ended; a client that is gone lets go after 30 seconds, or when its step has ended",
+			"another clusterctl holds it").
+			addEvidence(n.Facts.Holder.String()).asWarning()
+	}
+}
+
+// findOpenOperations finds operations that are running, and those that were interrupted.
+func (d *diagnosis) findOpenOperations() {
+	for _, o := range d.v.Operations() {
+		user, host, started := o.By()
+		what := fmt.Sprintf("%s, by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
+		switch o.State {
+		case operation.StateRunning:
+			d.add(rankRunning, problem.CodeRunning, nil, o.Advice(), "operation %s is going on", o.ID).addEvidence(what).asWarning().
+				explaining(problem.CodeRunning, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift)
+		case operation.StateBegun:
+		default:
+			f := fix{verb: fixUndo, op: o}
+			if o.State == operation.StateDone {
+				f.verb = fixResume
+			}
+			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.Advice(), "operation %s stopped midway, in step %s", o.ID, o.Step)
+			if o.State == operation.StateDone {
+				c.asWarning().Message = fmt.Sprintf("operation %s was carried out, but not every node has noted its end", o.ID)
+			}
+			c.addEvidence(what).
+				explaining(problem.CodeUnfinished, problem.CodeConfigDrift, problem.CodeConfigPending,
+					problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeInactive)
+			c.nodes = o.Nodes
+			if away := slices.ContainsFunc(o.Nodes, func(name string) bool { n := d.v.Node(name); return n != nil && n.Facts == nil }); !away {
+				c.fixedByCommand(d.v, f)
+			}
+			for _, name := range o.Nodes {
+				if log := o.Logs()[name]; len(log) > 0 {
+					c.addEvidence(name + ": " + log[len(log)-1].String())
+				}
+			}
+		}
+	}
+}
+
+// hasCause tells whether a cause of that rank concerns the node.
+func (d *diagnosis) hasCause(r rank, n *view.Node) bool {
+	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == r && slices.Contains(c.nodes, n.Name) })
+}
+
+// testOutput returns the first lines of corosync -t as evidence, at most three.
+func (d *diagnosis) testOutput(s *node.Signs) []string {
+	var out []string
+	for _, line := range s.Test[:min(len(s.Test), 3)] {
+		out = append(out, "corosync -t: "+line)
+	}
+	return out
+}
+
+// lastLogLines returns, for each text, the last line of the log that contains it.
+func lastLogLines(s *node.Signs, texts ...string) []string {
+	var out []string
+	for _, line := range slices.Backward(s.Log) {
+		i := slices.IndexFunc(texts, func(t string) bool { return strings.Contains(line.Text, t) })
+		if i >= 0 {
+			out = append(out, line.String())
+			texts = slices.Delete(slices.Clone(texts), i, i+1)
+		}
+	}
+	return out
+}
+
+// findReinstalled finds machines that were installed again and have nothing of the cluster.
+func (d *diagnosis) findReinstalled() {
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if !d.v.IsNewMachine(n) || slices.Contains(d.halfDone, n.Name) {
+			continue
+		}
+		c := d.add(rankFile, problem.CodeReinstalled, n, "add it again, under its old node id",
+			"it was reinstalled, or has lost its files: it has neither the cluster's corosync.conf nor its key").
+			explaining(notThere...).explaining(problem.CodeReinstalled)
+		if n.Facts.RunsDefault() {
+			c.addEvidence("corosync runs there by itself, as the package has started it")
+		}
+		c.fixedByCommand(d.v, fix{verb: fixAdd, nodes: []string{n.Name}})
+	}
+}
+
+// findKeyFaults finds authkeys that are missing, too short, readable for others than root,
+// or different from those of the other nodes.
+func (d *diagnosis) findKeyFaults() {
+	if !d.v.NeedsKeyFile(d.v.Conf) {
+		return
+	}
+	outdated, odd, keys := view.OutdatedApart(d.parts), status.NamesWithOddKey(d.v), d.v.NamesByKey()
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		f := n.Facts
+		if f.PVE != nil {
+			return
+		}
+		d.findReadableKey(n, s)
+		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart brings the key too
+			return
+		}
+		bad := func(code problem.Code, remedy, format string, args ...any) {
+			d.fixBySync(d.add(rankKey, code, n, remedy, format, args...).explaining(notThere...).
+				explaining(problem.CodeKeyDrift).addEvidence(d.testOutput(s)...), nil)
+		}
+		const remedy = "put the cluster's key there again"
+		switch {
+		case !f.Key.Exists:
+			bad(problem.CodeKeyMissing, remedy, "there is no %s", node.KeyPath)
+		case s.KeyMode != "" && s.KeySize < node.MinKeySize && f.Corosync.Major >= 3:
+			bad(problem.CodeKeyMissing, remedy, "its authkey has %d bytes, and corosync takes no less than %d", s.KeySize, node.MinKeySize)
+		case slices.Contains(odd, n.Name):
+			how := ""
+			if len(lastLogLines(s, "igest does not match", "invalid digest")) > 0 || seesNobodyElse(n) {
+				how = ", so that it does not understand them"
+			}
+			bad(problem.CodeKeyDrift, remedy, "its authkey is not that of the other nodes%s", how)
+			d.causes[len(d.causes)-1].addEvidence("sha256 " + f.Key.Hash[:12] + "... on " + n.Name).
+				addEvidence(lastLogLines(s, "igest does not match", "invalid digest")...)
+		}
+		if len(keys[f.Key.Hash]) > 1 {
+			d.findUnusedKey(n, s)
+		}
+	})
+}
+
+// findUnusedKey finds that corosync on a node was started before the node got its present
+// key, and so takes no part.
+func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
+	if started := s.Started; len(d.parts) > 1 && d.parts[0].IsQuorate() && seesNobodyElse(n) && !slices.Contains(d.parts[0].Seen, n) &&
+		!started.IsZero() && s.KeyTime.After(started) {
+		c := d.add(rankKey, problem.CodeKeyDrift, n, "restart it: it takes no part in quorum now",
+			"it does not run with the key in its file, which is newer than its start").
+			addEvidence("corosync was started "+started.UTC().Format(time.RFC3339),
+				node.KeyPath+" was changed "+s.KeyTime.UTC().Format(time.RFC3339)).explaining(notThere...)
+		if n.Facts.Runtime.Quorum.Quorate { // with two_node, each of two nodes is quorate
+			c.remedy = "both sides have quorum: see first that what runs there runs on the other side, or may stop; then " +
+				problem.ToolCommand("restart", n.Name)
+		} else {
+			c.fixedByCommand(d.v, fix{verb: fixRestart, nodes: []string{n.Name}})
+		}
+	}
+}
+
+// findReadableKey finds that others than root can read the key.
+func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
+	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
+		d.add(rankRisk, problem.CodeKeyMode, n, "make it readable for root only; who may have read it: "+problem.ToolCommand("key", "rotate"),
+			"others than root can read %s", node.KeyPath).
+			addEvidence(fmt.Sprintf("mode %s, owner %s", s.KeyMode, s.KeyOwner)).asWarning().
+			fixedByCommand(d.v, fix{verb: fixKeyMode, nodes: []string{n.Name}})
+	}
+}
+
+// seesNobodyElse tells whether corosync on the node sees no other member.
+func seesNobodyElse(n *view.Node) bool {
+	return view.IsActive(n) && n.Facts.Runtime.Err == nil && len(n.Facts.Runtime.Quorum.Members) == 1
+}
+
+// findUnitFaults finds services that are masked, stopped or failed. It runs after
+// the rules that find the deeper reasons why a node does not start.
+func (d *diagnosis) findUnitFaults() {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+		u := n.Facts.Units["corosync"]
+		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n)
+		switch {
+		case n.Facts.IsUnmanaged: // status reports it; the unit fails as long as that process runs
+		case u.Masked:
+			d.add(rankHung, problem.CodeMasked, n, "unmask it, then start it", "corosync's unit is masked there").explaining(notThere...).
+				command = view.CommandOnNode(n, "systemctl unmask corosync")
+		case s.Stopped:
+			d.add(rankHung, problem.CodeHung, n, "let it continue; its log may say why it was stopped",
+				"corosync's process is stopped, as by SIGSTOP or a debugger").
+				addEvidence("State: T (stopped)").explaining(notThere...).
+				explaining(problem.CodeNoAnswer).command = view.CommandOnNode(n, "systemctl kill --signal=CONT corosync")
+		case n.Facts.Corosync.Major == 0 && n.Facts.Knows(node.PartVersion):
+			d.add(rankFile, problem.CodeNotInstalled, n, "install it: "+machine.InstallHint(n.Facts.OS, "corosync"), "corosync is not installed").
+				explaining(notThere...).explaining(problem.CodeNotInstalled)
+		case u.Active == "failed" && !deeper:
+			c := d.add(rankHung, problem.CodeCorosync, n, "start it again; if that fails, its log says why",
+				"corosync failed (%s%s)", s.Result, text.OrNothing(", ", s.Exit)).explaining(notThere...)
+			for _, line := range s.Log[max(0, len(s.Log)-4):] {
+				c.addEvidence(line.String())
+			}
+			d.fixByStart(c, n)
+		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
+		case n.Facts.HasBrokenTools():
+		case n.Facts.NoAnswer() != nil && (!d.v.IsQuorate() || d.v.CountsMember(n.Conf.ID)):
+			// It may only be slow: no quorate members have dropped it. The problem that status finds becomes the cause.
+		case view.IsActive(n) && n.Facts.Runtime.Err != nil && !view.LacksProvider(n):
+			d.add(rankHung, problem.CodeHung, n,
+				"its log may say why (journalctl -n 50 _COMM=corosync there); restart it only if the others have quorum without it: "+
+					view.CommandOnNode(n, "systemctl restart corosync"), "corosync runs and does not answer").
+				addEvidence(n.Facts.Runtime.Err.Error()).explaining(notThere...).explaining(problem.CodeNoAnswer)
+		}
+	})
+}
+
+// findBootFaults finds nodes that differ from the others in whether corosync starts at boot.
+// Many clusters disable it on purpose, so that a fenced node does not rejoin. So --fix
+// enables it only where most nodes have it enabled.
+func (d *diagnosis) findBootFaults() {
+	var enabled, disabled []string
+	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+		switch u := n.Facts.Units["corosync"]; {
+		case n.Facts.PVE != nil: // pve-cluster.service starts corosync, enabled or not
+		case u.Enabled:
+			enabled = append(enabled, n.Name)
+		case u.Loaded && !u.Masked:
+			disabled = append(disabled, n.Name)
+		}
+	})
+	switch {
+	case len(enabled) == 0 || len(disabled) == 0:
+	case 2*len(enabled) > len(d.conf.Nodes):
+		for _, name := range disabled {
+			d.add(rankRisk, problem.CodeDisabled, d.v.Node(name), "let it start at boot, as on the other nodes",
+				"corosync does not start when it boots").
+				asWarning().fixedByCommand(d.v, fix{verb: fixEnable, nodes: []string{name}})
+		}
+	default:
+		remedy := "if it is disabled on purpose: " + problem.ToolCommand(append([]string{"disable"}, enabled...)...) +
+			"; if not: " + problem.ToolCommand(append([]string{"enable"}, disabled...)...)
+		d.add(rankRisk, problem.CodeDisabled, nil, remedy, "corosync starts at boot on %s, but not on %s",
+			problem.AndList(enabled), problem.AndList(disabled)).asWarning()
+	}
+}
+
+// fixByStart makes --fix start a node, if the node has the cluster's file.
+func (d *diagnosis) fixByStart(c *Cause, n *view.Node) {
+	if d.v.HasClusterFile(n.Facts) && !d.hasOutdatedClusterFile() {
+		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: []string{n.Name}})
+	}
+}
+
+// findDeviceFaults finds a configured quorum device that does not run or does not vote.
+func (d *diagnosis) findDeviceFaults() {
+	if d.conf.Quorum.Device == nil {
+		return
+	}
+	outdated := view.OutdatedApart(d.parts)
+	d.eachExamined(func(n *view.Node, signs *node.Signs) {
+		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart starts its device too
+			return
+		}
+		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && signs.Device == nil {
+			d.add(rankHung, problem.CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended",
+				"a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
+				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
+		}
+		if view.IsActive(n) && n.Facts.Runtime.Err == nil && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
+			p := status.DeviceProblem(d.v, n, signs.Device, d.asked.arbiter, d.asked.arbiterErr)
+			c := d.add(rankHung, problem.CodeDevice, n, p.Advice(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
+			if p.Code == problem.CodeCertificate {
+				c.Code = p.Code
+			}
+			if repair := status.RepairDeviceCommand(d.v, d.asked.arbiter); c.remedy == repair {
+				c.remedy, c.command = "get new certificates from the arbiter, and start the daemons with them", repair
+			}
+		}
+	})
+	if len(d.parts) == 0 {
+		return
+	}
+	for _, m := range d.parts[0].QuorumStatus().Members {
+		n := d.v.ByID(m.NodeID)
+		explained := slices.ContainsFunc(d.causes, func(c *Cause) bool {
+			if n != nil && slices.Contains(c.nodes, n.Name) {
+				return c.rank <= rankHung
+			}
+			return len(c.nodes) == 0 && (c.rank == rankRunning || c.rank == rankNetwork)
+		})
+		if m.NodeID != 0 && !strings.HasPrefix(m.Qdevice, "A,V") && !explained {
+			d.add(rankHung, problem.CodeDevice, n, "look whether its host is reached: corosync-qdevice-tool -s there",
+				"the quorum device does not vote there").
+				explaining(problem.CodeDeviceSilent).addEvidence("corosync-quorumtool: Qdevice " + m.Qdevice)
+		}
+	}
+}
+
+// findClockFaults finds clocks that differ too much.
+func (d *diagnosis) findClockFaults() {
+	var ps problem.Problems
+	machine.CheckClocks(&ps, d.v.ReachedFacts())
+	for _, p := range ps {
+		d.add(rankRisk, problem.CodeClock, d.v.Node(p.Node), p.Advice(), "%s", p.Message).asWarning()
+	}
+}
+
+// findLogFaults finds faults that only the log shows. It considers the last hour.
+func (d *diagnosis) findLogFaults() {
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		var paused *node.LogLine
+		for i, l := range s.Log {
+			switch {
+			case n.Facts.Clock.Sub(l.At) > time.Hour:
+			case strings.Contains(l.Text, "was not scheduled"):
+				paused = &s.Log[i]
+			case paused != nil && l.At.Sub(paused.At) < 30*time.Second && strings.Contains(l.Text, "Members left"):
+				d.add(rankRisk, problem.CodeUnscheduled, n,
+					"give the machine more processor, or its host less to do; until then a longer totem.token",
+					"corosync did not get processor time, and lost its token").addEvidence(paused.String(), l.String()).asWarning()
+				return
+			}
+		}
+	})
+}

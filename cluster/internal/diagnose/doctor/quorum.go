@@ -1,0 +1,230 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+	"clusterctl/quorum"
+)
+
+// findQuorumLoss finds that quorum is lost because nodes are missing, and says how to get
+// it back.
+func (d *diagnosis) findQuorumLoss() {
+	if view.IsQuorumUnknown(d.v) || len(d.parts) > 0 && d.status.Quorum.Unknown { // status has the reason
+		return
+	}
+	if len(d.parts) == 0 {
+		d.findColdCluster()
+		return
+	}
+	q := d.parts[0].QuorumStatus()
+	if q.Quorate {
+		d.findExpectedVotes(q)
+		return
+	}
+	if d.lacksOnlyHalfDone() { // findHalfDone says how to get quorum
+		return
+	}
+	away, startable := d.offlineNodes()
+	if d.isSplitByEdit && !slices.ContainsFunc(away, func(name string) bool { return !d.isRunning(name) }) {
+		return
+	}
+	code, message := problem.CodeNotQuorate, ""
+	if q.Total >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
+		code = problem.CodeWaiting
+		message = fmt.Sprintf("votes are enough (%d of %d), and corosync waits until all nodes have been there "+
+			"once since it was started (wait_for_all): not yet %s",
+			q.Total, q.Expected, problem.AndList(away))
+	} else {
+		message = fmt.Sprintf("no quorum: %d of %d votes are there, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(away))
+	}
+	if only := d.v.ReadOnly(); only != "" {
+		message += "; " + only
+	}
+	c := d.add(rankQuorum, code, nil, d.wayBack(code, q, startable), "%s", message).
+		explaining(problem.CodeNotQuorate, problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey,
+			problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive)
+	c.addEvidence(fmt.Sprintf("corosync-quorumtool: Total votes: %d, Expected votes: %d, Quorum: %d, Flags: %s",
+		q.Total, q.Expected, q.Quorum, strings.Join(q.Flags, " ")))
+	if len(startable) > 0 {
+		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
+	}
+	if d.canDeeperFixGiveQuorum(q) || len(d.parts) > 1 {
+		c.rank = rankNode // the causes that keep the other nodes out come first
+	}
+}
+
+// findColdCluster finds that corosync runs nowhere, and that a start is all that is needed.
+func (d *diagnosis) findColdCluster() {
+	_, startable := d.offlineNodes()
+	differ := slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == rankVersion })
+	if len(startable) == 0 || differ { // first it must be settled which files are right
+		return
+	}
+	c := d.add(rankQuorum, problem.CodeNotQuorate, nil, "start all nodes together", "corosync runs on no node that answers").
+		explaining(problem.CodeNotQuorate, problem.CodeInactive)
+	c.fixedByCommand(d.v, fix{verb: fixStart, nodes: startable})
+	if len(startable) < len(d.v.Names()) {
+		c.rank = rankNode
+	}
+}
+
+// offlineNodes lists the nodes that are not in the first partition. startable are those of
+// them that a start may bring back.
+func (d *diagnosis) offlineNodes() (away, startable []string) {
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if n.Conf == nil || len(d.parts) > 0 && slices.Contains(d.parts[0].IDs, n.Conf.ID) {
+			continue
+		}
+		away = append(away, n.Name)
+		if n.Facts != nil && !view.IsActive(n) && !n.Facts.Units["corosync"].Running() && !n.Facts.Units["corosync"].Masked &&
+			!d.hasOutdatedClusterFile() && !slices.Contains(d.halfDone, n.Name) &&
+			d.v.HasClusterFile(n.Facts) && !d.hasCause(rankFile, n) && !d.hasCause(rankKey, n) && !d.hasCause(rankDisk, n) {
+			startable = append(startable, n.Name)
+		}
+	}
+	return away, startable
+}
+
+// canDeeperFixGiveQuorum tells whether fixing other causes would give quorum: the missing nodes
+// that have such a cause have enough votes.
+func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
+	votes := q.Total
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if n.Conf == nil || slices.Contains(d.parts[0].IDs, n.Conf.ID) {
+			continue
+		}
+		if slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank < rankQuorum && slices.Contains(c.nodes, n.Name) }) {
+			votes += n.Conf.Votes
+		}
+	}
+	return votes > q.Total && votes >= q.Quorum
+}
+
+// wayBack says how to get quorum back, and warns of the dangers.
+func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []string) string {
+	var lost []string
+	for i := range d.v.Nodes {
+		n := &d.v.Nodes[i]
+		if n.Conf != nil && n.Facts == nil && !slices.Contains(d.parts[0].IDs, n.Conf.ID) {
+			lost = append(lost, n.Name)
+		}
+	}
+	away, _ := d.offlineNodes()
+	separatedNodes := lists.Filter(away, d.isRunning)
+	if len(separatedNodes) > 0 { // lowering the expected votes would make two clusters
+		text := "fix what keeps " + problem.AndList(separatedNodes) + ", where corosync runs, apart from the others"
+		if len(startable) > 0 {
+			text += "; start " + problem.AndList(startable)
+		}
+		return text
+	}
+	remedy := "bring back nodes that are offline"
+	if len(startable) > 0 {
+		remedy = "start " + problem.AndList(startable)
+	} else if len(lost) > 0 {
+		remedy = "bring back " + problem.OrList(lost)
+	}
+	if d.v.HasDevice() && !node.HasDeviceVote(q) {
+		remedy += ", or find out why the quorum device does not vote"
+	}
+	last := d.howToForceQuorum(q)
+	if code == problem.CodeWaiting {
+		last = view.CommandOnNode(d.parts[0].Seen[0], "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1")
+	}
+	gone := lost
+	if len(gone) == 0 {
+		gone = away
+	}
+	return remedy + "; if that is impossible: make sure that " + problem.AndList(gone) + " " + text.SingularOrPlural(len(gone), "is", "are") +
+		" switched off, because two clusters at once destroy data, and then: " + last
+}
+
+// howToForceQuorum returns the commands that give the main partition quorum. corosync expects the votes of a quorum device
+// even while it does not vote.
+func (d *diagnosis) howToForceQuorum(q quorum.Status) string {
+	host, least := d.parts[0].Seen[0].Name, q.Total
+	expect := func(votes int) string { return problem.ToolCommand("-H", host, "expected", strconv.Itoa(votes)) }
+	if d.v.HasDevice() && !node.HasDeviceVote(q) {
+		least += d.conf.DeviceVotes()
+	}
+	if least == q.Total || q.Total > least/2 {
+		return expect(least)
+	}
+	text := "switch the arbiter off too, and run " + problem.ToolCommand("-H", host, "qdevice", "remove", "--host-gone")
+	return text + "; if quorum is still missing: " + expect(q.Total)
+}
+
+// findExpectedVotes finds expected votes at run time that differ from the file's. corosync
+// never expects fewer votes than are present.
+func (d *diagnosis) findExpectedVotes(q quorum.Status) {
+	want := status.ExpectedBy(d.conf, q)
+	if d.conf.ExpectedVotes() == 0 || q.Expected == want || d.status.Cluster.ConfigVersion != d.v.Conf.ConfigVersion() {
+		return
+	}
+	c := d.add(rankRisk, problem.CodeExpected, nil, "expect what the file says again, as the next reload does",
+		"%d votes are expected, and the file says %d", q.Expected, want).
+		addEvidence(fmt.Sprintf("corosync-quorumtool: Expected votes: %d", q.Expected)).explaining(problem.CodeExpected).asWarning()
+	now := view.VotesOf(d.conf, q)
+	then := now
+	then.Expected = want
+	if want >= q.Total && want <= 2*q.Total-1 && then.Survives() >= now.Survives() {
+		c.fixedByCommand(d.v, fix{verb: fixExpect, votes: want})
+	} else {
+		c.remedy = "when the other nodes are back: " + problem.ToolCommand("expected",
+			fmt.Sprint(want)) + "; before that it would cost quorum, or leave less of it to spare"
+	}
+}
+
+// addWhereCut adds evidence to a cause: the nodes between which packets do not arrive. For a
+// split it also sets the remedy.
+func (d *diagnosis) addWhereCut(c *Cause) {
+	for _, s := range d.status.Nodes {
+		for _, l := range s.Links {
+			var down []string
+			for _, o := range d.status.Nodes {
+				if l.Peers.State(o.Name) == quorum.Disconnected.String() && d.isRunning(o.Name) {
+					down = append(down, o.Name)
+				}
+			}
+			if len(down) > 0 {
+				c.addEvidence(fmt.Sprintf("corosync-cfgtool on %s: link %d (%s) does not reach %s",
+					s.Name, l.Number, l.Address, problem.AndList(down)))
+			}
+		}
+	}
+	if c.Code != problem.CodePartition {
+		return
+	}
+	c.remedy = "nothing on the nodes explains it: look at the switches and what filters between them"
+	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
+		c.Node, c.nodes = small[0], small
+	}
+	if files := d.splitAdvice(); files != "" {
+		c.remedy += "; then " + files
+	}
+}
+
+// splitAdvice says which files to keep after a split in which both sides were changed.
+func (d *diagnosis) splitAdvice() string {
+	hashes := map[string]bool{}
+	for _, p := range d.parts {
+		for _, n := range p.Seen {
+			hashes[n.Facts.Conf.Hash] = true
+		}
+	}
+	if len(hashes) < 2 || !d.parts[0].IsQuorate() {
+		return ""
+	}
+	return "what the side with quorum has counts: " + problem.ToolCommand("conf", "sync", "--from", d.parts[0].Seen[0].Name)
+}

@@ -1,0 +1,152 @@
+// Package drill makes a failure happen for a while, and compares what follows with the forecast of package whatif.
+package drill
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/assess/whatif"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// Drill is a failure that a healthy cluster is forecast to survive, and the plan that begins it.
+type Drill struct {
+	*whatif.Rehearsal
+	Plan *node.Plan
+	For  time.Duration
+
+	before   *view.View
+	untested string // the announcement without a fence test, which CheckAgain compares
+}
+
+// New plans a drill that lasts for a time. It changes nothing.
+func New(
+	ctx context.Context, v *view.View, nodes map[string]node.Node, options whatif.Options, f whatif.Failure, lasts time.Duration,
+) (*Drill, error) {
+	if err := checkCluster(v).Err(); err != nil {
+		return nil, err
+	}
+	r, err := whatif.Rehearse(ctx, v, nodes, options, f)
+	if err != nil {
+		return nil, err
+	}
+	d := &Drill{Rehearsal: r, For: lasts, before: v}
+	if refusals := d.checkForecast(); len(refusals) > 0 {
+		return nil, append(refusals, options.Accepted.Unused()...)
+	}
+	if d.untested, err = d.announceUntested(ctx, v, nodes); err != nil {
+		return nil, err
+	}
+	d.Plan = v.NewPlan()
+	d.Plan.Accepted = options.Accepted.Used()
+	d.Plan.Command = fmt.Sprintf("clusterctl drill %s --for %s", d.Failure, lasts)
+	d.Plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
+	view.NoteLowest(d.Plan, d.Votes)
+	block := node.Act{Nodes: slices.Sorted(maps.Keys(r.Blocked))}
+	for _, name := range block.Nodes {
+		block.Ops = append(block.Ops, op.BlockTraffic(r.Blocked[name], lasts).On(name))
+	}
+	d.Plan.Steps = []node.Step{{
+		ID: "block", What: d.describe(), Class: node.ClassStop, Do: block, Undo: []node.Act{unblock(block.Nodes)},
+	}}
+	return d, nil
+}
+
+// announceUntested returns the announcement of a new forecast. The fence devices do not log in again.
+func (d *Drill) announceUntested(ctx context.Context, v *view.View, nodes map[string]node.Node) (string, error) {
+	r, err := whatif.Rehearse(ctx, v, nodes, whatif.Options{SkipsFenceTest: true}, d.Failure)
+	if err != nil {
+		return "", err
+	}
+	return (&Drill{Rehearsal: r}).Announcement(), nil
+}
+
+// CheckAgain refuses a drill whose forecast no longer holds. A link or the arbiter may fail while the admin reads the question.
+func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
+	if err := checkCluster(v).Err(); err != nil {
+		return err
+	}
+	now, err := d.announceUntested(ctx, v, nodes)
+	if err == nil && now != d.untested {
+		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "run the command again",
+			"the cluster has changed meanwhile; this is now the %s", now)}
+	}
+	return err
+}
+
+func unblock(nodes []string) node.Act { return node.ActOn(nodes, op.UnblockTraffic()) }
+
+// PlanEnd returns the plan that ends the fault early on those of its nodes that are connected.
+func (d *Drill) PlanEnd(nodes map[string]node.Node) *node.Plan {
+	p := &node.Plan{Cluster: d.Plan.Cluster, Command: op.EndDrill}
+	p.Nodes = lists.Filter(d.Plan.Nodes, func(n node.PlanNode) bool { return nodes[n.Name] != nil })
+	p.Steps = []node.Step{{ID: "unblock", What: "end the drill", Class: node.ClassStart, Do: unblock(p.NodeNames())}}
+	return p
+}
+
+func checkCluster(v *view.View) (ps problem.Problems) {
+	for _, p := range status.New(v).Problems {
+		ps.Add(p.Code, p.Node, p.Advice(), "a drill needs a healthy cluster: %s", p.Message)
+	}
+	if len(ps) > 0 {
+		return ps
+	}
+	for i := range v.Nodes {
+		view.CheckUsable(&v.Nodes[i], &ps)
+	}
+	switch {
+	case len(v.Names()) < 2:
+		ps.Add(problem.CodeNotSurvived, "", "", "a drill needs at least two nodes")
+	case v.EffectiveConfig().Totem.Transport == "udp":
+		ps.Add(problem.CodeBadOption, "", "", "a drill cannot block the multicast of the transport udp")
+	}
+	return ps
+}
+
+func (d *Drill) checkForecast() (ps problem.Problems) {
+	if !d.Survived && !d.Accepted || d.IsTooDangerous() {
+		row := whatif.Rows([]whatif.Outcome{d.Outcome})[0]
+		if d.IsTooDangerous() {
+			row.Remedy = d.Remedy // without the offer of --accept
+		}
+		ps.Add(problem.CodeNotSurvived, "", row.Remedy, "the cluster may not survive %s: %s", d.Failure, strings.Join(row.Reasons, "; "))
+		return ps
+	}
+	// A node that returns while it is being fenced would prove nothing.
+	if least := (d.Takes * 3 / 2).Truncate(time.Second) + 3*time.Second; d.For < least {
+		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("give --for %.0fs or more", least.Seconds()),
+			"%s is too short: the cluster needs about %.0f s to deal with this failure", d.For, d.Takes.Seconds())
+	}
+	for _, name := range d.Fenced {
+		if d.before.Node(name).Local {
+			ps.Add(problem.CodeFence, name, "run the drill on another machine", "clusterctl runs on this node, which would be fenced")
+		}
+	}
+	return ps
+}
+
+func (d *Drill) describe() string {
+	what := "block " + d.String()
+	switch d.Kind {
+	case whatif.Arbiter:
+		what = "block the arbiter"
+	case whatif.Node, whatif.Split:
+		what = "cut off " + problem.AndList(d.Nodes)
+	}
+	if what += fmt.Sprintf(" for %.0f s", d.For.Seconds()); len(d.Fenced) > 0 {
+		what += ", which gets " + problem.AndList(d.Fenced) + " fenced for real"
+	}
+	if len(d.LeftOff) > 0 {
+		what += "; you have to switch " + problem.AndList(d.LeftOff) + " on again"
+	}
+	return what
+}

@@ -1,0 +1,190 @@
+package events
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/diagnose/logfile"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/text"
+)
+
+// Files names logs that are read in place of a cluster's.
+type Files struct {
+	Paths []string  // of log files, folders or archives; "-" is Stdin
+	Stdin io.Reader // it is needed only for "-"
+}
+
+// Bundle is what was found in Files.
+type Bundle struct {
+	*History
+	Conf *corosyncconf.File // nil: there was none
+}
+
+// ReadFiles explains the logs in files. By default the period is all of their time. It fails if a path cannot be opened,
+// or if the files exceed a limit or have no log. It also fails if s names a node that they do not have.
+func ReadFiles(ctx context.Context, files Files, s Spec) (*Bundle, error) {
+	period := logfile.Span{Start: time.Unix(0, 0), End: time.Now().AddDate(100, 0, 0)}
+	if !s.Since.IsZero() {
+		period.Start = s.Since.Add(-margin)
+	}
+	if !s.Until.IsZero() {
+		period.End = s.Until.Add(margin)
+	}
+	read, err := logfile.NewCollection(newFileFilter(), time.Local, period).Read(ctx, files.Paths, files.Stdin)
+	if err != nil {
+		return nil, err
+	}
+	b, err := makeBundle(read, s, period.End, false)
+	if err != nil || b.hasCause() || !read.OnlyPastes || !s.Since.IsZero() || !s.Until.IsZero() {
+		return b, err
+	}
+	// The lines with a time show no cause in these pastes, so those without one get their turn.
+	undated, err := makeBundle(read, s, period.End, true)
+	if err == nil && (undated.hasCause() || len(b.Incidents) == 0 && len(undated.Incidents) > 0) {
+		return undated, nil
+	}
+	return b, nil
+}
+
+func (b *Bundle) hasCause() bool {
+	return slices.ContainsFunc(b.Incidents, func(i Incident) bool { return i.Cause != Unknown })
+}
+
+func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool) (*Bundle, error) {
+	var conf corosyncconf.Config
+	if read.Conf != nil {
+		conf = read.Conf.Config()
+	}
+	sources, notes, err := read.Logs(conf.Nodes, isUndated)
+	if err != nil {
+		return nil, err
+	}
+	whole := Span(logfile.SpanOf(sources))
+	whole.End = whole.End.Add(time.Millisecond) // the lines of one second were spread out to keep their order
+	var logs []*nodeLog
+	for _, source := range sources {
+		logs = append(logs, &nodeLog{node: source.Host, lines: source.Lines, gaps: gapsOf(source, read, whole)})
+	}
+	names, guesses := identifyNodes(logs, conf.Nodes)
+	c := clusterOf(conf, logs, earlier(whole.End, readUntil))
+	c.names, c.isFromFiles, c.isPast = names, true, c.now.Before(whole.End)
+	entries := parseAll(c, logs)
+	notes = slices.Concat(notes, guesses, c.settleToken(entries, read.Conf != nil))
+	c.addNodesWithoutLog(entries, whole)
+	for i, name := range s.Nodes {
+		s.Nodes = slices.Clone(s.Nodes)
+		if s.Nodes[i] = c.nodeCalled(name); s.Nodes[i] == "" {
+			return nil, fmt.Errorf("the files have no node %s, only %s; a file or folder needs its own --file", name, problem.AndList(c.nodes))
+		}
+	}
+	s.Until = earlier(s.Until, whole.End)
+	h := historyOf(c, entries, s)
+	h.Logs = &whole
+	if h.Since.IsZero() {
+		h.Since = earlier(whole.Start, h.Until)
+		if len(h.Incidents) > 0 { // a pause begins before its line
+			h.Since = earlier(h.Since, h.Incidents[0].Start)
+		}
+	}
+	h.Until = later(h.Since, h.Until)
+	for _, note := range notes {
+		h.Assumptions = append(h.Assumptions, clean(note))
+	}
+	return &Bundle{h, read.Conf}, nil
+}
+
+// gapsOf returns what the log of a host lacks of the time that all logs cover.
+func gapsOf(log *logfile.Source, read *logfile.Files, whole Span) (gaps []Gap) {
+	if log.Start.Sub(whole.Start) > margin {
+		gaps = append(gaps, Gap{From: whole.Start, To: log.Start, Reason: "its log begins later than the others"})
+	}
+	if until := read.DroppedUntil; !until.IsZero() {
+		reason := "left out: only the newest lines that matter to the cluster are read"
+		if read.AllDroppedUntil.IsZero() {
+			reason = "left out: the older lines of messages that are repeated thousands of times"
+		}
+		gaps = append(gaps, Gap{From: whole.Start, To: until, Reason: reason,
+			Remedy: "to see what was before, run events with --until " + until.Format(time.RFC3339) + " on the same files"})
+	}
+	if whole.End.Sub(log.End) > margin {
+		gaps = append(gaps, Gap{From: justAfter(log.End), To: whole.End, Reason: "its log ends earlier than the others"})
+	}
+	return gaps
+}
+
+// addNodesWithoutLog lists, with a gap, the nodes that are only named.
+func (c *cluster) addNodesWithoutLog(entries []*entry, whole Span) {
+	named, hasIDs := map[string]bool{}, map[string]bool{}
+	for _, name := range c.names {
+		named[name] = true
+	}
+	for _, e := range entries {
+		for _, id := range e.ids() {
+			named[c.names.ofID(id)], hasIDs[e.Node] = true, true
+		}
+	}
+	for _, e := range entries { // in a log with ids, a name may belong to one of those
+		named[e.Peer] = named[e.Peer] || e.Link != nil && e.Kind != kindBestLink || e.Kind == kindPeerLost && !hasIDs[e.Node]
+	}
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		if _, hasLog := c.gaps[name]; !hasLog && named[name] && name != "" && len(c.nodes) < logfile.MaxHosts {
+			c.nodes = append(c.nodes, name)
+			c.gaps[name] = []Gap{{Node: name, From: whole.Start, To: whole.End, Reason: "its log is not among the files"}}
+		}
+	}
+}
+
+// nodeCalled returns the node with a name or an id, or "".
+func (c *cluster) nodeCalled(asked string) string {
+	for _, name := range []string{asked, c.names.ofHost(asked), c.names.ofID(asked)} {
+		if slices.Contains(c.nodes, name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// tokenHints are the lines that show the token timeout, each with the share of it that it has.
+var tokenHints = []struct {
+	line    *regexp.Regexp
+	percent int
+}{{re(`token timed out \((\d{3,6})ms`), 100}, {re(`\(threshold is (\d{3,6})\b`), 80}, {re(`not been received in (\d{3,6})\b`), 75}}
+
+// settleToken sets the token timeout from the logs, which know better than corosync.conf. It returns what was assumed.
+func (c *cluster) settleToken(entries []*entry, hasConf bool) []string {
+	for _, hint := range tokenHints {
+		var values []int
+		for _, e := range entries {
+			if m := hint.line.FindStringSubmatch(e.Message); m != nil {
+				ms, _ := strconv.Atoi(m[1])
+				values = append(values, ms*100/hint.percent)
+			}
+		}
+		if len(values) > 0 { // the warning is repeated with higher numbers
+			c.token = time.Duration(max(slices.Min(values), 1000)) * time.Millisecond
+			return nil
+		}
+	}
+	if hasConf {
+		return nil
+	}
+	c.token = 3 * time.Second
+	lost := map[string]time.Time{}
+	for _, e := range entries {
+		if strings.Contains(e.Message, "A processor failed") {
+			lost[e.Node] = e.Time
+		} else if waited := e.Time.Sub(lost[e.Node]); waited < time.Minute && containsAny(e.Message, "A new membership", "] Members[") {
+			c.token, lost[e.Node] = max(c.token, waited*5/6), never // the consensus timeout is 1.2 times as long
+		}
+	}
+	return []string{"No corosync.conf is among the files. The token timeout is taken to be " + text.Duration(c.token) + "."}
+}

@@ -1,0 +1,264 @@
+package events
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/diagnose/logfile"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/text"
+)
+
+// findLinkFailures finds the links that failed while the nodes at both ends stayed members.
+func (a *analysis) findLinkFailures() {
+	var failures []*finding
+	latest, downs := map[int]*finding{}, map[*finding]found{}
+	for _, e := range a.all(kindLinkDown) {
+		end, why := a.linkFailureEnd(e)
+		if a.isLinkExplained(e, end) {
+			continue
+		}
+		f := latest[*e.Link]
+		if f == nil || e.Time.Sub(f.start) > a.token+slack || !f.lastsAt(e.Time) {
+			f = &finding{cause: LinkDown, link: e.Link, start: e.Time, end: end}
+			latest[*e.Link], failures = f, append(failures, f)
+		}
+		downs[f] = append(downs[f], e)
+		f.extendTo(end)
+		f.addEffect(why)
+		f.cite(e)
+	}
+	for _, f := range failures {
+		if a.locate(f, downs[f]); a.isFromFiles && !a.showsOnlyLinkFailed(f) {
+			f.cause, f.advice = Unknown, adviceMoreLogs
+			f.addEffect("The logs do not show that both ends kept running. Possible causes: the network, or a node that failed or was stopped.")
+		}
+		a.others = append(a.others, f)
+	}
+}
+
+// showsOnlyLinkFailed reports whether files rule out that the node at the other end of a link has failed. knet logs the same for both.
+func (a *analysis) showsOnlyLinkFailed(f *finding) bool {
+	down := f.evidence[0]
+	if !f.end.IsZero() || down.Peer == "" || len(f.evidence) > 1 { // the other end, or a NIC, has logged too
+		return true
+	}
+	until := down.Time.Add(a.detection())
+	best := a.find(down.Node, kindBestLink, down.Peer, down.Time, until).last()
+	hasOtherLink := best != nil && *best.Link != *down.Link && !a.has(down.Node, down.Time, until, kindNoLinks)
+	return (hasOtherLink || a.now.After(until)) && !a.has(down.Node, down.Time, until, kindTokenLost, kindQuorumLost)
+}
+
+// findSilentStops finds the nodes that were stopped or switched off, if neither their own log nor a new membership shows
+// it. When all nodes stop at once, the others may only see their links go down.
+func (a *analysis) findSilentStops() {
+	for _, e := range a.all(kindLinkDown) {
+		leaving := a.find(anyone, kindLeaving, e.Peer, e.Time.Add(-a.detection()), e.Time).last()
+		isSwitchedOff := a.poweroffBefore(e.Time) != nil && !a.hasLog(e.Peer, e.Time)
+		if e.Peer == "" || leaving == nil && !isSwitchedOff || a.troubleOf(e.Peer, e.Time, a.token, a.detection()) != nil {
+			continue
+		}
+		f := &finding{cause: Stopped, nodes: []string{e.Peer}, what: whatStopped, start: cmp.Or(leaving, e).Time, isOutage: true}
+		if f.end = earlier(a.linkUpAfter(e), a.own(e.Peer, kindStart, e.Time, never).first().at()); isSwitchedOff {
+			f.cause, f.what = Reboot, whatReboot
+		}
+		f.cite(leaving, e)
+		a.add(f)
+	}
+}
+
+// linkFailureEnd returns when a link worked again, or else when it ceased to matter, with a sentence that says why.
+// The time is zero if it is still down.
+func (a *analysis) linkFailureEnd(down *entry) (end time.Time, why string) {
+	if up := a.linkUpAfter(down); !up.IsZero() {
+		return up, ""
+	}
+	isRemoved := len(a.links) > 0 && !slices.Contains(a.links, *down.Link)
+	if changed := a.firstOf(down.Node, down.Time, never, kindReload, kindStop); isRemoved && !changed.IsZero() {
+		end, why = changed, "The link was removed while it was down."
+	}
+	for _, node := range []string{down.Node, down.Peer} {
+		f := a.ofNode[node].latest(a.now, func(f *finding) bool {
+			isGoneForGood := f.isOutage && !f.isDropped && f.end.IsZero() || !slices.Contains(a.nodes, node) // stopped since, or removed
+			return f.start.After(down.Time) && isGoneForGood
+		})
+		if f != nil && (end.IsZero() || f.start.Before(end)) {
+			end, why = f.start, "It was still down when "+node+" left the cluster."
+		}
+	}
+	return end, why
+}
+
+// linkUpAfter returns when a link worked again, or zero. knet does not always log that at both ends.
+func (a *analysis) linkUpAfter(down *entry) time.Time {
+	up := a.nextLinkUp(down.Node, down.Peer, down)
+	if down.Peer == "" { // corosync 2 forgets a faulty ring when it starts
+		return earlier(up, a.own(down.Node, kindStart, down.Time, never).first().at())
+	}
+	otherSign := earlier(a.nextLinkUp(down.Peer, down.Node, down), a.silentRejoin(down))
+	if up.IsZero() || !otherSign.IsZero() && up.Sub(otherSign) > joinTime {
+		return otherSign
+	}
+	return up
+}
+
+// nextLinkUp returns when a node next logged that the link of down reaches a peer, or zero.
+func (a *analysis) nextLinkUp(node, peer string, down *entry) time.Time {
+	const mostLooked = 200 // other links may flap meanwhile
+	ups := a.find(node, kindLinkUp, peer, down.Time, never)
+	for _, e := range ups[:min(len(ups), mostLooked)] {
+		if *e.Link == *down.Link {
+			return e.Time
+		}
+	}
+	return never
+}
+
+// silentRejoin returns when a peer that left with its link came back, if no line says over which link. Otherwise it is zero.
+func (a *analysis) silentRejoin(down *entry) time.Time {
+	left := a.find(down.Node, kindLeft, down.Peer, down.Time.Add(-a.detection()), down.Time.Add(a.detection())).first()
+	joined := a.find(down.Node, kindJoined, down.Peer, down.Time, never).first()
+	if left == nil || joined == nil || a.find(down.Node, kindLinkUp, down.Peer, down.Time, joined.Time).first() != nil {
+		return never
+	}
+	return joined.Time
+}
+
+// isLinkExplained reports whether a link went down because a node was away or frozen, or because an operation changed it.
+// A link that stays down when the node is back has a fault of its own.
+func (a *analysis) isLinkExplained(down *entry, up time.Time) bool {
+	if op := a.operationAt(down.Time); op != nil && a.own(anyone, kindReload, op.start, down.Time).first() != nil {
+		return true
+	}
+	ends := []string{down.Node, down.Peer}
+	if down.Peer == "" {
+		ends = a.nodes
+	}
+	up = cmp.Or(up, a.now)
+	return slices.ContainsFunc(ends, func(node string) bool {
+		f := a.troubleOf(node, down.Time, a.token+slack/2, a.token+slack/2)
+		if f == nil || f.cause == Frozen && f.length > 0 && down.Time.Before(f.start) { // the start of a pause is exact
+			return false
+		}
+		isAwayNext := func(end string) bool { // nobody can tell whether the link worked while one of its ends was away or alone
+			next := a.troubleOf(end, f.end, joinTime, 0)
+			return next != nil && next.isOutage && next.lastsAt(up.Add(-joinTime))
+		}
+		return f.end.IsZero() || up.Sub(f.end) < joinTime || !slices.Contains(a.nodes, node) || slices.ContainsFunc(ends, isAwayNext)
+	})
+}
+
+// locate finds the node at which a link has failed: the only one whose NIC has a fault, or the only one that all
+// broken paths lead to.
+func (a *analysis) locate(f *finding, downs found) {
+	ends, hubs := downs.nodesAndPeers(), commonEnds(downs)
+	var nicFaults []*entry
+	for _, node := range ends {
+		if e := a.nicFault(node, f.start.Add(-a.token-slack), f.start.Add(slack)); e != nil {
+			nicFaults = append(nicFaults, e)
+			f.cite(e)
+		}
+	}
+	f.nodes, f.affected = ends, ends
+	if len(nicFaults) == 1 {
+		f.nodes = []string{nicFaults[0].Node}
+		f.addEffect(describeNICFault(nicFaults[0]))
+	} else if len(hubs) == 1 {
+		f.nodes = hubs
+	}
+	f.what = fmt.Sprintf("Link %d %s {nodes} failed{when}", *f.link, text.SingularOrPlural(len(f.nodes), "of", "between"))
+	f.advice = fmt.Sprintf("check the NIC, cable and switch port of link %d on {nodes}; %s", *f.link, adviceMeasure)
+	f.setLength()
+}
+
+// nicFault returns the last line of a node about a NIC that hung or lost its link, or nil. A hang comes first, since
+// the driver takes the link down to reset the NIC.
+func (a *analysis) nicFault(node string, from, to time.Time) *entry {
+	return cmp.Or(a.own(node, kindNICHang, from, to).last(), a.own(node, kindCarrierDown, from, to).last())
+}
+
+func describeNICFault(e *entry) string {
+	if e.Kind == kindNICHang {
+		return "A NIC of " + e.Node + " hung."
+	}
+	return "A NIC of " + e.Node + " had lost its link."
+}
+
+// hungNIC matches the interface in the kernel's messages about a hang.
+var hungNIC = re(`NETDEV WATCHDOG: (\w[\w.-]*) \(|\s([a-z][\w.-]*): (?:Detected|NETDEV|Reset adapter|TX timeout|tx_timeout)`)
+
+// nicAdvice returns the advice for a network failure whose evidence points to a NIC, or "".
+func (f *finding) nicAdvice() string {
+	if !isOfNetwork(f) {
+		return ""
+	}
+	faults := func(kind Kind) found {
+		return found(f.evidence).where(func(e *entry) bool {
+			return e.Kind == kind && (len(f.nodes) == 0 || slices.Contains(f.nodes, e.Node))
+		})
+	}
+
+	if hangs := faults(kindNICHang); len(hangs) > 0 {
+		nic := "NIC"
+		if m := hungNIC.FindStringSubmatch(hangs[0].Message); m != nil && len(hangs) == 1 {
+			nic = m[1] + m[2]
+		}
+		return fmt.Sprintf("update the NIC's driver and firmware on %s, or turn off its offloading: ethtool -K %s tso off gso off",
+			clean(problem.AndList(hangs.loggers())), nic)
+	}
+
+	switch downs := faults(kindCarrierDown); {
+	case f.what != whatCutOff || len(downs) == 0:
+		return ""
+	case len(downs.withText(textNoAddress)) > 0:
+		return adviceNoAddress
+	}
+	return "check the NIC, cable and switch port of {nodes}, and give corosync links on separate networks"
+}
+
+const adviceNoAddress = "see who ran ifdown or restarted the network, and give corosync a static address"
+
+// retryTime is the longest time between two complaints of a corosync-qdevice that has no arbiter.
+const retryTime = 30 * time.Second
+
+// findArbiterFailures finds the times in which the quorum device did not work. corosync-qdevice does not log that it
+// is connected again, so they end with its last complaint.
+func (a *analysis) findArbiterFailures() {
+	unexplained := a.all(kindArbiterLost).where(func(e *entry) bool {
+		return a.troubleOf(e.Node, e.Time, a.token, a.token) == nil && a.operationAt(e.Time) == nil
+	})
+	pause := retryTime
+	if len(a.all(kindArbiterLost)) > logfile.MostPersistent { // only some lines of a flood are read
+		pause = logfile.FloodPause
+	}
+	for _, ep := range episodesOf(pause, unexplained) {
+		f := ep.newFinding(Arbiter, "{nodes} lost the quorum device or its arbiter{when}", "")
+		if f.nodes = f.affected; len(f.nodes) > 1 && len(f.nodes) == len(a.nodes) && a.arbiter != "" {
+			f.nodes, f.what = []string{a.arbiter}, "No node reached the arbiter {nodes} (corosync-qnetd){when}"
+		}
+		a.others = append(a.others, f)
+	}
+}
+
+// withSilentClients adds the nodes that corosync-qnetd has dropped. If another finding is near, that is its effect.
+func (a *analysis) withSilentClients(all []*finding) []*finding {
+	sortByStart(all)
+	var drops []*finding
+	for _, e := range a.all(kindSilentClient) {
+		client := cmp.Or(e.detail, "a node")
+		gone := a.own(e.Node, kindClientGone, e.Time, e.Time.Add(slack)).withText(e.detail + " ").first()
+		if gone != nil {
+			name, id, _ := strings.Cut(gone.detail, ", node_id ")
+			client = "node " + id + " of " + name // an arbiter may serve other clusters too
+		}
+		f := &finding{cause: Arbiter, what: "corosync-qnetd dropped " + client + ", which was silent{when}", affected: a.nodes,
+			start: e.Time.Add(-e.length), end: e.Time, length: e.length, advice: "see the log of that node, and check its network to the arbiter"}
+		if f.cite(e, gone); len(a.findingsNear(all, Span{f.start, f.end})) == 0 {
+			drops = append(drops, f)
+		}
+	}
+	return append(all, drops...)
+}

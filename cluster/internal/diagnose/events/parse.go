@@ -1,0 +1,176 @@
+package events
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/diagnose/logfile"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+type line = logfile.Line
+
+var earlier, later, clean = logfile.Earlier, logfile.Later, text.PrintableLine
+
+// entry is an Event with what the rules need beside it.
+type entry struct {
+	Event
+	program string
+	count   int           // of members
+	repeats int           // see line
+	length  time.Duration // of a pause or a flood
+	idList  string        // the ids of the members, or of all nodes that joined or left with Peer
+	ring    string        // the id of a new membership
+	op      string        // the id of an operation
+	detail  string
+
+	original *entry // of a stand-in, the event that it was made from: see withStandIns
+}
+
+func (e *entry) ids() []string { return strings.Fields(e.idList) }
+
+// loggedAt returns the time of the line. A stand-in may have an earlier one.
+func (e *entry) loggedAt() time.Time { return cmp.Or(e.original, e).Time }
+
+// echoTime is the time within which the same line counts once. With to_stderr, the journal has each line twice.
+const echoTime = 100 * time.Millisecond
+
+// parse returns the events in the log of a node. It ignores lines that match no pattern.
+func parse(nodeName string, lines []line, names nodeNames) []*entry {
+	var entries []*entry
+	lastSeen, ofProgram := map[string]time.Time{}, map[string][]pattern{}
+	for _, l := range lines {
+		program, text := l.Program, logfile.MessageOf(l.Text)
+		last, isSeen := lastSeen[text]
+		isEcho := isSeen && l.Time.Sub(last).Abs() < echoTime
+		lastSeen[text] = l.Time
+		if l.Program == "" && logfile.Subsystem.MatchString(text) {
+			l.Program = corosync[0]
+		}
+		if ofProgram[l.Program] == nil {
+			ofProgram[l.Program] = lists.Filter(patterns, func(p pattern) bool { return p.isFrom(l.Program) })
+		}
+		before := len(entries)
+		for _, p := range ofProgram[l.Program] {
+			if p.isLastResort() && (isEcho || len(entries) > before) {
+				break
+			}
+			isMatch := strings.Contains(text, p.text) || p.kind == kindError && strings.Contains(l.Text, p.text) // text has no level
+			if isMatch && (!isEcho || p.isFlood()) {
+				e := &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: p.kind, Message: text}}
+				e.program, e.repeats, e.length = l.Program, l.Repeats, l.Lasts
+				entries = append(entries, p.entries(e, names)...)
+			}
+		}
+		if l.IsPasted && !isEcho && len(entries) == before && isOdd(program, l.Text) {
+			entries = append(entries, &entry{Event: Event{Time: l.Time, Node: nodeName, Kind: kindWarning, Message: text}, program: l.Program})
+		}
+	}
+	return entries
+}
+
+// entries returns the events of a line that contains p.text. Their message has names in place of node ids.
+func (p *pattern) entries(e *entry, names nodeNames) []*entry {
+	if p.fields == nil {
+		return []*entry{e}
+	}
+	text := e.Message
+	at := p.fields.FindStringSubmatchIndex(text)
+	if at == nil {
+		return nil
+	}
+	message, copied := "", 0
+	for i, group := range p.fields.SubexpNames() {
+		from, to := at[2*i], at[2*i+1]
+		if i == 0 || from < 0 {
+			continue
+		}
+		value := text[from:to]
+		if group == "peer" || group == "each" || group == "ids" {
+			value = nodeID.ReplaceAllStringFunc(value, names.ofID)
+			message, copied = message+text[copied:from]+value, to
+		}
+		if group == "each" || group == "ids" && e.Kind == kindMembers {
+			e.idList = text[from:to]
+		}
+		if e.setField(group, value, names); group == "name" && e.Peer == "" {
+			return nil
+		}
+	}
+	e.Message = message + text[copied:]
+	if p.fields.SubexpIndex("each") < 0 {
+		return []*entry{e}
+	}
+	var all []*entry
+	for _, id := range e.ids() {
+		one := *e
+		if one.Peer = names.ofID(id); one.Peer != one.Node {
+			all = append(all, &one)
+		}
+	}
+	return all
+}
+
+func (e *entry) setField(group, value string, names nodeNames) {
+	number, _ := strconv.Atoi(value) // the patterns take only digits where a number is used
+	switch group {
+	case "peer":
+		e.Peer = value
+	case "name":
+		if host := hostName.FindString(value); host != "" && host != "null" { // Pacemaker logs (null) until it learns the name
+			e.Peer = names.ofHost(host)
+		} else if id := e.peerID(); id != "" {
+			e.Peer = names.ofID(id)
+		}
+	case "link":
+		e.Link = new(number)
+	case "count":
+		e.count = number
+	case "ms":
+		e.length = time.Duration(number) * time.Millisecond
+	case "ring":
+		e.ring = value
+	case "op":
+		e.op = value
+	case "detail":
+		e.detail = value
+	}
+}
+
+// nodeNames has the names of nodes by their ids, in decimal.
+type nodeNames map[string]string
+
+func (n nodeNames) ofID(id string) string { return cmp.Or(n[id], "node "+id) }
+
+var (
+	nodeID = re(`\d+`)
+
+	// hostName matches what can be the name of a node, without the markup around it.
+	hostName = re(`[\pL\w](?:[\pL\w.:*-]*[\pL\w])?`)
+
+	// peerWithID matches the two ways in which Pacemaker's own log has the id of a node.
+	peerWithID = re(`\[([1-9]\d*)\] - state is now|\| nodeid=([1-9]\d*)`)
+)
+
+// peerID returns "" if the line does not have the id.
+func (e *entry) peerID() string {
+	if m := peerWithID.FindStringSubmatch(e.Message); m != nil {
+		return m[1] + m[2]
+	}
+	return ""
+}
+
+// ofHost returns the name of the node that another program calls host.
+func (n nodeNames) ofHost(host string) string {
+	alike := slices.DeleteFunc(slices.Collect(maps.Values(n)), func(name string) bool { return !node.SameHost(name, host) })
+	if len(alike) == 0 || slices.Contains(alike, host) {
+		return host
+	}
+	return slices.Min(alike)
+}

@@ -1,0 +1,188 @@
+package events
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
+)
+
+// isQuorate reports whether a node had quorum at a time, by its last line about that. If the log begins later, its
+// first line tells.
+func (a *analysis) isQuorate(node string, t time.Time) bool {
+	gained := a.own(node, kindQuorumGained, never, t).last().at()
+	lost := later(a.own(node, kindQuorumLost, never, t).last().at(), a.own(node, kindStart, never, t).last().at())
+	if !gained.IsZero() || !lost.IsZero() {
+		return !gained.Before(lost)
+	}
+	gained = a.own(node, kindQuorumGained, t, never).first().at()
+	started := a.own(node, kindStart, t, never).first().at()
+	lost = earlier(a.own(node, kindQuorumLost, t, never).first().at(), started)
+	if isFirst := !started.IsZero() && lost.Equal(started) && started.Before(gained); isFirst {
+		return a.ofNode[node].latest(started, func(*finding) bool { return true }) != nil // without an outage, it is new
+	}
+	return gained.IsZero() || !lost.IsZero() && lost.Before(gained)
+}
+
+// withoutQuorum returns the times in which a node had no quorum or did not work. They may overlap.
+func (a *analysis) withoutQuorum(node string) []Span {
+	var spans []Span
+	for _, e := range slices.Concat(a.own(node, kindQuorumLost, never, never), a.own(node, kindStart, never, never)) {
+		spans = append(spans, Span{e.Time, cmp.Or(a.own(node, kindQuorumGained, e.Time, never).first().at(), a.now)})
+	}
+	if first := a.own(node, kindQuorumGained, never, never).first(); first != nil && !a.isQuorate(node, never.Add(1)) {
+		spans = append(spans, Span{never, first.Time})
+	}
+	for _, f := range a.ofNode[node] {
+		if !f.isDropped && f.cause != Network && f.what != whatAlone && (f.isOutage || !f.noticed.IsZero()) {
+			spans = append(spans, Span{f.start, cmp.Or(f.end, a.now)})
+		}
+	}
+	return spans
+}
+
+// timesWithoutQuorum returns the times in which no node had quorum, oldest first. A node without a log may have had
+// quorum only if most nodes have no log.
+func (a *analysis) timesWithoutQuorum() []Span {
+	mostGaps := len(a.nodes) / 2
+	if a.isFromFiles { // they need not even name all nodes
+		if mostGaps = (len(a.nodes) - 1) / 2; len(a.nodes) == 1 {
+			return nil
+		}
+	}
+	type change struct {
+		time          time.Time
+		node          string
+		without, gaps int
+	}
+	var changes []change
+	for _, node := range a.nodes {
+		for _, s := range a.withoutQuorum(node) {
+			changes = append(changes, change{s.Start, node, 1, 0}, change{later(s.Start, s.End), node, -1, 0})
+		}
+		for _, g := range a.gaps[node] { // a gap in the journal may be covered by corosync's log file
+			end := earlier(g.To, a.own(node, kindMembers, g.From, g.To).first().at())
+			changes = append(changes, change{g.From, node, 1, 1}, change{later(g.From, end), node, -1, -1})
+		}
+	}
+	slices.SortStableFunc(changes, func(a, b change) int { return a.time.Compare(b.time) })
+	var spans []Span
+	reasons := map[string]int{} // by node, if it has any
+	gaps := 0
+	for i, c := range changes {
+		if reasons[c.node] += c.without; reasons[c.node] == 0 {
+			delete(reasons, c.node)
+		}
+		gaps += c.gaps
+		if len(reasons) == len(a.nodes) && gaps <= mostGaps && i+1 < len(changes) {
+			if len(spans) == 0 || spans[len(spans)-1].End.Before(c.time) {
+				spans = append(spans, Span{Start: c.time})
+			}
+			spans[len(spans)-1].End = changes[i+1].time
+		}
+	}
+	return spans
+}
+
+// addQuorumEffect says what a finding meant for quorum.
+func (a *analysis) addQuorumEffect(f *finding, noQuorum []Span) {
+	const noise = 100 * time.Millisecond // nodes log the same change one after the other
+	if !f.isOutage && f.noticed.IsZero() && f.cause != Arbiter {
+		return
+	}
+	end := cmp.Or(f.end, a.now)
+	if f.cause == Arbiter {
+		end = end.Add(retryTime)
+	}
+	var last Span
+	for _, s := range noQuorum[sort.Search(len(noQuorum), func(i int) bool { return noQuorum[i].End.After(f.start) }):] {
+		if !s.Start.Before(end) {
+			break
+		}
+		f.noQuorum += earlier(s.End, end).Sub(later(s.Start, f.start))
+		last = s
+	}
+	if f.noQuorum < noise {
+		f.noQuorum = 0
+	}
+	lacksQuorum := func(node string) bool { return !a.isQuorate(node, f.noticed.Add(slack)) }
+	stayed := slices.DeleteFunc(lists.SortedSet(f.witnesses), func(node string) bool {
+		own := a.troubleOf(node, f.noticed, slack, 0)
+		isCutShort := a.isFromFiles && a.own(node, kindMembers, f.noticed.Add(-slack), never).first() == nil
+		return slices.Contains(f.nodes, node) || own != nil && own.cause == Network || isCutShort
+	})
+	switch {
+	case f.noQuorum > 0 && !last.End.Before(a.now):
+		f.effects = append(f.effects, "The cluster had no quorum from "+later(last.Start, f.start).Format(time.TimeOnly)+" on.")
+	case f.noQuorum > 0:
+		f.effects = append(f.effects, "The cluster had no quorum for "+text.Duration(f.noQuorum)+".")
+	case len(stayed) > 0 && slices.ContainsFunc(stayed, lacksQuorum):
+		f.effects = append(f.effects, nameOthers(slices.DeleteFunc(stayed, func(node string) bool { return !lacksQuorum(node) }))+" lost quorum.")
+	case len(stayed) > 0:
+		f.effects = append(f.effects, nameOthers(stayed)+" kept quorum.")
+	case f.what != whatPathCut && !f.isTrouble && f.cause == Network && len(f.nodes) > 1 && !slices.ContainsFunc(f.nodes, lacksQuorum):
+		f.effects = append(f.effects, "Each side kept quorum: without fencing, that is a split brain.")
+	}
+}
+
+// withWaitsForAll adds the times in which wait_for_all withheld quorum for longer than the nodes need to start.
+func (a *analysis) withWaitsForAll(all []*finding) []*finding {
+	sortByStart(all)
+	var waits []*finding
+	var end time.Time
+	for _, e := range a.all(kindWaiting) {
+		if !e.Time.After(end) { // each node logs it with each membership
+			continue
+		}
+		over := a.firstOf(e.Node, e.Time, never, kindQuorumGained, kindStop, kindExit, kindLogEnd, kindStart)
+		if end = cmp.Or(over, a.now); end.Sub(e.Time) >= joinTime && len(a.findingsNear(all, Span{end, end})) == 0 {
+			waits = append(waits, a.explainWait(e, over))
+		}
+	}
+	return append(all, waits...)
+}
+
+// explainWait blames the missing nodes only if they cannot have had quorum themselves. end is zero if the wait lasts.
+func (a *analysis) explainWait(first *entry, end time.Time) *finding {
+	last, waiting := a.own(first.Node, kindWaiting, first.Time, end).last(), a.own(anyone, kindWaiting, first.Time, end).loggers()
+	f := &finding{cause: Unknown, affected: a.nodes, start: first.Time, end: end, evidence: []*entry{last}}
+	until := " on"
+	if !end.IsZero() {
+		until = " to " + end.Format(time.TimeOnly)
+	}
+	lack := " had no quorum from " + first.Time.Format(time.TimeOnly) + until + ": with wait_for_all, "
+	hadQuorum := func(node string) bool {
+		return !slices.Contains(waiting, node) && a.isRunning(node, first.Time) && a.isQuorate(node, first.Time)
+	}
+	if !waitsWithMajority(last) || slices.ContainsFunc(a.nodes, hadQuorum) {
+		f.nodes, f.what = waiting, "{nodes}"+lack+"corosync waited for the other nodes"
+		f.advice = "see whether the other nodes ran; if so, check the network and firewall of {nodes}"
+		return f
+	}
+	for _, joined := range a.own(first.Node, kindJoined, justAfter(last.Time), end) {
+		f.nodes = lists.SortedSet(append(f.nodes, joined.Peer))
+		f.cite(joined)
+	}
+	f.what = "The cluster" + lack + "it waited for " + cmp.Or(problem.AndList(f.nodes), "all nodes")
+	f.noQuorum, f.advice = cmp.Or(end, a.now).Sub(first.Time), "see why the missing nodes did not start or were not reached"
+	return f
+}
+
+func waitsWithMajority(e *entry) bool {
+	var votes, expected int
+	_, err := fmt.Sscanf(e.detail, "%d expected_votes: %d", &votes, &expected)
+	return err == nil && 2*votes > expected
+}
+
+// nameOthers names a few nodes, and counts more.
+func nameOthers(nodes []string) string {
+	if len(nodes) > 4 {
+		return problem.CountOf(len(nodes), "other node")
+	}
+	return problem.AndList(nodes)
+}

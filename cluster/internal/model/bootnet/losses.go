@@ -1,0 +1,135 @@
+package bootnet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// Loss says that a node will not have an address after its next boot, or that this is not known.
+type Loss struct {
+	IsCertain bool
+	Message   string
+	Advice    string
+	Command   string // it changes only the saved settings; "": there is none
+}
+
+func (l Loss) remedy() string {
+	if l.Command == "" {
+		return l.Advice
+	}
+	return l.Advice + ": " + l.Command
+}
+
+// RingAddresses returns the addresses of a node that was reached, in the order of its links.
+func RingAddresses(n *view.Node) (all []netip.Addr) {
+	if n.Conf == nil || n.Facts == nil {
+		return nil
+	}
+	for _, link := range slices.Sorted(maps.Keys(n.Conf.Addrs)) {
+		if a, isKnown := view.AddressOnLink(n, link); isKnown {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// Losses judges addresses that a node has now.
+func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
+	if c.err != nil && len(addresses) > 0 {
+		return []Loss{{
+			Message: fmt.Sprintf("it is not known which addresses it has after the next boot: %v", c.err),
+			Advice:  "check yourself that its ring addresses are in the saved network settings",
+		}}
+	}
+	for _, a := range addresses {
+		d, own := c.find(a)
+		setups := c.setupsOf(d)
+		if !a.IsGlobalUnicast() || !slices.ContainsFunc(setups, func(s setup) bool { return !s.restores(own) }) {
+			continue
+		}
+		l := Loss{Advice: "make sure that the saved network settings have it"}
+		if doubt := c.doubtAbout(d, own, setups); doubt != "" {
+			l.Message = fmt.Sprintf("it is not known whether it has the address %s after the next boot: %s", a, doubt)
+			losses = append(losses, l)
+			continue
+		}
+		l.IsCertain, l.Advice = true, "make it permanent"
+		l.Message = fmt.Sprintf("its address %s will be gone after the next boot: %s", a,
+			cmp.Or(setups[0].obstacle, "it is not in "+sourcesOf(setups, " or ")))
+		if saving, _, err := c.save(d, []Change{{Add: own.prefix()}}); err != nil {
+			l.Advice += noCommand(err)
+		} else {
+			l.Command = commandOn(n, saving)
+		}
+		losses = append(losses, l)
+	}
+	return losses
+}
+
+// Warn adds the Losses to ps as warnings.
+func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
+	for _, l := range c.Losses(n, addresses...) {
+		ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+	}
+}
+
+// Refuse adds the certain Losses to ps as refusals that --accept overrides, and the others as warnings.
+func (c Config) Refuse(ps *problem.Problems, accepted *risk.Accepted, n *view.Node, addresses ...netip.Addr) {
+	for _, l := range c.Losses(n, addresses...) {
+		if l.IsCertain {
+			accepted.Refuse(ps, problem.CodeAddressAtBoot, n.Name, n.Name, l.remedy()+"\n", "%s", l.Message)
+		} else {
+			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+		}
+	}
+}
+
+// restores reports whether an address is sure to come back. A DHCP server is trusted to give the same one again.
+func (s setup) restores(a address) bool {
+	return s.obstacle == "" && s.doubt == "" && (slices.Contains(s.addresses, a.Local) || a.isLeased && s.leases(a.Local))
+}
+
+// mayBeLease reports whether an address that looks as if it was added by hand may be an infinite lease. A device has at most
+// one lease of IPv4.
+func (s setup) mayBeLease(d device, a address) bool {
+	return s.leases(a.Local) && !a.isLeased && !slices.Contains(s.addresses, a.Local) && (a.Local.Is6() || !d.hasLease(a.Local))
+}
+
+// doubtAbout returns why an address may come back although one of the setups lacks it. It returns "" if the loss is certain.
+func (c Config) doubtAbout(d device, a address, setups []setup) string {
+	for _, s := range setups {
+		switch {
+		case s.doubt != "":
+			return s.doubt
+		case s.restores(a):
+			return fmt.Sprintf("%s all configure %s, and not all of them have the address", sourcesOf(setups, " and "), d.Name)
+		case s.mayBeLease(d, a):
+			return fmt.Sprintf("it is not in %s, but may be a lease that never expires", s.source)
+		}
+	}
+	switch lacking := "it is not in " + sourcesOf(setups, " or "); {
+	case c.others[a.Local] != "":
+		return fmt.Sprintf("%s, but %s may add it", lacking, c.others[a.Local])
+	case a.isLeased && (c.hasDHCPClient || a.Local.Is6()):
+		return lacking + ", but another program may get the lease"
+	case len(c.cloudInit) > 0:
+		return lacking + ", but cloud-init may write other settings"
+	}
+	return ""
+}
+
+func sourcesOf(setups []setup, separator string) string {
+	var sources []string
+	for _, s := range setups {
+		sources = append(sources, s.source)
+	}
+	return strings.Join(sources, separator)
+}

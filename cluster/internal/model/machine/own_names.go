@@ -1,0 +1,107 @@
+package machine
+
+import (
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+)
+
+// OwnNames gives nodes the names that the machines have for themselves (uname
+// -n). The admin may have typed a name in another case, or without its domain.
+// But programs on a node compare its name with that in corosync.conf letter by
+// letter. A listed node keeps its name from the nodelist. A node that was given by its
+// address takes the machine's name, whatever that is.
+//
+// The facts are those of the specs, in that order. nodes has the nodes by name.
+// v is nil for a new cluster.
+func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node, v *view.View) problem.Problems {
+	var ps problem.Problems
+	typed := NodeNames(specs)
+	owners := map[string]int{} // indexes of specs, by own name in lower case
+	for i := range specs {
+		from, f := specs[i].Name, facts[i]
+		name := ownName(f, from, v)
+		if specs[i].Address != "" {
+			if !checkMachineAtAddress(&ps, specs[i], f, v) {
+				continue
+			}
+			name = ownName(f, f.Hostname, v)
+		}
+
+		if other, twice := owners[strings.ToLower(name)]; twice {
+			areBothNamed := specs[i].Address == "" && specs[other].Address == ""
+			if areBothNamed || view.IsSameMachine(f, facts[other]) {
+				ps.Add(problem.CodeDuplicate, from, "name each node once", "it is the same node as %s", typed[other])
+			} else {
+				ps.Add(problem.CodeExists, from, setHostnameRemedy, "host name %s is also used by %s", name, typed[other])
+			}
+			continue
+		}
+		owners[strings.ToLower(name)] = i
+		if name == from {
+			continue
+		}
+		specs[i].Name, f.Node = name, name
+		if n, ok := nodes[from]; ok {
+			delete(nodes, from)
+			nodes[name] = node.RenameNode(n, name)
+		}
+		for _, by := range facts {
+			if _, known := by.Resolved[name]; !known && by.Resolved != nil {
+				by.Resolved[name] = by.Resolved[from]
+			}
+		}
+	}
+	return ps
+}
+
+const setHostnameRemedy = "give the machine a unique name, by running there: hostnamectl set-hostname NAME"
+
+// checkMachineAtAddress reports whether a machine may become a node under its host name, which the admin has not confirmed.
+func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
+	if !IsNodeName(f.Hostname) || node.SameLabel(f.Hostname, "localhost") {
+		ps.Add(problem.CodeHostname, n.Name, setHostnameRemedy, "host name %q cannot be used as a node name", f.Hostname)
+		return false
+	}
+
+	if a, isIP := TypedIP(n); isIP && n.SSH != n.Address && !node.HasAddress(f, a) {
+		ps.Add(problem.CodeAddress, n.Name, "check the address and ssh=; the machine has "+UsableAddresses(f),
+			"reached %s, which does not have this address", f.Hostname)
+		return false
+	}
+
+	if v == nil {
+		return true
+	}
+	// A host name alone must not let a machine take the place of a node that is down.
+	if listed := v.ListedEntry(f); listed != nil && v.CanReturn(*listed, f) && !v.HasLinkAddress(f, *listed) {
+		arg := f.Hostname
+		if n.SSH != "" {
+			arg += ",ssh=" + n.SSH
+		}
+		ps.Add(problem.CodeExists, n.Name, setHostnameRemedy+"; or, to replace that node: "+problem.ToolCommand("add", arg),
+			"it has the host name of node %s, but none of its link addresses", listed.Label())
+		return false
+	}
+	return true
+}
+
+// ownName returns the name that a machine gets in corosync.conf. Proxmox VE
+// uses the first label of the host name (pmxcfs.c, main).
+func ownName(f *node.Facts, typed string, v *view.View) string {
+	if !node.IsHostname(f.Hostname, typed) {
+		return typed
+	}
+	if v != nil {
+		if n := v.ListedEntry(f); n != nil {
+			return n.Label()
+		}
+	}
+	if f.PVE != nil {
+		label, _, _ := strings.Cut(f.Hostname, ".")
+		return label
+	}
+	return f.Hostname
+}

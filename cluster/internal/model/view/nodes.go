@@ -1,0 +1,281 @@
+package view
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+)
+
+// FindNode returns the index of the listed node with that name, id or link address, or -1 if there is none.
+// The name of a node, even a parked one, takes precedence over another node's link address.
+func (v *View) FindNode(name string) int {
+	if i := v.FindByName(name); i >= 0 {
+		return i
+	}
+	if found := v.nodesWithAddress(name); len(found) == 1 && v.parkedByName(name) == nil {
+		return found[0]
+	}
+	return -1
+}
+
+// FindByName is FindNode without link addresses. Use it for the name of a former node, which may live on as a ring name.
+func (v *View) FindByName(name string) int {
+	i := slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && n.Name == name })
+	if i < 0 {
+		i = slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && fmt.Sprint(n.Conf.ID) == name })
+	}
+	if i >= 0 {
+		return i
+	}
+	for j, n := range v.Nodes { // a name without its domain is enough if only one node has it
+		if n.Conf == nil || !node.IsHostname(n.Name, name) {
+			continue
+		}
+		if i >= 0 {
+			return -1
+		}
+		i = j
+	}
+	return i
+}
+
+// Node returns the node with that name; nil if there is none.
+func (v *View) Node(name string) *Node {
+	for i := range v.Nodes {
+		if v.Nodes[i].Name == name {
+			return &v.Nodes[i]
+		}
+	}
+	return nil
+}
+
+// ByID returns the node with that id; nil if there is none.
+func (v *View) ByID(id node.ID) *Node {
+	for i := range v.Nodes {
+		if v.Nodes[i].Conf != nil && v.Nodes[i].Conf.ID == id {
+			return &v.Nodes[i]
+		}
+	}
+	return nil
+}
+
+// ListedNode returns the node that has the name in the nodelist, or on its machine if its
+// entry has no name. It returns nil if there is none.
+func (v *View) ListedNode(name string) *Node {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil {
+			continue
+		}
+		if node.SameHost(n.Conf.Name, name) || n.Conf.Name == "" && n.Facts != nil && node.IsHostname(n.Facts.Hostname, name) {
+			return n
+		}
+	}
+	return nil
+}
+
+// ListedEntry returns the nodelist entry that has the machine's name. An entry
+// without a name matches if its address on link 0 is one of the machine's. The
+// result is nil for a new node.
+func (v *View) ListedEntry(f *node.Facts) *corosyncconf.Node {
+	conf := v.EffectiveConfig()
+	for i, n := range conf.Nodes {
+		if n.Name != "" && node.SameHost(f.Hostname, n.Name) || n.Name == "" && slices.Contains(AddressTexts(f), node.AddressKey(n.Addrs[0])) {
+			return &conf.Nodes[i]
+		}
+	}
+	return nil
+}
+
+// Names returns the names of the nodes in the nodelist.
+func (v *View) Names() []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Named replaces names, node ids and link addresses by the names in the nodelist.
+func (v *View) Named(nodes []string) []string {
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n
+		if at := v.FindNode(n); at >= 0 {
+			names[i] = v.Nodes[at].Name
+		} else if parked := v.FindParked(n); parked != nil {
+			names[i] = parked.Label()
+		}
+	}
+	return names
+}
+
+// HasOwnHostname reports whether the host name of a node that has answered stands for no other machine. That of a clone may.
+func (v *View) HasOwnHostname(n *Node) bool {
+	own := n.Facts.Hostname
+	return !node.SameLabel(own, "localhost") && !slices.ContainsFunc(v.Nodes, func(other Node) bool {
+		return other.Name != n.Name && (node.SameLabel(other.Name, own) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, own))
+	})
+}
+
+// RefuseUnknownNode reports that the cluster has no node of that name.
+func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
+	if v.FindParked(name) != nil {
+		RefuseParked(ps, name)
+		return
+	}
+	if len(v.nodesWithAddress(name)) > 1 {
+		ps.Add(problem.CodeNoSuchNode, name, "use the node's name or id", "more than one node has this link address")
+		return
+	}
+	ps.Add(problem.CodeNoSuchNode, name, "the cluster has "+problem.AndList(v.Names()), "no such node")
+}
+
+// NamesOf returns the names of nodes.
+func NamesOf(nodes []*Node) []string {
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n.Name
+	}
+	return names
+}
+
+// LabelsOf returns what the entries of a nodelist are called: their names, or else their addresses.
+func LabelsOf(nodes []corosyncconf.Node) []string {
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n.Label()
+	}
+	return names
+}
+
+// HasNodeID reports whether a nodelist has a node with this id.
+func HasNodeID(nodes []corosyncconf.Node, id node.ID) bool {
+	return slices.ContainsFunc(nodes, func(n corosyncconf.Node) bool { return n.ID == id })
+}
+
+// IsActive reports whether corosync runs on the node for a cluster. On a machine that
+// was reinstalled, it may run with the package's own file.
+func IsActive(n *Node) bool {
+	return n.Facts != nil && n.Facts.Runtime != nil && !n.Facts.RunsDefault()
+}
+
+// MadeID returns the node id of a node that has none in the file, as is possible
+// with udp and udpu. corosync makes the id from the node's IPv4 address on link 0.
+func MadeID(n *Node) node.ID {
+	if IsActive(n) {
+		return n.Facts.Runtime.Quorum.NodeID
+	}
+	if a, err := netip.ParseAddr(n.Conf.Addrs[0]); err == nil && a.Is4() {
+		b := a.As4()
+		return binary.BigEndian.Uint32(b[:])
+	}
+	return 0
+}
+
+// AddressOnLink is the address of the node on a link, as the node itself resolves it.
+func AddressOnLink(n *Node, link int) (netip.Addr, bool) {
+	return ResolveOn(n.Facts, n.Conf.Addrs[link])
+}
+
+// RunningMembers returns the listed nodes on which corosync runs, except those
+// in but.
+func (v *View) RunningMembers(but []string) []node.Member {
+	var members []node.Member
+	for _, n := range v.Nodes {
+		if IsActive(&n) && n.Conf != nil && !slices.Contains(but, n.Name) {
+			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+	return members
+}
+
+// AsMembers returns listed nodes with their ids.
+func (v *View) AsMembers(names []string) []node.Member {
+	members := make([]node.Member, len(names))
+	for i, name := range names {
+		members[i] = node.Member{Name: name, ID: v.Node(name).Conf.ID}
+	}
+	return members
+}
+
+// NodesWithout lists the nodes of the nodelist that are not among members.
+func (v *View) NodesWithout(members []node.Member) []string {
+	var names []string
+	for _, n := range v.Names() {
+		if !slices.ContainsFunc(members, func(m node.Member) bool { return m.Name == n }) {
+			names = append(names, n)
+		}
+	}
+	return names
+}
+
+// NodeProblem makes a Problem of the error with which a node failed.
+func NodeProblem(node string, err error) problem.Problem {
+	ps := problem.ProblemsOf(err)
+	if len(ps) == 0 {
+		return problem.Problem{Severity: problem.Error, Code: problem.CodeFailed, Node: node}
+	}
+	ps[0].Node = node
+	return ps[0]
+}
+
+// CommandOnNode returns the command that runs a script on a node, to be used in the text
+// of a remedy. It uses the node's name if the node was reached by it. Words in the script
+// that come from other machines must be quoted already.
+func CommandOnNode(n *Node, script string) string {
+	c := problem.Command{Script: script}
+	if n.Local || len(n.Reach.Addresses) == 0 {
+		return c.InText()
+	}
+	c.Login = n.Reach.Addresses[0]
+	if host, port, ok := node.CutLast(c.Login, ":"); ok && strings.Count(c.Login, ":") == 1 {
+		if c.Login = host; port != "22" {
+			c.Port = port
+		}
+	}
+	if user, _, ok := node.CutLast(c.Login, "@"); ok && slices.Contains(n.Reach.Addresses, n.Name) {
+		c.Login = user + "@" + n.Name
+	}
+	return c.InText()
+}
+
+// AddressTexts returns a machine's addresses, without the loopback ones.
+func AddressTexts(f *node.Facts) []string {
+	var texts []string
+	for _, p := range f.Addrs {
+		if !p.Addr().IsLoopback() {
+			texts = append(texts, p.Addr().String())
+		}
+	}
+	return texts
+}
+
+// IsAmong reports whether one of nodes has this name.
+func IsAmong(nodes []*Node, name string) bool { return slices.Contains(NamesOf(nodes), name) }
+
+// ResolveOn is the address that a ring address stands for on a node.
+func ResolveOn(f *node.Facts, text string) (netip.Addr, bool) {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return a.Unmap().WithZone(""), true
+	}
+	if all := f.Resolved[text]; len(all) > 0 {
+		return all[0].Unmap(), true
+	}
+	return netip.Addr{}, false
+}
+
+// MaxLink is the highest link number (INTERFACE_MAX-1, totem.h in corosync 3).
+const MaxLink = 7
+
+// ErrSlow is the error of a node that is connected, but does not answer in time.
+var ErrSlow = errors.New("it does not answer in time")

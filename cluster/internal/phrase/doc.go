@@ -1,2 +1,0 @@
-// Package phrase has the bits of grammar that messages need.
-package phrase

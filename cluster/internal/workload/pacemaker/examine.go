@@ -1,0 +1,129 @@
+package pacemaker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// Examination is what doctor asks Pacemaker beyond the facts. The zero value means that nothing was asked.
+type Examination struct {
+	moves      []crm.ManualMove
+	pinned     []string          // the nodes that location constraints name
+	withLevels []string          // those that fencing levels name
+	standbyBy  map[string]string // by node, the file in which PCMK_node_start_state is standby
+	lostRoles  []Stranded        // the promoted roles that have no successor
+
+	unfenceable    []risk.Risk // of the nodes that are down
+	constraintsErr error       // why moves and pinned are not known
+}
+
+// Examine asks the members on which Pacemaker has joined. It changes nothing.
+func Examine(ctx context.Context, v *view.View, nodes map[string]node.Node) Examination {
+	x := newExaminer(v, nodes)
+	if x == nil {
+		return Examination{}
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { x.readPlacement(ctx) })
+	wg.Go(func() { x.lostRoles = findLostRoles(ctx, v, x.members, nodes) })
+	x.unfenceable = x.findUnfenceable(ctx, v)
+	wg.Wait()
+	return x.Examination
+}
+
+// newExaminer returns nil if Pacemaker can be asked on no node.
+func newExaminer(v *view.View, nodes map[string]node.Node) *examiner {
+	on := Contact(v)
+	if on == nil || !HasJoined(on) || on.Facts.UID != 0 {
+		return nil
+	}
+	x := &examiner{on: on, shells: map[string]script.Shell{}}
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil || !on.Facts.Pacemaker.HasJoined(n.Conf.ID) {
+			continue
+		}
+		x.members = append(x.members, n)
+		if shell, ok := nodes[n.Name].(script.Shell); ok {
+			x.shells[n.Name] = shell
+		}
+	}
+	if len(x.shells) == 0 {
+		return nil
+	}
+	return x
+}
+
+type examiner struct {
+	Examination
+	on      *view.Node
+	members []*view.Node
+	shells  map[string]script.Shell
+}
+
+// ask runs a function of script/pacemaker_doctor.sh on each node that has arguments for it. A node that fails has no sections.
+func (x *examiner) ask(ctx context.Context, function string, args map[string][]string) map[string]map[string]node.Section {
+	var mu sync.Mutex
+	answers := map[string]map[string]node.Section{}
+	_ = node.Each(slices.Sorted(maps.Keys(args)), func(name string) error {
+		if x.shells[name] == nil {
+			return nil
+		}
+		command := ssh.Command{Script: script.Named("pacemaker-doctor"), Args: append([]string{function}, args[name]...)}
+		out, err := x.shells[name].RunScript(ctx, command)
+		if err != nil {
+			return err
+		}
+		sec, err := node.ParseSections(out)
+		mu.Lock()
+		defer mu.Unlock()
+		answers[name] = sec
+		return err
+	})
+	return answers
+}
+
+func (x *examiner) readPlacement(ctx context.Context) {
+	asked := map[string][]string{x.on.Name: nil}
+	if isAllInStandby(x.on.Facts.Pacemaker) {
+		for _, n := range x.members {
+			asked[n.Name] = nil
+		}
+	}
+	answers := x.ask(ctx, "put_placement", asked)
+	constraints, err := answers[x.on.Name]["constraints"].Text()
+	parsed, _ := crm.ParseConstraints([]byte(constraints), "") // the text is empty if cibadmin has failed, which err says
+	x.moves, x.pinned = parsed.ManualMoves, crm.NodesNamedIn([]byte(constraints))
+	levels := answers[x.on.Name]["levels"].Unchecked() // cibadmin fails if there are none
+	x.withLevels = crm.NodesNamedIn([]byte(levels))
+	x.constraintsErr, x.standbyBy = err, map[string]string{}
+	for name, sec := range answers {
+		// This only explains a finding. grep fails as a rule, since a node has just one of the two files.
+		if file := parseStandbyAtStart(sec["startstate"].Unchecked()); file != "" {
+			x.standbyBy[name] = file
+		}
+	}
+}
+
+// parseStandbyAtStart reads lines of the form FILE:PCMK_node_start_state=VALUE. It returns the file if the last value is standby.
+func parseStandbyAtStart(lines string) string {
+	found := ""
+	for line := range strings.Lines(lines) {
+		file, setting, _ := strings.Cut(line, ":")
+		_, value, _ := strings.Cut(setting, "=")
+		if found = ""; strings.EqualFold(strings.Trim(value, "\"' \t\n"), "standby") {
+			found = file
+		}
+	}
+	return found
+}

@@ -1,0 +1,54 @@
+package pacemaker
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker/fencing"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// FenceRaceWarning is for a plan that leaves two nodes with two_node and fencing.
+func FenceRaceWarning() problem.Problem {
+	return problem.New(problem.Warning, problem.CodeTwoNode, "",
+		"give one of them a head start, with priority-fencing-delay or pcmk_delay_base; or "+AddDevice,
+		"with two_node, the nodes may fence each other if they lose contact (fence race)")
+}
+
+func fenceDeviceWarning(newNode string) problem.Problem {
+	return problem.New(problem.Warning, problem.CodeLeftToDo, newNode,
+		"make sure that one covers it; on a member, this lists them: "+ssh.Quote("stonith_admin", "--list", newNode),
+		"fencing is enabled, and clusterctl does not set up a fence device (STONITH) for a new node")
+}
+
+// DropSettledWarnings removes the warnings about fencing that the admin has already dealt with. Planners cannot tell,
+// because the fence devices are not among the facts. The warnings stay if the CIB cannot be read.
+func DropSettledWarnings(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) {
+	isAboutRace := func(note problem.Problem) bool { return note == FenceRaceWarning() }
+	isAboutDevice := func(note problem.Problem) bool { return note == fenceDeviceWarning(note.Node) }
+	if v == nil || !slices.ContainsFunc(p.Notes, isAboutRace) && !slices.ContainsFunc(p.Notes, isAboutDevice) {
+		return
+	}
+
+	x := newExaminer(v, nodes)
+	if x == nil {
+		return
+	}
+	devices := fencing.ReadDevices(ctx, x.fencingCluster())
+
+	var voters []string
+	for _, n := range cmp.Or(view.PlannedConf(p), v.Conf).Config().Nodes {
+		if n.Votes > 0 {
+			voters = append(voters, cmp.Or(x.on.Facts.Pacemaker.Member(n.ID).Name, n.Label()))
+		}
+	}
+	isStaggered := len(voters) == 2 && devices.Staggers(voters[0], voters[1])
+
+	p.Notes = slices.DeleteFunc(p.Notes, func(note problem.Problem) bool {
+		return isAboutRace(note) && isStaggered || isAboutDevice(note) && devices.Lists(note.Node)
+	})
+}

@@ -1,0 +1,140 @@
+package pacemaker
+
+import (
+	"maps"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+	"clusterctl/quorum"
+)
+
+// CheckDisklessSBD refuses to stop corosync on a node if sbd would then reset one of those that keep running.
+func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
+	if reset := resetByStop(v, n); len(reset) > 0 {
+		ps.Add(problem.CodeFence, n.Name,
+			"bring offline nodes back, or "+AddDevice+"; to stop the whole cluster: "+problem.ToolCommand("stop", "--all"),
+			"if corosync stops there, sbd without a disk resets %s", problem.AndList(reset))
+	}
+}
+
+// CheckCorosyncStop accepts sbd beside an orderly stop: it sees pacemaker shut down cleanly, and systemd
+// stops it with corosync. It accepts a lock manager only if pacemaker stops it.
+func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
+	if sbd := n.Facts.Units["sbd"]; sbd.Running() && !sbd.Enabled {
+		ps.Warn(problem.CodeFence, n.Name, view.CommandOnNode(n, "systemctl enable sbd"),
+			"sbd runs there but is not enabled, so it does not start with corosync again")
+	}
+	controllers := resourcesOn(n, crm.Resource.IsDLM)
+	isManaged := len(resourcesOn(n, func(r crm.Resource) bool { return r.IsDLM() && r.Managed })) > 0
+	if !isManaged && (usesDLM(n.Facts) || len(controllers) > 0) {
+		refuseDLM(ps, n.Name)
+	}
+}
+
+func usesDLM(f *node.Facts) bool { return f.Units["dlm"].Running() || f.DLM }
+
+func refuseDLM(ps *problem.Problems, name string) {
+	ps.Add(problem.CodeFence, name,
+		"stop there what uses it (shared file systems, clustered LVM), and then it: systemctl stop dlm, or pacemaker if that runs it",
+		"the distributed lock manager is in use there")
+}
+
+// WarnOfDLMAddresses warns if a plan gives members other links or addresses while dlm keeps running. It
+// reads a node's addresses only when that node joins (quorum_callback in dlm_controld/member.c).
+func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
+	hasMoved := func(is corosyncconf.Node) bool {
+		return slices.ContainsFunc(v.Nodes, func(was view.Node) bool {
+			return was.Conf != nil && was.Conf.ID == is.ID && !maps.Equal(was.Conf.Addrs, is.Addrs)
+		})
+	}
+	users := activeMembersWith(v, usesDLM)
+	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
+	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
+		p.Notes.Warn(problem.CodeLeftToDo, "",
+			"keep the old networks up, and restart no single node, until all were stopped together: "+
+				problem.ToolCommand("stop", "--all")+", then "+problem.ToolCommand("start", "--all"),
+			"the distributed lock manager (dlm) on %s keeps using the old links and addresses", problem.NamesOrCount(users))
+	}
+}
+
+// WarnOfNewClusterName warns that what uses dlm has the name of the cluster on its disks.
+func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
+	if len(activeMembersWith(v, usesDLM)) > 0 {
+		ps.Warn(problem.CodeResource, "", "stop them first, and write the name "+name+" to their disks; for GFS2, see locktable in man tunegfs2",
+			"dlm runs: GFS2, OCFS2 and shared volume groups have the old cluster name on disk, and do not start under a new one")
+	}
+}
+
+// WarnOfIdleSBD warns that a restart of corosync on these nodes starts an sbd that does not run yet.
+// Debian enables sbd when it installs it.
+func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
+	idle := lists.Filter(nodes, func(n *view.Node) bool { return usesSBD(n.Facts) && !runsSBD(n.Facts) })
+	if len(idle) > 0 {
+		ps.Warn(problem.CodeFence, "", "if the cluster is not to use sbd, run there first: systemctl disable sbd",
+			"sbd is enabled on %s but does not run: it will arm the watchdog, or keep corosync from starting again",
+			problem.NamesOrCount(view.NamesOf(idle)))
+	}
+}
+
+// resetByStop returns the other nodes that sbd resets if corosync stops on a node: they lose
+// quorum, or one is left alone with two_node.
+func resetByStop(v *view.View, stopped *view.Node) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Name == stopped.Name || !view.IsActive(&n) || !n.Facts.Units["sbd"].Running() || !HasDisklessSBD(n.Facts) {
+			continue
+		}
+		rt := n.Facts.Runtime
+		isStopped := func(m quorum.Member) bool { return m.NodeID == stopped.Conf.ID }
+		if !rt.Quorum.Quorate || !slices.ContainsFunc(rt.Quorum.Members, isStopped) {
+			continue
+		}
+		isPair := len(rt.Quorum.Members) == 2
+		if !isPair && !stopped.Facts.Units["sbd"].Running() {
+			continue // the planners count the votes
+		}
+		if starvesWatchdog(v, len(rt.Quorum.Members)-1, rt.QuorumWithout(stopped.Conf.ID).Quorate) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// starvesWatchdog reports whether sbd without a disk resets the nodes of a partition that has lost members.
+func starvesWatchdog(v *view.View, size int, isQuorate bool) bool {
+	return !isQuorate || size == 1 && v.Conf.Config().Quorum.TwoNode
+}
+
+// CheckSBDAndDLM refuses to stop corosync if sbd or dlm would then fence the node.
+func CheckSBDAndDLM(ps *problem.Problems, f *node.Facts, name string) {
+	if f.Units["sbd"].Running() {
+		ps.Add(problem.CodeFence, name, "stop both there by hand, pacemaker first: systemctl stop pacemaker corosync",
+			"sbd runs there, which ends only with corosync and may reset the node")
+	}
+	if usesDLM(f) {
+		refuseDLM(ps, name)
+	}
+}
+
+// HasDisklessSBD reports whether sbd runs without a disk, or will when corosync starts next.
+// An enabled sbd counts because corosync requires it then, and votes that are set today outlast that start.
+// Only root is sure to read its settings.
+func HasDisklessSBD(f *node.Facts) bool {
+	sbd := f.Units["sbd"]
+	return (sbd.Running() || sbd.Enabled) && !f.SBDDisk && f.UID == 0
+}
+
+// Remedies for votes that sbd without a disk makes dangerous.
+var (
+	AddDevice    = "add a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST")
+	UnsetTwoNode = problem.ToolCommand("conf", "unset", "quorum.two_node")
+
+	SetTieBreaker = "switch auto_tie_breaker on, which takes a stop of the whole cluster: " +
+		problem.ToolCommand("conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart")
+)

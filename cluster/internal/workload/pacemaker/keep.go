@@ -1,0 +1,83 @@
+package pacemaker
+
+import (
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/op"
+)
+
+// KeptResources are the steps around a restart during which resources keep running.
+type KeptResources struct {
+	Before []node.Step // begin maintenance mode
+	Idle   []node.Step // follow Before, unless the restart begins with a wait of its own
+	After  []node.Step // end the mode
+}
+
+// KeepResources returns the steps that make a restart of nodes run in maintenance mode, in which
+// pacemaker stops no resource. The mode ends only when all nodes have joined again, also in a
+// rollback: pacemaker would start the resources of a missing node a second time.
+func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (KeptResources, error) {
+	if len(RunningOn(v, restarted)) == 0 {
+		return KeptResources{}, nil
+	}
+	var ps problem.Problems
+	members := runningMembers(v, nil)
+	for _, name := range members {
+		checkKeepable(&ps, v.Node(name))
+	}
+	if err := ps.Err(); err != nil {
+		return KeptResources{}, err
+	}
+	contact := Contact(v)
+	if contact == nil {
+		ps.Add(problem.CodePacemaker, "", problem.ToolCommand("doctor"), "pacemaker runs on no member, so it cannot keep resources")
+		return KeptResources{}, ps
+	}
+	state := contact.Facts.Pacemaker
+	if ids := state.IDsWhere(func(r crm.Resource) bool { return r.Role == crm.Promoted }); len(ids) > 0 {
+		notes.Warn(problem.CodeResource, "", "", "a restart clears the promotion scores of %s: "+
+			"the promoted role moves afterwards unless the agent sets them again when it is probed", resourceList(ids))
+	}
+	if state.Maintenance {
+		return KeptResources{}, nil
+	}
+	maintain := func(isOn bool, first ...node.Op) node.Act {
+		return node.Act{Nodes: members, One: true, Ops: append(first, op.SetMaintenance(isOn))}
+	}
+	rejoined := op.AwaitIdle(crm.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})
+	// All members note the step, so that a rollback knows of the mode if the node that has set it is lost.
+	set := node.ActOn(members, op.SetMaintenance(true).On(members[0]))
+	on := node.Step{
+		ID: "maintain", What: "put pacemaker into maintenance mode, so that resources keep running", Class: node.ClassPrepare,
+		Do: set, Undo: []node.Act{maintain(false, rejoined)},
+	}
+	off := node.Step{
+		ID: "manage", What: "end maintenance mode", Class: node.ClassPrepare, Stands: "the nodes are restarted",
+		Do:   maintain(false, rejoined),
+		Undo: []node.Act{maintain(true)}, // a rollback that restarts nodes needs the mode again
+	}
+	const idle = "wait until pacemaker is idle"
+	joined := JoinStep(v, "maintained", members) // a node that is cut off has set the mode only for itself
+	joined.What, joined.Do.One = idle, true
+	return KeptResources{
+		Before: []node.Step{on}, Idle: []node.Step{joined},
+		After: append([]node.Step{off}, IdleSteps(v, "managed", idle, nil)...),
+	}, nil
+}
+
+// checkKeepable refuses a node whose resources cannot run on without corosync and pacemaker.
+func checkKeepable(ps *problem.Problems, n *view.Node) {
+	const remedy = "leave out --keep-resources: resources then move to other nodes"
+	switch {
+	case n.Facts.Pacemaker == nil:
+		ps.Add(problem.CodePacemaker, n.Name, "check that crm_mon is installed and works there", "the state of pacemaker is unknown")
+	case n.Facts.DLM || len(resourcesOn(n, crm.Resource.IsDLM)) > 0:
+		ps.Add(problem.CodeFence, n.Name, remedy, "the distributed lock manager (dlm) runs there, and the node is fenced if it loses corosync")
+	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
+		// sbd does not tell its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
+		ps.Add(problem.CodeFence, n.Name, remedy,
+			"sbd is used there beside a pacemaker before 2.1, and an sbd before 1.4.1 resets the node if pacemaker stops while resources run")
+	}
+}

@@ -1,0 +1,117 @@
+package pacemaker
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker/failover"
+	"clusterctl/cluster/internal/workload/pacemaker/fencing"
+	"clusterctl/cluster/node"
+	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+)
+
+// Losses is what the scheduler and the fencers say about partitions that have lost the other nodes.
+type Losses struct {
+	v *view.View
+	x *examiner // nil: Pacemaker could not be asked
+
+	transitions map[string]crm.Transition // by lossOf; those for which crm_simulate has failed are missing
+	constraints crm.Constraints
+	targets     targets
+	fencing     *fencing.Survey // nil: no side fences
+	site        *failover.Site  // set if a link fails
+}
+
+// AskAboutLosses asks what each of the sides would do. It changes nothing. With testsFencing, the fence devices log in.
+func AskAboutLosses(ctx context.Context, v *view.View, sides []risk.Side, nodes map[string]node.Node, testsFencing bool) *Losses {
+	l := &Losses{v: v, x: newExaminer(v, nodes), transitions: map[string]crm.Transition{}}
+	if l.x == nil {
+		return l
+	}
+	losesLinks := len(cutAddresses(sides)) > 0
+	sides = lists.Filter(sides, func(s risk.Side) bool { return l.takesOver(s) && l.lossOf(s) != "" })
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		l.simulate(ctx, sides)
+		l.checkTargets(ctx, sides)
+		if l.site = l.targets.site; l.site == nil && losesLinks {
+			l.site = l.x.readSite(ctx)
+		}
+	})
+	if l.state().Fencing && len(sides) > 0 {
+		l.surveyFencing(ctx, sides, testsFencing)
+	}
+	wg.Wait()
+	return l
+}
+
+func (l *Losses) state() *crm.State { return l.x.on.Facts.Pacemaker }
+
+// membersOf returns the nodes of a side on which Pacemaker runs, and the other nodes on which it does.
+func (l *Losses) membersOf(s risk.Side) (own, lost []*view.Node) {
+	for _, n := range l.x.members {
+		if s.Has(n.Name) {
+			own = append(own, n)
+		} else {
+			lost = append(lost, n)
+		}
+	}
+	return own, lost
+}
+
+// lossOf returns Pacemaker's names of the nodes that a side has lost, in one string.
+func (l *Losses) lossOf(s risk.Side) string {
+	_, lost := l.membersOf(s)
+	return strings.Join(l.namesOf(lost), " ")
+}
+
+func (l *Losses) namesOf(nodes []*view.Node) []string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, nameIn(l.state(), n))
+	}
+	return names
+}
+
+// simulate shares the work among the members, since the scheduler needs seconds for a large cluster.
+func (l *Losses) simulate(ctx context.Context, sides []risk.Side) {
+	var losses, workers []string
+	for _, s := range sides {
+		losses = append(losses, l.lossOf(s))
+	}
+	for _, n := range l.x.members {
+		if l.x.shells[n.Name] != nil {
+			workers = append(workers, n.Name)
+		}
+	}
+	shares := map[string][]string{}
+	for i, loss := range lists.SortedSet(losses) {
+		worker := workers[i%len(workers)]
+		shares[worker] = append(shares[worker], loss)
+	}
+	var settings map[string]node.Section
+	for worker, sec := range l.x.ask(ctx, "put_losses", shares) {
+		for i, loss := range shares[worker] {
+			graph := func(name string) string { return sec[name].Unchecked() } // the parser refuses one that is missing or cut short
+			if t, err := crm.ReadLoss(i, graph); err == nil {
+				l.transitions[loss], settings = t, sec
+			}
+		}
+	}
+	l.constraints, _ = crm.ParseConstraints([]byte(settings["constraints"].Unchecked()), "") // they only explain the forecast
+}
+
+// surveyFencing reads how the nodes that the sides have lost are fenced.
+func (l *Losses) surveyFencing(ctx context.Context, sides []risk.Side, logsIn bool) {
+	var targets []string
+	for _, s := range sides {
+		targets = append(targets, strings.Fields(l.lossOf(s))...)
+	}
+	if l.fencing = l.x.readFencing(ctx); logsIn {
+		l.fencing.LogIn(ctx, targets)
+	}
+}

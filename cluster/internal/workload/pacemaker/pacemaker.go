@@ -1,0 +1,80 @@
+package pacemaker
+
+import (
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// Runs reports whether Pacemaker runs on a machine.
+func Runs(f *node.Facts) bool { return f.Units["pacemaker"].Running() }
+
+// RunningOn returns those of the nodes on which pacemaker runs.
+func RunningOn(v *view.View, nodes []string) []string {
+	return lists.Filter(nodes, func(name string) bool { return Runs(v.Node(name).Facts) })
+}
+
+// NodesToStart returns those of the nodes on which pacemaker starts with corosync: where it starts
+// at boot, and on all if the cluster has it. pcs enables nothing at boot, so a CIB counts too,
+// unless other members run without pacemaker.
+func NodesToStart(v *view.View, nodes []string) []string {
+	facts := v.ReachedFacts()
+	runsBeside := func(n view.Node) bool { return view.IsActive(&n) && !slices.Contains(nodes, n.Name) }
+	hasCIB := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.CIB })
+	isUsed := slices.ContainsFunc(facts, Runs) || hasCIB && !slices.ContainsFunc(v.Nodes, runsBeside)
+	return lists.Filter(nodes, func(name string) bool {
+		u := v.Node(name).Facts.Units["pacemaker"]
+		isWanted := u.Enabled || u.Active == "failed" || isUsed && u.Loaded
+		return !u.Running() && isWanted
+	})
+}
+
+// runningMembers lists the members that run pacemaker, except the nodes that are gone.
+func runningMembers(v *view.View, gone []corosyncconf.Node) []string {
+	var names []string
+	for _, n := range v.Nodes {
+		if n.Conf != nil && view.IsActive(&n) && n.Facts.Units["pacemaker"].Running() && !view.HasNodeID(gone, n.Conf.ID) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Forget makes pacemaker forget nodes. It has to do so on every node where it runs,
+// because some of its daemons remember nodes for themselves.
+func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
+	with := runningMembers(v, gone)
+	if len(with) == 0 {
+		return nil
+	}
+	forget := node.Act{Nodes: with, Soft: true}
+	for _, n := range gone {
+		forget.Ops = append(forget.Ops, op.ForgetNode(n.Label(), n.ID))
+	}
+	return []node.Step{{
+		ID: "forget", What: "have pacemaker forget " + problem.AndList(view.LabelsOf(gone)) + " (cannot be undone)",
+		Class: node.ClassPrepare, Do: forget,
+	}}
+}
+
+// StatePaths returns where Pacemaker keeps the cluster's state on a node.
+func StatePaths(n *view.Node) []string {
+	if n.Facts == nil || !n.Facts.CIB {
+		return nil
+	}
+	return []string{node.CIBPath}
+}
+
+// LeftAfterSeparation lists what only the admin can do once the node is on its own.
+func LeftAfterSeparation(n *view.Node) []string {
+	if n.Facts == nil || !n.Facts.Units["pacemaker"].Loaded {
+		return nil
+	}
+	return []string{"services that pacemaker ran there are stopped: enable with systemctl what it is to run by itself; " +
+		"pacemaker's configuration is " + node.CIBPath + ".bak"}
+}

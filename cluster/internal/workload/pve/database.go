@@ -1,0 +1,118 @@
+package pve
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// Database is the content of a node's pmxcfs, by path below /etc/pve. The path of a directory ends with a slash.
+// It contains keys and passwords, so it is no part of the facts.
+type Database map[string]string
+
+// ErrNoShell is the error of ReadDatabase for a simulated node.
+var ErrNoShell = errors.New("it has no shell")
+
+// ReadDatabase reads a node's config.db, whether or not pmxcfs runs. Its errors quote nothing of the content.
+func ReadDatabase(ctx context.Context, n node.Node) (Database, error) {
+	shell, hasShell := n.(script.Shell)
+	if !hasShell {
+		return nil, ErrNoShell
+	}
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("backup"), Args: []string{"print_pve"}})
+	if err != nil {
+		return nil, err
+	}
+	return parseDatabase(string(out))
+}
+
+// parseDatabase reads the answer of print_pve.
+func parseDatabase(answer string) (Database, error) {
+	if answer == "" {
+		return nil, errors.New("the database of pmxcfs is empty")
+	}
+	db := Database{}
+	for line := range strings.Lines(answer) {
+		hexName, hexContent, isRow := strings.Cut(strings.TrimSpace(line), "|")
+		name, nameErr := hex.DecodeString(hexName)
+		content, contentErr := hex.DecodeString(hexContent)
+		if !isRow || nameErr != nil || contentErr != nil {
+			return nil, errors.New("the answer of sqlite3 is damaged")
+		}
+		db[string(name)] = string(content)
+	}
+	return db, nil
+}
+
+// files returns the sorted paths of all files.
+func (db Database) files() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(db)), func(name string) bool { return strings.HasSuffix(name, "/") })
+}
+
+func (db Database) has(file string) bool {
+	_, exists := db[file]
+	return exists
+}
+
+// guestFile is the configuration of a guest in a Database.
+type guestFile struct {
+	path   string // such as nodes/n1/lxc/200.conf
+	home   string // the node in whose directory it is
+	number string
+	id     string // such as ct:200
+}
+
+func parseGuestPath(file string) (g guestFile, isGuest bool) {
+	match := savedConf.FindStringSubmatch(file)
+	if match == nil {
+		return guestFile{}, false
+	}
+	return guestFile{path: file, home: match[1], number: match[3], id: guestIDOf(match[2] + "/" + match[3] + ".conf")}, true
+}
+
+// guests returns the guests of all nodes by their numbers, which pmxcfs keeps unique.
+func (db Database) guests() map[string]guestFile {
+	guests := map[string]guestFile{}
+	for file := range db {
+		if g, isGuest := parseGuestPath(file); isGuest {
+			guests[g.number] = g
+		}
+	}
+	return guests
+}
+
+// entries returns the sections of a file such as storage.cfg.
+func (db Database) entries(file string) []entry {
+	text := db[file]
+	isLocal := func(e entry) bool { return e.id == localStorage }
+	if file == storageFile && !slices.ContainsFunc(parseEntries(text), isLocal) {
+		text = implicitStorage + "\n" + text
+	}
+	return slices.DeleteFunc(parseEntries(text), func(e entry) bool { return e.kind == "" })
+}
+
+func (db Database) findEntry(file, id string) (e entry, exists bool) {
+	entries := db.entries(file)
+	if i := slices.IndexFunc(entries, func(e entry) bool { return e.id == id }); i >= 0 {
+		return entries[i], true
+	}
+	return entry{}, false
+}
+
+const (
+	storageFile  = "storage.cfg"
+	jobsFile     = "jobs.cfg"
+	cronFile     = "vzdump.cron"
+	usersFile    = "user.cfg"
+	localStorage = "local"
+
+	// implicitStorage is what Proxmox VE assumes if storage.cfg does not list local (Storage/Plugin.pm, parse_config).
+	implicitStorage = "dir: local\n\tpath /var/lib/vz\n\tcontent backup,images,iso,rootdir,snippets,vztmpl\n\tprune-backups keep-all=1\n"
+)

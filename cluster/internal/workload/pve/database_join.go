@@ -1,0 +1,102 @@
+package pve
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/backupfile"
+	"clusterctl/internal/lists"
+)
+
+// CopyDir is where a node has a copy of the files in /etc/pve once its database was replaced: see pmxcfs.sh.
+const CopyDir = "/var/lib/pve-cluster/backup/etc-pve/"
+
+// Databases are those of machines that join, and the one that replaces them. With the zero value, nothing is compared.
+type Databases struct {
+	cluster Database
+	own     map[string]Database // by node
+	unread  map[string]error    // by node, why its database could not be compared
+}
+
+// ReadForJoin reads the databases of machines that join the members. If members is nil, the first machine's
+// database becomes the cluster's. The cluster's is read only if a machine has something to lose.
+func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts, nodes map[string]node.Node) Databases {
+	if len(machines) == 0 {
+		return Databases{}
+	}
+	source, joining := machines[0], machines[1:]
+	if members != nil {
+		source, joining = members.WithoutMachines(machines...).PVEMember(), machines
+	}
+	d := readOwnDatabases(ctx, joining, nodes)
+	hasSettings := func(f *node.Facts) bool { return len(d.own[f.Node].MissingFrom(nil, f.Hostname)) > 0 }
+	if !slices.ContainsFunc(joining, hasSettings) {
+		return d
+	}
+
+	err := errors.New("no member has a working /etc/pve")
+	if source != nil {
+		d.cluster, err = ReadDatabase(ctx, nodes[source.Node])
+		err = node.WrapError(source.Node, err)
+	}
+	for _, f := range joining {
+		if err != nil && hasSettings(f) {
+			d.unread[f.Node] = err
+		}
+	}
+	return d
+}
+
+// ReadForRestore reads the databases that the /etc/pve of a backup replaces.
+func ReadForRestore(ctx context.Context, a *backupfile.Archive, machines []*node.Facts, nodes map[string]node.Node) Databases {
+	d := readOwnDatabases(ctx, machines, nodes)
+	d.cluster = Database{}
+	for name, content := range a.Below(backupfile.PVEDir) {
+		d.cluster[name] = string(content)
+	}
+	return d
+}
+
+func readOwnDatabases(ctx context.Context, machines []*node.Facts, nodes map[string]node.Node) Databases {
+	machines = lists.Filter(machines, func(f *node.Facts) bool { return f.PVE != nil })
+	databases, failures := make([]Database, len(machines)), make([]error, len(machines))
+	_ = node.Each(machines, func(f *node.Facts) error { // the failures become warnings
+		i := slices.Index(machines, f)
+		databases[i], failures[i] = ReadDatabase(ctx, nodes[f.Node])
+		return nil
+	})
+
+	d := Databases{own: map[string]Database{}, unread: map[string]error{}}
+	for i, f := range machines {
+		if err := failures[i]; err == nil {
+			d.own[f.Node] = databases[i]
+		} else if !errors.Is(err, ErrNoShell) {
+			d.unread[f.Node] = err
+		}
+	}
+	return d
+}
+
+const howToRecreate = "recreate what you need from the copy that it keeps for root in " + CopyDir
+
+// WarnOfLosses lists for each machine what only its own database has.
+func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
+	for _, f := range machines {
+		if err := d.unread[f.Node]; err != nil {
+			ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate,
+				"the cluster's /etc/pve replaces its own, and the two could not be compared (%v)", err)
+		} else if own, wasRead := d.own[f.Node]; wasRead {
+			warnOfLost(ps, f, own.MissingFrom(d.cluster, f.Hostname))
+		}
+	}
+}
+
+func warnOfLost(ps *problem.Problems, f *node.Facts, lost Settings) {
+	if len(lost) > 0 {
+		ps.Warn(problem.CodeOwnSettings, f.Node, howToRecreate, "the cluster's /etc/pve replaces its own, so it loses: %s", lost)
+	}
+}

@@ -1,0 +1,91 @@
+package pve
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+)
+
+// This file has --to and --shutdown.
+
+func (p *placement) isAllowedTarget(name string) bool {
+	return len(p.stop.To) == 0 || slices.Contains(p.v.Named(p.stop.To), name)
+}
+
+// isShutdownRequested goes by the plan once there is one, because tags may change.
+func (p *placement) isShutdownRequested(g RunningGuest) bool {
+	if p.planned != nil {
+		return p.planned[g.ID].IsRequested
+	}
+	return slices.ContainsFunc(p.stop.Shutdown, g.isNamedBy)
+}
+
+// isNamedBy reports whether a value of --shutdown means the guest.
+func (c GuestConfig) isNamedBy(word string) bool {
+	if tag, isTag := strings.CutPrefix(word, "tag:"); isTag {
+		return slices.Contains(c.Tags, strings.ToLower(tag))
+	}
+	return c.ID == word || strings.HasSuffix(c.ID, ":"+word)
+}
+
+// CheckGuestOptions refuses values that name nothing, or a guest of HA. s is nil without Proxmox VE.
+func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
+	if len(stop.To)+len(stop.Shutdown) == 0 {
+		return nil
+	}
+	if s == nil {
+		refusals.Add(problem.CodeBadOption, "", "leave them out", "--to and --shutdown are only for the guests of Proxmox VE")
+		return refusals
+	}
+	for _, name := range stop.To {
+		if s.v.FindNode(name) < 0 {
+			s.v.RefuseUnknownNode(&refusals, name)
+		}
+	}
+	for _, word := range stop.Shutdown {
+		if !s.hasGuestNamed(word) {
+			refusals.Add(problem.CodeBadOption, "", "give the id of a guest, or tag:NAME", "--shutdown %q matches no guest", word)
+		}
+	}
+	for _, name := range stop.Nodes {
+		for _, g := range s.Inventory[name].runningConfigs() {
+			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
+				refusals.Add(problem.CodeHAGuest, name, "shut it down first: ha-manager set "+g.ID+" --state stopped",
+					"--shutdown matches %s, which HA manages and would move", g.ID)
+			}
+		}
+	}
+	return refusals
+}
+
+// checkTargetsOfHA refuses to let HA choose a node that --to leaves out.
+func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to []string, accepted *risk.Accepted) {
+	if others := lists.Without(choices, s.v.Named(to)); len(to) > 0 && len(others) > 0 {
+		accepted.Refuse(ps, problem.CodeHAGuest, g.ID, g.From, "move it first with ha-manager migrate",
+			"HA does not follow --to, and may move %s to %s", g.ID, problem.OrList(others))
+	}
+}
+
+func (s *Site) hasGuestNamed(word string) bool {
+	for _, h := range s.Inventory {
+		if slices.ContainsFunc(append(h.runningConfigs(), h.Stopped...), func(c GuestConfig) bool { return c.isNamedBy(word) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// runningConfigs returns the files of the running guests. h may be nil.
+func (h *Host) runningConfigs() []GuestConfig {
+	if h == nil {
+		return nil
+	}
+	var configs []GuestConfig
+	for _, g := range h.Guests {
+		configs = append(configs, g.GuestConfig)
+	}
+	return configs
+}

@@ -1,0 +1,82 @@
+package pve
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// stoppedAmong returns the guests that do not run, by ID.
+func stoppedAmong(configs map[string]*GuestConfig, running []RunningGuest) []GuestConfig {
+	var stopped []GuestConfig
+	for _, id := range slices.SortedFunc(maps.Keys(configs), compareGuestIDs) {
+		if !slices.ContainsFunc(running, func(g RunningGuest) bool { return g.ID == id }) {
+			stopped = append(stopped, *configs[id])
+		}
+	}
+	return stopped
+}
+
+// placeStopped moves the stopped guests and the templates of a node that is emptied, or names them.
+func (p *placement) placeStopped(from string, targets []string) {
+	if p.stop.Purpose != risk.Drain && p.stop.Purpose != risk.Park {
+		return
+	}
+	var left []string
+	for _, c := range p.hostOf(from).Stopped {
+		if !p.stop.Stopped {
+			left = append(left, c.ID)
+			continue
+		}
+		g := RunningGuest{GuestConfig: c, IsKnown: true}
+		target, reason := p.chooseOfflineTarget(g, from, targets)
+		if target == "" {
+			p.Doubts.Warn(problem.CodeGuests, from, "", "%s is stopped, and stays there: %s", c.ID, reason)
+			continue
+		}
+		fate := p.moving(g, from)
+		fate.To, fate.Effect = target, risk.Offline
+		p.Guests = append(p.Guests, fate)
+	}
+	if len(left) > 0 {
+		p.Doubts.Warn(problem.CodeGuests, from, "to move them too, give --stopped",
+			"stopped guests and templates stay there, and are out of reach while the node is off: %s", problem.AndList(left))
+	}
+}
+
+func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []string) (target, reason string) {
+	switch {
+	case p.HA.findGuest(g.ID) >= 0:
+		return "", "HA manages it, so it moves only with ha-manager migrate"
+	case slices.ContainsFunc(p.stop.Shutdown, g.isNamedBy):
+		return "", "--shutdown matches it"
+	case g.Lock != "":
+		return "", "it is locked (" + g.Lock + ")"
+	case g.IsTemplate && p.hasLinkedClones(g.GuestConfig, p.hostOf(from)):
+		return "", "linked clones need its local disks"
+	}
+	offline := *p // it takes no memory, and the plan lists it only if it moves
+	offline.planned, offline.free = nil, map[string]int{}
+	for name, free := range p.free {
+		offline.free[name] = max(free, 0)
+	}
+	g.HasClipboard = false
+	if g.cpu.isHost() { // it takes whichever processor it starts on
+		g.cpu.kind = ""
+	}
+	return offline.chooseTarget(g, from, targets)
+}
+
+func (s *Site) hasLinkedClones(template GuestConfig, h *Host) bool {
+	for _, base := range s.LocalVolumes(template) {
+		for _, c := range append(h.runningConfigs(), h.Stopped...) {
+			if slices.ContainsFunc(c.Volumes, func(v Volume) bool { return strings.HasPrefix(v.Name, base.Name+"/") }) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,185 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+	"clusterctl/internal/text"
+)
+
+// unreadSettings words the risks for names that a schema has found unread.
+var unreadSettings = risk.Settings{Kind: "setting"}
+
+// StartRisks returns why it is not known whether a guest starts on each of some nodes, where no obstacle was found.
+func (s *Site) StartRisks(g RunningGuest, nodes []string) []risk.Risk {
+	d := s.findDoubts(g, nodes)
+	d.checkColdStart()
+	return d.risks
+}
+
+// MigrationRisks returns why it is not known whether the guests of a forecast arrive. Warnings are no reason to stay.
+func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []risk.Risk, warnings problem.Problems) {
+	online := slices.DeleteFunc(s.v.Names(), func(name string) bool {
+		return slices.Contains(stopping, name) || s.HA.Nodes[name] != HANode{State: "online"}
+	})
+	var changingVendor, noWayBack []string
+	for _, fate := range fates {
+		guests := cmp.Or(s.Inventory[fate.From], &Host{}).Guests
+		i := slices.IndexFunc(guests, func(g RunningGuest) bool { return g.ID == fate.ID })
+		if i < 0 || fate.Effect != risk.Live && fate.Effect != risk.Restarts {
+			continue
+		}
+		targets := []string{fate.To}
+		if fate.To == "" {
+			targets, _ = s.ChoicesOfHA(fate.ID, online)
+		}
+		d := s.findDoubts(guests[i], targets)
+		if fate.Effect == risk.Restarts {
+			d.checkColdStart()
+		} else {
+			d.checkInheritedMTUs()
+		}
+		if fate.Effect == risk.Live && d.mayChangeVendor() {
+			changingVendor = append(changingVendor, fate.ID)
+		}
+		risks = appendNewRisks(risks, d.risks)
+		if reason := s.Inventory.whyNoLogin(fate.To, fate.From); reason != "" && !slices.Contains(noWayBack, reason) {
+			noWayBack = append(noWayBack, reason)
+			warnings.Warn(problem.CodeLogin, fate.From, "", "its guests may be unable to return: %s", reason)
+		}
+	}
+	if len(changingVendor) > 0 {
+		warnings.Warn(problem.CodeGuests, "", "try it with a guest that may crash",
+			"%s may migrate to a processor of another vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
+	}
+	return risks, warnings
+}
+
+func appendNewRisks(risks, more []risk.Risk) []risk.Risk {
+	for _, r := range more {
+		if !slices.ContainsFunc(risks, func(other risk.Risk) bool { return other.Message == r.Message }) {
+			risks = append(risks, r)
+		}
+	}
+	return risks
+}
+
+// guestDoubts collects what is not known about the move of one guest.
+type guestDoubts struct {
+	site    *Site
+	guest   RunningGuest
+	from    *Host
+	targets []string
+	risks   []risk.Risk
+}
+
+// findDoubts checks what matters for both a live migration and a start.
+func (s *Site) findDoubts(g RunningGuest, targets []string) *guestDoubts {
+	d := &guestDoubts{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
+	d.risks = unreadSettings.Unread("datacenter.cfg", s.datacenter.findUnread()...)
+	if !g.IsKnown {
+		d.add("check that /etc/pve answers on "+g.node, "the configuration of %s cannot be read", g.ID)
+	}
+	d.checkSettings(g.GuestConfig)
+	for _, v := range g.Volumes {
+		if v.Storage != "" {
+			d.checkStorage(v)
+		}
+	}
+	return d
+}
+
+func (d *guestDoubts) add(remedy, format string, args ...any) {
+	d.risks = appendNewRisks(d.risks, []risk.Risk{{
+		Code: problem.CodeNotKnown, Subject: d.guest.ID, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy,
+	}})
+}
+
+func (d *guestDoubts) targetsWhere(isMatch func(*Host) bool) (names []string) {
+	for _, name := range d.targets {
+		if h := d.site.Inventory[name]; h != nil && isMatch(h) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (d *guestDoubts) checkSettings(c GuestConfig) {
+	unread := unreadSettings.Unread(c.ID, c.unread...)
+	for i, r := range unread {
+		unread[i].Remedy = "check that the other nodes have all that " + r.Subject + " needs"
+	}
+	d.risks = appendNewRisks(d.risks, unread)
+	if names := d.targetsWhere(func(h *Host) bool { return c.cpu.mayNotStart(d.from.cpu, h.cpu) }); len(names) > 0 {
+		d.add("choose a CPU type and flags that all nodes support", "the setting cpu of %s may need flags that are missing on %s",
+			c.ID, text.ShortList(names))
+	}
+}
+
+func (d *guestDoubts) checkStorage(v Volume) {
+	id := d.guest.ID
+	st, isDefined := d.site.storages[v.Storage]
+	if !isDefined {
+		d.add("add the storage again, or remove the volume", "%s has the volume %s, whose storage is not in storage.cfg", id, v.Name)
+		return
+	}
+	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
+	if len(st.content) > 0 && !slices.Contains(st.content, v.content) {
+		d.add("allow it under Datacenter, Storage", "%s needs the content type %s, which the storage %s does not allow", id, v.content, v.Storage)
+	}
+	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
+		d.add("see pvesm status there", "%s needs the storage %s, which is not active on %s", id, v.Storage, text.ShortList(names))
+	}
+	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.areOld(h.now) }); len(names) > 0 && st.isShared {
+		d.add("see systemctl status pvestatd and pvesm status there",
+			"%s needs the storage %s, whose state pvestatd does not report on %s", id, v.Storage, text.ShortList(names))
+	}
+}
+
+func (d *guestDoubts) mayChangeVendor() bool {
+	return len(d.targetsWhere(func(h *Host) bool { return h.cpu.vendor != d.from.cpu.vendor })) > 0
+}
+
+// checkInheritedMTUs finds the NICs that may have taken a larger MTU from their bridge than a target allows. A live migration keeps it.
+func (d *guestDoubts) checkInheritedMTUs() {
+	inheritsByDefault := !d.from.QEMU.isBefore(qemuVersion{10, 0}) // since Proxmox VE 9
+	for _, nic := range d.guest.mtus {
+		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
+		inherits := nic.bytes == 1 || nic.bytes == 0 && inheritsByDefault
+		if inherits && len(names) > 0 {
+			d.add("give the bridge the same MTU on all nodes", "%s may use the MTU of %s, which is smaller on %s",
+				d.guest.ID, nic.bridge, text.ShortList(names))
+		}
+	}
+}
+
+// checkColdStart checks what a live migration leaves out: a start writes cloud-init's drive, and applies pending changes.
+func (d *guestDoubts) checkColdStart() {
+	g := d.guest
+	for _, v := range g.snippets {
+		d.checkStorage(v)
+		if !d.site.storages[v.Storage].isShared {
+			d.checkSettings(GuestConfig{ID: g.ID, unread: []string{"cicustom"}})
+		}
+	}
+	if i := slices.IndexFunc(g.Devices, Device.isContainerDevice); i >= 0 {
+		d.add("check that the other nodes have it", "%s starts only on a node that has its device %s", g.ID, g.Devices[i].Key)
+	}
+	if g.pending == nil {
+		return
+	}
+	const remedy = "revert the change, or restart the guest to apply it"
+	d.checkSettings(*g.pending)
+	for _, device := range g.pending.Devices {
+		d.add(remedy, "a pending change gives %s the device %s at its next start", g.ID, device.Key)
+	}
+	for _, name := range d.targets {
+		missing := d.site.WhatIsMissing(*g.pending, name)
+		if missing != "" && d.site.WhatIsMissing(g.GuestConfig, name) == "" {
+			d.add(remedy, "a pending change may keep %s from starting: %s", g.ID, missing)
+		}
+	}
+}

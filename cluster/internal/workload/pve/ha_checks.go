@@ -1,0 +1,269 @@
+package pve
+
+import (
+	"maps"
+	"slices"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// The states of pve-ha-lrm, and the modes that it is heading for (LRM.pm).
+const (
+	lrmIdle        = "wait_for_agent_lock" // it holds no watchdog
+	lrmActive      = "active"
+	lrmMaintenance = "maintenance"
+	lrmLost        = "lost_agent_lock"
+	lrmDisarm      = "disarm"
+)
+
+// isStopping reports whether a unit was told to stop, and still runs.
+func isStopping(u node.Unit) bool { return u.Active == "deactivating" }
+
+// CheckHAWatchdog refuses an action that would make HA's watchdog reset the node.
+func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
+	const remedy = "take its HA resources away (ha-manager status), or stop pve-ha-lrm there first, " +
+		"and start it again afterwards"
+	lrm := f.Units[LrmUnit]
+	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || f.PVE.LRM == lrmMaintenance && !f.PVE.Watchdog)
+	if (lrm.Running() || isStopping(lrm)) && !isReleased {
+		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm runs there, whose watchdog resets the node")
+	}
+}
+
+// CheckHAStop refuses to stop corosync if HA cannot be stopped before, as op_quiet in
+// script/ha.sh does. pve-ha-lrm exits only when all its guests are frozen or have moved away.
+func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
+	f, p := n.Facts, n.Facts.PVE
+	if p == nil {
+		CheckHAWatchdog(ps, f, n.Name)
+		return
+	}
+	ha := haOf(p)
+	if !checkLRMCanStop(ps, n, ha) {
+		return
+	}
+	needsMaster := p.LRM == lrmActive || p.Writable && len(ha.activeOn(n.Name)) > 0
+	hasMaster := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
+		return f.Units[CrmUnit].Running() && f.Runtime != nil
+	})
+	switch {
+	case !needsMaster:
+	case !p.Writable && view.IsActive(n) && f.SeenState().Quorate && hasMaster:
+		ps.Add(problem.CodeFence, n.Name, "wait some seconds, and try again; if it stays so: systemctl restart pve-cluster",
+			"corosync is quorate there, and pmxcfs is not yet: /etc/pve cannot be written, "+
+				"and pve-ha-lrm does not let its watchdog go")
+	case !p.Writable || !v.IsQuorate() || !hasMaster:
+		ps.Add(problem.CodeFence, n.Name, "bring quorum back, and start pve-ha-crm on some node",
+			"pve-ha-lrm holds its watchdog there, and lets it go only with quorum, "+
+				"and while pve-ha-crm runs somewhere to freeze its guests")
+	}
+}
+
+// checkLRMCanStop refuses a node whose pve-ha-lrm would not exit, even with quorum and a master. It
+// returns true if pve-ha-lrm has to stop, and can.
+func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
+	f, p := n.Facts, n.Facts.PVE
+	switch pinned := ha.Pinned(n.Name); {
+	case isStopping(f.Units[LrmUnit]):
+		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
+	case !f.Units[LrmUnit].Running():
+		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !isStopping(crm) {
+			ps.Add(problem.CodeFence, n.Name, "see who: journalctl -u watchdog-mux",
+				"its watchdog is held (/run/watchdog-mux.active), and not by HA: it would reset the node")
+		}
+	case ha.Err != nil:
+		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
+			"pve-ha-lrm runs there, and the state of HA is not known: %v", ha.Err)
+	case p.LRM == "" && p.Writable && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
+		return true // the node has just joined, and the idle pve-ha-lrm has not written its lrm_status yet
+	case p.LRM == "":
+		ps.Add(problem.CodeFence, n.Name, "ha-manager status",
+			"pve-ha-lrm runs there, and its state is not known: its watchdog may reset the node")
+	case p.LRM == lrmLost:
+		ps.Add(problem.CodeFence, n.Name, "wait until it has its lock again, or was reset: ha-manager status",
+			"pve-ha-lrm there has lost its lock: its watchdog is about to reset the node")
+	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
+	case len(pinned) > 0:
+		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
+			"it is in maintenance mode, and HA has found no other node for %s: "+
+				"pve-ha-lrm does not exit before all its guests have moved",
+			problem.AndList(GuestIDs(pinned)))
+	case p.LRM != lrmIdle && !isOnCourse(p):
+		ps.Add(problem.CodeFence, n.Name, "wait until that is over: ha-manager status",
+			"pve-ha-lrm there is on its way to another state (%s, %s)", p.LRM, p.LRMMode)
+	default:
+		return true
+	}
+	return false
+}
+
+// isOnCourse reports whether pve-ha-lrm works, and is not restarting or shutting down.
+func isOnCourse(p *node.PVE) bool {
+	return (p.LRM == lrmActive || p.LRM == lrmMaintenance) &&
+		slices.Contains([]string{"", lrmActive, lrmMaintenance, lrmDisarm}, p.LRMMode)
+}
+
+func howToUnpin(n *view.Node, g Guest) string {
+	return "let its HA rules allow another node; or stop the guest: " +
+		view.CommandOnNode(n, "ha-manager set "+g.ID+" --state stopped") +
+		"; or end maintenance mode: " + howToEndMaintenance(n, n.Name)
+}
+
+// howToEndMaintenance returns the command that ends maintenance mode of a node. It runs on the node on.
+func howToEndMaintenance(on *view.Node, name string) string {
+	return view.CommandOnNode(on, ssh.Quote("ha-manager", "crm-command", "node-maintenance", "disable", name))
+}
+
+// CheckHAJoin refuses new nodes on which HA is in use and cannot stop. It warns a new cluster of HA that is off.
+func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
+	for _, name := range nodesWithHA(j) {
+		n := j.All.Node(name)
+		if checkLRMCanStop(ps, n, haOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
+			ps.Add(problem.CodeFence, name, "start it there: systemctl start pve-ha-crm",
+				"pve-ha-lrm holds its watchdog there, and releases it only while pve-ha-crm runs to freeze its guests")
+		}
+	}
+	if j.Members != nil {
+		return
+	}
+	for _, f := range j.Facts {
+		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
+			ps.Warn(problem.CodeHAOff, f.Node,
+				"when /etc/pve/ha/resources.cfg has no guests of an earlier cluster, run there: "+enableHA,
+				"HA is disabled there, as on a node that has left a cluster, and stays disabled")
+		}
+	}
+}
+
+const enableHA = "systemctl enable --now pve-ha-crm pve-ha-lrm"
+
+// CheckNoHAGuests refuses to remove a node that has guests of HA, or is about to get one. No other
+// node would take them over, and on the removed node they would continue to run, even if pve-ha-lrm
+// was stopped there. Guests that are moving away are waited for. If /etc/pve of the node may be
+// out of date, another node is asked if possible.
+func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
+	p := n.Facts.PVE
+	if p == nil {
+		return
+	}
+	for _, name := range v.WritableMembers() {
+		if o := v.Node(name).Facts.PVE; !p.Writable && o.Writable && o.Homes != nil {
+			p = o
+		}
+	}
+	if p.Homes == nil {
+		ps.Add(problem.CodeFence, n.Name, "bring pmxcfs back first: systemctl status pve-cluster",
+			"whether HA has guests there is not known: /etc/pve cannot be read")
+		return
+	}
+	ha := haOf(p)
+	for _, g := range ha.Moving(n.Name) {
+		if g.Target == n.Name {
+			ps.Add(problem.CodeFence, n.Name, "when it has arrived, move it away: ha-manager migrate "+g.ID+" NODE",
+				"HA is moving its guest %s there", g.ID)
+		}
+	}
+	for _, id := range requestedOn(p, n.Name) {
+		remedy := "move it first: ha-manager migrate " + id + " NODE; or take it out of HA: ha-manager remove " + id
+		switch i := ha.findGuest(id); {
+		case ha.Disarm != "":
+			remedy = "arm HA: ha-manager crm-command arm-ha; then " + remedy
+		case i < 0:
+		case ha.Guests[i].IsFrozen():
+			remedy = "it is frozen, and HA moves it only after " + problem.ToolCommand("start", n.Name) + "; then " + remedy
+		case ha.isLeaving(ha.Guests[i]) && n.Facts.Units[LrmUnit].Running() && view.IsActive(n):
+			continue
+		}
+		ps.Add(problem.CodeFence, n.Name, remedy, "HA runs its guest %s there", id)
+	}
+}
+
+// requestedOn returns the IDs of the guests of a node that resources.cfg asks HA to watch over.
+func requestedOn(p *node.PVE, name string) []string {
+	var ids []string
+	for _, e := range parseEntries(p.Files[haResourcesFile]) {
+		id := e.kind + ":" + e.id
+		isHere := slices.ContainsFunc(p.Homes[name], func(file string) bool { return guestIDOf(file) == id })
+		if _, state := e.value("state"); isHere && state != "ignored" && state != "disabled" {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// requestedState returns the state that resources.cfg asks for a guest: started, stopped, disabled or ignored.
+func requestedState(p *node.PVE, id string) string {
+	for _, e := range parseEntries(p.Files[haResourcesFile]) {
+		if _, state := e.value("state"); e.kind+":"+e.id == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
+			return state
+		}
+	}
+	return "started"
+}
+
+// WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
+func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
+	start := problem.ToolCommand(append([]string{"start"}, nodes...)...)
+	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
+		ps.Warn(problem.CodeUnmanaged, "", start+" starts HA again, too",
+			"HA does not watch over the guests on %s until it is started again", problem.AndList(nodes))
+	}
+	on := haContact(v)
+	if on == nil || ReadHA(v).Disarm != "ignore" {
+		return
+	}
+	p := on.Facts.PVE
+	isOff := func(id string) bool { return requestedState(p, id) != "started" }
+	for _, name := range nodes {
+		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
+		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
+			ps.Warn(problem.CodeHADisarmed, name, "run "+start+" before you arm HA",
+				"HA is disarmed, and has not frozen %s: if it is armed while corosync is stopped there, "+
+					"it starts a second copy on another node",
+				problem.AndList(ids))
+		}
+	}
+}
+
+// CheckDrain refuses a node whose HA guests maintenance mode would not move. stopped are all nodes that go down with it.
+func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string) {
+	canTakeOver := func(other string) bool {
+		return !slices.Contains(stopped, other) && ha.Nodes[other] == HANode{State: "online"}
+	}
+	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
+	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
+	case ha.Err != nil:
+		ps.Add(problem.CodeHAGuest, name, "see ha-manager status", "the state of HA is unknown: %v", ha.Err)
+	case ha.Disarm != "" && len(ha.Guests) > 0:
+		ps.Add(problem.CodeHADisarmed, name, "arm it first: ha-manager crm-command arm-ha",
+			"HA is disarmed, so it moves no guests")
+	case len(pinned) > 0:
+		ps.Add(problem.CodeHAGuest, name, "shut them down, or change their HA rules", "HA cannot move %s away",
+			problem.AndList(pinned))
+	case isAlone && len(active) > 0:
+		ps.Add(problem.CodeHAGuest, name, "bring another node back first; ha-manager status shows them",
+			"HA cannot move %s away: all other nodes are offline or in maintenance mode", problem.AndList(active))
+	}
+}
+
+// CheckRunsAsBefore finds those of the HA guests that are down although they are to run.
+func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
+	ha, on := ReadHA(v), haContact(v)
+	if len(guests) == 0 || on == nil {
+		return
+	}
+	down := guestsWhere(ha.Guests, func(g Guest) bool {
+		isDown := slices.Contains([]string{"stopped", "error", "fence", "recovery"}, g.State)
+		return isDown && slices.Contains(guests, g.ID) && requestedState(on.Facts.PVE, g.ID) == "started"
+	})
+	switch {
+	case ha.Err != nil:
+		ps.Add(problem.CodeHAGuest, "", view.CommandOnNode(on, "ha-manager status"), "the state of HA is unknown: %v", ha.Err)
+	case len(down) > 0:
+		ps.Add(problem.CodeHAGuest, "", problem.ToolCommand("doctor")+" looks for the cause",
+			"not everything runs as before: %s", problem.AndList(GuestIDs(down)))
+	}
+}

@@ -1,0 +1,356 @@
+package pve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// Proxmox VE's manual has procedures of several steps for joining, removing and separating a node. This file finds the
+// nodes on which one of them has stopped midway.
+
+// Procedure is one of those procedures.
+type Procedure string
+
+// The procedures, as messages name them.
+const (
+	Join       Procedure = "join"
+	Separation Procedure = "separation"
+	Removal    Procedure = "removal"
+)
+
+// HalfDone is a node that is neither properly in the cluster nor out of it.
+type HalfDone struct {
+	Node      *view.Node
+	Procedure Procedure
+	State     string // what is and what is not done, as a sentence
+
+	LacksOnlyCertificate bool // it shares the cluster's /etc/pve already
+
+	OwnGuests   []string // those that only its own /etc/pve has, such as vm:100
+	HAGuests    []string // those that the cluster's HA has on it, and would start elsewhere
+	OwnSettings Settings // all that only its own /etc/pve has
+	Unread      error    // why OwnSettings is not known
+
+	// FirstScript has to run on the node before it goes in either direction. "": there is none.
+	FirstScript, FirstWhat string
+}
+
+// Comparisons has, by node, what only the database of that node contains.
+type Comparisons map[string]comparison
+
+type comparison struct {
+	settings  Settings
+	hasConf   bool     // its database has a corosync.conf
+	ownGuests []string // in its own directory, and either nowhere in the cluster, or running although another node has their id
+	runsOwn   bool     // one of them runs, so it is no stale copy of a guest that has been removed
+	ca        string   // as node.PVE has it
+	err       error
+}
+
+// clusterCopy returns a node whose /etc/pve is the cluster's, preferably one with quorum. It is nil if there is none.
+func clusterCopy(v *view.View) *view.Node {
+	var found *view.Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil || !n.Facts.PVE.Conf.Exists || view.IsDetached(n.Facts) {
+			continue
+		}
+		if n.Facts.PVE.Writable {
+			return n
+		}
+		if found == nil || view.IsActive(n) && !view.IsActive(found) {
+			found = n
+		}
+	}
+	return found
+}
+
+// mayHaveDiverged reports whether a node's database gets no changes from the cluster, and may have some of its own.
+func mayHaveDiverged(n *view.Node) bool {
+	f := n.Facts
+	if f == nil || f.PVE == nil || f.UID != 0 {
+		return false
+	}
+	return n.Conf == nil || view.IsDetached(f) || !f.PVE.Mounted || !view.IsActive(n)
+}
+
+// CompareDatabases compares the databases that may have diverged with the cluster's. In a healthy cluster it asks nobody.
+func CompareDatabases(ctx context.Context, v *view.View, nodes map[string]node.Node) Comparisons {
+	all, source := Comparisons{}, clusterCopy(v)
+	var cluster Database
+	var clusterErr error
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if source == nil || n == source || !mayHaveDiverged(n) {
+			continue
+		}
+		if len(all) == 0 {
+			cluster, clusterErr = ReadDatabase(ctx, nodes[source.Name])
+		}
+		own, err := ReadDatabase(ctx, nodes[n.Name])
+		var running []string
+		if err == nil {
+			running, err = readRunningGuests(ctx, nodes[n.Name].(script.Shell)) // ReadDatabase has found the shell
+		}
+		switch {
+		case err != nil:
+			all[n.Name] = comparison{err: err}
+		case clusterErr != nil:
+			all[n.Name] = comparison{err: node.WrapError(source.Name, clusterErr)}
+		default:
+			all[n.Name] = compareDatabase(own, cluster, n.Facts.Hostname, running)
+		}
+	}
+	return all
+}
+
+func readRunningGuests(ctx context.Context, shell script.Shell) ([]string, error) {
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("pve-member"), Args: []string{"run", "guests", "list_running_guests"}})
+	if err != nil {
+		return nil, err
+	}
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return nil, err
+	}
+	text, err := sec["guests"].Text()
+	return strings.Fields(text), err
+}
+
+func compareDatabase(own, cluster Database, hostname string, running []string) comparison {
+	c := comparison{settings: own.MissingFrom(cluster, hostname), hasConf: own.has("corosync.conf"), ca: node.Hash([]byte(own[caFile]))}
+	theirs := cluster.guests()
+	for _, g := range own.guests() {
+		other, isTaken := theirs[g.number]
+		runs := slices.Contains(running, g.id)
+		if node.IsHostname(hostname, g.home) && (!isTaken || runs && other.path != g.path) {
+			c.ownGuests, c.runsOwn = append(c.ownGuests, g.id), c.runsOwn || runs
+		}
+	}
+	slices.SortFunc(c.ownGuests, compareGuestIDs)
+	return c
+}
+
+// WhatARestartRisks says what a node may lose if its stopped pmxcfs joins the others. It is "" if that is nothing.
+func (all Comparisons) WhatARestartRisks(name string) string {
+	switch c := all[name]; {
+	case c.err != nil && !errors.Is(c.err, ErrNoShell):
+		return "its database could not be compared with the cluster's: " + c.err.Error()
+	case len(c.settings) > 0:
+		return "the cluster's /etc/pve lacks: " + c.settings.String()
+	}
+	return ""
+}
+
+// FindHalfDone returns the nodes on which a procedure has stopped midway. It needs a node that has the cluster's /etc/pve.
+func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDone {
+	source := clusterCopy(v)
+	if source == nil {
+		return nil
+	}
+	var all []HalfDone
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n == source || n.Facts != nil && (n.Facts.PVE == nil || len(n.Facts.Unread()) > 0) {
+			continue
+		}
+		c, wasCompared := compared[n.Name]
+		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guestFiles(j.cluster, n.Name)) == 0
+		if wasCompared && c.err == nil {
+			j.database = &c
+		}
+		if h := j.judge(); h.Procedure != "" {
+			h.Node, h.OwnGuests, h.OwnSettings, h.Unread = n, j.ownGuests(), c.settings, c.err
+			h.HAGuests = requestedOn(j.cluster, n.Name)
+			j.addHAStop(&h)
+			j.addProtection(&h)
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// halfDoneJudge has what is known about one node.
+type halfDoneJudge struct {
+	v              *view.View
+	n              *view.Node
+	cluster        *node.PVE
+	database       *comparison // nil: it was not read
+	hasNeverJoined bool
+}
+
+func (j halfDoneJudge) judge() HalfDone {
+	f := j.n.Facts
+	switch {
+	case j.n.Conf == nil:
+		return j.judgeUnlisted()
+	case j.hasNeverJoined && slices.Contains(j.cluster.Peers, node.PVEPeer{Name: j.n.Name, Online: true}):
+		return HalfDone{Procedure: Join, State: "it is a member, but has no certificate in /etc/pve", LacksOnlyCertificate: true}
+	case f == nil && j.hasNeverJoined:
+		return HalfDone{Procedure: Join, State: "it is in the nodelist, but has no certificate in /etc/pve, and cannot be reached"}
+	case f == nil:
+		return HalfDone{}
+	case view.IsDetached(f):
+		return j.judgeDetached()
+	case j.database != nil && (!j.database.hasConf || j.database.runsOwn && j.cluster.Writable): // without quorum, the source may be stale
+		return j.judgeDiverged()
+	}
+	return HalfDone{}
+}
+
+func (j halfDoneJudge) judgeUnlisted() HalfDone {
+	f := j.n.Facts
+	if f == nil || !f.PVE.Conf.Exists && !f.Conf.IsOfCluster() || !j.wasMember() {
+		return HalfDone{}
+	}
+	return HalfDone{Procedure: Removal, State: "it is no longer in the nodelist, but still has the cluster's corosync.conf"}
+}
+
+func (j halfDoneJudge) judgeDetached() HalfDone {
+	f := j.n.Facts
+	wasMember := j.wasMember() && !j.hasNeverJoined
+	if isKnownPast := j.hasNeverJoined || wasMember && j.cluster.CA != ""; j.v.IsNewMachine(j.n) && !isKnownPast {
+		return HalfDone{} // it was reinstalled
+	}
+	state := "pmxcfs runs on its own, without a corosync.conf"
+	if f.PVE.Conf.Exists {
+		state = "pmxcfs runs in local mode there"
+	}
+	return HalfDone{Procedure: j.procedure(), State: "it is in the nodelist, " + j.describeCorosync() + ", and " + state}
+}
+
+// judgeDiverged is for a database that pmxcfs does not serve on its own yet. Started with a corosync.conf in it, pmxcfs
+// would join the others, and either its database or theirs would be replaced.
+func (j halfDoneJudge) judgeDiverged() HalfDone {
+	h := HalfDone{Procedure: j.procedure(), FirstWhat: "start pmxcfs on its own"}
+	h.State = "it is in the nodelist, " + j.describeCorosync() + ", and pmxcfs is stopped with a database that has no corosync.conf"
+	h.FirstScript = "systemctl restart --job-mode=ignore-dependencies pve-cluster"
+	if j.database.hasConf {
+		h.State = "it is in the nodelist, " + j.describeCorosync() + ", and its /etc/pve was changed outside the cluster"
+		h.FirstScript = "systemctl stop pve-cluster && pmxcfs -l"
+	}
+	return h
+}
+
+// wasMember goes by the certificate authority, which each cluster has for itself.
+func (j halfDoneJudge) wasMember() bool {
+	if !j.n.Facts.PVE.Mounted && j.database != nil {
+		return j.database.ca == j.cluster.CA
+	}
+	return j.n.Facts.PVE.CA == j.cluster.CA
+}
+
+func (j halfDoneJudge) procedure() Procedure {
+	if j.wasMember() && !j.hasNeverJoined {
+		return Separation
+	}
+	return Join
+}
+
+func (j halfDoneJudge) describeCorosync() string {
+	switch {
+	case view.IsActive(j.n):
+		return "corosync runs"
+	case j.n.Facts.Conf.IsOfCluster():
+		return "corosync is stopped"
+	}
+	return "corosync has no configuration"
+}
+
+// ownGuests goes by the facts if the database could not be read.
+func (j halfDoneJudge) ownGuests() []string {
+	if j.database != nil {
+		return j.database.ownGuests
+	}
+	if j.n.Facts == nil {
+		return nil
+	}
+	var ids []string
+	inCluster := homesOf(j.cluster)
+	for id, home := range homesOf(j.n.Facts.PVE) {
+		if node.IsHostname(j.n.Facts.Hostname, home) && inCluster[id] == "" {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, compareGuestIDs)
+	return ids
+}
+
+// addHAStop stops HA first on a former member whose pmxcfs is on its own. HA would take all other nodes for dead there.
+func (j halfDoneJudge) addHAStop(h *HalfDone) {
+	f := j.n.Facts
+	isAlone := view.IsDetached(f) || h.FirstScript != ""
+	if h.Procedure == Join || !isAlone || len(sectionsOf(j.cluster.Files[haResourcesFile])) == 0 {
+		return
+	}
+	if !f.Units[CrmUnit].Running() && !f.Units[LrmUnit].Running() {
+		return
+	}
+	what, command := h.FirstWhat, h.FirstScript // pmxcfs on its own has quorum, so HA must be off by then
+	h.FirstWhat, h.FirstScript = "stop HA there before it starts the guests of other nodes", "systemctl stop "+LrmUnit+" "+CrmUnit
+	if command != "" {
+		h.addFirst(what, command)
+	}
+}
+
+// addProtection keeps a pmxcfs in local mode from joining the others at its next start, if that could lose guests.
+// --keep-guests needs that too.
+func (j halfDoneJudge) addProtection(h *HalfDone) {
+	hasConf := j.n.Facts != nil && j.n.Facts.PVE.Conf.Exists || j.database != nil && j.database.hasConf
+	if h.Procedure != Removal && len(h.OwnGuests) > 0 && hasConf && !h.LacksOnlyCertificate {
+		h.addFirst("keep pmxcfs from rejoining at its next start", removeOwnConf)
+	}
+}
+
+// removeOwnConf does nothing if pmxcfs has joined the cluster by the time that it is run.
+const removeOwnConf = "test -e /etc/pve/.members && ! grep -q nodelist /etc/pve/.members && rm " + node.PVEConfPath
+
+func (h *HalfDone) addFirst(what, command string) {
+	if h.FirstScript != "" {
+		what, command = h.FirstWhat+", and "+what, h.FirstScript+" && "+command
+	}
+	h.FirstWhat, h.FirstScript = what, command
+}
+
+// JoinCommand returns the command with which a machine joins the cluster. It has an address, because the machine need not
+// resolve the members' names, and none of the flags of the present call.
+func JoinCommand(v *view.View) string {
+	member := "MEMBER"
+	if n := clusterCopy(v); n != nil {
+		member = cmp.Or(n.Facts.PVE.Addresses[n.Name], n.Name)
+	}
+	return problem.Command{Args: []string{"join", member}}.String()
+}
+
+// IsFormerMember reports whether a machine with an /etc/pve of its own still has the cluster's files or its certificate authority.
+func IsFormerMember(v *view.View, f *node.Facts) bool {
+	source := clusterCopy(v)
+	return view.IsDetached(f) && (v.HasOwnFile(f) || source != nil && f.PVE.CA != "" && f.PVE.CA == source.Facts.PVE.CA)
+}
+
+// guestsAtStake returns the numbers of a joining node's guests, without those that the cluster still has for that node.
+func guestsAtStake(f, source *node.Facts) []string {
+	if source == nil || source.PVE == nil || f.PVE.CA == "" || source.PVE.CA != f.PVE.CA {
+		return f.PVE.Guests
+	}
+	var kept []string
+	for home := range source.PVE.Homes {
+		for _, file := range guestFiles(source.PVE, home) {
+			if node.IsHostname(f.Hostname, home) && slices.Contains(f.PVE.Homes[home], file) {
+				kept = append(kept, guestNumber(file))
+			}
+		}
+	}
+	return lists.Without(f.PVE.Guests, kept)
+}

@@ -1,0 +1,211 @@
+package pve
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/script"
+	"clusterctl/ssh"
+)
+
+// Members says for each node on which pmxcfs answers whether Proxmox VE can use it.
+type Members map[string]*member
+
+// member is the answer of look_at_member in script/pve_member.sh.
+type member struct {
+	err          error // why the rest is not known
+	ssh          sshState
+	missing      []string          // paths
+	stopped      []string          // units
+	unconfigured map[string]string // by running guest without a file on this node, the file that another node has
+	certified    []string          // the nodes that have a certificate in its /etc/pve
+
+	certificateErr       string // why the node's certificate is of no use
+	servesOldCertificate bool
+}
+
+// memberLimit leaves time for logins that time out.
+const memberLimit = 3 * time.Minute
+
+// ExamineMembers asks the nodes of Proxmox VE, and has them log in to each other. Elsewhere it asks nobody.
+func ExamineMembers(ctx context.Context, v *view.View, nodes map[string]node.Node) Members {
+	var mu sync.Mutex
+	members := Members{}
+	_ = node.Each(v.Names(), func(name string) error { // the errors are in members
+		shell, isShell := nodes[name].(script.Shell)
+		if f := v.Node(name).Facts; !isShell || f == nil || f.PVE == nil || !f.PVE.Mounted || f.UID != 0 {
+			return nil
+		}
+		targets := loginTargets(v, name)
+		args := append([]string{"look_at_member"}, targets...)
+		out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("pve-member"), Args: args, Timeout: memberLimit})
+		m := &member{err: err}
+		if err == nil {
+			m = parseMember(out, targets)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		members[name] = m
+		return nil
+	})
+	return members
+}
+
+func parseMember(out []byte, targets []string) *member {
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		return &member{err: err}
+	}
+	r := script.NewReader(sec)
+	m := &member{ssh: parseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
+	m.missing = strings.Fields(r.Text("missing", "look for its files"))
+	m.stopped = strings.Fields(r.Text("stopped", "systemctl"))
+	for line := range strings.Lines(r.Text("unconfigured", "list its guests")) {
+		id, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		m.unconfigured[id] = file
+	}
+	for file := range strings.FieldsSeq(r.Text("certified", "list the certificates", 1)) {
+		m.certified = append(m.certified, path.Base(path.Dir(file)))
+	}
+	m.certificateErr, m.err = parseCertificate(sec), r.Err()
+	return m
+}
+
+// parseCertificate returns what is wrong with the node's certificate, or "".
+func parseCertificate(sec map[string]node.Section) string {
+	// Unchecked: openssl prints nothing for a file that it cannot read, and that is a fault too.
+	if sec["certificate-key"].Unchecked() != sec["own-key"].Unchecked() {
+		return "pve-ssl.key is not the key of pve-ssl.pem"
+	}
+	verify, wasChecked := sec["verify"]
+	if output, err := verify.Text(); wasChecked && err != nil {
+		for line := range strings.Lines(output) {
+			if _, reason, found := strings.Cut(line, "depth lookup:"); found {
+				return "openssl verify: " + strings.TrimSpace(reason)
+			}
+		}
+		return "openssl verify: " + err.Error()
+	}
+	return ""
+}
+
+// hasNeverJoined reports whether the /etc/pve of source lacks the certificate of a node, which a join writes last.
+func (members Members) hasNeverJoined(source, name string) bool {
+	m := members[source]
+	isCertified := func(name string) bool {
+		return slices.ContainsFunc(m.certified, func(home string) bool { return node.SameLabel(home, name) })
+	}
+	return m != nil && m.err == nil && isCertified(source) && !isCertified(name)
+}
+
+// FinishJoin is what pvecm add does last.
+const FinishJoin = updateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
+
+const renewCertificate = "cp --backup=numbered /etc/pve/local/pve-ssl.pem /root/ && " + FinishJoin
+
+var isCertificateFile = regexp.MustCompile(`pve-ssl|pve-root-ca`)
+
+func (m *member) hasForeignIssuer() bool {
+	return strings.Contains(m.certificateErr, "self-signed") || strings.Contains(m.certificateErr, "issuer")
+}
+
+// FindFaults returns what keeps Proxmox VE from using the members that have quorum, and the guests that lack a configuration.
+func (members Members) FindFaults(v *view.View) []Fault {
+	var faults []Fault
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		m, f := members[name], v.Node(name).Facts
+		if m.err != nil {
+			faults = append(faults, Fault{
+				Code: problem.CodeNotKnown, Node: name, Message: "it is not known whether Proxmox VE can use it",
+				Evidence: []string{m.err.Error()}, IsWarning: true,
+			})
+			continue
+		}
+		faults = append(faults, m.findUnconfigured(name)...)
+		if f.PVE.Writable && len(f.PVE.Peers) > 0 {
+			faults = append(faults, m.findUnusable(name)...)
+		}
+	}
+	return members.addLoginFaults(faults)
+}
+
+// findUnusable finds what the node lacks. It leaves out what the remedy for an earlier fault repairs too.
+func (m *member) findUnusable(name string) (faults []Fault) {
+	add := func(message, remedy, command string, evidence ...string) {
+		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: remedy, Script: command})
+	}
+	if len(m.stopped) > 0 {
+		add("the web interface and the API cannot use it without "+problem.AndList(m.stopped), "start what is stopped",
+			ssh.Quote(append([]string{"systemctl", "start"}, m.stopped...)...))
+	}
+	switch {
+	case len(m.missing) > 0:
+		command := updateCerts
+		if slices.ContainsFunc(m.missing, isCertificateFile.MatchString) {
+			command = FinishJoin
+		}
+		add("it lacks files that pvecm add creates", "create them", command, "missing: "+strings.Join(m.missing, ", "))
+	case m.hasForeignIssuer():
+		add("its certificate is not from the cluster's CA", "unless you have installed it yourself, keep a copy and issue a new one",
+			renewCertificate, m.certificateErr)
+		faults[len(faults)-1].IsWarning = true // nodes know each other by fingerprint
+	case m.certificateErr != "":
+		add("its certificate is not valid", "keep a copy, and issue a new one", renewCertificate, m.certificateErr)
+	case m.servesOldCertificate:
+		add("pveproxy still uses an old certificate, which the other nodes reject", "restart it",
+			"systemctl reload-or-restart pvedaemon pveproxy")
+	}
+	return faults
+}
+
+func (m *member) findUnconfigured(name string) (faults []Fault) {
+	for _, id := range slices.SortedFunc(maps.Keys(m.unconfigured), compareGuestIDs) {
+		f := Fault{Code: problem.CodeGuests, Node: name}
+		if file := m.unconfigured[id]; file != "" {
+			home := path.Base(path.Dir(path.Dir(file)))
+			f.Message = fmt.Sprintf("%s runs there, but its configuration belongs to %s, which could start it a second time", id, home)
+			f.Remedy = fmt.Sprintf("if it is the same guest, and does not run on %s, move the file back: %s",
+				home, ssh.Quote("mv", file, "/etc/pve/nodes/"+name+"/"+path.Base(path.Dir(file))+"/"))
+		} else {
+			f.Message = id + " runs there without a configuration, so it cannot be backed up, migrated or started again"
+			f.Remedy = "keep it running, and restore its file in /etc/pve/nodes/" + name + " from a backup; " +
+				"if the node has joined or rejoined since the guest started, its earlier /etc/pve is below /var/lib/pve-cluster"
+		}
+		faults = append(faults, f)
+	}
+	return faults
+}
+
+// addLoginFaults adds one fault for each reason why logins fail, unless the remedy for another fault of that node removes it.
+func (members Members) addLoginFaults(faults []Fault) []Fault {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		source := members[name].ssh
+		for _, login := range source.failed {
+			var target sshState
+			if m := members[login.node]; m != nil {
+				target = m.ssh
+			}
+			f := explainLogin(name, login, source, target)
+			f.Message += ", so migration and replication fail"
+			i := slices.IndexFunc(faults, func(other Fault) bool {
+				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == updateCerts)
+			})
+			if i < 0 {
+				faults = append(faults, f)
+			} else {
+				faults[i].Evidence = append(faults[i].Evidence, f.Evidence...)
+			}
+		}
+	}
+	return faults
+}

@@ -1,0 +1,343 @@
+package pve
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+	"clusterctl/internal/text"
+)
+
+// PublishStep returns the step that puts a configuration into /etc/pve. By then
+// every node has it as a file. So pmxcfs finds nothing to copy, and reloads
+// nothing.
+func PublishStep(id, blob, base string, nodes []string) node.Step {
+	return node.Step{
+		ID: id, What: "put corosync.conf into /etc/pve", Class: node.ClassSwitch,
+		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.PublishConf(blob, base)}},
+	}
+}
+
+// CheckWritable checks that /etc/pve has the configuration that the cluster runs, and
+// that it can be written. Then it is one more copy of the file, and is kept equal.
+func CheckWritable(ps *problem.Problems, v *view.View) {
+	if !v.IsPVE() || !v.IsQuorate() {
+		return
+	}
+	writable := false
+	for _, n := range v.Nodes {
+		if n.Facts == nil || n.Facts.PVE == nil || !view.IsActive(&n) {
+			continue
+		}
+		if CheckConf(v, ps, &n) && n.Facts.PVE.Writable {
+			writable = true
+		}
+	}
+	if !writable && ps.Err() == nil {
+		ps.Add(problem.CodePmxcfs, "", "systemctl status pve-cluster", "%s cannot be written on any node", node.PVEConfPath)
+	}
+}
+
+// CheckConf checks that /etc/pve on a node is that of the cluster, and has the cluster's
+// corosync.conf.
+func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
+	p := n.Facts.PVE
+	if !p.CheckPmxcfs(ps, n.Name) || !n.Facts.CheckJoined(ps, n.Name) {
+		return false
+	}
+	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
+		ps.Add(problem.CodeConfigDrift, n.Name, problem.ToolCommand("conf", "sync"),
+			"%s (version %d) is not that of the cluster (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
+		return false
+	}
+	return true
+}
+
+// SyncConf puts the file into /etc/pve if another one is there.
+func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
+	differs := func(f *node.Facts) bool {
+		return f.PVE != nil && f.PVE.Mounted && f.Knows(node.PartPmxcfs) && !f.HasLonePmxcfs() && f.PVE.Conf.Hash != node.Hash(conf.Bytes())
+	}
+	for _, n := range v.Nodes {
+		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, problem.ToolCommand("doctor"),
+				"pmxcfs is by itself there, and does not get what the others have in /etc/pve")
+		}
+	}
+	switch {
+	case !slices.ContainsFunc(v.ReachedFacts(), differs):
+	case !v.IsQuorate():
+		p.Notes.Warn(problem.CodePmxcfs, "", "when there is quorum again: "+problem.ToolCommand("conf", "sync"),
+			"/etc/pve has another corosync.conf, and cannot be written without quorum")
+	default:
+		p.Steps = append(p.Steps, PublishStep("publish", p.AddBlob(conf.Bytes()), "", v.WritableMembers()))
+	}
+}
+
+// HasNewerConf reports whether /etc/pve has another file whose version is not lower. pmxcfs
+// puts it in place of conf when it starts. With quorum /etc/pve gets conf before that.
+func HasNewerConf(v *view.View, conf *corosyncconf.File) bool {
+	return !v.IsQuorate() && slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
+		return f.PVE != nil && f.PVE.Conf.Exists && f.PVE.Conf.Hash != node.Hash(conf.Bytes()) && f.PVE.Version >= conf.ConfigVersion()
+	})
+}
+
+// AdaptLinks makes every link have an interface section, or none of them, as Proxmox VE's
+// tools expect it.
+func AdaptLinks(v *view.View, conf *corosyncconf.File) error {
+	if !v.IsPVE() {
+		return nil
+	}
+	return conf.EvenInterfaces()
+}
+
+// CheckPmxcfsJoin checks that the nodes can take over an /etc/pve in place of their own. It is
+// that of the members, or that of the first node of a new cluster.
+func CheckPmxcfsJoin(ps *problem.Problems, j *view.Joining) {
+	if len(j.Facts) == 0 {
+		return
+	}
+	source, all := j.Facts[0], j.Facts
+	if j.Members != nil {
+		source, all = j.Members.PVEMember(), append(j.Members.ReachedFacts(), j.Facts...)
+	}
+	checkSameLayout(ps, all)
+	for _, f := range j.Facts {
+		if f.PVE == nil {
+			continue
+		}
+		checkDatabase(j, ps, f)
+		if f != source && !j.KeepsGuests {
+			checkNoGuests(j, ps, f, source)
+		}
+		if f != source {
+			checkNoStrayGuests(ps, f, source)
+			warnOfLostKeys(ps, f, source)
+		}
+	}
+}
+
+// checkDatabase checks that pmxcfs of a new node runs and is in no cluster. With force, the
+// node may have files of an old cluster in /etc/pve, which are set aside. It must not be a
+// live member of that cluster.
+func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
+	if !f.PVE.CheckPmxcfs(ps, f.Node) || !f.PVE.Conf.Exists || slices.Contains(j.Rejoining, f.Node) {
+		return
+	}
+	remedy := "remove it from that cluster first"
+	if j.Members != nil {
+		remedy += "; if it has left: --force sets what it has in /etc/pve aside"
+	}
+	switch {
+	case !j.Force:
+		ps.Add(problem.CodeOtherCluster, f.Node, remedy, "it has a %s, so it is in a cluster of Proxmox VE already", node.PVEConfPath)
+	case machine.LiveWith(f) > 0: // that is reported already
+	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
+		ps.Add(problem.CodeLiveMember, f.Node, "if that is to end: systemctl stop corosync there",
+			"it runs a cluster of Proxmox VE by itself, with quorum")
+	default:
+		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+			"what it has in /etc/pve gives way to that of the cluster; its database is kept in /var/lib/pve-cluster/backup there")
+	}
+}
+
+// ExplainRefusedLogin changes the remedy for a login that a node has refused, if the plan stops pmxcfs there.
+// That happens if sshd does not read the copy of the keys that op.SwitchPmxcfs makes. The unit of pmxcfs must not
+// be started: with corosync running, an old database could replace that of the cluster.
+func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
+	stopsPmxcfs := func(s node.Step) bool {
+		return (s.Do.HasOp(op.KindSwitchPmxcfs) || s.Do.HasOp(op.KindBeginPmxcfsStop)) && slices.Contains(s.Do.Nodes, p.Node)
+	}
+	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
+		p.Remedy = "the operation may have left pmxcfs off there, and root's authorized_keys is in /etc/pve: " +
+			"run pmxcfs -l at its console, and try again"
+	}
+}
+
+// WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
+func WarnOfDisable(ps *problem.Problems, n *view.Node) {
+	if n.Facts.PVE != nil {
+		ps.Warn(problem.CodeDisabled, n.Name, "to take it out of the cluster until it boots: "+problem.ToolCommand("stop", n.Name),
+			"corosync starts at boot all the same: pve-cluster.service of Proxmox VE starts it")
+	}
+}
+
+// checkSameLayout refuses to mix nodes with and without Proxmox VE.
+func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
+	var with, without []string
+	for _, f := range facts {
+		if f.PVE != nil {
+			with = append(with, f.Node)
+		} else {
+			without = append(without, f.Node)
+		}
+	}
+	if len(with) > 0 && len(without) > 0 {
+		ps.Add(problem.CodeLayout, "", "make a cluster of one kind", "%s %s Proxmox VE, %s %s not", problem.AndList(with),
+			text.SingularOrPlural(len(with), "is", "are"), problem.AndList(without), text.SingularOrPlural(len(without), "is", "are"))
+	}
+}
+
+// checkNoGuests refuses nodes that have guests. The cluster's /etc/pve replaces
+// that of a node that joins.
+func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts) {
+	remedy := "create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"
+	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
+		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
+			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
+	}
+	guests := f.PVE.Guests
+	if j.Members != nil {
+		guests = guestsAtStake(f, source)
+	}
+	if len(guests) > 0 {
+		ps.Add(problem.CodeGuests, f.Node, remedy,
+			"it has %s (%s), whose configuration would be lost: /etc/pve of a node that joins gives way to that of the cluster",
+			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
+	}
+}
+
+// guestsMovedFrom returns the guests that a former member still lists, but that the cluster has on other nodes.
+func guestsMovedFrom(f, source *node.Facts) (ids []string) {
+	if source == nil || source.PVE == nil || f.PVE.CA == "" || source.PVE.CA != f.PVE.CA {
+		return nil
+	}
+	for name := range source.PVE.Homes {
+		for _, file := range guestFiles(source.PVE, name) {
+			if id := guestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// warnOfLostKeys warns of login keys that stop working on a node when it joins.
+// authorized_keys is in /etc/pve, which the cluster's replaces. member is a
+// node that shows which keys the cluster has.
+func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
+	if member == nil || member.PVE == nil || !member.PVE.Mounted {
+		return
+	}
+	keys, names := f.PVE.SSHKeys()
+	known, _ := member.PVE.SSHKeys()
+	var lost []string
+	for i, key := range keys {
+		if key != f.PVE.Key && names[i] != "root@"+f.Node && !slices.Contains(known, key) { // the node's own key is added to the cluster's
+			lost = append(lost, names[i])
+		}
+	}
+	if n := len(lost); n > 0 {
+		ps.Warn(problem.CodeLogin, f.Node,
+			fmt.Sprintf("put %s into /etc/pve/%s on %s before, or, for this node alone, into /root/.ssh/authorized_keys2 there",
+				text.SingularOrPlural(n, "its line", "their lines"), node.PVEAuthorizedKeys, member.Node),
+			"the %s of %s %s in its authorized_keys alone, which gives way to the cluster's: nobody logs in there with %s then",
+			text.SingularOrPlural(n, "key", "keys"), problem.AndList(lost),
+			text.SingularOrPlural(n, "is", "are"), text.SingularOrPlural(n, "it", "them"))
+	}
+}
+
+// HasOldDatabase reports whether pmxcfs of a new node has the database of an old cluster. That includes a former member
+// which returns to guests that the cluster still has for it.
+func HasOldDatabase(j *view.Joining, node string) bool {
+	p := j.All.Node(node).Facts.PVE
+	return p != nil && (p.Conf.Exists || j.Members != nil && !j.KeepsGuests && len(p.Guests) > 0)
+}
+
+// StopOldDatabases ends pmxcfs on nodes that have the database of an old cluster. With it pmxcfs
+// would join the cluster's, and all nodes take the database that was written most often.
+func StopOldDatabases(j *view.Joining) []node.Step {
+	var nodes []string
+	for _, f := range j.Facts {
+		if HasOldDatabase(j, f.Node) {
+			nodes = append(nodes, f.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "database", What: "stop pmxcfs on " + problem.AndList(nodes) + ", and keep its database", Class: node.ClassStop,
+		Do:   node.ActOn(nodes, op.SwitchPmxcfs(op.PmxcfsStopped)),
+		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, RestartActs(j, nodes)...),
+	}}
+}
+
+// JoinPmxcfs makes pmxcfs of new nodes that of the cluster. In a new cluster, the database
+// of the first node becomes the cluster's.
+func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
+	switch {
+	case !j.All.IsPVE():
+		return nil
+	case j.Members != nil:
+		return []node.Step{joinPmxcfs(j, "pmxcfs-"+id, conf.Hash, false, nodes)}
+	case len(nodes) == 1:
+		return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes)}
+	}
+	first, others := joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])
+	return slices.Concat([]node.Step{first}, importSteps(j, nodes[:1]), []node.Step{others})
+}
+
+// HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
+// restore it from its database. If HA continued to run, it would start guests of the other
+// nodes there.
+func HowToLeaveByHand(v *view.View) string {
+	if !v.IsPVE() {
+		return ""
+	}
+	return "systemctl disable --now pve-ha-lrm pve-ha-crm; systemctl stop pve-cluster corosync; pmxcfs -l; " +
+		"rm -r /etc/pve/corosync.conf /etc/corosync/*; kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster"
+}
+
+// joinPmxcfs returns the step that makes pmxcfs of nodes that of the cluster,
+// once corosync runs on them. If keeps is set, the node is the first one, and
+// its database becomes the cluster's. The databases of the others are set
+// aside, as pvecm does, and restored by an undo.
+func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) node.Step {
+	what, how := "replace /etc/pve of "+problem.AndList(nodes)+" with the cluster's", op.JoinWithoutDatabase
+	if keeps {
+		what, how = "share /etc/pve of "+problem.AndList(nodes)+" with the cluster", op.JoinWithDatabase
+	}
+	var undo []node.Act
+	leave := func(nodes []string, ops ...node.Op) {
+		if len(nodes) > 0 {
+			undo = append(undo, LeaveIfVacantAct(j, nodes, append(stopHAInUseOps(j, nodes), ops...)...))
+		}
+	}
+	fresh := lists.Filter(nodes, func(name string) bool { return j.Members == nil || !HasOldDatabase(j, name) })
+	leave(fresh, slices.Concat(transferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transferOps(j, fresh, op.ReturnOwnGuests))...)
+	leave(lists.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
+	before := append(stopHAInUseOps(j, nodes), transferOps(j, nodes, op.CheckTransfer)...)
+	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transferOps(j, nodes, op.CheckArrival))...)
+	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
+}
+
+// restorePmxcfsOps makes pmxcfs of a new node run with its database from before. The operation
+// may have stopped pmxcfs without having copied the database.
+func restorePmxcfsOps() []node.Op {
+	return []node.Op{op.SwitchPmxcfs(op.PmxcfsAsBefore), op.SwitchPmxcfs(op.PmxcfsRunning)}
+}
+
+// AwaitWritable returns the step that waits until /etc/pve can be written on nodes
+// where corosync was started. Until then Proxmox VE does not count them as
+// back. There is no such step on other nodes.
+func AwaitWritable(v *view.View, id string, names []string) []node.Step {
+	names = lists.Filter(names, func(name string) bool {
+		f := v.Nodes[v.FindNode(name)].Facts
+		return f.PVE != nil && f.PVE.Mounted
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: id, What: "check that /etc/pve can be written on " + problem.AndList(names), Class: node.ClassStart,
+		Do: node.Act{Nodes: names, Ops: []node.Op{op.AwaitWritable()}, Soft: true},
+	}}
+}

@@ -1,0 +1,272 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/risk"
+)
+
+// The times of HA, from the loss of quorum (pve-ha-manager: watchdog-mux.c, Env/PVE2.pm).
+const (
+	watchdogTime = time.Minute
+	recoveryTime = 2*time.Minute + 10*time.Second // the lock of the lost node expires, and the master has a round
+)
+
+// recovery is the state of AddRecovery.
+type recovery struct {
+	*Site
+	*risk.Effects
+	lost    []string
+	online  []string          // the nodes that take guests
+	free    map[string]int    // the MiB that each of them has left
+	targets map[string]string // by guest, the choice of the basic scheduler
+	guesses map[string]string // by guest, the likely choice of another one
+}
+
+// AddRecovery adds what becomes of the guests when only these sides are left of the members. It asks nobody.
+func (s *Site) AddRecovery(e *risk.Effects, members []string, sides []risk.Side) {
+	r := recovery{Site: s, Effects: e, free: map[string]int{}, guesses: map[string]string{}}
+	var running, quorate []string
+	resets := FindResets(s.v, sides)
+	for _, side := range sides {
+		for _, name := range side.Nodes {
+			if slices.Contains(resets, name) {
+				e.AddFenced(name)
+				e.Delay = max(e.Delay, watchdogTime)
+				continue
+			}
+			if running = append(running, name); side.IsQuorate {
+				quorate = append(quorate, name)
+			}
+		}
+	}
+	for _, name := range quorate {
+		if h := s.Inventory[name]; h != nil && s.HA.Nodes[name] == (HANode{State: "online"}) {
+			r.online, r.free[name] = append(r.online, name), h.FreeMemory
+		}
+	}
+	e.AddChecked("HA's rules and the guests' settings")
+	e.AddUntested("the watchdog and a real start of the guests")
+	r.addDoubts()
+	r.lost = lists.Without(members, running)
+	r.targets = s.recoveryNodes(r.lost, r.online)
+	r.recoverAll(quorate)
+	r.addOtherFailedJobs(r.lost)
+}
+
+// FindResets returns the nodes that HA's watchdog resets, because their side has no quorum.
+func FindResets(v *view.View, sides []risk.Side) (names []string) {
+	for _, side := range sides {
+		for _, name := range side.Nodes {
+			if f := v.Node(name).Facts; !side.IsQuorate && f != nil && f.PVE != nil && f.PVE.Watchdog {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// addStoppedGuest adds a guest that stays down, under the code that ok-to-stop has for it.
+func (r *recovery) addStoppedGuest(id, reason, remedy string) {
+	r.AddRisk(risk.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy})
+}
+
+// addUnprotectedGuest is addStoppedGuest for a guest that the admin has not set up to fail over.
+func (r *recovery) addUnprotectedGuest(id, reason, remedy string) {
+	r.AddRisk(risk.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy, IsByDesign: true})
+}
+
+func (r *recovery) addGuestDoubt(id, remedy, format string, args ...any) {
+	r.AddRisk(risk.Risk{Code: problem.CodeNotKnown, Subject: id, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy})
+}
+
+func (r *recovery) addDoubts() {
+	if r.HA.Err != nil {
+		r.AddUnknown("see ha-manager status", "the state of HA is unknown: %v", r.HA.Err)
+	}
+	var ps problem.Problems
+	DiagnoseToken(&ps, r.v)
+	for _, p := range ps {
+		r.AddUnknown(p.Advice(), "%s", p.Message)
+	}
+}
+
+// recoverAll goes through the guests of the lost nodes in the order of HA's master.
+func (r *recovery) recoverAll(quorate []string) {
+	hasMaster := slices.ContainsFunc(quorate, func(name string) bool { return !r.isStoppedOn(name, CrmUnit) })
+	var recovered []string
+	guests, homes := map[string]RunningGuest{}, map[string]string{}
+	for _, name := range r.lost {
+		for _, g := range cmp.Or(r.Inventory[name], &Host{}).Guests {
+			guests[g.ID], homes[g.ID] = g, name
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(guests)) {
+		switch i := r.HA.findGuest(id); {
+		case i < 0:
+			r.addUnmanagedGuest(guests[id], homes[id], quorate)
+		case len(quorate) == 0:
+			r.AddConsequence(id, "HA recovers nothing without quorum")
+		case !hasMaster:
+			r.addStoppedGuest(id, "pve-ha-crm runs on no other node", "start it there: systemctl enable --now pve-ha-crm")
+		case r.HA.Disarm != "":
+			r.addStoppedGuest(id, "HA is disarmed", "arm it: ha-manager crm-command arm-ha")
+		case r.HA.Guests[i].State != "started":
+			r.addStoppedGuest(id, "HA has it in the state "+r.HA.Guests[i].State, "see ha-manager status")
+		case !guests[id].IsKnown:
+			r.AddUnknown("see ha-manager status", "the configuration of %s cannot be read", id)
+		default:
+			recovered = append(recovered, id)
+			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
+		}
+	}
+	for _, risk := range r.findUnread(recovered) {
+		r.AddRisk(risk)
+	}
+	r.Flaws = append(r.Flaws, r.findDroppedRules(recovered)...)
+}
+
+// recoverGuest judges the node that HA chooses, and those that it would choose under another load. HA ignores disks and devices.
+func (r *recovery) recoverGuest(g RunningGuest, from string) {
+	choices, _ := r.ChoicesOfHA(g.ID, r.online)
+	to := r.targets[g.ID]
+	switch {
+	case len(r.online) == 0:
+		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
+		return
+	case !slices.Contains(r.lost, from):
+		r.addGuestDoubt(g.ID, "see ha-manager status", "HA expects %s on %s, but it runs elsewhere", g.ID, from)
+		return
+	case to == "":
+		rule := r.rules.describeRules(g.ID)
+		r.addStoppedGuest(g.ID, rule+" allows no other node", "let "+rule+" allow another node")
+		return
+	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
+		r.AddRisk(r.crowdedOut(g.ID))
+	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
+		r.addGuestDoubt(g.ID, "list the guests that belong together in one rule", // HA does not merge all chains of rules
+			"HA starts %s apart from guests that it has to stay with, and may move them again", g.ID)
+	}
+	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
+	if !r.hasBasicScheduler() && len(choices) > 1 {
+		r.AddUntested("the node that HA's scheduler chooses")
+		move.To, move.ReplicaSeconds = "", r.oldestReplica(g, from, choices)
+		to = r.guessByMemory(g, choices)
+	}
+	r.checkReplicas(g, from, choices)
+	if reason, remedy := r.whatKeepsDown(g, to); reason != "" {
+		r.addStoppedGuest(g.ID, reason, remedy)
+		return
+	}
+	for _, other := range choices {
+		if reason, remedy := r.whatKeepsDown(g, other); reason != "" {
+			r.addGuestDoubt(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
+		}
+	}
+	for _, risk := range r.StartRisks(g, choices) {
+		r.AddRisk(risk)
+	}
+	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
+		r.addGuestDoubt(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
+	}
+	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
+		r.AddRisk(risk.Risk{
+			Code: problem.CodeGuests, Subject: g.ID, Message: g.ID + " loses " + g.Devices[i].Key + " of its node", Remedy: howToFreeOfDevice,
+		})
+	}
+	if r.free[to] -= g.Needs; r.free[to] < 0 {
+		r.AddRisk(risk.Risk{
+			Code: problem.CodeGuests, Subject: to, Message: to + " has too little memory for the guests that it gets",
+			Remedy: "add memory, or run fewer guests: HA does not check that",
+		})
+	}
+	r.Moves, r.Delay = append(r.Moves, move), recoveryTime
+}
+
+// guessByMemory approximates the static and the dynamic scheduler. It returns the node with the most room among those where
+// the guest can start, so that the others are only doubts. A guest follows those with which it has to stay.
+func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
+	if guess := r.guesses[g.ID]; slices.Contains(choices, guess) {
+		return guess
+	}
+	guess := lowestScore(choices, func(name string) int {
+		if reason, _ := r.whatKeepsDown(g, name); reason != "" {
+			return math.MaxInt
+		}
+		return -r.free[name]
+	})
+	for _, partner := range r.rules.together[g.ID] {
+		r.guesses[partner] = guess
+	}
+	return guess
+}
+
+const howToFreeOfDevice = "use a resource mapping, or remove the device"
+
+// whatKeepsDown returns why a guest cannot start on a node while its own is lost, or "".
+func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason, remedy string) {
+	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
+		return missing, "give all nodes the storage, bridges and processor that it needs, or keep the guest off that node with an HA rule"
+	}
+	if s.isStoppedOn(name, LrmUnit) { // HA chooses such a node too, and freezes the guest there
+		return "pve-ha-lrm does not run on " + name, "start it there: systemctl enable --now pve-ha-lrm"
+	}
+	for _, v := range s.LocalVolumes(g.GuestConfig) {
+		switch {
+		case v.InSnapshot || v.IsUnused:
+		case cloudInitDrive.MatchString(v.Name): // that drive is made anew at each start
+		case v.IsCD:
+			return "it has the local CD " + v.Name, "eject it"
+		default:
+			if reason, remedy := s.whyNoReplica(g.ID, v, name); reason != "" {
+				return reason, remedy
+			}
+		}
+	}
+	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {
+		return "it uses " + g.Devices[i].Key + " of its node", howToFreeOfDevice
+	}
+	return "", ""
+}
+
+// isStoppedOn reports whether a node has answered that a unit does not run.
+func (s *Site) isStoppedOn(name, unit string) bool {
+	f := s.v.Node(name).Facts
+	return f != nil && !f.Units[unit].Running()
+}
+
+// FindGuest returns the running guest with a MAC address, or else with the name or address of a host, and its node.
+// Both are "" if there is none.
+func (s *Site) FindGuest(mac, host string, addr netip.Addr) (id, node string) {
+	label, _, _ := strings.Cut(host, ".")
+	for _, name := range slices.Sorted(maps.Keys(s.Inventory)) {
+		for _, g := range s.Inventory[name].Guests {
+			isHost := strings.EqualFold(g.Name, host) || strings.EqualFold(g.Name, label) || slices.Contains(g.Addrs, addr)
+			if slices.Contains(g.MACs, mac) || mac == "" && isHost {
+				return g.ID, name
+			}
+		}
+	}
+	return "", ""
+}
+
+// FindCaveat returns why no guest would survive the failure of a node, as far as the facts show, or "".
+func FindCaveat(v *view.View) string {
+	switch ha := ReadHA(v); {
+	case ha.Disarm != "":
+		return "HA is disarmed"
+	case !ha.MayHaveGuests() && HasGuests(v):
+		return "HA manages no guest"
+	}
+	return ""
+}

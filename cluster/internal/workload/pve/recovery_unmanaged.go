@@ -1,0 +1,67 @@
+package pve
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/internal/lists"
+)
+
+// addUnmanagedGuest adds a guest outside HA whose node is lost. It recommends HA only if that would start the guest on one of
+// the quorate nodes, and would reset no survivor of another failure.
+func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []string) {
+	var reasons, remedies []string
+	isSafe := canAffordHA(r.v)
+	if !isSafe {
+		reasons = append(reasons, "it is not safe with these votes")
+		remedies = append(remedies, "add a node or a quorum device")
+	}
+	targets := quorate
+	if len(targets) == 0 {
+		targets = lists.Without(r.v.Names(), []string{from})
+	}
+	if reason, remedy := r.whatKeepsDownOnAll(g, targets); reason != "" {
+		reasons, remedies = append(reasons, reason), append(remedies, remedy)
+	}
+	const unmanaged = "not managed by HA"
+	switch {
+	case len(reasons) > 0:
+		r.addUnprotectedGuest(g.ID, unmanaged+", and HA would not help: "+strings.Join(reasons, "; "),
+			"before you use HA, "+strings.Join(remedies, ", and "))
+	case len(quorate) == 0:
+		r.addUnprotectedGuest(g.ID, unmanaged+", which recovers nothing without quorum", "")
+	default:
+		r.addUnprotectedGuest(g.ID, unmanaged, "let HA manage the guests that must survive: ha-manager add ID")
+	}
+}
+
+// canAffordHA reports whether one partition keeps quorum after the loss of any node. Otherwise HA's watchdog resets the
+// survivors, or with two_node, HA starts the same guests on both sides of a split.
+func canAffordHA(v *view.View) bool {
+	conf := v.EffectiveConfig()
+	votes := view.VotingRules(conf)
+	votes.Quorate = true
+	for i := range votes.Nodes {
+		votes.Nodes[i].Present, votes.Nodes[i].Device = true, true
+	}
+	for _, n := range conf.Nodes {
+		if !votes.Without(n.ID).Tally().Quorate {
+			return false
+		}
+	}
+	return !conf.Quorum.TwoNode
+}
+
+// whatKeepsDownOnAll returns why a guest can start on none of the nodes that were read, or "".
+func (s *Site) whatKeepsDownOnAll(g RunningGuest, nodes []string) (reason, remedy string) {
+	for _, name := range slices.Backward(nodes) {
+		if s.Inventory[name] == nil {
+			continue
+		}
+		if reason, remedy = s.whatKeepsDown(g, name); reason == "" {
+			break
+		}
+	}
+	return reason, remedy
+}

@@ -1,0 +1,302 @@
+package pve
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// With --keep-guests, a member writes a machine's guests into the cluster's /etc/pve before the machine joins. The machine
+// then finds them there as soon as its pmxcfs has synchronized. Their processes are not involved.
+
+// transfer works out what one machine brings into the cluster.
+type transfer struct {
+	ps      *problem.Problems
+	machine *node.Facts
+	home    string // its directory in /etc/pve/nodes
+	member  string // where remedies change the cluster's /etc/pve
+
+	own     Database
+	cluster Database // with what this machine and earlier ones bring
+	guests  []guestFile
+
+	items    op.Transfer
+	storages []string // those that were looked at
+	added    []string // the storage and jobs that the cluster gets
+	keptJobs []string // their names on the machine
+}
+
+// CheckJoin warns of what the machines lose. If they keep their guests, it refuses conflicts and fills in j.Transfers.
+func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
+	if !j.KeepsGuests || len(j.Facts) == 0 {
+		d.WarnOfLosses(ps, j.Facts)
+		return
+	}
+	if !j.All.IsPVE() {
+		ps.Add(problem.CodeLayout, "", "leave it out", "--keep-guests is only for Proxmox VE")
+		return
+	}
+
+	joining, member := j.Facts[1:], j.Facts[0].Node
+	if j.Members != nil {
+		joining, member = j.Facts, cmp.Or(append(j.Members.WritableMembers(), "a member")...)
+	}
+	d.cluster = maps.Clone(d.cluster)
+	for _, f := range joining {
+		if f.PVE == nil || len(f.PVE.Guests) == 0 {
+			d.WarnOfLosses(ps, []*node.Facts{f})
+		} else if d.canTransfer(ps, j, f) {
+			home, _, _ := strings.Cut(f.Hostname, ".")
+			t := &transfer{ps: ps, machine: f, home: home, member: member, own: d.own[f.Node], cluster: d.cluster}
+			j.Transfers = append(j.Transfers, t.plan())
+		}
+	}
+}
+
+func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Facts) bool {
+	switch {
+	case f.PVE.Conf.Exists:
+		ps.Add(problem.CodeGuests, f.Node,
+			"if it is that cluster's only node, or was removed from it, make it standalone first; run there: "+HowToLeaveByHand(j.All),
+			"--keep-guests needs a standalone machine, and this one has a %s", node.PVEConfPath)
+	case d.unread[f.Node] != nil, d.own[f.Node] == nil, d.cluster == nil:
+		ps.Add(problem.CodeGuests, f.Node, "check that sqlite3 can read /var/lib/pve-cluster/config.db",
+			"cannot compare its guests with the cluster's: %v", cmp.Or(d.unread[f.Node], ErrNoShell))
+	default:
+		return true
+	}
+	return false
+}
+
+func (t *transfer) plan() view.Transfer {
+	var ids []string
+	for _, g := range t.own.guests() {
+		if g.home == t.home {
+			t.guests, ids = append(t.guests, g), append(ids, g.id)
+		}
+	}
+	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
+	slices.SortFunc(ids, compareGuestIDs)
+
+	t.noteClusterBefore()
+	for _, g := range t.guests {
+		t.addGuest(g)
+		t.addStorageOf(g)
+		t.checkReferences(g)
+	}
+	t.checkFirewall()
+	t.addBackupJobs()
+	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
+		t.relyOn(file)
+	}
+
+	isKept := func(s Setting) bool { return s.File == jobsFile && slices.Contains(t.keptJobs, s.Name) }
+	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isKept).unlessDefaults())
+
+	what := fmt.Sprintf("copy %s from %s to the cluster", problem.AndList(ids), t.machine.Node)
+	if len(t.added) > 0 {
+		what += ", with " + problem.AndList(t.added)
+	}
+	return view.Transfer{Node: t.machine.Node, Home: t.home, What: what, Content: t.items.Encode()}
+}
+
+// noteClusterBefore records what a rollback must remove of the machine, and what it must leave.
+func (t *transfer) noteClusterBefore() {
+	dir := "nodes/" + t.home
+	if !t.cluster.has(dir + "/") {
+		t.addItem(op.NewDirectory, dir, t.home, "")
+	}
+	if key := t.machine.PVE.Key; key != "" && !strings.Contains(t.cluster[node.PVEAuthorizedKeys], key) {
+		t.addItem(op.NewLoginKey, node.PVEAuthorizedKeys, key, "")
+	}
+	for _, file := range t.cluster.files() {
+		if g, isGuest := parseGuestPath(file); isGuest && g.home == t.home {
+			t.addItem(op.ResidentGuest, file, g.number, "")
+		}
+	}
+}
+
+func (t *transfer) addItem(kind op.TransferKind, file, id, text string) {
+	t.items = append(t.items, op.TransferItem{Kind: kind, File: file, ID: id, Text: text})
+}
+
+// relyOn makes the join fail if the machine's file changes before its database is replaced.
+func (t *transfer) relyOn(file string) {
+	hash := node.Absent
+	if t.own.has(file) {
+		hash = node.Hash([]byte(t.own[file]))
+	}
+	t.addItem(op.SourceFile, file, hash, "")
+}
+
+// copyFile gives the cluster a file of the machine, unless it has one of that name.
+func (t *transfer) copyFile(kind op.TransferKind, file, owner string) {
+	t.relyOn(file)
+	if t.own.has(file) && !t.cluster.has(file) {
+		t.addItem(kind, file, owner, t.own[file])
+		t.cluster[file] = t.own[file]
+	}
+}
+
+// addEntry appends a section to a file of the cluster.
+func (t *transfer) addEntry(file, kind string, e entry) {
+	text := strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"
+	t.addItem(op.NewEntry, file, e.id, text)
+	t.cluster[file] += "\n\n" + text
+	t.added = append(t.added, kind+" "+e.id)
+}
+
+// withValue returns the entry with a key set, or without the key if the value is "".
+func (e entry) withValue(key, value string) entry {
+	lines := lists.Filter(e.lines, func(line string) bool {
+		match := entryKey.FindStringSubmatch(line)
+		return strings.TrimSpace(line) != "" && (match == nil || match[1] != key)
+	})
+	for i, line := range lines {
+		lines[i] = strings.TrimSuffix(line, "\n") + "\n"
+	}
+	if value != "" {
+		lines = append(lines, "\t"+key+" "+value+"\n")
+	}
+	return entry{e.kind, e.id, lines}
+}
+
+func (t *transfer) refuse(remedy, format string, args ...any) {
+	t.ps.Add(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+}
+
+func (t *transfer) warn(remedy, format string, args ...any) {
+	t.ps.Warn(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+}
+
+// config reads the configuration of one of the machine's guests.
+func (t *transfer) config(g guestFile) *GuestConfig {
+	prefix := strings.TrimPrefix(g.path, "nodes/"+g.home+"/") + ":"
+	return parseGuestConfigs(prefix + strings.ReplaceAll(t.own[g.path], "\n", "\n"+prefix))[g.id]
+}
+
+func (g guestFile) tool() string {
+	if strings.HasPrefix(g.id, "ct:") {
+		return "pct"
+	}
+	return "qm"
+}
+
+func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
+
+// addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
+func (t *transfer) addGuest(g guestFile) {
+	if lock := t.config(g).Lock; lock != "" && lock != "suspended" {
+		t.refuse(fmt.Sprintf("wait for its task; if none is running, run there: %s unlock %s", g.tool(), g.number), "%s is locked (%s)", g.id, lock)
+	}
+	if _, isManaged := t.own.findEntry(haResourcesFile, g.number); isManaged {
+		t.refuse("run there: ha-manager remove "+g.id+"; the guest keeps running, and you can add it to HA again after the join",
+			"%s is managed by the machine's own HA, whose configuration would be lost", g.id)
+	}
+	other, isTaken := t.cluster.guests()[g.number]
+	switch {
+	case !isTaken:
+		t.checkLeftovers(g)
+	case other.home != t.home:
+		t.refuse(t.howToFreeID(g), "guest id %s is already used on %s", g.number, other.home)
+		return
+	case other.path != g.path || t.cluster[other.path] != t.own[g.path]:
+		t.refuse(t.howToSetAside(other.path), "the cluster has another configuration of guest %s, left from an earlier %s", g.number, t.home)
+	}
+	if file := g.firewall(); t.cluster.has(file) && t.cluster[file] != t.own[file] {
+		t.refuse(t.howToSetAside(file), "the cluster has other firewall rules for guest id %s", g.number)
+	}
+
+	t.addItem(op.OwnGuest, g.path, g.number, "")
+	t.copyFile(op.GuestConfig, g.path, g.number)
+	t.copyFile(op.GuestFirewall, g.firewall(), g.number)
+}
+
+func (t *transfer) howToSetAside(file string) string {
+	return fmt.Sprintf("if that is obsolete, run on %s: mv --backup=numbered /etc/pve/%s /root/%s", t.member, file, path.Base(file))
+}
+
+// howToFreeID says how the admin gives a guest another id. Each guest is offered a different one.
+func (t *transfer) howToFreeID(g guestFile) string {
+	highest := 0
+	for _, guests := range []map[string]guestFile{t.own.guests(), t.cluster.guests()} {
+		for number := range guests {
+			id, _ := strconv.Atoi(number) // it has only digits
+			highest = max(highest, id)
+		}
+	}
+	free := strconv.Itoa(highest + 1 + slices.Index(t.guests, g))
+	restore := "qmrestore ARCHIVE " + free
+	if g.tool() == "pct" {
+		restore = "pct restore " + free + " ARCHIVE"
+	}
+	remedy := fmt.Sprintf("give it a free id there: shut it down, attach its unused disks, and set backup=1 on all disks and mount points, "+
+		"because vzdump skips the others; run vzdump %s, then %s --storage STORAGE; only if the copy has all data, run %s destroy %[1]s --purge; "+
+		"the copy has no snapshots, and must be added to backup jobs again", g.number, restore, g.tool())
+	if t.own[caFile] != "" && t.own[caFile] == t.cluster[caFile] {
+		return fmt.Sprintf("the machine was in this cluster before; if it is the same guest, make sure that it is stopped there, "+
+			"and run there: mv /etc/pve/%s /root/; otherwise %s", g.path, remedy)
+	}
+	return remedy
+}
+
+// checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
+func (t *transfer) checkLeftovers(g guestFile) {
+	refuse := func(what, file string) {
+		t.refuse(fmt.Sprintf("remove that from /etc/pve/%s on %s", file, t.member),
+			"the cluster still has %s for a removed guest %s, which would apply to %s", what, g.number, g.id)
+	}
+	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
+		refuse("an HA resource", haResourcesFile)
+	}
+	const replicationFile = "replication.cfg"
+	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
+		refuse("a replication job", replicationFile)
+	}
+	if strings.Contains(t.cluster[usersFile], ":/vms/"+g.number+":") {
+		refuse("permissions", usersFile)
+	}
+}
+
+// ImportGuests returns the steps that write the guests of joining machines into the /etc/pve of a running cluster. They come
+// first, so that a rollback removes the guests only after the machines have left.
+func ImportGuests(j *view.Joining) []node.Step {
+	if j.Members == nil {
+		return nil
+	}
+	return importSteps(j, j.Members.WritableMembers())
+}
+
+func importSteps(j *view.Joining, members []string) []node.Step {
+	var steps []node.Step
+	for _, t := range j.Transfers {
+		hash := node.Hash(t.Content)
+		steps = append(steps, node.Step{
+			ID: "guests-" + t.Node, What: t.What, Class: node.ClassPrepare,
+			Do:   node.Act{Nodes: members, One: true, Ops: []node.Op{op.ImportGuests(t.Home, hash)}},
+			Undo: []node.Act{{Nodes: members, One: true, Ops: []node.Op{op.WithdrawGuests(t.Home, hash)}}},
+		})
+	}
+	return steps
+}
+
+// transferOps returns an Op for each of the nodes that brings guests.
+func transferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
+	var ops []node.Op
+	for _, t := range j.Transfers {
+		if slices.Contains(nodes, t.Node) {
+			ops = append(ops, makeOp(t.Home, node.Hash(t.Content)).On(t.Node))
+		}
+	}
+	return ops
+}

@@ -1,0 +1,342 @@
+package foreign
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/linediff"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/op"
+)
+
+// corosync.conf has to be the same on all nodes, and its config_version must never go down. So a change of it is added to
+// every file that the rest of the plan installs, and all their versions move up by the same amount.
+
+func installsConf(o node.Op) bool { return o.Path == node.ConfPath && installs(o) }
+
+// rollsOutConf reports whether the rest gives an existing cluster another corosync.conf, or waits until it runs one.
+func (r Rest) rollsOutConf() bool {
+	givesConf := func(a node.Act) bool { return slices.ContainsFunc(a.Ops, installsConf) }
+	hasRollout := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, givesConf) })
+	return hasRollout && slices.ContainsFunc(r.acts(r.Plan), func(a *node.Act) bool {
+		return givesConf(*a) || !r.Undoes && a.Want != nil && a.Want.Version > 0
+	})
+}
+
+// hasClusterConf is false for a machine that is about to join, and still has a file of its own.
+func (r Rest) hasClusterConf(c Change) bool {
+	return c.Base.Hash != c.Before.Hash || r.wasMember(c.Node)
+}
+
+// withVersion returns a corosync.conf with another config_version. A damaged one stays as it is.
+func withVersion(text []byte, version uint64) []byte {
+	f, err := corosyncconf.Parse(node.ConfPath, text)
+	if err != nil || len(text) == 0 || f.SetConfigVersion(version) != nil {
+		return text
+	}
+	return f.Bytes()
+}
+
+// withoutVersion returns a file in a form that does not show its config_version, if it has one.
+func withoutVersion(path string, text []byte) []byte {
+	if path != node.ConfPath && path != node.PVEConfPath {
+		return text
+	}
+	return withVersion(text, 1)
+}
+
+func versionOf(text []byte) uint64 {
+	f, err := corosyncconf.Parse(node.ConfPath, text)
+	if err != nil {
+		return 0
+	}
+	return f.ConfigVersion()
+}
+
+// settingsBetween returns the differences in meaning, apart from the version. ok is false if a file cannot be read.
+func settingsBetween(old, new []byte) (changes []corosyncconf.Change, ok bool) {
+	from, errOld := corosyncconf.Parse(node.ConfPath, withVersion(old, 1))
+	to, errNew := corosyncconf.Parse(node.ConfPath, withVersion(new, 1))
+	if errOld != nil || errNew != nil || len(new) == 0 {
+		return nil, false
+	}
+	return corosyncconf.Compare(from, to, corosyncconf.V31), true
+}
+
+// reconcileConf rewrites the rest of the plan for these changes of the cluster's corosync.conf.
+func (c *reconciling) reconcileConf(changes []Change) {
+	confs := c.neededConfs()
+	merged, reason := c.mergeConfs(changes, confs)
+	for _, change := range changes {
+		if reason == "" || change.isOnlyVersion() {
+			c.result.Kept = append(c.result.Kept, change)
+		} else {
+			c.result.Conflicts = append(c.result.Conflicts, Conflict{change, reason})
+		}
+	}
+	if reason != "" {
+		merged = confs
+	}
+	hashes, shift := c.raiseVersions(changes, confs, merged)
+	for _, name := range c.Plan.NodeNames() {
+		before := hashes[c.files[name][node.ConfPath].Before.Hash]
+		c.rewriteFor(name, node.ConfPath, func(o node.Op) []node.Op {
+			if o.Kind == op.KindRestoreFile && !op.RestoresOnlyPending(o) && before != "" {
+				o = putConf(before)
+			}
+			return []node.Op{o}
+		})
+	}
+	for _, name := range c.Plan.NodeNames() {
+		if f := c.facts[name]; f != nil && f.PVE != nil && f.PVE.Writable && f.PVE.Conf.Exists {
+			c.published = f.PVE.Conf.Hash
+		}
+	}
+	if !c.Undoes {
+		c.planCatchUp(hashes, shift)
+	}
+	for _, act := range c.acts(c.result.Plan) {
+		*act = c.withConfs(*act, hashes, shift)
+	}
+}
+
+func (c Change) isOnlyVersion() bool {
+	return isText(c.Now) && bytes.Equal(withoutVersion(c.Path, c.Base.Text), withoutVersion(c.Path, c.Now.Text))
+}
+
+func putConf(hash string) node.Op {
+	return op.NewFile(node.ConfPath, "0644", hash).Put()
+}
+
+// neededConfs returns the files that the nodes may get, by their hashes. A resume may have to install earlier ones again.
+func (c *reconciling) neededConfs() map[string][]byte {
+	confs, whole := map[string][]byte{}, c.Rest
+	if !c.Undoes {
+		whole.First = 0
+	}
+	for _, act := range whole.acts(c.Plan) {
+		for _, o := range act.Ops {
+			if installsConf(o) && c.Plan.Blobs[o.Blob] != nil {
+				confs[o.Blob] = c.Plan.Blobs[o.Blob]
+			}
+		}
+		for name, files := range c.files {
+			restores := func(o node.Op) bool { return o.Kind == op.KindRestoreFile }
+			if c.Plan.Seen[name].Version > 0 && slices.ContainsFunc(opsOn(*act, name, node.ConfPath), restores) {
+				confs[files[node.ConfPath].Before.Hash] = files[node.ConfPath].Before.Text
+			}
+		}
+	}
+	return confs
+}
+
+// mergeConfs adds the changes to each of the files, or returns why that is not safe.
+func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (merged map[string][]byte, reason string) {
+	merged = map[string][]byte{}
+	for _, change := range changes {
+		settings, ok := settingsBetween(change.Base.Text, change.Now.Text)
+		if !ok || !isText(change.Now) {
+			return nil, "it is no longer a corosync.conf that can be read"
+		}
+		if reason := c.whyNotSafe(changes, settings); reason != "" {
+			return nil, reason
+		}
+		for _, hash := range slices.Sorted(maps.Keys(confs)) {
+			text, ok := linediff.Merge(withVersion(change.Base.Text, 1), withVersion(change.Now.Text, 1), withVersion(confs[hash], 1))
+			got, isReadable := settingsBetween(confs[hash], text)
+			isSame := func(a, b corosyncconf.Change) bool { return a.Path == b.Path && a.Old == b.Old && a.New == b.New }
+			if !ok || !isReadable || !slices.EqualFunc(got, settings, isSame) {
+				return nil, sameLines
+			}
+			if other := merged[hash]; other != nil && !bytes.Equal(other, text) {
+				return nil, "the nodes were changed in different ways"
+			}
+			merged[hash] = text
+		}
+	}
+	return merged, ""
+}
+
+// whyNotSafe returns why the plan must not roll out these settings, or "". Its votes and links were worked out without
+// them. And its reloads must not be the first to activate them.
+func (c *reconciling) whyNotSafe(changes []Change, settings []corosyncconf.Change) string {
+	for _, s := range settings {
+		isBelow := func(section string) bool { return strings.HasPrefix(s.Path, section) }
+		if slices.ContainsFunc([]string{"nodelist", "quorum", "clusterctl", "totem.interface", "totem.crypto", "totem.key"}, isBelow) ||
+			s.Effect > corosyncconf.Reload {
+			return "the steps of the operation depend on " + s.Path
+		}
+	}
+	wasMergedBefore := slices.ContainsFunc(changes, func(change Change) bool { return c.Plan.Blobs[change.Now.Hash] != nil })
+	if len(settings) == 0 || wasMergedBefore {
+		return ""
+	}
+	reason := "no member runs with the change"
+	for _, name := range c.Plan.NodeNames() {
+		f := c.facts[name]
+		if f == nil || !f.SeenState().Active || !c.wasMember(name) {
+			continue
+		}
+		isChanged := slices.ContainsFunc(changes, func(change Change) bool { return change.Node == name })
+		if is := f.Baseline(); !isChanged || !is.IsLoaded || is.Unloaded != "" {
+			return "corosync on " + name + " does not run with the change"
+		}
+		reason = ""
+	}
+	return reason
+}
+
+// raiseVersions gives the merged files versions above all that other people have used. It returns their hashes by those of
+// the planned files, and how far the versions have moved. That is a multiple of the plan's range of versions, so a second
+// attempt arrives at the same files as the first.
+func (c *reconciling) raiseVersions(changes []Change, planned, merged map[string][]byte) (hashes map[string]string, shift uint64) {
+	var lowest, highest uint64
+	for _, o := range allOps(c.Plan) {
+		if version := versionOf(c.Plan.Blobs[o.Blob]); installsConf(o) && version > 0 {
+			lowest, highest = min(cmp.Or(lowest, version), version), max(highest, version)
+		}
+	}
+	lowest = max(lowest, 1) - 1 // that of the file from before
+	span := highest - lowest + 1
+	shift = span
+	for _, change := range changes {
+		version, isOurs := versionOf(change.Now.Text), c.Plan.Blobs[change.Now.Hash] != nil
+		if !isOurs {
+			version = max(version, c.facts[change.Node].SeenState().Version) + span
+		}
+		shift = max(shift, (max(version, lowest)-lowest)/span*span)
+	}
+	used := map[uint64][]byte{}
+	for _, text := range c.Plan.Blobs {
+		used[versionOf(text)] = text
+	}
+	for ; ; shift += span {
+		texts := map[string][]byte{}
+		for hash, text := range merged {
+			version := max(versionOf(planned[hash]), lowest) + shift
+			if text = withVersion(text, version); used[version] == nil || bytes.Equal(used[version], text) {
+				texts[hash] = text
+			}
+		}
+		if len(texts) == len(merged) {
+			hashes = map[string]string{}
+			for hash, text := range texts {
+				hashes[hash] = c.addBlob(text)
+			}
+			return hashes, shift
+		}
+	}
+}
+
+// withConfs returns an act with the new files in place of the planned ones. Outside /etc/pve its Ops expect no
+// particular old file: the node refuses any that its journal does not know.
+func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift uint64) node.Act {
+	var ops []node.Op
+	for _, o := range act.Ops {
+		hash := hashes[o.Blob]
+		switch {
+		case o.Kind == op.KindNoteUsedIDs && o.Version > 0:
+			o.Version += shift
+		case hash == "":
+		case o.Kind == op.KindPublishConf && o.Base != "":
+			o.Blob, o.Base, c.published = hash, c.published, hash
+		case o.Kind == op.KindSwapFile:
+			ops = append(ops, op.NewFile(o.Path, "0644", hash).Stage("").On(o.Node))
+			o.Blob, o.Base = hash, ""
+		case o.Kind == op.KindTakeBackFile && o.Base == node.Absent:
+			o.Blob = hash
+		case o.Kind == op.KindTakeBackFile:
+			o = op.NewFile(o.Path, "0644", hash).Put().On(o.Node)
+		default:
+			o.Blob, o.Base = hash, ""
+		}
+		ops = append(ops, o)
+	}
+	// A rollback accepts higher versions, and an earlier one may have installed the file that a start waits for.
+	if act.Want != nil && act.Want.Version > 0 && (!c.Undoes || act.Conf != "") {
+		want := *act.Want
+		if c.Undoes || c.isPlannedVersion(want.Version, hashes) {
+			want.Version += shift
+		} else { // it waits for the file from before, which now has the version that someone else has given it
+			want.Later = true
+		}
+		act.Want = &want
+	}
+	act.Ops, act.Conf = ops, cmp.Or(hashes[act.Conf], act.Conf)
+	return act
+}
+
+// isPlannedVersion reports whether a config_version is that of a planned file which gets a new one.
+func (c *reconciling) isPlannedVersion(version uint64, hashes map[string]string) bool {
+	for hash := range hashes {
+		if versionOf(c.Plan.Blobs[hash]) == version {
+			return true
+		}
+	}
+
+	return false
+}
+
+// planCatchUp gives the nodes the new form of the files that earlier steps have installed. If the members have loaded
+// that file by such a step, they load it again.
+func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
+	var install node.Act
+	has := map[string]string{}
+	for _, name := range c.Plan.NodeNames() {
+		f := c.files[name][node.ConfPath]
+		has[name] = c.changeOf(name, node.ConfPath, f).Base.Hash
+		if hash := hashes[has[name]]; hash != "" && f.Now.Hash != node.Absent {
+			put := putConf(hash)
+			put.Node = name
+			install.Nodes, install.Ops = append(install.Nodes, name), append(install.Ops, put)
+		}
+	}
+	c.result.CatchUp = []node.Act{install}
+	for _, s := range c.Plan.Steps[:c.First] {
+		act, conf := s.Do, s.Do.Conf
+		if act.HasOp(op.KindPublishConf) {
+			conf = act.Ops[0].Blob
+		}
+		act.Nodes = lists.Filter(act.Nodes, func(name string) bool {
+			return c.facts[name] != nil && c.facts[name].SeenState().Active
+		})
+		if conf != "" && !slices.ContainsFunc(act.Nodes, func(name string) bool { return has[name] != conf }) {
+			act.Carry = nil // that link is gone already
+			c.result.CatchUp = append(c.result.CatchUp, c.withConfs(act, hashes, shift))
+		}
+	}
+
+	isReloaded := slices.ContainsFunc(c.result.CatchUp, func(a node.Act) bool { return a.HasOp(op.KindReloadConf) })
+	if reload, isNeeded := c.reloadAfterStart(has); isNeeded && !isReloaded {
+		c.result.CatchUp = append(c.result.CatchUp, c.withConfs(reload, hashes, shift))
+	}
+}
+
+// reloadAfterStart returns a reload for members that have loaded the planned file by starting with it. Repeating their start
+// would not give them its new version. has lists the planned file of each node.
+func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, isNeeded bool) {
+	for _, s := range c.Plan.Steps[:c.Last+1] {
+		want := s.Do.Want
+		if !s.Do.HasOp(op.KindStartUnit) || want == nil || len(want.Members) == 0 {
+			continue
+		}
+
+		names := node.MemberNames(want.Members)
+		conf := has[names[0]]
+		isBehind := func(name string) bool {
+			f := c.facts[name]
+			return f == nil || has[name] != conf || f.SeenState().Version != versionOf(c.files[name][node.ConfPath].Now.Text)
+		}
+
+		if want.Version > 0 && want.Version == versionOf(c.Plan.Blobs[conf]) && !slices.ContainsFunc(names, isBehind) {
+			return node.Act{Nodes: names, One: true, Ops: []node.Op{op.ReloadConf()}, Conf: conf}, true
+		}
+	}
+
+	return node.Act{}, false
+}

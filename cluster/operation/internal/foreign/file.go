@@ -1,0 +1,148 @@
+package foreign
+
+import (
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/linediff"
+	"clusterctl/internal/op"
+)
+
+const (
+	sameLines    = "the operation changes the same lines"
+	lowerVersion = "the operation's file has no higher config_version"
+)
+
+// reconcileFile deals with a file that need not be the same on all nodes.
+func (c *reconciling) reconcileFile(change Change) {
+	var ops []node.Op
+	for _, act := range c.acts(c.Plan) {
+		ops = append(ops, opsOn(*act, change.Node, change.Path)...)
+	}
+	isConf := change.Path == node.ConfPath
+	wouldLowerVersion := isConf && c.Undoes && c.wasMember(change.Node) && versionOf(change.Now.Text) > 0
+	hasNothingToUndo := c.Undoes && change.Base.Hash == change.Before.Hash && change.Path != node.PVEConfPath
+	if isConf && c.Undoes && !c.wasMember(change.Node) {
+		c.skipLowerVersions(change)
+	}
+	switch {
+	case len(ops) == 0:
+		return
+	case wouldLowerVersion, hasNothingToUndo:
+		c.rewriteFor(change.Node, change.Path, leaveAlone)
+	case isConf && c.Plan.Blobs[change.Now.Hash] != nil: // an earlier attempt has written it
+		return
+	default:
+		merged, reason := c.mergeFile(change, ops)
+		if reason != "" {
+			c.result.Conflicts = append(c.result.Conflicts, Conflict{change, reason})
+			c.rewriteFor(change.Node, change.Path, change.overwrite)
+			return
+		}
+		c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
+			if o.Kind == op.KindRestoreFile || o.Kind == op.KindTakeBackFile {
+				o = op.NewFile(o.Path, change.Mode, change.resultOf(o)).Put()
+			}
+			o.Blob, o.Base = merged[o.Blob], ""
+			if o.Kind == op.KindShareFile {
+				o = op.ShareFile(o.Path, change.Now.Hash, o.Blob).On(o.Node)
+			}
+			return []node.Op{o}
+		})
+	}
+	c.result.Kept = append(c.result.Kept, change)
+}
+
+// skipLowerVersions spares a new node the files through which the others were rolled back, if it has a higher config_version.
+// It keeps its corosync.conf until the rollback has stopped it, and gives it the file from before.
+func (c *reconciling) skipLowerVersions(change Change) {
+	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
+		if installsConf(o) && o.Blob != change.Before.Hash && versionOf(c.Plan.Blobs[o.Blob]) < versionOf(change.Now.Text) {
+			return nil
+		}
+		return []node.Op{o}
+	})
+}
+
+// resultOf returns the hash of the file after an Op.
+func (c Change) resultOf(o node.Op) string {
+	switch {
+	case o.Kind == op.KindMoveAside:
+		return node.Absent
+	case o.Blob == "":
+		return c.Before.Hash
+	}
+	return o.Blob
+}
+
+// mergeFile adds a change to each content that the Ops install. It returns the new hashes by the old ones, or why that fails.
+func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string]string, reason string) {
+	switch change.Path {
+	case node.InterfacesPath, node.IPv6Path:
+		return nil, "the node would have to set up a network that nobody has tried"
+	case node.ConfPath, node.PVEConfPath:
+		isNotNewer := func(o node.Op) bool {
+			return installsConf(o) && versionOf(c.Plan.Blobs[o.Blob]) <= versionOf(change.Now.Text)
+		}
+		if !c.Undoes && c.wasMember(change.Node) && slices.ContainsFunc(ops, isNotNewer) {
+			return nil, lowerVersion
+		}
+		return nil, "the operation replaces the whole file"
+	}
+	merged = map[string]string{}
+	for _, o := range ops {
+		target := c.content(change.resultOf(o))
+		if target.Hash == change.Before.Hash {
+			target = change.Before
+		}
+		if !isText(target) || !isText(change.Now) || !isText(change.Base) {
+			return nil, "the operation replaces or removes the whole file"
+		}
+		text, ok := linediff.Merge(change.Base.Text, change.Now.Text, target.Text)
+		if !ok {
+			return nil, sameLines
+		}
+		merged[target.Hash] = c.addBlob(text)
+	}
+	return merged, ""
+}
+
+// leaveAlone returns what remains of an Op of a rollback if its file stays as it is.
+func leaveAlone(o node.Op) []node.Op {
+	if o.Kind == op.KindRevertNetwork { // it ends a trial, and replaces only the file that was tried
+		return []node.Op{o}
+	}
+	if o.WritesToPVE() {
+		return nil
+	}
+	return []node.Op{op.RestorePendingFile(o.Path)}
+}
+
+// overwrite makes an Op take the changed file for the one that the operation has left.
+func (c Change) overwrite(o node.Op) []node.Op {
+	switch o.Kind {
+	case op.KindRevertNetwork:
+		if o.Blob == c.Base.Hash {
+			o.Blob = c.Now.Hash
+		}
+	case op.KindSwapFile: // what was staged is gone if the swap was done before
+		mode := c.Mode
+		if o.Path == node.KeyPath || mode == "" {
+			mode = "0400"
+		}
+		o.Base = ""
+		return []node.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
+	case op.KindTakeBackFile:
+		changed := o
+		changed.Base = c.Now.Hash
+		if o.Base == c.Base.Hash {
+			return []node.Op{changed}
+		}
+		return []node.Op{changed, o} // the undo of a later step may have replaced the changed file by then
+	case op.KindShareFile:
+		o.Base = c.Now.Hash
+	default:
+		o.Base = ""
+	}
+	return []node.Op{o}
+}

@@ -1,0 +1,337 @@
+// Package foreign keeps the changes that other people have made to the files of an open operation.
+//
+// A node replaces no file whose content its journal does not know (is_known in script/replace.sh). Reconcile finds such
+// files, and rewrites the rest of the plan so that it has their changes too. The journal keeps the plan as it was made, and
+// each resume and each rollback reconciles it again.
+package foreign
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"clusterctl/cluster/node"
+	"clusterctl/internal/linediff"
+	"clusterctl/internal/op"
+)
+
+// Rest is what is left to do of an operation.
+type Rest struct {
+	Plan   *node.Plan
+	Undoes bool
+	First  int // the index of the first step to carry out, or of the earliest one to undo
+	Last   int // the index of the last step that was begun
+
+	IsLate bool // the other nodes were rolled back before, and the cluster may have been changed since
+
+	// HasJustFailed is set if the last step has just reported a failure. Nobody has had time to edit what it has written.
+	HasJustFailed bool
+}
+
+// Change is what someone else has done to a file on a node.
+type Change struct {
+	Node, Path string
+	op.JournalFile
+	Base op.FileContent // what the operation had left there
+}
+
+// Conflict is a change that the rest of the operation cannot keep.
+type Conflict struct {
+	Change
+	Reason string
+}
+
+// Result is the rest of an operation with other people's changes.
+type Result struct {
+	Plan      *node.Plan
+	CatchUp   []node.Act        // come before the steps that are resumed
+	Blobs     map[string][]byte // the contents that Plan needs, and the journals lack
+	Kept      []Change
+	Conflicts []Conflict // Plan overwrites them; it may run only if the admin insists
+}
+
+// acts returns the acts that are left, in a plan with the same steps as r.Plan.
+func (r Rest) acts(p *node.Plan) (acts []*node.Act) {
+	for i := r.First; i < len(p.Steps); i++ {
+		if !r.Undoes {
+			acts = append(acts, &p.Steps[i].Do)
+		} else if i <= r.Last {
+			for j := range p.Steps[i].Undo {
+				acts = append(acts, &p.Steps[i].Undo[j])
+			}
+		}
+	}
+	return acts
+}
+
+// replacedPath returns the file that an Op replaces or relies on, if admins edit such files; or "".
+func replacedPath(o node.Op) string {
+	switch {
+	case o.Kind == op.KindPublishConf:
+		return node.PVEConfPath
+	case o.Kind == op.KindUnstageFile, o.Kind == op.KindTestConf, o.Kind == op.KindCheckPendingFile:
+		return ""
+	case !strings.HasPrefix(o.Path, "/etc/"), o.Path == node.CertificatePath:
+		return ""
+	}
+	return o.Path
+}
+
+// opsOn returns the Ops of an act that a node carries out on a file.
+func opsOn(a node.Act, name, path string) []node.Op {
+	if !slices.Contains(a.Nodes, name) {
+		return nil
+	}
+	return slices.DeleteFunc(a.OpsFor(name), func(o node.Op) bool { return replacedPath(o) != path })
+}
+
+// Paths returns the files of a node that Reconcile needs.
+func (r Rest) Paths(name string) (paths []string) {
+	if r.rollsOutConf() {
+		paths = append(paths, node.ConfPath)
+	}
+	for _, act := range r.acts(r.Plan) {
+		if !slices.Contains(act.Nodes, name) || r.IsLate && act.One {
+			continue
+		}
+		for _, o := range act.OpsFor(name) {
+			if path := replacedPath(o); path != "" && !slices.Contains(paths, path) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
+// allOps returns the Ops of the steps and of their undos.
+func allOps(p *node.Plan) (ops []node.Op) {
+	for _, s := range p.Steps {
+		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
+			ops = append(ops, act.Ops...)
+		}
+	}
+	return ops
+}
+
+// IsPlanned reports whether a plan knows a content.
+func IsPlanned(p *node.Plan, hash string) bool {
+	for _, was := range p.Seen {
+		if was.Conf == hash || was.Key == hash {
+			return true
+		}
+	}
+	return slices.ContainsFunc(allOps(p), func(o node.Op) bool { return o.Blob == hash || o.Base == hash })
+}
+
+func (r Rest) wasMember(name string) bool {
+	was := r.Plan.Seen[name]
+	return was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster
+}
+
+// Changes returns what other people have changed. files are those of Paths, by node.
+func (r Rest) Changes(files map[string]op.JournalFiles) (changes []Change) {
+	for _, name := range r.Plan.NodeNames() {
+		for _, path := range slices.Sorted(maps.Keys(files[name])) {
+			if c := r.changeOf(name, path, files[name][path]); r.isForeign(c, files) {
+				changes = append(changes, c)
+			}
+		}
+	}
+	return changes
+}
+
+func (r Rest) isForeign(c Change, files map[string]op.JournalFiles) bool {
+	switch hash := c.Now.Hash; {
+	case hash == c.Before.Hash:
+		return false
+	case hash == node.Absent: // nothing is lost on a machine that was only about to join
+		isAside := func(o node.Op) bool { return o.Kind == op.KindMoveAside }
+		return r.wasMember(c.Node) && !slices.ContainsFunc(r.begunOps(c), isAside)
+	case c.Path == node.PVEConfPath: // it counts as a node's own file once pmxcfs has copied it
+		for _, own := range files {
+			if own[node.ConfPath].Now.Hash == hash {
+				return false
+			}
+		}
+		if was := r.Plan.Seen[c.Node].Baseline; was == nil || !was.IsPublished || r.Plan.Blobs[hash] != nil {
+			return false
+		}
+	}
+	return !IsPlanned(r.Plan, c.Now.Hash)
+}
+
+// begunOps returns the Ops on a file in the steps that were begun. Those of their undos come first.
+func (r Rest) begunOps(c Change) (ops []node.Op) {
+	for _, s := range r.Plan.Steps[:r.Last+1] {
+		ops = append(ops, opsOn(s.Do, c.Node, c.Path)...)
+		for _, act := range s.Undo {
+			ops = append(opsOn(act, c.Node, c.Path), ops...)
+		}
+	}
+	return ops
+}
+
+// changeOf finds the content that was edited. A killed run may or may not have finished its last Op, so that is the nearest
+// one that the operation can have left. Of two that are equally near, it is the later one.
+func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
+	c := Change{Node: name, Path: path, JournalFile: f, Base: f.Before}
+	if strings.HasPrefix(path, "/etc/pve/") { // the journal has no copy
+		if i := slices.IndexFunc(allOps(r.Plan), func(o node.Op) bool { return replacedPath(o) == path && o.Base != "" }); i >= 0 {
+			c.Before = r.content(allOps(r.Plan)[i].Base)
+			c.Base = c.Before
+		}
+	}
+	now := withoutVersion(path, c.Now.Text)
+	distance := func(base op.FileContent) int {
+		if !isText(c.Now) {
+			return 0
+		}
+		return linediff.Distance(withoutVersion(path, base.Text), now)
+	}
+	for _, o := range r.begunOps(c) {
+		left := r.content(o.Blob)
+		if !installs(o) || distance(left) > distance(c.Base) {
+			continue
+		}
+		// The last step may have refused to replace the file.
+		isOfLastStep := path != node.ConfPath && slices.Contains(r.Plan.Steps[r.Last].Do.Ops, o)
+		if !isOfLastStep || !isText(c.Now) || c.hasTraceOf(left) || !r.HasJustFailed && c.mayHaveEdited(left) {
+			c.Base = left
+		}
+	}
+	return c
+}
+
+// installs reports whether an Op puts its Blob in place.
+func installs(o node.Op) bool {
+	kinds := []node.OpKind{op.KindPutFile, op.KindSwapFile, op.KindTakeBackFile, op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf}
+	return o.Blob != "" && slices.Contains(kinds, o.Kind)
+}
+
+// hasTraceOf reports whether the file has one of the lines that next adds to Base. If next only removes lines, one of their
+// words must be gone. Otherwise the admin has edited such a line, and has not written it anew.
+func (c Change) hasTraceOf(next op.FileContent) bool {
+	added := slices.DeleteFunc(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op != '+' })
+	if len(added) == 0 {
+		return c.mayHaveEdited(next)
+	}
+	return slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
+}
+
+// mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That is ruled out only if
+// the file has none of the words that next adds to Base, and still has all that it removes.
+func (c Change) mayHaveEdited(next op.FileContent) bool {
+	before, after, now := countWords(c.Base.Text), countWords(next.Text), countWords(c.Now.Text)
+	for word, count := range after {
+		if count > before[word] && now[word] > before[word] {
+			return true
+		}
+	}
+	for word, count := range before {
+		if after[word] < count && now[word] < count {
+			return true
+		}
+	}
+	return false
+}
+
+// countWords counts how often each name, number or address occurs in a file.
+func countWords(text []byte) map[string]int {
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;:=", r) }
+	counts := map[string]int{}
+	for word := range strings.FieldsFuncSeq(string(text), isSeparator) {
+		counts[word]++
+	}
+	return counts
+}
+
+func (r Rest) content(hash string) op.FileContent {
+	return op.FileContent{Hash: hash, Text: r.Plan.Blobs[hash]}
+}
+
+// reconciling is Reconcile at work.
+type reconciling struct {
+	Rest
+	result Result
+	files  map[string]op.JournalFiles
+	facts  map[string]*node.Facts
+
+	published string // the hash of /etc/pve/corosync.conf after the acts that were rewritten so far
+}
+
+// Reconcile fits the rest of an operation to what other people have changed. facts are those of the nodes in files.
+func (r Rest) Reconcile(files map[string]op.JournalFiles, facts map[string]*node.Facts) Result {
+	plan := *r.Plan
+	plan.Steps = slices.Clone(plan.Steps)
+	for i := range plan.Steps {
+		plan.Steps[i].Undo = slices.Clone(plan.Steps[i].Undo)
+	}
+	c := &reconciling{Rest: r, files: files, facts: facts, result: Result{Plan: &plan, Blobs: map[string][]byte{}}}
+	var ofCluster []Change
+	for _, change := range r.Changes(files) {
+		if change.Path == node.ConfPath && r.rollsOutConf() && !r.IsLate && r.hasClusterConf(change) {
+			ofCluster = append(ofCluster, change)
+		} else {
+			c.reconcileFile(change)
+		}
+	}
+	if len(ofCluster) > 0 {
+		c.reconcileConf(ofCluster)
+	}
+	return c.result
+}
+
+func (c *reconciling) addBlob(text []byte) string {
+	hash := node.Hash(text)
+	c.result.Blobs[hash] = text
+	return hash
+}
+
+// rewriteFor replaces each Op that is left to do for one file on one node.
+func (c *reconciling) rewriteFor(name, path string, rewrite func(node.Op) []node.Op) {
+	for _, act := range c.acts(c.result.Plan) {
+		if len(opsOn(*act, name, path)) == 0 {
+			continue
+		}
+		var ops []node.Op
+		for _, o := range act.Ops {
+			if replacedPath(o) != path || o.Node != "" && o.Node != name {
+				ops = append(ops, o)
+				continue
+			}
+			for _, own := range rewrite(o) {
+				own.Node = name
+				ops = append(ops, own)
+			}
+			isForAll := o.Node == ""
+			for _, other := range act.Nodes {
+				if isForAll && other != name {
+					o.Node = other
+					ops = append(ops, o)
+				}
+			}
+		}
+		act.Ops = ops
+	}
+}
+
+// LowersVersion reports whether Plan would give a member a lower config_version. Then it must not run at all.
+func (r Result) LowersVersion() bool {
+	return slices.ContainsFunc(r.Conflicts, func(c Conflict) bool { return c.Reason == lowerVersion })
+}
+
+// AcceptedOn returns the files that the operation may now replace on a node.
+func (r Result) AcceptedOn(name string) (accepted []op.AcceptedFile) {
+	for _, c := range r.Kept {
+		if c.Node == name {
+			accepted = append(accepted, op.AcceptedFile{Path: c.Path, Hash: c.Now.Hash})
+		}
+	}
+	for _, c := range r.Conflicts {
+		if c.Node == name {
+			accepted = append(accepted, op.AcceptedFile{Path: c.Path, Hash: c.Now.Hash, IsOverwritten: true})
+		}
+	}
+	return accepted
+}

@@ -1,0 +1,309 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
+	"clusterctl/internal/probe"
+)
+
+func (a *app) checkCmd() *cobra.Command {
+	spec := cluster.CheckSpec{}
+	var links []string
+	c := &cobra.Command{
+		Use:   "check [NODE...]",
+		Short: "Test whether nodes and their network are fit for a cluster",
+		Long: `Test whether nodes, and the network between them, are fit for a cluster. Name
+new nodes as for create; without NODE, the nodes of an existing cluster are
+tested.
+
+It measures round trips, packet loss and the largest packet between all nodes on
+each link, on the UDP port that corosync uses. If the cluster has a quorum
+device, it measures the connection to the arbiter as well. It also looks at
+versions, clocks, names, addresses, interfaces, disk, memory, and what an
+earlier cluster has left.
+
+No settings are changed. To measure, it runs a temporary copy of clusterctl on
+each node, and leaves no file behind.
+
+Exit code 0: fit, perhaps with warnings. 3: not fit. 4: no node answers.`,
+		Example: `  # before you create a cluster
+  clusterctl check n1 n2 n3 --link 10.0.0.0/24 --link 10.0.1.0/24
+  # the same in a few seconds
+  clusterctl check n1 n2 n3 --link 10.0.0.0/24 --quick
+  # test a cluster that runs, for ten minutes
+  clusterctl -c prod check --duration 10m`,
+		RunE: func(c *cobra.Command, args []string) error {
+			var ps, lps problem.Problems
+			spec.Nodes, ps = parseNodes(args)
+			ps = append(ps, checkAddresses(spec.Nodes)...)
+			spec.Links, lps = cluster.ParseLinks(links)
+			if ps = append(append(ps, lps...), spec.Check()...); len(ps) > 0 {
+				return ps
+			}
+			return a.checkFitness(c.Context(), spec)
+		},
+	}
+	f := c.Flags()
+	f.SortFlags = false
+	f.StringArrayVar(&links, "link", nil, linkFlagUsage)
+	f.StringVar(&spec.Transport, "transport", "", "knet, udpu or udp (default: knet; with corosync 2 udpu)")
+	f.BoolVar(&spec.Quick, "quick", false, "measure for a second or two, not with 10,000 packets for each path")
+	f.DurationVar(&spec.Duration, "duration", 0, "spread the packets over this `time`, as in 10m; shows whether multicast lasts")
+	completeValues(c, "transport", "knet", "udpu", "udp")
+	return c
+}
+
+// probeCmd is the command that check starts on the nodes.
+func (a *app) probeCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:    "probe",
+		Short:  "Measure the network for a clusterctl check that runs elsewhere",
+		Hidden: true,
+		Args:   args(cobra.NoArgs),
+		RunE:   func(c *cobra.Command, _ []string) error { return probe.Serve(c.Context(), a.raw.In, a.raw.Out) },
+	}
+}
+
+func (a *app) checkFitness(ctx context.Context, spec cluster.CheckSpec) error {
+	ctx, cancel := a.context(ctx)
+	defer cancel()
+	exe, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	var conn *cluster.Connector
+	var seeds []node.PlanNode
+	if len(spec.Nodes) == 0 {
+		conn, seeds, err = a.seeds(ctx)
+	} else {
+		conn, err = a.connector(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	p := a.progress()
+	fitness, err := a.client(conn, p, nil).Check(ctx, seeds, spec, cluster.NewProgram(exe, runtime.GOOS, runtime.GOARCH))
+	p.Close()
+	if err != nil {
+		return err
+	}
+	a.setHostnameRemedies(fitness.Findings, conn, spec.Nodes, nil)
+	if a.json() {
+		err = cli.JSON(a.env.Out, fitness)
+	} else {
+		err = a.printFitness(fitness)
+	}
+	if err == nil && !fitness.Fit {
+		err = badNews{cli.ExitBad}
+	}
+	return err
+}
+
+// printFitness prints tables that fit 80 columns, and what was found.
+func (a *app) printFitness(f *cluster.Fitness) error {
+	links := map[int][]cluster.Path{}
+	var numbers []int
+	for _, p := range f.Paths {
+		if links[p.Link] == nil {
+			numbers = append(numbers, p.Link)
+		}
+		links[p.Link] = append(links[p.Link], p)
+	}
+	if len(numbers) > 0 {
+		printHeading(a.env.Out, "Links, and the worst of each")
+		t := cli.NewTable("LINK", "PATHS", "PORT", "RTT AVG", "P99", "MAX", "JITTER", "LOSS", "MTU", "MULTICAST")
+		for _, n := range numbers {
+			t.Row(a.linkSummary(n, links[n])...)
+		}
+		if err := t.Render(a.streams); err != nil {
+			return err
+		}
+	}
+	for _, n := range numbers {
+		fmt.Fprintln(a.env.Out)
+		printHeading(a.env.Out, fmt.Sprintf("Link %d: average round trip (ms), loss (%%)", n))
+		if err := a.printPaths(links[n]); err != nil {
+			return err
+		}
+	}
+	if len(f.Arbiter) > 0 {
+		fmt.Fprintln(a.env.Out)
+		printHeading(a.env.Out, fmt.Sprintf("Quorum device at %s, TCP port %d: round trip (ms)", f.Arbiter[0].To, f.Arbiter[0].Port))
+		t := cli.NewTable("FROM", "AVG", "MAX")
+		for _, p := range f.Arbiter {
+			t.Row(cli.Text(p.From), arbiterCell(p, p.RTTAvg), arbiterCell(p, p.RTTMax))
+		}
+		if err := t.Render(a.streams); err != nil {
+			return err
+		}
+	}
+	if len(f.Findings) > 0 {
+		if len(numbers) > 0 {
+			fmt.Fprintln(a.env.Out)
+		}
+		printHeading(a.env.Out, "Findings")
+		for _, p := range a.foldFindings(f.Findings) {
+			a.printProblem(a.env.Out, p)
+		}
+	}
+	verdict := a.streams.Style(cli.OK, "fit for a cluster")
+	if !f.Fit {
+		verdict = a.streams.Style(cli.Bad, "not fit for a cluster")
+	}
+	_, err := fmt.Fprintf(a.env.Out, "\n%s\n", verdict)
+	return err
+}
+
+// linkSummary returns the row of a link in the table of links. It has the worst values of all
+// paths.
+func (a *app) linkSummary(link int, paths []cluster.Path) []cli.Cell {
+	most := func(of func(cluster.Path) *float64) string {
+		var worst *float64
+		for _, p := range paths {
+			if v := of(p); v != nil && (worst == nil || *v > *worst) {
+				worst = v
+			}
+		}
+		if worst == nil {
+			return "-"
+		}
+		return fmt.Sprintf("%.2f", *worst)
+	}
+	var ports []string
+	multicast, loss, mtu := "-", 0.0, 0
+	for _, p := range paths {
+		if port := strconv.Itoa(p.Port); !slices.Contains(ports, port) {
+			ports = append(ports, port)
+		}
+		loss = max(loss, p.Loss)
+		if p.MTU > 0 && (mtu == 0 || p.MTU < mtu) {
+			mtu = p.MTU
+		}
+		if p.Multicast != nil && multicast != "no" {
+			multicast = map[bool]string{true: "yes", false: "no"}[*p.Multicast]
+		}
+	}
+	size := "-"
+	if mtu > 0 {
+		size = strconv.Itoa(mtu)
+	}
+	return []cli.Cell{
+		cli.Text(strconv.Itoa(link)), cli.Text(strconv.Itoa(len(paths))), cli.Text(strings.Join(ports, " ")),
+		cli.Text(most(func(p cluster.Path) *float64 { return p.RTTAvg })), cli.Text(most(func(p cluster.Path) *float64 { return p.RTTP99 })),
+		cli.Text(most(func(p cluster.Path) *float64 { return p.RTTMax })), cli.Text(most(func(p cluster.Path) *float64 { return p.Jitter })),
+		cli.Text(fmt.Sprintf("%.2f%%", loss)), cli.Text(size), cli.Text(multicast),
+	}
+}
+
+// printPaths prints a table with a row for each node that sends and a column for each node that
+// receives. Columns that do not fit on a line are printed in another table.
+func (a *app) printPaths(paths []cluster.Path) error {
+	const width = 80
+	var names []string
+	cells := map[[2]string]cli.Cell{}
+	for _, p := range paths {
+		if !slices.Contains(names, p.From) {
+			names = append(names, p.From)
+		}
+		cells[[2]string{p.From, p.To}] = pathCell(p)
+	}
+	if a.streams.Folds(len(names)) {
+		return a.printPathSummary(paths, names, cells)
+	}
+	widest := len("FROM")
+	for _, n := range names {
+		widest = max(widest, len(n))
+	}
+	left := slices.Clone(names)
+	for len(left) > 0 {
+		room, now := width-widest, []string{}
+		for len(left) > 0 {
+			column := len(left[0])
+			for _, from := range names {
+				column = max(column, len(cells[[2]string{from, left[0]}].Text))
+			}
+			if room -= column + 2; room < 0 && len(now) > 0 {
+				break
+			}
+			now, left = append(now, left[0]), left[1:]
+		}
+		t := cli.NewTable(append([]string{"FROM"}, now...)...)
+		for _, from := range names {
+			row := []cli.Cell{cli.Text(from)}
+			for _, to := range now {
+				cell, measured := cells[[2]string{from, to}]
+				if !measured && from != to {
+					cell = cli.Styled(cli.Dim, "?")
+				}
+				row = append(row, cell)
+			}
+			t.Row(row...)
+		}
+		if err := t.Render(a.streams); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printPathSummary prints one line for the paths that lose nothing, and a table of the others.
+func (a *app) printPathSummary(paths []cluster.Path, names []string, cells map[[2]string]cli.Cell) error {
+	good := lists.Filter(paths, func(p cluster.Path) bool { return pathCell(p).Style == cli.OK })
+	if len(good) > 0 {
+		slices.SortStableFunc(good, func(p, q cluster.Path) int { return cmp.Compare(*p.RTTAvg, *q.RTTAvg) })
+		slowest := good[len(good)-1]
+		fmt.Fprintf(a.messages(), "%s without loss: median %.2f, slowest %.2f (%s)\n",
+			problem.CountOf(len(good), "path"), *good[len(good)/2].RTTAvg, *slowest.RTTAvg, cli.Clean(slowest.From+" to "+slowest.To))
+	}
+	var others []pathState
+	for _, from := range names {
+		for _, to := range names {
+			cell := cmp.Or(cells[[2]string{from, to}], cli.Styled(cli.Dim, "?"))
+			if from != to && cell.Style != cli.OK {
+				others = append(others, pathState{from, to, cell})
+			}
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return printPathStates(a.streams, "RESULT", others, len(names))
+}
+
+// arbiterCell shows a round trip time between a node and the host of the quorum device.
+func arbiterCell(p cluster.ArbiterPath, rtt *float64) cli.Cell {
+	switch {
+	case !p.PortOpen:
+		return cli.Styled(cli.Bad, "closed")
+	case rtt == nil:
+		return cli.Text("-")
+	}
+	return cli.Text(fmt.Sprintf("%.2f", *rtt))
+}
+
+// pathCell shows a path in a few characters.
+func pathCell(p cluster.Path) cli.Cell {
+	switch {
+	case !p.PortOpen:
+		return cli.Styled(cli.Bad, "blocked")
+	case p.RTTAvg == nil:
+		return cli.Styled(cli.Warn, "one way")
+	case p.Loss > 0:
+		return cli.Styled(cli.Warn, fmt.Sprintf("%.2f %.3g%%", *p.RTTAvg, p.Loss))
+	}
+	return cli.Styled(cli.OK, fmt.Sprintf("%.2f", *p.RTTAvg))
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+func (a *app) nodesCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:   "nodes",
+		Short: "List the nodes: ids, votes, state and addresses",
+		Example: `  # one line for each node
+  clusterctl nodes
+  # the names only, for a script
+  clusterctl nodes -o json | jq -r '.nodes[].name'`,
+		SuggestFor: []string{"list", "ls"},
+		Args:       args(cobra.NoArgs),
+		RunE:       func(c *cobra.Command, _ []string) error { return a.listNodes(c.Context()) },
+	}
+}
+
+func (a *app) listNodes(ctx context.Context) error {
+	s, err := a.findStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.printNodes(s); err != nil {
+		return err
+	}
+
+	// The list itself comes from corosync.conf. It is a failure only if the nodes are up and none shows the membership.
+	var reasons problem.Problems
+	for _, p := range s.Problems {
+		if p.Code == problem.CodeNotRoot || p.Code == problem.CodeNoAnswer || p.Code.Class() == problem.Unreachable {
+			reasons.Report(len(s.Partitions) > 0 || s.Quorum.Known || p.Code.Class() == problem.Unreachable, p)
+		}
+	}
+	if reasons.Err() != nil {
+		return reasons
+	}
+	if !a.json() {
+		a.printProblems(reasons)
+	}
+	return nil
+}
+
+func (a *app) printNodes(s *cluster.Status) error {
+	if a.json() {
+		return cli.JSON(a.env.Out, nodesDocument{Nodes: s.Nodes})
+	}
+	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "ADDRESSES")
+	for _, n := range s.Nodes {
+		var addrs []string
+		for _, l := range n.Links {
+			addrs = append(addrs, l.Address)
+		}
+		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(n.Name), membershipCell(n), cli.Text(strings.Join(addrs, " ")))
+	}
+	return t.Render(a.streams)
+}

@@ -1,0 +1,356 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+)
+
+func (a *app) statusCmd() *cobra.Command {
+	var watch bool
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "Show quorum, members, links and problems",
+		Long: `Ask every node at once, and show quorum, votes, members, links and problems. The
+cluster works as long as "Quorate" is Yes. With more than 12 nodes, those that
+are alike share a line, such as n[1-8,10-32]; -v prints a line for each.
+
+--watch keeps showing it on the whole terminal, with the changes of the last
+minute, until you press q. Without a terminal it prints the status again
+whenever it changes.
+
+-o prometheus prints metrics for Prometheus, even if no node answers.
+
+Exit code 0: nothing is wrong. 3: there are problems. 4: no node answers.`,
+		Example: `  # the cluster of this machine, or the only one that is known
+  clusterctl status
+  # any other: name one of its nodes
+  clusterctl -H n1 status
+  # keep watching it
+  clusterctl status --watch
+  # metrics, as for node_exporter's textfile collector
+  clusterctl status -o prometheus`,
+		SuggestFor: []string{"show", "info"},
+		Args:       args(cobra.NoArgs),
+		RunE: func(c *cobra.Command, _ []string) error {
+			if a.output == prometheusFormat {
+				return a.showMetrics(c.Context(), watch)
+			}
+			if watch {
+				return a.watchStatus(c.Context())
+			}
+			return a.showStatus(c.Context())
+		},
+	}
+	c.Flags().BoolVar(&watch, "watch", false, "keep showing it, until you press q")
+	return c
+}
+
+// findStatus asks all nodes.
+func (a *app) findStatus(ctx context.Context) (*cluster.Status, error) {
+	return callCluster(ctx, a, briefly((*cluster.Client).Status), nil)
+}
+
+func (a *app) showStatus(ctx context.Context) error {
+	s, err := a.findStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if a.json() {
+		err = cli.JSON(a.env.Out, s)
+	} else {
+		err = a.printStatus(s)
+	}
+	if err == nil && len(s.Problems) > 0 {
+		err = badNews{cli.ExitBad}
+	}
+	return err
+}
+
+func (a *app) printStatus(s *cluster.Status) error {
+	w := a.env.Out
+	name := s.Cluster.Name
+	if name == "" {
+		name = "(without a name)"
+	}
+	printHeading(w, "Cluster information")
+	printField(w, "Name", name)
+	printField(w, "Config version", configVersion(s))
+	printField(w, "Transport", fmt.Sprintf("%s, %s", s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link")))
+	printField(w, "Encryption", encryptionText(s.Cluster))
+	fmt.Fprintln(w)
+
+	q := s.Quorum
+	printHeading(w, "Quorum information")
+	printField(w, "Quorate", a.quorumVerdict(q))
+	printField(w, "Expected votes", q.ExpectedVotes)
+	printField(w, "Total votes", totalVotes(s))
+	printField(w, "Quorum", q.Quorum)
+	printField(w, "Ring ID", orDash(q.RingID))
+	printField(w, "Flags", orDash(strings.Join(q.Flags, " ")))
+	if d := q.Device; d != nil {
+		printField(w, "Quorum device", fmt.Sprintf("%s, %s: %s", d.Host, d.Algorithm, deviceVerdict(d.State)))
+	}
+	fmt.Fprintln(w)
+
+	printHeading(w, "Membership information")
+	if err := a.printMembers(s); err != nil {
+		return err
+	}
+	if err := a.printPmxcfs(s); err != nil {
+		return err
+	}
+	a.printPacemaker(s)
+	if err := a.printHA(s); err != nil {
+		return err
+	}
+	if err := a.printLinkTable(s); err != nil {
+		return err
+	}
+	if len(s.Partitions) > 1 {
+		fmt.Fprintln(w)
+		printHeading(w, "Partitions")
+		for _, p := range s.Partitions {
+			fmt.Fprintln(w, a.nodeList(p, " "))
+		}
+	}
+	a.printProblemSection(w, s.Problems)
+	return nil
+}
+
+func totalVotes(s *cluster.Status) string {
+	if s.Quorum.Unknown && len(s.Partitions) == 0 {
+		return "?"
+	}
+	return strconv.Itoa(s.Quorum.TotalVotes)
+}
+
+// configVersion returns the version that runs. If corosync runs nowhere, it returns the
+// highest version in a file.
+func configVersion(s *cluster.Status) string {
+	if s.Cluster.ConfigVersion > 0 || len(s.Partitions) > 0 {
+		return strconv.FormatUint(s.Cluster.ConfigVersion, 10)
+	}
+	highest := uint64(0)
+	for _, n := range s.Nodes {
+		highest = max(highest, n.ConfigVersionFile)
+	}
+	if s.Quorum.Unknown {
+		return fmt.Sprintf("%d (in the file)", highest)
+	}
+	return fmt.Sprintf("%d (not running)", highest)
+}
+
+// quorumVerdict says whether the cluster is quorate, and how many more failures it
+// survives.
+func (a *app) quorumVerdict(q cluster.StatusQuorum) string {
+	switch {
+	case q.Unknown:
+		return a.streams.Style(cli.Warn, "unknown")
+	case !q.Quorate:
+		return a.streams.Style(cli.Bad, "No")
+	case q.Survives == 0:
+		return a.streams.Style(cli.Warn, "Yes") + ", but not if one more node fails"
+	case q.Caveat != "":
+		return a.streams.Style(cli.Warn, "Yes") + ", also if one more node fails, but " + cli.Clean(q.Caveat) + "; see whatif"
+	case q.Survives == 1:
+		return a.streams.Style(cli.OK, "Yes") + ", also if one more node fails"
+	}
+	return a.streams.Style(cli.OK, "Yes") + fmt.Sprintf(", also if %d more nodes fail", q.Survives)
+}
+
+func encryptionText(c cluster.StatusCluster) string {
+	if c.CryptoCipher == "none" && c.CryptoHash == "none" {
+		return "none"
+	}
+	return c.CryptoCipher + "/" + c.CryptoHash
+}
+
+// printMembers prints a line for each node: its name, and whether it is a member.
+func (a *app) printMembers(s *cluster.Status) error {
+	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG")
+	for _, n := range s.Nodes {
+		name := n.Name
+		if n.Local {
+			name += " (local)"
+		}
+		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(name), membershipCell(n), daemonCell(n), configCell(n))
+	}
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE", Own: "ID"})
+}
+
+// membershipCell says in a word whether the node is a member.
+func membershipCell(n cluster.StatusNode) cli.Cell {
+	switch {
+	case n.ID == 0:
+		return cli.Styled(cli.Warn, "not listed")
+	case n.Parked:
+		return cli.Text("parked")
+	case n.Reinstalled:
+		return cli.Styled(cli.Bad, "reinstalled")
+	case n.Member && n.Drained:
+		return cli.Styled(cli.OK, "member, drained")
+	case n.Member && n.Reachable:
+		return cli.Styled(cli.OK, "member")
+	case n.Member:
+		return cli.Styled(cli.Warn, "member, no SSH")
+	case n.Corosync == "active":
+		return cli.Styled(cli.Bad, "apart")
+	case !n.Reachable:
+		return cli.Styled(cli.Bad, "unreachable")
+	case n.Corosync == "unknown":
+		return cli.Styled(cli.Warn, "unknown")
+	}
+	return cli.Styled(cli.Bad, "absent")
+}
+
+func daemonCell(n cluster.StatusNode) cli.Cell {
+	switch {
+	case n.Parked:
+		return cli.Text("-")
+	case !n.Reachable:
+		return cli.Styled(cli.Dim, "?")
+	case n.Corosync == "unknown":
+		return cli.Styled(cli.Warn, n.Corosync)
+	case n.Corosync == "active":
+		return cli.Text(cmp.Or(n.Version, n.Corosync))
+	}
+	return cli.Styled(cli.Bad, n.Corosync)
+}
+
+func configCell(n cluster.StatusNode) cli.Cell {
+	switch {
+	case n.Parked:
+		return cli.Text("-")
+	case !n.Reachable, n.Incomplete && n.ConfigSHA256 == "":
+		return cli.Styled(cli.Dim, "?")
+	case n.ConfigSHA256 == "":
+		return cli.Styled(cli.Bad, "none")
+	case n.Corosync == "active" && n.ConfigVersionRunning != n.ConfigVersionFile:
+		runs := "?" // corosync does not say
+		if n.ConfigVersionRunning > 0 {
+			runs = strconv.FormatUint(n.ConfigVersionRunning, 10)
+		}
+		return cli.Styled(cli.Warn, fmt.Sprintf("%d, runs %s", n.ConfigVersionFile, runs))
+	}
+	return cli.Text(strconv.FormatUint(n.ConfigVersionFile, 10))
+}
+
+// printLinkTable prints the address of each node on each link, and which nodes it reaches
+// there.
+func (a *app) printLinkTable(s *cluster.Status) error {
+	numbers := map[int]bool{}
+	for _, n := range s.Nodes {
+		for _, l := range n.Links {
+			numbers[l.Number] = true
+		}
+	}
+	if len(numbers) == 0 {
+		return nil
+	}
+	links := slices.Sorted(maps.Keys(numbers))
+	fmt.Fprintln(a.env.Out)
+	printHeading(a.env.Out, "Link information")
+	t := cli.NewTable("NODE", "LINK", "ADDRESS", "REACHES", "DOES NOT REACH")
+	for _, n := range s.Nodes {
+		for _, number := range links {
+			for _, l := range n.Links {
+				if l.Number != number {
+					continue
+				}
+				up, down := peerCells(l)
+				t.Row(cli.Text(n.Name), cli.Text(strconv.Itoa(number)), cli.Text(l.Address), up, down)
+			}
+		}
+	}
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE", Own: "ADDRESS", Per: "LINK"})
+}
+
+// printPmxcfs prints a line for each node of Proxmox VE.
+func (a *app) printPmxcfs(s *cluster.Status) error {
+	t := cli.NewTable("NODE", "MOUNTED", "WRITABLE", "CONFIG", "ONLINE", "OFFLINE")
+	found := false
+	yes := func(ok bool) cli.Cell {
+		if ok {
+			return cli.Text("yes")
+		}
+		return cli.Styled(cli.Bad, "no")
+	}
+	for _, n := range s.Nodes {
+		p := n.Pmxcfs
+		if p == nil {
+			continue
+		}
+		if !found {
+			fmt.Fprintln(a.env.Out)
+			printHeading(a.env.Out, "Cluster file system")
+		}
+		found = true
+		var on, off []string
+		for _, peer := range p.Peers {
+			if peer.Online {
+				on = append(on, peer.Name)
+			} else {
+				off = append(off, peer.Name)
+			}
+		}
+		online := strings.Join(on, " ")
+		if a.streams.Folds(len(p.Peers)) {
+			online = shortList(on, len(p.Peers))
+		}
+		offline := cli.Text("-")
+		if len(off) > 0 {
+			offline = cli.Styled(cli.Bad, a.nodeList(off, " "))
+		}
+		version := "-"
+		if p.ConfigVersion > 0 {
+			version = strconv.FormatUint(p.ConfigVersion, 10)
+		}
+		t.Row(cli.Text(n.Name), yes(p.Mounted), yes(p.Quorate), cli.Text(version), cli.Text(orDash(online)), offline)
+	}
+	if !found {
+		return nil
+	}
+	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE"})
+}
+
+// peerCells lists the nodes that a link reaches, and those that it does not. They are "?"
+// if corosync on the node does not say.
+func peerCells(l cluster.StatusLink) (up, down cli.Cell) {
+	reached, missed, all := l.Peers.In("connected"), l.Peers.In("disconnected"), l.Peers.Len()
+	if len(reached)+len(missed) == 0 {
+		if all == 0 {
+			return cli.Text("-"), cli.Text("-")
+		}
+		return cli.Styled(cli.Dim, "?"), cli.Styled(cli.Dim, "?")
+	}
+	up, down = cli.Text("-"), cli.Text("-")
+	if len(reached) > 0 {
+		up = cli.Styled(cli.OK, shortList(reached, all))
+	}
+	if len(missed) > 0 {
+		down = cli.Styled(cli.Bad, shortList(missed, all))
+	}
+	return up, down
+}
+
+// shortList returns the names if they are short, and otherwise how many there are.
+func shortList(names []string, of int) string {
+	if text := strings.Join(names, " "); len(text) <= 20 {
+		return text
+	}
+	if len(names) == of {
+		return fmt.Sprintf("all %d", of)
+	}
+	return fmt.Sprintf("%d of %d", len(names), of)
+}

@@ -1,0 +1,36 @@
+package op
+
+// JournalSchema is the schema in which clusterctl writes entries of the journal, and the newest one that it reads.
+// Raise it whenever an older clusterctl would accept a new plan, but carry it out wrongly.
+//
+// A plan of schema 2 relies on the executor to hold Pacemaker back until its node has joined the others.
+const JournalSchema = 2
+
+// ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes.
+const ParkedSection = "clusterctl_parked"
+
+// FileContent is one state of a file.
+type FileContent struct {
+	Hash string // node.Absent if there is no file
+	Text []byte // nil for a key
+}
+
+// JournalFile is a file that an operation changes on a node.
+type JournalFile struct {
+	Now, Before FileContent
+	Mode        string // octal, as it is now
+}
+
+// JournalFiles are those of one node, by their paths.
+type JournalFiles map[string]JournalFile
+
+// AcceptedFile is someone else's content of a file, which the operation may now replace.
+type AcceptedFile struct {
+	Path, Hash    string
+	IsOverwritten bool // the change will be lost, so the node keeps a copy: see OverwrittenPath
+}
+
+// OverwrittenPath returns where a node keeps a file that an operation has overwritten.
+func OverwrittenPath(operation, path string) string {
+	return JournalDir + "/overwritten/" + operation + path
+}

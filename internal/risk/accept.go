@@ -1,0 +1,121 @@
+package risk
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
+)
+
+// AcceptWord returns the word that covers one subject of a code, or all of them if subject is "".
+func AcceptWord(code problem.Code, subject string) string {
+	if subject == "" {
+		return string(code)
+	}
+	return string(code) + ":" + strings.ReplaceAll(subject, ",", "%2C") // commas separate words
+}
+
+// AcceptFlag returns --accept with an AcceptWord, ready to paste into a shell.
+func AcceptFlag(code problem.Code, subject string) string {
+	return "--accept " + ssh.Quote(AcceptWord(code, subject))
+}
+
+// mostSubjects is how many subjects of one code OfferAccept lists. For more, it offers the code.
+const mostSubjects = 5
+
+// OfferAccept returns a remedy that ends with the --accept for some words, ready to paste into a shell.
+func OfferAccept(remedy string, words ...string) string {
+	if len(words) == 0 {
+		return remedy
+	}
+	subjects := map[string]int{}
+	for _, word := range words {
+		code, _, _ := strings.Cut(word, ":")
+		subjects[code]++
+	}
+	var offered []string
+	for _, word := range words {
+		if code, _, _ := strings.Cut(word, ":"); subjects[code] > mostSubjects {
+			word = code
+		}
+		if !slices.Contains(offered, word) {
+			offered = append(offered, word)
+		}
+	}
+	if remedy != "" && !strings.HasSuffix(remedy, "\n") {
+		remedy += "; "
+	}
+	return remedy + "if you accept that, add --accept " + ssh.Quote(strings.Join(offered, ","))
+}
+
+// Accepted has the words of one command, and remembers which of them have covered something. A nil Accepted covers nothing.
+type Accepted struct {
+	words []string
+	used  map[string]bool
+}
+
+// NewAccepted returns the list of the words in texts. A text may have several words, separated by commas.
+func NewAccepted(texts ...string) *Accepted {
+	l := &Accepted{used: map[string]bool{}}
+	for word := range strings.SplitSeq(strings.Join(texts, ","), ",") {
+		word = strings.TrimSpace(word)
+		if word != "" && !slices.Contains(l.words, word) {
+			l.words = append(l.words, word)
+		}
+	}
+	return l
+}
+
+// Covers reports whether the admin has accepted a subject, or its whole code.
+func (l *Accepted) Covers(code problem.Code, subject string) bool {
+	isCovered := false
+	for _, word := range []string{AcceptWord(code, ""), AcceptWord(code, subject)} {
+		if l != nil && slices.Contains(l.words, word) {
+			l.used[word], isCovered = true, true
+		}
+	}
+	return isCovered
+}
+
+// Refuse is ps.Add for a refusal that --accept overrides. Its remedy ends with the flag. If it is covered, it is a warning.
+func (l *Accepted) Refuse(ps *problem.Problems, code problem.Code, subject, node, remedy, format string, args ...any) {
+	if l.Covers(code, subject) {
+		ps.Warn(code, node, "", format+" (accepted)", args...)
+		return
+	}
+	if remedy != "" && !strings.HasSuffix(remedy, "\n") {
+		remedy += "; "
+	}
+	ps.Add(code, node, remedy+"to continue anyway, add "+AcceptFlag(code, subject), format, args...)
+}
+
+// Used returns the words that have covered something so far.
+func (l *Accepted) Used() []string {
+	if l == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(l.used))
+}
+
+// MarkUsed notes that words have covered something in another Accepted.
+func (l *Accepted) MarkUsed(words []string) {
+	for _, word := range words {
+		l.used[word] = true
+	}
+}
+
+// Unused returns a warning for each word that has covered nothing so far.
+func (l *Accepted) Unused() problem.Problems {
+	if l == nil {
+		return nil
+	}
+	var ps problem.Problems
+	for _, word := range l.words {
+		if !l.used[word] {
+			ps.Warn(problem.CodeNotNeeded, "", "check its spelling, or leave it out", "--accept %s covers nothing", ssh.Quote(word))
+		}
+	}
+	return ps
+}
