@@ -9,10 +9,10 @@ sync() {
   command sync ${SYNC_OPTION:+"$SYNC_OPTION"} "$@"
 }
 
-sync_tree() { # DIRECTORY
+sync_tree() { # DIRECTORY: a link is flushed with its directory, and sync would fail if it dangles
   find_sync_option
   # shellcheck disable=SC2033 # the program, not the function
-  find "$1" -depth -exec sync ${SYNC_OPTION:+"$SYNC_OPTION"} {} +
+  find "$1" -depth ! -type l -exec sync ${SYNC_OPTION:+"$SYNC_OPTION"} {} +
 }
 
 # find_sync_option: sets SYNC_OPTION, unless that is known already. lock.sh has asked for the version.

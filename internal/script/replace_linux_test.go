@@ -85,3 +85,11 @@ func TestARollbackDoesNotExposeAnInlineKey(t *testing.T) {
 		})
 	}
 }
+
+// /etc/pve has such links while the directory of the node is missing.
+func TestATreeWithADanglingLinkCanBeFlushed(t *testing.T) {
+	code := script.Functions("replace.sh") + `ln -s nodes/n2 "$1/local" && sync_tree "$1" && echo flushed`
+	if got := string(nodetest.RunScript(t, code, nil, t.TempDir())); got != "flushed\n" {
+		t.Errorf("got %q", got)
+	}
+}
