@@ -77,7 +77,15 @@ func parseMember(out []byte, targets []string) *member {
 	for file := range strings.FieldsSeq(r.Text("certified", "list the certificates", 1)) {
 		m.certified = append(m.certified, path.Base(path.Dir(file)))
 	}
-	m.certificateErr, m.err = parseCertificate(sec), r.Err()
+	if r.Has("verify") { // 1 and 2 are openssl's own answers; any other status says nothing about the certificate
+		for _, section := range []string{"verify", "certificate-key", "own-key"} {
+			r.Text(section, "openssl", 1, 2)
+		}
+	}
+	m.err = r.Err()
+	if m.err == nil {
+		m.certificateErr = parseCertificate(sec)
+	}
 	return m
 }
 

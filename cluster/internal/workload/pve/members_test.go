@@ -54,6 +54,18 @@ func TestAMemberThatCannotBeAskedIsNotHealthy(t *testing.T) {
 	}
 }
 
+func TestACertificateIsUnknownIfOpenSSLCannotRun(t *testing.T) {
+	sound, err := os.ReadFile("testdata/members/sound.n2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer := strings.Replace(string(sound), "\nverify 0 ", "\nverify 127 ", 1)
+	faults := Members{"n2": parseMember([]byte(answer), []string{"n3=10.99.10.13"})}.FindFaults(siteOf(t, nil, nil, nil, nil).v)
+	if len(faults) != 1 || faults[0].Code != problem.CodeNotKnown {
+		t.Errorf("got %+v", faults)
+	}
+}
+
 func TestNoGuestMigratesOverALoginThatFails(t *testing.T) {
 	s := siteOf(t, nil, nil, running("vm:1\n"), nil)
 	for name, m := range recordedMembers(t, "new-host-key") {
