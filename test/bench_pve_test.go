@@ -3,7 +3,6 @@
 package test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -16,19 +15,17 @@ func TestBenchPVEDrain(t *testing.T) {
 	timed := func(work func()) time.Duration {
 		began := time.Now()
 		work()
-		return time.Since(began).Round(100 * time.Millisecond)
+		return elapsed(began)
 	}
-	var ours, theirs []time.Duration
+	var drain comparison
 	for range 3 {
-		ours = append(ours, timed(func() { s.must(cli.ExitOK, "drain", "n1", "--to", "n2", "--parallel", "2") }))
+		drain.ours = append(drain.ours, timed(func() { s.must(cli.ExitOK, "drain", "n1", "--to", "n2", "--parallel", "2") }))
 		for _, vm := range s.vms {
 			s.keptRunning("n2", vm)
 		}
-		theirs = append(theirs, timed(func() { s.on("n2", "pvenode migrateall n1 --maxworkers 2") }))
+		drain.theirs = append(drain.theirs, timed(func() { s.on("n2", "pvenode migrateall n1 --maxworkers 2") }))
 		s.allAtHome()
 		s.must(cli.ExitOK, "undrain", "n1")
 	}
-	slices.Sort(ours)
-	slices.Sort(theirs)
-	t.Logf("four VMs, two at a time: drain %v, pvenode migrateall %v, ratio of the medians %.2f", ours, theirs, ours[1].Seconds()/theirs[1].Seconds())
+	t.Logf("drain of four VMs, two at a time, beside pvenode migrateall: %v", drain)
 }
