@@ -1,53 +1,10 @@
 #!/bin/sh
-# The life of a cluster, in a minute on five real nodes of a lab: it is created,
-# grows, has a node cut off and back again, shrinks, and is helped out when most
-# of it is dead. Then a node with Pacemaker and fencing is stopped. `make demo` builds what it runs.
+# The life of a cluster, in a minute on five real nodes of a lab. It is created and grows, a node is cut off and returns,
+# it shrinks, and it gets quorum back when most of it is dead. `make demo` builds what it runs.
 set -eu
 cd "$(dirname "$0")/.."
+. hack/demo-lib.sh
 
-if [ "$(id -u)" -ne 0 ]; then
-  echo "demo: the nodes are made of namespaces, mounts and control groups: run it as root" >&2
-  exit 1
-fi
-
-lab=demo-$$
-trap 'bin/clusterlab down --name "$lab"' EXIT
-trap 'exit 129' HUP
-trap 'exit 130' INT
-trap 'exit 143' TERM
-
-# ctl runs clusterctl beside the nodes, as on an admin's own machine.
-ctl() { bin/clusterlab exec --name "$lab" bin/clusterctl "$@"; }
-fault() { bin/clusterlab fault "$@" --name "$lab"; }
-on() { bin/clusterlab ssh --name "$lab" "$@"; }
-
-heading() { printf '\n== %s\n' "$*"; }
-
-# show EXIT-CODE ARG... shows a run of clusterctl, which must end like that.
-show() {
-  want=$1 code=0
-  shift
-  echo "\$ clusterctl $*"
-  ctl "$@" || code=$?
-  [ "$code" -eq 0 ] || echo "(exit code $code)"
-  if [ "$code" -ne "$want" ]; then
-    echo "demo: clusterctl $* ended with exit code $code, not $want" >&2
-    exit 1
-  fi
-}
-
-# await SECONDS COMMAND... repeats a command until it succeeds.
-await() {
-  end=$(($(date +%s) + $1))
-  shift
-  until "$@"; do
-    if [ "$(date +%s)" -ge "$end" ]; then
-      echo "demo: waited in vain: $*" >&2
-      exit 1
-    fi
-    sleep 1
-  done
-}
 # votes N and healthy are what status says.
 votes() { ctl status --connect-timeout 1s -o json | grep -q "\"total_votes\": $1,"; }
 healthy() { ctl status --connect-timeout 1s -o json >/dev/null; }
@@ -88,21 +45,14 @@ fault boot n3
 await 60 healthy
 show 0 status
 
-heading "Three other machines run Pacemaker, with fencing enabled and two resources"
-bin/clusterlab down --name "$lab"
-bin/clusterlab up --name "$lab" --nodes 3 --links 1 --with pacemaker,pacemaker-cli-utils >/dev/null
-for node in n1 n2 n3; do
-  on "$node" 'systemctl kill -s KILL pacemaker; systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*'
-done
-ctl create prod n1 n2 n3 --link 10.99.10.0/24 >/dev/null 2>&1
-for node in n1 n2 n3; do
-  on "$node" 'install -D /dev/stdin /usr/sbin/fence_note' <test/testdata/pacemaker/fence_note
-  on "$node" 'install -D /dev/stdin /usr/lib/ocf/resource.d/lab/Note' <test/testdata/pacemaker/Note
-  on "$node" 'install -o hacluster -m 600 /dev/stdin /var/lib/pacemaker/cib/cib.xml' <test/testdata/pacemaker/cib.xml
-done
-show 0 start --all --wait
+heading "The demo is over, and its lab is removed"
+cat <<'END'
+To try clusterctl yourself, start a lab that keeps running:
 
-heading "Pacemaker's scheduler says beforehand where the resources go; fencing stays on"
-show 0 stop n3
-show 3 status
-show 0 start n3 --wait
+  bin/clusterlab up
+  bin/clusterlab exec bin/clusterctl create prod n1 n2 n3 --link 10.99.10.0/24
+  bin/clusterlab exec bin/clusterctl status
+  bin/clusterlab down
+
+make demo-pacemaker shows a cluster with resources and fencing.
+END

@@ -1,9 +1,31 @@
 #!/bin/sh
-# Installs the Debian packages that the lab (internal/dev/lab) needs on its host, if any is missing: nothing else, and never
-# corosync, which Debian would start. With the argument race: what Go's race detector needs, which is a C compiler.
-# With the argument lint: the programs that check shell scripts. With the argument kernel: what virtual machines need.
-# With the argument long: Chromium and promtool, which the long set of tests needs.
+# Installs the programs that a make target needs, if any is missing. It never installs corosync, which Debian would start.
+# Without root or without apt, it names the missing programs and their packages.
+#
+#   unit    the unit tests
+#   lab     the lab of real nodes (internal/dev/lab); this is the default
+#   long    the container tests beyond the short set
+#   kernel  virtual machines
+#   race    Go's race detector
+#   lint    the checks of shell scripts
 set -eu
+
+missing=""
+packages=""
+
+# need PROGRAM-OR-FILE PACKAGES
+need() {
+  case $1 in
+  /*) [ -e "$1" ] && return ;;
+  *) PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null && return ;;
+  esac
+  missing="$missing $1"
+  packages="$packages $2"
+}
+
+update_package_lists() {
+  apt-get update -qq || echo "setup: cannot update the package lists; using the existing ones" >&2
+}
 
 # get_promtool: Debian 13 has a package of that name. In Debian 12 it is part of prometheus, which would start a server.
 # So the program alone is unpacked into the cache, where the tests look for it.
@@ -17,7 +39,7 @@ get_promtool() (
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   cd "$work"
-  apt-get update -qq || echo "setup: going on with the package lists that are there" >&2
+  update_package_lists
   apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus
   dpkg-deb --extract ./*.deb .
   mv usr/bin/promtool "$bin/promtool.new"
@@ -27,60 +49,84 @@ get_promtool() (
 # why_no_lab: prints why this machine cannot run the lab, or nothing.
 why_no_lab() {
   if [ "$(uname -s)" != Linux ]; then
-    echo "it needs Linux"
+    echo "it requires Linux"
   elif [ "$(id -u)" -ne 0 ]; then
-    echo "it needs root"
-  elif ! grep -qsx 'ID="\?debian"\?' /etc/os-release; then
-    echo "it needs Debian"
-  elif ! unshare --mount --net --pid --fork true 2>/dev/null; then
+    echo "it requires root"
+  elif command -v unshare >/dev/null && ! unshare --mount --net --pid --fork true 2>/dev/null; then
     echo "it has to create namespaces, which a container may do only if it is privileged"
   elif ! grep -q ' cgroup2 ' /proc/mounts; then
-    echo "it needs control groups of version 2"
+    echo "it requires cgroup version 2"
   fi
 }
 
-packages=""
-need() {
-  PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null || packages="$packages $2"
+# Other distributions have apt too, but it does not manage their packages.
+has_apt() {
+  command -v apt-get >/dev/null && [ -s /var/lib/dpkg/status ]
 }
-if [ "${1-}" = race ]; then
-  need gcc "gcc libc6-dev"
-elif [ "${1-}" = lint ]; then
-  need shellcheck shellcheck
-  need shfmt shfmt
-elif [ "${1-}" = kernel ]; then
-  need qemu-system-x86_64 qemu-system-x86
-  need debugfs e2fsprogs
-elif [ "${1-}" = long ]; then
-  need chromium chromium
-  get_promtool
-else
+
+case ${1-lab} in
+unit)
+  need bash bash
+  need ssh openssh-client
+  need flock util-linux
+  ;;
+lab)
   reason=$(why_no_lab)
   if [ -n "$reason" ]; then
     echo "setup: the lab of real nodes cannot run here: $reason" >&2
-    echo "setup: these work without it: make build, go test ./..." >&2
+    echo "setup: make build and make test work without it" >&2
     exit 1
   fi
   need debootstrap debootstrap
+  need /usr/share/keyrings/debian-archive-keyring.gpg debian-archive-keyring
+  need apt-get apt
   need systemd-nspawn systemd-container
+  need unshare util-linux
   need ip iproute2
   need nft nftables
   need ssh openssh-client
+  ;;
+long)
   need ansible-playbook ansible-core
   need age age
-fi
+  need chromium chromium
+  if has_apt; then
+    get_promtool
+  else
+    need promtool promtool
+  fi
+  ;;
+kernel)
+  need qemu-system-x86_64 qemu-system-x86
+  need debugfs e2fsprogs
+  ;;
+race)
+  need gcc "gcc libc6-dev"
+  ;;
+lint)
+  need shellcheck shellcheck
+  need shfmt shfmt
+  ;;
+*)
+  echo "usage: $0 [unit|lab|long|kernel|race|lint]" >&2
+  exit 2
+  ;;
+esac
 
 [ -n "$packages" ] || exit 0
+if ! has_apt; then
+  echo "setup: missing:$missing" >&2
+  echo "setup: install them with your package manager; Debian calls the packages:$packages" >&2
+  exit 1
+fi
 if [ "$(id -u)" -ne 0 ]; then
-  echo "setup: there are packages missing that only root can install: apt-get install$packages" >&2
+  echo "setup: missing:$missing" >&2
+  echo "setup: install them with: sudo apt-get install$packages" >&2
   exit 1
 fi
-if ! command -v apt-get >/dev/null; then
-  echo "setup: there is no apt-get here; install by other means:$packages" >&2
-  exit 1
-fi
+
 echo "setup: installing$packages" >&2
 export DEBIAN_FRONTEND=noninteractive
-apt-get update -qq || echo "setup: going on with the package lists that are there" >&2
+update_package_lists
 # shellcheck disable=SC2086 # a list of words
 apt-get install -y -qq --no-install-recommends $packages >/dev/null

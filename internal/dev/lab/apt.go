@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,9 +11,8 @@ import (
 	"strings"
 )
 
-// errNoMirror is what Mirror says of a machine that is not Debian.
-var errNoMirror = errors.New("this machine's apt sources name no Debian archive (in /etc/apt/sources.list and sources.list.d): " +
-	"the lab builds its nodes from the archive that the machine itself uses")
+// OfficialMirror is the archive for hosts whose own apt sources name none of Debian's, such as Ubuntu.
+const OfficialMirror = "http://deb.debian.org/debian"
 
 // releases are the names by which sources.list(5) entries of the main archive call a Debian release.
 var releases = []string{"oldoldstable", "oldstable", "stable", "testing", "unstable", "sid",
@@ -24,7 +24,8 @@ type source struct {
 	signedBy                        string
 }
 
-// Mirror is the URI of the Debian archive from which a machine with this root directory installs its packages.
+// Mirror is the URI of the Debian archive from which a machine with this root directory installs its packages, or
+// else OfficialMirror.
 func Mirror(root fs.FS) (string, error) {
 	lists, err := fs.Glob(root, "etc/apt/sources.list.d/*.list")
 	if err != nil {
@@ -70,10 +71,7 @@ func Mirror(root fs.FS) (string, error) {
 			}
 		}
 	}
-	if second == "" {
-		return "", errNoMirror
-	}
-	return second, nil
+	return cmp.Or(second, OfficialMirror), nil
 }
 
 // isRelease reports whether the entry is for binary packages of a Debian release itself, not its updates or an addition.

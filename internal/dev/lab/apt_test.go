@@ -1,6 +1,7 @@
 package lab_test
 
 import (
+	"cmp"
 	"testing"
 	"testing/fstest"
 
@@ -14,7 +15,7 @@ func TestMirrorIsTheMachinesOwnDebianArchive(t *testing.T) {
 	)
 	for name, test := range map[string]struct {
 		files map[string]string
-		want  string // "" is none
+		want  string // "": the official archive
 	}{
 		"one-line format": {
 			files: map[string]string{list: "# main\ndeb http://mirror.example/debian/ bookworm main contrib # local\n"},
@@ -76,8 +77,8 @@ func TestMirrorIsTheMachinesOwnDebianArchive(t *testing.T) {
 				root[file] = &fstest.MapFile{Data: []byte(text)}
 			}
 			got, err := lab.Mirror(root)
-			if got != test.want || (err != nil) != (test.want == "") {
-				t.Errorf("got %q, %v; want %q", got, err, test.want)
+			if want := cmp.Or(test.want, lab.OfficialMirror); got != want || err != nil {
+				t.Errorf("got %q, %v; want %q", got, err, want)
 			}
 		})
 	}

@@ -23,6 +23,7 @@ type program struct{ name, pkg string }
 var programs = []program{
 	{"debootstrap", "debootstrap"}, {"systemd-nspawn", "systemd-container"}, {"ip", "iproute2"}, {"nft", "nftables"},
 	{"ssh", "openssh-client"}, {"ssh-keygen", "openssh-client"}, {"nsenter", "util-linux"}, {"unshare", "util-linux"},
+	{"apt-get", "apt"}, // it downloads the packages of nodes, and need not manage the host
 }
 
 // searchPath is $PATH and the directories of system programs, which a root shell from su(1) lacks.
@@ -39,7 +40,7 @@ func checkPrograms(needed []program) error {
 		}
 	}
 	if len(pkgs) > 0 {
-		return fmt.Errorf("the lab needs programs that are not installed: apt-get install %s", strings.Join(pkgs, " "))
+		return fmt.Errorf("the lab needs programs that are not installed; on Debian and Ubuntu they are in these packages: %s", strings.Join(pkgs, " "))
 	}
 	return nil
 }
