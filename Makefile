@@ -1,5 +1,4 @@
-# What a newcomer and CI run. `make demo` and `make test` do all their set-up,
-# packages included, and leave nothing behind but caches.
+# make help lists the targets. Each installs the programs that it needs, and leaves nothing behind but caches.
 GO      ?= go
 COMMIT  ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null)
 BUILD   := $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.commit=$(COMMIT)'
@@ -8,36 +7,51 @@ LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
 export CGO_ENABLED := 0
 export GOFLAGS := $(GOFLAGS) -trimpath
 
-.PHONY: build help test-release demo test test-containers test-vms test-ci test-long test-all test-extra test-kernel test-workloads test-pve unit race api fuzz sim faults bench bench-peers bench-upgrade bench-postgres bench-pve scale oracle lint cross packages install docs setup clean
+.PHONY: build test demo test-nodes lint install
+.PHONY: help setup demo-pacemaker unit race api fuzz sim faults oracle cross packages docs clean
+.PHONY: test-sim test-ci test-nightly test-release test-containers test-vms test-workloads test-pve test-long
+.PHONY: test-all test-extra test-kernel
+.PHONY: bench bench-peers bench-upgrade bench-postgres bench-pve scale
 
-build: ## bin/clusterctl and bin/clusterlab
+build: ## build bin/clusterctl and bin/clusterlab
 	$(BUILD) -o bin/clusterctl ./cmd/clusterctl
 	$(BUILD) -o bin/clusterlab ./cmd/clusterlab
 	@rm -f bin/clusterctl-linux-*.gz
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-15s %s\n", $$1, $$2 }' Makefile
+FIRST_TARGETS = build test demo test-nodes lint install
+help:
+	@for target in $(FIRST_TARGETS); do \
+		awk -F ':.*## ' -v target=$$target '$$1 == target { printf "%-16s %s\n", $$1, $$2 }' Makefile; \
+	done
+	@printf '\nOther targets:\n'
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / && !index(" $(FIRST_TARGETS) ", " " $$1 " ") { printf "%-16s %s\n", $$1, $$2 }' Makefile
 
 # check and invite copy clusterctl to nodes. These programs are for nodes of another platform than yours.
 .PHONY: node-programs
 NODE_ARCHS ?= amd64 arm64
-node-programs: build ## the same, and the programs for nodes of other platforms
+node-programs: build ## build, and also the programs for nodes of other platforms
 	for arch in $(NODE_ARCHS); do \
 		GOOS=linux GOARCH=$$arch $(BUILD) -o bin/clusterctl-linux-$$arch ./cmd/clusterctl && gzip -nf bin/clusterctl-linux-$$arch || exit 1; \
 	done
 
 # The host packages that the lab of real nodes needs; never corosync itself.
-setup: ## install what the lab needs (root, Debian)
+setup: ## install what the lab needs (requires root)
 	sh hack/setup.sh
 
-demo: setup build ## create, grow and shrink a cluster of real nodes (root, Debian)
+demo: setup build ## create, grow and shrink a cluster of real nodes (requires root)
 	sh hack/demo.sh
+
+demo-pacemaker: setup build ## stop and start a node with Pacemaker and fencing (requires root)
+	sh hack/demo-pacemaker.sh
 
 # Node tests belong to suites, which are named by what they need: docs/dev/testing.md.
 # SUITE_FLAGS='-v -run Park' runs some tests of a suite, and SUITE_FLAGS=-list lists them.
 SUITE = $(GO) run ./internal/dev/suite/run $(SUITE_FLAGS)
 
-test: setup unit ## the unit tests and the short set of container tests (root, Debian)
+test: unit ## run the tests that need no lab and no root
+	@echo "All tests without a lab have passed. To test on real nodes, run as root: make test-nodes"
+
+test-nodes: setup ## run the short set of tests on real nodes (requires root)
 	$(SUITE) short
 
 test-containers: setup ## all node tests in containers; more than an hour
@@ -54,36 +68,41 @@ test-workloads: setup ## node tests with databases, Ceph, dnf and zypper
 test-pve: setup ## node tests with Proxmox VE (CLUSTERCTL_PVE_TREE)
 	$(SUITE) pve
 
-# The beginning of the commit's hash, as a number. It chooses among what is too much for one run.
-COMMIT_NUMBER = $(shell printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1))
-SHARE ?= $(COMMIT_NUMBER)
-test-ci: setup ## what CI adds to test: a test of each command, and one SHARE of the other container tests
+test-ci: setup ## what CI adds to test-nodes: a test of each command, and the main commands on Debian 13
 	sh hack/setup.sh long
-	$(SUITE) -share $(SHARE) ci
+	$(SUITE) ci
 
-test-long: setup ## the container tests that test leaves out
+# The number of the day chooses what is too much for one run: container tests, seeds and single faults.
+NIGHT ?= $(shell expr $$(date +%s) / 86400)
+test-nightly: setup ## about an hour of container tests, simulation and fuzzing, different each NIGHT
+	sh hack/setup.sh long
+	GO="$(GO)" sh hack/nightly.sh $(NIGHT)
+
+test-long: setup ## the container tests that test-nodes leaves out
 	sh hack/setup.sh long
 	$(SUITE) long
 
-test-all: test test-long ## test and test-long
-test-extra: test-long ## another name for test-long
-test-kernel: test-vms ## another name for test-vms
+# Older names.
+test-all: test test-nodes test-long
+test-extra: test-long
+test-kernel: test-vms
 
-# One after the other, even with -j: labs need the processors for themselves.
-test-release: ## everything that has to pass before a release; hours
-	CLUSTERCTL_TEST_DEBIAN=bookworm $(MAKE) -j1 test-pve unit test-containers test-workloads test-vms race lint api cross sim fuzz
-	CLUSTERCTL_TEST_DEBIAN=trixie $(MAKE) -j1 test-containers
+test-release: setup ## all checks and node tests; it takes hours, and continues where it was interrupted
+	sh hack/setup.sh long
+	sh hack/setup.sh kernel
+	$(SUITE) release
 
-# The tests that need no root and no lab. The simulator runs a sample of its schedules, which each commit chooses anew.
 # lint runs go vet. Some packages mostly wait, so one more runs than there are processors.
 # The compiler and most tests make much garbage and keep little, hence GOGC.
-SIM_FIRST ?= $(COMMIT_NUMBER)
-unit: ## the tests that need no root and no lab
-	@echo "simulator: the first seed, and the offset of the single faults, is $(SIM_FIRST); make unit SIM_FIRST=$(SIM_FIRST) repeats them"
-	GOGC=400 SIM_FIRST=$(SIM_FIRST) $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
+unit:
+	sh hack/setup.sh unit
+	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
+
+test-sim: ## the fixed sample of the simulator's schedules that CI runs
+	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestEverySingleFault' -args -seeds 1000 -every 397
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
-race: ## some of those with the race detector
+race: ## some unit tests with the race detector
 	sh hack/setup.sh race
 	CGO_ENABLED=1 $(GO) test -race ./ssh ./cluster ./cluster/node ./cluster/operation \
 		$(addprefix ./cluster/internal/,change/apply access/connect diagnose/doctor diagnose/events change/invite model/machine assess/netcheck change/prepare diagnose/report)
@@ -117,7 +136,7 @@ sim: ## many schedules of faults in the simulator
 faults: setup ## plant faults on nodes, and ask doctor
 	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test
 
-lint: ## go vet, golangci-lint, ShellCheck and shfmt
+lint: ## run go vet, golangci-lint, ShellCheck and shfmt
 	sh hack/setup.sh lint
 	sh hack/lint-scripts.sh
 	$(GO) vet -tags node ./...
@@ -152,7 +171,7 @@ bench-postgres: setup build ## what a client of PostgreSQL sees during an upgrad
 	$(GO) run ./internal/dev/bench -n 1 --postgres $(NODES)
 
 # Emptying a node of Proxmox VE beside pvenode migrateall; it needs the tree of test-pve. Then plans for 1,000 guests.
-bench-pve: setup ## times beside pvenode migrateall and pvecm delnode
+bench-pve: setup ## times beside pvecm and pvenode migrateall
 	$(GO) test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
 	$(GO) test -run '^$$' -bench ThousandGuests ./cluster/internal/assess/verdict
 
@@ -182,7 +201,7 @@ cross: ## build for every platform
 # the clusterctl of Kubernetes Cluster API.
 PREFIX ?= /usr/local
 NAME    = clusterctl
-install: ## install what was built below PREFIX
+install: ## install what make build has built, below PREFIX
 	sh hack/install.sh '$(DESTDIR)$(PREFIX)' '$(NAME)'
 
 # dist/packages: a .deb and an .rpm, archives for every platform, and checksums. PLATFORMS must have

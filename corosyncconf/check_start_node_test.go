@@ -17,7 +17,7 @@ import (
 // TestNodeCorosyncRefusesToStart holds the table to the corosync of each Debian:
 // -t accepts every file, and a start exits where there are findings.
 //
-//suite:containers 35s
+//suite:containers 35s ci
 func TestNodeCorosyncRefusesToStart(t *testing.T) {
 	t.Parallel()
 	for _, suite := range []string{"bookworm", "trixie"} {

@@ -15,7 +15,7 @@ import (
 // on real nodes too: one connection, one session, and so many round trips. How
 // often it looks depends on how fast they are. The simulator has more commands.
 //
-//suite:containers 35s
+//suite:containers 35s ci
 func TestNodeBudgets(t *testing.T) {
 	t.Parallel()
 	section, _, _ := strings.Cut(readFile(t, "../docs/dev/performance.md"), "\n## Scale")

@@ -15,7 +15,7 @@ import (
 // A create that fails on a node, for whatever reason, leaves no node changed. Afterwards it succeeds. A start that
 // fails on a node leaves the others running.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeCreateFailsOnANode(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -21,7 +21,7 @@ var waysToTheCluster = [][]string{{"-c", "prod"}, {"-H", "n1"}}
 
 // status waits only briefly for a dead node, and still finds one that is alive and far away.
 //
-//suite:containers 35s
+//suite:containers 35s ci
 func TestNodeStatusWithADeadNode(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

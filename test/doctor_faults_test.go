@@ -188,7 +188,7 @@ func well(causes []cluster.Cause) bool {
 // faults, and what it proposes mends it. With CLUSTERCTL_ROUNDS all faults are planted, in
 // three labs at the same time.
 //
-//suite:containers 100s
+//suite:containers 100s ci
 func TestNodeDoctorNamesPlantedFaults(t *testing.T) {
 	t.Parallel()
 	faults, labs := plantedFaults(), 3

@@ -59,10 +59,10 @@ func (s vmSite) isResetAsForecast() {
 	}
 }
 
-//suite:vms
+//suite:vms 420s
 func TestNodeKernelDrillWithDisklessSBD(t *testing.T) { newDrillSite(t, false).isResetAsForecast() }
 
-//suite:vms
+//suite:vms 420s
 func TestNodeKernelDrillWithASharedDisk(t *testing.T) {
 	s := newDrillSite(t, true)
 	s.isResetAsForecast()

@@ -49,7 +49,7 @@ func (s *site) followEvents() (output func() string, end func()) {
 	}
 }
 
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeEvents(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

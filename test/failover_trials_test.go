@@ -42,7 +42,7 @@ type failoverCase struct {
 // Each case asks whatif about the crash of a node, crashes that node, and compares the answer with what a client sees.
 // The cases mostly wait, so three clusters share the lab.
 //
-//suite:workloads
+//suite:workloads 1200s
 func TestNodeWorkloadFailovers(t *testing.T) {
 	whole := newSite(t, lab.Options{
 		Nodes: 9, BMCs: true, Shared: true,

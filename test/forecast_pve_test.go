@@ -48,7 +48,7 @@ var obstacles = []obstacle{
 	},
 }
 
-//suite:pve
+//suite:pve 300s
 func TestNodePVEForecastEqualsTheMigration(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	const file = "/etc/pve/local/qemu-server/100.conf"

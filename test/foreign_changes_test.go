@@ -33,7 +33,7 @@ func (s *site) runsToken(token, version int, nodes ...string) {
 	}
 }
 
-//suite:containers 30s
+//suite:containers 30s ci
 func TestNodeOtherPeoplesChangesAreKept(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1})

@@ -145,7 +145,7 @@ type growth struct {
 // The life of a cluster, with a file that an admin's hand has been in: after
 // each step every node agrees, and no member was without quorum at any time.
 //
-//suite:containers 30s short
+//suite:containers 30s short both
 //suite:runs add, delnode
 func TestNodeGrowAndShrink(t *testing.T) {
 	t.Parallel()

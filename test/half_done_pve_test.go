@@ -25,7 +25,7 @@ const killPmxcfs = `for pid in $(pidof pmxcfs); do kill $pid; while [ -e /proc/$
 
 // With two nodes, the one that stays also loses quorum.
 //
-//suite:pve
+//suite:pve 720s
 func TestNodePVEInterruptedSeparation(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--two-node", "no")
@@ -48,7 +48,7 @@ func TestNodePVEInterruptedSeparation(t *testing.T) {
 
 // The manual has one command for a join, so these are the steps of pvecm add (Setup.pm, finish_join).
 //
-//suite:pve
+//suite:pve 360s
 func TestNodePVEInterruptedJoin(t *testing.T) {
 	s := newPVESite(t, 2)
 	s.on("n1", fmt.Sprintf("pvecm create prod --link0 %s", s.Node("n1").Addr(1)))
@@ -69,11 +69,12 @@ func TestNodePVEInterruptedJoin(t *testing.T) {
 	})
 }
 
-//suite:pve
+//suite:pve 300s
 func TestNodePVEInterruptedRemoval(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.on("n3", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
+	s.on("n3", "systemctl -q disable pve-guests") // without quorum, it delays the end of a boot
 	s.interrupt("n3", func(s pveSite) { s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf") }, []manualStep{
 		{name: "migrate", do: onNode("n3", "mv /etc/pve/local/qemu-server/100.conf /etc/pve/nodes/n2/qemu-server/")},
 		{name: "power-off", do: func(s pveSite) {

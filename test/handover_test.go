@@ -29,7 +29,7 @@ systemctl -q disable corosync pacemaker && systemctl -q enable --now sbd`
 
 // A new node gets what pcs would give it, and a node that leaves does not keep it.
 //
-//suite:containers 50s short
+//suite:containers 50s short both
 func TestNodeHandover(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1, Packages: []string{"pacemaker", "pacemaker-cli-utils"}})

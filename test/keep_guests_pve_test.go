@@ -113,7 +113,7 @@ func (s pveSite) hasJoinedWithGuests(m usedMachine) {
 	s.mentions(result{out: s.on(m.name, "qm status 100 && pct status 200 && qm config 900")}, "status: running status: running", "template: 1")
 }
 
-//suite:pve
+//suite:pve 130s
 func TestNodePVEKeepGuests(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
@@ -149,7 +149,7 @@ func TestNodePVEKeepGuests(t *testing.T) {
 	})
 }
 
-//suite:pve
+//suite:pve 360s
 func TestNodePVEKeepGuestsIsUndoneAfterEachStep(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
@@ -175,7 +175,7 @@ func TestNodePVEKeepGuestsIsUndoneAfterEachStep(t *testing.T) {
 
 // An admin may use the guests while the operation is open.
 //
-//suite:pve
+//suite:pve 150s
 func TestNodePVECreateKeepsGuests(t *testing.T) {
 	s := newPVESite(t, 2)
 	m := s.useMachine("n2")
@@ -203,4 +203,42 @@ func TestNodePVECreateKeepsGuests(t *testing.T) {
 		s.must(cli.ExitOK, create...)
 		s.hasJoinedWithGuests(m)
 	})
+}
+
+// The storage nas is never mounted: the stopped VM only refers to it.
+//
+//suite:pve 120s
+func TestNodePVEJoinKeepsSnapshotsAndTheFirewall(t *testing.T) {
+	s := newPVESite(t, 3)
+	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())
+	m := s.useMachine("n3")
+	s.on("n3", `set -e
+qm create 101 --kvm 0 --memory 48 --virtio0 tank:0.001,format=qcow2
+qm snapshot 101 before
+qm set 101 --memory 64
+printf '\ncifs: nas\n\tpath /mnt/pve/nas\n\tserver nas.invalid\n\tshare vms\n\tusername pve\n\tcontent images\n\tdisable\n' >>/etc/pve/storage.cfg
+mkdir -p /etc/pve/priv/storage
+echo password=secret >/etc/pve/priv/storage/nas.pw
+sed -i '1i unused0: nas:101/vm-101-disk-9.raw' /etc/pve/local/qemu-server/101.conf`)
+
+	const enableFirewall = `mkdir -p /etc/pve/firewall && printf '[OPTIONS]\nenable: 1\npolicy_in: ACCEPT\n' >/etc/pve/firewall/cluster.fw`
+	s.on("n1", enableFirewall)
+	s.on("n3", enableFirewall+`
+sed -i '/^net0:/s/$/,firewall=1/' /etc/pve/local/qemu-server/100.conf
+systemctl start pve-firewall`)
+	const listRules = "iptables-save | grep '^-A tap100i0-IN' || true"
+	s.await("the firewall protects the VM", func() bool { return strings.Contains(s.on("n3", listRules), "--dport 22") })
+	rules := s.on("n3", listRules)
+
+	join := fmt.Sprintf("clusterctl --yes join %s --link0 %s --keep-guests 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1))
+	out := s.on("n3", join)
+	t.Log(out)
+	s.mentions(result{out: out}, "the firewall of vm:100 may be off for some seconds")
+	s.await("the firewall has the same rules", func() bool { return s.on("n3", listRules) == rules })
+	s.mentions(result{out: s.on("n1", "pvesh get /storage/nas --output-format json; cat /etc/pve/priv/storage/nas.pw")},
+		`"nodes":"n3"`, "password=secret")
+
+	s.on("n3", "sed -i /^unused0:/d /etc/pve/local/qemu-server/101.conf && qm rollback 101 before")
+	s.mentions(result{out: s.on("n3", "qm config 101 && qm destroy 101")}, "memory: 48")
+	s.hasJoinedWithGuests(m)
 }

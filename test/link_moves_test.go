@@ -95,7 +95,7 @@ func TestNodeLinksWithNamesThatMove(t *testing.T) {
 // A cluster moves from one network to another, with one link and with two, and
 // nobody misses anybody meanwhile.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeLinks(t *testing.T) {
 	t.Parallel()
 	const size = 3

@@ -38,7 +38,7 @@ func promtool(t *testing.T, input string, args ...string) {
 	}
 }
 
-//suite:containers 2s
+//suite:containers 2s ci
 func TestNodeAlertsFire(t *testing.T) {
 	t.Parallel()
 	promtool(t, "", "test", "rules", prometheusExamples+"alerts_test.yml")
@@ -46,7 +46,7 @@ func TestNodeAlertsFire(t *testing.T) {
 
 // With -artifacts, the test keeps the reports and the metrics.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeMetricsAndReport(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

@@ -20,7 +20,7 @@ ip -o -4 addr show scope global | awk '{print $2, $4}' | sort`
 // A bond takes the place of corosync's NIC, and a VLAN on it becomes a second link: on all nodes, with one command each.
 // The bond fails over without the loss of a member, and a reboot brings all of it back.
 //
-//suite:vms
+//suite:vms 420s
 func TestNodeKernelBondAndVLAN(t *testing.T) {
 	s := newVMSite(t, 3, "ifupdown2")
 	s.createCluster()

@@ -12,7 +12,7 @@ import (
 
 const copyDir = "/var/lib/pve-cluster/backup/etc-pve/"
 
-//suite:pve
+//suite:pve 90s
 func TestNodePVEJoinListsOwnSettings(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.step("a fresh installation gets no warning", func(s pveSite) {

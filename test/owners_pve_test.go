@@ -42,7 +42,7 @@ func (s pveSite) remembersNoGuests() {
 // disklessVM returns the command that creates a VM without a program. It ignores its power button.
 func disklessVM(id int) string { return fmt.Sprintf("qm create %d --kvm 0 --memory 16", id) }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1", 103: "n1", 104: "n1", 105: "n1"})
 	s.startContainer("n1")
@@ -96,7 +96,7 @@ chmod +x /usr/local/sbin/qm`)
 	})
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEDelnodeForgetsTheGuestsOfADrain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n2", 101: "n3"})
 	s.run(cli.ExitOK, "drain", "n2", "--to", "n1")
@@ -108,7 +108,7 @@ func TestNodePVEDelnodeForgetsTheGuestsOfADrain(t *testing.T) {
 	s.hasVMs(map[int]string{100: "n1 running", 101: "n3 running"})
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEARebootLooksAgain(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 102: "n1"})
 	s.on("n1", strings.Replace(s.prepareVM("n1", 103, sharedStorage), "--start 1", "", 1))
@@ -143,7 +143,7 @@ var ownersSeed = flag.Uint64("owners-seed", 1, "the seed for what the guests' ow
 
 // The admin answers a pause with op undo, and then reboots the nodes that are left.
 //
-//suite:pve
+//suite:pve 150s
 func TestNodePVEOwnersWorkDuringARollingReboot(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n2", 102: "n3"})
 	s.on("n1", "cp "+storageDirs[sharedStorage]+"/images/100/vm-100-disk-0.raw "+storageDirs[sharedStorage]+"/counter.raw")

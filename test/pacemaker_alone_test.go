@@ -11,7 +11,7 @@ import (
 
 // Without wait_for_all, one of two nodes has quorum as soon as it starts. Its Pacemaker would fence the other node.
 //
-//suite:containers 150s
+//suite:containers 150s ci
 func TestNodePacemakerNeverStartsAlone(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 2, Links: 1})

@@ -4,6 +4,7 @@ package test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -93,7 +94,7 @@ func (s pveSite) bootInBackground(name string) <-chan error {
 	return booted
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEPairTakesTurns(t *testing.T) {
 	s := newPair(t)
 	s.onEach(writer)
@@ -124,6 +125,30 @@ func TestNodePVEPairTakesTurns(t *testing.T) {
 	})
 }
 
+// Only the spare vote keeps the watchdog from resetting the node that runs the guest.
+//
+//suite:pve 300s
+func TestNodePVEPairUpgradesWithAnHAGuest(t *testing.T) {
+	s := newPair(t)
+	s.onEach(writer)
+	s.each(func(n *lab.Node) error {
+		return errors.Join(n.OfferPackage(t.Context(), 1, "true"), n.OfferPackage(t.Context(), 2, "touch /run/reboot-required"))
+	})
+	s.prepareForGuests()
+	vm := s.startVM("n1")
+	s.on("n1", "ha-manager add vm:100")
+	s.awaitHAGuest()
+
+	boots := s.readEach("cat /proc/sys/kernel/random/boot_id")
+	s.takesTurns(2, "upgrade", "--healthy-for", "1s")
+	for name, boot := range s.readEach("cat /proc/sys/kernel/random/boot_id") {
+		if boot == boots[name] {
+			t.Errorf("%s has not rebooted", name)
+		}
+	}
+	s.keptRunning("n1", vm)
+}
+
 func (s pveSite) recommendsNoHA(reason string) {
 	s.t.Helper()
 	for _, command := range []string{"doctor", "whatif"} {
@@ -135,7 +160,7 @@ func (s pveSite) recommendsNoHA(reason string) {
 	}
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEPairWithUnequalVotes(t *testing.T) {
 	s := newPair(t)
 	s.onEach(writer)
@@ -167,7 +192,7 @@ func TestNodePVEPairWithUnequalVotes(t *testing.T) {
 	})
 }
 
-//suite:pve
+//suite:pve 200s
 func TestNodePVEPairLosesANode(t *testing.T) {
 	s := newPair(t)
 	s.on("n2", "systemctl -q disable pve-guests") // without quorum, it delays the end of a boot

@@ -28,7 +28,7 @@ func (s *site) refusesUnchanged(command string, texts ...string) {
 	}
 }
 
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodePreflight(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

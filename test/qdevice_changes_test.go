@@ -216,7 +216,7 @@ func TestNodeQuorumDeviceIsFinishedOrUndone(t *testing.T) {
 // Two nodes get an arbiter. Each of the three machines can then be lost, and the device
 // removed without it. Nobody loses quorum meanwhile.
 //
-//suite:containers 45s
+//suite:containers 45s ci
 func TestNodeQuorumDevice(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})

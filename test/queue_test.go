@@ -105,7 +105,7 @@ func (s *site) startSlowAdd(name string) *exec.Cmd {
 	return cmd
 }
 
-//suite:containers 40s
+//suite:containers 40s ci
 func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 1})
@@ -177,7 +177,7 @@ func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
 	}
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEThreeMachinesJoinAtOnce(t *testing.T) {
 	s := newPVESite(t, 6)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -65,7 +65,7 @@ func (s *site) awaitAllAlone() {
 
 // The README's commands print what it shows, and each of its tasks gets a plan. The recipes for plain corosync use the same cluster.
 //
-//suite:containers 90s
+//suite:containers 90s ci
 func TestNodeReadmeAndRecipes(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2, Bare: true, Arbiter: true})

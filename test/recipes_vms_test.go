@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-//suite:vms
+//suite:vms 420s
 func TestNodeKernelSwitchDownWithSBD(t *testing.T) {
 	s := newSBDSite(t)
 	ids := s.bootIDs()

@@ -28,7 +28,7 @@ ip link set link0 master vmbr0 && ip addr add %s/24 dev vmbr0`, n.Addr(0)))
 	return s
 }
 
-//suite:pve
+//suite:pve 150s
 //suite:runs pve migration set
 func TestNodePVERenumber(t *testing.T) {
 	s := newBridgedSite(t)
@@ -50,7 +50,7 @@ func TestNodePVERenumber(t *testing.T) {
 	s.on("n2", "ifquery vmbr0 | grep -F 'address 10.99.20.12/24'")
 }
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVERenumberIsUndone(t *testing.T) {
 	s := newBridgedSite(t)
 	s.killAt("n1", "do try-2", "--yes", "renumber", "10.99.10.11=10.99.10.21") // only the removal of the old address is left

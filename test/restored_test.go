@@ -24,7 +24,7 @@ table inet pve {
 }
 END`
 
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeRollbackAndFirewall(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 3})

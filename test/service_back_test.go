@@ -100,7 +100,7 @@ func (s *site) cleanUp() {
 	s.awaitServices()
 }
 
-//suite:containers 165s
+//suite:containers 165s ci
 func TestNodeAFailedDrainGivesTheWorkBack(t *testing.T) {
 	t.Parallel()
 	s := greeterSite(t)

@@ -375,7 +375,7 @@ func (s *site) agrees(n cluster.StatusNode, st cluster.Status, own ownView) {
 // A cluster on new nodes: first its creation fails on a node, then it succeeds; then the cluster is looked at,
 // stopped, started and cut apart.
 //
-//suite:containers 35s short
+//suite:containers 35s short both
 //suite:runs create, stop, start
 func TestNodeCreateAndStatus(t *testing.T) {
 	t.Parallel()

@@ -42,7 +42,7 @@ func oneOf[T any](t *testing.T, i int, cases []T) []T {
 // While two nodes join or leave, another member loses its power at a random
 // moment: the rest stays quorate, as it would have had nothing been going on.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeMemberDiesDuringAChange(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 5, Links: 2})
@@ -87,7 +87,7 @@ func TestNodeMemberDiesDuringAChange(t *testing.T) {
 // kill -9 at any moment of a create leaves what op undo, from another machine,
 // takes back to the last byte; afterwards create goes through.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeKilledCreateIsUndoneFromElsewhere(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
@@ -205,7 +205,7 @@ func TestNodeMemberLostMidwayIsEndedFromElsewhere(t *testing.T) {
 // and from another machine the operation is finished or taken back: then all
 // nodes have one file and run it.
 //
-//suite:containers 50s
+//suite:containers 50s ci
 func TestNodeKilledChangeIsEndedFromElsewhere(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 4, Links: 2})

@@ -11,7 +11,7 @@ import (
 	"clusterctl/internal/cli"
 )
 
-//suite:pve
+//suite:pve 150s
 func TestNodePVEUnreadSettings(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1"})
 	const file = "/etc/pve/local/qemu-server/100.conf"

@@ -51,7 +51,7 @@ var namesSudo = regexp.MustCompile("--sudo")
 
 // The main commands report only the real cause if they cannot read a healthy cluster.
 //
-//suite:containers 200s
+//suite:containers 200s ci
 func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 	t.Parallel()
 	b := newBlindSite(siteWithASpareNode(t), mainCommands)
@@ -61,7 +61,7 @@ func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 	}
 }
 
-//suite:workloads
+//suite:workloads 600s
 func TestNodeOtherCommandsOnAnUnreadableCluster(t *testing.T) {
 	s := siteWithASpareNode(t)
 	try(s, os.WriteFile(s.Home()+"/cluster.yaml", []byte(s.must(cli.ExitOK, "export").out), 0o600))
@@ -73,7 +73,7 @@ func TestNodeOtherCommandsOnAnUnreadableCluster(t *testing.T) {
 	}
 }
 
-//suite:workloads
+//suite:workloads 360s
 func TestNodeUnreadablePacemaker(t *testing.T) {
 	lines := []string{
 		"status", "doctor", "whatif", "ok-to-stop n1",
@@ -105,7 +105,7 @@ func TestNodeUnreadableQuorumDevice(t *testing.T) {
 	}
 }
 
-//suite:containers 15s
+//suite:containers 15s ci
 func TestNodeUnknownIsNotDown(t *testing.T) {
 	t.Parallel()
 	s := siteWithASpareNode(t)

@@ -13,7 +13,7 @@ import (
 
 // With two_node, wait_for_all would keep quorum away after the restart of the only node that runs.
 //
-//suite:containers 90s
+//suite:containers 90s ci
 func TestNodeTheLastOfTwoNodesIsNotRestarted(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1})

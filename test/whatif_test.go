@@ -257,7 +257,7 @@ func only(id, resource, role, node string) string {
 		`<expression id="%[1]s-not" attribute="#uname" operation="ne" value=%[4]q/></rule></rsc_location>'`, id, resource, role, node)
 }
 
-//suite:containers 80s
+//suite:containers 80s ci
 func TestNodeWhatIf(t *testing.T) {
 	t.Parallel()
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll})

@@ -21,5 +21,5 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - run: make unit
+      - run: make test
       - run: make lint

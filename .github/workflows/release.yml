@@ -13,7 +13,7 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # The lab needs root on Debian, and boots its nodes in namespaces and control groups of their own.
+    # The lab needs root, and boots its nodes in namespaces and control groups of their own.
     container:
       image: golang:1.26-bookworm
       options: --privileged --init

@@ -12,7 +12,7 @@ import (
 func TestGuestsEndAsTheirOwnersWant(t *testing.T) {
 	count, completed := cmp.Or(*seeds, 4), 0
 	for i := range count {
-		s := sim.Schedule{Scenario: "pve-guests-owners", Seed: firstSeed(t) + i, Verb: []string{"undo", "resume"}[i/2%2]}
+		s := sim.Schedule{Scenario: "pve-guests-owners", Seed: *first + i, Verb: []string{"undo", "resume"}[i/2%2]}
 		o := sim.Run(t, s)
 		if fails(t, s, o); t.Failed() {
 			return

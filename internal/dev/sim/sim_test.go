@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,7 +18,7 @@ import (
 
 var (
 	seeds = flag.Uint64("seeds", 0, "how many random schedules to run; 0: a few seconds' worth")
-	first = flag.Uint64("first", 0, "the seed of the first of them; 0: $SIM_FIRST, or else 1")
+	first = flag.Uint64("first", 1, "the seed of the first of them")
 	whole = flag.Bool("whole", false, "run every single fault, and not only a part of them")
 	every = flag.Int("every", 397, "without -whole, run one in so many single faults, from the offset -first modulo that")
 	most  = flag.Int("most", 10, "how many failures to go on after")
@@ -32,23 +31,6 @@ var (
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1500)
 	m.Run()
-}
-
-// firstSeed returns the number with which a sample of schedules begins.
-func firstSeed(t *testing.T) uint64 {
-	t.Helper()
-	if *first != 0 {
-		return *first
-	}
-	text := os.Getenv("SIM_FIRST")
-	if text == "" {
-		return 1
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatalf("SIM_FIRST: %v", err)
-	}
-	return seed
 }
 
 // fails says what is wrong with a schedule and how it went.
@@ -122,7 +104,7 @@ func TestEverySingleFault(t *testing.T) {
 	if *whole {
 		stride = 1
 	}
-	all, offset := traces(t), int(firstSeed(t)%uint64(stride))
+	all, offset := traces(t), int(*first%uint64(stride))
 	t.Logf("one in %d, from offset %d", stride, offset)
 	for _, sc := range sim.Scenarios() {
 		t.Run(sc.Name, func(t *testing.T) {
@@ -223,7 +205,7 @@ func TestRandomSchedules(t *testing.T) {
 	for _, sc := range sim.Scenarios() {
 		hasWorkload[sc.Name] = sc.HasWorkload()
 	}
-	from := firstSeed(t)
+	from := *first
 	seed, withWorkload := from, 0
 	ran := each(t, func() (sim.Schedule, bool) {
 		if seed == from+n {

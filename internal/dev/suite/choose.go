@@ -5,39 +5,82 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"clusterctl/internal/lists"
 )
 
-// CILimit is how long the node tests of a CI run may take after the short set, by their declared durations.
-const CILimit = 20 * time.Minute
+// Limits for the declared durations of node tests.
+const (
+	CILimit      = 28 * time.Minute // the set "ci"
+	NightlyLimit = 25 * time.Minute // one share of the set "nightly"
+	ReleaseLimit = 6 * time.Hour    // the set "release"
+)
+
+// The Debian releases of the nodes.
+const (
+	Debian12 = "bookworm"
+	Debian13 = "trixie"
+)
 
 // labs is how many tests run at a time. With three on two processors, corosync loses its token.
 const labs = 2
 
-// Choose returns the tests of a suite. The names "short" and "long" mean the short set and the other container tests.
+// Choose returns the tests of a suite, or of one of these sets:
+//
+//	short    the short set
+//	long     the other container tests
+//	ci       what CI runs after the short set
+//	nightly  the container tests that CI leaves out
+//	release  every test
 func Choose(tests []Test, name string) []Test {
-	return filter(tests, func(t Test) bool {
-		switch name {
-		case "short":
-			return t.IsShort
-		case "long":
-			return t.Suite == Containers && !t.IsShort
-		}
-		return t.Suite == Suite(name)
-	})
+	long := lists.Filter(tests, func(t Test) bool { return t.Suite == Containers && !t.IsShort })
+	again := On(Debian13, lists.Filter(tests, func(t Test) bool { return t.IsOnBoth }))
+
+	switch name {
+	case "short":
+		return lists.Filter(tests, func(t Test) bool { return t.IsShort })
+	case "long":
+		return long
+	case "ci":
+		return slices.Concat(lists.Filter(long, Test.IsInEveryCIRun), again)
+	case "nightly":
+		return lists.Filter(long, func(t Test) bool { return !t.IsInEveryCIRun() })
+	case "release":
+		return slices.Concat(On(Debian12, tests), again)
+	}
+	return lists.Filter(tests, func(t Test) bool { return t.Suite == Suite(name) })
 }
 
-// Shares divides the long set into shares of about the same duration, so that none takes longer than the limit.
-// The tests of commands are in every share, and each other test is in one.
-func Shares(tests []Test, limit time.Duration) ([][]Test, error) {
-	long := inOrder(Choose(tests, "long"))
-	always := filter(long, Test.IsInEveryCIRun)
-	others := filter(long, func(t Test) bool { return !t.IsInEveryCIRun() })
-	for count := 1; count <= max(1, len(others)); count++ {
-		shares, loads := make([][]Test, count), make([]time.Duration, count)
-		for i := range shares {
-			shares[i], loads[i] = slices.Clone(always), Estimate(always)
-		}
-		for _, t := range others {
+// On returns the tests with a Debian release on their nodes. A test that needs a particular release ignores that.
+func On(debian string, tests []Test) []Test {
+	tests = slices.Clone(tests)
+	for i := range tests {
+		tests[i].Debian = debian
+	}
+	return tests
+}
+
+// Nights returns what to run in consecutive nights: shares of the set "nightly" on Debian 12, and then shares of all
+// container tests on Debian 13. No share takes longer than the limit.
+func Nights(tests []Test, limit time.Duration) ([][]Test, error) {
+	older, err := divide(On(Debian12, Choose(tests, "nightly")), limit)
+	if err != nil {
+		return nil, err
+	}
+	newer, err := divide(On(Debian13, Choose(tests, string(Containers))), limit)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(older, newer), nil
+}
+
+// divide makes as few shares of about the same duration as it takes to keep each within the limit.
+func divide(tests []Test, limit time.Duration) ([][]Test, error) {
+	tests = inOrder(tests)
+	for count := 1; count <= len(tests); count++ {
+		shares := make([][]Test, count)
+		loads := make([]time.Duration, count)
+		for _, t := range tests {
 			i := leastLoaded(loads)
 			shares[i] = append(shares[i], t)
 			loads[i] = Estimate(shares[i])
@@ -46,7 +89,7 @@ func Shares(tests []Test, limit time.Duration) ([][]Test, error) {
 			return shares, nil
 		}
 	}
-	return nil, fmt.Errorf("the tests of commands take %v, and with the longest other test more than %v", Estimate(always), limit)
+	return nil, fmt.Errorf("the tests cannot be divided into shares of at most %v", limit)
 }
 
 // Estimate returns how long a Runner takes for the tests, by their declared durations.
@@ -76,7 +119,3 @@ func (t Test) labTime() time.Duration {
 }
 
 func leastLoaded(loads []time.Duration) int { return slices.Index(loads, slices.Min(loads)) }
-
-func filter(tests []Test, isWanted func(Test) bool) []Test {
-	return slices.DeleteFunc(slices.Clone(tests), func(t Test) bool { return !isWanted(t) })
-}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"clusterctl/internal/lists"
 )
 
 // Runner runs each test in a process of its own, and prints how long it took.
@@ -19,6 +21,7 @@ type Runner struct {
 	Timeout   time.Duration     // for one test
 	IsVerbose bool              // also print the output of tests that pass
 	Out       io.Writer
+	Results   *Results // records each result; may be nil
 
 	mu     sync.Mutex
 	failed []string
@@ -26,8 +29,8 @@ type Runner struct {
 
 // Run runs all tests, even if some fail. Its error names those.
 func (r *Runner) Run(ctx context.Context, tests []Test) error {
-	r.runAtOnce(ctx, labs, filter(tests, func(t Test) bool { return !t.IsAlone }))
-	r.runAtOnce(ctx, 1, filter(tests, func(t Test) bool { return t.IsAlone }))
+	r.runAtOnce(ctx, labs, lists.Filter(tests, func(t Test) bool { return !t.IsAlone }))
+	r.runAtOnce(ctx, 1, lists.Filter(tests, func(t Test) bool { return t.IsAlone }))
 	if len(r.failed) > 0 {
 		return fmt.Errorf("%d of %d tests failed: %s", len(r.failed), len(tests), strings.Join(r.failed, ", "))
 	}
@@ -45,6 +48,9 @@ func (r *Runner) runAtOnce(ctx context.Context, count int, tests []Test) {
 		running.Go(func() {
 			began := time.Now()
 			output, err := r.runOne(ctx, t)
+			if r.Results != nil && ctx.Err() == nil { // an interrupted test has no result
+				err = errors.Join(err, r.Results.Add(t.String(), err == nil))
+			}
 			r.report(t, time.Since(began), output, err)
 			<-slots
 		})
@@ -65,6 +71,9 @@ func (r *Runner) runOne(ctx context.Context, t Test) ([]byte, error) {
 		"-test.run=^"+t.Name+"$", "-test.v", "-test.parallel=1", "-test.timeout="+r.Timeout.String())
 	cmd.Dir, cmd.WaitDelay = t.Dir, time.Minute
 	cmd.Env = append(cmd.Environ(), recordVariable+"="+record.Name())
+	if t.Debian != "" {
+		cmd.Env = append(cmd.Env, "CLUSTERCTL_TEST_DEBIAN="+t.Debian)
+	}
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		return output, err
@@ -88,10 +97,7 @@ func (r *Runner) report(t Test, took time.Duration, output []byte, err error) {
 	if err != nil || r.IsVerbose {
 		fmt.Fprintf(r.Out, "%s", output)
 	}
-	line := fmt.Sprintf("%4.0fs  %s  ./%s", took.Seconds(), t.Name, t.Dir)
-	if t.Duration > 0 {
-		line += fmt.Sprintf("  (declared: %.0fs)", t.Duration.Seconds())
-	}
+	line := fmt.Sprintf("%4.0fs  %v  (declared: %.0fs)", took.Seconds(), t, t.Duration.Seconds())
 	if err != nil {
 		r.failed = append(r.failed, t.Name)
 		fmt.Fprintf(r.Out, "FAIL %s: %v\n", line, err)

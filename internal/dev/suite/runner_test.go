@@ -2,6 +2,7 @@ package suite_test
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -50,5 +51,39 @@ func TestRunnerPassesOnlyWhatRanAsDeclared(t *testing.T) {
 				t.Errorf("want %q twice, got %v:\n%s", tt.want, err, &out)
 			}
 		})
+	}
+}
+
+func TestOnlyAPassIsRememberedAndOnlyForItsTree(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	open := func(tree string) *suite.Results {
+		results, err := suite.OpenResults(dir, tree)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return results
+	}
+
+	t.Setenv("SUITE_TEST_OUTPUT", "--- PASS: TestA (0s)")
+	passes := suite.Test{Name: "TestA", Dir: ".", Debian: suite.Debian12}
+	fails := suite.Test{Name: "TestB", Dir: ".", Debian: suite.Debian12}
+	runner := suite.Runner{Binaries: map[string]string{".": self}, Out: io.Discard, Results: open("old")}
+	if err := runner.Run(t.Context(), []suite.Test{passes, fails}); err == nil {
+		t.Fatal("TestB has passed")
+	}
+
+	elsewhere := suite.On(suite.Debian13, []suite.Test{passes})[0]
+	for _, tt := range []struct {
+		tree string
+		test suite.Test
+		want bool
+	}{{"old", passes, true}, {"old", fails, false}, {"old", elsewhere, false}, {"new", passes, false}} {
+		if got := open(tt.tree).HasPassed(tt.test.String()); got != tt.want {
+			t.Errorf("%v has passed on tree %s: %t", tt.test, tt.tree, got)
+		}
 	}
 }

@@ -26,7 +26,7 @@ type Suite string
 
 // The suites. CI runs only tests of Containers.
 const (
-	Containers Suite = "containers" // root on Debian
+	Containers Suite = "containers" // a lab
 	VMs        Suite = "vms"        // also QEMU, for nodes with a kernel of their own
 	Workloads  Suite = "workloads"  // also large packages, such as Ceph and Galera
 	PVE        Suite = "pve"        // also a tree of Proxmox VE
@@ -37,15 +37,26 @@ type Test struct {
 	Name     string
 	Dir      string // of its package, from the root of the module
 	Suite    Suite
-	Duration time.Duration // about how long it takes on two processors; only for Containers
+	Duration time.Duration // about how long it takes on two processors
 	IsShort  bool          // it is in the short set
+	IsInCI   bool          // CI runs it, although it is neither short nor the test of a command
+	IsOnBoth bool          // CI and the release gate run it on both Debian releases
 	IsAlone  bool          // no other test may run beside it
 	Commands []string      // it is the test of these commands, such as "conf set"
+	Debian   string        // the release on its nodes; "": the lab's default
 }
 
-// IsInEveryCIRun reports whether CI runs the test whatever the commit is.
+// IsInEveryCIRun reports whether .ci/run runs the test.
 func (t Test) IsInEveryCIRun() bool {
-	return t.Suite == Containers && (t.IsShort || len(t.Commands) > 0)
+	return t.Suite == Containers && (t.IsShort || t.IsInCI || len(t.Commands) > 0)
+}
+
+// String returns what tells the test from all others.
+func (t Test) String() string {
+	if t.Debian == "" {
+		return t.Name + "  ./" + t.Dir
+	}
+	return t.Name + "  ./" + t.Dir + "  on " + t.Debian
 }
 
 const buildLine = "//go:build linux && node"
@@ -151,20 +162,34 @@ func (t *Test) readDirective(directive string) error {
 		return errors.New("a test has only one suite")
 	}
 	t.Suite = Suite(word)
-	switch t.Suite {
-	case Containers:
-		rest, t.IsShort = strings.CutSuffix(rest, " short")
-		duration, err := time.ParseDuration(rest)
-		if err != nil || duration <= 0 {
-			return errors.New(`want how long it takes, such as "45s" or "45s short"`)
-		}
-		t.Duration = duration
-	case VMs, Workloads, PVE:
-		if rest != "" {
-			return errors.New("want nothing after the name of this suite")
-		}
-	default:
+	if !slices.Contains([]Suite{Containers, VMs, Workloads, PVE}, t.Suite) {
 		return errors.New("the suites are containers, vms, workloads and pve")
+	}
+
+	took, sets, _ := strings.Cut(rest, " ")
+	duration, err := time.ParseDuration(took)
+	if err != nil || duration <= 0 {
+		return errors.New(`want how long it takes, such as "45s"`)
+	}
+	t.Duration = duration
+	return t.readSets(strings.Fields(sets))
+}
+
+func (t *Test) readSets(sets []string) error {
+	if len(sets) > 0 && t.Suite != Containers {
+		return errors.New("want nothing after the duration: CI runs only container tests")
+	}
+	for _, set := range sets {
+		switch set {
+		case "short":
+			t.IsShort = true
+		case "ci":
+			t.IsInCI = true
+		case "both":
+			t.IsOnBoth = true
+		default:
+			return fmt.Errorf("unknown set %q: the sets are short, ci and both", set)
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package suite_test
 import (
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -11,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/internal/dev/suite"
+	"clusterctl/internal/lists"
 )
 
 func projectTests(t *testing.T) []suite.Test {
@@ -24,45 +26,65 @@ func projectTests(t *testing.T) []suite.Test {
 
 func TestEveryNodeTestBelongsToASuite(t *testing.T) {
 	tests := projectTests(t)
-	for _, name := range []string{"containers", "vms", "workloads", "pve", "short", "long"} {
+	for _, name := range []string{"containers", "vms", "workloads", "pve", "short", "long", "ci", "nightly", "release"} {
 		if len(suite.Choose(tests, name)) == 0 {
 			t.Errorf("%s has no tests", name)
 		}
 	}
 }
 
-func TestTheShortSetLeavesTimeForTheUnitTests(t *testing.T) {
-	if got := suite.Estimate(suite.Choose(projectTests(t), "short")); got > 270*time.Second {
-		t.Errorf("the short set takes %v, and make test has ten minutes for everything", got)
+func TestTheSetsKeepTheirLimits(t *testing.T) {
+	tests := projectTests(t)
+	for name, limit := range map[string]time.Duration{"short": 270 * time.Second, "ci": suite.CILimit, "release": suite.ReleaseLimit} {
+		if took := suite.Estimate(suite.Choose(tests, name)); took > limit {
+			t.Errorf("%s takes %v, more than %v", name, took, limit)
+		}
 	}
 }
 
-func TestSharesHaveEveryTestAndKeepTheLimit(t *testing.T) {
+// runsOf counts how often each test runs on each Debian release.
+func runsOf(sets ...[]suite.Test) map[string]int {
+	runs := map[string]int{}
+	for _, test := range slices.Concat(sets...) {
+		if test.Debian == "" {
+			test.Debian = suite.Debian12
+		}
+		runs[test.String()]++
+	}
+	return runs
+}
+
+func TestCIAndTheNightsRunEveryContainerTestOnBothReleases(t *testing.T) {
 	tests := projectTests(t)
-	shares, err := suite.Shares(tests, suite.CILimit)
+	nights, err := suite.Nights(tests, suite.NightlyLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, want := map[string]int{}, map[string]int{}
-	for i, share := range shares {
-		if took := suite.Estimate(share); took > suite.CILimit {
-			t.Errorf("share %d takes %v", i, took)
-		}
-		for _, test := range share {
-			got[test.Dir+" "+test.Name]++
+	for i, share := range nights {
+		if took := suite.Estimate(share); took > suite.NightlyLimit {
+			t.Errorf("night %d takes %v", i, took)
 		}
 	}
-	for _, test := range suite.Choose(tests, "long") {
-		want[test.Dir+" "+test.Name] = 1
-		if test.IsInEveryCIRun() {
-			want[test.Dir+" "+test.Name] = len(shares)
-		}
-	}
+
+	containers := suite.Choose(tests, "containers")
+	onBoth := lists.Filter(tests, func(test suite.Test) bool { return test.IsOnBoth })
+	want := runsOf(containers, suite.On(suite.Debian13, containers), suite.On(suite.Debian13, onBoth))
+	got := runsOf(append(nights, suite.Choose(tests, "short"), suite.Choose(tests, "ci"))...)
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("in how many shares each test is (-want +got):\n%s", diff)
+		t.Errorf("how often each test runs (-want +got):\n%s", diff)
 	}
-	if _, err := suite.Shares(tests, time.Minute); err == nil {
+	if _, err := suite.Nights(tests, time.Minute); err == nil {
 		t.Error("a limit that cannot be kept is accepted")
+	}
+}
+
+func TestTheReleaseGateRunsEveryTestOnce(t *testing.T) {
+	tests := projectTests(t)
+	runs := runsOf(suite.Choose(tests, "release"))
+	for name := range runsOf(tests) {
+		if runs[name] != 1 {
+			t.Errorf("%s runs %d times", name, runs[name])
+		}
 	}
 }
 
@@ -84,7 +106,11 @@ func TestFindReadsDeclarations(t *testing.T) {
 	}{
 		{"//suite:containers 1s", "", suite.Test{Suite: suite.Containers, Duration: time.Second, IsAlone: true}},
 		{"//suite:containers 1m short", "t.Parallel()", suite.Test{Suite: suite.Containers, Duration: time.Minute, IsShort: true}},
-		{"//suite:pve\n//suite:runs a, b c", "t.Parallel()", suite.Test{Suite: suite.PVE, IsAlone: true, Commands: []string{"a", "b c"}}},
+		{"//suite:containers 1m ci both", "t.Parallel()", suite.Test{Suite: suite.Containers, Duration: time.Minute, IsInCI: true, IsOnBoth: true}},
+		{
+			"//suite:pve 1m\n//suite:runs a, b c", "t.Parallel()",
+			suite.Test{Suite: suite.PVE, Duration: time.Minute, IsAlone: true, Commands: []string{"a", "b c"}},
+		},
 	} {
 		tt.want.Name, tt.want.Dir = "TestA", "a"
 		got, err := suite.Find(moduleWith("linux && node", tt.comment, tt.body))
@@ -96,22 +122,23 @@ func TestFindReadsDeclarations(t *testing.T) {
 
 func TestFindRefusesWrongDeclarations(t *testing.T) {
 	for comment, want := range map[string]string{
-		"":                          "no suite",
-		"// suite:pve":              "no suite",
-		"//suite:runs add":          "no suite",
-		"//suite:runs":              "want commands",
-		"//suite:kernel":            "the suites are",
-		"//suite:containers":        "how long",
-		"//suite:containers 0s":     "how long",
-		"//suite:containers 1s big": "how long",
-		"//suite:pve short":         "nothing after",
-		"//suite:pve\n//suite:vms":  "only one",
+		"":                               "no suite",
+		"// suite:pve":                   "no suite",
+		"//suite:runs add":               "no suite",
+		"//suite:runs":                   "want commands",
+		"//suite:kernel":                 "the suites are",
+		"//suite:containers":             "how long",
+		"//suite:containers 0s":          "how long",
+		"//suite:containers 1s big":      "unknown set",
+		"//suite:pve":                    "how long",
+		"//suite:pve 1s short":           "nothing after",
+		"//suite:pve 1s\n//suite:vms 1s": "only one",
 	} {
 		if _, err := suite.Find(moduleWith("linux && node", comment, "")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", comment, err, want)
 		}
 	}
-	if _, err := suite.Find(moduleWith("linux && node && long", "//suite:pve", "")); err == nil {
+	if _, err := suite.Find(moduleWith("linux && node && long", "//suite:pve 1s", "")); err == nil {
 		t.Error("a build tag that hides the test is accepted")
 	}
 }
@@ -121,7 +148,7 @@ func FuzzFind(f *testing.F) {
 	f.Fuzz(func(t *testing.T, comment string) {
 		tests, _ := suite.Find(moduleWith("linux && node", comment, ""))
 		for _, test := range tests {
-			if test.Suite == "" || (test.Suite == suite.Containers) != (test.Duration > 0) {
+			if test.Suite == "" || test.Duration <= 0 {
 				t.Errorf("accepted: %+v", test)
 			}
 		}

@@ -49,7 +49,7 @@ func openInChromium(t *testing.T, page string) (dom string, console []string) {
 	return string(out), regexp.MustCompile(`:CONSOLE.*file://.*`).FindAllString(log.String(), -1)
 }
 
-//suite:containers 2s
+//suite:containers 2s ci
 func TestNodeReportShowsHTMLAsTextInChromium(t *testing.T) {
 	const (
 		name = `"><b id=planted>n2`

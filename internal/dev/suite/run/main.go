@@ -11,14 +11,17 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"syscall"
 	"time"
 
 	"clusterctl/internal/dev/suite"
+	"clusterctl/internal/lists"
 )
 
-const usage = "usage: go run ./internal/dev/suite/run [flags] containers|vms|workloads|pve|short|long|ci"
+const usage = "usage: go run ./internal/dev/suite/run [flags] containers|vms|workloads|pve|short|long|ci|nightly|release"
+
+// programVariable names the clusterctl that the tests run.
+const programVariable = "CLUSTERCTL_TEST_PROGRAM"
 
 func main() {
 	if err := run(); err != nil {
@@ -31,7 +34,7 @@ func run() error {
 	runner := &suite.Runner{Out: os.Stdout}
 	flag.BoolVar(&runner.IsVerbose, "v", false, "also print the output of tests that pass")
 	flag.DurationVar(&runner.Timeout, "timeout", 40*time.Minute, "the limit for one test")
-	share := flag.Uint("share", 0, "the share that ci runs, modulo the number of shares")
+	night := flag.Uint("night", 0, "the share that nightly runs, modulo the number of shares")
 	pattern := flag.String("run", "", "only the tests whose names match this `regexp`")
 	onlyLists := flag.Bool("list", false, "list the tests, and do not run them")
 	flag.Parse()
@@ -42,56 +45,56 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	tests, err := choose(flag.Arg(0), *share)
+	name := flag.Arg(0)
+	tests, err := choose(name, *night)
 	if err != nil {
 		return err
 	}
-	tests = slices.DeleteFunc(tests, func(t suite.Test) bool { return !wanted.MatchString(t.Name) })
+	tests = lists.Filter(tests, func(t suite.Test) bool { return wanted.MatchString(t.Name) })
 	if len(tests) == 0 {
 		return errors.New("no test matches\n" + usage)
 	}
-	fmt.Printf("%s: %d node tests", flag.Arg(0), len(tests))
-	if estimate := suite.Estimate(tests); estimate > 0 {
-		fmt.Printf(", about %v", estimate)
+	fmt.Printf("%s: %d node tests, about %v\n", name, len(tests), suite.Estimate(tests))
+	if *onlyLists {
+		for _, t := range tests {
+			fmt.Println(t)
+		}
+		return nil
 	}
-	fmt.Println()
-	if !*onlyLists {
-		return buildAndRun(runner, tests)
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if name == "release" {
+		return runRelease(ctx, runner, tests, *pattern == "")
 	}
-	for _, t := range tests {
-		fmt.Printf("%s  ./%s\n", t.Name, t.Dir)
-	}
-	return nil
+	return buildAndRun(ctx, runner, tests)
 }
 
-func choose(name string, share uint) ([]suite.Test, error) {
+func choose(name string, night uint) ([]suite.Test, error) {
 	tests, err := suite.Find(os.DirFS("."))
 	if err != nil {
 		return nil, err
 	}
-	if name != "ci" {
+	if name != "nightly" {
 		return suite.Choose(tests, name), nil
 	}
-	shares, err := suite.Shares(tests, suite.CILimit)
+	shares, err := suite.Nights(tests, suite.NightlyLimit)
 	if err != nil {
 		return nil, err
 	}
-	share %= uint(len(shares))
-	fmt.Printf("ci: of the shares 0 to %d, this is %d; make test-ci SHARE=%[2]d repeats it\n", len(shares)-1, share)
+	share := int(night) % len(shares)
+	fmt.Printf("nightly: share %d of %d\n", share+1, len(shares))
 	return shares[share], nil
 }
 
 // buildAndRun compiles everything first, because a compiler beside a lab takes the processors from corosync.
-func buildAndRun(runner *suite.Runner, tests []suite.Test) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
+func buildAndRun(ctx context.Context, runner *suite.Runner, tests []suite.Test) error {
 	dir, err := os.MkdirTemp("", "clusterctl-suite")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 
-	const programVariable = "CLUSTERCTL_TEST_PROGRAM"
 	if os.Getenv(programVariable) == "" {
 		program := filepath.Join(dir, "bin", "clusterctl")
 		if err := runGo(ctx, "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "./cmd/clusterctl"); err != nil {

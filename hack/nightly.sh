@@ -1,0 +1,36 @@
+#!/bin/sh
+# nightly.sh NIGHT: runs the container tests, simulations and fuzzers of one night. It continues after a failure.
+set -u
+cd "$(dirname "$0")/.." || exit
+night=$1
+go=${GO:-go}
+failed=""
+
+# part NAME COMMAND...
+part() {
+  name=$1
+  shift
+  echo "nightly: $name"
+  "$@" || failed="$failed $name"
+}
+
+# simulate TESTS FLAG...
+simulate() {
+  tests=$1
+  shift
+  "$go" test -vet=off ./internal/dev/sim -count=1 -timeout 0 -run "$tests" -args "$@"
+}
+
+seeds=10000
+part nodes "$go" run ./internal/dev/suite/run -night "$night" nightly
+part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1)) -seeds $seeds
+# 31 nights have every single fault.
+part single-faults simulate TestEverySingleFault -first $((night % 31 + 31)) -every 31
+part forecasts simulate 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -first $((night * seeds + 1)) -pairs 200
+part fuzzing make fuzz FUZZTIME=10s
+
+if [ -n "$failed" ]; then
+  echo "nightly: failed:$failed; repeat with: make test-nightly NIGHT=$night" >&2
+  exit 1
+fi
+echo "nightly: night $night has passed"
