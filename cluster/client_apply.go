@@ -61,12 +61,12 @@ type AppliedPlan struct {
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
 // ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
-	place := c.newPlace()
-	place.Look = c.lookAtClusterOrEach
+	q := queueSpec{place: c.newPlace(c.readClusterOrMachines), mode: waitInAttempt}
 	once := *c
 	once.LockTimeout = 0 // a single plan does not wait: the others would be out of date then
 	run := &applyRun{client: &once, spec: s, seeds: seeds, result: &Application{}}
-	_, err := repeat(ctx, place, func(t *Task) error { return run.try(ctx, t) })
+
+	_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error { return run.try(ctx, t) })
 	if err != nil {
 		err = run.result.stoppedAt(run.done, err)
 	}
@@ -106,7 +106,7 @@ func (r *applyRun) try(ctx context.Context, t *Task) error {
 	for i, p := range a.Plans {
 		if i > 0 {
 			r.seeds = p.forecast.Seeds // the plan before may have removed a seed
-			t.place.LookAgain(ctx, r.seeds)
+			t.place.Refresh(ctx, r.seeds)
 		}
 		t.attempt, err = r.client.runApplied(ctx, p, forecast.File)
 		if err != nil {
@@ -131,14 +131,14 @@ func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
 	return place.AwaitOthers(ctx, machine.Targets(desired.Specs(r.spec.File.inner.Nodes)))
 }
 
-// lookAtClusterOrEach is lookAtEach if the targets show no cluster. Another run may be creating it.
-func (c *Client) lookAtClusterOrEach(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
+// readClusterOrMachines is readEachMachine if the targets show no cluster. Another run may be creating it.
+func (c *Client) readClusterOrMachines(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
 	v, nodes, err := c.Connector.inner().Look(ctx, targets)
 	if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeNoCluster }) {
 		return v, nodes, err
 	}
 	CloseAll(nodes)
-	return c.lookAtEach(ctx, targets)
+	return c.readEachMachine(ctx, targets)
 }
 
 func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*apply.Result, error) {
@@ -229,5 +229,5 @@ func (a *Application) stoppedAt(i int, err error) error {
 	}
 	stood := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
 		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
-	return withStood(err, stood)
+	return withCommitted(err, stood)
 }

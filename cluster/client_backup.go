@@ -25,7 +25,7 @@ import (
 // The archive has keys and passwords in clear: encrypt it before you store it.
 func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []byte, warnings problem.Problems, err error) {
 	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,7 +69,9 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 			targets[i].Addresses = append(targets[i].Addresses, lists.Without(oldAddresses(saved[i]), []string{n.Name})...)
 		}
 	}
-	return c.whenMachinesAreFree(ctx, targets, func(t *Task) error {
+
+	q := queueSpec{seeds: targets, place: c.newPlace(c.readEachMachine), mode: waitOnly}
+	return c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
 		again := *r // an attempt fills it in
 		return c.restore(ctx, t, &again, saved, targets)
 	})
@@ -95,7 +97,7 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 		return err
 	}
 	if host, hasDevice := r.ArbiterHost(); hasDevice {
-		if r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host); err != nil && (ctx.Err() != nil || !isSilent(err)) {
+		if r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host); err != nil && (ctx.Err() != nil || !isUnreachable(err)) {
 			return err
 		}
 	}
@@ -103,9 +105,9 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 		return err
 	}
 	r.Databases = pve.ReadForRestore(ctx, r.Backup, t.Facts, nodes)
-	bare := prepare.ForCorosync(t.Facts, nodes)
-	bare.FollowBackup(r.Backup, r.HasArbiter())
-	return c.carryOutOnBare(ctx, t, bare, hosts, nodes, func(facts []*node.Facts) (*node.Plan, error) {
+	machines := prepare.ForCorosync(t.Facts, nodes)
+	machines.FollowBackup(r.Backup, r.HasArbiter())
+	makePlan := func(facts []*node.Facts) (*node.Plan, error) {
 		plan, err := r.Restore(facts)
 		if err != nil {
 			return nil, err
@@ -114,7 +116,13 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 			plan.Nodes = append(plan.Nodes, connect.WithReachedAddress(target, nodes[target.Name]))
 		}
 		return plan, nil
-	})
+	}
+
+	run := &taskRun{client: c, task: t, nodes: nodes}
+	if err := run.planNewNodes(ctx, machines, hosts, makePlan); err != nil {
+		return err
+	}
+	return runPhases(ctx, run.testReach, run.check, run.approve, run.execute)
 }
 
 // oldAddresses returns where a node of a backup was reached, and then its addresses on the links.
@@ -128,13 +136,13 @@ func oldAddresses(n backupfile.Node) []string {
 	return addresses
 }
 
-// isSilent reports whether err says that nothing answers at an address.
-func isSilent(err error) bool { return problem.ProblemsOf(err)[0].Code == problem.CodeUnreachable }
+// isUnreachable reports whether err says that nothing answers at an address.
+func isUnreachable(err error) bool { return problem.ProblemsOf(err)[0].Code == problem.CodeUnreachable }
 
 // checkOldNodesGone dials the old nodes at those of their addresses that do not lead to the new machines, and refuses if one
 // answers. A machine that does not let clusterctl in may be any machine, so that is only a warning.
 func (c *Client) checkOldNodesGone(ctx context.Context, r *planner.Restoring, machines []*node.Facts, nodes map[string]node.Node) error {
-	isOfNewMachine := func(address string) bool {
+	leadsToNewMachine := func(address string) bool {
 		addr, _ := netip.ParseAddr(node.HostOf(address)) // no machine has the zero value
 		return slices.ContainsFunc(machines, func(f *node.Facts) bool {
 			return nodes[f.Node].Address() == address || !addr.IsLoopback() && node.HasAddress(f, addr)
@@ -142,12 +150,12 @@ func (c *Client) checkOldNodesGone(ctx context.Context, r *planner.Restoring, ma
 	}
 	var old []node.PlanNode
 	for _, n := range r.Backup.Nodes {
-		for _, address := range slices.DeleteFunc(oldAddresses(n), isOfNewMachine) {
+		for _, address := range slices.DeleteFunc(oldAddresses(n), leadsToNewMachine) {
 			old = append(old, node.PlanNode{Name: n.Name, Addresses: []string{address}})
 		}
 	}
 	for _, n := range view.ParkedIn(r.Backup.Conf) { // it may have returned since the backup
-		for _, address := range slices.DeleteFunc(view.MemberTarget(n.Node).Addresses, isOfNewMachine) {
+		for _, address := range slices.DeleteFunc(view.MemberTarget(n.Node).Addresses, leadsToNewMachine) {
 			old = append(old, node.PlanNode{Name: n.Label(), Addresses: []string{address}})
 		}
 	}
@@ -162,7 +170,7 @@ func (c *Client) checkOldNodesGone(ctx context.Context, r *planner.Restoring, ma
 				r.CheckNotOld(&ps, f)
 			}
 		}
-		if err != nil && !isSilent(err) {
+		if err != nil && !isUnreachable(err) {
 			c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "make sure that the old node is switched off",
 				"a machine answers at its old address %s, and cannot be asked which one it is", target.Addresses[0]))
 		}

@@ -18,7 +18,7 @@ func (c *Client) readUnnamed(ctx context.Context, specs []NodeSpec) ([]NodeSpec,
 	}
 
 	end := c.start("identify " + problem.NamesOrCount(machine.NodeNames(unnamed)))
-	m, err := c.lookAtMachines(ctx, unnamed, nil)
+	m, err := c.readMachines(ctx, unnamed, nil)
 	CloseAll(m.Nodes)
 	end(err)
 	return unnamed, m.Facts, err
@@ -50,7 +50,8 @@ func (c *Client) nameMembers(ctx context.Context, t *Task, specs []NodeSpec) (er
 	v := t.View.inner()
 	for i, f := range facts {
 		for _, n := range v.Nodes {
-			if n.Conf != nil && v.HasLinkAddress(f, *n.Conf) && v.HasOwnFile(f) {
+			isSameMachine := n.Conf != nil && v.HasLinkAddress(f, *n.Conf) && v.HasOwnFile(f)
+			if isSameMachine {
 				unnamed[i].Name = cmp.Or(n.Conf.Name, f.Hostname)
 			}
 		}
@@ -75,4 +76,13 @@ func (c *Client) noteNewNames(nodes map[string]node.Node) {
 	for name, n := range nodes {
 		c.noteReached(name, n.Address())
 	}
+}
+
+// useOwnNames gives the requested nodes, and their connections, the names that the machines have for themselves.
+func (c *Client) useOwnNames(t *Task, specs []NodeSpec, nodes map[string]node.Node) error {
+	if ps := OwnNames(specs, t.Facts, nodes, t.View); len(ps) > 0 {
+		return ps
+	}
+	c.noteNewNames(nodes)
+	return nil
 }

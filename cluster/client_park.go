@@ -40,7 +40,7 @@ func parkedToStart(v *view.View, s ServiceSpec) []*view.Node {
 
 // unpark is Start for parked nodes.
 func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*view.Node, nodes map[string]node.Node) error {
-	c.lookAtParked(ctx, t.View.inner(), parked, nodes)
+	c.readParked(ctx, t.View.inner(), parked, nodes)
 	key, err := planner.UnparkKey(ctx, t.View.inner(), nodes)
 	if err != nil {
 		return err
@@ -54,19 +54,10 @@ func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*v
 	if err := c.testReach(ctx, t, nodes); err != nil {
 		return err
 	}
-	return c.carryOut(ctx, t, nodes)
+	return c.checkAndExecute(ctx, t, nodes)
 }
 
-// includeParked makes those of the named nodes that are parked a part of the view, as nodes without votes.
-func (c *Client) includeParked(ctx context.Context, v *view.View, names []string, nodes map[string]node.Node) {
-	parked := v.ParkedNodes(names)
-	c.lookAtParked(ctx, v, parked, nodes)
-	for _, n := range parked {
-		v.Nodes = append(v.Nodes, *n)
-	}
-}
-
-func (c *Client) lookAtParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
+func (c *Client) readParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
 	if len(parked) > 0 {
 		end := c.start("connect to " + problem.AndList(view.NamesOf(parked)))
 		c.Connector.inner().LookAtParked(ctx, v, parked, nodes)

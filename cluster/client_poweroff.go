@@ -59,7 +59,7 @@ var errOutOfTime = errors.New("the planned shutdown has used up its share of --w
 
 func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
 	t, start := &Task{}, time.Now()
-	nodes, err := c.lookWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
+	nodes, err := c.readClusterWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
 	if err != nil {
 		return t, err
 	}

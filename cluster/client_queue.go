@@ -4,86 +4,135 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"clusterctl/cluster/internal/access/queue"
-	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 )
 
-// attempt plans a change for the cluster in t, and carries it out. Its caller closes the nodes.
+// attempt plans a change and carries it out. With waitAndConnect, it gets the cluster in t.View and the connected
+// nodes, which its caller closes. Otherwise nodes is nil.
 type attempt func(t *Task, nodes map[string]node.Node) error
 
-func (c *Client) newPlace() *queue.Place {
-	return &queue.Place{Deadline: time.Now().Add(c.LockTimeout), Look: c.Connector.inner().Look, Close: CloseAll, Tell: c.reporter().Warn}
+// waitMode says what happens before each attempt.
+type waitMode int
+
+const (
+	waitAndConnect waitMode = iota // wait for other runs, then read the cluster for the attempt
+	waitOnly                       // wait for other runs; the attempt connects, and reports unreachable nodes
+	waitInAttempt                  // nothing: the attempt waits through Task.place
+)
+
+// queueSpec says where and how a task waits for other runs of clusterctl.
+type queueSpec struct {
+	seeds []node.PlanNode
+	mode  waitMode
+	place *queue.Place // nil: a new place in the queue of the seeds' cluster
 }
 
-// repeat calls try with a new task until it ends for another reason than another run: see LockTimeout.
-func repeat(ctx context.Context, place *queue.Place, try func(*Task) error) (*Task, error) {
-	stood := "" // what earlier attempts have left
+// queued runs try when no other change is running. If another run gets in its way, it tries again with a new task,
+// until Client.LockTimeout has passed.
+func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, error) {
+	if q.place == nil {
+		q.place = c.newPlace(c.Connector.inner().Look)
+	}
+
+	committed := "" // what earlier attempts have changed for good
 	for {
-		t := &Task{place: place}
-		err := try(t)
-		_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
-		if err != nil && !t.Done && !t.Committed && !isOpen && place.MayTryAgain(ctx, t.attempt, err) {
-			if left := operation.Stood(err); left != "" {
-				stood = left
+		t := &Task{place: q.place}
+		err := c.waitAndTry(ctx, q, t, try)
+
+		if isRepeatable(t, err) {
+			mayRetry := q.place.PrepareRetry(ctx, t.attempt, err)
+			if mayRetry {
+				committed = cmp.Or(operation.Stood(err), committed)
+				continue
 			}
-			continue
 		}
-		place.Leave()
+
+		q.place.Leave()
 		err = t.rootCauses(err)
-		if err != nil && stood != "" {
-			err = withStood(err, cmp.Or(operation.Stood(err), stood))
+		if err != nil && committed != "" {
+			err = withCommitted(err, cmp.Or(operation.Stood(err), committed))
 		}
 		return t, err
 	}
 }
 
-// withStood returns err with another text for what stays.
-func withStood(err error, stood string) error {
+// waitAndTry makes one attempt.
+func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attempt) error {
+	switch q.mode {
+	case waitInAttempt:
+		return try(t, nil)
+
+	case waitOnly:
+		if err := q.place.AwaitOthers(ctx, q.seeds); err != nil {
+			return err
+		}
+		return try(t, nil)
+
+	default:
+		nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) {
+			return q.place.AwaitTurn(ctx, q.seeds)
+		})
+		defer CloseAll(nodes)
+		if err != nil {
+			return err
+		}
+		return try(t, nodes)
+	}
+}
+
+// isRepeatable reports whether an attempt has failed without reaching its goal or leaving an operation open.
+func isRepeatable(t *Task, err error) bool {
+	if err == nil || t.Done || t.Committed {
+		return false
+	}
+	_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
+	return !isOpen
+}
+
+// withCommitted returns err with another description of the changes that remain in effect.
+func withCommitted(err error, committed string) error {
 	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
-		open.Stood = stood
+		open.Stood = committed
 		return err
 	}
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		err = undone.Cause
 	}
-	return &operation.UndoneError{Cause: err, Stood: stood}
+	return &operation.UndoneError{Cause: err, Stood: committed}
 }
 
-// whenFree makes a change when no other one is running.
-func (c *Client) whenFree(ctx context.Context, seeds []node.PlanNode, change attempt) (*Task, error) {
-	return c.tryInTurn(ctx, c.newPlace(), seeds, change)
+// newPlace returns a place in the queue of the nodes that read finds. LockTimeout counts from now.
+func (c *Client) newPlace(read queue.Reader) *queue.Place {
+	return &queue.Place{
+		Deadline: time.Now().Add(c.LockTimeout),
+		Read:     read,
+		Close:    CloseAll,
+		Notify:   c.reporter().Warn,
+	}
 }
 
-func (c *Client) tryInTurn(ctx context.Context, place *queue.Place, seeds []node.PlanNode, change attempt) (*Task, error) {
-	return repeat(ctx, place, func(t *Task) error {
-		nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) { return place.AwaitTurn(ctx, seeds) })
-		defer CloseAll(nodes)
-		if err != nil {
-			return err
-		}
-		return change(t, nodes)
-	})
+// newLeadingPlace returns a place that makes other runs wait while this one plans: see queue.Place.Leads.
+func (c *Client) newLeadingPlace(command problem.Command) *queue.Place {
+	place := c.newPlace(c.Connector.inner().Look)
+	self := c.executor()
+	place.Leads = true
+	place.Who = node.Holder{Command: command.String(), User: self.User, Host: self.Host}
+	return place
 }
 
-// whenMachinesAreFree is afterOthers for machines that need not be in a cluster.
-func (c *Client) whenMachinesAreFree(ctx context.Context, targets []node.PlanNode, try func(*Task) error) (*Task, error) {
-	place := c.newPlace()
-	place.Look = c.lookAtEach
-	return afterOthers(ctx, place, targets, try)
-}
-
-// lookAtEach reads machines for the queue. The view has nothing but their facts.
-func (c *Client) lookAtEach(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
+// readEachMachine is the queue.Reader for machines that need not be in a cluster. The view has only their facts.
+func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
 	nodes, err := c.Connector.All(ctx, targets)
 	if err != nil {
 		return nil, nodes, err
 	}
+
 	var names []string
 	for _, target := range targets {
 		names = append(names, target.Name)
@@ -92,29 +141,10 @@ func (c *Client) lookAtEach(ctx context.Context, targets []node.PlanNode) (*view
 	if err != nil {
 		return nil, nodes, err
 	}
+
 	v := &view.View{}
 	for i, target := range targets {
 		v.Nodes = append(v.Nodes, view.Node{Name: target.Name, Reach: target, Facts: facts[i]})
 	}
 	return v, nodes, nil
-}
-
-// whenFreeByName is whenMachinesAreFree for the nodes of a request. OwnNames renames them, so each attempt gets the typed names back.
-func (c *Client) whenFreeByName(ctx context.Context, specs []NodeSpec, try func(*Task) error) (*Task, error) {
-	c.Connector.inner().NameLocalMachine(specs)
-	typed := slices.Clone(specs)
-	return c.whenMachinesAreFree(ctx, machine.Targets(typed), func(t *Task) error {
-		copy(specs, typed)
-		return try(t)
-	})
-}
-
-// afterOthers is tryInTurn for tasks that read the nodes in a way of their own. They also report what keeps them from being read.
-func afterOthers(ctx context.Context, place *queue.Place, seeds []node.PlanNode, try func(*Task) error) (*Task, error) {
-	return repeat(ctx, place, func(t *Task) error {
-		if err := place.AwaitOthers(ctx, seeds); err != nil {
-			return err
-		}
-		return try(t)
-	})
 }

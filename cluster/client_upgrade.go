@@ -40,7 +40,7 @@ type turnPlanner func(RollingSpec, *view.View, []*view.Node, upgrade.Surveys) (*
 func (c *Client) takeTurns(
 	ctx context.Context, seeds []node.PlanNode, s RollingSpec, verb string, plan turnPlanner,
 ) (*Task, error) {
-	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		chosen, err := upgrade.Choose(s, t.View.inner(), verb)
 		if err != nil {
 			return err
@@ -63,7 +63,7 @@ func (c *Client) takeTurns(
 		if t.Plan, t.Forecasts, err = plan(s, t.View.inner(), chosen, surveys); err != nil {
 			return err
 		}
-		return c.carryOut(ctx, t, nodes)
+		return c.checkAndExecute(ctx, t, nodes)
 	})
 }
 
@@ -101,7 +101,7 @@ type StopAnswer = verdict.Answer
 // AskToStop is OKToStopWith, and also says what a yes rests on.
 func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*StopAnswer, error) {
 	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]Cause, 
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
-	e.lookAhead(ctx)
+	e.forecastFailures(ctx)
 	return e.completedCauses(), context.Cause(ctx)
 }
 
@@ -47,8 +47,8 @@ type Diagnosis struct {
 	Basis string
 }
 
-// pastTimeout is how long DiagnoseWithPast waits for the logs.
-const pastTimeout = 2 * time.Second
+// logTimeout is how long DiagnoseWithPast waits for the logs.
+const logTimeout = 2 * time.Second
 
 // DiagnoseWithPast is Diagnose with a look at the logs of the last day. If they take more than two seconds to read,
 // or cannot be read, there are no incidents.
@@ -62,7 +62,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, pastTimeout)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	if h, err := events.Read(ctx, e.view.inner(), e.nodes, events.Spec{}); err == nil {
 		h.CompleteCommands(c.complete)
@@ -78,21 +78,21 @@ type FixHooks struct {
 	End    func(*Diagnosis)       // the last diagnosis, without incidents
 }
 
-// mostLooks limits how often Fix plans again because the cluster has changed since it was examined.
-const mostLooks = 5
+// maxExaminations limits how often Fix plans again because the cluster has changed since it was examined.
+const maxExaminations = 5
 
 // Fix fixes one cause after the other, and passes each plan to Approve. After each it examines the
 // nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
 // not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
-	place := c.newPlace()
+	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().Look), mode: waitOnly}
 	tried := map[string]bool{}
 	keyOf := func(cause Cause) string { return string(cause.Code) + cause.Command }
 	for looks := 1; ; {
 		var cause *Cause
 		var last *Diagnosis
 		var canContinue bool
-		_, err := afterOthers(ctx, place, seeds, func(t *Task) error {
+		_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
 			cause = nil
 			e, err := c.examine(ctx, seeds)
 			if err != nil {
@@ -120,7 +120,7 @@ func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks)
 			return nil, err
 		}
 		hasChanged := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeChanged })
-		if hasChanged && looks < mostLooks { // the membership can still change soon after a failure
+		if hasChanged && looks < maxExaminations { // the membership can still change soon after a failure
 			looks++
 			continue
 		}
@@ -159,8 +159,8 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 	return e, nil
 }
 
-// lookAhead adds the faults that only a failure would show. A task calls it once, because the fence devices log in.
-func (e *examination) lookAhead(ctx context.Context) doctor.Outlook {
+// forecastFailures adds the faults that only a failure would show. A task calls it once, because the fence devices log in.
+func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	options := e.client.forecastOptions()
 	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
 	end := e.client.startReading("forecast failures")
@@ -173,9 +173,9 @@ func (e *examination) lookAhead(ctx context.Context) doctor.Outlook {
 	return outlook
 }
 
-// conclude calls lookAhead, and returns all that was found.
+// conclude calls forecastFailures, and returns all that was found.
 func (e *examination) conclude(ctx context.Context) *Diagnosis {
-	outlook := e.lookAhead(ctx)
+	outlook := e.forecastFailures(ctx)
 	doubts, limits := e.client.withCommands(outlook.Doubts), e.client.withCommands(outlook.Limits)
 	return &Diagnosis{Causes: e.completedCauses(), Notes: slices.Concat(doubts, limits), Limits: limits, Basis: whatif.Basis(outlook.Outcomes)}
 }

@@ -45,8 +45,8 @@ type DrillResult struct {
 
 const (
 	drillPoll = 500 * time.Millisecond
-	// wholeLimit leaves time for a server that was fenced to boot.
-	wholeLimit = 15 * time.Minute
+	// recoveryLimit leaves time for a server that was fenced to boot.
+	recoveryLimit = 15 * time.Minute
 )
 
 // Drill makes a failure happen that a healthy cluster is forecast to survive: nodes are really fenced. The nodes end the fault
@@ -91,7 +91,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	if err := c.watchFault(ctx, w, started); err != nil {
 		return nil, c.endDrill(ctx, w.Drill, err)
 	}
-	lacks := c.awaitWhole(ctx, w)
+	lacks := c.awaitRecovery(ctx, w)
 	if errors.Is(ctx.Err(), context.Canceled) { // after a timeout, the result says what is missing
 		return nil, fmt.Errorf("the fault is over, but the cluster is not whole yet: %w", context.Cause(ctx))
 	}
@@ -115,8 +115,8 @@ func (s *stepTimer) Start(what string) func(error) {
 	}
 }
 
-// lookOften calls see with a new look at the cluster, until that returns true or ctx ends. It does not ask the nodes in skipped.
-func (c *Client) lookOften(ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*View, map[string]node.Node) bool) {
+// pollCluster calls see with a new look at the cluster, until that returns true or ctx ends. It does not ask the nodes in skipped.
+func (c *Client) pollCluster(ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*View, map[string]node.Node) bool) {
 	conn := c.Connector.fresh()
 	pool := NewPool(ctx, conn, 10*time.Second)
 	defer pool.Close()
@@ -149,7 +149,7 @@ func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Ti
 	during, cancel := context.WithDeadline(ctx, started.Add(limit))
 	defer cancel()
 	seeds := lists.Filter(w.Plan.Nodes, func(n node.PlanNode) bool { return !slices.Contains(w.Fenced, n.Name) })
-	c.lookOften(during, seeds, w.Fenced, func(v *View, _ map[string]node.Node) bool {
+	c.pollCluster(during, seeds, w.Fenced, func(v *View, _ map[string]node.Node) bool {
 		elapsed := time.Since(started)
 		isOver := elapsed > faultEnd && !w.AwaitsMoves(v.inner())
 		if elapsed > 0 && !isOver {
@@ -190,9 +190,9 @@ func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) erro
 	return fmt.Errorf("%w; the fault was ended early, and a node that was fenced may have to be started", cause)
 }
 
-// awaitWhole returns what is still wrong with the cluster when the time is over.
-func (c *Client) awaitWhole(ctx context.Context, w *drill.Watch) (lacks problem.Problems) {
-	ctx, cancel := context.WithTimeout(ctx, wholeLimit)
+// awaitRecovery returns what is still wrong with the cluster when the time is over.
+func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (lacks problem.Problems) {
+	ctx, cancel := context.WithTimeout(ctx, recoveryLimit)
 	defer cancel()
 	var stopped []string
 	starter := *c
@@ -211,7 +211,7 @@ func (c *Client) awaitWhole(ctx context.Context, w *drill.Watch) (lacks problem.
 	end := c.start(what)
 	var nextStart time.Time
 	var startErr error
-	c.lookOften(ctx, w.Plan.Nodes, nil, func(v *View, nodes map[string]node.Node) bool {
+	c.pollCluster(ctx, w.Plan.Nodes, nil, func(v *View, nodes map[string]node.Node) bool {
 		if lacks, stopped = w.Lacks(v.inner()); len(stopped) > 0 || len(lacks) == 0 {
 			w.AddResets(ctx, nodes)
 		}

@@ -68,7 +68,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 		v, nodes, err := conn.inner().LookEvenIfBroken(ctx, seeds)
 		if err == nil {
 			seeds = seedsOf(v)
-			err = c.tellNext(ctx, follower, v, nodes, tell)
+			err = c.reportNext(ctx, follower, v, nodes, tell)
 		} else if !isFirst {
 			err = nil // all nodes are down; their logs will tell why
 		}
@@ -83,7 +83,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 	}
 }
 
-func (c *Client) tellNext(
+func (c *Client) reportNext(
 	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, tell func(*EventHistory) error,
 ) error {
 	h, err := f.Next(ctx, v, nodes)

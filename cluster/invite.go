@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"clusterctl/cluster/internal/access/queue"
 	"clusterctl/cluster/internal/change/invite"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -18,7 +19,7 @@ type Invitation = invite.Invitation
 // the new machine. All members must answer. p is the clusterctl that the host runs then.
 // With dryRun it only checks whether the members could do it.
 func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *Program, dryRun bool) (line string, err error) {
-	_, err = c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) (err error) {
+	_, err = c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		line, err = c.invite(ctx, t, nodes, inv, p, dryRun)
 		return err
 	})
@@ -29,7 +30,9 @@ func (c *Client) invite(
 	ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *Program, dryRun bool,
 ) (string, error) {
 	logins, err := invite.ReadLogins(ctx, t.View.inner(), nodes)
-	inv.ID, inv.Cluster, inv.Host = strings.ToLower(rand.Text()[:10]), t.View.Conf.Config().Totem.ClusterName, logins.Host()
+	inv.ID = strings.ToLower(rand.Text()[:10])
+	inv.Cluster = t.View.Conf.Config().Totem.ClusterName
+	inv.Host = logins.Host()
 	if err != nil || dryRun {
 		return "", err
 	}
@@ -46,7 +49,7 @@ func (c *Client) invite(
 // was named to Invite, or all if forNode is "". With end, it ends them.
 func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode string, end bool) ([]Invitation, error) {
 	t := &Task{}
-	nodes, err := c.lookAtCluster(ctx, t, seeds)
+	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {
 		return nil, err
 	}
@@ -77,23 +80,41 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 	if err != nil {
 		return &Task{}, node.JoinErrors(err, release())
 	}
-	with := *c
-	with.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
-	with.Connector.Connect = guest.Connect(c.Connector.Node, with.Connector.inner().Answers())
-	with.PrepareFirst = inv.Prepare
+
+	host := *c
+	host.Connector = &Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
+	host.Connector.Connect = guest.Connect(c.Connector.Node, host.Connector.inner().Answers())
+	host.PrepareFirst = inv.Prepare
 	// The wait for other runs ends with the connection. A plan that has begun must still be rolled back.
-	with.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
+	host.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := node.JoinErrors(invite.CheckStillOpen(inv), invite.CheckGuest(inv, p)); err != nil {
 			return err
 		}
 		return c.runPlan(ctx, p, nodes)
 	}
-	t, err := with.add(guest.Connected, seeds, AddSpec{Nodes: []NodeSpec{guest.Spec}}, false, inv.ID)
+
+	t, err := host.addInvited(guest.Connected, seeds, guest.Spec, inv.ID)
 	guest.Close()
 	if err != nil || !t.Done {
 		return t, node.JoinErrors(err, release())
 	}
 	return t, c.endInvitation(ctx, inv, t.View)
+}
+
+// addInvited is Add for a machine that joins with an invitation.
+func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest NodeSpec, id string) (*Task, error) {
+	s := AddSpec{Nodes: []NodeSpec{guest}}
+	return c.queueAdd(ctx, seeds, s, false, func(ctx context.Context, r *addRun) error {
+		// The machine has only one connection. Unlock it, but keep it open for the next attempt.
+		defer func() {
+			name := r.spec.Nodes[0].Name
+			queue.Unlock(ctx, r.nodes[name])
+			delete(r.nodes, name)
+		}()
+
+		r.invitation = id
+		return r.run(ctx)
+	})
 }
 
 // endInvitation removes an invitation from the members, over new connections. A member that

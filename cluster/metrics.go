@@ -43,13 +43,13 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 	return r.Status, err
 }
 
-// mostMeasuredNodes limits the clusters whose links are listed, since there is a value for each pair of nodes.
-const mostMeasuredNodes = 64
+// maxMeasuredNodes limits the clusters whose links are listed, since there is a value for each pair of nodes.
+const maxMeasuredNodes = 64
 
 // measureLinks returns the links between all pairs of nodes. The error says what is missing.
 func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]LinkInfo, error) {
-	if len(v.Nodes) > mostMeasuredNodes {
-		return []LinkInfo{}, fmt.Errorf("the links are left out, since the cluster has more than %d nodes", mostMeasuredNodes)
+	if len(v.Nodes) > maxMeasuredNodes {
+		return []LinkInfo{}, fmt.Errorf("the links are left out, since the cluster has more than %d nodes", maxMeasuredNodes)
 	}
 	answering := maps.Clone(nodes)
 	for _, n := range v.Nodes {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"clusterctl/cluster/internal/access/connect"
 	"clusterctl/cluster/internal/change/planner"
@@ -12,7 +13,6 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/risk"
 )
 
@@ -25,34 +25,44 @@ type PrepareSpec struct {
 // Prepare makes machines fit to be nodes: corosync is installed, and its ports are open in
 // the firewall that is active. What is there already is left as it is.
 func (c *Client) Prepare(ctx context.Context, s PrepareSpec) (*Task, error) {
-	return c.whenFreeByName(ctx, s.Nodes, func(t *Task) error { return c.prepareAlone(ctx, t, s) })
+	c.Connector.inner().NameLocalMachine(s.Nodes)
+	typed := slices.Clone(s.Nodes)
+	q := queueSpec{seeds: machine.Targets(typed), place: c.newPlace(c.readEachMachine), mode: waitOnly}
+	return c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
+		copy(s.Nodes, typed) // an earlier attempt may have renamed them
+		return c.prepareAlone(ctx, t, s)
+	})
 }
 
 func (c *Client) prepareAlone(ctx context.Context, t *Task, s PrepareSpec) error {
-	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(s.Nodes)))
-	m, err := c.lookAtMachines(ctx, s.Nodes, CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names())
-	defer func() { CloseAll(m.Nodes) }()
-	end(err)
+	hosts := CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
+	nodes, err := c.connectToMachines(ctx, t, s.Nodes, hosts)
+	defer CloseAll(nodes)
 	if err != nil {
 		return err
 	}
-	t.Facts = m.Facts
-	if ps := OwnNames(s.Nodes, m.Facts, m.Nodes, nil); len(ps) > 0 {
-		return ps
-	}
-	c.noteNewNames(m.Nodes)
-	bare := prepare.ForCorosync(m.Facts, m.Nodes)
-	if err := c.lookAtEquipment(ctx, bare); err != nil {
+	if err := c.useOwnNames(t, s.Nodes, nodes); err != nil {
 		return err
 	}
-	p, err := bare.PlanAlone(s.Nodes, s.Links)
+
+	machines := prepare.ForCorosync(t.Facts, nodes)
+	if err := c.readEquipment(ctx, machines); err != nil {
+		return err
+	}
+	p, err := machines.PlanAlone(s.Nodes, s.Links)
 	if err != nil {
 		return err
 	}
 	t.Plan = p.ShowIn(&node.Plan{})
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || !p.IsNeeded() {
+
+	isApproved, err := c.approve(ctx, t)
+	if err != nil {
 		return err
 	}
+	if !isApproved || !p.IsNeeded() {
+		return nil
+	}
+
 	err = c.runChange(func() error { return p.Run(ctx, c.executor(), cmp.Or(t.Plan.Command, "clusterctl prepare")) })
 	t.Done = err == nil
 	return err
@@ -66,7 +76,9 @@ func (c *Client) AddDevice(ctx context.Context, seeds []node.PlanNode, s DeviceS
 			return c.Connector.PlanDevice(ctx, s, v, nodes)
 		})
 	}
-	return c.whenFree(ctx, seeds, func(t *Task, nodes map[string]node.Node) error { return c.prepareAndAddDevice(ctx, t, s, nodes) })
+	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
+		return c.prepareAndAddDevice(ctx, t, s, nodes)
+	})
 }
 
 func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec, nodes map[string]node.Node) error {
@@ -75,141 +87,147 @@ func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec,
 		return err
 	}
 	defer func() { _ = host.Close() }()
+
 	v := t.View.inner()
-	bare := prepare.ForDevice(v, nodes, arbiter.Facts, host)
-	if err := c.lookAtEquipment(ctx, bare); err != nil {
+	machines := prepare.ForDevice(v, nodes, arbiter.Facts, host)
+	if err := c.readEquipment(ctx, machines); err != nil {
 		return err
 	}
+
 	members := connect.LookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
-	p, err := bare.PlanDevice(v, arbiter, members)
+	p, err := machines.PlanDevice(v, arbiter, members)
 	if err != nil {
 		return err
 	}
 	if t.Plan, err = planner.AddDevice(s, v, arbiter, members); err != nil {
 		return err
 	}
-	if !p.IsNeeded() {
-		t.Plan = p.ShowIn(t.Plan) // with its warnings
-		return c.carryOut(ctx, t, nodes)
-	}
-	return c.carryOutPrepared(ctx, t, p, nodes, func() (err error) {
+
+	r := &taskRun{client: c, task: t, nodes: nodes}
+	r.usePreparation(p, func(ctx context.Context) (err error) {
 		t.Plan, err = c.Connector.PlanDevice(ctx, s, t.View, nodes)
 		return err
 	})
+	return runPhases(ctx, r.check, r.approve, r.execute)
 }
 
-func (c *Client) lookAtEquipment(ctx context.Context, bare prepare.Machines) error {
+// readEquipment reads which packages and firewalls the machines have.
+func (c *Client) readEquipment(ctx context.Context, machines prepare.Machines) error {
 	end := c.start("look at packages and firewalls")
-	err := bare.Look(ctx)
+	err := machines.Look(ctx)
 	end(err)
 	return err
 }
 
-// carryOutOn makes the plan by which machines become nodes, and carries it out. With
-// PrepareFirst, the machines are prepared before that. The plan that is approved is then a
-// forecast. It is made again when the machines are ready.
-func (c *Client) carryOutOn(
-	ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
+// planWithPreparation plans the preparation of the machines, and forecasts the plan that follows it.
+func (r *taskRun) planWithPreparation(
+	ctx context.Context, machines prepare.Machines, hosts []string, makePlan nodePlanner,
 ) error {
-	bare := prepare.ForCorosync(t.Facts, nodes)
-	if c.PrepareFirst {
-		if err := bare.FollowMembers(ctx, t.View.inner(), nodes); err != nil {
-			return err
-		}
-	}
-	return c.carryOutOnBare(ctx, t, bare, hosts, nodes, makePlan)
-}
-
-// carryOutOnBare is carryOutOn for machines whose needs are known.
-func (c *Client) carryOutOnBare(
-	ctx context.Context, t *Task, bare prepare.Machines, hosts []string, nodes map[string]node.Node,
-	makePlan func([]*node.Facts) (*node.Plan, error),
-) (err error) {
-	if c.PrepareFirst {
-		if err := c.lookAtEquipment(ctx, bare); err != nil {
-			return err
-		}
-		var p *prepare.Preparation
-		if p, t.Plan, err = bare.PlanBefore(makePlan); err != nil {
-			return err
-		}
-		if p.IsNeeded() {
-			return c.carryOutPrepared(ctx, t, p, nodes, func() error { return c.planAgain(ctx, t, hosts, nodes, makePlan) })
-		}
-		t.Plan = p.ShowIn(t.Plan) // with its warnings
-	} else if t.Plan, err = makePlan(t.Facts); err != nil {
+	if err := r.client.readEquipment(ctx, machines); err != nil {
 		return err
 	}
-	if err := c.testReach(ctx, t, nodes); err != nil {
+
+	p, forecast, err := machines.PlanBefore(makePlan)
+	r.task.Plan = forecast
+	if err != nil {
 		return err
 	}
-	return c.carryOut(ctx, t, nodes)
+
+	r.usePreparation(p, func(ctx context.Context) error { return r.replanNewNodes(ctx, hosts, makePlan) })
+	return nil
 }
 
-// planAgain replaces a forecast by the plan for the machines as they are now.
-func (c *Client) planAgain(
-	ctx context.Context, t *Task, hosts []string, nodes map[string]node.Node, makePlan func([]*node.Facts) (*node.Plan, error),
-) (err error) {
+// usePreparation makes the later phases run p, and then replan. If p has nothing to do, only its warnings are kept.
+func (r *taskRun) usePreparation(p *prepare.Preparation, replan phase) {
+	if !p.IsNeeded() {
+		r.task.Plan = p.ShowIn(r.task.Plan)
+		return
+	}
+	r.preparation = p
+	r.replan = replan
+}
+
+// checkForecast runs the checks that work before the machines are prepared, and adds the preparation to the plan
+// that is shown.
+func (r *taskRun) checkForecast(ctx context.Context) error {
+	t := r.task
+	if err := t.Preflight(ctx, r.nodes); err != nil {
+		return err
+	}
+
+	pacemaker.DropSettledWarnings(ctx, t.View.inner(), t.Plan, r.nodes)
+	if t.View != nil { // replan checks whether the resources can start there
+		t.Plan.Resources = pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, r.nodes).Moves
+	}
+
+	t.Plan = r.preparation.ShowIn(t.Plan)
+	return nil
+}
+
+// prepareAndExecute prepares the machines, and then makes and runs the real plan. If that fails, it closes the ports
+// again, unless the operation is still open for op resume or op undo.
+func (r *taskRun) prepareAndExecute(ctx context.Context) error {
+	c, t, p := r.client, r.task, r.preparation
+	if p.Installs() { // that takes long, so the next run goes ahead
+		t.place.Leave()
+	}
+
+	command := t.Plan.Command
+	err := c.runChange(func() error { return p.Run(ctx, c.executor(), command+" (preparation only)") })
+	if err != nil {
+		return err
+	}
+	t.attempt.Prepared = p.Nodes()
+
+	err = r.replanAndExecute(ctx, command)
+	_, isOpen := errors.AsType[*operation.UnfinishedOpError](err)
+	if err == nil || isOpen {
+		return err
+	}
+
+	t.attempt.Cause = err
+	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing its ports)", err) })
+}
+
+func (r *taskRun) replanAndExecute(ctx context.Context, command string) error {
+	t := r.task
+	if err := r.replan(ctx); err != nil {
+		t.attempt.IsPlanned = t.View == nil // without a cluster, no other run can have caused the error
+		return err
+	}
+
+	t.Plan.Command = command
+	return r.client.execute(ctx, t, r.nodes)
+}
+
+// replanNewNodes replaces the forecast by the plan for the machines as they are now.
+func (r *taskRun) replanNewNodes(ctx context.Context, hosts []string, makePlan nodePlanner) (err error) {
+	c, t := r.client, r.task
 	names := make([]string, len(t.Facts))
 	for i, f := range t.Facts {
 		names[i] = f.Node
 	}
-	if t.Facts, err = AllFacts(ctx, nodes, names, hosts); err != nil {
+	if t.Facts, err = AllFacts(ctx, r.nodes, names, hosts); err != nil {
 		return err
 	}
 	for _, f := range t.Facts {
 		f.Holder = nil // the preparation has taken the lock; the Executor refuses a machine that someone else holds
 	}
+
 	if t.Plan, err = makePlan(t.Facts); err != nil {
 		return err
 	}
-	known := len(t.Plan.Notes)
+	notesShown := len(t.Plan.Notes)
 	if err := machine.CheckPlugins(t.Plan, t.View.inner(), t.Facts).Err(); err != nil {
 		return err
 	}
-	if err = c.testReach(ctx, t, nodes); err == nil {
-		err = t.forecastArrival(ctx, nodes, risk.NewAccepted(c.Accept...)) // only now does the machine have its packages
+
+	err = c.testReach(ctx, t, r.nodes)
+	if err == nil { // only now do the machines have their packages
+		err = t.forecastArrival(ctx, r.nodes, risk.NewAccepted(c.Accept...))
 	}
-	for _, note := range t.Plan.Notes[known:] {
+	for _, note := range t.Plan.Notes[notesShown:] {
 		c.warn(note)
 	}
 	return err
-}
-
-// carryOutPrepared prepares the machines if the forecast in t is approved. Then it calls planAgain, and
-// carries that plan out. If the plan fails, the ports are closed again, unless someone still has to finish or undo it.
-func (c *Client) carryOutPrepared(
-	ctx context.Context, t *Task, p *prepare.Preparation, nodes map[string]node.Node, planAgain func() error,
-) error {
-	if err := t.Preflight(ctx, nodes); err != nil {
-		return err
-	}
-	pacemaker.DropSettledWarnings(ctx, t.View.inner(), t.Plan, nodes)
-	if t.View != nil { // planAgain checks whether the resources can start there
-		t.Plan.Resources = pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes).Moves
-	}
-	t.Plan = p.ShowIn(t.Plan)
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
-		return err
-	}
-	if p.Installs() {
-		t.place.Leave()
-	}
-	command := t.Plan.Command
-	if err := c.runChange(func() error { return p.Run(ctx, c.executor(), command+" (preparation only)") }); err != nil {
-		return err
-	}
-	t.attempt.Prepared = p.Nodes()
-	err := planAgain()
-	if err != nil {
-		t.attempt.IsPlanned = t.View == nil // without members, only this run has been at work
-	} else {
-		t.Plan.Command = command
-		err = c.execute(ctx, t, nodes)
-	}
-	if _, isOpen := errors.AsType[*operation.UnfinishedOpError](err); err == nil || isOpen {
-		return err
-	}
-	t.attempt.Cause = err
-	return c.runChange(func() error { return p.RollBack(ctx, *c.executor(), command+" (closing its ports)", err) })
 }

@@ -37,7 +37,7 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
-	outlook := e.lookAhead(ctx)
+	outlook := e.forecastFailures(ctx)
 	end := c.startReading("read the logs")
 	f := e.findings(ctx, s, outlook)
 	err = context.Cause(ctx)

@@ -21,22 +21,25 @@ import (
 	"clusterctl/ssh"
 )
 
+// Reader connects to the nodes that the seeds lead to, and reads them.
+type Reader func(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error)
+
 // Place is a run's place in the queue.
 type Place struct {
 	Deadline time.Time
-	// Leads makes runs that come at the same time plan one after the other. Without it, all but one would plan in vain.
-	// Whatever may stop to ask a question must then be called through Briefly.
-	Leads bool
-	Who   node.Holder // what others are told while this run is the head
-	Look  func(context.Context, []node.PlanNode) (*view.View, map[string]node.Node, error)
-	Close func(map[string]node.Node)
-	Tell  func(text string)
+	// Leads makes runs that start together plan one after the other. Without it, all but one would plan in vain.
+	// Anything that may stop to ask a question must then be called through Briefly.
+	Leads  bool
+	Who    node.Holder // what other runs see while this one is the head
+	Read   Reader
+	Close  func(map[string]node.Node)
+	Notify func(text string)
 
-	head    node.Node // the connection that makes this run the head of the queue
-	isAside bool      // it was slow, and does not lead again in this attempt
-	told    string
-	seeds   []node.PlanNode
-	basis   *view.View // what the seeds showed when the attempt began; nil: nothing
+	head       node.Node // the connection that makes this run the head of the queue
+	hasYielded bool      // the run was too slow as the head, and does not lead again in this attempt
+	lastNotice string
+	seeds      []node.PlanNode
+	snapshot   *view.View // the nodes when the attempt began; nil if they could not be read
 }
 
 // Attempt is how far an attempt at a change has come.
@@ -54,31 +57,46 @@ type Attempt struct {
 // AwaitTurn reads the cluster when no other run works on it, or when the deadline has come. An interrupted or paused
 // operation holds no lock, so nothing waits for it. The caller closes the nodes, and calls Leave.
 func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	p.seeds, p.basis, p.isAside = seeds, nil, false
+	p.seeds = seeds
+	p.snapshot = nil
+	p.hasYielded = false
+
 	var members []node.PlanNode
 	for {
-		v, nodes, err := p.look(ctx, seeds)
-		if err != nil && members != nil && !p.isOver(ctx) { // the other run may be rebooting the seed
-			v, nodes, _ = p.look(ctx, members) // err says enough
+		v, nodes, err := p.readBriefly(ctx, seeds)
+		seedsAreGone := err != nil && members != nil
+		if seedsAreGone && !p.isOver(ctx) { // the other run may be rebooting the seed
+			v, nodes, _ = p.readBriefly(ctx, members) // the first error is the one to report
 		}
-		n := p.findObstacle(v, nodes)
-		if n == nil || p.isOver(ctx) || err != nil && n.Facts.Holder == nil {
-			if err == nil {
-				p.basis = v
-				return v, nodes, nil
+
+		obstacle := p.findObstacle(v, nodes)
+		mustWait := obstacle != nil && !p.isOver(ctx)
+		if err != nil && mustWait {
+			mustWait = obstacle.Facts.Holder != nil // only a running change can explain the error
+		}
+		if !mustWait {
+			if err != nil {
+				p.Close(nodes)
+				return nil, nil, err
 			}
-			p.Close(nodes)
-			return nil, nil, err
+			p.snapshot = v
+			return v, nodes, nil
 		}
+
 		members = nil
 		for _, member := range v.Nodes {
 			members = append(members, member.Reach)
 		}
-		kept := nodes[n.Name]
-		delete(nodes, n.Name)
+
+		// Keep only the connection on which to wait.
+		conn := nodes[obstacle.Name]
+		delete(nodes, obstacle.Name)
 		p.Close(nodes)
 		p.Leave()
-		if p.waitOn(ctx, kept, n.Facts.Holder, p.Leads && !p.isAside && n == oldestMember(v)); ctx.Err() != nil {
+
+		leads := p.wantsToLead() && obstacle == oldestMember(v)
+		p.waitOn(ctx, conn, obstacle.Facts.Holder, leads)
+		if ctx.Err() != nil {
 			return nil, nil, context.Cause(ctx)
 		}
 	}
@@ -93,30 +111,44 @@ func (p *Place) AwaitOthers(ctx context.Context, seeds []node.PlanNode) error {
 	return context.Cause(ctx)
 }
 
-// LookAgain is called between two changes of one attempt, so that the first does not count as that of another run.
-func (p *Place) LookAgain(ctx context.Context, seeds []node.PlanNode) {
-	if p.seeds, p.basis = seeds, nil; !p.isOver(ctx) {
-		v, nodes, err := p.Look(ctx, seeds)
-		if p.Close(nodes); err == nil {
-			p.basis = v
-		}
+// Refresh takes a new snapshot between two changes of one attempt, so that the first is not mistaken for the work of
+// another run.
+func (p *Place) Refresh(ctx context.Context, seeds []node.PlanNode) {
+	p.seeds = seeds
+	p.snapshot = nil
+	if p.isOver(ctx) {
+		return
+	}
+
+	v, nodes, err := p.Read(ctx, seeds)
+	p.Close(nodes)
+	if err == nil {
+		p.snapshot = v
 	}
 }
 
-// look may ask about the host key of a member that has just joined.
-func (p *Place) look(ctx context.Context, seeds []node.PlanNode) (v *view.View, nodes map[string]node.Node, err error) {
-	p.Briefly(func() { v, nodes, err = p.Look(ctx, seeds) })
+// readBriefly calls Read through Briefly, because it may ask about the host key of a member that has just joined.
+func (p *Place) readBriefly(
+	ctx context.Context, seeds []node.PlanNode,
+) (v *view.View, nodes map[string]node.Node, err error) {
+	p.Briefly(func() { v, nodes, err = p.Read(ctx, seeds) })
 	return v, nodes, err
 }
+
+func (p *Place) wantsToLead() bool { return p.Leads && !p.hasYielded }
 
 func (p *Place) isOver(ctx context.Context) bool {
 	return ctx.Err() != nil || !time.Now().Before(p.Deadline)
 }
 
-// oldestMember returns the member that has the queue, or nil. Nodes that join get higher ids.
+// oldestMember returns the member that hosts the queue, or nil. It stays the same, because new nodes get higher ids.
 func oldestMember(v *view.View) (oldest *view.Node) {
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Facts != nil && n.Conf != nil && (oldest == nil || n.Conf.ID < oldest.Conf.ID) {
+		n := &v.Nodes[i]
+		if n.Facts == nil || n.Conf == nil {
+			continue
+		}
+		if oldest == nil || n.Conf.ID < oldest.Conf.ID {
 			oldest = n
 		}
 	}
@@ -129,8 +161,14 @@ func (p *Place) findObstacle(v *view.View, nodes map[string]node.Node) *view.Nod
 		return nil
 	}
 	oldest := oldestMember(v)
-	held := slices.IndexFunc(v.Nodes, func(n view.Node) bool { return n.Facts != nil && n.Facts.Holder != nil && nodes[n.Name] != nil })
-	switch mustLead := p.Leads && !p.isAside && p.head == nil && oldest != nil && nodes[oldest.Name] != nil; {
+	held := slices.IndexFunc(v.Nodes, func(n view.Node) bool {
+		isLocked := n.Facts != nil && n.Facts.Holder != nil
+		return isLocked && nodes[n.Name] != nil
+	})
+	canReachQueue := oldest != nil && nodes[oldest.Name] != nil
+	mustLead := p.wantsToLead() && p.head == nil && canReachQueue
+
+	switch {
 	case mustLead && (held < 0 || oldest.Facts.Holder != nil):
 		return oldest
 	case held >= 0:
@@ -144,12 +182,12 @@ var queueScript = script.Named("queue.sh")
 // waitOn waits until a node is free, or no longer answers. It closes the node, unless that makes this run the head.
 func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, leads bool) {
 	if holder != nil {
-		p.tell(holder.String())
+		p.notifyWaiting(holder.String())
 	}
 	for !p.isOver(ctx) {
 		out, err := p.ask(ctx, n, leads)
 		if err != nil {
-			p.Leads = p.Leads && node.LostConnection(err) // a login that is not root, say: the plan will name that
+			p.Leads = p.Leads && node.LostConnection(err) // the plan reports other errors, such as a non-root login
 			pause(ctx)
 			break
 		}
@@ -160,9 +198,11 @@ func (p *Place) waitOn(ctx context.Context, n node.Node, holder *node.Holder, le
 			}
 			break
 		}
-		var now node.Holder
-		if json.Unmarshal(out, &now) == nil || p.told == "" {
-			p.tell(now.String())
+
+		var current node.Holder
+		err = json.Unmarshal(out, &current)
+		if err == nil || p.lastNotice == "" {
+			p.notifyWaiting(current.String())
 		}
 	}
 	_ = n.Close()
@@ -191,10 +231,10 @@ func Unlock(ctx context.Context, n node.Node) {
 	}
 }
 
-func (p *Place) tell(whom string) {
-	if whom != p.told {
-		p.told = whom
-		p.Tell("waiting for " + whom)
+func (p *Place) notifyWaiting(whom string) {
+	if whom != p.lastNotice {
+		p.lastNotice = whom
+		p.Notify("waiting for " + whom)
 	}
 }
 
@@ -209,7 +249,7 @@ func pause(ctx context.Context) {
 const patience = 3 * time.Second
 
 // Briefly calls f, which may ask a person or dial a machine that is off. If that takes long, the next run goes ahead.
-// To leave in any case would make all others plan in vain, although most calls ask nobody. p may be nil.
+// Always leaving would make all others plan in vain, and most calls ask nobody. p may be nil.
 func (p *Place) Briefly(f func()) {
 	if p == nil || p.head == nil {
 		f()
@@ -219,7 +259,8 @@ func (p *Place) Briefly(f func()) {
 	timer := time.AfterFunc(patience, func() { _ = head.Close() })
 	f()
 	if !timer.Stop() {
-		p.head, p.isAside = nil, true
+		p.head = nil
+		p.hasYielded = true
 	}
 }
 
@@ -231,45 +272,72 @@ func (p *Place) Leave() {
 	}
 }
 
-// MayTryAgain reports whether an attempt has failed because of another run, before its plan began, and there is time left.
-// The run has then left its place.
-func (p *Place) MayTryAgain(ctx context.Context, a Attempt, err error) bool {
+// PrepareRetry reports whether to try again: the attempt has failed because of another run, before its plan began,
+// and there is time left. In that case it has left the queue, and may have paused for a moment.
+func (p *Place) PrepareRetry(ctx context.Context, a Attempt, err error) bool {
 	if p.isOver(ctx) {
 		return false
 	}
-	wasDisturbed := !a.IsPlanned && p.wasDisturbed(ctx, a.Prepared)
-	if p.Leave(); wasDisturbed {
+
+	wasDisturbed := false
+	if !a.IsPlanned {
+		wasDisturbed = p.recheck(ctx, a.Prepared)
+	}
+	p.Leave()
+	if wasDisturbed {
 		return true
 	}
+
 	err = cmp.Or(a.Cause, err)
+	_, hadBegun := errors.AsType[*operation.UndoneError](err)
 	problems := problem.ProblemsOf(err)
-	i := slices.IndexFunc(problems, func(found problem.Problem) bool {
-		return found.Node != "" && (found.Code == problem.CodeHeld || found.Code == problem.CodeChanged && !a.Reopens)
-	})
-	if _, hadBegun := errors.AsType[*operation.UndoneError](err); i < 0 || hadBegun {
+	i := slices.IndexFunc(problems, a.isConflict)
+	if i < 0 || hadBegun {
 		return false
 	}
-	p.tell(problems[i].Node + ": " + problems[i].Message)
+
+	p.notifyWaiting(problems[i].Node + ": " + problems[i].Message)
 	pause(ctx)
 	return true
 }
 
-// wasDisturbed reports whether another run has changed a node since the attempt began, or is doing so. It leaves out those
-// that the attempt has changed itself.
-func (p *Place) wasDisturbed(ctx context.Context, own []string) bool {
-	if p.basis == nil {
+// isConflict reports whether a problem says that another run holds a node, or has changed it.
+func (a Attempt) isConflict(found problem.Problem) bool {
+	if found.Node == "" {
 		return false
 	}
-	now, nodes, err := p.look(ctx, p.seeds)
+	wasChanged := found.Code == problem.CodeChanged && !a.Reopens
+	return found.Code == problem.CodeHeld || wasChanged
+}
+
+// recheck reads the nodes again, and reports whether another run has changed one since the attempt began, or is doing
+// so now. It ignores the nodes in own, which the attempt has changed itself.
+func (p *Place) recheck(ctx context.Context, own []string) (wasDisturbed bool) {
+	if p.snapshot == nil {
+		return false
+	}
+
+	now, nodes, err := p.readBriefly(ctx, p.seeds)
 	p.Close(nodes)
-	return err == nil && slices.ContainsFunc(now.Nodes, func(n view.Node) bool {
-		was := p.basis.Node(n.Name)
-		return n.Facts != nil && !slices.Contains(own, n.Name) &&
-			(n.Facts.Holder != nil || was == nil || was.Facts != nil && !isSameState(was.Facts, n.Facts))
+	if err != nil {
+		return false
+	}
+
+	return slices.ContainsFunc(now.Nodes, func(n view.Node) bool {
+		if n.Facts == nil || slices.Contains(own, n.Name) {
+			return false
+		}
+		before := p.snapshot.Node(n.Name)
+		if n.Facts.Holder != nil || before == nil {
+			return true
+		}
+		return before.Facts != nil && !isSameState(before.Facts, n.Facts)
 	})
 }
 
 func isSameState(a, b *node.Facts) bool {
-	return bytes.Equal(a.Conf.Bytes, b.Conf.Bytes) && len(a.Ops) == len(b.Ops) && maps.Equal(a.Ended, b.Ended) &&
-		(a.Runtime == nil) == (b.Runtime == nil)
+	hasSameFile := bytes.Equal(a.Conf.Bytes, b.Conf.Bytes)
+	hasSameOperations := len(a.Ops) == len(b.Ops) && maps.Equal(a.Ended, b.Ended)
+	hasSameDaemonState := (a.Runtime == nil) == (b.Runtime == nil)
+	return hasSameFile && hasSameOperations && hasSameDaemonState
 }

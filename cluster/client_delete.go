@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"clusterctl/cluster/internal/access/local"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+)
+
+// Removal is the result of Delete, Separate and Destroy.
+type Removal struct {
+	*Task
+	Nodes      []string // the names of the nodes in the nodelist
+	KeyChanged bool     // the remaining nodes have a new authkey
+	// Warnings say why the key is still the old one, if a step after the removal failed and was undone.
+	Warnings problem.Problems
+	// LeftToDo lists what only the admin can do after Separate or Destroy.
+	LeftToDo []string
+}
+
+// Delete removes nodes from a running cluster. The remaining nodes then get a new authkey,
+// unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
+// out, and the result has Warnings.
+func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s DeleteSpec) (*Removal, error) {
+	return c.remove(ctx, seeds, s.Nodes, func(v *view.View) (_ *node.Plan, err error) {
+		if s.KeepKey {
+			s.NewKey = nil
+			return planner.Delete(s, v)
+		}
+		if s.NewKey, err = local.KeyOrNew(s.NewKey); err != nil {
+			return nil, err
+		}
+		return planner.Delete(s, v)
+	})
+}
+
+// Separate removes a node as Delete does, and sets aside what it remembers of the cluster.
+func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, name string) (*Removal, error) {
+	return c.SeparateWith(ctx, seeds, SeparateSpec{Node: name})
+}
+
+// SeparateSpec is what separate was asked for.
+type SeparateSpec = planner.SeparateSpec
+
+// SeparateWith is Separate with options.
+func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s SeparateSpec) (*Removal, error) {
+	r, err := c.remove(ctx, seeds, []string{s.Node}, func(v *view.View) (*node.Plan, error) {
+		key, err := NewKey(node.KeySize)
+		if err != nil {
+			return nil, err
+		}
+		return planner.Separate(s, key, v)
+	})
+	if r.Done || r.Committed {
+		r.LeftToDo = planner.LeftToDoBy(r.Nodes[0], r.View.inner(), s.Purge && r.Done, c.complete)
+	}
+	return r, err
+}
+
+// remove runs a plan by which nodes leave, and describes its outcome.
+func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, names []string, makePlan viewPlanner) (*Removal, error) {
+	t, err := c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) error {
+		r := &removeRun{taskRun: taskRun{client: c, task: t, nodes: nodes}, names: names, makePlan: makePlan}
+		return r.run(ctx)
+	})
+
+	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys()}
+	if t.Plan != nil {
+		removal.Nodes = t.View.Named(names)
+	}
+
+	removal.Warnings = failedKeyChange(ctx, t.Plan, err)
+	if removal.Warnings != nil {
+		return removal, nil
+	}
+	return removal, err
+}
+
+// removeRun is one attempt to remove nodes.
+type removeRun struct {
+	taskRun
+	names    []string
+	makePlan viewPlanner
+}
+
+func (r *removeRun) run(ctx context.Context) error {
+	return runPhases(ctx,
+		r.includeParked,
+		r.plan,
+		r.check,
+		r.approve,
+		r.execute, // rolls back to the last commit point if a step fails
+	)
+}
+
+// includeParked connects to those of the leaving nodes that are parked, and adds them to the view without votes.
+func (r *removeRun) includeParked(ctx context.Context) error {
+	v := r.task.View.inner()
+	parked := v.ParkedNodes(r.names)
+	r.client.readParked(ctx, v, parked, r.nodes)
+	for _, n := range parked {
+		v.Nodes = append(v.Nodes, *n)
+	}
+	return nil
+}
+
+func (r *removeRun) plan(context.Context) (err error) {
+	r.task.Plan, err = r.makePlan(r.task.View.inner())
+	return err
+}
+
+// failedKeyChange returns err as warnings if the nodes have left, and only the later steps that change the key were
+// rolled back. It returns nil for any other failure, and for an interrupt.
+func failedKeyChange(ctx context.Context, p *node.Plan, err error) problem.Problems {
+	undone, isUndone := errors.AsType[*operation.UndoneError](err)
+	haveNodesLeft := isUndone && undone.Stood != ""
+	if !haveNodesLeft || !p.Rekeys() {
+		return nil
+	}
+
+	isInterrupted := errors.Is(ctx.Err(), context.Canceled) && errors.Is(err, context.Cause(ctx))
+	if isInterrupted {
+		return nil
+	}
+
+	ps := asWarnings(undone.Cause)
+	ps.Warn(problem.CodeKeyOwed, "", "when the cause is fixed: "+problem.ToolCommand("key", "rotate"),
+		"%s, but the key is still the old one: a later step failed and was undone", undone.Stood)
+	return ps
+}

@@ -1,0 +1,259 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/user"
+	"time"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/change/prepare"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// A phase is one part of a task, such as connecting or planning.
+type phase func(context.Context) error
+
+// errEndOfTask lets a phase end its task without a failure: there is nothing to do, or the plan was not approved.
+var errEndOfTask = errors.New("end of the task")
+
+// runPhases runs the phases in order, until one fails or ends the task.
+func runPhases(ctx context.Context, phases ...phase) error {
+	for _, run := range phases {
+		err := run(ctx)
+		if errors.Is(err, errEndOfTask) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// taskRun is one attempt at a task. Its methods are the phases that most tasks share.
+type taskRun struct {
+	client *Client
+	task   *Task
+	nodes  map[string]node.Node
+
+	// preparation is nil unless machines need packages or open ports first. The task's plan is then only a forecast,
+	// and replan replaces it once the machines are ready. See prepare.go.
+	preparation *prepare.Preparation
+	replan      phase
+}
+
+// Change carries out the plan that makePlan makes for the cluster of the seeds. The
+// nodes are connected while makePlan runs.
+func (c *Client) Change(
+	ctx context.Context, seeds []node.PlanNode,
+	makePlan func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error),
+) (*Task, error) {
+	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
+		if t.Plan, err = makePlan(ctx, t.View, nodes); err != nil {
+			return err
+		}
+		return c.checkAndExecute(ctx, t, nodes)
+	})
+}
+
+// viewPlanner makes a plan that needs nothing more from the nodes than their facts.
+type viewPlanner func(*view.View) (*node.Plan, error)
+
+// changeBy is Change for a viewPlanner.
+func (c *Client) changeBy(ctx context.Context, seeds []node.PlanNode, makePlan viewPlanner) (*Task, error) {
+	return c.Change(ctx, seeds, func(_ context.Context, v *View, _ map[string]node.Node) (*node.Plan, error) {
+		return makePlan(v.inner())
+	})
+}
+
+// checkAndExecute runs the phases that follow planning.
+func (c *Client) checkAndExecute(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	r := &taskRun{client: c, task: t, nodes: nodes}
+	return runPhases(ctx, r.check, r.approve, r.execute)
+}
+
+// nodePlanner makes the plan that turns machines into nodes, from the facts of those machines.
+type nodePlanner func([]*node.Facts) (*node.Plan, error)
+
+// planNewNodes makes the plan for machines that become nodes. hosts are the names that the machines must resolve.
+func (r *taskRun) planNewNodes(
+	ctx context.Context, machines prepare.Machines, hosts []string, makePlan nodePlanner,
+) (err error) {
+	if r.client.PrepareFirst {
+		return r.planWithPreparation(ctx, machines, hosts, makePlan)
+	}
+	r.task.Plan, err = makePlan(r.task.Facts)
+	return err
+}
+
+// testReach tests the links between the nodes. For machines that are not prepared yet, replan does that later.
+func (r *taskRun) testReach(ctx context.Context) error {
+	if r.preparation != nil {
+		return nil
+	}
+	return r.client.testReach(ctx, r.task, r.nodes)
+}
+
+// check refuses a plan that the nodes cannot carry out, or that would harm their workloads.
+func (r *taskRun) check(ctx context.Context) error {
+	if r.preparation != nil {
+		return r.checkForecast(ctx)
+	}
+	return r.client.checkPlan(ctx, r.task, r.nodes)
+}
+
+// approve ends the task unless Client.Approve accepts the plan. Nothing has changed up to here.
+func (r *taskRun) approve(ctx context.Context) error {
+	isApproved, err := r.client.approve(ctx, r.task)
+	if err != nil {
+		return err
+	}
+	if !isApproved {
+		return errEndOfTask
+	}
+	return nil
+}
+
+// execute changes the nodes.
+func (r *taskRun) execute(ctx context.Context) error {
+	if r.preparation != nil {
+		return r.prepareAndExecute(ctx)
+	}
+	return r.client.execute(ctx, r.task, r.nodes)
+}
+
+// testReach tests whether the nodes reach each other. Uncertain results become notes of the plan.
+func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	if c.SkipReachTest {
+		return nil
+	}
+
+	end := c.start("test the connections between the nodes")
+	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
+	err := ps.Err()
+	end(err)
+	if err != nil {
+		return ps
+	}
+
+	t.Plan.Notes = append(t.Plan.Notes, ps...)
+	return nil
+}
+
+// checkPlan asks the nodes whether they can carry out the plan, and what it does to their workloads.
+func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	if err := t.Preflight(ctx, nodes); err != nil {
+		return err
+	}
+
+	accepted := risk.NewAccepted(c.Accept...)
+	accepted.MarkUsed(t.Plan.Accepted)
+	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
+		return err
+	}
+
+	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
+	refusals, isRefused := errors.AsType[problem.Problems](err)
+	if isRefused && len(accepted.Unused()) > 0 {
+		return append(refusals, accepted.Unused()...)
+	}
+
+	t.Plan.Notes = append(t.Plan.Notes, accepted.Unused()...)
+	t.Plan.Accepted = accepted.Used()
+	return err
+}
+
+// forecastArrival adds to the plan the resources that will move to the nodes it starts.
+// For a plan that stops nodes first, the verdict does that.
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *risk.Accepted) error {
+	if t.View == nil || len(t.Plan.Stops) > 0 {
+		return nil
+	}
+	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
+	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
+	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
+
+	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes, accepted)
+	if err := problems.Err(); err != nil {
+		return err
+	}
+	t.Plan.Notes = append(t.Plan.Notes, problems...)
+	return nil
+}
+
+// forecastLifetime is how long the executor may rely on a forecast that nothing moves. Other admins keep working while
+// a question is open.
+const forecastLifetime = 5 * time.Second
+
+// approve passes the task to Client.Approve.
+func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err error) {
+	t.attempt.IsPlanned = true
+	if c.Approve == nil {
+		return true, nil
+	}
+
+	began := time.Now()
+	t.place.Briefly(func() { isApproved, err = c.Approve(ctx, t) })
+	if t.Plan != nil && time.Since(began) > forecastLifetime {
+		t.Plan.MovesNothing = false
+	}
+	return isApproved, err
+}
+
+// execute runs the plan of a task, and records the outcome in the task.
+func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	if len(t.Plan.Steps) == 0 {
+		return nil
+	}
+
+	err := c.runPlan(ctx, t.Plan, nodes)
+	t.Done = err == nil
+	t.Committed = operation.Stood(err) != ""
+	if t.Done {
+		c.listLeftovers(ctx, t.Plan, nodes)
+	}
+	return err
+}
+
+// runPlan hands a plan to Client.Execute, or else to operation.Executor.Run.
+// If a step fails, the executor has already tried the rollback when this returns.
+func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
+	if c.Execute != nil {
+		return c.Execute(ctx, p, nodes)
+	}
+	return c.runChange(func() error { return c.executor().Run(ctx, p, nodes) })
+}
+
+// runChange runs a change of machines within Changing.
+func (c *Client) runChange(f func() error) error {
+	if c.Changing == nil {
+		return f()
+	}
+	return c.Changing(f)
+}
+
+func (c *Client) executor() *operation.Executor {
+	x := NewExecutor(c.Connector, c.Report)
+	x.Complete = c.Complete
+	x.Hook = c.Hook
+	x.Overwrite = c.Overwrite
+	x.Recheck = (&verdict.Rechecker{Accept: c.Accept, Warn: c.warn}).Recheck
+	return x
+}
+
+// NewExecutor returns an Executor for the person and the machine that run this program.
+func NewExecutor(c *Connector, report operation.Reporter) *operation.Executor {
+	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
+	x.Host, _ = os.Hostname()
+	if u, err := user.Current(); err == nil {
+		x.User = u.Username
+	}
+	return x
+}
