@@ -52,12 +52,22 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 	} else if why := b.otherCluster(ctx, name, nodes, v.inner().ReachedFacts()); why != "" {
 		return notRemembered(fmt.Errorf("-c %s still means another cluster here, and %s", name, why))
 	}
+
 	names, ends := b.endpoints(nodes)
+	ps := b.keepJumpHosts(v, name, left, names, ends)
+	sudo := b.Connector.Sudo || b.Contacts.UsesSudo(name)
+	return append(ps, notRemembered(contacts.Save(b.Contacts, name, names, ends, sudo))...)
+}
+
+// keepJumpHosts rewrites the endpoints whose jump host has left the cluster, and warns of them.
+// That node loses its Host block, so ProxyJump must name it by its address.
+func (b AddressBook) keepJumpHosts(v *View, name string, left, names []string, ends []ssh.Endpoint) problem.Problems {
 	var ps problem.Problems
-	for _, gone := range v.Nodes { // a jump host that has left loses its Host block, so it is written with its address
+	for _, gone := range v.Nodes {
 		if !slices.Contains(left, gone.Name) || len(gone.Reach.Addresses) == 0 {
 			continue
 		}
+
 		var behind []string
 		jump := b.Connector.Endpoint(gone.Reach)
 		for i := range ends {
@@ -72,8 +82,7 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *View, came []node.PlanN
 				"it has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}
-	sudo := b.Connector.Sudo || b.Contacts.UsesSudo(name)
-	return append(ps, notRemembered(contacts.Save(b.Contacts, name, names, ends, sudo))...)
+	return ps
 }
 
 // NoteNewName follows a finished plan that has renamed its cluster.
@@ -88,6 +97,7 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 	if len(moved) == 0 {
 		return nil
 	}
+
 	var ps problem.Problems
 	rememberKeys := func(c *Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
 		e, err := c.Dialer.RememberMove(e, n.MovesTo)
@@ -101,13 +111,16 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 			rememberKeys(b.Connector, n, b.Connector.Endpoint(n))
 		}
 	}
+
 	names, known := b.read(ctx, p.Cluster)
-	ends, hasChanged := make([]ssh.Endpoint, len(names)), false
+	ends := make([]ssh.Endpoint, len(names))
+	hasChanged := false
 	for i, name := range names {
 		ends[i] = known.Dialer.Effective(name)
 		for _, n := range moved { // the file may be that of another cluster with this name
 			if n.Name == name && slices.Contains(n.Addresses, ends[i].Destination()) {
-				ends[i], hasChanged = rememberKeys(known, n, ends[i]), true
+				ends[i] = rememberKeys(known, n, ends[i])
+				hasChanged = true
 			}
 		}
 	}
@@ -136,12 +149,14 @@ func (b AddressBook) otherCluster(ctx context.Context, name string, nodes []node
 	return b.readKnown(ctx, name, nodes, false).OtherThan(facts, false)
 }
 
-// readKnown returns the cluster that name stands for. It asks those of its nodes that matter beside the given ones.
+// readKnown returns the cluster that name stands for. It reads those of its nodes that are not among the
+// given ones, if they could belong to another cluster.
 func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.PlanNode, isNew bool) Known {
 	names, old := b.read(ctx, name)
 	if len(names) == 0 {
 		return Known{}
 	}
+
 	_, reached := b.endpoints(nodes)
 	known := Known{Name: name}
 	for _, n := range names {
@@ -152,7 +167,9 @@ func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.Pl
 			known.Nodes = append(known.Nodes, n)
 		}
 	}
-	if len(known.Nodes) > 0 && (isNew || !known.Shared) {
+
+	mayBeOtherCluster := isNew || !known.Shared
+	if len(known.Nodes) > 0 && mayBeOtherCluster {
 		known = old.Known(ctx, known)
 	}
 	return known
@@ -160,7 +177,8 @@ func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.Pl
 
 func (b AddressBook) endpoints(nodes []node.PlanNode) (names []string, ends []ssh.Endpoint) {
 	for _, n := range nodes {
-		names, ends = append(names, n.Name), append(ends, b.Connector.Endpoint(n))
+		names = append(names, n.Name)
+		ends = append(ends, b.Connector.Endpoint(n))
 	}
 	return names, ends
 }
@@ -170,10 +188,12 @@ func membersAfter(v *View, came []node.PlanNode, left []string) []node.PlanNode 
 	var nodes []node.PlanNode
 	add := func(n node.PlanNode) {
 		isKnown := slices.ContainsFunc(nodes, func(k node.PlanNode) bool { return k.Name == n.Name })
-		if !isKnown && !slices.Contains(left, n.Name) && len(n.Addresses) > 0 {
+		isReachableMember := !slices.Contains(left, n.Name) && len(n.Addresses) > 0
+		if isReachableMember && !isKnown {
 			nodes = append(nodes, n)
 		}
 	}
+
 	for _, n := range slices.Concat(v.Nodes, v.Parked) {
 		if n.Conf == nil {
 			continue

@@ -24,12 +24,14 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s CheckSpec, 
 	if err != nil {
 		return nil, err
 	}
+
 	end = c.startReading(fmt.Sprintf("measure the network for about %s", check.Time().Round(time.Second)+time.Second))
 	err = check.Measure(ctx, nodes, p)
 	end(err)
 	if err != nil {
 		return nil, err
 	}
+
 	fitness := check.Result()
 	fitness.Findings = c.withCommands(fitness.Findings)
 	return fitness, nil
@@ -42,6 +44,7 @@ func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckS
 		c.noteNewNames(nodes)
 		return check, nodes, err
 	}
+
 	v, nodes, err := c.Connector.Look(ctx, seeds)
 	if err != nil {
 		return nil, nil, err
@@ -54,45 +57,66 @@ func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s CheckS
 // answers. The caller closes the nodes.
 func CheckNodes(ctx context.Context, conn *Connector, s CheckSpec) (*Check, map[string]node.Node, error) {
 	conn.inner().NameLocalMachine(s.Nodes)
+	answers, nodes, err := readCandidates(ctx, conn, s)
+
+	answered := s
+	answered.Nodes = nil
+	var facts []*node.Facts
+	var problems problem.Problems
+	for i, a := range answers {
+		problems = append(problems, a.problems...)
+		if a.facts != nil {
+			answered.Nodes = append(answered.Nodes, s.Nodes[i])
+			facts = append(facts, a.facts)
+		}
+	}
+	if len(facts) == 0 {
+		return nil, nodes, err
+	}
+
+	if slices.ContainsFunc(answered.Nodes, machine.IsUnnamed) {
+		problems = append(problems, machine.OwnNames(answered.Nodes, facts, nodes, nil)...)
+	}
+	return netcheck.OfNodes(answered, facts, planner.Founding(answered, facts), problems), nodes, nil
+}
+
+// candidateAnswer has the facts of a machine that is checked, or the reasons why there are none.
+type candidateAnswer struct {
+	facts    *node.Facts
+	problems problem.Problems
+}
+
+// readCandidates reads all machines of a check at once. The answers are in the order of s.Nodes.
+func readCandidates(ctx context.Context, conn *Connector, s CheckSpec) ([]candidateAnswer, map[string]node.Node, error) {
 	hosts := CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
-	facts := make([]*node.Facts, len(s.Nodes))
-	found := make([]problem.Problems, len(s.Nodes))
-	nodes := map[string]node.Node{}
-	var mu sync.Mutex
 	targets := machine.Targets(s.Nodes)
 	index := map[string]int{}
 	for i, t := range targets {
 		index[t.Name] = i
 	}
+
+	answers := make([]candidateAnswer, len(s.Nodes))
+	nodes := map[string]node.Node{}
+	var mu sync.Mutex
 	err := node.Each(targets, func(t node.PlanNode) error {
+		answer := &answers[index[t.Name]]
 		n, err := conn.Node(ctx, t)
-		if err == nil {
-			mu.Lock()
-			nodes[t.Name] = n
-			mu.Unlock()
-			var one []*node.Facts
-			if one, err = AllFacts(ctx, map[string]node.Node{t.Name: n}, []string{t.Name}, hosts); err == nil {
-				facts[index[t.Name]] = one[0]
-			}
-		}
 		if err != nil {
-			found[index[t.Name]] = problem.ProblemsOf(err)
+			answer.problems = problem.ProblemsOf(err)
+			return err
 		}
-		return err
+
+		mu.Lock()
+		nodes[t.Name] = n
+		mu.Unlock()
+
+		facts, err := AllFacts(ctx, map[string]node.Node{t.Name: n}, []string{t.Name}, hosts)
+		if err != nil {
+			answer.problems = problem.ProblemsOf(err)
+			return err
+		}
+		answer.facts = facts[0]
+		return nil
 	})
-	answered := s
-	answered.Nodes = nil
-	var all problem.Problems
-	for i, f := range facts {
-		if all = append(all, found[i]...); f != nil {
-			answered.Nodes = append(answered.Nodes, s.Nodes[i])
-		}
-	}
-	if facts = slices.DeleteFunc(facts, func(f *node.Facts) bool { return f == nil }); len(facts) == 0 {
-		return nil, nodes, err
-	}
-	if slices.ContainsFunc(answered.Nodes, machine.IsUnnamed) {
-		all = append(all, machine.OwnNames(answered.Nodes, facts, nodes, nil)...)
-	}
-	return netcheck.OfNodes(answered, facts, planner.Founding(answered, facts), all), nodes, nil
+	return answers, nodes, err
 }

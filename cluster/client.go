@@ -207,3 +207,8 @@ func asWarnings(err error) problem.Problems {
 	}
 	return ps
 }
+
+// hasCode reports whether err has a problem with this code.
+func hasCode(err error, code problem.Code) bool {
+	return slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == code })
+}

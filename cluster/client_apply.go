@@ -82,38 +82,50 @@ type applyRun struct {
 	done   int // how many plans of the result were carried out
 }
 
-// try makes the plans that are still needed, and carries them out. t stands for the plan that has run last.
+// try makes the plans that are still needed, and carries them out. t records how far the last plan has come.
 func (r *applyRun) try(ctx context.Context, t *Task) error {
 	if err := r.awaitOthers(ctx, t.place); err != nil {
 		return err
 	}
+
 	forecast, err := r.client.forecastApply(ctx, r.seeds, r.spec)
 	a := newApplication(forecast)
 	if r.done == 0 {
 		r.result = a
-	} else if err == nil {
-		r.result.Plans, r.result.Warnings = slices.Concat(r.result.Plans[:r.done], a.Plans), a.Warnings
+	} else if err == nil { // keep the plans that earlier attempts have finished
+		r.result.Plans = slices.Concat(r.result.Plans[:r.done], a.Plans)
+		r.result.Warnings = a.Warnings
 	}
 	if err != nil || len(a.Plans) == 0 {
 		return err
 	}
+
 	if r.spec.Review != nil {
 		t.attempt.IsPlanned = true
-		if isApproved, err := r.spec.Review(ctx, a); err != nil || !isApproved {
+		isApproved, err := r.spec.Review(ctx, a)
+		if err != nil || !isApproved {
 			return err
 		}
 	}
-	for i, p := range a.Plans {
+	return r.runPlans(ctx, t, a.Plans, forecast.File)
+}
+
+// runPlans runs the plans in order, until one fails or is declined.
+func (r *applyRun) runPlans(ctx context.Context, t *Task, plans []*AppliedPlan, file *desired.File) (err error) {
+	for i, p := range plans {
 		if i > 0 {
-			r.seeds = p.forecast.Seeds // the plan before may have removed a seed
+			r.seeds = p.forecast.Seeds // the previous plan may have removed a seed
 			t.place.Refresh(ctx, r.seeds)
 		}
-		t.attempt, err = r.client.runApplied(ctx, p, forecast.File)
+
+		t.attempt, err = r.client.runApplied(ctx, p, file)
 		if err != nil {
 			t.Committed = p.Committed
 			return apply.ExplainFlags(err, p.forecast.Step)
 		}
-		if !p.Done && !p.Committed { // Approve has declined it
+
+		wasDeclined := !p.Done && !p.Committed
+		if wasDeclined {
 			break
 		}
 		r.done++
@@ -131,10 +143,11 @@ func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
 	return place.AwaitOthers(ctx, machine.Targets(desired.Specs(r.spec.File.inner.Nodes)))
 }
 
-// readClusterOrMachines is readEachMachine if the targets show no cluster. Another run may be creating it.
+// readClusterOrMachines reads the cluster of the targets, or each machine if there is none yet.
+// Another run may be creating it.
 func (c *Client) readClusterOrMachines(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
 	v, nodes, err := c.Connector.inner().Look(ctx, targets)
-	if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeNoCluster }) {
+	if !hasCode(err, problem.CodeNoCluster) {
 		return v, nodes, err
 	}
 	CloseAll(nodes)
@@ -167,23 +180,28 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	if ctx.Err() != nil {
 		return queue.Attempt{}, context.Cause(ctx)
 	}
+
 	checked := *c
 	if len(p.Plan.Stops) == 0 {
-		checked.Accept = nil // they are for other plans, so this one must not call them needless
+		checked.Accept = nil // the words are meant for other plans, so this one must not report them as unused
 	}
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
-		if deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner())); deviation != "" {
+		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View.inner()))
+		if deviation != "" {
 			var ps problem.Problems
 			ps.Add(problem.CodeChanged, "", "run apply again, to see the plans for the cluster as it is now",
 				"the plan to %s is no longer the one that was shown: %s", p.What, deviation)
 			t.attempt.IsPlanned = false // nobody was asked
 			return false, ps
 		}
-		if file.Device != nil && t.View.inner().HasDevice() && t.Plan.Arbiter.Name == file.Device.Spec().Address {
+
+		bothHaveDevice := file.Device != nil && t.View.inner().HasDevice()
+		if bothHaveDevice && t.Plan.Arbiter.Name == file.Device.Spec().Address {
 			t.Plan.Arbiter = file.Device.Spec().Host // the file says how to log in there
 		}
 		return c.approve(ctx, t)
 	}
+
 	t, err := checked.callFor(ctx, p.forecast)
 	if t.Plan != nil {
 		p.Task = t
@@ -223,11 +241,12 @@ func (a *Application) stoppedAt(i int, err error) error {
 	if i == 0 {
 		return err
 	}
+
 	var done []string
 	for _, p := range a.Plans[:i] {
 		done = append(done, p.What)
 	}
-	stood := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
+	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s), and continues there when you run it again; done so far: %s%s",
 		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
-	return withCommitted(err, stood)
+	return withCommitted(err, committed)
 }

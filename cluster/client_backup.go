@@ -30,6 +30,7 @@ func (c *Client) Backup(ctx context.Context, seeds []node.PlanNode) (archive []b
 		return nil, nil, err
 	}
 	defer CloseAll(nodes)
+
 	end := c.start("read the cluster's files")
 	archive, warnings, err = backup.Take(ctx, t.View.inner(), nodes)
 	end(err)
@@ -51,6 +52,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	if err != nil {
 		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", "", "read the backup: %v", err)}
 	}
+
 	if err := c.nameMachines(ctx, s.Nodes); err != nil {
 		return t, err
 	}
@@ -61,6 +63,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	if r.Key, err = local.KeyOrNew(s.NewKey); err != nil {
 		return t, err
 	}
+
 	targets := machine.Targets(r.Nodes)
 	var saved []backupfile.Node
 	for i, n := range r.Nodes {
@@ -78,8 +81,12 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 }
 
 // restore builds the cluster on the targets. saved has what the backup knows of each.
-func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, saved []backupfile.Node, targets []node.PlanNode) error {
-	names, hosts := machine.NodeNames(r.Nodes), CreateSpec{Nodes: r.Nodes}.Names()
+func (c *Client) restore(
+	ctx context.Context, t *Task, r *planner.Restoring, saved []backupfile.Node, targets []node.PlanNode,
+) error {
+	names := machine.NodeNames(r.Nodes)
+	hosts := CreateSpec{Nodes: r.Nodes}.Names()
+
 	end := c.start("connect to " + problem.NamesOrCount(names))
 	nodes, err := c.Connector.inner().All(ctx, targets)
 	defer CloseAll(nodes)
@@ -93,18 +100,23 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 	if err != nil {
 		return err
 	}
+
 	if err := c.checkOldNodesGone(ctx, r, t.Facts, nodes); err != nil {
 		return err
 	}
 	if host, hasDevice := r.ArbiterHost(); hasDevice {
-		if r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host); err != nil && (ctx.Err() != nil || !isUnreachable(err)) {
+		r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host)
+		isArbiterGone := err != nil && ctx.Err() == nil && isUnreachable(err)
+		if err != nil && !isArbiterGone {
 			return err
 		}
 	}
+
 	if r.Handover, err = pacemaker.ReadSavedHandover(ctx, r.Backup, saved, t.Facts, nodes); err != nil {
 		return err
 	}
 	r.Databases = pve.ReadForRestore(ctx, r.Backup, t.Facts, nodes)
+
 	machines := prepare.ForCorosync(t.Facts, nodes)
 	machines.FollowBackup(r.Backup, r.HasArbiter())
 	makePlan := func(facts []*node.Facts) (*node.Plan, error) {
@@ -129,8 +141,8 @@ func (c *Client) restore(ctx context.Context, t *Task, r *planner.Restoring, sav
 func oldAddresses(n backupfile.Node) []string {
 	addresses := slices.Clone(n.SSH)
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
-		if addr := n.Links[link].Addr().String(); n.Links[link].IsValid() && !slices.Contains(addresses, addr) {
-			addresses = append(addresses, addr)
+		if n.Links[link].IsValid() {
+			addresses = lists.AppendNew(addresses, n.Links[link].Addr().String())
 		}
 	}
 	return addresses
@@ -141,13 +153,19 @@ func isUnreachable(err error) bool { return problem.ProblemsOf(err)[0].Code == p
 
 // checkOldNodesGone dials the old nodes at those of their addresses that do not lead to the new machines, and refuses if one
 // answers. A machine that does not let clusterctl in may be any machine, so that is only a warning.
-func (c *Client) checkOldNodesGone(ctx context.Context, r *planner.Restoring, machines []*node.Facts, nodes map[string]node.Node) error {
+func (c *Client) checkOldNodesGone(
+	ctx context.Context, r *planner.Restoring, machines []*node.Facts, nodes map[string]node.Node,
+) error {
 	leadsToNewMachine := func(address string) bool {
 		addr, _ := netip.ParseAddr(node.HostOf(address)) // no machine has the zero value
 		return slices.ContainsFunc(machines, func(f *node.Facts) bool {
-			return nodes[f.Node].Address() == address || !addr.IsLoopback() && node.HasAddress(f, addr)
+			if nodes[f.Node].Address() == address {
+				return true
+			}
+			return !addr.IsLoopback() && node.HasAddress(f, addr)
 		})
 	}
+
 	var old []node.PlanNode
 	for _, n := range r.Backup.Nodes {
 		for _, address := range slices.DeleteFunc(oldAddresses(n), leadsToNewMachine) {
@@ -159,23 +177,29 @@ func (c *Client) checkOldNodesGone(ctx context.Context, r *planner.Restoring, ma
 			old = append(old, node.PlanNode{Name: n.Label(), Addresses: []string{address}})
 		}
 	}
+
 	end := c.start("look for nodes of the old cluster")
-	err := node.Each(old, func(target node.PlanNode) error {
-		var ps problem.Problems
-		n, err := c.Connector.Node(ctx, target)
-		if err == nil {
-			defer n.Close()
-			var f *node.Facts
-			if f, err = n.Facts(ctx, nil); err == nil && !f.IsParked {
-				r.CheckNotOld(&ps, f)
-			}
-		}
-		if err != nil && !isUnreachable(err) {
-			c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "make sure that the old node is switched off",
-				"a machine answers at its old address %s, and cannot be asked which one it is", target.Addresses[0]))
-		}
-		return ps.Err()
-	})
+	err := node.Each(old, func(target node.PlanNode) error { return c.checkOldAddress(ctx, r, target) })
 	end(err)
 	return err
+}
+
+// checkOldAddress refuses the restore if a node of the old cluster answers at the address of the target.
+func (c *Client) checkOldAddress(ctx context.Context, r *planner.Restoring, target node.PlanNode) error {
+	var f *node.Facts
+	n, err := c.Connector.Node(ctx, target)
+	if err == nil {
+		defer n.Close()
+		f, err = n.Facts(ctx, nil)
+	}
+
+	var ps problem.Problems
+	switch {
+	case err == nil && !f.IsParked:
+		r.CheckNotOld(&ps, f)
+	case err != nil && !isUnreachable(err):
+		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "make sure that the old node is switched off",
+			"a machine answers at its old address %s, and cannot be asked which one it is", target.Addresses[0]))
+	}
+	return ps.Err()
 }

@@ -21,7 +21,8 @@ func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySp
 	t, err := c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.Destroy(s, v) })
 	r := &Removal{Task: t}
 	if t.Done {
-		r.Nodes, r.LeftToDo = t.Plan.NodeNames(), planner.LeftAfterDestroy(t.Plan, t.View.inner(), c.complete)
+		r.Nodes = t.Plan.NodeNames()
+		r.LeftToDo = planner.LeftAfterDestroy(t.Plan, t.View.inner(), c.complete)
 	}
 	return r, err
 }
@@ -33,6 +34,7 @@ func (b AddressBook) NoteDestroyed(ctx context.Context, p *node.Plan) problem.Pr
 	if !planner.Destroys(p) || !machine.IsClusterName(name) {
 		return nil
 	}
+
 	var ps problem.Problems
 	path := b.Contacts.Path(name)
 	if why := b.otherCluster(ctx, name, p.Nodes, nil); why != "" {

@@ -17,48 +17,67 @@ func (c *Client) listLeftovers(ctx context.Context, p *node.Plan, nodes map[stri
 	if len(p.Retires) == 0 {
 		return
 	}
+
 	end := c.start("search for what is left of " + problem.AndList(p.Retires))
-	var mu sync.Mutex
-	reached, failures := map[string]node.Node{}, map[string]error{}
-	dialed, targets := map[string]node.Node{}, map[string]node.PlanNode{}
+	reached, dialed, failures := c.reachAllAfterChange(ctx, p, nodes)
 	defer CloseAll(dialed)
-	for _, target := range p.Nodes {
-		targets[target.Name] = target
-	}
-	_ = node.Each(p.NodeNames(), func(name string) error { // the errors are in failures
-		n, isNew, err := c.reachAfterChange(ctx, targets[name], nodes[name])
-		mu.Lock()
-		defer mu.Unlock()
-		switch {
-		case err != nil:
-			failures[name] = err
-		case isNew:
-			reached[name], dialed[name] = n, n
-		default:
-			reached[name] = n
-		}
-		return nil
-	})
+
 	from, to, isRename := p.RenamedNode()
 	if n := reached[from]; isRename && n != nil {
 		delete(reached, from)
 		reached[to] = n
 	}
+
 	found := search.Run(ctx, p.Retires, reached)
-	if isRename { // a fence device keeps the old name as that of a plug
+	if isRename { // a fence device keeps the old name as the name of a plug
 		found.Settings = slices.DeleteFunc(found.Settings, func(s search.Setting) bool {
 			return s.Resource.Class == "stonith" && crm.NamesPlugs(s.Resource.Type, s.Name)
 		})
 	}
 	maps.Copy(found.Failures, failures)
 	end(nil)
+
 	for _, leftover := range found.Leftovers() {
 		c.warn(leftover)
 	}
 }
 
+// reachAllAfterChange returns a connection or an error for each node of a finished plan.
+// dialed has the connections that are new, which the caller closes.
+func (c *Client) reachAllAfterChange(
+	ctx context.Context, p *node.Plan, nodes map[string]node.Node,
+) (reached, dialed map[string]node.Node, failures map[string]error) {
+	targets := map[string]node.PlanNode{}
+	for _, target := range p.Nodes {
+		targets[target.Name] = target
+	}
+
+	reached = map[string]node.Node{}
+	dialed = map[string]node.Node{}
+	failures = map[string]error{}
+	var mu sync.Mutex
+	_ = node.Each(p.NodeNames(), func(name string) error { // the errors are in failures
+		n, isNew, err := c.reachAfterChange(ctx, targets[name], nodes[name])
+
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			failures[name] = err
+			return nil
+		}
+		reached[name] = n
+		if isNew {
+			dialed[name] = n
+		}
+		return nil
+	})
+	return reached, dialed, failures
+}
+
 // reachAfterChange returns the connection with which a plan began if that still works, and otherwise a new one. old may be nil.
-func (c *Client) reachAfterChange(ctx context.Context, target node.PlanNode, old node.Node) (n node.Node, isNew bool, err error) {
+func (c *Client) reachAfterChange(
+	ctx context.Context, target node.PlanNode, old node.Node,
+) (n node.Node, isNew bool, err error) {
 	if old != nil && !target.MovesTo.IsValid() {
 		if _, err := old.Runtime(ctx); err == nil {
 			return old, false, nil

@@ -45,7 +45,9 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 		return err
 	}
 	defer CloseAll(nodes)
-	if t.Operation, err = pickOperation(ops, id); t.Operation == nil {
+
+	t.Operation, err = pickOperation(ops, id)
+	if t.Operation == nil { // none is open, or err says why none was picked
 		return err
 	}
 	if err := t.Operation.Check(); err != nil {
@@ -57,20 +59,29 @@ func (c *Client) findAndEnd(ctx context.Context, t *Task, seeds []node.PlanNode,
 // endOperation resumes or undoes the operation of a task, if that is approved.
 func (c *Client) endOperation(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	o := t.Operation
-	if err := o.CheckResume(); err != nil && !t.Undoes {
+	if !t.Undoes {
+		if err := o.CheckResume(); err != nil {
+			return err
+		}
+	}
+
+	t.Plan = o.Left(t.Undoes)
+	t.attempt.Reopens = true
+
+	isApproved, err := c.approve(ctx, t)
+	if err != nil || !isApproved {
 		return err
 	}
-	t.Plan, t.attempt.Reopens = o.Left(t.Undoes), true
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
-		return err
-	}
-	end := c.executor().Resume
+
+	finish := c.executor().Resume
 	if t.Undoes {
-		end = c.executor().Undo
+		finish = c.executor().Undo
 	}
-	err := c.runChange(func() error { return end(ctx, o, o.Readable(nodes)) })
+	err = c.runChange(func() error { return finish(ctx, o, o.Readable(nodes)) })
 	t.Done = err == nil
-	if t.Done && !t.Undoes && len(t.Plan.Steps) > 0 {
+
+	hasResumedSteps := t.Done && !t.Undoes && len(t.Plan.Steps) > 0
+	if hasResumedSteps {
 		c.listLeftovers(ctx, o.Plan(), nodes)
 	}
 	return err
@@ -81,6 +92,7 @@ func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) ([]*
 	end := c.start("look for open operations")
 	ops, nodes, warnings, err := c.Connector.FindOperations(ctx, seeds)
 	end(err)
+
 	for _, o := range ops {
 		o.CompleteCommands(c.complete)
 	}
@@ -94,11 +106,13 @@ func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode) ([]*
 func pickOperation(ops []*operation.Operation, id string) (*operation.Operation, error) {
 	var ids []string
 	for _, o := range ops {
-		if o.ID == id || id == "" && len(ops) == 1 {
+		isOnlyChoice := id == "" && len(ops) == 1
+		if o.ID == id || isOnlyChoice {
 			return o, nil
 		}
 		ids = append(ids, o.ID)
 	}
+
 	if id != "" {
 		return nil, fmt.Errorf("operation %s is not open on the nodes that answer", id)
 	}

@@ -31,9 +31,11 @@ func parkedToStart(v *view.View, s ServiceSpec) []*view.Node {
 	if s.All {
 		return nil
 	}
+
 	names := s.Nodes
-	if i := slices.IndexFunc(v.Parked, func(n view.Node) bool { return n.Local }); len(names) == 0 && i >= 0 {
-		names = []string{v.Parked[i].Name}
+	local := slices.IndexFunc(v.Parked, func(n view.Node) bool { return n.Local })
+	if len(names) == 0 && local >= 0 {
+		names = []string{v.Parked[local].Name}
 	}
 	return v.ParkedNodes(names)
 }
@@ -45,12 +47,14 @@ func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*v
 	if err != nil {
 		return err
 	}
+
 	if t.Plan, err = planner.Unpark(s, t.View.inner(), parked, key); err != nil {
 		return err
 	}
 	for _, n := range parked {
 		t.Facts = append(t.Facts, n.Facts)
 	}
+
 	if err := c.testReach(ctx, t, nodes); err != nil {
 		return err
 	}

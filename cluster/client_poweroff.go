@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // PowerOff moves the work away from nodes, stops them, and switches them off when the call
@@ -58,24 +59,24 @@ func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node,
 var errOutOfTime = errors.New("the planned shutdown has used up its share of --within")
 
 func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s ServiceSpec) (*Task, error) {
-	t, start := &Task{}, time.Now()
+	t := &Task{}
+	start := time.Now()
 	nodes, err := c.readClusterWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
 	if err != nil {
 		return t, err
 	}
 	defer CloseAll(nodes)
-	var ps problem.Problems
-	chosen := planner.ChooseNodes(s, &ps, t.View.inner(), "stop")
-	if err := ps.Err(); err != nil { // it is not clear which machines are meant
+
+	chosen, err := chooseForPowerOff(s, t.View.inner())
+	if err != nil {
 		return t, err
 	}
-	if !slices.ContainsFunc(chosen, func(n *view.Node) bool { return n.Facts != nil }) {
-		return t, problem.Problems{view.NodeProblem(chosen[0].Name, chosen[0].Err)}
-	}
+
 	refusal := c.planInTime(ctx, t, nodes, s)
 	if ctx.Err() != nil {
 		return t, ctx.Err()
 	}
+
 	unreached := upgrade.MembersLeftOn(t.View.inner(), chosen)
 	leftOn := unreached.Err()
 	if refusal != nil {
@@ -88,25 +89,50 @@ func (c *Client) powerOffAll(ctx context.Context, seeds []node.PlanNode, s Servi
 	for _, p := range unreached { // the admin must know before the question
 		t.Plan.Notes.Report(true, p)
 	}
+
 	asked := time.Now()
-	if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
+	isApproved, err := c.approve(ctx, t)
+	if err != nil || !isApproved {
 		return t, err
 	}
+
+	lastStep := t.Plan.Steps[len(t.Plan.Steps)-1]
 	off := &powerOffTimers{
-		client: c, start: start.Add(time.Since(asked)), within: s.Within, nodes: maps.Clone(nodes),
-		names: t.Plan.Steps[len(t.Plan.Steps)-1].Do.Nodes, targets: t.Plan.Nodes,
+		client:  c,
+		start:   start.Add(time.Since(asked)), // the time for the question does not count
+		within:  s.Within,
+		nodes:   maps.Clone(nodes),
+		names:   lastStep.Do.Nodes,
+		targets: t.Plan.Nodes,
 	}
 	if refusal != nil {
 		err = off.takeOverNow(ctx)
 	} else {
 		err = c.tryPlannedPowerOff(ctx, t, nodes, off)
 	}
+
 	if err == nil && leftOn != nil {
-		t.Done, t.Committed = false, true
+		t.Done = false
+		t.Committed = true
 		return t, leftOn
 	}
 	t.Done = err == nil
 	return t, node.JoinErrors(err, leftOn)
+}
+
+// chooseForPowerOff returns the nodes to switch off. It fails if it is unclear which are meant, or if none answers.
+func chooseForPowerOff(s ServiceSpec, v *view.View) ([]*view.Node, error) {
+	var ps problem.Problems
+	chosen := planner.ChooseNodes(s, &ps, v, "stop")
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+
+	isAnyReached := slices.ContainsFunc(chosen, func(n *view.Node) bool { return n.Facts != nil })
+	if !isAnyReached {
+		return nil, problem.Problems{view.NodeProblem(chosen[0].Name, chosen[0].Err)}
+	}
+	return chosen, nil
 }
 
 // planInTime makes and checks the plan of a task. No timer runs yet, so a node that hangs must not hold that up.
@@ -116,7 +142,9 @@ func (c *Client) planInTime(ctx context.Context, t *Task, nodes map[string]node.
 		ctx, cancel = context.WithTimeout(ctx, s.Within/4)
 		defer cancel()
 	}
-	if t.Plan, err = planPowerOff(ctx, t.View.inner(), nodes, s); err == nil {
+
+	t.Plan, err = planPowerOff(ctx, t.View.inner(), nodes, s)
+	if err == nil {
 		err = c.checkPlan(ctx, t, nodes)
 	}
 	if ctx.Err() != nil {
@@ -128,21 +156,26 @@ func (c *Client) planInTime(ctx context.Context, t *Task, nodes map[string]node.
 // tryPlannedPowerOff carries out the plan of a task, and hands over to the nodes if that fails.
 func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[string]node.Node, off *powerOffTimers) error {
 	handOver := sync.OnceValue(func() error { return off.handOver(ctx) })
-	planCtx, stopWatching := ctx, func() bool { return true }
+	planCtx := ctx
+	stopWatching := func() bool { return true }
 	if off.within > 0 {
 		deadline := upgrade.NewDeadline(off.start, off.within)
 		off.warnOf(off.arm(ctx, deadline, off.names))
 		t.Plan.Pauses = true // a rollback would start again what is about to be switched off
+
 		var cancel context.CancelFunc
 		planCtx, cancel = context.WithDeadlineCause(ctx, deadline.TakeOver.Add(-time.Second), errOutOfTime) // timers round down
 		defer cancel()
 		stopWatching = context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 	}
+
 	err := c.execute(planCtx, t, nodes)
 	stopWatching()
-	if err == nil || off.within == 0 && ctx.Err() != nil {
+	isCancelled := off.within == 0 && ctx.Err() != nil // with a deadline, nothing cancels the power-off
+	if err == nil || isCancelled {
 		return err
 	}
+
 	if planCtx.Err() != nil {
 		err = context.Cause(planCtx)
 	}
@@ -200,13 +233,16 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 	reached, err := p.client.Connector.All(connectCtx, p.targets)
 	defer CloseAll(reached)
 	maps.Copy(p.nodes, reached) // for the others, the old connection may still work
-	if slices.ContainsFunc(p.names, func(name string) bool { return reached[name] == nil && p.isArmed(name) }) {
+
+	isArmedButLost := func(name string) bool { return reached[name] == nil && p.isArmed(name) }
+	if slices.ContainsFunc(p.names, isArmedButLost) {
 		d := upgrade.NewDeadline(p.start, p.within)
 		p.warnOf(err)
 		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", "",
 			"not all nodes were reached again, so all take over at the time of their first timer, in %s",
 			max(0, time.Until(d.TakeOver)).Round(time.Second)))
-		return p.arm(ctx, d, slices.DeleteFunc(slices.Clone(p.names), p.isArmed))
+		unarmed := lists.Filter(p.names, func(name string) bool { return !p.isArmed(name) })
+		return p.arm(ctx, d, unarmed)
 	}
 	return p.takeOverNow(ctx)
 }

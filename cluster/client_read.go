@@ -50,14 +50,16 @@ func (c *Client) warnOfUnknown(v *View) {
 func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []ConfVersion, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
 		unread := v.inner().WhyUnread(node.PartJournal)
-		if !slices.ContainsFunc(v.inner().ReachedFacts(), func(f *node.Facts) bool { return f.Knows(node.PartJournal) }) {
+		isJournalRead := func(f *node.Facts) bool { return f.Knows(node.PartJournal) }
+		if !slices.ContainsFunc(v.inner().ReachedFacts(), isJournalRead) {
 			return asError(unread)
 		}
 		for _, p := range unread {
 			c.warn(p)
 		}
 
-		if all, err = planner.History(ctx, v.inner(), nodes); err == nil || len(all) == 0 {
+		all, err = planner.History(ctx, v.inner(), nodes)
+		if err == nil || len(all) == 0 {
 			return err
 		}
 		c.reporter().Warn("warning: " + err.Error())
@@ -141,6 +143,8 @@ func (w *Watcher) Next(ctx context.Context) (s *Status, changes []string, err er
 	if s, err = w.client.Status(ctx, w.seeds); err != nil {
 		return nil, nil, err
 	}
-	changes, w.last = status.Changes(w.last, s), s
+
+	changes = status.Changes(w.last, s)
+	w.last = s
 	return s, changes, nil
 }

@@ -32,20 +32,28 @@ func (b AddressBook) NoteRenamed(ctx context.Context, p *node.Plan) problem.Prob
 	if !isRename {
 		return nil
 	}
+
 	names, known := b.read(ctx, p.Cluster)
 	at := slices.Index(names, from)
-	if at < 0 || slices.Contains(names, to) || b.otherCluster(ctx, p.Cluster, p.Nodes, nil) != "" {
+	if at < 0 || slices.Contains(names, to) {
 		return nil
 	}
+	if why := b.otherCluster(ctx, p.Cluster, p.Nodes, nil); why != "" {
+		return nil
+	}
+
 	ends := make([]ssh.Endpoint, len(names))
 	for i, name := range names {
-		if ends[i] = known.Dialer.Effective(name); ends[i].ProxyJump == from {
+		ends[i] = known.Dialer.Effective(name)
+		if ends[i].ProxyJump == from {
 			ends[i].ProxyJump = to
 		}
 	}
 	names[at] = to
+
 	var ps problem.Problems
-	if old := ends[at].HostName; node.SameLabel(old, from) && !node.SameLabel(old, to) {
+	old := ends[at].HostName
+	if node.SameLabel(old, from) && !node.SameLabel(old, to) {
 		ps.Warn("", "", "when that name no longer resolves here, change HostName in "+b.Contacts.Path(p.Cluster),
 			"-c %s still reaches %s at %s", p.Cluster, to, old)
 	}

@@ -45,26 +45,40 @@ func (c *Client) takeTurns(
 		if err != nil {
 			return err
 		}
-		end := func(error) {}
-		if verb == "upgrade" {
-			end = c.start("look for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
-		}
-		surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
-		end(err)
-		if err == nil {
-			err = surveys.AskCeph(ctx, t.View.inner(), nodes)
-		}
-		if err == nil {
-			err = surveys.AskGuests(ctx, t.View.inner(), nodes)
-		}
+
+		surveys, err := c.surveyForTurns(ctx, t.View.inner(), nodes, chosen, verb)
 		if err != nil {
 			return err
 		}
+
 		if t.Plan, t.Forecasts, err = plan(s, t.View.inner(), chosen, surveys); err != nil {
 			return err
 		}
 		return c.checkAndExecute(ctx, t, nodes)
 	})
+}
+
+// surveyForTurns reads the packages, Ceph daemons and guests of the nodes that go down one after the other.
+func (c *Client) surveyForTurns(
+	ctx context.Context, v *view.View, nodes map[string]node.Node, chosen []*view.Node, verb string,
+) (upgrade.Surveys, error) {
+	end := func(error) {}
+	if verb == "upgrade" {
+		end = c.start("look for updates on " + problem.NamesOrCount(view.NamesOf(chosen)))
+	}
+	surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
+	end(err)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := surveys.AskCeph(ctx, v, nodes); err != nil {
+		return nil, err
+	}
+	if err := surveys.AskGuests(ctx, v, nodes); err != nil {
+		return nil, err
+	}
+	return surveys, nil
 }
 
 // surveyForStop reads the nodes of a request that go down at the same time.
@@ -106,11 +120,13 @@ func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s Service
 		return nil, err
 	}
 	defer CloseAll(nodes)
+
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(ServiceSpec{Nodes: s.Nodes}, &ps, t.View.inner(), "ok-to-stop")
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	options := risk.Options{Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, GuestOptions: s.GuestOptions}
 	return verdict.AskToStop(ctx, t.View.inner(), chosen, options, nodes, risk.NewAccepted(c.Accept...))
 }

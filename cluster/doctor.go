@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // Diagnose finds out why a cluster is unhealthy, the most likely cause first. It asks the arbiter if
@@ -50,7 +51,7 @@ type Diagnosis struct {
 // logTimeout is how long DiagnoseWithPast waits for the logs.
 const logTimeout = 2 * time.Second
 
-// DiagnoseWithPast is Diagnose with a look at the logs of the last day. If they take more than two seconds to read,
+// DiagnoseWithPast is Diagnose, and also reads the logs of the last day. If they take more than two seconds to read,
 // or cannot be read, there are no incidents.
 func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*Diagnosis, error) {
 	e, err := c.examine(ctx, seeds)
@@ -58,15 +59,17 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
+
 	d := e.conclude(ctx)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	if h, err := events.Read(ctx, e.view.inner(), e.nodes, events.Spec{}); err == nil {
 		h.CompleteCommands(c.complete)
-		d.Incidents = slices.DeleteFunc(h.Incidents, func(i Incident) bool { return !i.CanRecur() && !events.IsLastingFault(i) })
+		d.Incidents = lists.Filter(h.Incidents, func(i Incident) bool { return i.CanRecur() || events.IsLastingFault(i) })
 	}
 	return d, nil
 }
@@ -87,73 +90,98 @@ const maxExaminations = 5
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
 	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().Look), mode: waitOnly}
 	tried := map[string]bool{}
-	keyOf := func(cause Cause) string { return string(cause.Code) + cause.Command }
-	for looks := 1; ; {
-		var cause *Cause
-		var last *Diagnosis
-		var canContinue bool
-		_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
-			cause = nil
-			e, err := c.examine(ctx, seeds)
-			if err != nil {
-				return err
-			}
-			defer CloseAll(e.nodes)
-			i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[keyOf(cause)] })
-			if i < 0 {
-				last = e.conclude(ctx)
-				return nil
-			}
-			if cause = &e.causes[i]; hooks.Begin != nil {
-				hooks.Begin(*cause)
-			}
-			canContinue, err = e.fix(ctx, t, cause)
+	examinations := 1
+	for {
+		var round fixRound
+		_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) (err error) {
+			round, err = c.fixNext(ctx, t, seeds, hooks, tried)
 			return err
 		})
-		if last != nil {
+
+		if round.final != nil {
 			if hooks.End != nil {
-				hooks.End(last)
+				hooks.End(round.final)
 			}
-			return last.Causes, context.Cause(ctx)
+			return round.final.Causes, context.Cause(ctx)
 		}
-		if cause == nil {
+		if round.cause == nil {
 			return nil, err
 		}
-		hasChanged := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeChanged })
-		if hasChanged && looks < maxExaminations { // the membership can still change soon after a failure
-			looks++
+
+		// The membership can still change soon after a failure.
+		if hasCode(err, problem.CodeChanged) && examinations < maxExaminations {
+			examinations++
 			continue
 		}
-		tried[keyOf(*cause)] = true
-		if err != nil && (!canContinue || ctx.Err() != nil) {
+
+		tried[causeKey(*round.cause)] = true
+		if err == nil {
+			continue
+		}
+		if !round.canContinue || ctx.Err() != nil {
 			return nil, err
 		}
-		if err != nil && hooks.Failed != nil {
+		if hooks.Failed != nil {
 			hooks.Failed(asWarnings(err))
 		}
 	}
 }
 
-// examination is one close look at a cluster.
+// fixRound is the outcome of fixNext. It is empty if the cluster could not be examined.
+type fixRound struct {
+	cause       *Cause     // the cause that was tried
+	canContinue bool       // after an error: other causes may still be fixed
+	final       *Diagnosis // set if no cause is left to try
+}
+
+// fixNext examines the cluster, and fixes the first cause that was not tried yet.
+func (c *Client) fixNext(
+	ctx context.Context, t *Task, seeds []node.PlanNode, hooks FixHooks, tried map[string]bool,
+) (fixRound, error) {
+	e, err := c.examine(ctx, seeds)
+	if err != nil {
+		return fixRound{}, err
+	}
+	defer CloseAll(e.nodes)
+
+	i := slices.IndexFunc(e.causes, func(cause Cause) bool { return cause.Fixable() && !tried[causeKey(cause)] })
+	if i < 0 {
+		return fixRound{final: e.conclude(ctx)}, nil
+	}
+
+	cause := &e.causes[i]
+	if hooks.Begin != nil {
+		hooks.Begin(*cause)
+	}
+	canContinue, err := e.fix(ctx, t, cause)
+	return fixRound{cause: cause, canContinue: canContinue}, err
+}
+
+// causeKey identifies a cause across examinations.
+func causeKey(cause Cause) string { return string(cause.Code) + cause.Command }
+
+// examination is the result of reading a cluster in full detail.
 type examination struct {
-	client Client // with the Connector that has looked
+	client Client // with the Connector that has read the cluster
 	view   *View
 	nodes  map[string]node.Node
 	causes []Cause
 }
 
-// examine looks at the cluster closely. The caller closes the nodes.
+// examine reads the cluster in full detail, and finds the causes of its problems. The caller closes the nodes.
 func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examination, err error) {
 	conn := c.Connector.fresh()
 	conn.Closely = true
 	e := &examination{client: *c}
 	e.client.Connector = conn
+
 	end := c.startReading("examine the nodes")
 	e.view, e.nodes, err = conn.Look(ctx, seeds)
 	end(err)
 	if err != nil {
 		return nil, err
 	}
+
 	e.view.inner().EachReached(c.noteReached)
 	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().LookAtArbiter)
 	return e, nil
@@ -163,9 +191,11 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	options := e.client.forecastOptions()
 	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
+
 	end := e.client.startReading("forecast failures")
 	outlook := doctor.LookAhead(ctx, e.view.inner(), e.nodes, e.causes, options)
 	end(context.Cause(ctx))
+
 	if outlook.Outcomes != nil {
 		e.client.warnOfUnused(options.Accepted)
 	}
@@ -176,8 +206,14 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 // conclude calls forecastFailures, and returns all that was found.
 func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	outlook := e.forecastFailures(ctx)
-	doubts, limits := e.client.withCommands(outlook.Doubts), e.client.withCommands(outlook.Limits)
-	return &Diagnosis{Causes: e.completedCauses(), Notes: slices.Concat(doubts, limits), Limits: limits, Basis: whatif.Basis(outlook.Outcomes)}
+	uncertain := e.client.withCommands(outlook.Doubts)
+	limits := e.client.withCommands(outlook.Limits)
+	return &Diagnosis{
+		Causes: e.completedCauses(),
+		Notes:  slices.Concat(uncertain, limits),
+		Limits: limits,
+		Basis:  whatif.Basis(outlook.Outcomes),
+	}
 }
 
 func (e *examination) completedCauses() []Cause {
@@ -191,20 +227,27 @@ func (e *examination) completedCauses() []Cause {
 // may still be fixed.
 func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContinue bool, err error) {
 	t.View = e.view
-	if t.Operation, t.Undoes = cause.Operation(); t.Operation != nil {
+	t.Operation, t.Undoes = cause.Operation()
+	if t.Operation != nil {
 		err = e.client.endOperation(ctx, t, e.nodes)
-		if left, ok := errors.AsType[*operation.UnfinishedOpError](err); ok && t.Undoes && left.NotRestored {
-			return true, left.Undo // the next look finds what can be fixed of that
+		left, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
+		isPartlyRestored := isUnfinished && t.Undoes && left.NotRestored
+		if isPartlyRestored {
+			return true, left.Undo // the next examination finds what can still be fixed
 		}
 		return false, err
 	}
-	if t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes); err == nil {
+
+	t.Plan, err = doctor.PlanFix(ctx, cause, e.view.inner(), e.nodes)
+	if err == nil {
 		err = t.Preflight(ctx, e.nodes)
 	}
 	if err != nil {
 		return true, err
 	}
-	if isApproved, err := e.client.approve(ctx, t); err != nil || !isApproved {
+
+	isApproved, err := e.client.approve(ctx, t)
+	if err != nil || !isApproved {
 		return false, err
 	}
 	return false, e.client.execute(ctx, t, e.nodes)

@@ -27,7 +27,8 @@ type DrillSpec struct {
 
 // Check returns what is wrong with the request.
 func (s DrillSpec) Check() error {
-	if s.For < 0 || s.For > op.LongestDrill || s.For%time.Second != 0 {
+	isInRange := s.For >= 0 && s.For <= op.LongestDrill
+	if !isInRange || s.For%time.Second != 0 {
 		return fmt.Errorf("a drill lasts whole seconds, for an hour at most, and not %s", s.For)
 	}
 	f, err := whatif.ParseFailure(s.Failure)
@@ -58,20 +59,30 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	}
 	f, _ := whatif.ParseFailure(s.Failure) // Check has read it
 	lasts := cmp.Or(s.For, time.Minute)
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
 		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", "give a longer --timeout",
 			"the timeout would end the drill before its %s are over", lasts)}
 	}
+
 	var w *drill.Watch
-	timed, timer := *c, &stepTimer{Reporter: c.reporter()}
+	timed := *c
+	timer := &stepTimer{Reporter: c.reporter()}
 	timed.Approve = func(ctx context.Context, t *Task) (bool, error) {
-		if isApproved, err := c.approve(ctx, t); err != nil || !isApproved || c.Approve == nil {
+		isApproved, err := c.approve(ctx, t)
+		if err != nil || !isApproved {
 			return isApproved, err
 		}
+		if c.Approve == nil {
+			return true, nil
+		}
+
+		// The cluster may have changed while the question was open.
 		return true, c.read(ctx, seeds, askNodes, func(v *View, nodes map[string]node.Node) error {
 			return w.CheckAgain(ctx, v.inner(), nodes)
 		})
 	}
+
 	t, err := timed.Change(ctx, seeds, func(ctx context.Context, v *View, nodes map[string]node.Node) (*node.Plan, error) {
 		d, err := drill.New(ctx, v.inner(), nodes, c.forecastOptions(), f, lasts)
 		if err != nil {
@@ -81,21 +92,26 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 		if c.SkipFenceTest && len(d.Fenced) > 0 {
 			c.reporter().Warn("the fence devices were not tested")
 		}
-		w, timed.Report = d.NewWatch(ctx, nodes), timer
+
+		w = d.NewWatch(ctx, nodes)
+		timed.Report = timer
 		return d.Plan, nil
 	})
 	if err != nil || !t.Done {
 		return nil, err
 	}
+
 	started := cmp.Or(timer.firstEnd, time.Now()).Add(op.DrillLead)
 	if err := c.watchFault(ctx, w, started); err != nil {
 		return nil, c.endDrill(ctx, w.Drill, err)
 	}
-	lacks := c.awaitRecovery(ctx, w)
+
+	remaining := c.awaitRecovery(ctx, w)
 	if errors.Is(ctx.Err(), context.Canceled) { // after a timeout, the result says what is missing
 		return nil, fmt.Errorf("the fault is over, but the cluster is not whole yet: %w", context.Cause(ctx))
 	}
-	r := w.Result(started, c.withCommands(lacks))
+
+	r := w.Result(started, c.withCommands(remaining))
 	r.Forecast.Remedy = problem.CompleteCommands(r.Forecast.Remedy, c.complete)
 	self := c.executor()
 	return &DrillResult{*r, report.RenderDrill(r, self.User+"@"+self.Host, time.Local)}, nil
@@ -115,8 +131,11 @@ func (s *stepTimer) Start(what string) func(error) {
 	}
 }
 
-// pollCluster calls see with a new look at the cluster, until that returns true or ctx ends. It does not ask the nodes in skipped.
-func (c *Client) pollCluster(ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*View, map[string]node.Node) bool) {
+// pollCluster reads the cluster repeatedly and passes it to see, until that returns true or ctx ends.
+// It does not ask the nodes in skipped.
+func (c *Client) pollCluster(
+	ctx context.Context, seeds []node.PlanNode, skipped []string, see func(*View, map[string]node.Node) bool,
+) {
 	conn := c.Connector.fresh()
 	pool := NewPool(ctx, conn, 10*time.Second)
 	defer pool.Close()
@@ -126,12 +145,18 @@ func (c *Client) pollCluster(ctx context.Context, seeds []node.PlanNode, skipped
 		}
 		return pool.Connect(ctx, n)
 	}
+
 	for ctx.Err() == nil {
 		v, nodes, err := conn.Look(ctx, seeds)
-		isOver := err == nil && ctx.Err() == nil && see(v, nodes)
-		if CloseAll(nodes); isOver {
+		isOver := false
+		if err == nil && ctx.Err() == nil {
+			isOver = see(v, nodes)
+		}
+		CloseAll(nodes)
+		if isOver {
 			return
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(drillPoll):
@@ -139,15 +164,18 @@ func (c *Client) pollCluster(ctx context.Context, seeds []node.PlanNode, skipped
 	}
 }
 
-// watchFault leaves out the nodes that are to be fenced, since a wait for them would spoil the times.
+// watchFault records the cluster while the fault lasts. It skips the nodes that will be fenced, since waiting for
+// them would distort the measured times.
 func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Time) error {
 	end := c.start(fmt.Sprintf("watch the cluster for %.0f s", w.For.Seconds()))
-	faultEnd, limit := w.For-time.Second, w.For-time.Second
+	faultEnd := w.For - time.Second
+	limit := faultEnd
 	if len(w.Fenced) > 0 { // a fence device may be slower than forecast
 		limit += w.For
 	}
 	during, cancel := context.WithDeadline(ctx, started.Add(limit))
 	defer cancel()
+
 	seeds := lists.Filter(w.Plan.Nodes, func(n node.PlanNode) bool { return !slices.Contains(w.Fenced, n.Name) })
 	c.pollCluster(during, seeds, w.Fenced, func(v *View, _ map[string]node.Node) bool {
 		elapsed := time.Since(started)
@@ -157,6 +185,7 @@ func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Ti
 		}
 		return isOver
 	})
+
 	select {
 	case <-ctx.Done():
 	case <-time.After(time.Until(started.Add(w.For))):
@@ -169,8 +198,10 @@ func (c *Client) watchFault(ctx context.Context, w *drill.Watch, started time.Ti
 func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
+
 	var mu sync.Mutex
-	nodes, conn := map[string]node.Node{}, c.Connector.fresh()
+	nodes := map[string]node.Node{}
+	conn := c.Connector.fresh()
 	defer CloseAll(nodes)
 	err := node.Each(d.Plan.Steps[0].Do.Nodes, func(name string) error {
 		n, err := conn.Node(ctx, d.Plan.Nodes[slices.Index(d.Plan.NodeNames(), name)])
@@ -181,6 +212,7 @@ func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) erro
 		}
 		return err
 	})
+
 	if len(nodes) > 0 {
 		err = errors.Join(err, c.runPlan(ctx, d.PlanEnd(nodes), nodes))
 	}
@@ -191,16 +223,19 @@ func (c *Client) endDrill(ctx context.Context, d *drill.Drill, cause error) erro
 }
 
 // awaitRecovery returns what is still wrong with the cluster when the time is over.
-func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (lacks problem.Problems) {
+func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining problem.Problems) {
 	ctx, cancel := context.WithTimeout(ctx, recoveryLimit)
 	defer cancel()
+
 	var stopped []string
 	starter := *c
-	starter.Report, starter.Approve = nil, func(_ context.Context, t *Task) (bool, error) {
+	starter.Report = nil
+	starter.Approve = func(_ context.Context, t *Task) (bool, error) {
 		t.Plan.Command = problem.Command{Args: append([]string{"start", "--wait"}, stopped...)}.String()
 		return true, nil
 	}
-	lacks.Add(problem.CodeUnreachable, "", "", "no node has answered since the drill")
+	remaining.Add(problem.CodeUnreachable, "", "", "no node has answered since the drill")
+
 	what := "wait until the cluster is whole"
 	if len(w.Fenced) > 0 {
 		what = "wait until " + problem.AndList(w.Fenced) + " can be started, and the cluster is whole"
@@ -208,22 +243,25 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (lacks probl
 	if len(w.LeftOff) > 0 {
 		c.reporter().Warn("fencing does not restart nodes here: switch " + problem.AndList(w.LeftOff) + " on now")
 	}
+
 	end := c.start(what)
 	var nextStart time.Time
 	var startErr error
 	c.pollCluster(ctx, w.Plan.Nodes, nil, func(v *View, nodes map[string]node.Node) bool {
-		if lacks, stopped = w.Lacks(v.inner()); len(stopped) > 0 || len(lacks) == 0 {
+		remaining, stopped = w.Lacks(v.inner())
+		if len(stopped) > 0 || len(remaining) == 0 {
 			w.AddResets(ctx, nodes)
 		}
 		if len(stopped) > 0 && time.Now().After(nextStart) { // it may fail while the node is still booting
 			_, startErr = starter.Start(ctx, w.Plan.Nodes, ServiceSpec{Nodes: stopped, Each: true, Wait: true})
 			nextStart = time.Now().Add(20 * time.Second)
 		}
-		return len(lacks) == 0
+		return len(remaining) == 0
 	})
 	end(ctx.Err())
-	if len(lacks) > 0 && startErr != nil {
-		return append(problem.ProblemsOf(startErr), lacks...)
+
+	if len(remaining) > 0 && startErr != nil {
+		return append(problem.ProblemsOf(startErr), remaining...)
 	}
-	return lacks
+	return remaining
 }

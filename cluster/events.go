@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/node"
 )
 
-// EventsSpec says which part of the past Events tells of.
+// EventsSpec says which part of the past Events reports.
 type EventsSpec = events.Spec
 
 // EventHistory is what the logs of the nodes say about a period. Its JSON is that of `events -o json`.
@@ -24,7 +24,7 @@ type Event = events.Event
 // Gap is a period for which a node's log could not be read.
 type Gap = events.Gap
 
-// Events tells what has happened in the cluster of the seeds. It fails if no node's log can be read.
+// Events reports what has happened in the cluster of the seeds. It fails if no node's log can be read.
 func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec) (*EventHistory, error) {
 	end := c.startReading("read the logs")
 	v, nodes, err := c.Connector.inner().Fresh().LookEvenIfBroken(ctx, seeds)
@@ -56,25 +56,27 @@ func (c *Client) EventsFromFiles(ctx context.Context, files LogFiles, s EventsSp
 	return b.History, nil
 }
 
-// FollowEvents calls tell with what has happened since s.Since, and then every two seconds with what is new, which may
-// be nothing. It connects again to nodes that were away. It returns when ctx ends, when tell fails, or when no log can
+// FollowEvents calls notify with what has happened since s.Since, and then every two seconds with what is new, which may
+// be nothing. It connects again to nodes that were away. It returns when ctx ends, when notify fails, or when no log can
 // be read at first.
-func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s EventsSpec, tell func(*EventHistory) error) error {
+func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s EventsSpec, notify func(*EventHistory) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	conn := c.Watch(ctx, seeds, 0).client.Connector
 	follower := events.NewFollower(s)
 	for isFirst := true; ; isFirst = false {
 		v, nodes, err := conn.inner().LookEvenIfBroken(ctx, seeds)
 		if err == nil {
 			seeds = seedsOf(v)
-			err = c.reportNext(ctx, follower, v, nodes, tell)
+			err = c.reportNext(ctx, follower, v, nodes, notify)
 		} else if !isFirst {
-			err = nil // all nodes are down; their logs will tell why
+			err = nil // all nodes are down; their logs will show why
 		}
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
+
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -84,7 +86,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 }
 
 func (c *Client) reportNext(
-	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, tell func(*EventHistory) error,
+	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, notify func(*EventHistory) error,
 ) error {
 	h, err := f.Next(ctx, v, nodes)
 	CloseAll(nodes)
@@ -92,7 +94,7 @@ func (c *Client) reportNext(
 		return err
 	}
 	h.CompleteCommands(c.complete)
-	return tell(h)
+	return notify(h)
 }
 
 // seedsOf returns all nodes of a cluster as seeds, so that it is found whichever of them is down.

@@ -21,7 +21,8 @@ import (
 func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.Writer) (*Status, error) {
 	r := metrics.Reading{At: time.Now()}
 	err := c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *View, nodes map[string]node.Node) (err error) {
-		r.Status, r.Operations = status.New(v.inner()), v.inner().Operations()
+		r.Status = status.New(v.inner())
+		r.Operations = v.inner().Operations()
 		r.Status.Problems = c.withCommands(r.Status.Problems)
 		if r.Links, err = measureLinks(ctx, v.inner(), nodes); err != nil {
 			c.reporter().Warn("warning: " + err.Error())
@@ -31,6 +32,7 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, context.Cause(ctx)
 	}
+
 	var text string
 	if err == nil {
 		text = metrics.Text(r)
@@ -51,12 +53,14 @@ func measureLinks(ctx context.Context, v *view.View, nodes map[string]node.Node)
 	if len(v.Nodes) > maxMeasuredNodes {
 		return []LinkInfo{}, fmt.Errorf("the links are left out, since the cluster has more than %d nodes", maxMeasuredNodes)
 	}
+
 	answering := maps.Clone(nodes)
 	for _, n := range v.Nodes {
 		if !view.IsActive(&n) || n.Facts.Runtime.Err != nil { // a corosync that hangs would cost the timeout again
 			delete(answering, n.Name)
 		}
 	}
+
 	links, err := status.Links(ctx, v, answering)
 	if err != nil {
 		err = fmt.Errorf("the latency and the failures of some links are not known: %w", err)

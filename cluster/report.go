@@ -37,6 +37,7 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 		return nil, err
 	}
 	defer CloseAll(e.nodes)
+
 	outlook := e.forecastFailures(ctx)
 	end := c.startReading("read the logs")
 	f := e.findings(ctx, s, outlook)
@@ -66,6 +67,7 @@ func (c *Client) renderReport(f report.Findings, anonymize bool) (*ReportPage, e
 	for _, text := range f.Missing {
 		c.reporter().Warn("warning: the report is incomplete: " + text)
 	}
+
 	r, err := report.New(f, anonymize)
 	if err != nil {
 		return nil, err
@@ -85,6 +87,7 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 		f.Causes = append(f.Causes, cause.WithCommands(report.MarkCommand))
 	}
 	f.NeedsChecking = len(outlook.Doubts) > 0
+
 	note := func(what string, err error) {
 		if err != nil {
 			f.Missing = append(f.Missing, what+err.Error())
@@ -93,17 +96,22 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	var err error
 	f.Links, err = measureLinks(ctx, v, e.nodes)
 	note("", err)
-	if f.WhatIf = outlook.Outcomes; f.WhatIf == nil && v.IsQuorate() {
+
+	f.WhatIf = outlook.Outcomes
+	if f.WhatIf == nil && v.IsQuorate() {
 		f.WhatIf, err = whatif.Ask(ctx, v, e.nodes, whatif.Options{SkipsFenceTest: true}) // the cluster is in trouble
 		note("there is no forecast of failures: ", err)
 	}
+
 	f.Records, err = report.ReadRecords(ctx, e.nodes)
 	note("", err)
+
 	if s.Until.IsZero() || s.Until.After(f.At) {
 		s.Until = f.At
 	}
 	period := events.Spec{Since: cmp.Or(s.Since, s.Until.AddDate(0, 0, -7)), Until: s.Until, All: true}
-	if f.History, err = events.Read(ctx, v, e.nodes, period); err != nil {
+	f.History, err = events.Read(ctx, v, e.nodes, period)
+	if err != nil {
 		note("no log could be read: ", err)
 		f.History = &events.History{Since: period.Since, Until: period.Until}
 		for _, n := range v.Nodes {
@@ -122,6 +130,7 @@ func (e *examination) logins() []string {
 	if conn.Dialer == nil {
 		return all
 	}
+
 	for _, n := range e.view.Nodes {
 		for _, address := range n.Reach.Addresses {
 			jumps := strings.FieldsFunc(conn.Dialer.Effective(address).ProxyJump, func(r rune) bool { return r == ',' })
