@@ -36,6 +36,7 @@ func callCluster[R any](ctx context.Context, a *app, call clientCall[R], ask ask
 	if err != nil {
 		return result, err
 	}
+
 	p := a.progress()
 	defer p.Close()
 	return call(a.client(conn, p, ask), ctx, seeds)
@@ -54,10 +55,11 @@ func (a *app) look(ctx context.Context) (*cluster.View, error) {
 	return callCluster(ctx, a, briefly((*cluster.Client).Look), nil)
 }
 
-// asking returns what asks the admin to confirm a plan, if question returns a text for it.
+// asking returns an askFunc that has the admin confirm a plan, if question returns a text for it.
 func (a *app) asking(question func(*cluster.Task) string) askFunc {
 	return func(ctx context.Context, t *cluster.Task) error {
-		if q := question(t); q != "" && len(t.Plan.Steps) > 0 {
+		q := question(t)
+		if q != "" && len(t.Plan.Steps) > 0 {
 			return a.askToContinue(ctx, q)
 		}
 		return a.askAboutStranded(ctx, t)
@@ -66,7 +68,8 @@ func (a *app) asking(question func(*cluster.Task) string) askFunc {
 
 // askAboutStranded asks on a terminal if a plan leaves resources without a node. Scripts are not asked.
 func (a *app) askAboutStranded(ctx context.Context, t *cluster.Task) error {
-	if q := strandedQuestion(t.Plan); q != "" && a.canAsk("") == nil {
+	q := strandedQuestion(t.Plan)
+	if q != "" && a.canAsk("") == nil {
 		return a.askToContinue(ctx, q)
 	}
 	return nil
@@ -83,6 +86,7 @@ func strandedQuestion(p *node.Plan) string {
 	if len(ids) == 0 && p.Outages != nil {
 		ids = lists.SortedSet(p.Outages.Failing)
 	}
+
 	if len(ids) == 0 {
 		return ""
 	}
@@ -92,7 +96,7 @@ func strandedQuestion(p *node.Plan) string {
 // hasChanged reports whether a task was carried out, or failed only after its commit point. t may be nil.
 func hasChanged(t *cluster.Task) bool { return t != nil && (t.Done || t.Committed) }
 
-// client returns what carries out whole tasks. ask is called when a plan is finished and its
+// client returns a Client that follows the global flags. ask is called when a plan is finished and its
 // warnings are printed. With --dry-run, the plan is printed instead of being carried out.
 func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *cluster.Client {
 	return &cluster.Client{
@@ -105,26 +109,34 @@ func (a *app) client(conn *cluster.Connector, p *cli.Progress, ask askFunc) *clu
 		Reached:       a.noteAddress,
 		Changing:      a.runChange,
 		Approve: func(ctx context.Context, t *cluster.Task) (bool, error) {
-			t.Plan.Command = a.commandLine()
-			if !a.dryRun {
-				// The warnings come before the question, since the answer depends on them.
-				for _, w := range withoutRepeats(t.Plan.Notes.WithCommands(a.complete)) {
-					p.Warn("warning: " + w.String())
-				}
-				for _, line := range workLines(t.Plan) {
-					p.Warn(line)
-				}
-			}
-			if ask != nil {
-				if err := ask(ctx, t); err != nil {
-					return false, err
-				}
-			}
-			if a.dryRun {
-				p.Close()
-				return false, a.printTask(t)
-			}
-			return true, nil
+			return a.approvePlan(ctx, t, p, ask)
 		},
 	}
+}
+
+// approvePlan is the Client's Approve: it shows the warnings, asks, and ends a dry run. ask may be nil.
+func (a *app) approvePlan(ctx context.Context, t *cluster.Task, p *cli.Progress, ask askFunc) (bool, error) {
+	t.Plan.Command = a.commandLine()
+
+	// The warnings come before the question, since the answer depends on them.
+	if !a.dryRun {
+		for _, w := range withoutRepeats(t.Plan.Notes.WithCommands(a.complete)) {
+			p.Warn("warning: " + w.String())
+		}
+		for _, line := range workLines(t.Plan) {
+			p.Warn(line)
+		}
+	}
+
+	if ask != nil {
+		if err := ask(ctx, t); err != nil {
+			return false, err
+		}
+	}
+
+	if a.dryRun {
+		p.Close()
+		return false, a.printTask(t)
+	}
+	return true, nil
 }

@@ -84,6 +84,7 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 			return a.addNodes(c.Context(), conn, seeds, o)
 		},
 	}
+
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
@@ -99,10 +100,12 @@ with one of pvecm's options, such as --link0 or --use_ssh, runs join.`,
 
 // finishSpec adds the flags to the spec. ps has the problems that were found before.
 func (o *addOptions) finishSpec(ps problem.Problems) error {
-	links, lps := cluster.ParseLinks(o.links)
+	links, linkProblems := cluster.ParseLinks(o.links)
 	o.spec.Links = links
+
 	ps = append(ps, checkAddresses(o.spec.Nodes)...)
-	if ps = append(ps, lps...); len(ps) > 0 {
+	ps = append(ps, linkProblems...)
+	if len(ps) > 0 {
 		return ps
 	}
 	return nil
@@ -112,16 +115,21 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode, o *addOptions) error {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
+
 	p := a.progress()
 	client := a.client(conn, p, a.askAboutOwnSettings)
-	client.PrepareFirst, client.SkipReachTest = o.prepare, o.skipCheck
+	client.PrepareFirst = o.prepare
+	client.SkipReachTest = o.skipCheck
 	t, err := client.Add(ctx, seeds, o.spec, o.ifMissing)
 	p.Close()
-	areThere := t.Plan == nil
-	if err != nil || !areThere && !t.Done {
+	if err != nil { // reportError in exit.go prints it, and says what the rollback has achieved
 		return a.withHostnameRemedies(err, conn, o.spec.Nodes, t.View)
 	}
-	if !areThere {
+
+	if t.Plan != nil { // without a plan, the nodes were members already
+		if !t.Done { // a dry run
+			return nil
+		}
 		a.rememberMembers(conn, t.View, t.Plan.Nodes, nil)
 	}
 	return a.printAdded(t.View.Conf.Config().Totem.ClusterName, o.spec.Nodes, t.Plan)
@@ -133,16 +141,19 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan)
 	if a.json() {
 		return cli.JSON(a.env.Out, nodesChangeDocument{Cluster: name, Nodes: names, Changed: plan != nil})
 	}
+
 	text := "%s now has %s as well\n"
 	switch {
 	case plan == nil:
 		text = "%s has %s already, as asked for\n"
-	case isReturn(plan, names):
+	case areAllReinstalled(plan, names):
 		text = "%s has %s back\n"
 	}
-	if _, err := fmt.Fprintf(a.messages(), text, theCluster(name), a.nodeList(names, ", ")); err != nil || plan == nil {
+	_, err := fmt.Fprintf(a.messages(), text, theCluster(name), a.nodeList(names, ", "))
+	if err != nil || plan == nil {
 		return err
 	}
+
 	if joining := cluster.StillJoining(plan); len(joining) > 0 {
 		return a.printText(fmt.Sprintf("pacemaker has started on %s, and is online there in a few seconds "+
 			"(crm_mon shows it; --wait waits for it)\n",
@@ -151,9 +162,15 @@ func (a *app) printAdded(name string, nodes []cluster.NodeSpec, plan *node.Plan)
 	return nil
 }
 
-// isReturn reports whether all of the nodes were on the cluster's list before.
-func isReturn(plan *node.Plan, names []string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool {
-		return !slices.ContainsFunc(plan.Notes, func(p problem.Problem) bool { return p.Code == problem.CodeReinstalled && p.Node == name })
-	})
+// areAllReinstalled reports whether all of the nodes were in the nodelist before.
+func areAllReinstalled(plan *node.Plan, names []string) bool {
+	for _, name := range names {
+		isReinstalled := slices.ContainsFunc(plan.Notes, func(p problem.Problem) bool {
+			return p.Code == problem.CodeReinstalled && p.Node == name
+		})
+		if !isReinstalled {
+			return false
+		}
+	}
+	return true
 }

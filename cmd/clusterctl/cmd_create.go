@@ -82,6 +82,7 @@ and --votes N.`,
 			return a.createCluster(c.Context(), o)
 		},
 	}
+
 	f := c.Flags()
 	f.SortFlags = false
 	f.SetNormalizeFunc(normalizePvecmFlag)
@@ -104,18 +105,8 @@ and --votes N.`,
 	f.BoolVar(&o.spec.KeepGuests, "keep-guests", false, keepGuestsUsage)
 	addPrepareFlag(f, &o.prepare)
 	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
-	for n := range cluster.MaxLink + 1 {
-		num := strconv.Itoa(n)
-		f.StringVar(&o.link[n], "link"+num, "", "as pvecm: ADDR[,priority=P]")
-		f.StringVar(&o.ring[n], "ring"+num+"_addr", "", "as pvecm: ADDR")
-		f.StringVar(&o.bindnet[n], "bindnet"+num+"_addr", "", "as pvecm: ADDR")
-		for _, name := range []string{"link" + num, "ring" + num + "_addr", "bindnet" + num + "_addr"} {
-			// There is no error, since the flag exists; the long help describes it.
-			_ = f.MarkHidden(name)
-		}
-	}
-	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of the only node")
-	f.StringVar(&o.votes, "votes", "", "`number` of votes of the only node")
+	o.addPvecmFlags(c)
+
 	completeValues(c, "transport", "knet", "udpu", "udp")
 	completeValues(c, "link-mode", "passive", "active", "rr")
 	completeValues(c, "rrp-mode", "passive", "active", "none")
@@ -125,15 +116,33 @@ and --votes N.`,
 	return c
 }
 
+// addPvecmFlags adds the options of pvecm create.
+func (o *createOptions) addPvecmFlags(c *cobra.Command) {
+	f := c.Flags()
+	for n := range cluster.MaxLink + 1 {
+		num := strconv.Itoa(n)
+		f.StringVar(&o.link[n], "link"+num, "", "as pvecm: ADDR[,priority=P]")
+		f.StringVar(&o.ring[n], "ring"+num+"_addr", "", "as pvecm: ADDR")
+		f.StringVar(&o.bindnet[n], "bindnet"+num+"_addr", "", "as pvecm: ADDR")
+		for _, name := range []string{"link" + num, "ring" + num + "_addr", "bindnet" + num + "_addr"} {
+			// This cannot fail, since the flag exists. The long help describes it.
+			_ = f.MarkHidden(name)
+		}
+	}
+	f.StringVar(&o.nodeid, "nodeid", "", "node `id` of the only node")
+	f.StringVar(&o.votes, "votes", "", "`number` of votes of the only node")
+}
+
 // readSpec makes the spec from the arguments and flags.
 func (o *createOptions) readSpec(args []string) error {
 	var ps problem.Problems
 	s := &o.spec
 	s.Name = args[0]
 	s.Nodes, ps = parseNodes(args[1:])
-	links, lps := cluster.ParseLinks(o.links)
+	links, linkProblems := cluster.ParseLinks(o.links)
 	s.Links = links
-	ps = append(ps, lps...)
+	ps = append(ps, linkProblems...)
+
 	if len(args) == 1 {
 		host, err := os.Hostname()
 		if err != nil {
@@ -141,6 +150,7 @@ func (o *createOptions) readSpec(args []string) error {
 		}
 		s.Nodes = []cluster.NodeSpec{{Name: host, Links: map[int]string{}}}
 	}
+
 	ps = append(ps, o.readPvecmOptions()...)
 	ps = append(ps, checkAddresses(s.Nodes)...)
 	ps = append(ps, s.Check()...)
@@ -156,18 +166,16 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	bad := func(code problem.Code, remedy, format string, args ...any) {
 		ps = append(ps, problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
-	used := o.nodeid != "" || o.votes != ""
+
 	s := &o.spec
 	if len(s.Nodes) != 1 {
-		for n := range o.link {
-			used = used || o.link[n]+o.ring[n]+o.bindnet[n] != ""
-		}
-		if used {
+		if o.hasPvecmOptions() {
 			bad(problem.CodeBadOption, "write them into the NODE: NAME,link0=ADDR,id=N,votes=N",
 				"--linkN, --ringN_addr, --bindnetN_addr, --nodeid and --votes are for a cluster of one node")
 		}
 		return ps
 	}
+
 	only := &s.Nodes[0]
 	for n := range o.link {
 		addr, priority := parsePvecmLink(&ps, n, o.link[n])
@@ -177,7 +185,9 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 			}
 			s.Priorities[n] = *priority
 		}
-		if addr = pvecmAddress(&ps, n, only.Links[n], addr, o.ring[n]); addr != "" {
+
+		addr = pvecmAddress(&ps, n, only.Links[n], addr, o.ring[n])
+		if addr != "" {
 			only.Links[n] = addr
 		}
 		// In corosync 2, bindnetN_addr names the node's network. The address is enough to find it.
@@ -185,6 +195,7 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 			bad(problem.CodeBadOption, fmt.Sprintf("add --ring%d_addr ADDR", n), "--bindnet%d_addr alone does not name an address", n)
 		}
 	}
+
 	if o.nodeid != "" {
 		id, err := cluster.ParseID(o.nodeid)
 		if err != nil {
@@ -203,6 +214,15 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	return ps
 }
 
+func (o *createOptions) hasPvecmOptions() bool {
+	for n := range o.link {
+		if o.link[n]+o.ring[n]+o.bindnet[n] != "" {
+			return true
+		}
+	}
+	return o.nodeid != "" || o.votes != ""
+}
+
 func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	spec := o.spec
 	ctx, cancel := a.context(ctx)
@@ -211,6 +231,7 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 	if err != nil {
 		return err
 	}
+
 	p := a.progress()
 	client := a.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
 		if err := a.checkNewName(ctx, conn, spec.Name, t); err != nil {
@@ -218,22 +239,31 @@ func (a *app) createCluster(ctx context.Context, o *createOptions) error {
 		}
 		return a.askAboutOwnSettings(ctx, t)
 	})
-	client.PrepareFirst, client.SkipReachTest = o.prepare, o.skipCheck
+	client.PrepareFirst = o.prepare
+	client.SkipReachTest = o.skipCheck
 	t, err := client.Create(ctx, spec)
 	p.Close()
-	isThere := t.Plan == nil
-	if err != nil || !isThere && !t.Done {
+	if err != nil {
 		return a.withHostnameRemedies(err, conn, spec.Nodes, nil)
 	}
+
 	names := cluster.NodeNames(spec.Nodes)
-	if isThere {
+	if t.Plan == nil { // the cluster existed already
 		return a.printCreated(spec.Name, names, false, nil)
 	}
+	if !t.Done { // a dry run
+		return nil
+	}
+
 	a.printProblems(a.addressBook(conn).NoteCreated(spec.Name, t.Plan.Nodes))
-	if err := a.printCreated(spec.Name, names, true, t.Plan); err != nil || !spec.Pacemaker || a.json() {
+	if err := a.printCreated(spec.Name, names, true, t.Plan); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(a.messages(), "Pacemaker is running. Next, configure fencing (STONITH) with pcs or crmsh: until then it starts no resource")
+	if !spec.Pacemaker || a.json() {
+		return nil
+	}
+	_, err = fmt.Fprintln(a.messages(),
+		"Pacemaker is running. Next, configure fencing (STONITH) with pcs or crmsh: until then it starts no resource")
 	return err
 }
 
@@ -246,6 +276,7 @@ func (a *app) printCreated(name string, nodes []string, changed bool, plan *node
 		_, err := fmt.Fprintf(a.messages(), "cluster %s exists already, as asked for\n", name)
 		return err
 	}
+
 	state := "is running and has quorum"
 	if !plan.Starts() {
 		state = "is set up but not started; to start it: " + a.withFlags(proposal("-c", name, "start", "--all"))

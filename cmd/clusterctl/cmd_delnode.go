@@ -58,6 +58,7 @@ works after a node has left. On a terminal, it asks before it strands guests.`,
 			return a.delnode(c.Context(), s)
 		},
 	}
+
 	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&s.Offline, "offline", false, "the nodes are dead: remove them without stopping them")
@@ -86,31 +87,38 @@ func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
 	if err != nil || a.dryRun {
 		return err
 	}
+
 	if a.json() {
-		return cli.JSON(a.env.Out, delnodeDocument{Cluster: r.Plan.Cluster, Nodes: r.Nodes, Changed: hasChanged(r.Task), NewKey: r.KeyChanged})
+		return cli.JSON(a.env.Out, delnodeDocument{
+			Cluster: r.Plan.Cluster, Nodes: r.Nodes, Changed: hasChanged(r.Task), NewKey: r.KeyChanged,
+		})
 	}
+
 	names := strings.Join(r.Nodes, ", ")
 	if !hasChanged(r.Task) { // they left already
 		return a.printText("nothing to change: /etc/pve has nothing left of " + names + " that --purge removes\n")
 	}
-	and := ""
+
+	keyNote := ""
 	if r.KeyChanged {
-		and = ", and with a new key"
+		keyNote = ", and with a new key"
 	}
-	_, err = fmt.Fprintf(a.messages(), "%s continues without %s%s\n", theCluster(r.Plan.Cluster), names, and)
+	_, err = fmt.Fprintf(a.messages(), "%s continues without %s%s\n", theCluster(r.Plan.Cluster), names, keyNote)
 	return err
 }
 
 // delnodeQuestion returns what is asked before nodes are removed, or "".
 func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
+	withoutStopping := "without stopping " + themText(len(s.Nodes))
+
 	var how string
-	switch stopless := "without stopping " + themText(len(s.Nodes)); {
+	switch {
 	case s.Force && s.Offline:
-		how = stopless + ", " + forcedRisks(t.View)
+		how = withoutStopping + ", " + forcedRisks(t.View)
 	case s.Force:
 		how = forcedRisks(t.View)
 	case s.Offline:
-		how = stopless
+		how = withoutStopping
 	default:
 		return ""
 	}
@@ -151,10 +159,12 @@ func removeNodes[S any](
 	ctx context.Context, a *app, call removalCall[S], request S, question func(*cluster.Task) string,
 ) (*cluster.Removal, error) {
 	var conn *cluster.Connector
-	r, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Removal, error) {
+	remove := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Removal, error) {
 		conn = c.Connector
 		return call(c, ctx, seeds, request)
-	}, a.asking(question))
+	}
+
+	r, err := callCluster(ctx, a, remove, a.asking(question))
 	if r != nil && hasChanged(r.Task) {
 		a.rememberMembers(conn, r.View, nil, r.Nodes)
 		a.printProblems(r.Warnings)
@@ -162,6 +172,7 @@ func removeNodes[S any](
 	return r, err
 }
 
+// themText returns the pronoun for n nodes.
 func themText(n int) string {
 	if n == 1 {
 		return "it"

@@ -75,7 +75,7 @@ func (a *app) drill(ctx context.Context, spec cluster.DrillSpec, file string) er
 		return c.Drill(ctx, seeds, spec)
 	}, a.asking(func(t *cluster.Task) string { return "This will " + cli.Clean(t.Plan.Steps[0].What) + ". Continue?" }))
 	if err != nil {
-		return tellsState{err} // a node may have been fenced
+		return outcomeError{err} // a node may have been fenced
 	}
 	if r == nil {
 		return nil

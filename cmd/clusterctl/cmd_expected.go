@@ -47,16 +47,19 @@ cluster is split into several partitions, choose one with -H.`,
 }
 
 func (a *app) expected(ctx context.Context, votes int) error {
-	t, err := callCluster(ctx, a, withRequest((*cluster.Client).Expected, votes), a.asking(func(t *cluster.Task) string {
+	question := func(t *cluster.Task) string {
 		return fmt.Sprintf("Make %s expect %s?", theCluster(t.Plan.Cluster), problem.CountOf(votes, "vote"))
-	}))
+	}
+	t, err := callCluster(ctx, a, withRequest((*cluster.Client).Expected, votes), a.asking(question))
 	if err != nil || a.dryRun {
 		return err
 	}
+
 	q := t.Plan.Quorum.After
 	if a.json() {
 		return cli.JSON(a.env.Out, expectedDocument{Cluster: t.Plan.Cluster, Changed: t.Done, Quorum: q})
 	}
-	_, err = fmt.Fprintf(a.messages(), "%s expected, %d present, %d needed for quorum\n", problem.CountOf(q.Expected, "vote"), q.Votes, q.Quorum)
+	_, err = fmt.Fprintf(a.messages(), "%s expected, %d present, %d needed for quorum\n",
+		problem.CountOf(q.Expected, "vote"), q.Votes, q.Quorum)
 	return err
 }

@@ -34,6 +34,7 @@ As with pvecm add, --ringN_addr ADDR is another name for --linkN ADDR.`,
 			return a.joinCluster(c, args[0], o)
 		},
 	}
+
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&o.links, "link", nil, linkFlagUsage)
@@ -59,14 +60,17 @@ func (a *app) joinCluster(c *cobra.Command, host string, o *addOptions) error {
 	if a.ssh.Login != "" && !strings.Contains(host, "@") {
 		host = a.ssh.Login + "@" + host // HOST is also the jump host, and -l does not apply to that
 	}
+
 	name, err := os.Hostname()
 	if err != nil {
 		return fmt.Errorf("find this machine's name: %w", err)
 	}
+
 	var ps problem.Problems
 	arg := o.pvecm.nodeArgument(&ps, name)
 	nodes, nodeProblems := cluster.ParseNodes([]string{arg})
-	o.spec.Nodes, ps = nodes, append(ps, nodeProblems...)
+	ps = append(ps, nodeProblems...)
+	o.spec.Nodes = nodes
 	for i := range o.spec.Nodes {
 		o.spec.Nodes[i].AddressOption = "--linkN ADDR or --link CIDR"
 	}
@@ -74,6 +78,7 @@ func (a *app) joinCluster(c *cobra.Command, host string, o *addOptions) error {
 		return err
 	}
 	a.printProblems(o.pvecm.priorityWarnings())
+
 	conn, err := a.connectorThrough(ctx, host)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 func (a *app) statusCmd() *cobra.Command {
@@ -79,28 +81,9 @@ func (a *app) showStatus(ctx context.Context) error {
 
 func (a *app) printStatus(s *cluster.Status) error {
 	w := a.env.Out
-	name := s.Cluster.Name
-	if name == "" {
-		name = "(without a name)"
-	}
-	printHeading(w, "Cluster information")
-	printField(w, "Name", name)
-	printField(w, "Config version", configVersion(s))
-	printField(w, "Transport", fmt.Sprintf("%s, %s", s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link")))
-	printField(w, "Encryption", encryptionText(s.Cluster))
+	printClusterInformation(w, s)
 	fmt.Fprintln(w)
-
-	q := s.Quorum
-	printHeading(w, "Quorum information")
-	printField(w, "Quorate", a.quorumVerdict(q))
-	printField(w, "Expected votes", q.ExpectedVotes)
-	printField(w, "Total votes", totalVotes(s))
-	printField(w, "Quorum", q.Quorum)
-	printField(w, "Ring ID", orDash(q.RingID))
-	printField(w, "Flags", orDash(strings.Join(q.Flags, " ")))
-	if d := q.Device; d != nil {
-		printField(w, "Quorum device", fmt.Sprintf("%s, %s: %s", d.Host, d.Algorithm, deviceVerdict(d.State)))
-	}
+	a.printQuorumInformation(w, s)
 	fmt.Fprintln(w)
 
 	printHeading(w, "Membership information")
@@ -117,6 +100,7 @@ func (a *app) printStatus(s *cluster.Status) error {
 	if err := a.printLinkTable(s); err != nil {
 		return err
 	}
+
 	if len(s.Partitions) > 1 {
 		fmt.Fprintln(w)
 		printHeading(w, "Partitions")
@@ -126,6 +110,28 @@ func (a *app) printStatus(s *cluster.Status) error {
 	}
 	a.printProblemSection(w, s.Problems)
 	return nil
+}
+
+func printClusterInformation(w io.Writer, s *cluster.Status) {
+	printHeading(w, "Cluster information")
+	printField(w, "Name", cmp.Or(s.Cluster.Name, "(without a name)"))
+	printField(w, "Config version", configVersion(s))
+	printField(w, "Transport", fmt.Sprintf("%s, %s", s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link")))
+	printField(w, "Encryption", encryptionText(s.Cluster))
+}
+
+func (a *app) printQuorumInformation(w io.Writer, s *cluster.Status) {
+	q := s.Quorum
+	printHeading(w, "Quorum information")
+	printField(w, "Quorate", a.quorumVerdict(q))
+	printField(w, "Expected votes", q.ExpectedVotes)
+	printField(w, "Total votes", totalVotes(s))
+	printField(w, "Quorum", q.Quorum)
+	printField(w, "Ring ID", orDash(q.RingID))
+	printField(w, "Flags", orDash(strings.Join(q.Flags, " ")))
+	if d := q.Device; d != nil {
+		printField(w, "Quorum device", fmt.Sprintf("%s, %s: %s", d.Host, d.Algorithm, deviceVerdict(d.State)))
+	}
 }
 
 func totalVotes(s *cluster.Status) string {
@@ -141,6 +147,7 @@ func configVersion(s *cluster.Status) string {
 	if s.Cluster.ConfigVersion > 0 || len(s.Partitions) > 0 {
 		return strconv.FormatUint(s.Cluster.ConfigVersion, 10)
 	}
+
 	highest := uint64(0)
 	for _, n := range s.Nodes {
 		highest = max(highest, n.ConfigVersionFile)
@@ -184,7 +191,8 @@ func (a *app) printMembers(s *cluster.Status) error {
 		if n.Local {
 			name += " (local)"
 		}
-		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(name), membershipCell(n), daemonCell(n), configCell(n))
+		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(name),
+			membershipCell(n), daemonCell(n), configCell(n))
 	}
 	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE", Own: "ID"})
 }
@@ -258,6 +266,7 @@ func (a *app) printLinkTable(s *cluster.Status) error {
 	if len(numbers) == 0 {
 		return nil
 	}
+
 	links := slices.Sorted(maps.Keys(numbers))
 	fmt.Fprintln(a.env.Out)
 	printHeading(a.env.Out, "Link information")
@@ -278,62 +287,70 @@ func (a *app) printLinkTable(s *cluster.Status) error {
 
 // printPmxcfs prints a line for each node of Proxmox VE.
 func (a *app) printPmxcfs(s *cluster.Status) error {
-	t := cli.NewTable("NODE", "MOUNTED", "WRITABLE", "CONFIG", "ONLINE", "OFFLINE")
-	found := false
-	yes := func(ok bool) cli.Cell {
-		if ok {
-			return cli.Text("yes")
-		}
-		return cli.Styled(cli.Bad, "no")
+	hosts := lists.Filter(s.Nodes, func(n cluster.StatusNode) bool { return n.Pmxcfs != nil })
+	if len(hosts) == 0 {
+		return nil
 	}
-	for _, n := range s.Nodes {
+
+	fmt.Fprintln(a.env.Out)
+	printHeading(a.env.Out, "Cluster file system")
+	t := cli.NewTable("NODE", "MOUNTED", "WRITABLE", "CONFIG", "ONLINE", "OFFLINE")
+	for _, n := range hosts {
 		p := n.Pmxcfs
-		if p == nil {
-			continue
-		}
-		if !found {
-			fmt.Fprintln(a.env.Out)
-			printHeading(a.env.Out, "Cluster file system")
-		}
-		found = true
-		var on, off []string
-		for _, peer := range p.Peers {
-			if peer.Online {
-				on = append(on, peer.Name)
-			} else {
-				off = append(off, peer.Name)
-			}
-		}
-		online := strings.Join(on, " ")
-		if a.streams.Folds(len(p.Peers)) {
-			online = shortList(on, len(p.Peers))
-		}
-		offline := cli.Text("-")
-		if len(off) > 0 {
-			offline = cli.Styled(cli.Bad, a.nodeList(off, " "))
-		}
 		version := "-"
 		if p.ConfigVersion > 0 {
 			version = strconv.FormatUint(p.ConfigVersion, 10)
 		}
-		t.Row(cli.Text(n.Name), yes(p.Mounted), yes(p.Quorate), cli.Text(version), cli.Text(orDash(online)), offline)
-	}
-	if !found {
-		return nil
+		online, offline := a.pmxcfsPeerCells(n)
+		t.Row(cli.Text(n.Name), yesOrBadCell(p.Mounted), yesOrBadCell(p.Quorate), cli.Text(version), online, offline)
 	}
 	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE"})
+}
+
+// pmxcfsPeerCells lists the nodes that pmxcfs on n sees as online, and as offline.
+func (a *app) pmxcfsPeerCells(n cluster.StatusNode) (online, offline cli.Cell) {
+	peers := n.Pmxcfs.Peers
+	var on, off []string
+	for _, peer := range peers {
+		if peer.Online {
+			on = append(on, peer.Name)
+		} else {
+			off = append(off, peer.Name)
+		}
+	}
+
+	onText := strings.Join(on, " ")
+	if a.streams.Folds(len(peers)) {
+		onText = shortList(on, len(peers))
+	}
+
+	offline = cli.Text("-")
+	if len(off) > 0 {
+		offline = cli.Styled(cli.Bad, a.nodeList(off, " "))
+	}
+	return cli.Text(orDash(onText)), offline
+}
+
+func yesOrBadCell(ok bool) cli.Cell {
+	if ok {
+		return cli.Text("yes")
+	}
+	return cli.Styled(cli.Bad, "no")
 }
 
 // peerCells lists the nodes that a link reaches, and those that it does not. They are "?"
 // if corosync on the node does not say.
 func peerCells(l cluster.StatusLink) (up, down cli.Cell) {
-	reached, missed, all := l.Peers.In("connected"), l.Peers.In("disconnected"), l.Peers.Len()
+	reached := l.Peers.In("connected")
+	missed := l.Peers.In("disconnected")
+	all := l.Peers.Len()
 	if len(reached)+len(missed) == 0 {
 		if all == 0 {
 			return cli.Text("-"), cli.Text("-")
 		}
 		return cli.Styled(cli.Dim, "?"), cli.Styled(cli.Dim, "?")
 	}
+
 	up, down = cli.Text("-"), cli.Text("-")
 	if len(reached) > 0 {
 		up = cli.Styled(cli.OK, shortList(reached, all))

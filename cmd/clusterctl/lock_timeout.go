@@ -15,17 +15,21 @@ func (a *app) chooseLockTimeout(c *cobra.Command) (err error) {
 	text, _ := a.env.LookupEnv(variable)
 	ifMissing, _ := c.Flags().GetBool("if-missing") // false if the command has no such flag
 	addsNodes := c.Parent() == c.Root() && (c.Name() == "add" || c.Name() == "join")
+
 	switch {
 	case a.lockTimeout < 0:
 		return usageText("--lock-timeout %s: use a time such as 5m, or 0", a.lockTimeout)
 	case c.Flags().Changed("lock-timeout"):
+		// The flag has set it.
 	case text != "":
-		if a.lockTimeout, err = time.ParseDuration(text); err != nil || a.lockTimeout < 0 {
+		a.lockTimeout, err = time.ParseDuration(text)
+		if err != nil || a.lockTimeout < 0 {
 			return usageText("%s=%s: use a time such as 5m, or 0", variable, text)
 		}
 	case addsNodes && ifMissing, c.Name() == "answer":
 		a.lockTimeout = onboardingLockTimeout
 	}
+
 	if a.dryRun {
 		a.lockTimeout = 0
 	}

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
@@ -18,16 +19,19 @@ func (a *app) printPlan(p *node.Plan) error {
 	if a.json() {
 		return cli.JSON(a.streams.Out, planDocument{Plan: *a.planJSON(p)})
 	}
+
 	a.printProblems(p.Notes)
 	w := a.streams.Out
 	if len(p.Steps) == 0 {
 		_, err := fmt.Fprintln(w, "nothing to do")
 		return err
 	}
+
 	a.printPhases(w, p)
 	if lines := workLines(p); len(lines) > 0 {
 		fmt.Fprintln(a.messages(), "\n"+strings.Join(lines, "\n"))
 	}
+
 	fmt.Fprintln(w)
 	a.printQuorum(w, "", p.Quorum)
 	if p.Diff != "" {
@@ -44,36 +48,59 @@ func (a *app) printPlan(p *node.Plan) error {
 func (a *app) printPhases(w io.Writer, p *node.Plan) {
 	w = a.streams.Wrapping(w)
 	fmt.Fprintln(w, "This would be done:")
-	phases, stands := phasesOf(p.Steps), ""
+
+	phases := phasesOf(p.Steps)
 	digits := len(fmt.Sprint(len(phases)))
 	indent := strings.Repeat(" ", len("  . ")+digits)
 	repetitions := a.repetitionsOf(phases)
+	lastCommitPoint := ""
 	for i := 0; i < len(phases); i++ {
 		if r, ok := repetitions[i]; ok {
-			fmt.Fprintf(w, "  %*d-%d. as for %s, one node after the other: %s\n", digits, i+1, r.end, cli.Clean(r.model.node), cli.Clean(cli.Ranges(r.nodes)))
+			fmt.Fprintf(w, "  %*d-%d. as for %s, one node after the other: %s\n",
+				digits, i+1, r.end, cli.Clean(r.model.node), cli.Clean(cli.Ranges(r.nodes)))
 			i = r.end - 1
 			continue
 		}
+
 		steps := phases[i]
 		fmt.Fprintf(w, "  %*d. %s\n", digits, i+1, withNodes(withTurn(steps[0], steps[0].PhaseName()), steps...))
-		for _, s := range steps {
-			if a.verbose && (len(steps) > 1 || s.What != s.PhaseName()) {
-				fmt.Fprintf(w, "%s- %s\n", indent, withNodes(s.What, s))
-			}
+		if a.verbose {
+			printSteps(w, indent, steps)
 		}
-		for j, s := range steps {
-			isInside := j+1 < len(steps)
-			if s.Stands == "" || s.Stands == stands || !isInside && i+1 == len(phases) {
-				continue
-			}
-			when := "From here on"
-			if isInside {
-				when = "Once this is under way,"
-			}
-			fmt.Fprintf(w, "%s%s %s, whatever fails.\n", indent, when, cli.Lines(s.Stands))
-			stands = s.Stands
+
+		isLastPhase := i+1 == len(phases)
+		lastCommitPoint = printCommitPoints(w, indent, steps, isLastPhase, lastCommitPoint)
+	}
+}
+
+// printSteps lists the steps of a phase, unless its only step would repeat its name.
+func printSteps(w io.Writer, indent string, steps []node.Step) {
+	for _, s := range steps {
+		if len(steps) > 1 || s.What != s.PhaseName() {
+			fmt.Fprintf(w, "%s- %s\n", indent, withNodes(s.What, s))
 		}
 	}
+}
+
+// printCommitPoints prints the commit points in a phase. last is the one that was printed before, which is not
+// repeated. The result is the one that has been printed last now.
+func printCommitPoints(w io.Writer, indent string, steps []node.Step, isLastPhase bool, last string) string {
+	for i, s := range steps {
+		endsPhase := i+1 == len(steps)
+		endsPlan := endsPhase && isLastPhase // nothing can fail after it
+		isNew := s.Stands != "" && s.Stands != last
+		if !isNew || endsPlan {
+			continue
+		}
+
+		when := "Once this is under way,"
+		if endsPhase {
+			when = "From here on"
+		}
+		fmt.Fprintf(w, "%s%s %s, whatever fails.\n", indent, when, cli.Lines(s.Stands))
+		last = s.Stands
+	}
+	return last
 }
 
 // phasesOf groups steps by their phases.
@@ -90,16 +117,14 @@ func phasesOf(steps []node.Step) [][]node.Step {
 
 // withNodes returns a text about steps with their nodes, unless it names one of them itself.
 func withNodes(text string, steps ...node.Step) string {
-	words := wordsOf(text)
 	var nodes []string
 	for _, s := range steps {
-		for _, name := range s.Do.Nodes {
-			if !slices.Contains(nodes, name) {
-				nodes = append(nodes, name)
-			}
-		}
+		nodes = lists.AppendNew(nodes, s.Do.Nodes...)
 	}
-	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(name string) bool { return slices.Contains(words, name) }) {
+
+	words := wordsOf(text)
+	namesANode := slices.ContainsFunc(nodes, func(name string) bool { return slices.Contains(words, name) })
+	if len(nodes) > 0 && !namesANode {
 		text += " (" + nodesText(nodes) + ")"
 	}
 	return cli.Lines(text)
@@ -161,8 +186,13 @@ func (a *app) planJSON(p *node.Plan) *planJSON {
 		steps = append(steps, stepJSON{s.ID, s.Do.Nodes, s.What, s.Class, s.PhaseName()})
 	}
 	return &planJSON{
-		Steps: steps, Diff: p.Diff, Quorum: p.Quorum, Warnings: p.Notes.WithCommands(a.complete), Changes: changesJSON(p.Changes),
-		Resources: p.Resources, Guests: plannedGuests(p),
+		Steps:     steps,
+		Diff:      p.Diff,
+		Quorum:    p.Quorum,
+		Warnings:  p.Notes.WithCommands(a.complete),
+		Changes:   changesJSON(p.Changes),
+		Resources: p.Resources,
+		Guests:    plannedGuests(p),
 	}
 }
 

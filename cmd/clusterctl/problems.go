@@ -25,7 +25,9 @@ func (a *app) printProblems(ps problem.Problems) {
 			word = "warning"
 		}
 		fmt.Fprintf(w, "%s: %s\n", word, cli.Lines(text))
-		if isShared := i+1 < len(ps) && ps[i+1].Remedy == p.Remedy && ps[i+1].Node != p.Node; p.Remedy != "" && !isShared {
+
+		isShared := i+1 < len(ps) && ps[i+1].Remedy == p.Remedy && ps[i+1].Node != p.Node
+		if p.Remedy != "" && !isShared {
 			fmt.Fprintf(w, "  -> %s\n", cli.Lines(p.Remedy))
 		}
 	}
@@ -39,17 +41,19 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 	for _, p := range ps {
 		i := slices.IndexFunc(unique, func(u problem.Problem) bool { return isSameCause(u, p) })
 		if i < 0 {
-			unique, nodes = append(unique, p), append(nodes, []string{p.Node})
+			unique = append(unique, p)
+			nodes = append(nodes, []string{p.Node})
 		} else if !slices.Contains(nodes[i], p.Node) {
 			nodes[i] = append(nodes[i], p.Node)
 		}
 	}
+
 	logs := map[string][]string{} // the lines shown so far, by node
 	for i := range unique {
 		p := &unique[i]
 		p.Node = problem.NamesOrCount(nodes[i])
 		lines := strings.Split(p.Message, "\n")
-		unseen := lists.Filter(lines[1:], func(line string) bool { return !slices.Contains(logs[p.Node], line) })
+		unseen := lists.Without(lines[1:], logs[p.Node])
 		if len(unseen) < len(lines[1:]) {
 			p.Message = strings.Join(append([]string{lines[0] + " (see above)"}, unseen...), "\n")
 		}
@@ -61,6 +65,9 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 // isSameCause reports whether two problems differ only in their nodes. The remedies for an open
 // operation name different nodes, but any of them ends it everywhere.
 func isSameCause(a, b problem.Problem) bool {
-	hasSameRemedy := a.Remedy == b.Remedy || a.Code == problem.CodeUnfinished && b.Code == a.Code
-	return hasSameRemedy && a.Message == b.Message && a.Severity == b.Severity && (a.Node == "") == (b.Node == "")
+	areBothUnfinished := a.Code == problem.CodeUnfinished && b.Code == problem.CodeUnfinished
+	hasSameRemedy := a.Remedy == b.Remedy || areBothUnfinished
+	hasSameText := a.Message == b.Message && a.Severity == b.Severity
+	hasSameScope := (a.Node == "") == (b.Node == "")
+	return hasSameRemedy && hasSameText && hasSameScope
 }

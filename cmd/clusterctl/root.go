@@ -35,7 +35,7 @@ type Env struct {
 	In        *os.File
 	Out, Err  io.Writer
 	LookupEnv func(string) (string, bool)
-	OwnConf   string                  // this machine's corosync.conf; "": this machine is not looked at
+	OwnConf   string                  // this machine's corosync.conf; "": this machine is not read
 	PVEDir    string                  // where this machine has the files of Proxmox VE; "": it has none
 	Changing  *atomic.Pointer[string] // while an operation is under way: the command that lists it
 	Editing   *atomic.Bool            // set while an editor runs, since Ctrl-C is then for the editor
@@ -80,6 +80,7 @@ type app struct {
 func Run(ctx context.Context, env Env) int {
 	a := &app{env: env, raw: env}
 	a.openStreams("never") // until --color is known
+
 	root := a.rootCmd()
 	a.args = normalizePvecmArgs(root, env.Args)
 	if err := a.checkDashes(root); err != nil {
@@ -89,9 +90,11 @@ func Run(ctx context.Context, env Env) int {
 	root.SetIn(env.In)
 	root.SetOut(a.streams.Out)
 	root.SetErr(a.streams.Err)
+
 	running, end := context.WithCancel(ctx)
 	command, err := root.ExecuteContextC(running)
 	end() // this ends open questions about nodes that are not needed any more
+
 	a.streams.Answered()
 	for _, d := range a.dialers {
 		_ = d.Close()
@@ -113,13 +116,16 @@ func (a *app) logTraffic() {
 	if !a.verbose {
 		return
 	}
-	nodes, total := map[string]ssh.Traffic{}, ssh.Traffic{}
+
+	nodes := map[string]ssh.Traffic{}
+	var total ssh.Traffic
 	for _, d := range a.dialers {
 		for name, t := range d.Traffic() {
 			nodes[name] = nodes[name].Plus(t)
 			total = total.Plus(t)
 		}
 	}
+
 	log := a.logger()
 	say := func(what string, t ssh.Traffic, args ...any) {
 		log.Debug(what, append(args, "connections", t.Connections, "sessions", t.Sessions, "round_trips", t.RoundTrips, "looks", t.Looks)...)
@@ -201,25 +207,25 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 			}
 			return c.Help()
 		},
-		PersistentPreRunE: func(c *cobra.Command, list []string) error {
-			if err := checkNodesOrAll(c, list); err != nil {
-				return err
-			}
-			a.hasTimeout = c.Flags().Changed("connect-timeout")
-			a.hasSudoFlag = c.Flags().Changed("sudo")
-			c.SetContext(node.WithToolTimeout(c.Context(), a.toolTimeout))
-			if err := a.checkOutput(c); err != nil {
-				return err
-			}
-			if err := a.chooseLockTimeout(c); err != nil {
-				return err
-			}
-			return a.applyGlobalFlags()
-		},
+		PersistentPreRunE: a.beforeCommand,
 	}
+
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
 	root.SetFlagErrorFunc(a.flagError)
 	root.SetHelpFunc(a.printHelp)
+	a.addGlobalFlags(root)
+
+	addGroups(root, a.commandGroups())
+	root.AddCommand(a.probeCmd(), a.answerCmd())
+	root.SetHelpCommand(a.helpCmd())
+	addFlagSynonyms(root)
+	a.completeFlags(root)
+	a.putNameInHelp(root)
+	return root
+}
+
+// addGlobalFlags adds the flags that all commands have.
+func (a *app) addGlobalFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.SortFlags = false
 	f.StringVarP(&a.host, "host", "H", "", "any node of the cluster, as `host`, user@host or host:port; also CLUSTERCTL_HOST")
@@ -236,6 +242,7 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 	f.BoolVarP(&a.quiet, "quiet", "q", false, "show no progress")
 	f.BoolVarP(&a.verbose, "verbose", "v", false, "show each step, and log SSH connections and commands")
 	f.StringVar(&a.color, "color", "auto", "`when` to use colours: auto, always or never")
+
 	f.StringArrayVarP(&a.ssh.Identities, "identity", "i", nil, "SSH private key `file`")
 	f.StringVarP(&a.sshConfig, "ssh-config", "F", "", "SSH configuration `file` in place of ~/.ssh/config")
 	f.StringVarP(&a.ssh.Jump, "jump", "J", "", "SSH jump `host`, several with commas")
@@ -244,13 +251,25 @@ clusterctl op. A node that is offline misses the change; a warning names it.`,
 	f.BoolVar(&a.ssh.AcceptNew, "accept-new-host-keys", false, "trust the key of a host seen for the first time")
 	f.BoolVar(&a.ssh.Sudo, "sudo", false, "become root with sudo on the nodes; a saved cluster remembers it")
 	f.StringVar(&a.ssh.Program, "ssh", "", "`command` to connect with in place of the built-in client, as in \"ssh -v\"; also CLUSTERCTL_SSH")
-	addGroups(root, a.commandGroups())
-	root.AddCommand(a.probeCmd(), a.answerCmd())
-	root.SetHelpCommand(a.helpCmd())
-	addFlagSynonyms(root)
-	a.completeFlags(root)
-	a.putNameInHelp(root)
-	return root
+}
+
+// beforeCommand runs before every command, once its flags are parsed.
+func (a *app) beforeCommand(c *cobra.Command, list []string) error {
+	if err := checkNodesOrAll(c, list); err != nil {
+		return err
+	}
+
+	a.hasTimeout = c.Flags().Changed("connect-timeout")
+	a.hasSudoFlag = c.Flags().Changed("sudo")
+	c.SetContext(node.WithToolTimeout(c.Context(), a.toolTimeout))
+
+	if err := a.checkOutput(c); err != nil {
+		return err
+	}
+	if err := a.chooseLockTimeout(c); err != nil {
+		return err
+	}
+	return a.applyGlobalFlags()
 }
 
 // applyGlobalFlags checks the global flags and opens the streams that depend on them.
@@ -270,6 +289,7 @@ func (a *app) applyGlobalFlags() error {
 	if a.toolTimeout < time.Second || a.toolTimeout > time.Hour {
 		return usageText("--tool-timeout %s: use a time from 1s to 1h", a.toolTimeout)
 	}
+
 	a.openStreams(a.color)
 	a.streams.Unfolded = a.verbose
 	a.streams.Dumb = a.streams.Dumb || a.verbose // log lines would break lines that are updated in place
@@ -320,6 +340,7 @@ func (a *app) connectorThrough(ctx context.Context, host string) (*cluster.Conne
 	if err != nil {
 		return nil, err
 	}
+
 	jump := host
 	if a.ssh.Jump != "" {
 		jump = a.ssh.Jump + "," + host
@@ -354,6 +375,7 @@ func (a *app) newDialer(ctx context.Context, jump string, hostKeys func(string) 
 		opts.Program, _ = a.env.LookupEnv("CLUSTERCTL_SSH")
 	}
 	opts.Log = a.logger()
+
 	d, err := ssh.NewDialer(opts)
 	if err != nil {
 		return nil, err
@@ -413,30 +435,41 @@ func (a *app) seeds(ctx context.Context) (*cluster.Connector, []node.PlanNode, e
 		c, err := a.connector(ctx)
 		return c, []node.PlanNode{{Name: a.host, Addresses: []string{a.host}}}, err
 	}
-	contacts := a.contacts()
-	name := a.cluster
-	if name == "" {
-		if a.isNode() {
-			return a.localSeeds(ctx)
-		}
-		known, err := contacts.Clusters()
-		if err != nil {
-			return nil, nil, err
-		}
-		switch len(known) {
-		case 0:
-			return nil, nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-				Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir,
-				Remedy:  "name any node of it, as in: " + proposal("-H", "n1", "status")}}
-		case 1:
-			name = known[0]
-		default:
-			return nil, nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
-				Message: "which cluster? Several are known: " + strings.Join(known, ", "),
-				Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
-		}
+
+	if a.cluster != "" {
+		return a.savedSeeds(ctx, a.cluster)
+	}
+	if a.isNode() {
+		return a.localSeeds(ctx)
+	}
+
+	name, err := a.onlySavedCluster()
+	if err != nil {
+		return nil, nil, err
 	}
 	return a.savedSeeds(ctx, name)
+}
+
+// onlySavedCluster returns the name of the saved cluster. It fails if there is none, or more than one.
+func (a *app) onlySavedCluster() (string, error) {
+	contacts := a.contacts()
+	known, err := contacts.Clusters()
+	if err != nil {
+		return "", err
+	}
+
+	switch len(known) {
+	case 0:
+		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
+			Message: "which cluster? This machine is not a node, and no cluster is saved in " + contacts.Dir,
+			Remedy:  "name any node of it, as in: " + proposal("-H", "n1", "status")}}
+	case 1:
+		return known[0], nil
+	default:
+		return "", problem.Problems{{Severity: problem.Error, Code: problem.CodeNoCluster,
+			Message: "which cluster? Several are known: " + strings.Join(known, ", "),
+			Remedy:  "choose one with -c, as in: " + proposal("-c", known[0], "status")}}
+	}
 }
 
 // unknownCluster returns the error for a cluster if no file lists its nodes.
@@ -467,7 +500,8 @@ func (a *app) runChange(f func() error) error {
 // canAsk refuses a command that will ask for confirmation if nobody can answer. It is called
 // before any node is asked, so that a script fails in the same way each time.
 func (a *app) canAsk(what string) error {
-	if a.yes || a.dryRun || a.streams.InTTY && a.streams.ErrTTY {
+	hasTerminal := a.streams.InTTY && a.streams.ErrTTY
+	if a.yes || a.dryRun || hasTerminal {
 		return nil
 	}
 	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNeedsYes,
@@ -482,6 +516,7 @@ func (a *app) askToContinue(ctx context.Context, question string) error {
 	if err := a.canAsk("this change"); err != nil {
 		return err
 	}
+
 	ok, err := a.streams.Confirm(ctx, question)
 	if err != nil {
 		return err

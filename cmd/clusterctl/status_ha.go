@@ -14,6 +14,7 @@ func (a *app) printHA(s *cluster.Status) error {
 	if ha == nil {
 		return nil
 	}
+
 	fmt.Fprintln(a.env.Out)
 	printHeading(a.env.Out, "High availability")
 	printField(a.env.Out, "Master", cli.Lines(ha.Master))
@@ -22,6 +23,7 @@ func (a *app) printHA(s *cluster.Status) error {
 	} else {
 		printField(a.env.Out, "Fencing", cli.Lines("disarmed ("+ha.Disarmed+")"))
 	}
+
 	t := cli.NewTable("NODE", "STATE", "GUESTS", "FROZEN", "MOVING")
 	for _, n := range ha.Nodes {
 		guests := 0
@@ -38,11 +40,13 @@ func (a *app) printHA(s *cluster.Status) error {
 				moving = append(moving, g.ID+" to "+g.Target)
 			}
 		}
+
 		state := n.State
 		if n.Maintenance {
 			state = "maintenance, " + n.Drain
 		}
-		t.Row(cli.Text(n.Name), cli.Text(state), cli.Text(strconv.Itoa(guests)), cli.Text(firstFew(frozen)), cli.Text(firstFew(moving)))
+		t.Row(cli.Text(n.Name), cli.Text(state), cli.Text(strconv.Itoa(guests)),
+			cli.Text(firstFew(frozen)), cli.Text(firstFew(moving)))
 	}
 	return t.RenderFolded(a.streams, cli.Fold{Name: "NODE"})
 }

@@ -12,15 +12,18 @@ import (
 
 // printPacemaker prints Pacemaker's state in a few lines, however many resources it has.
 func (a *app) printPacemaker(status *cluster.Status) {
-	s, w := status.Pacemaker, a.env.Out
+	s := status.Pacemaker
 	if s == nil {
 		return
 	}
+
+	w := a.env.Out
 	field := func(name string, items ...string) {
 		if len(items) > 0 {
 			printField(w, name, cli.Clean(firstOf(items, 6)))
 		}
 	}
+
 	fmt.Fprintln(w)
 	printHeading(w, "Pacemaker")
 	if s.DC == "" {
@@ -33,21 +36,12 @@ func (a *app) printPacemaker(status *cluster.Status) {
 	} else {
 		field("Fencing", "disabled")
 	}
-	byState := map[string][]string{}
-	for _, n := range s.Nodes {
-		state := pacemakerNodeState(n)
-		isParked := func(own cluster.StatusNode) bool { return own.Parked && idText(own.ID) == n.ID }
-		if state == "Offline" && slices.ContainsFunc(status.Nodes, isParked) {
-			state = "Parked"
-		}
-		byState[state] = append(byState[state], n.Name)
-	}
-	if s.Maintenance {
-		byState["Maintenance"] = slices.Insert(byState["Maintenance"], 0, "the whole cluster")
-	}
+
+	byState := pacemakerNodesByState(status)
 	for _, state := range []string{"Online", "Standby", "Maintenance", "Joining", "Offline", "Parked", "Unclean"} {
 		field(state, byState[state]...)
 	}
+
 	started := s.IDsWhere(crm.Resource.IsActive)
 	stopped := s.IDsWhere(func(r crm.Resource) bool { return !r.IsActive() && !slices.Contains(started, r.ID) })
 	field("Resources", fmt.Sprintf("%d started, %d stopped", len(started), len(stopped)))
@@ -57,6 +51,7 @@ func (a *app) printPacemaker(status *cluster.Status) {
 	if !s.Maintenance {
 		field("Unmanaged", s.IDsWhere(func(r crm.Resource) bool { return !r.Managed })...)
 	}
+
 	var failures []string
 	for _, f := range s.Failures {
 		failures = append(failures, f.Resource+" on "+f.Node)
@@ -65,6 +60,25 @@ func (a *app) printPacemaker(status *cluster.Status) {
 	if activity := s.Activity(); activity != "" {
 		field("Waiting for", activity)
 	}
+}
+
+// pacemakerNodesByState groups the names of Pacemaker's nodes by the state that status shows.
+func pacemakerNodesByState(status *cluster.Status) map[string][]string {
+	s := status.Pacemaker
+	byState := map[string][]string{}
+	for _, n := range s.Nodes {
+		state := pacemakerNodeState(n)
+		isParked := func(own cluster.StatusNode) bool { return own.Parked && idText(own.ID) == n.ID }
+		if state == "Offline" && slices.ContainsFunc(status.Nodes, isParked) {
+			state = "Parked"
+		}
+		byState[state] = append(byState[state], n.Name)
+	}
+
+	if s.Maintenance {
+		byState["Maintenance"] = slices.Insert(byState["Maintenance"], 0, "the whole cluster")
+	}
+	return byState
 }
 
 func describePromoted(s *crm.State) []string {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	watchEvery = 2 * time.Second // from the end of one look to the next
+	watchEvery = 2 * time.Second // from the end of one refresh to the next
 	watchWait  = 5 * time.Second // for a node that is connected
 	watchPast  = time.Minute     // for how long a change is shown
 )
@@ -29,12 +29,12 @@ type event struct {
 	text string
 }
 
-// statusWatch looks at a cluster again and again.
+// statusWatch reads the status of a cluster repeatedly.
 type statusWatch struct {
 	*app
 	watcher *cluster.Watcher
 	status  *cluster.Status
-	err     error // of the last look; if it failed, status is older
+	err     error // of the last refresh; if it failed, status is older
 	past    []event
 }
 
@@ -44,26 +44,31 @@ func (a *app) watchStatus(ctx context.Context) error {
 	if a.json() {
 		return usageText("--watch has no JSON, since it never ends: call status -o json repeatedly")
 	}
+
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 	conn, seeds, err := a.seeds(ctx)
 	if err != nil {
 		return err
 	}
+
 	client := &cluster.Client{Connector: conn, Complete: a.complete}
-	w := &statusWatch{app: a, watcher: client.Watch(ctx, seeds, watchWait+2*max(0, a.toolTimeout-watchWait))}
-	if err := w.lookAgain(ctx); err != nil { // if the first look fails, there is nothing to watch
+	wait := watchWait + 2*max(0, a.toolTimeout-watchWait)
+	w := &statusWatch{app: a, watcher: client.Watch(ctx, seeds, wait)}
+	if err := w.refresh(ctx); err != nil { // if the first read fails, there is nothing to watch
 		return err
 	}
+
 	screen, err := a.streams.NewScreen()
 	if err != nil {
 		return w.printUpdates(ctx)
 	}
 	err = w.updateScreen(ctx, screen)
-	if cerr := screen.Close(); err == nil {
-		err = cerr
+	closeErr := screen.Close()
+	if err != nil {
+		return err
 	}
-	return err
+	return closeErr
 }
 
 // watchEnd returns the reason why watching has ended. An interrupt is not an error, since it is
@@ -75,14 +80,17 @@ func watchEnd(ctx context.Context) error {
 	return nil
 }
 
-// lookAgain reads the status, and notes what has changed since the last time.
-func (w *statusWatch) lookAgain(ctx context.Context) error {
+// refresh reads the status, and notes what has changed since the last time.
+func (w *statusWatch) refresh(ctx context.Context) error {
 	s, changes, err := w.watcher.Next(ctx)
 	now := time.Now()
 	w.past = slices.DeleteFunc(w.past, func(e event) bool { return now.Sub(e.at) > watchPast })
-	if w.err = err; err != nil {
+
+	w.err = err
+	if err != nil {
 		return err
 	}
+
 	for _, text := range changes {
 		w.past = append(w.past, event{now, text})
 	}
@@ -98,7 +106,8 @@ func (w *statusWatch) updateScreen(ctx context.Context, screen *cli.Screen) erro
 		if err := screen.Show(frame.String()); err != nil {
 			return err
 		}
-		looked := make(chan struct{})
+
+		refreshed := make(chan struct{})
 		select {
 		case <-screen.Quit():
 			return nil
@@ -106,16 +115,17 @@ func (w *statusWatch) updateScreen(ctx context.Context, screen *cli.Screen) erro
 			return watchEnd(ctx)
 		case <-time.After(watchEvery):
 		}
+
 		go func() { // so that a key has an effect even if a node is slow
-			_ = w.lookAgain(ctx) // shown with the next frame
-			close(looked)
+			_ = w.refresh(ctx) // shown with the next frame
+			close(refreshed)
 		}()
 		select {
 		case <-screen.Quit():
 			return nil
 		case <-ctx.Done():
 			return watchEnd(ctx)
-		case <-looked:
+		case <-refreshed:
 		}
 	}
 }
@@ -132,15 +142,17 @@ func (w *statusWatch) printUpdates(ctx context.Context) error {
 			return watchEnd(ctx)
 		case <-time.After(watchEvery):
 		}
-		lost := w.err
+
+		wasLost := w.err != nil
 		w.past = nil
-		err := w.lookAgain(ctx)
+		err := w.refresh(ctx)
+		isBack := err == nil && wasLost
 		switch {
 		case ctx.Err() != nil:
 			return watchEnd(ctx)
-		case err != nil && lost == nil:
+		case err != nil && !wasLost:
 			fmt.Fprintf(w.env.Out, "\n%s: no node answers\n", time.Now().Format(time.RFC3339))
-		case len(w.past) > 0 || err == nil && lost != nil:
+		case len(w.past) > 0 || isBack:
 			fmt.Fprintf(w.env.Out, "\n%s: %s\n\n", time.Now().Format(time.RFC3339), strings.Join(eventTexts(w.past), "; "))
 			if err := w.printStatus(w.status); err != nil {
 				return err
@@ -157,10 +169,10 @@ func eventTexts(events []event) []string {
 	return out
 }
 
-// So many nodes and changes are shown even if the screen is too small for them.
+// This many nodes and changes are shown even if the screen is too small for them.
 const (
-	leastNodes  = 3
-	leastEvents = 5
+	minShownNodes  = 3
+	minShownEvents = 5
 )
 
 // fitScreen writes the whole screen. If there are too few rows, it first leaves out
@@ -170,10 +182,10 @@ func (w *statusWatch) fitScreen(out io.Writer, now time.Time, rows int) {
 	w.writeScreen(&all, now, w.status.Nodes, len(w.past))
 	if lineCount(&all) > rows {
 		var rest bytes.Buffer
-		events := min(len(w.past), leastEvents)
+		events := min(len(w.past), minShownEvents)
 		w.writeScreen(&rest, now, nil, events)
 		all.Reset()
-		w.writeScreen(&all, now, w.chooseNodes(max(leastNodes, rows-lineCount(&rest))), events)
+		w.writeScreen(&all, now, w.chooseNodes(max(minShownNodes, rows-lineCount(&rest))), events)
 	}
 	_, _ = all.WriteTo(out) // into memory
 }
@@ -182,42 +194,66 @@ func lineCount(text *bytes.Buffer) int { return bytes.Count(text.Bytes(), []byte
 
 // chooseNodes returns count nodes, in order. Nodes with problems are chosen first.
 func (w *statusWatch) chooseNodes(count int) []cluster.StatusNode {
-	left := count - len(w.nodesWithProblems(w.status.Nodes))
-	var some []cluster.StatusNode
+	roomForHealthy := count - len(w.nodesWithProblems(w.status.Nodes))
+	var chosen []cluster.StatusNode
 	for _, n := range w.status.Nodes {
-		if well := len(w.nodesWithProblems([]cluster.StatusNode{n})) == 0; well && left <= 0 || len(some) == count {
-			continue
-		} else if well {
-			left--
+		if len(chosen) == count {
+			break
 		}
-		some = append(some, n)
+
+		if w.hasProblem(n) {
+			chosen = append(chosen, n)
+		} else if roomForHealthy > 0 {
+			chosen = append(chosen, n)
+			roomForHealthy--
+		}
 	}
-	return some
+	return chosen
 }
 
 // nodesWithProblems returns those of the nodes that have a problem.
 func (w *statusWatch) nodesWithProblems(nodes []cluster.StatusNode) []cluster.StatusNode {
-	return lists.Filter(nodes, func(n cluster.StatusNode) bool {
-		isInOrder := n.Parked || n.Member && n.Reachable
-		return !isInOrder || slices.ContainsFunc(w.status.Problems, func(p problem.Problem) bool { return p.Node == n.Name })
-	})
+	return lists.Filter(nodes, w.hasProblem)
+}
+
+func (w *statusWatch) hasProblem(n cluster.StatusNode) bool {
+	isActiveMember := n.Member && n.Reachable
+	if !isActiveMember && !n.Parked {
+		return true
+	}
+	return slices.ContainsFunc(w.status.Problems, func(p problem.Problem) bool { return p.Node == n.Name })
 }
 
 // writeScreen writes the screen, with some of the nodes and the last of the changes.
 func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.StatusNode, events int) {
-	s, q := w.status, w.status.Quorum
-	st := w.streams.To(out)
+	w.writeSummary(out, now)
+	w.writeNodes(out, nodes)
+	w.writeChanges(out, events)
+	w.writeProblems(out)
+}
+
+func (w *statusWatch) writeSummary(out io.Writer, now time.Time) {
+	s := w.status
+	q := s.Quorum
 	fmt.Fprintf(out, "%s  %s  every %s, q quits\n", cli.Clean(s.Cluster.Name), now.Format("15:04:05"), watchEvery)
 	fmt.Fprintf(out, "Quorate: %s\n", w.quorumVerdict(q))
-	fmt.Fprintf(out, "Votes:   %s of %d expected, %d needed   %s\n", totalVotes(s), q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
+	fmt.Fprintf(out, "Votes:   %s of %d expected, %d needed   %s\n",
+		totalVotes(s), q.ExpectedVotes, q.Quorum, strings.Join(q.Flags, " "))
 	fmt.Fprintf(out, "Config:  version %s   %s, %s   %s\n\n",
 		configVersion(s), s.Cluster.Transport, problem.CountOf(s.Cluster.Links, "link"), encryptionText(s.Cluster))
+}
+
+// writeNodes writes the table of the chosen nodes and the partitions, and says so if they are out of date.
+func (w *statusWatch) writeNodes(out io.Writer, nodes []cluster.StatusNode) {
+	s := w.status
+	st := w.streams.To(out)
 	t := cli.NewTable("ID", "VOTES", "NODE", "STATE", "COROSYNC", "CONFIG", "LINKS")
 	for _, n := range nodes {
 		t.Row(cli.Text(idText(n.ID)), cli.Text(strconv.Itoa(n.Votes)), cli.Text(n.Name),
 			membershipCell(n), daemonCell(n), configCell(n), linksCell(n))
 	}
 	_ = t.Render(st) // into memory
+
 	if more := len(s.Nodes) - len(nodes); more > 0 {
 		health := "well"
 		if bad := len(w.nodesWithProblems(s.Nodes)) - len(w.nodesWithProblems(nodes)); bad > 0 {
@@ -225,6 +261,7 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 		}
 		fmt.Fprintf(out, "... and %s, %s\n", problem.CountOf(more, "more node"), health)
 	}
+
 	if len(s.Partitions) > 1 {
 		fmt.Fprintln(out)
 		for i, p := range s.Partitions {
@@ -234,6 +271,10 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	if w.err != nil {
 		fmt.Fprintf(out, "\n%s\n", st.Style(cli.Bad, "no node answers: this is the last known state"))
 	}
+}
+
+// writeChanges writes the last changes, the newest first. events is their number.
+func (w *statusWatch) writeChanges(out io.Writer, events int) {
 	fmt.Fprintf(out, "\nIn the last minute:\n")
 	for _, e := range slices.Backward(w.past[len(w.past)-events:]) {
 		fmt.Fprintf(out, "  %s  %s\n", e.at.Format("15:04:05"), cli.Clean(e.text))
@@ -244,6 +285,11 @@ func (w *statusWatch) writeScreen(out io.Writer, now time.Time, nodes []cluster.
 	if len(w.past) == 0 {
 		fmt.Fprintln(out, "  nothing has changed")
 	}
+}
+
+func (w *statusWatch) writeProblems(out io.Writer) {
+	s := w.status
+	st := w.streams.To(out)
 	if len(s.Problems) > 0 {
 		fmt.Fprintf(out, "\nProblems (to fix them: %s):\n", cli.Clean(w.withFlags(proposal("doctor"))))
 	}
