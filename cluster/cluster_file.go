@@ -50,7 +50,10 @@ func (v *View) Export(plain *Connector) (*File, problem.Problems) {
 			continue
 		}
 		s.Hostnames[n.Conf.Index] = n.Facts.Hostname
-		if plain == nil || plain.Dialer == nil || n.Local || len(n.Reach.Addresses) == 0 {
+
+		canResolve := plain != nil && plain.Dialer != nil
+		isRemote := !n.Local && len(n.Reach.Addresses) > 0
+		if !canResolve || !isRemote {
 			continue
 		}
 		leadsThere := func(host string) bool { return plain.Dialer.Effective(host).Destination() == n.Reach.Addresses[0] }
@@ -58,6 +61,7 @@ func (v *View) Export(plain *Connector) (*File, problem.Problems) {
 			s.SSH[n.Conf.Index] = n.Reach.Addresses[0]
 		}
 	}
+
 	f, warnings := desired.Export(s)
 	return &File{f}, append(desired.Doubts(v.inner()), warnings...)
 }

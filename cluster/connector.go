@@ -91,7 +91,9 @@ func (c *Connector) PlanDevice(ctx context.Context, s DeviceSpec, v *View, nodes
 	if err != nil {
 		return nil, err
 	}
-	return planner.AddDevice(s, v.inner(), arbiter, connect.LookAtMembers(ctx, v.inner(), nodes, s.Address, planner.QnetdPort(v.inner())))
+
+	members := connect.LookAtMembers(ctx, v.inner(), nodes, s.Address, planner.QnetdPort(v.inner()))
+	return planner.AddDevice(s, v.inner(), arbiter, members)
 }
 
 // DeviceStatus asks the nodes and the arbiter about the quorum device of a cluster.
@@ -99,20 +101,21 @@ func (c *Connector) DeviceStatus(ctx context.Context, v *View, nodes map[string]
 	if !v.inner().HasDevice() {
 		return status.NewDevice(v.inner(), nil, nil, nil)
 	}
+
 	d := v.Conf.Config().Quorum.Device
 	var seen map[string]*node.DeviceMember
-	looked := make(chan struct{})
+	membersRead := make(chan struct{})
 	go func() {
-		defer close(looked)
+		defer close(membersRead)
 		seen = connect.LookAtMembers(ctx, v.inner(), nodes, d.Host, d.Port)
 	}()
 	arbiter, err := c.inner().LookAtArbiter(ctx, v.inner().ArbiterTarget())
-	<-looked
+	<-membersRead
 	return status.NewDevice(v.inner(), seen, arbiter, err)
 }
 
 // Pool connects to nodes as its Connector does, and keeps the connections. It is for a caller
-// that looks at a cluster again and again. Its method Connect is for Connector.Connect.
+// that reads a cluster repeatedly. Its method Connect is for Connector.Connect.
 type Pool = connect.Pool
 
 // NewPool returns a Pool that connects as c does now. wait is how long a connected node may take

@@ -74,7 +74,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 	return d, nil
 }
 
-// FixHooks tell the caller of Fix how far it is. Each may be nil.
+// FixHooks notify the caller of Fix of its progress. Each may be nil.
 type FixHooks struct {
 	Begin  func(Cause)            // Fix turns to this cause
 	Failed func(problem.Problems) // the warnings say why that cause stays; Fix continues with the next one

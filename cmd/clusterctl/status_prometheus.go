@@ -27,7 +27,8 @@ func outputFormats(c *cobra.Command) []string {
 
 // checkOutput refuses a value of --output that the command does not take.
 func (a *app) checkOutput(c *cobra.Command) error {
-	switch formats := outputFormats(c); {
+	formats := outputFormats(c)
+	switch {
 	case slices.Contains(formats, a.output):
 		return nil
 	case a.output == prometheusFormat:
@@ -46,11 +47,13 @@ func (a *app) showMetrics(ctx context.Context, watch bool) error {
 	if watch {
 		return usageText("--watch prints no metrics, since it never ends: call status -o prometheus from a timer")
 	}
+
 	a.quiet = true // as with JSON, a program reads the output
 	var text bytes.Buffer
 	s, err := callCluster(ctx, a, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Status, error) {
 		return c.WriteMetrics(ctx, seeds, &text)
 	}, nil)
+
 	if _, failed := text.WriteTo(a.env.Out); failed != nil {
 		return fmt.Errorf("write the metrics: %w", failed)
 	}
