@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -31,10 +32,10 @@ func startsCorosyncAtBoot(f *node.Facts) bool {
 	return f.Units["corosync"].Enabled || f.Units["pacemaker"].Enabled
 }
 
-// stayOutAtBoot reports whether corosync does not start at boot on most of the members.
+// stayOutAtBoot reports whether most of the members do not start corosync at boot.
 func stayOutAtBoot(members []*node.Facts) bool {
-	out := slices.DeleteFunc(slices.Clone(members), startsCorosyncAtBoot)
-	return 2*len(out) > len(members)
+	starting := lists.Filter(members, startsCorosyncAtBoot)
+	return 2*len(starting) < len(members)
 }
 
 // warnOfDisabledDevice warns of nodes on which corosync-qdevice does not start at boot.
@@ -63,38 +64,35 @@ func unitsOffAtBoot(members []*node.Facts) []string {
 	return units
 }
 
-// startCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
-func (a *adding) startCompanions() error {
-	a.roll.addSteps(companion.AfterJoin(&a.plan.Notes, a.join)...)
-	if a.v.HasDevice() && slices.Contains(a.join.OffAtBoot, companion.QdeviceUnit) {
-		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
-	}
-	if len(pacemaker.NewNodesToStart(a.join)) == 0 {
-		a.planIdlePacemaker()
-	}
-	return nil
-}
-
-// planIdlePacemaker plans that Pacemaker starts at boot as on the members, which do not run it now.
+// planIdlePacemaker enables or disables Pacemaker on the new nodes to match the members, which do not run it now.
 func (a *adding) planIdlePacemaker() {
 	members := a.v.ReachedFacts()
-	o, what := op.EnableUnit("pacemaker"), "start pacemaker at boot, as on the members"
+	bootOp := op.EnableUnit("pacemaker")
+	what := "start pacemaker at boot, as on the members"
+
 	switch {
 	case stayOutAtBoot(members) || isOffAtBoot(members, "pacemaker"): // it would also start corosync
-		o, what = op.DisableUnit("pacemaker"), "do not "+what
+		bootOp = op.DisableUnit("pacemaker")
+		what = "do not " + what
 	case !slices.ContainsFunc(members, func(f *node.Facts) bool { return f.Units["pacemaker"].Enabled }):
 		return
 	}
+
+	wantEnabled := bootOp.Kind == op.KindEnableUnit
 	var names []string
 	for _, f := range a.facts {
-		if u := f.Units["pacemaker"]; u.Loaded && u.Enabled != (o.Kind == op.KindEnableUnit) {
+		unit := f.Units["pacemaker"]
+		if unit.Loaded && unit.Enabled != wantEnabled {
 			names = append(names, f.Node)
 		}
 	}
-	if len(names) > 0 {
-		a.roll.addSteps(node.Step{
-			ID: "boot", What: what, Class: node.ClassStart,
-			Do: node.ActOn(names, o), Undo: []node.Act{node.ActOn(names, op.ResetBoot("pacemaker"))},
-		})
+	if len(names) == 0 {
+		return
 	}
+
+	a.roll.addSteps(node.Step{
+		ID: "boot", What: what, Class: node.ClassStart,
+		Do:   node.ActOn(names, bootOp),
+		Undo: []node.Act{node.ActOn(names, op.ResetBoot("pacemaker"))},
+	})
 }

@@ -54,38 +54,29 @@ func (s DeleteSpec) stopOf(leaving []*view.Node) risk.Stop {
 // leaves the nodes out. An earlier one brings them back.
 func Delete(s DeleteSpec, v *view.View) (*node.Plan, error) { return planRemoval(s, v, false) }
 
-// planRemoval is Delete. If separates is set, the nodes' state of the cluster is set aside too.
+// planRemoval is Delete. If separates is set, the nodes' cluster state is set aside too.
 func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error) {
-	var ps problem.Problems
-	if s.Purge && !v.IsPVE() {
-		ps.Add(problem.CodeBadOption, "", "leave it out", "--purge has nothing to remove: no service of this cluster remembers nodes that have left")
-	}
-	if left := pve.FormerNodes(v, s.Nodes); s.Purge && !separates && len(left) > 0 {
-		return planPurge(left, s, v)
-	}
-	leaving := findLeaving(v, &ps, s)
-	verdict.Check(&ps, v, s.stopOf(leaving))
-	checkReadyWithout(v, &ps, s, leaving)
-	if err := ps.Err(); err != nil {
-		return nil, err
+	former := pve.FormerNodes(v, s.Nodes)
+	onlyPurges := s.Purge && !separates && len(former) > 0
+	if onlyPurges {
+		return planPurge(former, s, v)
 	}
 
-	if separates {
-		pve.WarnOfSharedStorage(&ps, leaving[0])
+	leaving, notes, err := checkRemoval(s, v)
+	if err != nil {
+		return nil, err
 	}
-	warnNotStopped(v, &ps, leaving)
-	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
-	if remains != nil {
-		remains.WarnOfRemains(&ps, s.Purge)
-	}
-	if remains != nil && !separates {
-		remains.WarnOfStranded(&ps, v)
-	}
+	remains := warnOfRemoval(&notes, s, v, leaving, separates)
+
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
-		p.Notes, p.Stops = slices.Clone(ps), []risk.Stop{s.stopOf(leaving)}
+		p.Notes = slices.Clone(notes)
+		p.Stops = []risk.Stop{s.stopOf(leaving)}
+
 		d := newDeleting(s, v, p, leaving, rollouts)
-		d.separates, d.remains = separates, remains
+		d.separates = separates
+		d.remains = remains
+
 		return d.roll, planPhases(
 			d.moveWorkAway,
 			d.leaveCsync2,
@@ -99,13 +90,13 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	if err != nil {
 		return nil, err
 	}
-	if low := p.Quorum.Lowest; s.Force && v.IsQuorate() && low.Votes < low.Quorum {
-		var staying []*view.Node
-		for _, m := range v.RunningMembers(view.NamesOf(leaving)) {
-			staying = append(staying, v.Node(m.Name))
-		}
-		if verdict.CheckQuorumLoss(&ps, staying); ps.Err() != nil {
-			return nil, ps.Err()
+
+	lowest := p.Quorum.Lowest
+	forcesQuorumLoss := s.Force && v.IsQuorate() && lowest.Votes < lowest.Quorum
+	if forcesQuorumLoss {
+		verdict.CheckQuorumLoss(&notes, stayingMembers(v, leaving))
+		if err := notes.Err(); err != nil {
+			return nil, err
 		}
 	}
 	return p, nil
@@ -158,7 +149,9 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 			d.down = append(d.down, n)
 		}
 	}
-	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) }) // a node that leaves and runs no corosync needs no new file
+
+	// A leaving node that does not run corosync needs no new file.
+	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) })
 	d.roll.force = s.Force
 	if s.NewKey != nil {
 		d.key = checkRekey(v, &p.Notes, d.leaving())
@@ -166,8 +159,8 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 	return d
 }
 
-// moveWorkAway stops HA and Pacemaker on the leaving nodes before anything else is changed. If one of them is fenced
-// at that, there is nothing to roll back.
+// moveWorkAway stops HA and Pacemaker on the leaving nodes before anything else changes.
+// If that gets one of them fenced, there is nothing to roll back.
 func (d *deleting) moveWorkAway() error {
 	steps := outofservice.For(d.v, outofservice.Request{Stop: d.spec.stopOf(d.leaving()), ID: "leaving"})
 	d.roll.addSteps(slices.Concat(steps.Tasks, steps.StopHA, steps.StopPacemaker)...)
@@ -183,65 +176,85 @@ func (d *deleting) removeStoppedNodes() error {
 	return d.planUnlistingOfDown()
 }
 
-// removeRunningNodes plans that the nodes which run corosync leave, normally all at once.
-//
-// If only one or two voters remain, one of the nodes goes after the others.
-// two_node keeps the remaining voters quorate only while there are no more than
-// two members. With two voters and three other nodes that are leaving, a voter
-// that dies would take quorum with it.
+// removeRunningNodes removes the nodes that run corosync, normally all at once.
 func (d *deleting) removeRunningNodes() error {
-	force := d.spec.Force
-	rest := slices.Clone(d.roll.members)
-	rest = slices.DeleteFunc(rest, func(m node.Member) bool { return view.IsAmong(d.alive, m.Name) })
-	if t := d.roll.votesAfter(d.finalConf(), rest).Tally(); !force && d.v.IsQuorate() && !t.Quorate {
-		return d.refuseForQuorum(t.Votes, t.Expected, t.Quorum)
+	staying := lists.Filter(d.roll.members, func(m node.Member) bool { return !view.IsAmong(d.alive, m.Name) })
+	final := d.roll.votesAfter(d.finalConf(), staying).Tally()
+	losesQuorum := d.v.IsQuorate() && !final.Quorate
+	if losesQuorum && !d.spec.Force {
+		return d.refuseForQuorum(final.Votes, final.Expected, final.Quorum)
 	}
-	equal := view.NeedsEqualVotes(d.v.Conf.Config())
-	for left := d.alive; len(left) > 0; {
-		n := len(left)
-		if n > 1 && view.CountVoters(d.finalConf()) <= 2 {
-			n--
-		}
-		if d.v.HasDevice() {
-			n = 1
-		}
-		if equal {
-			n = min(n, d.maxStoppable(left))
-			if t := d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally(); n == 0 && !force {
-				return d.refuseForQuorum(t.Votes-left[0].Conf.Votes, t.Expected, quorumOf(t.Expected))
-			} else if n == 0 {
-				n = len(left)
-			}
-		}
-		if err := d.planBatch(left[:n], force, n == len(left)); err != nil {
+
+	for rest := d.alive; len(rest) > 0; {
+		size, err := d.nextBatchSize(rest)
+		if err != nil {
 			return err
 		}
-		left = left[n:]
+
+		isLast := size == len(rest)
+		if err := d.planBatch(rest[:size], d.spec.Force, isLast); err != nil {
+			return err
+		}
+		rest = rest[size:]
 	}
 	return nil
 }
 
-// cleanUp has Pacemaker forget the nodes, drops their receipts, and purges them from /etc/pve. The removal is a commit point
-// before all that, and before a change of the key: a node that came back then would lack its attributes in Pacemaker.
+// nextBatchSize returns how many of the nodes leave together.
+//
+// If only one or two voters remain, one of the nodes leaves after the others.
+// two_node keeps the remaining voters quorate only while there are at most
+// two members. With two voters and three other nodes that are leaving, a voter
+// that dies would take quorum with it.
+func (d *deleting) nextBatchSize(nodes []*view.Node) (int, error) {
+	size := len(nodes)
+	if size > 1 && view.CountVoters(d.finalConf()) <= 2 {
+		size--
+	}
+	if d.v.HasDevice() {
+		size = 1
+	}
+	if !view.NeedsEqualVotes(d.v.Conf.Config()) {
+		return size, nil
+	}
+
+	// The nodes stop while they still have their votes.
+	size = min(size, d.maxStoppable(nodes))
+	switch {
+	case size > 0:
+		return size, nil
+	case d.spec.Force:
+		return len(nodes), nil
+	default:
+		return 0, d.refuseFirstToLeave(nodes[0])
+	}
+}
+
+// cleanUp makes Pacemaker forget the nodes, drops their receipts, and purges them from /etc/pve.
+// A commit point precedes these steps and a change of the key, because a node that was brought back
+// after them would lack its attributes in Pacemaker.
 func (d *deleting) cleanUp() error {
 	var gone []corosyncconf.Node
 	for _, n := range d.leaving() {
 		gone = append(gone, *n.Conf)
 	}
+
 	steps := pacemaker.Forget(d.v, gone)
-	if r := d.roll; len(r.members) > 0 && r.votesAfter(r.conf.Config(), r.members).Tally().Quorate {
-		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), r.members[0].Name)...)
+	if len(d.roll.members) > 0 && d.roll.plannedTally().Quorate {
+		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
 	if d.spec.Purge {
 		steps = append(steps, d.remains.PlanPurgeStep(d.plan)...)
 	}
+
 	if d.key.isRekeyable || len(steps) > 0 {
-		d.roll.addCommitPoint(d.whatIsReached())
+		d.roll.addCommitPoint(d.commitText())
 	}
 	d.roll.addSteps(steps...)
 	return nil
 }
 
+// changeKey gives the remaining nodes a new authkey, which the removed nodes do not know.
 func (d *deleting) changeKey() error {
 	if !d.key.changesNow {
 		return nil
@@ -249,8 +262,8 @@ func (d *deleting) changeKey() error {
 	return d.roll.planRekey(d.spec.NewKey)
 }
 
-// whatIsReached describes what is achieved once the nodes have left.
-func (d *deleting) whatIsReached() string {
+// commitText describes the commit point that is reached once the nodes have left.
+func (d *deleting) commitText() string {
 	leaving, state := view.NamesOf(d.leaving()), " out of the cluster"
 	if d.parking != nil {
 		state = " parked"
@@ -278,9 +291,10 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 			return err
 		}
 	}
-	with := slices.Clone(d.roll.members)
+
+	membersBefore := slices.Clone(d.roll.members)
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(nodes, name) })
-	d.planStop(nodes, with, force)
+	d.planStop(nodes, membersBefore, force)
 	d.lockOut(nodes)
 	c, err := d.beginUnlisting(nodes)
 	if err != nil {
@@ -301,7 +315,7 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 // withKeyNote makes the last change of a removal record that the nodes still know the key, before
 // the commit point. It is not the last change if two_node has to go after it.
 func (d *deleting) withKeyNote(c confChange) confChange {
-	if d.key.isOwed && !d.roll.dropsTwoNode(c.conf.Config()) {
+	if d.key.isPending && !d.roll.dropsTwoNode(c.conf.Config()) {
 		key := cmp.Or(view.MarkOfOtherKey(d.v.Conf), d.roll.keyHash())
 		c.stageOps = []node.Op{op.NoteOldKey(key, view.NamesOf(d.leaving()))}
 		c.stageUndo = []node.Op{op.RestoreFile(node.OwedPath)}
@@ -315,11 +329,11 @@ func (d *deleting) withKeyNote(c confChange) confChange {
 // expects fewer votes first. And it could not return to the old file, so an undo finishes the removal.
 func (d *deleting) planUnlistingOfDown() error {
 	r, conf := d.roll, d.roll.conf.Config()
-	t := r.votesAfter(conf, r.members).Tally()
+	t := r.plannedTally()
 	needsTieBreaker := conf.Quorum.AutoTieBreaker && len(conf.Nodes) == 2 && r.quorate && t.Votes < t.Quorum
 	if needsTieBreaker {
 		r.planExpected(t.Votes)
-		r.noRollback = d.whatIsReached()
+		r.noRollback = d.commitText()
 	}
 	c, err := d.beginUnlisting(d.down)
 	if err != nil {
@@ -330,7 +344,7 @@ func (d *deleting) planUnlistingOfDown() error {
 	}
 	r.planChange(c)
 	if needsTieBreaker {
-		r.addCommitPoint(d.whatIsReached())
+		r.addCommitPoint(d.commitText())
 		r.noRollback = ""
 	}
 	return nil
@@ -362,7 +376,9 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 			view.DropParked(f, n.Name)
 			continue
 		}
-		if slices.ContainsFunc(f.Config().Nodes, func(c corosyncconf.Node) bool { return c.ID == n.Conf.ID && c.Votes > 0 }) {
+
+		stillVotes := func(c corosyncconf.Node) bool { return c.ID == n.Conf.ID && c.Votes > 0 }
+		if slices.ContainsFunc(f.Config().Nodes, stillVotes) {
 			voting = append(voting, n)
 		}
 		if err := f.RemoveNode(n.Conf.ID); err != nil {
@@ -386,24 +402,30 @@ func hasID(nodes []*view.Node, id node.ID) bool {
 	return slices.ContainsFunc(nodes, func(n *view.Node) bool { return n.Conf.ID == id })
 }
 
-// planStop plans that nodes are stopped, and that the remaining members see
-// them gone. with are all members before the stop.
-func (d *deleting) planStop(nodes []*view.Node, with []node.Member, force bool) {
+// planStop stops nodes, and waits until the remaining members have seen them leave.
+func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, force bool) {
 	gone := d.roll.wantMembers()
 	for _, n := range nodes {
 		gone.Gone = append(gone.Gone, n.Conf.ID)
 	}
-	back := *gone
-	back.Members, back.Gone = with, nil
-	// With last_man_standing the nodes keep their votes until they are off the nodelist.
-	isVoting := func(n corosyncconf.Node) bool { return n.Votes > 0 && slices.Contains(gone.Gone, n.ID) }
-	view.NoteLowest(d.plan, d.roll.votesAfter(d.roll.conf.Config(), d.roll.members).Tally())
+
+	returned := *gone
+	returned.Members = membersBefore
+	returned.Gone = nil
+
+	view.NoteLowest(d.plan, d.roll.plannedTally())
+
 	request := outofservice.Request{Stop: d.spec.stopOf(nodes), ID: fmt.Sprint(d.roll.count)}
 	if d.parking != nil {
 		request = d.parking.request(request.ID, nodes)
 	}
-	request.Gone, request.Undone = gone, &back
+	request.Gone = gone
+	request.Undone = &returned
+
+	// With last_man_standing the nodes keep their votes until they are off the nodelist.
+	isVoting := func(n corosyncconf.Node) bool { return n.Votes > 0 && slices.Contains(gone.Gone, n.ID) }
 	request.KeepsVotes = !force && slices.ContainsFunc(d.roll.conf.Config().Nodes, isVoting)
+
 	steps := outofservice.For(d.v, request)
 	d.roll.addSteps(slices.Concat(steps.LateTasks, steps.StopCorosync)...)
 }
@@ -414,41 +436,56 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	if len(nodes) == 0 || d.parking != nil {
 		return
 	}
-	names := view.NamesOf(nodes)
+
 	what := "configuration and key"
-	var stateAside, stateBack []node.Op
+	var moveState, restoreState []node.Op
 	if d.separates {
 		what = "configuration, key and state"
 		for _, path := range statePaths(nodes[0]) {
-			stateAside, stateBack = append(stateAside, op.MoveAside(path)), append(stateBack, op.RestoreFile(path))
+			moveState = append(moveState, op.MoveAside(path))
+			restoreState = append(restoreState, op.RestoreFile(path))
 		}
 	}
+
+	names := view.NamesOf(nodes)
 	step := node.Step{
-		ID: d.roll.stepID("aside"), What: "set " + what + " of " + problem.AndList(names) + " aside", Class: node.ClassSwitch,
-		Do: node.ActOn(names, append(lockOutOps(d.v), stateAside...)...),
+		ID:    d.roll.stepID("aside"),
+		What:  "set " + what + " of " + problem.AndList(names) + " aside",
+		Class: node.ClassSwitch,
+		Do:    node.ActOn(names, append(lockOutOps(d.v), moveState...)...),
 	}
 	if d.v.IsPVE() {
 		step.What += ", and disable HA there"
 	}
-	// If this is undone, a node that ran corosync gets the configuration that
-	// the rollouts left. Any other node gets its own back.
+
 	for _, n := range nodes {
-		conf := op.RestoreFile(node.ConfPath)
-		if view.IsActive(n) {
-			conf = node.PlannedFile{Path: node.ConfPath, Hash: node.Absent}.TakeBack(d.plan.ConfFile(d.roll.conf).Hash)
-		}
-		undo := append(undoLockOutOps(d.v, conf), stateBack...)
-		if pve.WantsGuestsBack(n) { // or it would claim them if it joined again
+		undo := append(undoLockOutOps(d.v, d.restoreConfOp(n)), restoreState...)
+
+		if pve.WantsGuestsBack(n) { // it would claim them if it joined again
 			aside := op.MoveAside(op.DisplacedPath)
 			aside.Node = n.Name
-			step.Do.Ops, undo = append(step.Do.Ops, aside), append(undo, op.RestoreFile(op.DisplacedPath))
+			step.Do.Ops = append(step.Do.Ops, aside)
+			undo = append(undo, op.RestoreFile(op.DisplacedPath))
 		}
 		if n.Facts.IsParked {
 			release := outofservice.ReleaseOp()
 			release.Node = n.Name
-			step.Do.Ops, undo = append(step.Do.Ops, release), append([]node.Op{outofservice.HoldOp(d.v, []string{n.Name})}, undo...)
+			step.Do.Ops = append(step.Do.Ops, release)
+			undo = append([]node.Op{outofservice.HoldOp(d.v, []string{n.Name})}, undo...)
 		}
+
 		step.Undo = append(step.Undo, node.ActOn([]string{n.Name}, undo...))
 	}
 	d.roll.addSteps(step)
+}
+
+// restoreConfOp returns the Op that gives a locked-out node a corosync.conf again. A node that ran
+// corosync gets the file of the last rollout. Any other node gets its own file back.
+func (d *deleting) restoreConfOp(n *view.Node) node.Op {
+	if !view.IsActive(n) {
+		return op.RestoreFile(node.ConfPath)
+	}
+
+	absent := node.PlannedFile{Path: node.ConfPath, Hash: node.Absent}
+	return absent.TakeBack(d.plan.ConfFile(d.roll.conf).Hash)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/companion"
 	"clusterctl/cluster/internal/workload/pacemaker"
@@ -12,8 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// findLeaving returns the nodes that are to leave, and reports what prevents
-// it.
+// findLeaving returns the nodes that are to leave, and reports what prevents that.
 func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node {
 	var leaving []*view.Node
 	for _, name := range s.Nodes {
@@ -22,69 +22,92 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node")
 			continue
 		}
+
 		i := v.FindNode(name)
 		if i < 0 {
 			v.RefuseUnknownNode(ps, name)
 			continue
 		}
+
 		n := &v.Nodes[i]
 		if slices.Contains(leaving, n) {
 			ps.Add(problem.CodeDuplicate, name, "name each node once", "given twice")
 			continue
 		}
+
 		leaving = append(leaving, n)
-		isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
-		switch {
-		case n.Facts == nil && !s.Offline:
-			p := view.NodeProblem(n.Name, n.Err)
-			if isMember {
-				p.Message += " (the other nodes count it as a member)"
-			} else if view.IsUnreadable(n) {
-				p.SetRemedy(p.Advice() + "; or switch it off, and run: " + problem.ToolCommand("delnode", "--offline", n.Name))
-			} else {
-				p.SetRemedy("bring it back, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
-			}
-			*ps = append(*ps, p)
-		case n.Facts == nil && isMember:
-			ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
-				"it cannot be reached, but the other nodes count it as a member: it is not dead")
-		case view.IsUnreadable(n):
-			ps.Warn(problem.CodeOnline, n.Name, "switch it off", "it is up, and corosync may still be running there")
-		case n.Facts != nil && s.Offline:
-			ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
-		}
+		checkOfflineFlag(v, ps, n, s.Offline)
 	}
-	switch {
-	case len(leaving) == 0:
-	case len(leaving) == len(v.Names()):
-		ps.Add(problem.CodeLast, "", "to end the whole cluster: "+problem.ToolCommand("destroy", v.Conf.Config().Totem.ClusterName),
-			"a cluster cannot lose its last node")
-	case !slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !hasID(leaving, n.Conf.ID) }):
-		ps.Add(problem.CodeLast, "", "bring one of those that stay back first", "no node that stays can be reached, and would hear of it")
+
+	if len(leaving) > 0 {
+		checkSomeNodeStays(v, ps, leaving)
 	}
 	return leaving
 }
 
-// checkReadyWithout makes the checks of CheckReadyForChange, except for leaving nodes
-// that run no corosync. Those need not be in order.
+// checkOfflineFlag checks that --offline is given if, and only if, the leaving node is dead.
+func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline bool) {
+	isMember := isInAnyPartition(view.Partitions(v), n)
+
+	switch {
+	case n.Facts == nil && !offline:
+		p := view.NodeProblem(n.Name, n.Err)
+		removeOffline := problem.ToolCommand("delnode", "--offline", n.Name)
+		switch {
+		case isMember:
+			p.Message += " (the other nodes count it as a member)"
+		case view.IsUnreadable(n):
+			p.SetRemedy(p.Advice() + "; or switch it off, and run: " + removeOffline)
+		default:
+			p.SetRemedy("bring it back, or, if it is dead: " + removeOffline)
+		}
+		*ps = append(*ps, p)
+	case n.Facts == nil && isMember:
+		ps.Add(problem.CodeLiveMember, n.Name, "stop it, or cut it off, first",
+			"it cannot be reached, but the other nodes count it as a member: it is not dead")
+	case view.IsUnreadable(n):
+		ps.Warn(problem.CodeOnline, n.Name, "switch it off", "it is up, and corosync may still be running there")
+	case n.Facts != nil && offline:
+		ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
+	}
+}
+
+// checkSomeNodeStays checks that at least one reachable node stays in the cluster.
+func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node) {
+	staysAndAnswers := func(n view.Node) bool { return n.Conf != nil && n.Facts != nil && !hasID(leaving, n.Conf.ID) }
+
+	switch {
+	case len(leaving) == len(v.Names()):
+		destroy := problem.ToolCommand("destroy", v.Conf.Config().Totem.ClusterName)
+		ps.Add(problem.CodeLast, "", "to end the whole cluster: "+destroy, "a cluster cannot lose its last node")
+	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
+		ps.Add(problem.CodeLast, "", "bring one of those that stay back first",
+			"no node that stays can be reached, and would hear of it")
+	}
+}
+
+// isInAnyPartition reports whether some partition counts the node as a member.
+func isInAnyPartition(parts []*view.Partition, n *view.Node) bool {
+	return n.Conf != nil && slices.ContainsFunc(parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
+}
+
+// checkReadyWithout is CheckReadyForChange for a removal. Leaving nodes that do not run corosync
+// are exempt from most checks.
 func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node) {
-	rest := &view.View{Conf: v.Conf}
 	parts := view.Partitions(v)
+
+	rest := &view.View{Conf: v.Conf}
 	for _, n := range v.Nodes {
 		leaves := n.Conf != nil && hasID(leaving, n.Conf.ID)
-		isParked := leaves && n.Conf.Index < 0
-		counted := slices.ContainsFunc(parts, func(p *view.Partition) bool { return n.Conf != nil && slices.Contains(p.IDs, n.Conf.ID) })
 		switch {
 		case leaves && n.Facts == nil: // findLeaving has reported it already
-		case leaves && !counted && (!n.Facts.Units["corosync"].Running() || isParked && n.Facts.RunsDefault()):
+		case leaves && !isInAnyPartition(parts, &n) && isCorosyncIdle(&n):
 			view.CheckUsable(&n, ps)
 		default:
 			rest.Nodes = append(rest.Nodes, n)
 		}
 	}
-	leave := func(p *view.Partition) bool {
-		return !slices.ContainsFunc(p.IDs, func(id node.ID) bool { return !hasID(leaving, id) })
-	}
+
 	var found problem.Problems
 	CheckReadyForChange(rest, &found, s.Force)
 	for _, p := range found {
@@ -93,13 +116,32 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 			continue
 		case p.Code == problem.CodeNotQuorate && len(parts) > 0:
 			p.SetRemedy(p.Advice() + "; --force continues without quorum")
-		case p.Code == problem.CodePartition && !slices.ContainsFunc(parts[1:], func(p *view.Partition) bool { return !leave(p) }):
+		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
 			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " +
 				problem.ToolCommand(append([]string{"stop"}, view.NamesOf(leaving)...)...))
 		}
 		*ps = append(*ps, p)
 	}
+
 	companion.CheckDeviceLeave(v, ps, leaving)
+}
+
+// isCorosyncIdle reports whether a node runs no corosync, or is parked and runs the default configuration.
+func isCorosyncIdle(n *view.Node) bool {
+	isParked := n.Conf.Index < 0
+	return !n.Facts.Units["corosync"].Running() || isParked && n.Facts.RunsDefault()
+}
+
+// areAllLeaving reports whether the partitions consist only of leaving nodes.
+func areAllLeaving(parts []*view.Partition, leaving []*view.Node) bool {
+	for _, p := range parts {
+		for _, id := range p.IDs {
+			if !hasID(leaving, id) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // canLeaveWithoutPmxcfs reports whether pmxcfs was stopped or detached on purpose, as in a separation by hand.
@@ -119,4 +161,47 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}
+}
+
+// checkRemoval checks that the nodes can leave. It returns them, and the warnings.
+func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, error) {
+	var ps problem.Problems
+	if s.Purge && !v.IsPVE() {
+		ps.Add(problem.CodeBadOption, "", "leave it out",
+			"--purge has nothing to remove: no service of this cluster remembers nodes that have left")
+	}
+
+	leaving := findLeaving(v, &ps, s)
+	verdict.Check(&ps, v, s.stopOf(leaving))
+	checkReadyWithout(v, &ps, s, leaving)
+	return leaving, ps, ps.Err()
+}
+
+// warnOfRemoval warns of what a removal leaves behind. It returns the nodes' data in /etc/pve, or nil.
+func warnOfRemoval(
+	ps *problem.Problems, s DeleteSpec, v *view.View, leaving []*view.Node, separates bool,
+) *pve.Leftovers {
+	if separates {
+		pve.WarnOfSharedStorage(ps, leaving[0])
+	}
+	warnNotStopped(v, ps, leaving)
+
+	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
+	if remains == nil {
+		return nil
+	}
+	remains.WarnOfRemains(ps, s.Purge)
+	if !separates {
+		remains.WarnOfStranded(ps, v)
+	}
+	return remains
+}
+
+// stayingMembers returns the nodes that run corosync and do not leave.
+func stayingMembers(v *view.View, leaving []*view.Node) []*view.Node {
+	var staying []*view.Node
+	for _, m := range v.RunningMembers(view.NamesOf(leaving)) {
+		staying = append(staying, v.Node(m.Name))
+	}
+	return staying
 }

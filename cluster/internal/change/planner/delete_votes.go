@@ -1,13 +1,13 @@
 package planner
 
 import (
-	"slices"
-
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
+	"clusterctl/quorum"
 )
 
 // How nodes that leave give up their votes without a loss of quorum.
@@ -18,27 +18,37 @@ func (d *deleting) maxStoppable(nodes []*view.Node) int {
 	voting := d.roll.votesAfter(d.roll.conf.Config(), d.roll.members)
 	var ids []node.ID
 	for i, n := range nodes {
-		if ids = append(ids, n.Conf.ID); !voting.Without(ids...).Tally().Quorate {
+		ids = append(ids, n.Conf.ID)
+		if !voting.Without(ids...).Tally().Quorate {
 			return i
 		}
 	}
 	return len(nodes)
 }
 
-// maxVoteless returns how many of the nodes can lose their votes in one reload. That is no
-// stop: they stay members, and the reload may suspend auto_tie_breaker.
+// maxVoteless returns how many of the nodes can lose their votes in one reload. Unlike in a
+// stop, they stay members, and the reload may suspend auto_tie_breaker.
 func (d *deleting) maxVoteless(nodes []*view.Node) int {
-	conf := d.roll.conf.Config()
-	t := d.roll.votesAfter(conf, d.roll.members).Tally()
-	n, left := 0, t.Votes-quorumOf(t.Expected)
-	for n < len(nodes) && left >= nodes[n].Conf.Votes {
-		left -= nodes[n].Conf.Votes
-		n++
+	tally := d.roll.plannedTally()
+	spare := tally.Votes - majorityOf(tally.Expected)
+
+	count := 0
+	for count < len(nodes) && spare >= nodes[count].Conf.Votes {
+		spare -= nodes[count].Conf.Votes
+		count++
 	}
-	if n == 0 && view.CountVoters(conf) == 2 && len(d.roll.members) == 2 && (conf.Quorum.TwoNode || conf.Quorum.AutoTieBreaker) {
+
+	rules := d.roll.conf.Config().Quorum
+	oneCanContinueAlone := d.isVotingPair() && (rules.TwoNode || rules.AutoTieBreaker)
+	if count == 0 && oneCanContinueAlone {
 		return 1
 	}
-	return n
+	return count
+}
+
+// isVotingPair reports whether the cluster has two voters and two members at this point of the plan.
+func (d *deleting) isVotingPair() bool {
+	return view.CountVoters(d.roll.conf.Config()) == 2 && len(d.roll.members) == 2
 }
 
 // takeVotes plans that the leaving nodes lose their votes. One reload takes
@@ -49,50 +59,65 @@ func (d *deleting) maxVoteless(nodes []*view.Node) int {
 // When one of two voters loses its vote, two_node keeps the other one quorate.
 // two_node is removed when the node has left the nodelist.
 func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
-	var rest []*view.Node
-	for _, n := range nodes {
-		if n.Conf.Votes > 0 {
-			rest = append(rest, n)
-		}
-	}
+	rest := lists.Filter(nodes, func(n *view.Node) bool { return n.Conf.Votes > 0 })
+
 	for len(rest) > 0 {
-		conf := d.roll.conf.Config()
-		t := d.roll.votesAfter(conf, d.roll.members).Tally()
-		n := d.maxVoteless(rest)
-		switch {
-		case conf.Quorum.AutoTieBreaker && view.CountVoters(conf) == 2 && t.Votes-rest[0].Conf.Votes < t.Quorum && !force:
+		if !force && d.reliesOnTieBreakerWithout(rest[0]) {
 			return refuseBesideTieBreaker(rest[0].Name)
-		case n > 0:
-		case view.CountVoters(conf) == 2 && len(d.roll.members) == 2:
-			err := d.roll.planEdit("let one of two nodes continue alone", func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
-			if err != nil {
+		}
+
+		count := d.maxVoteless(rest)
+		if count == 0 && d.isVotingPair() {
+			setTwoNode := func(f *corosyncconf.File) error { return f.SetTwoNode(true) }
+			if err := d.roll.planEdit("let one of two nodes continue alone", setTwoNode); err != nil {
 				return err
 			}
 			continue
-		case force:
-			n = len(rest)
-		default:
-			return d.refuseForQuorum(t.Votes-rest[0].Conf.Votes, t.Expected, quorumOf(t.Expected))
 		}
-		batch := rest[:n]
-		rest = rest[n:]
-		what := "remove the " + text.SingularOrPlural(n, "vote", "votes") + " of " + problem.AndList(view.NamesOf(batch))
-		err := d.roll.planEdit(what, func(f *corosyncconf.File) error {
-			for _, n := range batch {
-				if err := f.SetNodeVotes(n.Conf.ID, 0); err != nil {
-					return err
-				}
+		if count == 0 {
+			if !force {
+				return d.refuseFirstToLeave(rest[0])
 			}
-			if err := addExpectedVotes(f, voteChange(batch)); err != nil {
-				return err
-			}
-			return d.roll.setTwoNodeIfWanted(f)
-		})
-		if err != nil {
+			count = len(rest)
+		}
+
+		if err := d.planVoteRemoval(rest[:count]); err != nil {
 			return err
 		}
+		rest = rest[count:]
 	}
 	return nil
+}
+
+// reliesOnTieBreakerWithout reports whether n is one of two voters, and the other would have quorum
+// only through auto_tie_breaker.
+func (d *deleting) reliesOnTieBreakerWithout(n *view.Node) bool {
+	conf := d.roll.conf.Config()
+	tally := d.roll.plannedTally()
+	return conf.Quorum.AutoTieBreaker && view.CountVoters(conf) == 2 && tally.Votes-n.Conf.Votes < tally.Quorum
+}
+
+// planVoteRemoval plans the reload that takes the votes of nodes.
+func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
+	what := "remove the " + text.SingularOrPlural(len(nodes), "vote", "votes") + " of " + problem.AndList(view.NamesOf(nodes))
+
+	return d.roll.planEdit(what, func(f *corosyncconf.File) error {
+		for _, n := range nodes {
+			if err := f.SetNodeVotes(n.Conf.ID, 0); err != nil {
+				return err
+			}
+		}
+		if err := addExpectedVotes(f, voteChange(nodes)); err != nil {
+			return err
+		}
+		return d.roll.setTwoNodeIfWanted(f)
+	})
+}
+
+// refuseFirstToLeave returns the error that quorum would be lost with the votes of n alone.
+func (d *deleting) refuseFirstToLeave(n *view.Node) error {
+	tally := d.roll.plannedTally()
+	return d.refuseForQuorum(tally.Votes-n.Conf.Votes, tally.Expected, majorityOf(tally.Expected))
 }
 
 // refuseBesideTieBreaker returns the error that one of two nodes cannot lose its vote while it
@@ -104,8 +129,8 @@ func refuseBesideTieBreaker(name string) error {
 	return ps
 }
 
-// quorumOf returns the votes that are needed for quorum: floor(expected/2)+1.
-func quorumOf(expected int) int { return expected/2 + 1 }
+// majorityOf returns the votes that quorum needs by the expected votes alone, without two_node.
+func majorityOf(expected int) int { return quorum.Needed(expected, 0, 0, false) }
 
 // voteChange returns by how much the expected votes change when the nodes
 // leave: 0 or less.
@@ -121,7 +146,9 @@ func voteChange(nodes []*view.Node) int {
 // and says what to do first.
 func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	leaving := view.NamesOf(d.leaving())
-	away := slices.DeleteFunc(d.v.NodesWithout(newRollout(d.v, &node.Plan{}, 0).members), func(n string) bool { return slices.Contains(leaving, n) })
+	members := newRollout(d.v, &node.Plan{}, 0).members
+	away := lists.Without(d.v.NodesWithout(members), leaving)
+
 	remedy := "remove fewer nodes at once"
 	if len(leaving) == 1 {
 		remedy = "move votes to other nodes first"

@@ -116,12 +116,12 @@ func (r *rollout) planFewerDeviceVotes() error {
 	now, voting := r.view.VotingNow(r.conf.Config())
 	nodes := votesOfMembers(r.conf.Config(), r.members)
 	expected := now.Expected
-	for votes := voting.Device; r.quorate && r.device && len(r.members) > 1 && nodes < quorumOf(expected); {
+	for votes := voting.Device; r.quorate && r.device && len(r.members) > 1 && nodes < majorityOf(expected); {
 		if nodes+votes < expected {
 			r.planExpected(nodes + votes)
 			expected = nodes + votes
 		}
-		fewer := max(0, quorumOf(expected)-nodes)
+		fewer := max(0, majorityOf(expected)-nodes)
 		if fewer == 0 || fewer >= votes {
 			return nil
 		}

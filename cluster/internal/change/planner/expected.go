@@ -9,6 +9,8 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -22,79 +24,130 @@ import (
 // 2.4.6 and 3.0.4.) Both are checked here for all versions.
 func Expected(votes int, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
-	if !v.CheckAsked(&ps) || !view.CheckAnswered(&ps, v) || !v.CheckProvider(&ps) {
+	part := checkPartition(&ps, v)
+	if part == nil {
 		return nil, ps
 	}
+
 	conf := v.EffectiveConfig()
-	parts := view.Partitions(v)
-	part := choosePartition(&ps, parts)
-	if part == nil || !v.CheckNodelist(&ps) {
-		return nil, ps
-	}
 	warnings := checkHiddenPartition(&ps, v)
-	var members []node.Member
-	var names []string
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Conf == nil || !slices.Contains(part.IDs, n.Conf.ID) || n.Facts == nil {
-			continue
-		}
-		// This is a command for emergencies, so it requires only what the executor cannot do without.
-		ps = append(ps, n.Facts.Unread(node.PartKey, node.PartJournal)...)
-		view.CheckIdle(&ps, n.Facts, n.Name)
-		members, names = append(members, node.Member{Name: n.Name, ID: n.Conf.ID}), append(names, n.Name)
-	}
-	q := part.QuorumStatus()
-	rules := view.VotingRules(conf)
-	switch least := votesOfMembers(conf, members) + rules.Device; {
-	case rules.Device > 0 && votes < least:
-		ps.Add(problem.CodeDevice, "",
-			"bring nodes back; if the host of the device is dead for good: "+problem.ToolCommand("qdevice", "remove", "--host-gone"),
-			"expected votes %d: corosync always expects the votes of the quorum device too, so %d at least", votes, least)
-	case votes < q.Total:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d or more", q.Total),
-			"expected votes %d: the partition of %s has %d votes, and corosync does not expect fewer than there are",
-			votes, problem.AndList(names), q.Total)
-	case q.Quorate && votes > 2*q.Total-1:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d to %d", q.Total, 2*q.Total-1),
-			"expected votes %d: the partition of %s has %d votes, and would lose its quorum",
-			votes, problem.AndList(names), q.Total)
-	}
+	members := checkPartitionMembers(&ps, v, part)
+	checkExpectedVotes(&ps, votes, conf, part, members)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
+	status := part.QuorumStatus()
+	voting := view.VotesOf(conf, status)
+	before := view.QuorumPoint(voting.Tally())
+	voting.Expected = votes
+	after := voting.Tally()
+
 	p := v.NewPlan()
 	p.Notes = append(p.Notes, warnings...)
-	before := view.QuorumPoint(view.VotesOf(conf, q).Tally())
-	now := view.VotesOf(conf, q)
-	now.Expected = votes
-	after := now.Tally()
 	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
-	if q.Expected == votes {
+	if status.Expected == votes {
 		return p, nil
 	}
+
 	p.Notes.Warn(problem.CodeExpected, "", "",
 		"this lasts until the next reload or restart of corosync, which takes the number from corosync.conf again")
 	if len(members) < len(conf.Nodes) && votes < conf.ExpectedVotes() {
-		p.Notes.Warn(problem.CodeExpected, "", "make sure that "+problem.AndList(v.NodesWithout(members))+" cannot be running as a second cluster",
-			"votes of nodes that are offline are no longer waited for")
+		remedy := "make sure that " + problem.AndList(v.NodesWithout(members)) + " cannot be running as a second cluster"
+		p.Notes.Warn(problem.CodeExpected, "", remedy, "votes of nodes that are offline are no longer waited for")
 	}
-	if after.Quorate && !q.Quorate {
-		pacemaker.WarnOfGainedQuorum(&p.Notes, v, members)
-	}
-	want := func(expected int, quorate bool) *node.Want {
-		return &node.Want{Members: members, Expected: expected, Quorate: quorate, Deadline: view.FormTime(len(members))}
-	}
+
+	names := node.MemberNames(members)
 	p.Steps = []node.Step{{
-		ID: "expect", What: fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")),
+		ID:    "expect",
+		What:  fmt.Sprintf("let the partition of %s expect %s", problem.AndList(names), problem.CountOf(votes, "vote")),
 		Class: node.ClassReload,
-		Do:    node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want(votes, after.Quorate)},
-		Undo:  []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(q.Expected)}, Want: want(q.Expected, q.Quorate)}},
+		Do:    setExpectedAct(members, votes, after.Quorate),
+		Undo:  []node.Act{setExpectedAct(members, status.Expected, status.Quorate)},
 	}}
-	if after.Quorate && !q.Quorate { // pmxcfs notices that a moment later, and the next command may need it
+
+	gainsQuorum := after.Quorate && !status.Quorate
+	if gainsQuorum {
+		pacemaker.WarnOfGainedQuorum(&p.Notes, v, members)
+		// pmxcfs notices the quorum a moment later, and the next command may need it.
 		p.Steps = append(p.Steps, pve.AwaitWritable(v, "writable", names)...)
 	}
 	return p, nil
+}
+
+// checkPartition returns the partition whose expected votes are to be set, or nil after reporting why there is none.
+func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
+	if !v.CheckAsked(ps) {
+		return nil
+	}
+	if !view.CheckAnswered(ps, v) {
+		return nil
+	}
+	if !v.CheckProvider(ps) {
+		return nil
+	}
+
+	part := choosePartition(ps, view.Partitions(v))
+	if part == nil {
+		return nil
+	}
+	if !v.CheckNodelist(ps) {
+		return nil
+	}
+	return part
+}
+
+// checkPartitionMembers returns the reachable members of a partition. This command is for
+// emergencies, so it requires of them only what the executor needs.
+func checkPartitionMembers(ps *problem.Problems, v *view.View, part *view.Partition) []node.Member {
+	var members []node.Member
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		isInPartition := n.Conf != nil && slices.Contains(part.IDs, n.Conf.ID)
+		if !isInPartition || n.Facts == nil {
+			continue
+		}
+
+		*ps = append(*ps, n.Facts.Unread(node.PartKey, node.PartJournal)...)
+		view.CheckIdle(ps, n.Facts, n.Name)
+		members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+	}
+	return members
+}
+
+// checkExpectedVotes refuses a number of votes that votequorum would not accept.
+func checkExpectedVotes(
+	ps *problem.Problems, votes int, conf corosyncconf.Config, part *view.Partition, members []node.Member,
+) {
+	status := part.QuorumStatus()
+	names := problem.AndList(node.MemberNames(members))
+	deviceVotes := view.VotingRules(conf).Device
+	least := votesOfMembers(conf, members) + deviceVotes
+	most := 2*status.Total - 1
+
+	switch {
+	case deviceVotes > 0 && votes < least:
+		removeDevice := problem.ToolCommand("qdevice", "remove", "--host-gone")
+		ps.Add(problem.CodeDevice, "", "bring nodes back; if the host of the device is dead for good: "+removeDevice,
+			"expected votes %d: corosync always expects the votes of the quorum device too, so %d at least", votes, least)
+	case votes < status.Total:
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d or more", status.Total),
+			"expected votes %d: the partition of %s has %d votes, and corosync does not expect fewer than there are",
+			votes, names, status.Total)
+	case status.Quorate && votes > most:
+		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("use %d to %d", status.Total, most),
+			"expected votes %d: the partition of %s has %d votes, and would lose its quorum", votes, names, status.Total)
+	}
+}
+
+// setExpectedAct returns the act that sets the expected votes on one member, and waits until all have them.
+func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
+	return node.Act{
+		Nodes: node.MemberNames(members),
+		One:   true,
+		Ops:   []node.Op{op.ExpectVotes(votes)},
+		Want:  &node.Want{Members: members, Expected: votes, Quorate: quorate, Deadline: view.FormTime(len(members))},
+	}
 }
 
 // checkHiddenPartition treats nodes that are up, but could not be queried, like another partition: the admin has to choose
@@ -126,22 +179,14 @@ func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partit
 	case 1:
 		return parts[0]
 	}
-	asked := -1
-	for i, p := range parts {
-		for _, n := range p.Seen {
-			if n.Asked {
-				if asked >= 0 && asked != i {
-					ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H",
-						"the cluster is split into %d partitions", len(parts))
-					return nil
-				}
-				asked = i
-			}
-		}
-	}
-	if asked < 0 {
-		ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H", "the cluster is split into %d partitions", len(parts))
+
+	asked := lists.Filter(parts, func(p *view.Partition) bool {
+		return slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return n.Asked })
+	})
+	if len(asked) != 1 {
+		ps.Add(problem.CodePartition, "", "name a node of the one you mean with -H",
+			"the cluster is split into %d partitions", len(parts))
 		return nil
 	}
-	return parts[asked]
+	return asked[0]
 }

@@ -172,7 +172,7 @@ func (r *rollout) keyHash() string {
 
 // keyAfterRemoval is what a removal of nodes does about the key that they know.
 type keyAfterRemoval struct {
-	isOwed      bool // the cluster records that it needs a new key
+	isPending   bool // the cluster records that it needs a new key
 	isRekeyable bool // its corosync can change the key while it runs
 	changesNow  bool // and all remaining nodes can be reached
 }
@@ -190,14 +190,14 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 		}
 	}
 	if len(ps) > 0 {
-		return keyAfterRemoval{isOwed: !ps.HasCode(problem.CodeKeyUnused, "")}
+		return keyAfterRemoval{isPending: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
 	if len(away) > 0 {
 		theyAre := problem.AndList(away) + " " + text.SingularOrPlural(len(away), "is", "are")
 		notes.Warn(problem.CodeKeyOwed, "", problem.ToolCommand("key", "rotate")+", when "+theyAre+" back",
 			"%s, since %s offline", stays, theyAre)
 	}
-	return keyAfterRemoval{isOwed: true, isRekeyable: true, changesNow: len(away) == 0}
+	return keyAfterRemoval{isPending: true, isRekeyable: true, changesNow: len(away) == 0}
 }
 
 // SharedKey reads the cluster's authkey from a member. It returns nil if the

@@ -206,7 +206,7 @@ func (p *parking) finish() error {
 		p.roll.addSteps(node.Step{ID: "spare", What: "tell pacemaker not to fence " + names, Class: node.ClassPrepare, Do: spare})
 	}
 	if p.powersOff {
-		p.roll.addCommitPoint(p.whatIsReached())
+		p.roll.addCommitPoint(p.commitText())
 		off := outofservice.MachineStep(p.v, p.request("", p.leaving()), "power off %s", op.PowerOff())
 		p.roll.addSteps(view.ThenCommit("the machines power off", off)...)
 	}

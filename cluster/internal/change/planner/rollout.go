@@ -93,43 +93,62 @@ func (r *rollout) addCommitPoint(reached string) {
 // gives each the right version for its rollback. planTwice also fills in what
 // all such plans have in common.
 func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
-	r, err := plan(0)
+	trial, err := plan(0)
 	if err != nil {
 		return nil, err
 	}
-	if r, err = plan(r.count); err != nil {
+
+	r, err := plan(trial.count)
+	if err != nil {
 		return nil, err
 	}
+
+	if err := r.finishPlan(); err != nil {
+		return nil, err
+	}
+	return r.plan, nil
+}
+
+// finishPlan adds the diff, the quorum figures and the common warnings, and checks the final configuration.
+func (r *rollout) finishPlan() error {
 	p, v := r.plan, r.view
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), r.conf.Bytes())
 	p.Quorum.Before, _ = v.VotingNow(v.Conf.Config())
-	p.Quorum.After = view.QuorumPoint(r.votesAfter(r.conf.Config(), r.members).Tally())
+	p.Quorum.After = view.QuorumPoint(r.plannedTally())
+
 	v.WarnMixedVersions(p)
 	WarnOfManagedConf(p, v.Conf)
+
 	var ps problem.Problems
 	checkWatchdogs(&ps, v, r.conf, r.joining)
 	if err := ps.Err(); err != nil {
-		return nil, err
+		return err
 	}
 	p.Notes = append(p.Notes, ps...)
+
 	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
 	r.warnOfSharedNICs()
 	if err := r.checkVotes(); err != nil {
-		return nil, err
+		return err
 	}
-	if err := r.noteUnloaded(); err != nil {
-		return nil, err
-	}
-	return p, nil
+	return r.noteUnloaded()
+}
+
+// plannedTally counts the votes at this point of the plan.
+func (r *rollout) plannedTally() quorum.Tally {
+	return r.votesAfter(r.conf.Config(), r.members).Tally()
 }
 
 // checkQuorumAfter refuses a reload that would cost the cluster its quorum. now
 // counts the votes that are present as the new configuration does.
 func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
+	if !r.quorate || r.force {
+		return nil
+	}
+
 	var ps problem.Problems
 	version, waits := findWaitForAll(r.view)
 	switch {
-	case !r.quorate || r.force:
 	case !now.Quorate:
 		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
 			"to %s would cost quorum: %s of %d, %d needed", what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
@@ -173,7 +192,7 @@ func addExpectedVotes(f *corosyncconf.File, votes int) error {
 
 // leaveOut leaves nodes out of all rollouts that are planned from now on.
 func (r *rollout) leaveOut(goes func(name string) bool) {
-	r.nodes = slices.DeleteFunc(slices.Clone(r.nodes), goes)
+	r.nodes = lists.Filter(r.nodes, func(name string) bool { return !goes(name) })
 	r.members = lists.Filter(r.members, func(m node.Member) bool { return !goes(m.Name) })
 }
 
@@ -203,17 +222,26 @@ func (r *rollout) wantMembers() *node.Want {
 // and 3.1.0, only a start does that (votequorum_readconfig). What counts is
 // whether wait_for_all was in force when corosync was started.
 func findWaitForAll(v *view.View) (node.Version, bool) {
-	listed := v.Conf.Config().Quorum.WaitForAll // then it is also in force on nodes that are added
+	isConfigured := v.Conf.Config().Quorum.WaitForAll // then it is also in force on nodes that are added
+
 	for _, n := range v.Nodes {
-		if !view.IsActive(&n) || !listed && !slices.Contains(n.Facts.Runtime.Quorum.Flags, "WaitForAll") {
+		if !view.IsActive(&n) {
 			continue
 		}
-		if c := n.Facts.Corosync; c.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0 ||
-			c.Major == 3 && c.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0 {
-			return c, true
+
+		isInForce := isConfigured || slices.Contains(n.Facts.Runtime.Quorum.Flags, "WaitForAll")
+		if isInForce && reloadRearmsWaitForAll(n.Facts.Corosync) {
+			return n.Facts.Corosync, true
 		}
 	}
 	return node.Version{}, false
+}
+
+func reloadRearmsWaitForAll(corosync node.Version) bool {
+	if corosync.Major == 3 {
+		return corosync.Compare(node.Version{Major: 3, Minor: 0, Patch: 4}) < 0
+	}
+	return corosync.Compare(node.Version{Major: 2, Minor: 4, Patch: 6}) < 0
 }
 
 // planPhases plans the phases of a command in order, up to the first that refuses it.
@@ -226,7 +254,8 @@ func planPhases(phases ...func() error) error {
 	return nil
 }
 
-// dropTwoNode returns the phase that takes two_node out, if the remaining voters must not have it. extend adds to its change.
+// dropTwoNode returns the phase that removes two_node if the remaining voters must not have it.
+// The functions in extend can add to that change.
 func (r *rollout) dropTwoNode(extend ...func(confChange) confChange) func() error {
 	return func() error {
 		if !r.dropsTwoNode(r.conf.Config()) {

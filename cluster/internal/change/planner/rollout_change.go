@@ -39,19 +39,23 @@ type confChange struct {
 // planEdit edits the configuration and plans that the result takes effect.
 func (r *rollout) planEdit(what string, edit func(*corosyncconf.File) error) error {
 	c, err := r.beginEdit(what, edit)
-	if err == nil {
-		r.planChange(c)
+	if err != nil {
+		return err
 	}
-	return err
+
+	r.planChange(c)
+	return nil
 }
 
 // planReplacement plans that conf takes effect under the next version.
 func (r *rollout) planReplacement(what string, conf *corosyncconf.File) error {
 	c, err := r.beginChange(what, conf)
-	if err == nil {
-		r.planChange(c)
+	if err != nil {
+		return err
 	}
-	return err
+
+	r.planChange(c)
+	return nil
 }
 
 // beginEdit is beginChange with an edited copy of the configuration.
@@ -70,30 +74,52 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err != nil {
 		return c, err
 	}
-	from, to, back := c.old.Config(), c.conf.Config(), c.undo.Config()
-	now := r.votesAfter(to, r.members).Tally()
-	if err := r.checkQuorumAfter(what, now); err != nil {
+
+	tally := r.votesAfter(c.conf.Config(), r.members).Tally()
+	if err := r.checkQuorumAfter(what, tally); err != nil {
 		return c, err
 	}
-	view.NoteLowest(r.plan, now)
+	view.NoteLowest(r.plan, tally)
+
+	// During the rollback, nodes that were added may be leaving already.
+	stayed := lists.Filter(r.members, func(m node.Member) bool { return slices.Contains(r.before, m) })
+	c.stayed = node.MemberNames(stayed)
+	c.reload = r.forwardReload(c)
+	c.reloadBack = r.rollbackReload(c, stayed)
+
+	r.conf = c.conf
+	r.linksBefore = r.linksAfter
+	return c, nil
+}
+
+// forwardReload returns the act that makes the members load the new file of c.
+func (r *rollout) forwardReload(c confChange) node.Act {
 	want := r.wantAfter(c.conf)
 	want.Cmap = r.values
-	c.reload = r.reloadAct(r.members, c.is.Hash, want, expectFewer(from, to)...)
-	c.reload.Carry, c.reload.Force = carryingLinks(r.members, r.linksBefore, r.linksAfter), r.force
 
-	// During the undo, nodes that were added may be leaving already.
-	stayed := lists.Filter(r.members, func(m node.Member) bool { return slices.Contains(r.before, m) })
-	seen := r.wantAfter(c.undo)
-	seen.Members, seen.Links = stayed, r.linksBefore
-	c.stayed = node.MemberNames(stayed)
-	c.reloadBack = r.reloadAct(stayed, c.back.Hash, seen, append(regainOps(to, back), expectFewer(to, back)...)...)
-	c.reloadBack.Carry = carryingLinks(stayed, r.linksAfter, r.linksBefore)
-	if old := c.old.Config().Links(); len(old) == 1 && len(stayed) > 1 && len(c.conf.Config().Links()) > 1 {
-		c.reloadBack.Carry = old // also if it was down for a moment when the plan was made
+	act := r.reloadAct(r.members, c.is.Hash, want, expectFewer(c.old.Config(), c.conf.Config())...)
+	act.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
+	act.Force = r.force
+	return act
+}
+
+// rollbackReload returns the act that makes members load the rollback file of c.
+func (r *rollout) rollbackReload(c confChange, members []node.Member) node.Act {
+	want := r.wantAfter(c.undo)
+	want.Members = members
+	want.Links = r.linksBefore
+
+	from, to := c.conf.Config(), c.undo.Config()
+	voteOps := append(regainOps(from, to), expectFewer(from, to)...)
+	act := r.reloadAct(members, c.back.Hash, want, voteOps...)
+	act.Carry = carryingLinks(members, r.linksAfter, r.linksBefore)
+
+	oldLinks := c.old.Config().Links()
+	returnsToOneLink := len(oldLinks) == 1 && len(from.Links()) > 1
+	if returnsToOneLink && len(members) > 1 {
+		act.Carry = oldLinks // even if that link was briefly down when the plan was made
 	}
-
-	r.conf, r.linksBefore = c.conf, r.linksAfter
-	return c, nil
+	return act
 }
 
 // planChange adds the steps of the change that was begun last.
@@ -162,18 +188,24 @@ func (r *rollout) reloadSteps(c confChange, what string) []node.Step {
 
 // nextConf gives conf the next version and adds it to the plan.
 func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, err error) {
-	c.what, c.phase, c.old = what, cmp.Or(what, "change corosync.conf"), r.conf
-	if c.conf, err = r.withNextVersion(conf); err != nil {
+	c = confChange{what: what, phase: cmp.Or(what, "change corosync.conf"), old: r.conf}
+	c.conf, err = r.withNextVersion(conf)
+	if err != nil {
 		return c, err
 	}
-	earlier := c.old
+
+	rollbackTo := c.old
 	if r.noRollback != "" {
-		earlier = c.conf
+		rollbackTo = c.conf
 	}
-	if c.undo, err = r.withRollbackVersion(earlier); err != nil {
+	c.undo, err = r.withRollbackVersion(rollbackTo)
+	if err != nil {
 		return c, err
 	}
-	if old := c.old.Config(); r.count > 0 && view.CountVoters(old) == 1 && c.conf.Config().Quorum.TwoNode && !old.Quorum.TwoNode {
+
+	old := c.old.Config()
+	addsSecondVoter := view.CountVoters(old) == 1 && c.conf.Config().Quorum.TwoNode && !old.Quorum.TwoNode
+	if r.count > 0 && addsSecondVoter {
 		// Undoing this takes the vote of the second of two voters while it is
 		// still a member. Meanwhile two_node keeps the first one quorate.
 		// Undoing the rollout before this one removes two_node again.
@@ -181,9 +213,12 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 			return c, fmt.Errorf("edit corosync.conf: %w", err)
 		}
 	}
+
 	r.back--
 	r.count++
-	c.was, c.is, c.back = r.plan.ConfFile(c.old), r.plan.ConfFile(c.conf), r.plan.ConfFile(c.undo)
+	c.was = r.plan.ConfFile(c.old)
+	c.is = r.plan.ConfFile(c.conf)
+	c.back = r.plan.ConfFile(c.undo)
 	return c, nil
 }
 
@@ -223,11 +258,11 @@ func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want,
 // carryingLinks returns the links that connect the members while a reload
 // removes another link. It returns nil if no link is removed.
 func carryingLinks(members []node.Member, before, after []int) []int {
-	gone := func(n int) bool { return !slices.Contains(after, n) }
-	if len(members) < 2 || !slices.ContainsFunc(before, gone) {
+	kept := lists.Filter(before, func(link int) bool { return slices.Contains(after, link) })
+	if len(members) < 2 || len(kept) == len(before) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(before), gone)
+	return kept
 }
 
 // regainOps returns the operations that give nodes their votes back, right

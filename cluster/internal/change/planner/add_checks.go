@@ -1,0 +1,240 @@
+package planner
+
+import (
+	"math"
+	"slices"
+
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/companion"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+)
+
+// checkAdd checks the cluster and the machines, and decides on the machines' entries in the nodelist.
+// It returns the state from which planning starts, and the warnings.
+func checkAdd(
+	s AddSpec, v *view.View, facts []*node.Facts, handover pacemaker.Handover,
+) (adding, problem.Problems, error) {
+	returning, rejoining, voting := findReturningNodes(v, facts)
+
+	var ps problem.Problems
+	for i, f := range facts {
+		if returning[i] == nil {
+			checkNotListed(v, &ps, f)
+		}
+	}
+	if err := ps.Err(); err != nil { // all other problems would follow from these
+		return adding{}, nil, err
+	}
+
+	v = withoutListed(v.WithoutMachines(facts...), returning)
+	join := view.NewJoining(v, facts)
+	join.Force = s.Force
+	join.Wait = s.Wait
+	join.OffAtBoot = unitsOffAtBoot(v.ReachedFacts())
+	join.KeepsGuests = s.KeepGuests
+	join.Rejoining = rejoining
+
+	var machineProblems problem.Problems
+	s.checkMachines(&machineProblems, v, join)
+	handoverFiles := handover.Decide(&machineProblems, join)
+	nodes := s.placeNodes(&machineProblems, v, facts, returning)
+	unchanged := listedAsBefore(nodes, returning)
+	checkEntriesStay(&machineProblems, voting, unchanged)
+
+	// The cluster's problems are reported before those of the machines.
+	if len(unchanged) == len(nodes) {
+		checkReturn(v, &ps)
+	} else {
+		CheckReadyForChange(v, &ps, false)
+	}
+	ps = append(ps, machineProblems...)
+
+	checked := adding{
+		v:             v,
+		nodes:         nodes,
+		facts:         facts,
+		join:          join,
+		handoverFiles: handoverFiles,
+		returning:     returning,
+		voting:        voting,
+	}
+	return checked, ps, ps.Err()
+}
+
+// findReturningNodes finds the machines that take over an entry of the nodelist. entries has that entry
+// for each machine, or nil for a new node. rejoining names those that rejoin (see View.CanRejoin),
+// and voting the rejoining ones that already run as members.
+func findReturningNodes(v *view.View, facts []*node.Facts) (entries []*corosyncconf.Node, rejoining, voting []string) {
+	entries = make([]*corosyncconf.Node, len(facts))
+	for i, f := range facts {
+		entry := v.ListedEntry(f)
+		if entry == nil {
+			continue
+		}
+
+		switch {
+		case v.CanReturn(*entry, f):
+			entries[i] = entry
+		case v.CanRejoin(*entry, f):
+			entries[i] = entry
+			rejoining = append(rejoining, f.Node)
+			if v.RunsAsMember(entry.ID, f) {
+				voting = append(voting, f.Node)
+			}
+		}
+	}
+	return entries, rejoining, voting
+}
+
+// checkMachines checks that the machines can become nodes of the cluster.
+func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Joining) {
+	facts := join.Facts
+	for i, f := range facts {
+		checkNewNode(ps, f, s.Nodes[i].Name)
+		if slices.Contains(join.Rejoining, f.Node) {
+			continue
+		}
+		// a key on the machine belongs to another cluster, even if this cluster has none
+		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
+	}
+	companion.CheckJoin(ps, join)
+	s.databases.CheckJoin(ps, join)
+	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
+	companion.CheckDeviceVotes(ps, v, s.Nodes)
+	totem := v.EffectiveConfig().Totem
+	machine.CheckBuild(ps, facts, totem.Transport, totem.Encrypted())
+}
+
+// checkNotListed refuses a machine that already has an entry in the nodelist.
+func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
+	n := v.ListedEntry(f)
+	if n == nil {
+		if parked := v.FindParked(f.Hostname); parked != nil {
+			view.RefuseParked(ps, parked.Label())
+		}
+		return
+	}
+	name := v.Conf.Config().Totem.ClusterName
+	switch {
+	case !v.HasOwnFile(f):
+		ps.Add(problem.CodeExists, f.Node, "give this machine a name of its own: hostnamectl set-hostname NAME",
+			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
+	case f.PVE != nil && !f.PVE.Mounted:
+		ps.Add(problem.CodePmxcfs, f.Node,
+			"if its join was interrupted, run pmxcfs -l there, and try again; otherwise: "+problem.ToolCommand("doctor"),
+			"it is in the nodelist of cluster %s already, and pmxcfs does not run there", name)
+	case v.CountsMember(n.ID) || f.Runtime != nil:
+		ps.Add(problem.CodeExists, f.Node,
+			problem.ToolCommand("status")+
+				" shows it; --if-missing accepts a node that is there as asked; to join another machine to this one's cluster, run on that machine: "+
+				problem.ToolCommand("join", f.Node),
+			"it is a member of cluster %s already, with node id %d", name, n.ID)
+	default:
+		ps.Add(problem.CodeExists, f.Node,
+			"if its files are out of date: "+problem.ToolCommand("conf", "sync")+"; then: "+problem.ToolCommand("start", f.Node),
+			"it is already in cluster %s, with node id %d, and corosync does not run there", name, n.ID)
+	}
+}
+
+// placeNodes gives every node its id, votes and addresses. A new node gets what
+// the request says. A returning node keeps the id and the votes of its entry.
+// If the request names no links, the addresses come from the networks that the
+// members use.
+func (s AddSpec) placeNodes(
+	ps *problem.Problems, v *view.View, facts []*node.Facts, returning []*corosyncconf.Node,
+) []corosyncconf.Node {
+	conf := v.Conf.Config()
+	ids := newIDPool(v, s.Nodes)
+	all := append(slices.Clone(facts), v.ReachedFacts()...)
+	networks := machine.MemberNetworks(v)
+
+	nodes := make([]corosyncconf.Node, len(s.Nodes))
+	for i, n := range s.Nodes {
+		entry := returning[i]
+		if entry == nil {
+			id := ids.assign(ps, n)
+			addrs := s.pickAddresses(ps, n, facts[i], all, conf.Links(), networks)
+			nodes[i] = corosyncconf.Node{Name: n.Name, ID: id, Votes: requestedVotes(n), Addrs: addrs}
+			continue
+		}
+
+		checkSameEntry(n, ps, *entry)
+		addrs := s.returningAddrs(ps, n, entry, facts[i], all, networks)
+		nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: addrs}
+		if !pve.IsFormerMember(v, facts[i]) {
+			ps.Warn(problem.CodeReinstalled, n.Name, "",
+				"it was reinstalled, and comes back under its node id, %d, with %s",
+				entry.ID, problem.CountOf(entry.Votes, "vote"))
+		}
+	}
+
+	staying := lists.Filter(conf.Nodes, func(n corosyncconf.Node) bool {
+		return !slices.ContainsFunc(returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
+	})
+	machine.CheckEvenLinks(ps, append(staying, nodes...))
+	machine.CheckMTUs(ps, nodes, staying, all)
+	return nodes
+}
+
+// idPool assigns ids to new nodes. It reuses an id only if the admin asks for it.
+type idPool struct {
+	owners  map[uint32]string // the listed and the parked nodes, by id
+	highest uint32            // the highest id that was ever used, or is requested
+}
+
+func newIDPool(v *view.View, requested []machine.NodeSpec) *idPool {
+	pool := &idPool{owners: map[uint32]string{}, highest: v.UsedIDs().Highest}
+	for _, n := range v.Conf.Config().Nodes {
+		pool.owners[n.ID] = n.Label()
+	}
+	for _, n := range view.ParkedIn(v.Conf) {
+		pool.owners[n.ID] = n.Label()
+	}
+	for _, n := range requested {
+		pool.highest = max(pool.highest, n.ID)
+	}
+	return pool
+}
+
+// assign returns the id that was requested for a node, or else the next one.
+func (pool *idPool) assign(ps *problem.Problems, n machine.NodeSpec) uint32 {
+	if n.ID != 0 {
+		if owner := pool.owners[n.ID]; owner != "" {
+			ps.Add(problem.CodeDuplicate, n.Name, "choose another id, or none", "node id %d is that of %s", n.ID, owner)
+		}
+		return n.ID
+	}
+
+	pool.highest++
+	if pool.highest > math.MaxUint16 {
+		ps.Add(problem.CodeBadID, n.Name, "give it one that is free: "+n.Name+",id=N",
+			"the next node id, %d, is more than corosync takes", pool.highest)
+	}
+	return pool.highest
+}
+
+// requestedVotes returns the votes that were requested for a node. The default is one.
+func requestedVotes(n machine.NodeSpec) int {
+	if n.Votes == nil {
+		return 1
+	}
+	return *n.Votes
+}
+
+// pickAddresses picks the addresses of a node, as the request says. If the
+// request names no links, the node gets its address in the members' network on
+// each of links.
+func (s AddSpec) pickAddresses(
+	ps *problem.Problems, n machine.NodeSpec, f *node.Facts, all []*node.Facts, links []int, networks map[int]machine.LinkNetwork,
+) map[int]string {
+	if len(n.Links)+len(s.Links) > 0 {
+		return machine.PickAddresses(n, ps, s.Links, f, all)
+	}
+	return machine.AddressesBeside(n, ps, links, networks, f, all)
+}
