@@ -350,7 +350,8 @@ func (a *adding) handoverSteps(nodes []corosyncconf.Node) []node.Step {
 
 // filesStep returns the step that gives nodes the key and the configuration.
 func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
-	conf, names := a.plan.ConfFile(a.roll.conf), view.LabelsOf(nodes)
+	conf := a.plan.ConfFile(a.roll.conf)
+	names := view.LabelsOf(nodes)
 	withoutDatabase := lists.Filter(names, func(name string) bool { return !pve.HasOldDatabase(a.join, name) })
 	undo := slices.Concat(
 		pve.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
@@ -368,6 +369,7 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	} else { // a key on the node belongs to another cluster
 		step.Do.Ops = append(step.Do.Ops, op.MoveAside(node.KeyPath))
 	}
+
 	step.Do.Ops = append(step.Do.Ops, conf.Stage(""), conf.Swap(""))
 	return step
 }
@@ -377,7 +379,8 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 	names := view.LabelsOf(nodes)
 	gone := a.roll.wantAfter(a.roll.conf)
-	gone.Version, gone.Gone = 0, idsOf(nodes)
+	gone.Version = 0
+	gone.Gone = idsOf(nodes)
 	return []node.Act{{Nodes: names, Ops: append(pve.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Want: gone}}
 }
 

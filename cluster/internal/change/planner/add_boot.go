@@ -86,6 +86,7 @@ func (a *adding) planIdlePacemaker() {
 			names = append(names, f.Node)
 		}
 	}
+
 	if len(names) == 0 {
 		return
 	}

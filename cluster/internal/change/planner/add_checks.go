@@ -53,6 +53,7 @@ func checkAdd(
 	} else {
 		CheckReadyForChange(v, &ps, false)
 	}
+
 	ps = append(ps, machineProblems...)
 
 	checked := adding{
@@ -103,6 +104,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		// a key on the machine belongs to another cluster, even if this cluster has none
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
+
 	companion.CheckJoin(ps, join)
 	s.databases.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
@@ -120,6 +122,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 		}
 		return
 	}
+
 	name := v.Conf.Config().Totem.ClusterName
 	switch {
 	case !v.HasOwnFile(f):

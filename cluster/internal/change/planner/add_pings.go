@@ -37,12 +37,14 @@ func (a *adding) pingQuickly(f *corosyncconf.File) error {
 	if !a.canPingQuickly(f) {
 		return nil
 	}
+
 	a.withoutPings = f.Clone()
 	for _, link := range f.Config().Links() {
 		if err := setPath(f, strconv.Itoa(quickPingInterval), "totem.interface[%d].knet_ping_interval", link); err != nil {
 			return err
 		}
 	}
+
 	if _, isSet := f.Root().Section("totem").Get("hold"); isSet {
 		return nil
 	}

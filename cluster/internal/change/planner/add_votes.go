@@ -26,6 +26,7 @@ func (a *adding) countAffordable(nodes []corosyncconf.Node) (int, error) {
 		room -= nodes[count].Votes
 		count++
 	}
+
 	if count > 0 {
 		return count, nil
 	}
@@ -47,6 +48,7 @@ func (a *adding) howToAfford(n corosyncconf.Node) string {
 	if len(away) == 0 {
 		return "give it fewer votes"
 	}
+
 	names := problem.AndList(away)
 	remedy := "bring " + names + " back first"
 
@@ -64,6 +66,7 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 	if !hasVotes(nodes) {
 		return nil
 	}
+
 	what := "give " + problem.AndList(view.LabelsOf(nodes)) + " " + text.SingularOrPlural(len(nodes), "its vote", "their votes")
 	f := cmp.Or(a.withoutPings, a.roll.conf).Clone()
 	a.withoutPings = nil
@@ -73,15 +76,21 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 			return fmt.Errorf("edit corosync.conf: %w", err)
 		}
 	}
+
 	if err := a.settleVotes(f, nodes, before); err != nil {
 		return fmt.Errorf("edit corosync.conf: %w", err)
 	}
+
 	c, err := a.roll.beginChange(what, f)
 	if err != nil {
 		return err
 	}
-	c.stageWant, c.stageWantText, c.stagePhase = a.deferredWant, a.deferredText, a.deferredPhase
-	a.deferredWant, a.deferredPhase = nil, ""
+
+	c.stageWant = a.deferredWant
+	c.stageWantText = a.deferredText
+	c.stagePhase = a.deferredPhase
+	a.deferredWant = nil
+	a.deferredPhase = ""
 	a.roll.planChange(c)
 	return nil
 }
@@ -97,6 +106,7 @@ func (a *adding) settleVotes(f *corosyncconf.File, nodes []corosyncconf.Node, be
 	for _, n := range nodes {
 		added += n.Votes
 	}
+
 	if err := addExpectedVotes(f, added); err != nil {
 		return err
 	}

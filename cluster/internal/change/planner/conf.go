@@ -59,68 +59,106 @@ func (s ConfSpec) apply(conf *corosyncconf.File, r corosyncconf.Release) (*coros
 // A change that makes the file worse than it was is refused. A plan without
 // steps means that the file has this content already.
 func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
-	var changes []corosyncconf.Change
-	var r *rollout
 	rebuild := s.addsProvider(v)
 	if rebuild {
 		v = withStopped(v, v.Names())
 	}
+
+	var changes []corosyncconf.Change
+	var r *rollout
 	plan, err := planTwice(func(rollouts int) (*rollout, error) {
-		var ps problem.Problems
-		CheckReadyForChange(v, &ps, false)
-		if rebuild {
-			ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeNotQuorate })
-		}
-		wanted, err := s.apply(v.Conf, node.OldestRelease(v.ReachedFacts()))
+		edit, err := s.checkEdit(v, rebuild)
 		if err != nil {
-			ps.Add(problem.CodeBadOption, "", "", "%v", err)
-			return nil, ps
-		}
-		same := node.Hash(wanted.Bytes()) == node.Hash(v.Conf.Bytes())
-		changes = corosyncconf.Compare(v.Conf, wanted, node.OldestRelease(v.ReachedFacts()))
-		effect := s.checkAllowed(&ps, changes)
-		warnOfSettings(v, &ps, wanted.Config())
-		warnOfNewNames(v, &ps, wanted.Config())
-		checkParkedKeepName(v, &ps, wanted.Config())
-		v.CheckSameKey(&ps, wanted)
-		if was, is := v.Conf.Config().Totem.KeyFile, wanted.Config().Totem.KeyFile; was != is {
-			ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
-				"totem.keyfile: whether %s is the same on all nodes is not known", is)
-		}
-		checkNoWorse(v, &ps, wanted)
-		checkAddresses(v, &ps, wanted.Config())
-		if err := ps.Err(); err != nil {
 			return nil, err
 		}
-		p := v.NewPlan()
-		p.Notes = ps
-		if s.FirstKey != nil && needsFirstKey(v, wanted.Config()) {
-			planFirstKey(p, s.FirstKey)
-		}
-		r = newRollout(v, p, rollouts)
-		r.values, r.keepsResources, r.stopOptions.NoOutage = cmapValues(changes), s.KeepResources, s.NoOutage
-		r.reloadsTwice = slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Twice })
+
+		changes = edit.changes
+		r = s.beginRollout(v, edit, rollouts)
+
 		// A value that is in the file already may still need its reload.
-		if same && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {
-			p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
+		if edit.isSame && len(view.FindUnloaded(v, view.SyncedMembers(v), v.Conf)) == 0 {
 			return r, nil
 		}
 		if rebuild {
-			return r, r.planRebuild(s.What, wanted)
+			return r, r.planRebuild(s.What, edit.wanted)
 		}
-		return r, r.planActivation(s, effect, changes, wanted)
+		return r, r.planActivation(s, edit.effect, edit.changes, edit.wanted)
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	if err := r.planMaintenanceMode(v); err != nil {
 		return nil, err
 	}
 	if r.isRolling {
 		plan.Steps = append(plan.Steps, outofservice.CompareSteps(v)...)
 	}
+
 	plan.Changes = changes
 	return plan, nil
+}
+
+// checkedEdit is a change of corosync.conf that has passed the checks.
+type checkedEdit struct {
+	wanted  *corosyncconf.File
+	isSame  bool // wanted equals the present file
+	changes []corosyncconf.Change
+	effect  corosyncconf.Effect
+	notes   problem.Problems
+}
+
+// checkEdit applies the change to a copy of the configuration, and checks the result.
+// A rebuild needs no quorum.
+func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
+	var ps problem.Problems
+	CheckReadyForChange(v, &ps, false)
+	if rebuild {
+		ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeNotQuorate })
+	}
+
+	release := node.OldestRelease(v.ReachedFacts())
+	wanted, err := s.apply(v.Conf, release)
+	if err != nil {
+		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		return checkedEdit{}, ps
+	}
+
+	edit := checkedEdit{wanted: wanted}
+	edit.isSame = node.Hash(wanted.Bytes()) == node.Hash(v.Conf.Bytes())
+	edit.changes = corosyncconf.Compare(v.Conf, wanted, release)
+	edit.effect = s.checkAllowed(&ps, edit.changes)
+
+	warnOfSettings(v, &ps, wanted.Config())
+	warnOfNewNames(v, &ps, wanted.Config())
+	checkParkedKeepName(v, &ps, wanted.Config())
+	v.CheckSameKey(&ps, wanted)
+	if keyFile := wanted.Config().Totem.KeyFile; keyFile != v.Conf.Config().Totem.KeyFile {
+		ps.Add(problem.CodeKeyElsewhere, "", "change it by hand, on all nodes, and reload",
+			"totem.keyfile: whether %s is the same on all nodes is not known", keyFile)
+	}
+
+	checkNoWorse(v, &ps, wanted)
+	checkAddresses(v, &ps, wanted.Config())
+
+	edit.notes = ps
+	return edit, ps.Err()
+}
+
+// beginRollout returns the rollout for an edit. Its plan installs the first authkey, if one is needed.
+func (s ConfSpec) beginRollout(v *view.View, edit checkedEdit, rollouts int) *rollout {
+	p := v.NewPlan()
+	p.Notes = edit.notes
+	if s.FirstKey != nil && needsFirstKey(v, edit.wanted.Config()) {
+		planFirstKey(p, s.FirstKey)
+	}
+
+	r := newRollout(v, p, rollouts)
+	r.values = cmapValues(edit.changes)
+	r.keepsResources = s.KeepResources
+	r.stopOptions.NoOutage = s.NoOutage
+	r.reloadsTwice = slices.ContainsFunc(edit.changes, func(c corosyncconf.Change) bool { return c.Twice })
+	return r
 }
 
 // cmapValues returns what corosync's cmap shows once changes have taken effect. It leaves out heuristics commands,
@@ -136,18 +174,25 @@ func cmapValues(changes []corosyncconf.Change) []node.CmapValue {
 }
 
 // planActivation plans the steps that bring another configuration into effect.
-func (r *rollout) planActivation(s ConfSpec, effect corosyncconf.Effect, changes []corosyncconf.Change, wanted *corosyncconf.File) error {
+func (r *rollout) planActivation(
+	s ConfSpec, effect corosyncconf.Effect, changes []corosyncconf.Change, wanted *corosyncconf.File,
+) error {
 	if effect < corosyncconf.FullRestart {
 		err := r.prepareLinks(changes, wanted)
-		switch {
-		case err == nil && effect == corosyncconf.RollingRestart:
-			return r.planRollingConf(s.What, wanted)
-		case err == nil:
+		if err == nil {
+			if effect == corosyncconf.RollingRestart {
+				return r.planRollingConf(s.What, wanted)
+			}
 			return r.planSettings(s.What, wanted, changes)
-		case !s.Restart || effect != corosyncconf.LinkReplace:
+		}
+
+		// A link that cannot be replaced while corosync runs can still change in a full restart.
+		canRestartInstead := s.Restart && effect == corosyncconf.LinkReplace
+		if !canRestartInstead {
 			return err
 		}
 	}
+
 	r.planReachTests(wanted.Config())
 	return r.planFullRestart(s.What, wanted, false)
 }
@@ -159,33 +204,30 @@ func (r *rollout) planActivation(s ConfSpec, effect corosyncconf.Effect, changes
 func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncconf.File) error {
 	var replaced []int
 	for _, c := range changes {
-		if c.Effect == corosyncconf.LinkReplace && !slices.Contains(replaced, c.Link) {
-			replaced = append(replaced, c.Link)
+		if c.Effect == corosyncconf.LinkReplace {
+			replaced = lists.AppendNew(replaced, c.Link)
 		}
 	}
+
 	slices.Sort(replaced)
-	was, is := r.conf.Config().Links(), wanted.Config().Links()
-	goes := func(l int) bool { return slices.Contains(replaced, l) || !slices.Contains(is, l) }
-	links := slices.DeleteFunc(slices.Clone(r.linksAfter), goes)
-	if lost := lists.Filter(was, goes); len(lost) > 0 && len(links) == 0 && len(r.members) > 1 {
+
+	oldLinks, newLinks := r.conf.Config().Links(), wanted.Config().Links()
+	untouched := lists.Without(newLinks, replaced)
+	lost := lists.Without(oldLinks, untouched)
+	connecting := lists.Filter(r.linksAfter, func(link int) bool { return slices.Contains(untouched, link) })
+	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
 		var ps problem.Problems
 		ps.Add(problem.CodeLinkDown, "", "fix the other links first, or add one: "+problem.ToolCommand("link", "add", "N", "CIDR"),
 			"no other link connects all members now, so %s cannot be removed", andLinks(lost))
 		return ps
 	}
-	come := func(comes func(int) bool) {
-		for _, l := range is {
-			if comes(l) && len(r.members) > 1 {
-				links = append(links, l)
-			}
-		}
-		slices.Sort(links)
-		r.linksAfter = slices.Clone(links)
-	}
-	come(func(l int) bool { return !slices.Contains(was, l) })
+
+	r.linksAfter = connecting
+	r.expectLinks(lists.Without(newLinks, oldLinks))
 	if len(replaced) == 0 {
 		return nil
 	}
+
 	r.planReachTests(wanted.Config())
 	without := wanted.Clone()
 	for _, link := range replaced {
@@ -193,11 +235,23 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 			return err
 		}
 	}
+
 	if err := r.planReplacement("remove "+andLinks(replaced)+" temporarily", without); err != nil {
 		return err
 	}
-	come(func(l int) bool { return slices.Contains(replaced, l) })
+
+	r.expectLinks(lists.Filter(newLinks, func(link int) bool { return slices.Contains(replaced, link) }))
 	return nil
+}
+
+// expectLinks adds links to those that must connect all members after the next reload.
+// A single member has nobody to connect to.
+func (r *rollout) expectLinks(links []int) {
+	r.linksAfter = slices.Clone(r.linksAfter)
+	if len(r.members) > 1 {
+		r.linksAfter = append(r.linksAfter, links...)
+	}
+	slices.Sort(r.linksAfter)
 }
 
 // planReachTests plans a test of the network for each link whose addresses change.
@@ -222,6 +276,7 @@ func movedLinks(old, wanted corosyncconf.Config) []int {
 	for _, n := range old.Nodes {
 		was[n.ID] = n.Addrs
 	}
+
 	var links []int
 	for _, n := range wanted.Nodes {
 		for l, a := range n.Addrs {
@@ -230,6 +285,7 @@ func movedLinks(old, wanted corosyncconf.Config) []int {
 			}
 		}
 	}
+
 	slices.Sort(links)
 	return links
 }
@@ -247,7 +303,8 @@ func checkAddresses(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		}
 		spec := machine.NodeSpec{Name: n.Name, Links: map[int]string{}}
 		for l, a := range wanted.Nodes[i].Addrs {
-			if _, err := netip.ParseAddr(a); err == nil && a != n.Conf.Addrs[l] { // the nodes were not asked to resolve names
+			_, err := netip.ParseAddr(a)
+			if err == nil && a != n.Conf.Addrs[l] { // the nodes were not asked to resolve names
 				spec.Links[l] = a
 			}
 		}
@@ -259,7 +316,8 @@ func checkAddresses(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 
 // warnOfSettings warns of new settings that the admin should know about beforehand.
 func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
-	was, is := v.Conf.Config().Totem, wanted.Totem
+	was := v.Conf.Config().Totem
+	is := wanted.Totem
 	if is.Transport == "udp" && (was.Transport != "udp" || was.ClusterName != is.ClusterName) {
 		warnOfMulticast(ps, is.ClusterName)
 	}
@@ -277,7 +335,10 @@ func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 // or after it.
 func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Change) corosyncconf.Effect {
 	effect := corosyncconf.EffectOf(changes)
-	stops := s.Restart && effect == corosyncconf.FullRestart // a full restart brings everything into effect, except changes of a quorum device
+
+	// A full restart activates everything, except changes of a quorum device.
+	stopsAll := s.Restart && effect == corosyncconf.FullRestart
+
 	for _, c := range changes {
 		text := c.Words
 		if c.Remark != "" {
@@ -298,9 +359,10 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 			if c.Remark != "" && !c.Twice {
 				ps.Warn(problem.CodeNeedsRestart, "", "", "%s", text)
 			}
-		case e == corosyncconf.LinkReplace && !stops:
-			ps.Warn(problem.CodeNeedsRestart, "", "", "%s: corosync does not change a link in place; it is removed and added again", text)
-		case stops:
+		case e == corosyncconf.LinkReplace && !stopsAll:
+			ps.Warn(problem.CodeNeedsRestart, "", "",
+				"%s: corosync does not change a link in place; it is removed and added again", text)
+		case stopsAll:
 		case !s.Restart && e == corosyncconf.RollingRestart:
 			ps.Add(problem.CodeNeedsRestart, "", "--restart restarts one node after the other",
 				"%s: a reload is not enough: corosync must be restarted on one node after the other", text)

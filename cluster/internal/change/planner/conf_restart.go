@@ -22,10 +22,12 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	if err != nil {
 		return err
 	}
+
 	var nodes []*view.Node
 	for _, m := range r.view.RunningMembers(nil) {
 		nodes = append(nodes, r.view.Node(m.Name))
 	}
+
 	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
 	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.
 	turn := outofservice.Request{
@@ -36,13 +38,17 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	if pair, isPair := r.view.Pair(); isPair {
 		turn.ShiftsMajority = pair.IsEqualWith(conf)
 	}
+
 	var ps problem.Problems
 	pacemaker.WarnOfIdleSBD(&ps, nodes)
 	roll := planRollingRestart(r.view, &ps, r.plan, nodes, turn, r.values)
 	if err := ps.Err(); err != nil {
 		return err
 	}
-	r.plan.Notes, r.restarted, r.isRolling = append(r.plan.Notes, ps...), view.NamesOf(nodes), true
+
+	r.plan.Notes = append(r.plan.Notes, ps...)
+	r.restarted = view.NamesOf(nodes)
+	r.isRolling = true
 	c.undoLast = append(c.undoLast, roll.rollback...)
 	r.addSteps(roll.stopHA...)
 	r.planChange(c)
@@ -52,10 +58,67 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 
 // planFullRestart plans a configuration that cannot run beside the old one.
 // corosync is stopped on all nodes, and then started with it on all.
-// wasApart is set if the nodes were no cluster before, so that a rollback cannot make them one.
+// wasApart is set if the nodes did not form a cluster before, so that a rollback must not wait for that.
 func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart bool) error {
 	v := r.view
 	var ps problem.Problems
+	nodes := checkAllTakePart(&ps, v)
+	stop := risk.Stop{Purpose: risk.Restart, Nodes: view.NamesOf(nodes), IsWholeCluster: true, KeepsResources: r.keepsResources}
+	stop.Options = r.stopOptions
+	verdict.Add(&ps, v, r.plan, stop)
+	pacemaker.WarnOfIdleSBD(&ps, nodes)
+	if err := ps.Err(); err != nil {
+		return err
+	}
+
+	c, err := r.nextConf(what, conf)
+	if err != nil {
+		return err
+	}
+
+	p := r.plan
+	p.Notes = append(p.Notes, ps...)
+	now, _ := v.VotingNow(c.old.Config())
+	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
+
+	names := node.MemberNames(r.members)
+	want := r.wantAfter(c.conf)
+	want.Links = view.MonitoredLinks(c.conf.Config())
+	want.Quorate = true
+	back := *want
+	back.Links = r.linksBefore
+	back.Version = c.old.ConfigVersion()
+	want.Cmap = r.values
+
+	stage := r.stageStep(c)
+	swap := r.swapStep(c)
+	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
+	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
+		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
+	}
+
+	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(r.count), Back: want}
+	if wasApart {
+		want.Soft = true // other links may be down
+	} else {
+		request.Undone = &back
+		request.AfterUndo = r.publishActs(c.back.Hash)
+	}
+
+	s := outofservice.For(v, request)
+	// A node that restarted meanwhile runs the new version. It is stopped, so that the others do not join it.
+	undoOps := append(outofservice.StopUnitsOps(v), c.back.Put(), v.RememberIDs(c.old, r.top))
+	swap.Undo = outofservice.StopAgainActs(v, names, undoOps...)
+
+	started := view.InPhase(s.StartCorosync[0].What, append(s.StartCorosync, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
+	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, started, s.StartServices, s.StartHA)
+	r.conf = c.conf
+	r.restarted = names
+	return nil
+}
+
+// checkAllTakePart returns the nodes of a full restart. It refuses nodes that are unreachable or stopped.
+func checkAllTakePart(ps *problem.Problems, v *view.View) []*view.Node {
 	var nodes []*view.Node
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
@@ -65,7 +128,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 		case n.Facts == nil:
 			p := view.NodeProblem(n.Name, n.Err)
 			p.Message = "it must take part, since it could not join the others afterwards: " + p.Message
-			ps = append(ps, p)
+			*ps = append(*ps, p)
 			continue
 		case !view.IsActive(n):
 			ps.Add(problem.CodeNoRunning, n.Name, "start it first, or remove it from the cluster",
@@ -73,45 +136,7 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 		}
 		nodes = append(nodes, n)
 	}
-	stop := risk.Stop{Purpose: risk.Restart, Nodes: view.NamesOf(nodes), IsWholeCluster: true, KeepsResources: r.keepsResources}
-	stop.Options = r.stopOptions
-	verdict.Add(&ps, v, r.plan, stop)
-	pacemaker.WarnOfIdleSBD(&ps, nodes)
-	if err := ps.Err(); err != nil {
-		return err
-	}
-	c, err := r.nextConf(what, conf)
-	if err != nil {
-		return err
-	}
-	p := r.plan
-	p.Notes = append(p.Notes, ps...)
-	now, _ := v.VotingNow(c.old.Config())
-	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
-	names := node.MemberNames(r.members)
-	want := r.wantAfter(c.conf)
-	want.Links, want.Quorate = view.MonitoredLinks(c.conf.Config()), true
-	back := *want
-	back.Links, back.Version = r.linksBefore, c.old.ConfigVersion()
-	want.Cmap = r.values
-	stage, swap := r.stageStep(c), r.swapStep(c)
-	p.Steps = append(p.Steps, view.InPhase("test the new corosync.conf", stage)...)
-	if name := c.conf.Config().Totem.ClusterName; name != c.old.Config().Totem.ClusterName {
-		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
-	}
-	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(r.count), Back: want}
-	if wasApart {
-		want.Soft = true // other links may be down
-	} else {
-		request.Undone, request.AfterUndo = &back, r.publishActs(c.back.Hash)
-	}
-	s := outofservice.For(v, request)
-	// A node that restarted meanwhile runs the new version. It is stopped, so that the others do not join it.
-	swap.Undo = outofservice.StopAgainActs(v, names, append(outofservice.StopUnitsOps(v), c.back.Put(), v.RememberIDs(c.old, r.top))...)
-	started := view.InPhase(s.StartCorosync[0].What, append(s.StartCorosync, r.publishSteps(c.is.Hash, c.was.Hash)...)...)
-	p.Steps = slices.Concat(p.Steps, s.Down(), []node.Step{swap}, started, s.StartServices, s.StartHA)
-	r.conf, r.restarted = c.conf, names
-	return nil
+	return nodes
 }
 
 // planMaintenanceMode makes the steps so far run in Pacemaker's maintenance mode, if resources are to keep running.

@@ -93,6 +93,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 	for i, n := range nodes {
 		machine.WarnOfSharedNICs(&ps, n, facts[i])
 	}
+
 	pve.CheckFirstToken(&ps, conf, facts)
 	checkFoundingVotes(&ps, facts, conf.Config())
 	if err := ps.Err(); err != nil {
@@ -153,21 +154,28 @@ func planDefaultStop(nodes []string) []node.Step {
 	}
 	var none *view.View // that configuration has no quorum device
 	return []node.Step{{
-		ID: "quiet", What: "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)", Class: node.ClassStop,
-		Do:   node.ActOn(nodes, outofservice.StopUnitsOps(none)...),
-		Undo: []node.Act{node.ActOn(nodes, append([]node.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
+		ID:    "quiet",
+		What:  "stop corosync on " + problem.AndList(nodes) + " (it runs another configuration)",
+		Class: node.ClassStop,
+		Do:    node.ActOn(nodes, outofservice.StopUnitsOps(none)...),
+		Undo:  []node.Act{node.ActOn(nodes, append([]node.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
 	}}
 }
 
 // writeFiles gives the nodes corosync.conf, and the key if the cluster encrypts.
 func (f founding) writeFiles(key []byte) []node.Step {
-	phase, what := "write corosync.conf", "write corosync.conf.new and test it with corosync"
+	phase := "write corosync.conf"
+	what := "write corosync.conf.new and test it with corosync"
 	var putKey, restoreKey []node.Op
 	if f.spec.isEncrypted() {
-		phase, what = phase+" and a new authkey", "install a new authkey, "+what
-		putKey, restoreKey = []node.Op{f.plan.KeyFile(key).Put()}, []node.Op{op.RestoreFile(node.KeyPath)}
+		phase = phase + " and a new authkey"
+		what = "install a new authkey, " + what
+		putKey = []node.Op{f.plan.KeyFile(key).Put()}
+		restoreKey = []node.Op{op.RestoreFile(node.KeyPath)}
 	}
-	file, used := f.plan.ConfFile(f.conf), view.NoteUsedIDs(f.conf, f.highestID, 0)
+
+	file := f.plan.ConfFile(f.conf)
+	used := view.NoteUsedIDs(f.conf, f.highestID, 0)
 	return view.InPhase(phase, node.Step{
 		ID: "stage", What: what, Class: node.ClassPrepare,
 		Do:   node.ActOn(f.names, append(putKey, file.Stage(""))...),
@@ -188,22 +196,30 @@ func (f founding) startCorosync() []node.Step {
 		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"), op.StopUnit("corosync"))}, // a reboot may have started it
 	}
 	formed := &node.Want{
-		Members: f.members, Exactly: true, Quorate: true, Links: view.MonitoredLinks(f.conf.Config()), Deadline: view.FormTime(len(f.names)),
+		Members:  f.members,
+		Exactly:  true,
+		Quorate:  true,
+		Links:    view.MonitoredLinks(f.conf.Config()),
+		Deadline: view.FormTime(len(f.names)),
 	}
 	start := node.Step{
-		ID: "start", What: "start corosync and wait until the nodes form one cluster", Class: node.ClassStart, Phase: "start corosync",
-		Do:   node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Want: formed},
-		Undo: []node.Act{node.ActOn(f.names, op.StopUnit("corosync"))},
+		ID:    "start",
+		What:  "start corosync and wait until the nodes form one cluster",
+		Class: node.ClassStart,
+		Phase: "start corosync",
+		Do:    node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Want: formed},
+		Undo:  []node.Act{node.ActOn(f.names, op.StopUnit("corosync"))},
 	}
 	switch {
 	case f.spec.NoStart && f.spec.NoEnable:
 		return nil
 	case f.spec.NoStart:
 		return []node.Step{boot}
-	case !f.spec.NoEnable: // the nodes look for each other while systemd enables the unit
+	case !f.spec.NoEnable: // the nodes already find each other while systemd enables the unit
 		start.Phase += ", now and at boot"
 		start.What = "start corosync, also at boot, and wait until the nodes form one cluster"
-		start.Do.Ops, start.Undo = append(start.Do.Ops, boot.Do.Ops...), boot.Undo
+		start.Do.Ops = append(start.Do.Ops, boot.Do.Ops...)
+		start.Undo = boot.Undo
 	}
 	return []node.Step{start}
 }

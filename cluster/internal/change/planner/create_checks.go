@@ -55,8 +55,10 @@ func (s CreateSpec) Check() problem.Problems {
 	for _, n := range s.Nodes {
 		votes += requestedVotes(n)
 	}
+
 	if len(s.Nodes) > 0 && votes == 0 {
-		ps.Add(problem.CodeBadVotes, "", "leave at least one node its vote", "no node has a vote: the cluster could never be quorate")
+		ps.Add(problem.CodeBadVotes, "", "leave at least one node its vote",
+			"no node has a vote: the cluster could never be quorate")
 	}
 	return ps
 }
@@ -75,6 +77,7 @@ func (s CreateSpec) checkChoices(ps *problem.Problems) {
 	if s.RRPMode != "" {
 		oneOf("rrp-mode", s.RRPMode, "passive", "active", "none")
 	}
+
 	oneOf("link-mode", s.LinkMode, "passive", "active", "rr")
 	oneOf("two-node", s.TwoNode, "auto", "yes", "no")
 	oneOf("crypto-cipher", s.CryptoCipher, "none", "aes256", "aes192", "aes128")
@@ -88,22 +91,26 @@ func (s CreateSpec) checkOptions(ps *problem.Problems) {
 			"--crypto-hash none: encryption needs a hash")
 	}
 	if s.Token != 0 && s.Token < 30 {
-		ps.Add(problem.CodeBadOption, "", "corosync takes 30 ms and more; 3000 is its default", "--token %d: too short", s.Token)
+		ps.Add(problem.CodeBadOption, "", "corosync takes 30 ms and more; 3000 is its default",
+			"--token %d: too short", s.Token)
 	}
 	if c := s.TokenCoefficient; c != nil && (*c < 0 || *c > math.MaxInt32) {
 		ps.Add(problem.CodeBadOption, "", "give milliseconds, as in 125", "--token-coefficient %d: out of range", *c)
 	}
 	if s.Pacemaker && s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "leave one of them out", "--pacemaker starts Pacemaker, and --no-start starts nothing")
+		ps.Add(problem.CodeBadOption, "", "leave one of them out",
+			"--pacemaker starts Pacemaker, and --no-start starts nothing")
 	}
 	if s.TwoNode == "yes" && len(s.Nodes) != 2 {
 		ps.Add(problem.CodeBadOption, "", "leave it to --two-node auto",
 			"--two-node yes: the cluster has %s, not 2", problem.CountOf(len(s.Nodes), "node"))
 	}
+
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		prio := s.Priorities[link]
 		if prio < 0 || prio > 255 {
-			ps.Add(problem.CodeBadLink, "", "use 0 to 255; a higher number is preferred", "link %d: priority %d is not within 0..255", link, prio)
+			ps.Add(problem.CodeBadLink, "", "use 0 to 255; a higher number is preferred",
+				"link %d: priority %d is not within 0..255", link, prio)
 		}
 	}
 }
@@ -136,6 +143,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 			pacemaker.CheckFounder(ps, f)
 		}
 	}
+
 	companion.CheckJoin(ps, s.joining(facts))
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())
@@ -204,8 +212,10 @@ func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
 	case s.RRPMode == "none":
 		refuse("use --rrp-mode passive", "--rrp-mode none: two rings need passive or active")
 	case s.RRPMode == "active":
-		ps.Warn(problem.CodeVersion, "", "use --rrp-mode passive", "--rrp-mode active is not supported by corosync's authors")
+		ps.Warn(problem.CodeVersion, "", "use --rrp-mode passive",
+			"--rrp-mode active is not supported by corosync's authors")
 	}
+
 	s.RRPMode = cmp.Or(s.RRPMode, "passive")
 	return s
 }
@@ -231,7 +241,8 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
 	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(pve.TokenCoefficient))
 	if s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "leave it out", "--no-start: pmxcfs takes the configuration over only when corosync runs")
+		ps.Add(problem.CodeBadOption, "", "leave it out",
+			"--no-start: pmxcfs takes the configuration over only when corosync runs")
 	}
 }
 
@@ -284,7 +295,8 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 		ps.Add(problem.CodeLiveMember, f.Node, "remove it from that cluster first",
 			"it is running as a member of cluster %s with %s", own, problem.CountOf(live, "other node"))
 	case force:
-		ps.Warn(problem.CodeOtherCluster, f.Node, "", "the configuration of cluster %s is set aside as %s.bak", own, node.ConfPath)
+		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+			"the configuration of cluster %s is set aside as %s.bak", own, node.ConfPath)
 	case own == ours:
 		ps.Add(problem.CodeOtherCluster, f.Node, "--force sets its old files aside",
 			"it has a %s of cluster %s already, whose list it is not on", node.ConfPath, own)
@@ -296,11 +308,13 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 	if !f.Key.Exists || !keyed {
 		return
 	}
+
 	switch {
 	case force:
 		ps.Warn(problem.CodeKeyExists, f.Node, "", "the old key is set aside as %s.bak", node.KeyPath)
 	case own == "":
-		ps.Add(problem.CodeKeyExists, f.Node, "--force sets it aside", "there is a cluster key already: %s", node.KeyPath)
+		ps.Add(problem.CodeKeyExists, f.Node, "--force sets it aside",
+			"there is a cluster key already: %s", node.KeyPath)
 	}
 }
 

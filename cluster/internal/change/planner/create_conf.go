@@ -16,6 +16,7 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 	if s.isLikePvecm {
 		head = ""
 	}
+
 	f, err := corosyncconf.Parse(node.ConfPath, []byte(head))
 	if err != nil {
 		return nil, fmt.Errorf("write corosync.conf: %w", err)

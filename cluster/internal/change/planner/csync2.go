@@ -11,18 +11,21 @@ import (
 	"clusterctl/internal/op"
 )
 
-// planCsync2Removal returns the step that removes nodes from the host lists of csync2, if any has them. Otherwise csync2
-// would send them the next key, and would delete on the members what was set aside on them.
+// planCsync2Removal returns the step that removes nodes from the host lists of csync2, if any has them.
+// Otherwise csync2 would send them the next key, and would delete on the members what was set aside on
+// them.
 //
 // blockers name the lists that may still have such a node afterwards. A new key is pointless while there are any.
 func planCsync2Removal(v *view.View, p *node.Plan, gone []view.Node) (steps []node.Step, blockers problem.Problems) {
 	if len(gone) == 0 {
 		return nil, nil
 	}
+
 	var goneNames []string
 	for _, n := range gone {
 		goneNames = append(goneNames, n.Name)
 	}
+
 	staying := v.NodesExcept(gone)
 
 	var do, undo node.Act
@@ -46,6 +49,7 @@ func planCsync2Removal(v *view.View, p *node.Plan, gone []view.Node) (steps []no
 			undo.Ops = append(undo.Ops, file.TakeBack("").On(n.Name))
 		}
 	}
+
 	if len(do.Nodes) == 0 {
 		return nil, blockers
 	}
@@ -55,14 +59,19 @@ func planCsync2Removal(v *view.View, p *node.Plan, gone []view.Node) (steps []no
 	return []node.Step{{ID: "csync2", What: what, Class: node.ClassSwitch, Do: do, Undo: []node.Act{undo}}}, blockers
 }
 
-// csync2HostsToRemove returns the entries for removed nodes that can be deleted on n, and a problem for each that cannot.
-func csync2HostsToRemove(v *view.View, n view.Node, gone, staying []view.Node) (remove []csync2.Host, ps problem.Problems) {
+// csync2HostsToRemove returns the entries for removed nodes that can be deleted on n, and a problem for
+// each that cannot.
+func csync2HostsToRemove(
+	v *view.View, n view.Node, gone, staying []view.Node,
+) (remove []csync2.Host, ps problem.Problems) {
 	hosts, err := v.Csync2Hosts(n.Facts)
 	if err != nil {
-		ps.Add(problem.CodeCsync2, n.Name, "fix its configuration", "cannot tell whether csync2 lists a removed node: %v", err)
+		ps.Add(problem.CodeCsync2, n.Name, "fix its configuration",
+			"cannot tell whether csync2 lists a removed node: %v", err)
 	}
 
-	// A node that cannot be asked for its host name may be listed under any name, unless one of the entries is clearly its own.
+	// A node that cannot be asked for its host name may be listed under any name, unless one of the
+	// entries is clearly its own.
 	mayHaveAnyName := func(removed view.Node) bool {
 		isListed := slices.ContainsFunc(hosts, func(h csync2.Host) bool { return view.IsCsync2Host(h, removed) })
 		return view.IsNameless(removed) || removed.Facts == nil && !isListed
@@ -82,7 +91,8 @@ func csync2HostsToRemove(v *view.View, n view.Node, gone, staying []view.Node) (
 			ps.Add(problem.CodeCsync2, n.Name, remedy+"; if it is another machine, add it back after the key has changed",
 				"csync2 shares the cluster's files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
-			ps.Add(problem.CodeCsync2, n.Name, remedy, "csync2 lists the removed node %q in a file that clusterctl cannot edit", h.Name)
+			ps.Add(problem.CodeCsync2, n.Name, remedy,
+				"csync2 lists the removed node %q in a file that clusterctl cannot edit", h.Name)
 		default:
 			remove = append(remove, h)
 		}
@@ -90,12 +100,13 @@ func csync2HostsToRemove(v *view.View, n view.Node, gone, staying []view.Node) (
 	return remove, ps
 }
 
-// leaveCsync2 removes the leaving nodes from csync2. If that is not possible everywhere, the new key stays owed.
+// leaveCsync2 removes the leaving nodes from csync2. If that is not possible everywhere, the key change stays pending.
 func (d *deleting) leaveCsync2() error {
 	gone := formerKeyHolders(d.v) // the new key must not reach these either
 	for _, n := range d.leaving() {
 		gone = append(gone, *n)
 	}
+
 	steps, blockers := planCsync2Removal(d.v, d.plan, gone)
 	d.roll.addSteps(steps...)
 
@@ -107,6 +118,7 @@ func (d *deleting) leaveCsync2() error {
 	for _, p := range blockers {
 		d.plan.Notes.Report(true, p)
 	}
+
 	if d.key.changesNow {
 		d.key.changesNow = false
 		d.plan.Notes.Warn(problem.CodeKeyOwed, "", "fix the host list of csync2, then: "+problem.ToolCommand("key", "rotate"),

@@ -66,6 +66,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 	if err != nil {
 		return nil, err
 	}
+
 	remains := warnOfRemoval(&notes, s, v, leaving, separates)
 
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
@@ -108,13 +109,16 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, false)
 	if len(left) < len(s.Nodes) {
 		ps.Add(problem.CodeBadOption, "", "name them in two commands",
-			"%s %s left already, and not all of the others", problem.AndList(left), text.SingularOrPlural(len(left), "has", "have"))
+			"%s %s left already, and not all of the others",
+			problem.AndList(left), text.SingularOrPlural(len(left), "has", "have"))
 	}
+
 	remains := pve.FindLeftovers(v, left)
 	remains.WarnOfRemains(&ps, true)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p := v.NewPlan()
 	p.Notes = ps
 	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
@@ -250,6 +254,7 @@ func (d *deleting) cleanUp() error {
 	if d.key.isRekeyable || len(steps) > 0 {
 		d.roll.addCommitPoint(d.commitText())
 	}
+
 	d.roll.addSteps(steps...)
 	return nil
 }
@@ -264,7 +269,8 @@ func (d *deleting) changeKey() error {
 
 // commitText describes the commit point that is reached once the nodes have left.
 func (d *deleting) commitText() string {
-	leaving, state := view.NamesOf(d.leaving()), " out of the cluster"
+	leaving := view.NamesOf(d.leaving())
+	state := " out of the cluster"
 	if d.parking != nil {
 		state = " parked"
 	}
@@ -303,11 +309,13 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 	if isLast {
 		c = d.withKeyNote(c)
 	}
+
 	// The rollback starts the stopped nodes again. Their file must not be behind the one that
 	// the others run by then.
 	if len(d.roll.members) > 0 {
 		c.undoLast = []node.Act{node.ActOn(view.NamesOf(nodes), c.back.Put())}
 	}
+
 	d.roll.planChange(c)
 	return nil
 }
@@ -328,13 +336,15 @@ func (d *deleting) withKeyNote(c confChange) confChange {
 // One of two nodes may have quorum only by auto_tie_breaker, which the reload suspends. So it
 // expects fewer votes first. And it could not return to the old file, so an undo finishes the removal.
 func (d *deleting) planUnlistingOfDown() error {
-	r, conf := d.roll, d.roll.conf.Config()
+	r := d.roll
+	conf := d.roll.conf.Config()
 	t := r.plannedTally()
 	needsTieBreaker := conf.Quorum.AutoTieBreaker && len(conf.Nodes) == 2 && r.quorate && t.Votes < t.Quorum
 	if needsTieBreaker {
 		r.planExpected(t.Votes)
 		r.noRollback = d.commitText()
 	}
+
 	c, err := d.beginUnlisting(d.down)
 	if err != nil {
 		return err
@@ -342,6 +352,7 @@ func (d *deleting) planUnlistingOfDown() error {
 	if len(d.alive) == 0 {
 		c = d.withKeyNote(c)
 	}
+
 	r.planChange(c)
 	if needsTieBreaker {
 		r.addCommitPoint(d.commitText())
@@ -385,9 +396,11 @@ func (r *rollout) unlist(f *corosyncconf.File, nodes []*view.Node) error {
 			return err
 		}
 	}
+
 	if err := addExpectedVotes(f, voteChange(voting)); err != nil {
 		return err
 	}
+
 	now := f.Config()
 	switch n := view.CountVoters(now); {
 	case n == 2 && len(voting) > 0:
@@ -419,6 +432,7 @@ func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, for
 	if d.parking != nil {
 		request = d.parking.request(request.ID, nodes)
 	}
+
 	request.Gone = gone
 	request.Undone = &returned
 

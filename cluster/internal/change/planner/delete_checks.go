@@ -68,7 +68,8 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, offline 
 	case view.IsUnreadable(n):
 		ps.Warn(problem.CodeOnline, n.Name, "switch it off", "it is up, and corosync may still be running there")
 	case n.Facts != nil && offline:
-		ps.Add(problem.CodeOnline, n.Name, "leave out --offline", "it answers: it can be stopped and locked out properly")
+		ps.Add(problem.CodeOnline, n.Name, "leave out --offline",
+			"it answers: it can be stopped and locked out properly")
 	}
 }
 
@@ -157,7 +158,8 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 			if commands := pve.HowToLeaveByHand(v); commands != "" {
 				remedy = "before it is connected to this network again, on it: " + commands
 			}
-			ps.Warn(problem.CodeOffline, n.Name, remedy, "it is removed from the nodelist without being stopped; it must not come back with its old files")
+			ps.Warn(problem.CodeOffline, n.Name, remedy,
+				"it is removed from the nodelist without being stopped; it must not come back with its old files")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
 	}
@@ -184,12 +186,14 @@ func warnOfRemoval(
 	if separates {
 		pve.WarnOfSharedStorage(ps, leaving[0])
 	}
+
 	warnNotStopped(v, ps, leaving)
 
 	remains := pve.FindLeftovers(v, view.NamesOf(leaving))
 	if remains == nil {
 		return nil
 	}
+
 	remains.WarnOfRemains(ps, s.Purge)
 	if !separates {
 		remains.WarnOfStranded(ps, v)

@@ -157,8 +157,10 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 		remedy = "bring " + problem.AndList(away) + " back first, or, if dead: " +
 			problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
 	}
+
 	var ps problem.Problems
 	ps.Add(problem.CodeQuorum, "", remedy+"; --force does it all the same, and the rest may be without quorum until more nodes are there",
-		"without %s the rest would lose quorum: %s of %d left, %d needed", problem.AndList(leaving), problem.CountOf(votes, "vote"), expected, needed)
+		"without %s the rest would lose quorum: %s of %d left, %d needed",
+		problem.AndList(leaving), problem.CountOf(votes, "vote"), expected, needed)
 	return ps
 }

@@ -33,9 +33,16 @@ const destroyStepID = "destroy"
 // runs anywhere. There is no commit point, so a failure brings the whole cluster back.
 func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
-	if !checkClusterName(v, &ps, s.Name) || !v.CheckAsked(&ps) || !v.CheckNodelist(&ps) {
+	if !checkClusterName(v, &ps, s.Name) {
 		return nil, ps
 	}
+	if !v.CheckAsked(&ps) {
+		return nil, ps
+	}
+	if !v.CheckNodelist(&ps) {
+		return nil, ps
+	}
+
 	v = withoutFormerNodes(v, &ps)
 	var names []string
 	for i := range v.Nodes {
@@ -43,25 +50,32 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 		case n.Conf == nil:
 		case n.Facts == nil:
 			checkSkippable(v, &ps, n, s)
-		case view.CheckUsable(n, &ps):
-			names = append(names, n.Name)
+		default:
+			if view.CheckUsable(n, &ps) {
+				names = append(names, n.Name)
+			}
 		}
 	}
+
 	for _, n := range view.ParkedIn(v.Conf) {
 		ps.Warn(problem.CodeParked, n.Label(), "to set them aside, first run "+problem.ToolCommand("separate", n.Label()),
 			"it is parked, and keeps the cluster's files")
 	}
+
 	stop := risk.Stop{Purpose: risk.Leave, Nodes: names, IsWholeCluster: true}
 	verdict.Check(&ps, v, stop)
 	pve.CheckDestroy(v, &ps)
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H", "no node that answers has the cluster's files")
+		ps.Add(problem.CodeNoCluster, "", "name one of its nodes with -H",
+			"no node that answers has the cluster's files")
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p := v.NewPlan()
-	p.Notes, p.Stops = ps, []risk.Stop{stop}
+	p.Notes = ps
+	p.Stops = []risk.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(v.EffectiveConfig())
 	p.Steps = append(planLastStop(v, stop), setAllAside(v, p, names))
 	return p, nil
@@ -80,7 +94,8 @@ func checkClusterName(v *view.View, ps *problem.Problems, name string) bool {
 	case name:
 		return true
 	case "":
-		ps.Add(problem.CodeBadName, "", "if you mean this cluster, give '' as its name", "the cluster of %s has no name", nodes)
+		ps.Add(problem.CodeBadName, "", "if you mean this cluster, give '' as its name",
+			"the cluster of %s has no name", nodes)
 	default:
 		ps.Add(problem.CodeBadName, "", "correct the name, or name a node of the cluster that you mean with -H",
 			"the cluster of %s is called %q, not %q", nodes, own, name)
@@ -94,7 +109,8 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 	var former []*node.Facts
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil && v.CanReturn(*n.Conf, n.Facts) {
-			ps.Warn(problem.CodeReinstalled, n.Name, "", "it has neither the cluster's corosync.conf nor its key, and is left as it is")
+			ps.Warn(problem.CodeReinstalled, n.Name, "",
+				"it has neither the cluster's corosync.conf nor its key, and is left as it is")
 			former = append(former, n.Facts)
 		}
 	}
@@ -139,20 +155,27 @@ func planLastStop(v *view.View, stop risk.Stop) []node.Step {
 
 // setAllAside returns the step that makes each node a machine of its own.
 func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
-	// With the file in the journal, a rollback can tell whether nodes that it has lost may have quorum.
+	// With the file in the journal, a rollback can work out whether nodes that it has lost may have quorum.
 	confBack := op.RestoreFile(node.ConfPath)
 	confBack.Blob = p.ConfFile(v.Conf).Hash
-	do, undo := lockOutOps(v), undoLockOutOps(v, confBack)
+	do := lockOutOps(v)
+	undo := undoLockOutOps(v, confBack)
 	for _, name := range names {
 		for _, path := range statePaths(v.Node(name)) {
-			aside, back := op.MoveAside(path), op.RestoreFile(path)
-			aside.Node, back.Node = name, name
-			do, undo = append(do, aside), append(undo, back)
+			aside := op.MoveAside(path)
+			back := op.RestoreFile(path)
+			aside.Node = name
+			back.Node = name
+			do = append(do, aside)
+			undo = append(undo, back)
 		}
 	}
+
 	step := node.Step{
-		ID: destroyStepID, What: "set configuration, keys and state of " + problem.NamesOrCount(names) + " aside", Class: node.ClassSwitch,
-		Do: node.ActOn(names, do...), Undo: []node.Act{node.ActOn(names, undo...)},
+		ID:    destroyStepID,
+		What:  "set configuration, keys and state of " + problem.NamesOrCount(names) + " aside",
+		Class: node.ClassSwitch,
+		Do:    node.ActOn(names, do...), Undo: []node.Act{node.ActOn(names, undo...)},
 	}
 	if v.IsPVE() {
 		step.What += ", disable HA, and give each its own /etc/pve"

@@ -49,10 +49,13 @@ func (s DeviceSpec) Check() error {
 // ffsplit, the cluster expects its vote from then on, before it has the vote. With lms it
 // would expect one vote less than there are nodes, which can cost quorum. So there the
 // device comes without votes first, and gets them when it works.
-func AddDevice(s DeviceSpec, v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember) (*node.Plan, error) {
+func AddDevice(
+	s DeviceSpec, v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember,
+) (*node.Plan, error) {
 	if v.HasDevice() && s.IfMissing {
 		return s.planMissing(v, arbiter, seen)
 	}
+
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	checkForDevice(v, &ps, s)
@@ -61,9 +64,11 @@ func AddDevice(s DeviceSpec, v *view.View, arbiter *node.Arbiter, seen map[strin
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
-		p.Notes, p.UntestedArbiter = slices.Clone(ps), s.untestedAddress(v, arbiter)
+		p.Notes = slices.Clone(ps)
+		p.UntestedArbiter = s.untestedAddress(v, arbiter)
 		r := newRollout(v, p, rollouts)
 		if err := r.planDevice(s); err != nil {
 			return r, err
@@ -91,63 +96,83 @@ func (s DeviceSpec) untestedAddress(v *view.View, arbiter *node.Arbiter) string 
 
 // planMissing plans what is missing for the device that the cluster has: valid certificates,
 // and daemons that run. That also repairs an arbiter that was reinstalled.
-func (s DeviceSpec) planMissing(v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember) (*node.Plan, error) {
+func (s DeviceSpec) planMissing(
+	v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember,
+) (*node.Plan, error) {
 	var ps problem.Problems
 	d := v.Conf.Config().Quorum.Device
-	compared := [][3]string{{"address", d.Host, s.Address}, {"algorithm", d.Algorithm, s.Algorithm}}
-	if s.IsTLSSet {
-		compared = append(compared, [3]string{"TLS mode", d.TLS, s.TLS})
-	}
-	for _, is := range compared {
-		if is[1] != is[2] {
-			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
-				"the %s of its quorum device is %s, not %s", is[0], is[1], is[2])
-		}
-	}
-	var lack, off []string
+	s.checkSameDevice(&ps, v)
+
+	var uncertified, notVoting []string
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Conf == nil || n.Facts == nil || !view.CheckUsable(n, &ps) {
+		if n.Conf == nil || n.Facts == nil {
 			continue
 		}
+		if !view.CheckUsable(n, &ps) {
+			continue
+		}
+
 		state := status.DeviceOnNode(n, seen[n.Name], arbiter)
 		// corosync-qnetd is started when it is asked for certificates.
 		awaitsQnetd := !arbiter.Active && seen[n.Name] != nil && !seen[n.Name].Reached
 		if d.TLS != "off" && state.Certificate != "valid" || awaitsQnetd {
-			lack = append(lack, n.Name)
+			uncertified = append(uncertified, n.Name)
 		}
 		if view.IsActive(n) && !state.Voting {
 			companion.CheckDevicePackage(&ps, n.Facts)
-			off = append(off, n.Name)
+			notVoting = append(notVoting, n.Name)
 		}
 	}
-	if len(lack) > 0 {
+
+	if len(uncertified) > 0 {
 		s.TLS = d.TLS
 		s.checkArbiter(&ps, v, arbiter)
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p := v.NewPlan()
 	p.UntestedArbiter = s.untestedAddress(v, arbiter)
-	p.Notes, p.Quorum, p.Arbiter = ps, v.UnchangedQuorum(v.Conf.Config()), s.Host
-	if len(lack) > 0 {
-		p.Steps = append(p.Steps, companion.CertifyStep(lack, v.Conf.Config().Totem.ClusterName))
+	p.Notes = ps
+	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
+	p.Arbiter = s.Host
+	if len(uncertified) > 0 {
+		p.Steps = append(p.Steps, companion.CertifyStep(uncertified, v.Conf.Config().Totem.ClusterName))
 	}
-	if len(off) > 0 {
-		start := view.StartStep("qdevice", companion.QdeviceUnit, off)
+	if len(notVoting) > 0 {
+		start := view.StartStep("qdevice", companion.QdeviceUnit, notVoting)
 		// it reads its certificate when it starts
 		start.Do.Ops = []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
-		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, off)...)
-		start.Do.Want = companion.WantDevice(v.AsMembers(off), false)
+		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, notVoting)...)
+		start.Do.Want = companion.WantDevice(v.AsMembers(notVoting), false)
 		p.Steps = append(p.Steps, start)
 	}
 	return p, nil
 }
 
+// checkSameDevice refuses a request for another quorum device than the cluster has.
+func (s DeviceSpec) checkSameDevice(ps *problem.Problems, v *view.View) {
+	compare := func(setting, have, want string) {
+		if have != want {
+			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
+				"the %s of its quorum device is %s, not %s", setting, have, want)
+		}
+	}
+
+	device := v.Conf.Config().Quorum.Device
+	compare("address", device.Host, s.Address)
+	compare("algorithm", device.Algorithm, s.Algorithm)
+	if s.IsTLSSet {
+		compare("TLS mode", device.TLS, s.TLS)
+	}
+}
+
 // planDevice plans the steps of AddDevice.
 func (r *rollout) planDevice(s DeviceSpec) error {
-	p, name := r.plan, r.conf.Config().Totem.ClusterName
+	p := r.plan
+	name := r.conf.Config().Totem.ClusterName
 	p.Arbiter = s.Host
 	p.Steps = append(p.Steps, companion.CertifyStep(r.nodes, name))
 	first := s.writeDevice
@@ -159,10 +184,12 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 			return f.Root().Section("quorum").Section("device").Set("votes", "0")
 		}
 	}
+
 	c, err := r.beginEdit("add the quorum device", first)
 	if err != nil {
 		return err
 	}
+
 	members := node.MemberNames(r.members)
 	// An undo takes the device out of corosync.conf first. The other way round, the last
 	// node that is left would lose quorum in between.
@@ -170,15 +197,17 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	r.planChange(c)
 	start := append([]node.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
 	p.Steps = append(p.Steps, node.Step{
-		ID: "device", What: "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote", Class: node.ClassStart,
-		Do: node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
-
+		ID:    "device",
+		What:  "start corosync-qdevice on " + problem.AndList(members) + " and see the quorum device vote",
+		Class: node.ClassStart,
+		Do:    node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
 		Phase: "start corosync-qdevice on " + problem.AndList(members),
 	})
 	r.device = true
 	if s.Algorithm != "lms" {
 		return nil
 	}
+
 	r.noRollback = "the cluster has its quorum device" // without the votes of the device, those of the nodes may be too few
 	return r.planEdit("give the quorum device its votes", func(f *corosyncconf.File) error {
 		f.Root().Section("quorum").Section("device").Unset("votes")
@@ -199,6 +228,7 @@ func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.
 			disabled = append(disabled, name)
 		}
 	}
+
 	warnOfDisabledDevice(notes, disabled)
 	if len(ops) == len(nodes) {
 		return []node.Op{op.EnableUnit(companion.QdeviceUnit)}
@@ -209,7 +239,11 @@ func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.
 // wantDevice is the state in which the quorum device votes on members.
 func (r *rollout) wantDevice(members []node.Member) *node.Want {
 	want := r.wantAfter(r.conf)
-	want.Members, want.Device, want.Links, want.Version, want.Deadline = slices.Clone(members), true, nil, 0, companion.DeviceTime
+	want.Members = slices.Clone(members)
+	want.Device = true
+	want.Links = nil
+	want.Version = 0
+	want.Deadline = companion.DeviceTime
 	return want
 }
 
@@ -225,32 +259,37 @@ func (s DeviceSpec) Configure(f *corosyncconf.File) ([]byte, error) {
 	return f.Bytes(), nil
 }
 
-// writeDevice adds the device to a corosync.conf. What excludes a device goes.
+// writeDevice adds the device to a corosync.conf. It removes the settings that exclude a device.
 func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 	if f.Config().Quorum.TwoNode {
 		if err := f.SetTwoNode(false); err != nil {
 			return err
 		}
 	}
+
 	q := f.Root().Section("quorum")
 	q.Unset("expected_votes") // corosync counts the nodes of the nodelist
 	device := q.AddSection("device")
 	if device == nil {
 		return fmt.Errorf("the quorum section takes no device section")
 	}
+
 	settings := [][2]string{{"model", "net"}}
 	if s.Algorithm != "lms" {
 		settings = append(settings, [2]string{"votes", "1"})
 	}
+
 	for _, kv := range settings {
 		if err := device.Set(kv[0], kv[1]); err != nil {
 			return err
 		}
 	}
+
 	net := device.AddSection("net")
 	if net == nil {
 		return fmt.Errorf("the device section takes no net section")
 	}
+
 	for _, kv := range [][2]string{{"host", s.Address}, {"algorithm", s.Algorithm}, {"tls", s.TLS}} {
 		if err := net.Set(kv[0], kv[1]); err != nil {
 			return err
@@ -262,7 +301,8 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 // noteDeviceUse says what a quorum device is good for, where that may surprise.
 func (r *rollout) noteDeviceUse() {
 	conf := r.conf.Config()
-	with, without := view.CountSurvivable(r.votesAfter(conf, r.members)), view.CountSurvivable(view.VotesAfter(conf, r.members))
+	with := view.CountSurvivable(r.votesAfter(conf, r.members))
+	without := view.CountSurvivable(view.VotesAfter(conf, r.members))
 	if without == 0 {
 		r.plan.Notes.Warn(problem.CodeDevice, "", "",
 			"with the quorum device %s may fail; while its host is down, none may", problem.CountOf(with, "node"))

@@ -22,6 +22,7 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 			"the cluster has a quorum device already, at %s", cmp.Or(d.Host, "no host"))
 		return
 	}
+
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
 		ps.Add(problem.CodeConfigInvalid, "", "give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
@@ -30,26 +31,31 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 		ps.Add(problem.CodeConfigInvalid, "", "give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
 			"the name %q cannot be in a certificate", name)
 	}
+
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
 			ps.Add(problem.CodeDevice, n.Label(), problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"),
 				"it has %s: with a quorum device each node must have one", problem.CountOf(n.Votes, "vote"))
 		}
 	}
+
 	if len(conf.Nodes) < 2 {
 		ps.Add(problem.CodeDevice, "", "add a node first: "+problem.ToolCommand("add", "NODE"),
 			"a cluster of one node gains nothing by a quorum device: it would need both")
 	}
+
 	for _, flag := range []struct{ name, key string }{
 		{"LastManStanding", "last_man_standing"}, {"AutoTieBreaker", "auto_tie_breaker"}, {"AllowDownscale", "allow_downscale"},
 	} {
-		if slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
+		runsWithFlag := func(n view.Node) bool {
 			return view.IsActive(&n) && slices.Contains(n.Facts.Runtime.Quorum.Flags, flag.name)
-		}) {
+		}
+		if slices.ContainsFunc(v.Nodes, runsWithFlag) {
 			ps.Add(problem.CodeDevice, "", problem.ToolCommand("conf", "unset", "quorum."+flag.key, "--restart"),
 				"corosync runs with %s, which excludes a quorum device until it is restarted without", flag.key)
 		}
 	}
+
 	if s.Algorithm == "ffsplit" && len(conf.Nodes)%2 == 1 {
 		severity := ps.Warn
 		if !s.Force {
@@ -65,10 +71,12 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	host := s.Host.Name
 	for _, f := range v.ReachedFacts() {
 		if view.IsSameMachine(f, q.Facts) {
-			ps.Add(problem.CodeDevice, host, "use a machine outside of the cluster", "it is node %s: the arbiter would fail together with it", f.Node)
+			ps.Add(problem.CodeDevice, host, "use a machine outside of the cluster",
+				"it is node %s: the arbiter would fail together with it", f.Node)
 			return
 		}
 	}
+
 	if q.Facts.UID != 0 {
 		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
 	}
@@ -77,13 +85,15 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 			"corosync-qnetd is not installed there")
 		return
 	}
+
 	s.checkQnetdStart(ps, q)
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
 		ps.Add(problem.CodeDevice, host, "set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off",
 			"corosync-qnetd runs there without TLS")
 	case q.TLS == "Required" && s.TLS == "off":
-		ps.Add(problem.CodeDevice, host, "leave out --tls off", "corosync-qnetd accepts only connections with TLS there")
+		ps.Add(problem.CodeDevice, host, "leave out --tls off",
+			"corosync-qnetd accepts only connections with TLS there")
 	}
 	s.checkNamesake(ps, v, q)
 }
@@ -111,16 +121,18 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 	}
 }
 
-// checkNamesake refuses an arbiter that already serves another cluster of this name: it
-// tells clusters apart by nothing else.
+// checkNamesake refuses an arbiter that already serves another cluster of this name, because it
+// distinguishes clusters only by their names.
 func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Arbiter) {
 	name := v.Conf.Config().Totem.ClusterName
 	var strangers []string
 	for _, client := range q.Clusters[name] {
-		if !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return slices.Contains(view.AddressTexts(f), client.Address) }) {
+		isClient := func(f *node.Facts) bool { return slices.Contains(view.AddressTexts(f), client.Address) }
+		if !slices.ContainsFunc(v.ReachedFacts(), isClient) {
 			strangers = append(strangers, client.Address)
 		}
 	}
+
 	if len(strangers) > 0 {
 		slices.Sort(strangers)
 		ps.Add(problem.CodeNameTaken, s.Host.Name,
@@ -131,7 +143,9 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 
 // checkMembers checks that the nodes can use the device. If corosync-qnetd does not run yet,
 // the Executor tests the connection after it has started it.
-func (s DeviceSpec) checkMembers(ps *problem.Problems, v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember) {
+func (s DeviceSpec) checkMembers(
+	ps *problem.Problems, v *view.View, arbiter *node.Arbiter, seen map[string]*node.DeviceMember,
+) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf == nil || n.Facts == nil {
@@ -147,9 +161,12 @@ func (s DeviceSpec) checkMembers(ps *problem.Problems, v *view.View, arbiter *no
 				fmt.Sprintf("open TCP port %d on %s, or give the address by which the nodes reach it: --address ADDR", node.QnetdPort, s.Host.Name),
 				"it does not reach corosync-qnetd at %s, port %d", s.Address, node.QnetdPort)
 		}
-		if n.Facts.Units["sbd"].Running() && m.Watchdog > 0 && m.Watchdog < 30 {
+
+		isWatchdogTooShort := m.Watchdog > 0 && m.Watchdog < 30
+		if n.Facts.Units["sbd"].Running() && isWatchdogTooShort {
 			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's "+pacemaker.WatchdogProperty(n.Facts)+" to 70",
-				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s", m.Watchdog)
+				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s",
+				m.Watchdog)
 		}
 	}
 }

@@ -37,17 +37,20 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 		p.Quorum = v.UnchangedQuorum(v.Conf.Config())
 		return p, nil
 	}
+
 	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
 	if hostGone {
 		ps.Warn(problem.CodeDevice, "", "make sure that it is dead for good",
 			"if other nodes still reach %s, they keep quorum too (split brain)", host)
 	}
+
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
 			ps.Warn(problem.CodeDevice, n.Name, "",
 				"if it starts with its old corosync.conf while it reaches %s but no other node, it has quorum alone", host)
 		}
 	}
+
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
 		p.Notes = slices.Clone(ps)
@@ -61,6 +64,7 @@ func (r *rollout) planNoDevice() error {
 	if err := r.planFewerDeviceVotes(); err != nil {
 		return err
 	}
+
 	const removed = "the quorum device is removed"
 	now := r.conf.Config()
 	present := votesOfMembers(now, r.members) + now.DeviceVotes()
@@ -69,22 +73,30 @@ func (r *rollout) planNoDevice() error {
 	if err != nil {
 		return err
 	}
+
 	off := node.ActOn(r.nodes, op.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), op.MoveAside(node.CertificatePath))
 	// Members that were apart may expect the votes of offline nodes again.
 	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.TryExpectVotes(present)}}}
 	c.undoLast = []node.Act{off}
 	r.planChange(c)
 	r.noRollback = ""
-	if conf := r.conf.Config(); !r.quorate && len(r.members) > 0 && r.votesAfter(conf, r.members).Tally().Quorate {
+
+	gainsQuorum := !r.quorate && len(r.members) > 0 && r.plannedTally().Quorate
+	if gainsQuorum {
+		names := node.MemberNames(r.members)
+		expected := r.conf.Config().ExpectedVotes()
 		pacemaker.WarnOfGainedQuorum(&r.plan.Notes, r.view, r.members)
 		want := r.wantAfter(r.conf)
 		want.Quorate = true
 		r.addSteps(node.Step{
-			ID: "expect", What: "let " + problem.AndList(node.MemberNames(r.members)) + " have quorum without the others", Class: node.ClassReload,
+			ID:    "expect",
+			What:  "let " + problem.AndList(names) + " have quorum without the others",
+			Class: node.ClassReload,
 			// this ends wait_for_all
-			Do: node.Act{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.ExpectVotes(conf.ExpectedVotes())}, Want: want},
+			Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(expected)}, Want: want},
 		})
 	}
+
 	r.addCommitPoint(removed)
 	r.addSteps(node.Step{
 		ID: "undevice", What: "stop corosync-qdevice, and set its keys and certificates aside", Class: node.ClassSwitch,
@@ -116,7 +128,10 @@ func (r *rollout) planFewerDeviceVotes() error {
 	now, voting := r.view.VotingNow(r.conf.Config())
 	nodes := votesOfMembers(r.conf.Config(), r.members)
 	expected := now.Expected
-	for votes := voting.Device; r.quorate && r.device && len(r.members) > 1 && nodes < majorityOf(expected); {
+	votes := voting.Device
+
+	mustKeepQuorum := r.quorate && r.device && len(r.members) > 1
+	for mustKeepQuorum && nodes < majorityOf(expected) {
 		if nodes+votes < expected {
 			r.planExpected(nodes + votes)
 			expected = nodes + votes
@@ -125,20 +140,25 @@ func (r *rollout) planFewerDeviceVotes() error {
 		if fewer == 0 || fewer >= votes {
 			return nil
 		}
-		if err := r.planEdit(fmt.Sprintf("leave the quorum device %s", problem.CountOf(fewer, "vote")), func(f *corosyncconf.File) error {
+
+		what := fmt.Sprintf("leave the quorum device %s", problem.CountOf(fewer, "vote"))
+		err := r.planEdit(what, func(f *corosyncconf.File) error {
 			return f.Root().Section("quorum").Section("device").Set("votes", fmt.Sprint(fewer))
-		}); err != nil {
+		})
+		if err != nil {
 			return err
 		}
-		votes, expected = fewer, r.conf.Config().ExpectedVotesWith(nodes)
+		votes = fewer
+		expected = r.conf.Config().ExpectedVotesWith(nodes)
 	}
 	return nil
 }
 
-// planExpected plans that the members expect so many votes until the next reload.
+// planExpected plans that the members expect this number of votes until the next reload.
 func (r *rollout) planExpected(votes int) {
 	want := r.wantAfter(r.conf)
-	want.Version, want.Expected = 0, votes
+	want.Version = 0
+	want.Expected = votes
 	names := node.MemberNames(r.members)
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),

@@ -12,14 +12,21 @@ import (
 	"clusterctl/internal/op"
 )
 
-// checkDeviceChange refuses to edit what makes a quorum device another one. That takes other
+// deviceIdentityPaths are the settings whose change amounts to another quorum device.
+var deviceIdentityPaths = []string{
+	"quorum.device",
+	"quorum.device.model",
+	"quorum.device.votes",
+	"quorum.device.net.host",
+	"quorum.device.net.algorithm",
+}
+
+// checkDeviceChange refuses an edit that adds, removes or replaces a quorum device. That takes new
 // certificates, votes that change in steps, or daemons that start or stop.
 func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
-	if slices.Contains([]string{
-		"quorum.device", "quorum.device.model", "quorum.device.votes", "quorum.device.net.host", "quorum.device.net.algorithm",
-	}, c.Path) {
-		ps.Add(problem.CodeDevice, "", problem.ToolCommand("qdevice", "remove")+", and "+problem.ToolCommand("qdevice", "add", "HOST"),
-			"%s: a quorum device does not come, go or move by an edit", c.Words)
+	if slices.Contains(deviceIdentityPaths, c.Path) {
+		remedy := problem.ToolCommand("qdevice", "remove") + ", and " + problem.ToolCommand("qdevice", "add", "HOST")
+		ps.Add(problem.CodeDevice, "", remedy, "%s: a quorum device does not come, go or move by an edit", c.Words)
 	}
 }
 
@@ -31,20 +38,26 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	if !needsRestart || len(r.members) == 0 {
 		return r.planReplacement(what, conf)
 	}
+
 	change, err := r.beginChange(what, conf)
 	if err != nil {
 		return err
 	}
-	if now := view.VotesAfter(r.conf.Config(), r.members).Tally(); r.quorate && !now.Quorate {
+
+	now := view.VotesAfter(r.conf.Config(), r.members).Tally()
+	if r.quorate && !now.Quorate {
 		var ps problem.Problems
 		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
 			"to restart corosync-qdevice would cost quorum: without the quorum device there are %s of %d, %d needed",
 			problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
 		return ps
 	}
+
 	all := node.MemberNames(r.members)
 	change.undoLast = []node.Act{{
-		Nodes: all, Ops: []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)}, Soft: true,
+		Nodes: all,
+		Ops:   []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)},
+		Soft:  true,
 	}}
 	r.planChange(change)
 	again := []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
@@ -59,6 +72,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 		})
 		return nil
 	}
+
 	for i, m := range r.members {
 		r.addSteps(view.InTurn(i+1, len(r.members), node.Step{
 			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,

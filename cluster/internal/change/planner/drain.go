@@ -18,13 +18,16 @@ func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	stop = pve.NewSite(v, guests).Place(stop, nil)
 	verdict.Add(&ps, v, p, stop)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	request := outofservice.Request{Stop: stop}
-	p.Notes, p.Steps = ps, append(outofservice.For(v, request).Drain, outofservice.GuestSteps(v, request)...)
+	p.Notes = ps
+	p.Steps = append(outofservice.For(v, request).Drain, outofservice.GuestSteps(v, request)...)
 	return p, nil
 }
 
@@ -36,7 +39,8 @@ func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	p.Notes, p.Steps = ps, outofservice.For(v, outofservice.Request{Stop: stop}).Undrain
+	p.Notes = ps
+	p.Steps = outofservice.For(v, outofservice.Request{Stop: stop}).Undrain
 	return p, nil
 }
 
@@ -48,19 +52,32 @@ func checkReturnOfGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 }
 
 // beginDrain returns a plan without steps. The nodes must be members of a cluster with quorum.
-func beginDrain(ps *problem.Problems, s ServiceSpec, v *view.View, purpose risk.Purpose, verb string) (*node.Plan, risk.Stop) {
+func beginDrain(
+	ps *problem.Problems, s ServiceSpec, v *view.View, purpose risk.Purpose, verb string,
+) (*node.Plan, risk.Stop) {
 	chosen := ChooseNodes(s, ps, v, verb)
-	if ps.Err() != nil || !view.CheckAnswered(ps, v) {
+	if ps.Err() != nil {
 		return nil, risk.Stop{}
 	}
+	if !view.CheckAnswered(ps, v) {
+		return nil, risk.Stop{}
+	}
+
 	for _, n := range chosen {
-		if view.CheckUsable(n, ps) && !view.IsActive(n) {
+		isUsable := view.CheckUsable(n, ps)
+		if isUsable && !view.IsActive(n) {
 			ps.Add(problem.CodeInactive, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
 		}
 	}
-	if ps.Err() == nil && view.CheckOnePartition(ps, view.Partitions(v)) && !v.IsQuorate() {
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("status"), "the cluster has no quorum, so nothing can move")
+
+	if ps.Err() == nil {
+		isWhole := view.CheckOnePartition(ps, view.Partitions(v))
+		if isWhole && !v.IsQuorate() {
+			ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("status"),
+				"the cluster has no quorum, so nothing can move")
+		}
 	}
+
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	return p, s.stopOf(purpose, view.NamesOf(chosen))

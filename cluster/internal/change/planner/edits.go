@@ -15,11 +15,14 @@ func WithEdit(s CreateSpec, edit func(*corosyncconf.File) error) CreateSpec {
 
 // writeEditedConf returns the new cluster's corosync.conf after the request's edit. It reports
 // the faults that the edit brings.
-func (s CreateSpec) writeEditedConf(ps *problem.Problems, nodes []corosyncconf.Node, facts []*node.Facts) (*corosyncconf.File, error) {
+func (s CreateSpec) writeEditedConf(
+	ps *problem.Problems, nodes []corosyncconf.Node, facts []*node.Facts,
+) (*corosyncconf.File, error) {
 	conf, err := s.writeConf(nodes, facts)
 	if err != nil || s.edit == nil {
 		return conf, err
 	}
+
 	target := corosyncconf.Target{Release: node.OldestRelease(facts), PVE: facts[0].PVE != nil}
 	edited := conf.Clone()
 	edited.EditFor(target.Release)
@@ -27,6 +30,7 @@ func (s CreateSpec) writeEditedConf(ps *problem.Problems, nodes []corosyncconf.N
 		ps.Add(problem.CodeBadOption, "", "", "%v", err)
 		return nil, ps.Err()
 	}
+
 	reportNewFindings(ps, conf, edited, target)
 	return corosyncconf.Parse(node.ConfPath, edited.Bytes())
 }

@@ -77,10 +77,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 // checkPartition returns the partition whose expected votes are to be set, or nil after reporting why there is none.
 func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
-	if !v.CheckAsked(ps) {
-		return nil
-	}
-	if !view.CheckAnswered(ps, v) {
+	if !checkAnswers(ps, v) {
 		return nil
 	}
 	if !v.CheckProvider(ps) {
@@ -150,8 +147,8 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 	}
 }
 
-// checkHiddenPartition treats nodes that are up, but could not be queried, like another partition: the admin has to choose
-// a side with -H. It returns the warnings for that case.
+// checkHiddenPartition treats nodes that are up, but could not be queried, like another partition: the
+// admin has to choose a side with -H. It returns the warnings for that case.
 func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.Problems) {
 	for _, n := range v.Unplaced() {
 		cause := view.WhyUnknown(n)[0].Message
@@ -162,6 +159,7 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
 			"%s is up and may be in another partition: %s", n.Name, cause)
 	}
+
 	for _, n := range v.RefusingLogin() {
 		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
 			"%s is up and may be in another partition: %s", n.Name, view.NodeProblem(n.Name, n.Err).Message)
@@ -174,7 +172,8 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 func choosePartition(ps *problem.Problems, parts []*view.Partition) *view.Partition {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNoRunning, "", problem.ToolCommand("start", "--all"), "corosync runs on no node that answers")
+		ps.Add(problem.CodeNoRunning, "", problem.ToolCommand("start", "--all"),
+			"corosync runs on no node that answers")
 		return nil
 	case 1:
 		return parts[0]

@@ -94,26 +94,42 @@ func confHistory(v *view.View, past map[string][]node.Past) []ConfVersion {
 			}
 		}
 	}
-	for _, entries := range past {
-		for _, p := range entries {
-			for _, hash := range p.Entry.Plan.ConfHashes() {
-				if c := byHash[hash]; c != nil && (c.Operation == "" || p.Entry.ID < c.Operation) {
-					c.Operation, c.Command, c.User, c.Host, c.Written = p.Entry.ID, p.Entry.Plan.Command, p.Entry.User, p.Entry.Host, p.Entry.Started
-				}
-			}
-		}
-	}
+
+	noteAuthors(byHash, past)
+
 	var all []ConfVersion
 	for _, c := range byHash {
 		all = append(all, *c)
 	}
+
 	slices.SortFunc(all, func(a, b ConfVersion) int {
-		if a.Current != b.Current {
-			return map[bool]int{true: -1, false: 1}[a.Current]
+		switch {
+		case a.Current && !b.Current:
+			return -1
+		case b.Current && !a.Current:
+			return 1
 		}
 		return cmp.Or(cmp.Compare(b.Version, a.Version), strings.Compare(b.Operation, a.Operation), strings.Compare(a.Hash, b.Hash))
 	})
 	return all
+}
+
+// noteAuthors records for each version the earliest operation that wrote it.
+func noteAuthors(byHash map[string]*ConfVersion, past map[string][]node.Past) {
+	for _, entries := range past {
+		for _, p := range entries {
+			for _, hash := range p.Entry.Plan.ConfHashes() {
+				c := byHash[hash]
+				if c != nil && (c.Operation == "" || p.Entry.ID < c.Operation) {
+					c.Operation = p.Entry.ID
+					c.Command = p.Entry.Plan.Command
+					c.User = p.Entry.User
+					c.Host = p.Entry.Host
+					c.Written = p.Entry.Started
+				}
+			}
+		}
+	}
 }
 
 // FindVersion returns the version that an admin means by its Label. The
@@ -126,6 +142,7 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 			found = append(found, i)
 		}
 	}
+
 	switch len(found) {
 	case 1:
 		return &all[found[0]], nil
@@ -137,7 +154,8 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 		for _, i := range found {
 			labels = append(labels, all[i].Label(all))
 		}
-		ps.Add(problem.CodeNoSuchVersion, "", "name one of "+problem.AndList(labels), "there are %d files with config_version %s", len(found), label)
+		ps.Add(problem.CodeNoSuchVersion, "", "name one of "+problem.AndList(labels),
+			"there are %d files with config_version %s", len(found), label)
 	}
 	return nil, ps
 }
@@ -152,26 +170,15 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 		ps.Add(problem.CodeConfigInvalid, "", "restore another version", "%v", err)
 		return nil, ps
 	}
-	key := func(n corosyncconf.Node) string { return fmt.Sprintf("%s (id %d)", n.Label(), n.ID) }
-	var then, now []string
-	for _, n := range old.Config().Nodes {
-		then = append(then, key(n))
-	}
-	for _, n := range v.Conf.Config().Nodes {
-		now = append(now, key(n))
-	}
-	for _, n := range view.ParkedIn(old) {
-		then = append(then, "parked "+key(n.Node))
-	}
-	for _, n := range view.ParkedIn(v.Conf) {
-		now = append(now, "parked "+key(n.Node))
-	}
+
+	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
 			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("add")+" it first",
 				"that version has the node %s, which the cluster does not have now", n)
 		}
 	}
+
 	for _, n := range now {
 		if !slices.Contains(then, n) {
 			ps.Add(problem.CodeDifferent, "", problem.ToolCommand("delnode")+" it first",
@@ -181,6 +188,23 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
-	s.What, s.Text, s.Edit = fmt.Sprintf("go back to version %d", was.Version), was.Text, nil
+
+	s.What = fmt.Sprintf("go back to version %d", was.Version)
+	s.Text = was.Text
+	s.Edit = nil
 	return Conf(s, v)
+}
+
+// describeNodes returns the name and id of each listed or parked node.
+func describeNodes(f *corosyncconf.File) []string {
+	describe := func(n corosyncconf.Node) string { return fmt.Sprintf("%s (id %d)", n.Label(), n.ID) }
+
+	var nodes []string
+	for _, n := range f.Config().Nodes {
+		nodes = append(nodes, describe(n))
+	}
+	for _, n := range view.ParkedIn(f) {
+		nodes = append(nodes, "parked "+describe(n.Node))
+	}
+	return nodes
 }

@@ -37,32 +37,15 @@ const rejoinTime = 20 * time.Second
 // comes with the key makes members ask at the first token. One more reload
 // resets that.
 //
-// If a member falls out all the same, it has the new key too. It returns on its
+// If a member drops out anyway, it has the new key too. It returns on its
 // own after the token timeout and the consensus timeout. The plan waits for the
 // member. Going back to the old key would separate the members once more.
 func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
-	var all, ps problem.Problems
-	CheckReadyForChange(v, &all, false)
-	for _, p := range all {
-		if p.Code != problem.CodeOwed { // unreachable nodes are reported below, as errors
-			ps = append(ps, p)
-		}
-	}
-	for _, n := range v.CheckRekeyable(&ps, nil) {
-		p := view.NodeProblem(n.Name, n.Err)
-		if view.IsUnreadable(n) { // it is up, so only the cause matters
-			if !ps.HasCode(p.Code, p.Node) {
-				ps = append(ps, p)
-			}
-			continue
-		}
-		p.Message = "a new key would lock it out, and it cannot be reached: " + p.Message
-		p.SetRemedy("bring it back first, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
-		ps = append(ps, p)
-	}
+	ps := checkRotation(v)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
 		p.Notes = ps
@@ -79,6 +62,31 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 	})
 }
 
+// checkRotation checks that the cluster can change its key, and that every node can be reached.
+func checkRotation(v *view.View) problem.Problems {
+	var all, ps problem.Problems
+	CheckReadyForChange(v, &all, false)
+	for _, p := range all {
+		if p.Code != problem.CodeOwed { // unreachable nodes are reported below, as errors
+			ps = append(ps, p)
+		}
+	}
+
+	for _, n := range v.CheckRekeyable(&ps, nil) {
+		p := view.NodeProblem(n.Name, n.Err)
+		if view.IsUnreadable(n) { // it is up, so only the cause matters
+			if !ps.HasCode(p.Code, p.Node) {
+				ps = append(ps, p)
+			}
+			continue
+		}
+		p.Message = "a new key would lock it out, and it cannot be reached: " + p.Message
+		p.SetRemedy("bring it back first, or, if it is dead: " + problem.ToolCommand("delnode", "--offline", n.Name))
+		ps = append(ps, p)
+	}
+	return ps
+}
+
 // missCount is the miss_count_const while the key changes: a member asks for a
 // message that it missed at the first token.
 const missCount = "1"
@@ -87,7 +95,9 @@ const missCount = "1"
 // it, even if only in its version. That version shows which members have taken
 // the key.
 func (r *rollout) planRekey(key []byte) error {
-	old, file, before := r.keyHash(), r.plan.KeyFile(key), r.conf
+	old := r.keyHash()
+	file := r.plan.KeyFile(key)
+	before := r.conf
 	hasPeers := len(r.members) > 1
 	c, err := r.beginEdit("rotate the authkey", func(f *corosyncconf.File) error {
 		if !hasPeers {
@@ -105,6 +115,7 @@ func (r *rollout) planRekey(key []byte) error {
 	if hasPeers {
 		c.reload.Want = nil // the second reload shows it
 	}
+
 	r.addSteps(r.stageKeyStep(c, file, old))
 
 	// The key comes last, so a node that starts in between joins with the old one.
@@ -123,6 +134,7 @@ func (r *rollout) planRekey(key []byte) error {
 	if err != nil {
 		return err
 	}
+
 	reset.phase = c.phase
 	reset.reload = r.asReread(reset.reload, file.Hash, op.ProveKey)
 	reset.reload.Want.Deadline = rejoinTime
@@ -151,17 +163,19 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 			c.stageWant = r.wantMembers()
 		}
 	}
+
 	stage := r.stageStep(c)
 	stage.What = "write a new key beside the old one, and test that it can be used"
 	stage.Do.Ops = slices.Concat(first, []node.Op{key.Write(old)}, stage.Do.Ops)
 	return stage
 }
 
-// asReread returns a reload in which each member takes part, because the key has changed or changes
-// with it. The reload is not guarded: if members have fallen out, it brings them back. key is
-// the hash of the key.
+// asReread turns a reload into one that every member runs, because the key changes with it.
+// It has no guard, since it also brings back members that have dropped out. key is the key's hash.
 func (r *rollout) asReread(reload node.Act, key string, round op.Round) node.Act {
-	reload.One, reload.Conf, reload.Ops = false, "", []node.Op{op.RereadKey(key, r.members[0].ID, round)}
+	reload.One = false
+	reload.Conf = ""
+	reload.Ops = []node.Op{op.RereadKey(key, r.members[0].ID, round)}
 	return reload
 }
 
@@ -178,7 +192,7 @@ type keyAfterRemoval struct {
 }
 
 // checkRekey decides whether the key changes after nodes have left. If it cannot, that is only a
-// warning: the nodes leave all the same.
+// warning: the nodes leave anyway.
 func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
 	stays := fmt.Sprintf("the key stays the one that %s %s",
 		problem.AndList(view.NamesOf(leaving)), text.SingularOrPlural(len(leaving), "has", "have"))
@@ -189,6 +203,7 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 			notes.Warn(problem.CodeKeyOwed, p.Node, p.Advice(), "%s: %s", stays, p.Message)
 		}
 	}
+
 	if len(ps) > 0 {
 		return keyAfterRemoval{isPending: !ps.HasCode(problem.CodeKeyUnused, "")}
 	}
@@ -213,9 +228,11 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 			"totem.keyfile says that the key is %s", totem.KeyFile)
 		return nil, ps
 	}
+
 	var last error
 	for _, n := range v.Nodes {
-		if view.IsActive(&n) && n.Facts.Key.Exists && nodes[n.Name] != nil && n.Facts.UID == 0 && v.HasOwnFile(n.Facts) {
+		hasReadableKey := view.IsActive(&n) && n.Facts.Key.Exists && n.Facts.UID == 0
+		if hasReadableKey && nodes[n.Name] != nil && v.HasOwnFile(n.Facts) {
 			key, err := nodes[n.Name].Key(ctx)
 			if err == nil {
 				return key, nil
@@ -223,6 +240,7 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 			last = node.WrapError(n.Name, err)
 		}
 	}
+
 	if last == nil {
 		var ps problem.Problems
 		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),

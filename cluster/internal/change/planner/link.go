@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -68,7 +67,9 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		if l.hot {
 			return l.r, l.planAdding(fmt.Sprintf("add link %d", s.Number), s.Number, f)
 		}
-		if mode := l.conf.Totem.RRPMode; l.release == corosyncconf.V24 && (mode == "" || mode == "none") { // rrp_mode none allows only one ring
+
+		allowsOneRing := l.conf.Totem.RRPMode == "" || l.conf.Totem.RRPMode == "none"
+		if l.release == corosyncconf.V24 && allowsOneRing {
 			if err := setPath(f, "passive", "totem.rrp_mode"); err != nil {
 				return nil, err
 			}
@@ -152,8 +153,13 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 			if s.Priority == nil || *s.Priority == l.priority() {
 				return l.r, nil
 			}
-			return l.r, l.r.planEdit(fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority), func(f *corosyncconf.File) error {
-				return cmp.Or(l.writeSettings(f), pve.AdaptLinks(l.v, f))
+
+			what := fmt.Sprintf("give link %d the priority %d", s.Number, *s.Priority)
+			return l.r, l.r.planEdit(what, func(f *corosyncconf.File) error {
+				if err := l.writeSettings(f); err != nil {
+					return err
+				}
+				return pve.AdaptLinks(l.v, f)
 			})
 		}
 		return l.r, l.planMove(addrs, moved)
@@ -171,15 +177,20 @@ func (l *linkPlan) checkTemporaryNumber(ps *problem.Problems) {
 // planMove plans to replace the link by one with these addresses and the requested settings.
 func (l *linkPlan) planMove(addrs map[node.ID]string, hasNewAddresses bool) error {
 	wanted, without := l.base.Clone(), l.base.Clone()
-	if err := cmp.Or(l.writeLink(wanted, addrs), l.removeLink(without)); err != nil {
+	if err := l.writeLink(wanted, addrs); err != nil {
 		return err
 	}
+	if err := l.removeLink(without); err != nil {
+		return err
+	}
+
 	switch {
 	case !l.hot:
 		return l.planFullRestart("change "+l.linkName(), wanted, addrs)
 	case !l.hasOtherLink():
 		return l.planSwap(l.temporaryNumber(), addrs, wanted)
 	}
+
 	if hasNewAddresses {
 		l.r.planReachTest(l.Number, wanted.Config())
 	}
@@ -205,35 +216,29 @@ type linkPlan struct {
 // newLinkPlan begins a plan, and checks the conditions that every change of a link has.
 func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int) *linkPlan {
 	l := &linkPlan{LinkChange: s, v: v, conf: v.EffectiveConfig(), release: node.OldestRelease(v.ReachedFacts())}
-	l.base, l.r = v.Conf, newRollout(v, v.NewPlan(), rollouts)
-	l.r.keepsResources, l.r.stopOptions.NoOutage = s.KeepResources, s.NoOutage
+	l.base = v.Conf
+	l.r = newRollout(v, v.NewPlan(), rollouts)
+	l.r.keepsResources = s.KeepResources
+	l.r.stopOptions.NoOutage = s.NoOutage
 	if err := machine.CheckLinkNumber(s.Number); err != nil {
 		ps.Add(problem.CodeBadLink, "", "use a number from 0 to 7", "%s", err)
 	}
+
 	knet := l.conf.Totem.Transport == "knet"
 	l.hot = knet && l.release != corosyncconf.V24
 	switch {
 	case l.release == corosyncconf.V24 && s.Number > 1:
-		ps.Add(problem.CodeBadLink, "", "use 0 or 1", "link %d: corosync 2.4 has two links, its rings 0 and 1", s.Number)
+		ps.Add(problem.CodeBadLink, "", "use 0 or 1",
+			"link %d: corosync 2.4 has two links, its rings 0 and 1", s.Number)
 	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
 		ps.Add(problem.CodeBadLink, "",
 			"change totem.transport to knet first: "+problem.ToolCommand("conf", "set", "totem.transport", "knet", "--restart"),
 			"link %d: transport %s has one link, number 0, and only knet has several", s.Number, l.conf.Totem.Transport)
 	}
+
 	l.checkSettings(ps)
-	var found problem.Problems
-	CheckReadyIgnoringAddresses(v, &found, false)
-	if givesAddresses := s.picksAddresses() || len(s.Addrs) > 0; givesAddresses && len(quorateBefore(v, s)) == 0 {
-		l.rebuild, l.hot = true, false
-		s.checkKeepableApart(ps, v, l.r.nodes)
-		found = slices.DeleteFunc(found, func(p problem.Problem) bool {
-			return p.Code == problem.CodeNotQuorate || p.Code == problem.CodePartition
-		})
-	}
-	if found.HasCode(problem.CodePartition, "") { // name the lost addresses, which explain the split
-		found = append(found, lostAddresses(v)...)
-	}
-	*ps = append(*ps, found...)
+	l.checkCluster(ps)
+
 	if l.hot {
 		l.names = v.MovedNames()
 	}
@@ -243,9 +248,34 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 			ps.Add(problem.CodeConfigInvalid, "", "correct the ring addresses by hand, on all nodes", "%v", err)
 			return l
 		}
-		l.base, l.conf = used.Conf, used.EffectiveConfig()
+		l.base = used.Conf
+		l.conf = used.EffectiveConfig()
 	}
 	return l
+}
+
+// checkCluster checks that the cluster is ready. New addresses for a cluster without quorum turn the
+// change into a rebuild, which needs neither quorum nor a single partition.
+func (l *linkPlan) checkCluster(ps *problem.Problems) {
+	v := l.v
+	s := l.LinkChange
+
+	var found problem.Problems
+	CheckReadyIgnoringAddresses(v, &found, false)
+
+	givesAddresses := s.picksAddresses() || len(s.Addrs) > 0
+	if givesAddresses && len(quorateBefore(v, s)) == 0 {
+		l.rebuild = true
+		l.hot = false
+		s.checkKeepableApart(ps, v, l.r.nodes)
+		found = slices.DeleteFunc(found, func(p problem.Problem) bool {
+			return p.Code == problem.CodeNotQuorate || p.Code == problem.CodePartition
+		})
+	}
+	if found.HasCode(problem.CodePartition, "") { // name the lost addresses, which explain the split
+		found = append(found, lostAddresses(v)...)
+	}
+	*ps = append(*ps, found...)
 }
 
 // checkSettings refuses a priority or a port that the link cannot have.
@@ -277,7 +307,8 @@ func (l *linkPlan) planBefore(notes problem.Problems, first []node.Step) error {
 
 // checkRestartAllowed refuses a change that stops all nodes, unless the admin allowed that.
 func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
-	if !l.hot && !l.Restart && !l.rebuild && ps.Err() == nil {
+	isAllowed := l.hot || l.Restart || l.rebuild
+	if !isAllowed && ps.Err() == nil {
 		ps.Add(problem.CodeNeedsRestart, "", "--restart stops corosync on all nodes, and starts it on all",
 			"%s: only knet changes its links while it runs; all nodes must be stopped before any is started", what)
 	}
@@ -285,11 +316,12 @@ func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
 
 func (l *linkPlan) checkExists(ps *problem.Problems) {
 	if links := l.conf.Links(); !slices.Contains(links, l.Number) {
-		ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "list")+" shows what there is", "there is no link %d", l.Number)
+		ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "list")+" shows what there is",
+			"there is no link %d", l.Number)
 	}
 }
 
-// hasOtherLink tells whether another link connects all members now.
+// hasOtherLink reports whether another link connects all members now.
 func (l *linkPlan) hasOtherLink() bool {
 	if len(l.r.members) < 2 { // a single member can be cut off only from offline nodes
 		return len(l.otherLinks(l.conf.Links())) > 0
@@ -338,17 +370,24 @@ func (l *linkPlan) priority() int { return view.LinkPriority(l.conf, l.Number) }
 
 // planAdding plans the change to f, which also has the link with that number.
 func (l *linkPlan) planAdding(what string, number int, f *corosyncconf.File) error {
-	if r := l.r; len(r.members) > 1 {
-		r.linksAfter = append(slices.Clone(r.linksAfter), number)
-		slices.Sort(r.linksAfter)
+	if len(l.r.members) > 1 {
+		l.r.expectLinks([]int{number})
 	}
-	return cmp.Or(pve.AdaptLinks(l.v, f), l.r.planReplacement(what, f))
+	return l.planReload(what, f)
+}
+
+// planReload adapts f to Proxmox VE, and plans that it takes effect.
+func (l *linkPlan) planReload(what string, f *corosyncconf.File) error {
+	if err := pve.AdaptLinks(l.v, f); err != nil {
+		return err
+	}
+	return l.r.planReplacement(what, f)
 }
 
 // planRemoving plans the change to f, which no longer has the link with that number.
 func (l *linkPlan) planRemoving(what string, number int, f *corosyncconf.File) error {
-	l.r.linksAfter = lists.Filter(l.r.linksAfter, func(n int) bool { return n != number })
-	return cmp.Or(pve.AdaptLinks(l.v, f), l.r.planReplacement(what, f))
+	l.r.linksAfter = lists.Without(l.r.linksAfter, []int{number})
+	return l.planReload(what, f)
 }
 
 // planSwap plans four rollouts that change the link to what wanted says. A temporary link
@@ -356,15 +395,19 @@ func (l *linkPlan) planRemoving(what string, number int, f *corosyncconf.File) e
 func (l *linkPlan) planSwap(number int, addrs map[node.ID]string, wanted *corosyncconf.File) error {
 	other := *l
 	other.LinkChange = LinkChange{Number: number}
-	before, between, after := l.base.Clone(), l.base.Clone(), wanted.Clone()
+	before := l.base.Clone()
+	between := l.base.Clone()
+	after := wanted.Clone()
 	for _, f := range []*corosyncconf.File{before, between, after} {
 		if err := other.writeLink(f, addrs); err != nil {
 			return err
 		}
 	}
+
 	if err := l.removeLink(between); err != nil {
 		return err
 	}
+
 	for _, step := range []struct {
 		plan   func(what string, number int, f *corosyncconf.File) error
 		what   string
@@ -391,6 +434,7 @@ func (l *linkPlan) planFullRestart(what string, f *corosyncconf.File, addrs map[
 	if err := ps.Err(); err != nil {
 		return err
 	}
+
 	l.r.plan.Notes = append(l.r.plan.Notes, ps...)
 	if addrs != nil {
 		l.r.planReachTest(l.Number, f.Config())
@@ -409,10 +453,12 @@ func (l *linkPlan) planFullRestart(what string, f *corosyncconf.File, addrs map[
 func (r *rollout) planReachTest(link int, conf corosyncconf.Config) {
 	var list []string
 	for _, n := range conf.Nodes {
-		if slices.ContainsFunc(r.view.Nodes, func(v view.Node) bool { return v.Facts != nil && v.Conf != nil && v.Conf.ID == n.ID }) {
+		isReached := func(v view.Node) bool { return v.Facts != nil && v.Conf != nil && v.Conf.ID == n.ID }
+		if slices.ContainsFunc(r.view.Nodes, isReached) {
 			list = append(list, n.Addrs[link])
 		}
 	}
+
 	r.plan.Steps = append(r.plan.Steps, node.Step{
 		ID:    fmt.Sprintf("reach-%d", link),
 		What:  "check that each node reaches every other at its address on " + linkWord(node.OldestRelease(r.view.ReachedFacts()), link),

@@ -11,67 +11,91 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
 	"clusterctl/ssh"
 )
 
 // pickAddresses picks the new address of each node, by node id.
 func (l *linkPlan) pickAddresses(ps *problem.Problems, s LinkChange) map[node.ID]string {
-	given := map[string]string{}
-	for name, addr := range s.Addrs {
-		i := l.v.FindNode(name)
-		if i < 0 {
-			l.v.RefuseUnknownNode(ps, name)
-			continue
-		}
-		if _, isRepeated := given[l.v.Nodes[i].Name]; isRepeated {
-			ps.Add(problem.CodeDuplicate, l.v.Nodes[i].Name, "give one --address for each node", "given twice")
-		}
-		given[l.v.Nodes[i].Name] = addr
-		if _, err := netip.ParseAddr(addr); err != nil {
-			ps.Add(problem.CodeAddress, l.v.Nodes[i].Name, "give the address that it stands for", "link %d: %s is no IP address", l.Number, addr)
-			given[l.v.Nodes[i].Name] = ""
-		}
-	}
+	given := l.checkGivenAddresses(ps, s)
+
 	addrs := map[node.ID]string{}
 	nodes := slices.Clone(l.conf.Nodes)
 	for i, n := range nodes {
-		v := l.v.Nodes[l.v.FindNode(n.Label())]
-		addr, ok := given[v.Name]
-		switch {
-		case ok && addr == "": // the address was refused above
-		case v.Facts == nil && !ok && !s.picksAddresses() && l.presentAddresses()[n.ID] != "":
-			addrs[n.ID] = l.presentAddresses()[n.ID]
-		case v.Facts == nil && !ok:
-			p := view.NodeProblem(v.Name, v.Err)
-			p.Message = "it cannot be asked for its address: " + p.Message
-			p.SetRemedy(strings.TrimPrefix(p.Advice()+"; or give "+addressFlag(v.Name), "; or "))
-			*ps = append(*ps, p)
-		case v.Facts == nil:
+		addr, found := l.pickAddress(ps, s, n, given)
+		if found {
 			addrs[n.ID] = addr
-		case ok:
-			if a, fits := l.checkGiven(ps, v, addr); fits {
-				addrs[n.ID] = a
-			}
-		case s.picksAddresses():
-			if a, found := l.inNetwork(ps, v); found {
-				addrs[n.ID] = a
-			}
-		case l.presentAddresses()[n.ID] != "":
-			addrs[n.ID] = l.presentAddresses()[n.ID]
-		default:
-			ps.Add(problem.CodeUnevenLinks, v.Name, "give "+addressFlag(v.Name)+", or a network for all", "it has no address for link %d", s.Number)
 		}
+
 		nodes[i].Addrs = maps.Clone(n.Addrs)
 		delete(nodes[i].Addrs, s.Number)
 		if a := addrs[n.ID]; a != "" {
 			nodes[i].Addrs[s.Number] = a
 		}
 	}
+
 	if ps.Err() == nil {
 		machine.CheckEvenLinks(ps, nodes)
 		l.warnOfOtherNetworks(ps, addrs)
 	}
 	return addrs
+}
+
+// checkGivenAddresses returns the addresses of the request by node name. A refused address is "".
+func (l *linkPlan) checkGivenAddresses(ps *problem.Problems, s LinkChange) map[string]string {
+	given := map[string]string{}
+	for typedName, addr := range s.Addrs {
+		i := l.v.FindNode(typedName)
+		if i < 0 {
+			l.v.RefuseUnknownNode(ps, typedName)
+			continue
+		}
+
+		name := l.v.Nodes[i].Name
+		if _, isRepeated := given[name]; isRepeated {
+			ps.Add(problem.CodeDuplicate, name, "give one --address for each node", "given twice")
+		}
+
+		given[name] = addr
+		if _, err := netip.ParseAddr(addr); err != nil {
+			ps.Add(problem.CodeAddress, name, "give the address that it stands for",
+				"link %d: %s is no IP address", l.Number, addr)
+			given[name] = ""
+		}
+	}
+	return given
+}
+
+// pickAddress picks the new address of one node. If there is none, it reports why.
+func (l *linkPlan) pickAddress(
+	ps *problem.Problems, s LinkChange, entry corosyncconf.Node, given map[string]string,
+) (addr string, found bool) {
+	n := l.v.Nodes[l.v.FindNode(entry.Label())]
+	addr, isGiven := given[n.Name]
+	present := l.presentAddresses()[entry.ID]
+
+	switch {
+	case isGiven && addr == "": // checkGivenAddresses has refused it
+		return "", false
+	case isGiven && n.Facts == nil:
+		return addr, true
+	case isGiven:
+		return l.checkGiven(ps, n, addr)
+	case !s.picksAddresses() && present != "":
+		return present, true
+	case n.Facts == nil:
+		p := view.NodeProblem(n.Name, n.Err)
+		p.Message = "it cannot be asked for its address: " + p.Message
+		p.SetRemedy(strings.TrimPrefix(p.Advice()+"; or give "+addressFlag(n.Name), "; or "))
+		*ps = append(*ps, p)
+		return "", false
+	case s.picksAddresses():
+		return l.inNetwork(ps, n)
+	default:
+		ps.Add(problem.CodeUnevenLinks, n.Name, "give "+addressFlag(n.Name)+", or a network for all",
+			"it has no address for link %d", s.Number)
+		return "", false
+	}
 }
 
 // warnOfOtherNetworks warns of a given address that is in no network of the other nodes.
@@ -87,21 +111,23 @@ func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]s
 			continue
 		}
 		network := n.Facts.Addrs[i].Masked()
-		shared, all := false, true // whether another node's address is in the network, and whether every other node has one address there
+		isShared := false  // another node's address on the link is in the network
+		allCanMove := true // every other node has exactly one address there
 		for _, other := range l.v.Nodes {
 			if other.Conf == nil || other.Name == n.Name {
 				continue
 			}
 			a, err := netip.ParseAddr(addrs[other.Conf.ID])
-			shared = shared || err != nil || network.Contains(a)
-			all = all && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
+			isShared = isShared || err != nil || network.Contains(a)
+			allCanMove = allCanMove && other.Facts != nil && len(machine.InNetwork(other.Facts, network)) == 1
 		}
 		remedy := "check that there is a route between them"
-		if all {
+		if allCanMove {
 			remedy += ", or move all nodes there: " + problem.ToolCommand("link", "set", strconv.Itoa(l.Number), "--network", network.String())
 		}
-		if !shared && len(addrs) > 1 {
-			ps.Warn(problem.CodeAddress, n.Name, remedy, "link %d: no other node's address is in its network %s", l.Number, network)
+		if !isShared && len(addrs) > 1 {
+			ps.Warn(problem.CodeAddress, n.Name, remedy,
+				"link %d: no other node's address is in its network %s", l.Number, network)
 		}
 	}
 }
@@ -145,7 +171,8 @@ func lostAddresses(v *view.View) problem.Problems {
 				remedy = problem.ToolCommand("link", "set", strconv.Itoa(link), "--address",
 					n.Name+"=ADDR") + "; it has " + machine.UsableAddresses(n.Facts)
 			}
-			ps.Add(problem.CodeAddress, n.Name, remedy, "link %d: it does not have the address %s any more", link, n.Conf.Addrs[link])
+			ps.Add(problem.CodeAddress, n.Name, remedy,
+				"link %d: it does not have the address %s any more", link, n.Conf.Addrs[link])
 		}
 	}
 	return ps
@@ -157,7 +184,8 @@ func HasLost(n *view.Node, link int) bool {
 		return false
 	}
 	_, known := view.AddressOnLink(n, link)
-	return known && !slices.ContainsFunc(n.Facts.Addrs, func(p netip.Prefix) bool { return n.Facts.IsRingAddress(n.Conf.Addrs[link], p.Addr()) })
+	isRing := func(p netip.Prefix) bool { return n.Facts.IsRingAddress(n.Conf.Addrs[link], p.Addr()) }
+	return known && !slices.ContainsFunc(n.Facts.Addrs, isRing)
 }
 
 // NewAddress returns the address that a node has in the network of a link, if there is only
@@ -168,7 +196,8 @@ func NewAddress(v *view.View, n *view.Node, link int) (netip.Addr, bool) {
 		return netip.Addr{}, false
 	}
 	found := slices.DeleteFunc(machine.InNetwork(n.Facts, network), func(a netip.Addr) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(n.Conf.Addrs)), func(ring string) bool { return n.Facts.IsRingAddress(ring, a) })
+		rings := slices.Collect(maps.Values(n.Conf.Addrs))
+		return slices.ContainsFunc(rings, func(ring string) bool { return n.Facts.IsRingAddress(ring, a) })
 	})
 	if len(found) != 1 {
 		return netip.Addr{}, false
@@ -192,7 +221,7 @@ func FollowCommand(v *view.View, link int) string {
 }
 
 // SpareNetwork returns a network that no link uses, and in which each node that was reached
-// has one address, of the same family as old. It looks at the last interface first, because
+// has one address, of the same family as old. It tries the last interface first, because
 // people usually log in by the first one.
 func SpareNetwork(v *view.View, old netip.Addr) (netip.Prefix, bool) {
 	facts := v.ReachedFacts()

@@ -38,6 +38,7 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	if len(apart) == 0 {
 		return plan(s, v, nil)
 	}
+
 	stop := risk.Stop{Purpose: risk.Rejoin, Nodes: apart, Options: risk.Options{NoOutage: s.NoOutage}}
 	back := &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.Names()))}
 	steps := outofservice.For(v, outofservice.Request{Stop: stop, ID: "apart", Back: back})
@@ -45,21 +46,24 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	if err != nil {
 		return nil, err
 	}
+
 	s.checkKeepableApart(&p.Notes, v, apart)
 	verdict.Add(&p.Notes, v, p, stop)
 	if err := p.Notes.Err(); err != nil {
 		return nil, err
 	}
+
 	p.RelyOn(v.ReachedFacts()...)
 	p.Steps = append(p.Steps, steps.Up()...)
 	return p, nil
 }
 
-// checkKeepableApart refuses to keep resources during the restart of nodes that are cut off. Maintenance mode would be set
-// on only one side of the split.
+// checkKeepableApart refuses to keep resources during the restart of nodes that are cut off. Maintenance
+// mode would be set on only one side of the split.
 func (s LinkChange) checkKeepableApart(ps *problem.Problems, v *view.View, restarted []string) {
 	if s.KeepResources && len(pacemaker.RunningOn(v, restarted)) > 0 {
-		ps.Add(problem.CodeResource, "", "leave out --keep-resources", "Pacemaker's resources cannot keep running, since nodes are cut off")
+		ps.Add(problem.CodeResource, "", "leave out --keep-resources",
+			"Pacemaker's resources cannot keep running, since nodes are cut off")
 	}
 }
 
@@ -71,6 +75,7 @@ func separatedBy(v *view.View, s LinkChange) []string {
 	if len(stays) != 1 {
 		return nil
 	}
+
 	var separatedNodes []string
 	for _, p := range view.Partitions(v) {
 		if slices.Equal(p.IDs, stays[0].IDs) {
@@ -92,7 +97,7 @@ func separatedBy(v *view.View, s LinkChange) []string {
 // Then the half stays in which some node keeps its address. If both halves have such a
 // node, both are returned.
 func quorateBefore(v *view.View, s LinkChange) []*view.Partition {
-	all := slices.DeleteFunc(view.Partitions(v), func(p *view.Partition) bool { return !p.IsQuorate() })
+	all := lists.Filter(view.Partitions(v), (*view.Partition).IsQuorate)
 	stay := lists.Filter(all, func(p *view.Partition) bool { return !isMoveOfAll(v, s, p) })
 	if len(all) > 1 && len(stay) > 0 {
 		return stay
@@ -100,22 +105,30 @@ func quorateBefore(v *view.View, s LinkChange) []*view.Partition {
 	return all[:min(1, len(all))]
 }
 
-// isMoveOfAll tells whether s gives every node of a partition another address.
+// isMoveOfAll reports whether s gives every node of a partition another address.
 func isMoveOfAll(v *view.View, s LinkChange, p *view.Partition) bool {
-	return !slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return !getsOtherAddress(v, s, n) })
+	for _, n := range p.Seen {
+		if !getsOtherAddress(v, s, n) {
+			return false
+		}
+	}
+	return true
 }
 
-// getsOtherAddress tells whether s gives a node another address.
+// getsOtherAddress reports whether s gives a node another address.
 func getsOtherAddress(v *view.View, s LinkChange, n *view.Node) bool {
 	if n.Conf == nil {
 		return false
 	}
+
 	old := n.Conf.Addrs[s.Number]
 	for name, addr := range s.Addrs {
-		if i := v.FindNode(name); i >= 0 && &v.Nodes[i] == n {
+		i := v.FindNode(name)
+		if i >= 0 && &v.Nodes[i] == n {
 			return addr != old
 		}
 	}
+
 	if !s.picksAddresses() || n.Facts == nil {
 		return false
 	}
@@ -176,6 +189,7 @@ func withAllRunning(v *view.View, conf corosyncconf.Config) (*view.View, []node.
 			stopped = append(stopped, n.Name)
 		}
 	}
+
 	running := withFacts(v, stopped, func(f *node.Facts) { f.Runtime = &node.Runtime{} })
 	if !conf.Quorum.WaitForAll && view.VotesAfter(conf, members).Tally().Quorate {
 		running.Nodes = slices.DeleteFunc(running.Nodes, func(n view.Node) bool { return n.Facts == nil })

@@ -33,6 +33,7 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			return err
 		}
 	}
+
 	if l.interfaceSection().BindNetAddr != "" { // the nodelist takes precedence over bindnetaddr
 		if err := setPath(f, l.networkOf(addrs), "totem.interface[%d].bindnetaddr", l.Number); err != nil {
 			return err
@@ -84,8 +85,8 @@ func dropLink(f *corosyncconf.File, link int) error {
 // writeSettings writes the requested port and priority.
 func (l *linkPlan) writeSettings(f *corosyncconf.File) error {
 	if l.Port != nil && *l.Port != l.port() {
-		if l.release == corosyncconf.V24 &&
-			!slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number }) {
+		hasSection := slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number })
+		if l.release == corosyncconf.V24 && !hasSection {
 			if err := f.Root().Section("totem").AddSection("interface").Set("ringnumber", strconv.Itoa(l.Number)); err != nil {
 				return err
 			}

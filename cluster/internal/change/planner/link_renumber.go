@@ -10,14 +10,16 @@ import (
 )
 
 // RenumberLinks plans that corosync uses new addresses, on all links that have one of the old ones. moves has the new
-// address for each old one, and the nodes of v must have both. The caller has made CheckReadyForChange.
+// address for each old one, and the nodes of v must have both. The caller has run CheckReadyForChange.
 //
 // knet's links move one after the other, as in SetLink. With other transports, all nodes stop and start once.
 func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, error) {
 	return planTwice(func(rollouts int) (*rollout, error) {
 		l := newLinkPlan(v, &problem.Problems{}, LinkChange{}, rollouts)
-		wanted, needsRestart := v.Conf.Clone(), false
-		for _, l.Number = range l.conf.Links() {
+		wanted := v.Conf.Clone()
+		needsRestart := false
+		for _, link := range l.conf.Links() {
+			l.Number = link
 			addrs := l.movedAddresses(moves)
 			if maps.Equal(addrs, l.presentAddresses()) {
 				continue
@@ -31,7 +33,8 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 				continue
 			}
 			var ps problem.Problems
-			if l.checkTemporaryNumber(&ps); ps.Err() != nil {
+			l.checkTemporaryNumber(&ps)
+			if ps.Err() != nil {
 				return nil, ps
 			}
 			if err := l.planMove(addrs, true); err != nil {
@@ -48,8 +51,8 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 	})
 }
 
-// movedAddresses returns the addresses of the link after the moves, by node id. A name that stands for an old address is
-// replaced too, because corosync refuses to reload once it stands for another.
+// movedAddresses returns the addresses of the link after the moves, by node id. A name that resolves to an
+// old address is replaced too, because corosync refuses to reload once it resolves to another.
 func (l *linkPlan) movedAddresses(moves map[netip.Addr]netip.Addr) map[node.ID]string {
 	addrs := l.presentAddresses()
 	for _, n := range l.v.Nodes {

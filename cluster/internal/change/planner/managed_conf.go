@@ -28,7 +28,8 @@ func FindManagedComment(f *corosyncconf.File) string {
 		return ""
 	}
 	for line := range strings.Lines(string(f.Bytes())) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") && managedComment.MatchString(line) {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "#") && managedComment.MatchString(line) {
 			return strings.Trim(line, "# \t")
 		}
 	}
@@ -37,7 +38,8 @@ func FindManagedComment(f *corosyncconf.File) string {
 
 // WarnOfManagedConf warns if a plan changes a corosync.conf that configuration management also writes.
 func WarnOfManagedConf(p *node.Plan, f *corosyncconf.File) {
-	if comment := FindManagedComment(f); comment != "" && p.Diff != "" {
+	comment := FindManagedComment(f)
+	if comment != "" && p.Diff != "" {
 		p.Notes.Warn(problem.CodeManaged, "", "make the same change in its template, including the new config_version",
 			"another tool manages corosync.conf, and its next run may revert this change: the file says %.120q", comment)
 	}

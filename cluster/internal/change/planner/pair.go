@@ -18,19 +18,22 @@ type Majority struct {
 
 // PlanMajority plans that the nodes of a view.Pair can take turns. For any other cluster it returns the zero value.
 //
-// A spare vote is not enough if one node has more votes in corosync.conf: it would boot with quorum, before it meets the
-// other one. So both get that number first. To lower its votes instead could cost quorum for a moment during the reload.
+// A spare vote is not enough if one node has more votes in corosync.conf: it would boot with quorum,
+// before it meets the other one. So both get that number first. To lower its votes instead could cost
+// quorum for a moment during the reload.
 func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*view.Node) Majority {
 	pair, isPair := v.Pair()
 	if !isPair || !pair.NeedsAny(stopping) {
 		return Majority{}
 	}
+
 	pair.FindSpareVotes(ps, problem.Error)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
 		ps.Warn(problem.CodeQuorum, "", "do not change corosync.conf during this run",
 			"a reload of corosync would end the spare vote, and HA resets a node that is without quorum for a minute")
 	}
+
 	m := Majority{Shifts: true}
 	light := pair[0]
 	if light.Conf.Votes == pair.EqualVotes() {
@@ -39,21 +42,26 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 	if light.Conf.Votes == pair.EqualVotes() || ps.Err() != nil {
 		return m
 	}
-	if CheckReadyForChange(v, ps, false); ps.Err() != nil {
+
+	CheckReadyForChange(v, ps, false)
+	if ps.Err() != nil {
 		return m
 	}
 	if err := m.planEqualVotes(v, p, light, pair.EqualVotes()); err != nil {
 		*ps = append(*ps, problem.ProblemsOf(err)...)
 	}
+
 	risk := "until this run has ended, it can lose quorum if " + light.Name + " fails"
 	if isArmed {
 		risk += ", and HA would then reset it"
 	}
+
 	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, "", "%s", risk)
 	return m
 }
 
-// planEqualVotes plans the two rollouts that raise the votes of a node, and lower them again. It leaves the steps of p alone.
+// planEqualVotes plans the two rollouts that raise the votes of a node, and lower them again. It leaves
+// the steps of p alone.
 func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, votes int) error {
 	steps := p.Steps
 	defer func() { p.Steps = steps }()
@@ -70,7 +78,9 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 	if err != nil {
 		return err
 	}
-	m.Before, p.Steps = p.Steps, nil
+
+	m.Before = p.Steps
+	p.Steps = nil
 	err = r.planReplacement(fmt.Sprintf("give %s %s again", light.Name, problem.CountOf(light.Conf.Votes, "vote")), v.Conf.Clone())
 	m.After = p.Steps
 	return err

@@ -24,29 +24,33 @@ type ParkSpec struct {
 	Force    bool     // even if a promoted resource has no successor
 
 	WithLocalDisks bool // also migrate those of Proxmox VE's guests whose disks have to be copied
-	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
+	Parallel       int  // the number of migrations at a time; 0 means what datacenter.cfg allows
 	risk.GuestOptions
 }
 
 // Park plans that nodes go out of service for long. A plan without steps means that they are parked already.
 //
-// The nodes are drained, and then leave the nodelist by the steps of Delete. So the votes follow the same rules, also with
-// two voters or a quorum device, and no other plan needs to know of parked nodes. But they keep their files, their entries
-// move to another section of corosync.conf, and their services are held in place of being disabled.
+// The nodes are drained, and then leave the nodelist by the steps of Delete. So the votes follow the same
+// rules, also with two voters or a quorum device, and no other plan needs to know of parked nodes. But
+// they keep their files, their entries move to another section of corosync.conf, and their services are
+// held in place of being disabled.
 func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 	var ps problem.Problems
 	if !v.CheckAsked(&ps) {
 		return nil, ps
 	}
+
 	nodes := findToPark(&ps, v, s)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
 	if len(nodes) == 0 {
 		p := v.NewPlan()
-		p.Notes, p.Quorum = ps, v.UnchangedQuorum(v.Conf.Config())
+		p.Notes = ps
+		p.Quorum = v.UnchangedQuorum(v.Conf.Config())
 		return p, nil
 	}
+
 	spec := DeleteSpec{Nodes: view.NamesOf(nodes), NoOutage: s.NoOutage}
 	options := risk.Options{
 		NoOutage: s.NoOutage, Force: s.Force,
@@ -62,9 +66,11 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, withoutForce(ps)
 	}
+
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
-		p.Notes, p.Stops = slices.Clone(ps), []risk.Stop{stop}
+		p.Notes = slices.Clone(ps)
+		p.Stops = []risk.Stop{stop}
 		d := newDeleting(spec, v, p, nodes, rollouts)
 		d.parking = &parking{deleting: d, stop: stop, powersOff: s.PowerOff}
 		return d.roll, planPhases(
@@ -93,8 +99,8 @@ func checkGuestsCanLeave(ps *problem.Problems, v *view.View, n *view.Node, guest
 	}
 }
 
-// checkParkedKeepName refuses to rename a cluster that has parked nodes. After a change of the key, only the cluster's name
-// shows that they belong to it.
+// checkParkedKeepName refuses to rename a cluster that has parked nodes. After a change of the key, only
+// the cluster's name shows that they belong to it.
 func checkParkedKeepName(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
 	if v.Conf.Config().Totem.ClusterName == wanted.Totem.ClusterName {
 		return
@@ -122,7 +128,8 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	for _, name := range s.Nodes {
 		switch i := v.FindNode(name); {
 		case v.FindParked(name) != nil && s.PowerOff:
-			ps.Warn(problem.CodeParked, name, "if it is still on, run systemctl poweroff there", "it is parked already, and is left alone")
+			ps.Warn(problem.CodeParked, name, "if it is still on, run systemctl poweroff there",
+				"it is parked already, and is left alone")
 		case v.FindParked(name) != nil:
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
@@ -136,6 +143,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 			nodes = append(nodes, &v.Nodes[i])
 		}
 	}
+
 	if len(*ps) == 0 && len(s.Nodes) == 0 {
 		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("park", "NODE..."), "no node named")
 	}
@@ -173,7 +181,8 @@ func idsOfNodes(nodes []*view.Node) (ids []node.ID) {
 
 // drain moves the work away, and stops HA and Pacemaker. The nodes that run no corosync are held at once.
 func (p *parking) drain() error {
-	members, all := p.request("", p.alive), outofservice.For(p.v, p.request("parking", p.leaving()))
+	members := p.request("", p.alive)
+	all := outofservice.For(p.v, p.request("parking", p.leaving()))
 	drain := append(outofservice.For(p.v, members).Drain, outofservice.GuestSteps(p.v, members)...)
 	p.roll.addSteps(slices.Concat(drain, all.StopHA, all.StopPacemaker)...)
 	if len(p.down) > 0 {
@@ -194,7 +203,7 @@ func (p *parking) record(f *corosyncconf.File, nodes []*view.Node) error {
 }
 
 // finish gives the nodes the file that says that they are parked. It does not list them, so corosync could not even be
-// started there by hand. Pacemaker is told only now: it could not stop on a node that has become a remote one.
+// started there by hand. Pacemaker is notified last: it could not stop on a node that has become a remote one.
 func (p *parking) finish() error {
 	names := problem.AndList(p.stop.Nodes)
 	p.roll.addSteps(node.Step{

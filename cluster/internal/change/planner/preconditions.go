@@ -25,28 +25,51 @@ func CheckReadyForChange(v *view.View, ps *problem.Problems, force bool) {
 // CheckReadyIgnoringAddresses checks that the cluster can take a new configuration. Every
 // member must be reachable, and all must have the same configuration now.
 func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool) {
-	if !v.CheckAsked(ps) || !view.CheckAnswered(ps, v) || !v.CheckProvider(ps) {
+	if !checkAnswers(ps, v) {
 		return
 	}
-	if parts := view.Partitions(v); view.CheckOnePartition(ps, parts) && !parts[0].IsQuorate() && !force {
+	if !v.CheckProvider(ps) {
+		return
+	}
+
+	parts := view.Partitions(v)
+	isWhole := view.CheckOnePartition(ps, parts)
+	if isWhole && !parts[0].IsQuorate() && !force {
 		ps.Add(problem.CodeNotQuorate, "", "bring nodes back first", "the cluster is not quorate")
 	}
+
 	if !v.CheckNodelist(ps) {
 		return
 	}
+
 	pve.CheckWritable(ps, v)
 	v.CheckNodeIDs(ps)
+
 	files := v.NewFileJudge()
 	for i := range v.Nodes {
-		switch n := &v.Nodes[i]; {
-		case n.Conf == nil:
-		case n.Facts == nil:
+		n := &v.Nodes[i]
+		if n.Conf == nil {
+			continue
+		}
+		if n.Facts == nil {
 			v.CheckAway(ps, n)
-		case view.CheckUsable(n, ps) && n.Facts.UID == 0:
+			continue
+		}
+
+		isUsable := view.CheckUsable(n, ps)
+		if isUsable && n.Facts.UID == 0 {
 			checkInSync(v, ps, n, files)
 		}
 	}
 	v.CheckSameKey(ps, v.Conf)
+}
+
+// checkAnswers runs the first two checks of most commands, and reports whether both have passed.
+func checkAnswers(ps *problem.Problems, v *view.View) bool {
+	if !v.CheckAsked(ps) {
+		return false
+	}
+	return view.CheckAnswered(ps, v)
 }
 
 // checkInSync checks that the node has the configuration of the cluster, and runs it if
@@ -56,10 +79,14 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 		ps.Report(false, v.NewMachine(n))
 		return
 	}
+
 	machine.CheckCorosync(ps, n.Facts, n.Name)
 	*ps = append(*ps, n.Facts.Unread(node.PartAddresses, node.PartNames)...)
-	if !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID)) {
-		ps.Add(problem.CodeCorosync, n.Name, "wait until it has started, or stop it", "corosync is neither up nor down there")
+
+	isInTransition := !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID))
+	if isInTransition {
+		ps.Add(problem.CodeCorosync, n.Name, "wait until it has started, or stop it",
+			"corosync is neither up nor down there")
 	}
 	if p := n.Facts.NoAnswer(); p != nil {
 		*ps = append(*ps, *p)

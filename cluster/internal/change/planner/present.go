@@ -19,10 +19,14 @@ import (
 // exists but is different, the result is false, with Problems. If it does not
 // exist, the result is false, without Problems.
 func (s CreateSpec) Present(facts []*node.Facts) (bool, problem.Problems) {
-	at := slices.IndexFunc(facts, func(f *node.Facts) bool { own, _ := ClusterOf(f); return own == s.Name })
+	at := slices.IndexFunc(facts, func(f *node.Facts) bool {
+		own, _ := ClusterOf(f)
+		return own == s.Name
+	})
 	if at < 0 {
 		return false, nil
 	}
+
 	var ps problem.Problems
 	s.checkSameCluster(&ps, facts, facts[at])
 	if len(ps) == 0 {
@@ -47,11 +51,14 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 		case view.FileDiffers:
 			differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "its corosync.conf is not that of %s", first.Node)
 		default: // it has the same file
-			if unknown := f.NoAnswer(); unknown != nil && !s.NoStart {
-				*ps = append(*ps, *unknown)
-			} else if !s.NoStart && (f.Runtime == nil || !f.Runtime.Quorum.Quorate) {
+			noAnswer := f.NoAnswer()
+			isQuorate := f.Runtime != nil && f.Runtime.Quorum.Quorate
+			switch {
+			case !s.NoStart && noAnswer != nil:
+				*ps = append(*ps, *noAnswer)
+			case !s.NoStart && !isQuorate:
 				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "it is not up and quorate")
-			} else if s.Pacemaker && !f.Units["pacemaker"].Running() {
+			case s.Pacemaker && !f.Units["pacemaker"].Running():
 				differs(f.Node, problem.ToolCommand("status")+" shows what is wrong", "pacemaker does not run there")
 			}
 		}
@@ -74,15 +81,20 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 			continue
 		}
 		checkSameEntry(n, ps, have.Nodes[j])
-		if addrs := have.Nodes[j].Addrs; len(n.Links)+len(s.Links) > 0 && !maps.Equal(want[i].Addrs, addrs) {
+
+		addrs := have.Nodes[j].Addrs
+		asksForLinks := len(n.Links)+len(s.Links) > 0
+		if asksForLinks && !maps.Equal(want[i].Addrs, addrs) {
 			differs(n.Name, "", "its links are %s, not %s", addrList(addrs), addrList(want[i].Addrs))
 		}
 	}
+
 	for _, h := range have.Nodes {
 		if !slices.ContainsFunc(s.Nodes, func(n machine.NodeSpec) bool { return node.SameHost(h.Name, n.Name) }) {
 			differs(h.Label(), "", "it is in the cluster, and was not named")
 		}
 	}
+
 	s.checkSameTotem(ps, have.Totem)
 	s.checkSameChoices(ps, have)
 }
@@ -90,16 +102,22 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 // checkSameChoices compares the settings that count only if the request has chosen a value.
 func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Config) {
 	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
-	if is, want := cmp.Or(have.Totem.LinkMode, "passive"), cmp.Or(s.LinkMode, "passive"); is != want && (s.IsLinkModeSet || want != "passive") {
-		differs("the link mode is %s, not %s", is, want)
+
+	mode := cmp.Or(have.Totem.LinkMode, "passive")
+	wantedMode := cmp.Or(s.LinkMode, "passive")
+	isModeChosen := s.IsLinkModeSet || wantedMode != "passive"
+	if isModeChosen && mode != wantedMode {
+		differs("the link mode is %s, not %s", mode, wantedMode)
 	}
 	if s.TwoNode == "yes" && !have.Quorum.TwoNode || s.TwoNode == "no" && have.Quorum.TwoNode {
 		differs("two_node is not as --two-node %s asks", s.TwoNode)
 	}
+
 	priorities := map[int]int{}
 	for _, i := range have.Interfaces {
 		priorities[i.Number] = i.Priority
 	}
+
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		if is, want := max(priorities[link], 1), max(s.Priorities[link], 1); is != want {
 			differs("the priority of link %d is %d, not %d", link, is, want)
@@ -116,7 +134,9 @@ func (s CreateSpec) checkSameTotem(ps *problem.Problems, have corosyncconf.Totem
 	if have.RRPMode != s.RRPMode {
 		differs("rrp_mode is %q, not %q", have.RRPMode, s.RRPMode)
 	}
-	if cipher, hash := have.Crypto(); cipher != s.CryptoCipher || hash != s.CryptoHash {
+
+	cipher, hash := have.Crypto()
+	if cipher != s.CryptoCipher || hash != s.CryptoHash {
 		differs("the encryption is %s/%s, not %s/%s", cipher, hash, s.CryptoCipher, s.CryptoHash)
 	}
 	if s.Token != 0 && have.Token != s.Token {
@@ -187,6 +207,7 @@ func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.Li
 			differs("its link %d is %s, not %s", link, have[link], n.Links[link])
 		}
 	}
+
 	for _, l := range links {
 		switch {
 		case l.Interface != "":
@@ -221,27 +242,34 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
 		return
 	}
+
 	var busy problem.Problems
-	if view.CheckIdle(&busy, n.Facts, n.Name); len(busy) > 0 {
+	view.CheckIdle(&busy, n.Facts, n.Name)
+	if len(busy) > 0 {
 		*ps = append(*ps, busy...)
 		return
 	}
+
 	var differs problem.Problems
-	if v.NewFileJudge().Check(&differs, n); len(differs) > 0 {
+	v.NewFileJudge().Check(&differs, n)
+	if len(differs) > 0 {
 		differs[0].Code = problem.CodeDifferent
 		*ps = append(*ps, differs...)
 		return
 	}
+
 	isMember := slices.ContainsFunc(view.Partitions(v), func(p *view.Partition) bool {
 		return p.IsQuorate() && slices.Contains(p.IDs, n.Conf.ID) && slices.Contains(p.Seen, n)
 	})
 	switch {
 	case !view.IsActive(n):
-		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("start", n.Name), "it is in the cluster, but corosync does not run there")
+		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("start", n.Name),
+			"it is in the cluster, but corosync does not run there")
 	case !isMember:
 		ps.Add(problem.CodeDifferent, n.Name, problem.ToolCommand("status")+" shows what is wrong",
 			"it is in the cluster, but not a member of what is quorate")
 	case n.Conf.Votes == 0 && asked.Votes == nil:
-		ps.Add(problem.CodeDifferent, n.Name, "if that is meant, ask for votes=0", "it is in the cluster, but has no vote")
+		ps.Add(problem.CodeDifferent, n.Name, "if that is meant, ask for votes=0",
+			"it is in the cluster, but has no vote")
 	}
 }

@@ -45,35 +45,50 @@ func checkReturn(v *view.View, ps *problem.Problems) {
 	if !v.CheckNodelist(ps) {
 		return
 	}
-	away := slices.DeleteFunc(v.Names(), func(name string) bool { return v.Nodes[v.FindNode(name)].Facts != nil })
-	// pmxcfs joins only members that have quorum
-	needsQuorum := v.IsPVE()
-	if parts := view.Partitions(v); view.CheckAnswered(ps, v) && view.CheckOnePartition(ps, parts) &&
-		!parts[0].IsQuorate() && (len(away) > 0 || needsQuorum) {
-		// the unreachable nodes may have quorum, and a newer file
+	if view.CheckAnswered(ps, v) {
+		checkQuorumForReturn(v, ps)
+	}
+
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Conf != nil && n.Facts != nil {
+			view.CheckUsable(n, ps)
+		}
+	}
+
+	pve.CheckWritable(ps, v)
+	v.CheckSameKey(ps, v.Conf)
+	v.CheckNothingPending(ps)
+}
+
+// checkQuorumForReturn requires one partition. It also requires quorum if nodes are unreachable,
+// because those may have quorum and a newer file, and on Proxmox VE, where pmxcfs joins only quorate members.
+func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
+	parts := view.Partitions(v)
+	if !view.CheckOnePartition(ps, parts) {
+		return
+	}
+
+	isUnreachable := func(name string) bool { return v.Nodes[v.FindNode(name)].Facts == nil }
+	needsQuorum := slices.ContainsFunc(v.Names(), isUnreachable) || v.IsPVE()
+	if needsQuorum && !parts[0].IsQuorate() {
 		q := parts[0].QuorumStatus()
 		ps.Add(problem.CodeNotQuorate, "", operation.HowToReachQuorum(parts[0].Seen[0].Name, q.Total),
 			"the cluster is not quorate: %d of %d votes are present, %d are needed", q.Total, q.Expected, q.Quorum)
 	}
-	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Conf != nil && n.Facts != nil {
-			view.CheckUsable(n, ps)
-		}
-	}
-	pve.CheckWritable(ps, v)
-	v.CheckSameKey(ps, v.Conf)
-	v.CheckNothingPending(ps)
 }
 
 // returningAddrs returns the addresses under which a node returns. If the
 // request names none, the node keeps those addresses of its entry that the
 // machine still has.
 func (s AddSpec) returningAddrs(
-	ps *problem.Problems, n machine.NodeSpec, entry *corosyncconf.Node, f *node.Facts, all []*node.Facts, networks map[int]machine.LinkNetwork,
+	ps *problem.Problems, n machine.NodeSpec, entry *corosyncconf.Node, f *node.Facts,
+	all []*node.Facts, networks map[int]machine.LinkNetwork,
 ) map[int]string {
 	if len(n.Links)+len(s.Links) > 0 {
 		return s.pickAddresses(ps, n, f, all, nil, networks)
 	}
+
 	var moved []int
 	addrs := map[int]string{}
 	for _, link := range slices.Sorted(maps.Keys(entry.Addrs)) {
@@ -83,6 +98,7 @@ func (s AddSpec) returningAddrs(
 			moved = append(moved, link)
 		}
 	}
+
 	maps.Copy(addrs, s.pickAddresses(ps, n, f, all, moved, networks))
 	return addrs
 }
@@ -93,14 +109,17 @@ func (a *adding) planReturning(nodes []corosyncconf.Node) {
 	if len(nodes) == 0 {
 		return
 	}
+
 	prepare := a.filesStep(nodes)
 	totem := a.roll.conf.Config().Totem
 	remember := op.NoteUsedIDs(totem.ClusterName, a.v.UsedIDs().Highest, max(a.v.HighestVersion(), totem.ConfigVersion))
 	prepare.Do.Ops = append(prepare.Do.Ops, remember)
 	a.roll.addSteps(prepare)
 	a.roll.addSteps(a.handoverSteps(nodes)...)
+
 	var undo []node.Act
-	if started := slices.DeleteFunc(slices.Clone(nodes), a.isVoting); len(started) > 0 {
+	started := lists.Filter(nodes, func(n corosyncconf.Node) bool { return !a.isVoting(n) })
+	if len(started) > 0 {
 		undo = a.stopActs(started)
 	}
 	a.planStart(nodes, undo, false)
@@ -122,15 +141,19 @@ func (a *adding) planUnlisting(nodes []corosyncconf.Node) error {
 	if len(nodes) == 0 {
 		return nil
 	}
+
 	var entries []*view.Node
 	for i := range nodes {
 		entries = append(entries, &view.Node{Name: nodes[i].Name, Conf: &nodes[i]})
 	}
+
 	c, err := a.roll.beginUnlisting(entries)
-	if err == nil {
-		a.roll.planChange(c)
+	if err != nil {
+		return err
 	}
-	return err
+
+	a.roll.planChange(c)
+	return nil
 }
 
 // isNumeric reports whether all addresses of a node are IP addresses and not
@@ -150,7 +173,8 @@ func isNumeric(n corosyncconf.Node) bool {
 func listedAsBefore(nodes []corosyncconf.Node, returning []*corosyncconf.Node) []corosyncconf.Node {
 	var same []corosyncconf.Node
 	for i, n := range nodes {
-		if e := returning[i]; e != nil && maps.Equal(n.Addrs, e.Addrs) && isNumeric(n) {
+		entry := returning[i]
+		if entry != nil && maps.Equal(n.Addrs, entry.Addrs) && isNumeric(n) {
 			same = append(same, n)
 		}
 	}
@@ -170,10 +194,12 @@ func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[str
 		s.Nodes = append(s.Nodes, machine.NodeSpec{Name: n.Name, SSH: n.Reach.Addresses[0]})
 		facts[i] = n.Facts
 	}
+
 	key, err := SharedKey(ctx, v, nodes)
 	if err != nil {
 		return nil, err
 	}
+
 	handover, err := pacemaker.ReadHandover(ctx, v, facts, nodes)
 	if err != nil {
 		return nil, err

@@ -44,57 +44,53 @@ type renaming struct {
 	cleanup  []node.Step // these follow the commit point and the steps of planDrop
 }
 
-// Rename plans that a node gets another name: as its host name, in /etc/hosts, and in corosync, Pacemaker and Proxmox VE.
-// It leaves out what has the name already, so it also finishes a rename. A plan without steps means that nothing is left.
-// accepted has the words of --accept.
+// Rename plans that a node gets another name: as its host name, in /etc/hosts, and in corosync, Pacemaker
+// and Proxmox VE. It leaves out what has the name already, so it also finishes a rename. A plan without
+// steps means that nothing is left. accepted has the words of --accept.
 func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (*node.Plan, error) {
 	n, from, err := s.subject(v)
 	if err != nil {
 		return nil, err
 	}
+
 	r := &renaming{v: v, n: n, survey: survey, from: from, to: s.Name, accepted: risk.NewAccepted(accepted...), noOutage: s.NoOutage}
-	if r.check(); r.problems.Err() != nil {
+	r.check()
+	if r.problems.Err() != nil {
 		return nil, r.problems
 	}
-	if r.plan, err = planTwice(r.planConf); err != nil {
+
+	r.plan, err = planTwice(r.planConf)
+	if err != nil {
 		return nil, err
 	}
+
 	p := r.plan
 	r.reload = p.Steps
-	if r.changesHostname() && v.HasOwnHostname(n) {
-		r.lostHostnames = r.formerNames()
-		if !node.IsHostname(r.hostname(), n.Facts.Hostname) {
-			r.lostHostnames = append(r.lostHostnames, n.Facts.Hostname)
-		}
-	}
+	r.findLostHostnames()
 	addName, dropName := r.planHosts()
 	for path, edited := range r.sbdFiles() { // a node has one of them
 		old := survey.Nodes[n.Name][path].Unchecked() // only a file that was read has been edited
 		p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+path, n.Name+":"+path, []byte(old), edited)
 	}
-	var steps []node.Step
-	switch {
-	case v.IsPVE():
-		steps = r.planPVE()
-	case pacemaker.Contact(v) != nil:
-		steps = r.planPacemaker()
-	default: // corosync finds its node by the ring address, and needs no restart
-		steps = append(r.planHostname(), r.reload...)
-	}
+
+	steps := r.planNameChange()
 	if len(addName)+len(steps)+len(dropName) > 0 {
 		survey.Found.CheckComplete(&r.problems, r.accepted)
 		r.checkBoot()
 	}
+
 	r.checkFiles()
 	if refusals := r.problems.Errors(); len(refusals) > 0 {
 		return nil, append(refusals, r.accepted.Unused()...)
 	}
+
 	steps, dropName = r.withProofOfResources(append(addName, steps...), dropName)
 	p.Steps = view.ThenCommit(n.Name+" is called "+r.to+"; the same command removes what is left of its old name", steps...)
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
 		if s.isFormerName(v) {
-			r.problems.Warn(problem.CodeNoSuchNode, "", "", "neither a node nor anything that rename changes has the name %s", s.Node)
+			r.problems.Warn(problem.CodeNoSuchNode, "", "",
+				"neither a node nor anything that rename changes has the name %s", s.Node)
 		}
 	} else {
 		p.Steps = slices.Concat(p.Steps, r.planDrop(dropName), r.cleanup)
@@ -104,35 +100,69 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 		r.problems.Warn(problem.CodeLeftover, "", "if that was another machine, do not continue",
 			"%s is taken for the former name of %s, which gets all that the cluster has under it", from, r.to)
 	}
-	p.Notes, p.Accepted = slices.Concat(p.Notes, r.problems), r.accepted.Used()
+
+	p.Notes = slices.Concat(p.Notes, r.problems)
+	p.Accepted = r.accepted.Used()
 	return p, p.Check() // the old name comes from the nodes
 }
 
+// findLostHostnames records the names that stop being the host name of the machine.
+func (r *renaming) findLostHostnames() {
+	if r.changesHostname() && r.v.HasOwnHostname(r.n) {
+		r.lostHostnames = r.formerNames()
+		if !node.IsHostname(r.hostname(), r.n.Facts.Hostname) {
+			r.lostHostnames = append(r.lostHostnames, r.n.Facts.Hostname)
+		}
+	}
+}
+
+// planNameChange returns the steps that change the name on the node, in corosync and in what runs on top of it.
+func (r *renaming) planNameChange() []node.Step {
+	switch {
+	case r.v.IsPVE():
+		return r.planPVE()
+	case pacemaker.Contact(r.v) != nil:
+		return r.planPacemaker()
+	default: // corosync finds its node by the ring address, and needs no restart
+		return append(r.planHostname(), r.reload...)
+	}
+}
+
 func (r *renaming) check() {
-	v, n, ps := r.v, r.n, &r.problems
+	v := r.v
+	n := r.n
+	ps := &r.problems
 	CheckReadyForChange(v, ps, false)
 	if !view.IsActive(n) {
 		ps.Add(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "corosync does not run there")
 	}
+
 	for i, other := range v.Nodes {
 		isTaken := node.SameLabel(other.Name, r.to) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, r.to)
 		if isTaken && &v.Nodes[i] != n {
 			ps.Add(problem.CodeBadName, "", "choose another name", "%s is the name of node %s", r.to, other.Name)
 		}
 	}
+
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
 			ps.Warn(problem.CodeLeftToDo, parked.Label(), "when it is back: "+problem.ToolCommand("rename", r.from, r.to),
 				"it is parked, so its /etc/hosts is not changed, and its files are not searched")
 		}
 	}
+
 	hasCIB := func(f *node.Facts) bool { return pacemaker.Runs(f) || f.CIB }
-	if on := pacemaker.Contact(v); slices.ContainsFunc(v.ReachedFacts(), hasCIB) && !v.IsPVE() && (on == nil || !pacemaker.HasJoined(on)) {
+	needsPacemaker := slices.ContainsFunc(v.ReachedFacts(), hasCIB) && !v.IsPVE()
+	contact := pacemaker.Contact(v)
+	if needsPacemaker && (contact == nil || !pacemaker.HasJoined(contact)) {
 		ps.Add(problem.CodePacemaker, "",
 			problem.ToolCommand("start", "--all", "--wait")+"; if it is no longer used, move "+node.CIBPath+" away",
 			"pacemaker has a configuration, which only a running pacemaker can change")
 	}
-	if own := n.Facts.Hostname; v.IsPVE() && !node.IsHostname(own, r.from) && !node.IsHostname(own, r.to) {
+
+	own := n.Facts.Hostname
+	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
+	if v.IsPVE() && !hasOldOrNewName {
 		ps.Add(problem.CodeHostname, n.Name, "finish that rename first: "+problem.ToolCommand("rename", n.Name, firstLabel(own)),
 			"the machine calls itself %s", own)
 	}
@@ -152,10 +182,12 @@ func (r *renaming) formerNames() []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" || name == firstLabel(r.to) })
 }
 
-// planConf plans the new corosync.conf. A ring address that is the old name becomes the address that corosync uses, because
-// the new name may not be in DNS.
+// planConf plans the new corosync.conf. A ring address that is the old name becomes the address that
+// corosync uses, because the new name may not be in DNS.
 func (r *renaming) planConf(rollouts int) (*rollout, error) {
-	p, id, conf := r.v.NewPlan(), r.n.Conf.ID, r.v.Conf.Clone()
+	p := r.v.NewPlan()
+	id := r.n.Conf.ID
+	conf := r.v.Conf.Clone()
 	err := setPath(conf, r.to, "nodelist.node[%d].name", id)
 	own := &p.Nodes[slices.Index(p.NodeNames(), r.n.Name)]
 	for link, ring := range r.n.Conf.Addrs {
@@ -170,6 +202,7 @@ func (r *renaming) planConf(rollouts int) (*rollout, error) {
 			own.Addresses = append(slices.Clone(own.Addresses), used.String()) // op resume knows the machine by it
 		}
 	}
+
 	roll := newRollout(r.v, p, rollouts)
 	if err != nil || bytes.Equal(conf.Bytes(), r.v.Conf.Bytes()) {
 		return roll, err
@@ -177,24 +210,20 @@ func (r *renaming) planConf(rollouts int) (*rollout, error) {
 	return roll, roll.planReplacement("call the node "+r.to+" in corosync.conf", conf)
 }
 
-// planHosts returns the steps that add the new name to /etc/hosts, and that remove the old one. In between both resolve:
-// pmxcfs does not start unless the host name does, and corosync refuses to roll back to a ring address that does not.
+// planHosts returns the steps that add the new name to /etc/hosts, and that remove the old one. In between
+// both resolve: pmxcfs does not start unless the host name does, and corosync refuses to roll back to a
+// ring address that does not.
 func (r *renaming) planHosts() (add, drop []node.Step) {
 	var own []netip.Addr
 	for _, prefix := range r.n.Facts.Addrs {
 		own = append(own, prefix.Addr())
 	}
+
 	var unresolved []string
 	final, both := map[string][]byte{}, map[string][]byte{}
 	for _, name := range r.plan.NodeNames() {
 		old, wasRead := r.survey.Hosts[name]
-		text := old
-		if strings.Contains(r.from, ".") && strings.Contains(r.to, ".") {
-			text = hosts.ReplaceName(text, r.from, r.to, own)
-		}
-		for _, former := range r.formerNames() {
-			text = hosts.ReplaceName(text, former, firstLabel(r.to), own)
-		}
+		text := r.withNewName(old, own)
 		r.checkHostsFile(name, old, text)
 		r.noteLostHostnames(old, text)
 		isListed := slices.ContainsFunc(hosts.Entries(text), func(e hosts.Entry) bool { return e.HasName(r.to) })
@@ -208,17 +237,20 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 		if !bytes.Equal(text, old) {
 			r.editedHosts = append(r.editedHosts, name)
 		}
-		final[name], both[name] = text, old
+		final[name] = text
+		both[name] = old
 		for line := range strings.Lines(string(text)) {
 			if !slices.Contains(slices.Collect(strings.Lines(string(old))), line) {
 				both[name] = withLine(both[name], strings.TrimSuffix(line, "\n"))
 			}
 		}
 	}
+
 	if len(unresolved) > 0 {
 		r.problems.Warn(problem.CodeNames, "", "if anything there needs it, add it to DNS or /etc/hosts",
 			"the name %s does not resolve on %s", r.to, problem.NamesOrCount(unresolved))
 	}
+
 	diff := r.plan.Diff
 	add = r.survey.Hosts.PlanEdit(r.plan, "hosts", "add "+r.to+" to /etc/hosts", func(name string, _ []byte) []byte { return both[name] })
 	r.plan.Diff = diff // it shows only how the files end up
@@ -233,7 +265,19 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	return add, drop
 }
 
-// checkHostsFile refuses an edit that gives the node's name to an address that it had under a former name, and has no longer.
+// withNewName returns an /etc/hosts with the new name in place of the former ones. own has the addresses of the node.
+func (r *renaming) withNewName(text []byte, own []netip.Addr) []byte {
+	if strings.Contains(r.from, ".") && strings.Contains(r.to, ".") {
+		text = hosts.ReplaceName(text, r.from, r.to, own)
+	}
+	for _, former := range r.formerNames() {
+		text = hosts.ReplaceName(text, former, firstLabel(r.to), own)
+	}
+	return text
+}
+
+// checkHostsFile refuses an edit that gives the node's name to an address that it had under a former name,
+// and has no longer.
 func (r *renaming) checkHostsFile(on string, old, edited []byte) {
 	before := hosts.Entries(old)
 	for i, e := range hosts.Entries(edited) {
@@ -262,13 +306,17 @@ func withLine(text []byte, line string) []byte {
 
 // hostname returns the machine's host name after the rename.
 func (r *renaming) hostname() string {
-	if _, domain, hasDomain := strings.Cut(r.n.Facts.Hostname, "."); hasDomain && !strings.Contains(r.to, ".") {
+	present := r.n.Facts.Hostname
+	_, domain, hasDomain := strings.Cut(present, ".")
+
+	switch {
+	case hasDomain && !strings.Contains(r.to, "."):
 		return r.to + "." + domain
+	case !hasDomain && present == firstLabel(r.to): // corosync accepts the short name
+		return present
+	default:
+		return r.to
 	}
-	if r.n.Facts.Hostname == firstLabel(r.n.Facts.Hostname) && r.n.Facts.Hostname == firstLabel(r.to) { // corosync accepts that
-		return r.n.Facts.Hostname
-	}
-	return r.to
 }
 
 // sbdFiles returns the node's settings of sbd that have to change, by their paths.
@@ -287,17 +335,21 @@ func (r *renaming) sbdFiles() map[string][]byte {
 // hostnameStep returns the step that sets the host name, and the name in sbd's settings. The operations in first come
 // before that, also in its undo.
 func (r *renaming) hostnameStep(first ...node.Op) node.Step {
-	on, name, files := []string{r.n.Name}, r.hostname(), r.sbdFiles()
+	on := []string{r.n.Name}
+	name := r.hostname()
+	files := r.sbdFiles()
 	what := "set the host name of " + r.n.Name + " to " + name
 	if len(files) > 0 {
 		what += ", and give sbd the new name"
 	}
+
 	files[hostnamePath] = []byte(name + "\n")
 	do, back := slices.Clone(first), slices.Clone(first)
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		do = append(do, op.NewFile(path, "0644", r.plan.AddBlob(files[path])).Put())
 		back = append(back, op.RestoreFile(path))
 	}
+
 	return node.Step{
 		ID: "hostname", What: what, Class: node.ClassSwitch,
 		Do:   node.ActOn(on, append(do, op.SetHostname(name))...),
@@ -314,8 +366,8 @@ func (r *renaming) planHostname() []node.Step {
 	return []node.Step{r.hostnameStep()}
 }
 
-// planPVE returns the steps for Proxmox VE. Corosync and the guests keep running. HA stops on all nodes, because its master
-// keeps the nodes of the guests in memory.
+// planPVE returns the steps for Proxmox VE. Corosync and the guests keep running. HA stops on all nodes,
+// because its master keeps the nodes of the guests in memory.
 func (r *renaming) planPVE() []node.Step {
 	v, on := r.v, []string{r.n.Name}
 	var moved pve.Renaming
@@ -326,11 +378,13 @@ func (r *renaming) planPVE() []node.Step {
 	if len(r.reload)+len(moved.Purge)+len(r.planHostname()) == 0 {
 		return moved.Move
 	}
+
 	restart := r.hostnameStep(pve.ReleaseWatchdogOps(v)...)
 	restart.What += ", and restart pmxcfs there"
 	if r.n.Facts.Hostname == r.hostname() {
 		restart.What = "make Proxmox VE use the new host name on " + r.n.Name
 	}
+
 	certify := node.Step{
 		ID: "certificate", What: "make a certificate for " + r.to, Class: node.ClassPrepare,
 		Do: node.ActOn(on, op.AwaitWritable(), op.RenewNodeCertificate()),
@@ -345,8 +399,9 @@ func (r *renaming) planProof(id string) []node.Step {
 	return outofservice.ProofSteps(r.v, id, r.v.IsPVE())
 }
 
-// withProofOfResources returns the steps before and after the commit point. A resource on any node may look up the old name
-// where no search finds it. So if resources run, that name leaves /etc/hosts while a rollback is still possible.
+// withProofOfResources returns the steps before and after the commit point. A resource on any node may
+// look up the old name where no search finds it. So if resources run, that name leaves /etc/hosts while a
+// rollback is still possible.
 func (r *renaming) withProofOfResources(steps, dropName []node.Step) (before, after []node.Step) {
 	proof := pacemaker.NewProof(r.v)
 	switch {
@@ -365,7 +420,10 @@ func (r *renaming) withProofOfResources(steps, dropName []node.Step) (before, af
 // planPacemaker returns the steps for Pacemaker. It stops on the node, and another member edits the CIB. Then corosync
 // restarts there: the controllers that have dropped the node from their caches learn of it only from a new membership.
 func (r *renaming) planPacemaker() []node.Step {
-	v, n, p, ps := r.v, r.n, r.plan, &r.problems
+	v := r.v
+	n := r.n
+	p := r.plan
+	ps := &r.problems
 	cib := pacemaker.EditsForRename(ps, v, n, []byte(r.survey.sharedText("cib")), r.from, r.to)
 	r.checkResources(cib)
 	edits := cib.Edits
@@ -380,11 +438,15 @@ func (r *renaming) planPacemaker() []node.Step {
 		ps.Add(problem.CodePacemaker, n.Name, remedy, "pacemaker must run there, and on another member")
 		return nil
 	}
+
 	var stale, staleAfterUndo string
 	if pacemaker.NameOf(v, n) != r.to {
-		stale, staleAfterUndo = r.from, r.to
+		stale = r.from
+		staleAfterUndo = r.to
 	}
-	do, undo := op.EditCIB(p.AddBlob(edits.Script(false)), stale), op.EditCIB(p.AddBlob(edits.Script(true)), staleAfterUndo)
+
+	do := op.EditCIB(p.AddBlob(edits.Script(false)), stale)
+	undo := op.EditCIB(p.AddBlob(edits.Script(true)), staleAfterUndo)
 	// A rollback leaves an act for one node to the others if it is late, and a single editor has no others.
 	back := node.ActOn(editors, op.StartUnitIfItRan("corosync"), op.StartUnitIfItRan(pacemaker.Unit), op.AwaitPacemaker(), undo)
 	back.One = len(editors) > 1
@@ -393,31 +455,60 @@ func (r *renaming) planPacemaker() []node.Step {
 		Do: node.Act{Nodes: editors, One: true, Ops: []node.Op{do}},
 	}
 	if stale == "" && len(r.reload)+len(r.planHostname()) == 0 {
-		if edit.Undo = []node.Act{back}; len(edits) == 0 {
+		if len(edits) == 0 {
 			return nil
 		}
-		ps.Warn(problem.CodeResource, "", "", "what the CIB says about %s applies to %s from now on, so resources may move", r.from, r.to)
+
+		edit.Undo = []node.Act{back}
+		ps.Warn(problem.CodeResource, "", "",
+			"what the CIB says about %s applies to %s from now on, so resources may move", r.from, r.to)
 		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait until pacemaker is idle", nil)...)
 	}
+	return r.planEditWhileStopped(edit, back)
+}
+
+// planEditWhileStopped returns the steps that drain the node, rename it while Pacemaker is stopped there, and
+// restart it. edit changes the CIB, and undoEdit reverts that.
+func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []node.Step {
+	v, n := r.v, r.n
 	request := r.planTurn()
-	s, hostname := outofservice.For(v, request), r.hostnameStep()
+	s := outofservice.For(v, request)
+	hostname := r.hostnameStep()
 	stop := node.ActOn(request.Nodes, op.StopUnit(pacemaker.Unit))
 	restart := node.Act{
-		Nodes: request.Nodes, Ops: []node.Op{op.RestartAfter(hostname.ID, "corosync")}, Want: request.Back, Leave: []node.ID{n.Conf.ID},
+		Nodes: request.Nodes,
+		Ops:   []node.Op{op.RestartAfter(hostname.ID, "corosync")},
+		Want:  request.Back,
+		Leave: []node.ID{n.Conf.ID},
 	}
-	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have rebooted by then.
-	hostname.Undo = slices.Concat([]node.Act{stop}, hostname.Undo, []node.Act{back, restart})
-	// If the node was cut off, or the editors were down, the node's own CIB may be the newer one. It wins when the node joins.
-	hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: back.Ops, Soft: true})
+
+	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have
+	// rebooted by then.
+	hostname.Undo = slices.Concat([]node.Act{stop}, hostname.Undo, []node.Act{undoEdit, restart})
+
+	// If the node was cut off, or the editors were down, the node's own CIB may be the newer one. It wins
+	// when the node joins.
+	hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: undoEdit.Ops, Soft: true})
 	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
 	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
 	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
 	joined.Do.Want, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
+
 	// The node gets its work back before the commit point. It must run nothing while a rollback changes its name again.
 	s.Undrain[0].Undo = []node.Act{{Nodes: request.Nodes, Ops: s.Drain[0].Do.Ops, Soft: true}}
+
 	restarted := view.InPhase("restart corosync and pacemaker on "+n.Name,
 		slices.Concat(s.StopCorosync, s.StartCorosync, s.StartServices, []node.Step{joined})...)
-	return slices.Concat(s.Drain, s.StopPacemaker, []node.Step{hostname}, r.reload, []node.Step{edit}, restarted, s.Undrain, r.planProof("compare"))
+	return slices.Concat(
+		s.Drain,
+		s.StopPacemaker,
+		[]node.Step{hostname},
+		r.reload,
+		[]node.Step{edit},
+		restarted,
+		s.Undrain,
+		r.planProof("compare"),
+	)
 }
 
 // editors returns the other members that run Pacemaker.
@@ -432,7 +523,8 @@ func (r *renaming) planTurn() outofservice.Request {
 	stop.NoOutage = r.noOutage
 	CheckRestartable(&r.problems, v, []*view.Node{n})
 	view.NoteLowest(r.plan, verdict.Add(&r.problems, v, r.plan, stop))
-	members, deadline := v.RunningMembers(nil), view.FormTime(len(v.Nodes))
+	members := v.RunningMembers(nil)
+	deadline := view.FormTime(len(v.Nodes))
 	return outofservice.Request{
 		Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true,
 		Gone: &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline},
@@ -440,8 +532,9 @@ func (r *renaming) planTurn() outofservice.Request {
 	}
 }
 
-// planDrop returns the steps that remove the old name from each node. Every rename has them: see Plan.RenamedNode.
-// They come right after the commit point, so that all nodes note it. Otherwise the others would roll back if the renamed node died.
+// planDrop returns the steps that remove the old name from each node. Every rename has them: see
+// Plan.RenamedNode. They come right after the commit point, so that all nodes note it. Otherwise the
+// others would roll back if the renamed node died.
 func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 	changesHostname := r.from != r.to && node.IsHostname(r.n.Facts.Hostname, r.from)
 	drop := node.Step{
@@ -459,8 +552,11 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 	} else if !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB || pacemaker.Runs(f) }) {
 		return
 	}
+
 	for _, is := range wanted.Nodes {
-		if n := v.ByID(is.ID); n != nil && n.Conf.Name != "" && is.Name != "" && is.Name != n.Conf.Name {
+		n := v.ByID(is.ID)
+		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
+		if hasBothNames && is.Name != n.Conf.Name {
 			ps.Warn(problem.CodeHostname, n.Name,
 				problem.ToolCommand("rename", n.Name, is.Name)+" changes the name everywhere, also afterwards",
 				"this renames the node only in corosync.conf: %s", lost)

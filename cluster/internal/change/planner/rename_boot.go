@@ -25,6 +25,7 @@ func (r *renaming) checkBoot() {
 			r.refusedLines = append(r.refusedLines, boot.CheckKeeps(r.to, r.hasNewName)...)
 		}
 	}
+
 	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
 		r.accepted.Refuse(&r.problems, problem.CodeNameAtBoot, "container", r.n.Name,
 			"on its host, run pct set ID --hostname "+r.hostname()+", and then accept this",
@@ -39,16 +40,19 @@ func (r *renaming) changesHostname() bool { return r.n.Facts.Hostname != r.hostn
 func (r *renaming) checkVolumeGroups() {
 	// Unchecked: if lvmconfig says nothing, the host name counts as the only system ID, which is the strict case.
 	answer, hasLVM := r.survey.Subject["volume-groups"]
-	old, source := r.n.Facts.Hostname, r.survey.Subject["lvm-settings"].Unchecked()
+	old := r.n.Facts.Hostname
+	source := r.survey.Subject["lvm-settings"].Unchecked()
 	usesHostname := strings.Contains(cmp.Or(source, "uname"), "uname")
 	staysOwner := strings.Contains(r.survey.Subject["lvm-extra-ids"].Unchecked(), `"`+old+`"`)
 	if !hasLVM || !r.changesHostname() || !usesHostname || staysOwner {
 		return
 	}
+
 	text, err := answer.Text()
 	if err != nil {
 		search.RefuseFailure(&r.problems, r.accepted, r.n.Name, fmt.Errorf("run vgs: %w", err))
 	}
+
 	cib := r.survey.Found.CIB
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)

@@ -16,20 +16,27 @@ import (
 
 // This file finds the resources of Pacemaker that would fail under a node's new name.
 
-// checkResources judges what the edits of the CIB leave as it is.
+// checkResources checks the uses of the old name that the edits of the CIB leave unchanged.
 func (r *renaming) checkResources(cib crm.Renaming) {
-	lost, isRenamed := r.lostHostnames, pacemaker.NameOf(r.v, r.n) != r.to
+	lost := r.lostHostnames
+	isRenamed := pacemaker.NameOf(r.v, r.n) != r.to
 	if isRenamed {
 		lost = append(slices.Clone(lost), r.from)
 	}
-	unsure, breaking := slices.Clone(cib.Unsure), map[string][]search.Setting{}
-	drop := func(element string) { unsure = slices.DeleteFunc(unsure, func(e string) bool { return e == element }) }
+
+	uncertain := slices.Clone(cib.Unsure)
+	breaking := map[string][]search.Setting{}
+	drop := func(element string) {
+		uncertain = slices.DeleteFunc(uncertain, func(e string) bool { return e == element })
+	}
 	for _, s := range r.survey.Found.Settings {
-		if s.Resource.ID != "" && !slices.Contains(cib.Handled, s.ID) && hasOneOf(s.Matches, lost) && !r.survey.isIgnoredByAgent(s.Setting) {
+		isUneditedParameter := s.Resource.ID != "" && !slices.Contains(cib.Handled, s.ID)
+		if isUneditedParameter && hasOneOf(s.Matches, lost) && !r.survey.isIgnoredByAgent(s.Setting) {
 			breaking[s.Resource.ID] = append(breaking[s.Resource.ID], s)
 			drop(s.Tag + " " + s.ID)
 		}
 	}
+
 	for _, d := range r.survey.Found.CIB.Definitions {
 		if settings := breaking[d.ID]; len(settings) > 0 {
 			r.refuseParameters(d, settings, lost)
@@ -38,22 +45,26 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 			r.checkPAF(d)
 		}
 	}
+
 	for _, element := range cib.Unsure {
-		if id, isLevel := strings.CutPrefix(element, "fencing-level "); isLevel && isRenamed {
+		id, isLevel := strings.CutPrefix(element, "fencing-level ")
+		if isLevel && isRenamed {
 			r.accepted.Refuse(&r.problems, problem.CodeNameInUse, id, "", "first make its target-pattern match both names, or neither",
 				"the fencing level %s applies to only one of %s and %s", id, r.from, r.to)
 			drop(element)
 		}
 	}
-	if len(unsure) > 0 {
+
+	if len(uncertain) > 0 {
 		r.problems.Warn(problem.CodeLeftToDo, "", "if they mean the node, put it into standby first, and change them before you end that",
-			"these entries of the CIB may mean %s, and are not changed: %s", r.from, problem.AndList(unsure))
+			"these entries of the CIB may mean %s, and are not changed: %s", r.from, problem.AndList(uncertain))
 	}
 }
 
 // agentOf returns the file of an OCF agent below resource.d, or "".
 func agentOf(d crm.Definition) string {
-	if agent := d.Provider + "/" + d.Type; d.Class == "ocf" && plainAgent.MatchString(agent) {
+	agent := d.Provider + "/" + d.Type
+	if d.Class == "ocf" && plainAgent.MatchString(agent) {
 		return agent
 	}
 	return ""
@@ -77,7 +88,9 @@ func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting,
 	for _, s := range settings {
 		names = append(names, s.Name)
 	}
-	effect, remedy := "it may fail after the rename", r.generalRemedy()+restarts
+
+	effect := "it may fail after the rename"
+	remedy := r.generalRemedy() + restarts
 	isOther := func(name string) bool { return name != "wsrep_cluster_address" && name != "cluster_host_map" }
 	switch {
 	case d.Class == "stonith":
@@ -86,8 +99,10 @@ func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting,
 	case slices.Contains(names, "node_list"): // it has Pacemaker's names of nodes
 		remedy = r.resolveFirst() + r.whileDrained("write "+r.to+" there") + restarts
 	case d.Type == "galera" && !slices.ContainsFunc(names, isOther):
-		effect, remedy = "the database would stop on all nodes", r.galeraSteps(d, settings, lost)
+		effect = "the database would stop on all nodes"
+		remedy = r.galeraSteps(d, settings, lost)
 	}
+
 	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, "", remedy,
 		"the resource %s has the name %s in %s, so %s", d.ID, settings[0].Words()[0], problem.AndList(names), effect)
 }
@@ -109,6 +124,7 @@ func (r *renaming) galeraSteps(d crm.Definition, settings []search.Setting, lost
 		}
 		steps = append(steps, r.onPeer("crm_resource", "-r", d.ID, "-p", s.Name, "-v", value))
 	}
+
 	steps = append(steps, r.onPeer("crm_resource", "-r", d.Top, "--refresh"), r.onPeer("crm_resource", "--wait"),
 		r.onPeer("crm_resource", "-r", d.Top, "--meta", "-d", "maintenance"))
 	return stepList(r.stepsAround(steps, nil))
@@ -122,18 +138,20 @@ func (r *renaming) newNameFor(old string) string {
 	return firstLabel(r.to) + strings.TrimPrefix(old, firstLabel(old))
 }
 
-// checkPAF refuses a node on which PostgreSQL has the old name as its application_name. Under any other node name, each action
-// of the agent pgsqlms fails, including the probe and the stop. A constraint prevents probes while the two names differ, as
-// they would after a rollback.
+// checkPAF refuses a node on which PostgreSQL has the old name as its application_name. Under any other
+// node name, each action of the agent pgsqlms fails, including the probe and the stop. A constraint
+// prevents probes while the two names differ, as they would after a rollback.
 func (r *renaming) checkPAF(d crm.Definition) {
 	pattern := `(application_name *= *\W*)` + regexp.QuoteMeta(r.from) + `\b`
 	setting := regexp.MustCompile(pattern)
 	var files []string
 	for _, l := range r.survey.Found.Lines {
 		if l.Node == r.n.Name && slices.Contains(l.Resources, d) && setting.MatchString(l.Text) {
-			files, r.refusedLines = append(files, l.Path), append(r.refusedLines, l)
+			files = append(files, l.Path)
+			r.refusedLines = append(r.refusedLines, l)
 		}
 	}
+
 	runsThere := slices.ContainsFunc(pacemaker.Contact(r.v).Facts.Pacemaker.Resources, func(res crm.Resource) bool {
 		return res.ID == d.ID && slices.Contains(res.Nodes, r.from)
 	})
@@ -144,16 +162,19 @@ func (r *renaming) checkPAF(d crm.Definition) {
 	case !runsThere:
 		return
 	}
+
 	constraint := fmt.Sprintf(`<rsc_location id="rename-%s"`, d.ID)
 	ban := fmt.Sprintf(`%s rsc="%s" node="%s" score="-INFINITY" resource-discovery="never"/>`, constraint, d.Top, r.from)
 	steps := r.stepsAround(
 		[]string{view.CommandOnNode(r.peer(), "cibadmin --create -o constraints -X "+doubleQuoted(ban)), edit},
 		[]string{view.CommandOnNode(r.peer(), "cibadmin --delete -X "+doubleQuoted(constraint+"/>"))})
 	r.accepted.Refuse(&r.problems, problem.CodeNameInUse, d.ID, r.n.Name, stepList(steps),
-		"the resource %s needs the node's name as PostgreSQL's application_name, so it would fail to stop, and the node would be fenced", d.ID)
+		"the resource %s needs the node's name as PostgreSQL's application_name, so it would fail to stop, and the node would be fenced",
+		d.ID)
 }
 
-// doubleQuoted quotes a word for a shell. Unlike ssh.Quote, it stays readable inside the single quotes of an ssh command.
+// doubleQuoted quotes a word for a shell. Unlike ssh.Quote, it stays readable inside the single quotes of
+// an ssh command.
 func doubleQuoted(word string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(word) + `"`
 }

@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
 )
@@ -45,39 +46,49 @@ type NameSurvey struct {
 // subject returns the node that is to be renamed, and the name that the cluster has for it, or had.
 func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error) {
 	var ps problem.Problems
-	if !machine.IsNodeName(s.Name) || len(s.Name) > 64 || strings.Trim(s.Name, "0123456789.") == "" || node.SameLabel(s.Name, "localhost") {
+	isOnlyDigits := strings.Trim(s.Name, "0123456789.") == ""
+	isWellFormed := machine.IsNodeName(s.Name) && len(s.Name) <= 64 && !isOnlyDigits
+	if !isWellFormed || node.SameLabel(s.Name, "localhost") {
 		ps.Add(problem.CodeBadName, "", "use at most 64 letters, digits, '-' and '.', with at least one letter",
 			"%q is not a host name", s.Name)
 		return nil, "", ps
 	}
+
 	for _, name := range []string{s.Node, s.Name} { // what the cluster has under the name of a parked node is no leftover
 		if v.FindParked(name) != nil {
 			view.RefuseParked(&ps, name)
 			return nil, "", ps
 		}
 	}
+
 	switch i := v.FindNode(s.Node); {
 	case s.isFormerName(v):
-		n, from = v.Node(s.Name), s.Node
+		n = v.Node(s.Name)
+		from = s.Node
 	case i >= 0:
-		n, from = &v.Nodes[i], v.Nodes[i].Conf.Name
+		n = &v.Nodes[i]
+		from = v.Nodes[i].Conf.Name
 	default:
 		v.RefuseUnknownNode(&ps, s.Node)
 		return nil, "", ps
 	}
+
 	if !view.CheckUsable(n, &ps) {
 		return nil, "", ps
 	}
-	if name := pacemaker.NameOf(v, n); name != "" && name != s.Name {
+
+	name := pacemaker.NameOf(v, n)
+	if name != "" && name != s.Name {
 		from = name
 	}
-	if own := firstLabel(n.Facts.Hostname); from == "" || from == s.Name && v.IsPVE() {
-		from = own
+	if from == "" || from == s.Name && v.IsPVE() {
+		from = firstLabel(n.Facts.Hostname)
 	}
 	return n, from, nil
 }
 
-// isFormerName reports whether the node already has its new name, so that only leftovers of s.Node remain to be renamed.
+// isFormerName reports whether the node already has its new name, so that only leftovers of s.Node remain
+// to be renamed.
 func (s RenameSpec) isFormerName(v *view.View) bool {
 	isName := machine.IsNodeName(s.Node) && !machine.IsAddress(s.Node)
 	return isName && v.FindByName(s.Node) < 0 && slices.Contains(v.Names(), s.Name)
@@ -95,43 +106,59 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 	if err != nil {
 		return survey, err
 	}
-	look := func(name string, args ...string) (map[string]node.Section, error) {
-		shell, ok := nodes[name].(script.Shell)
-		if !ok {
-			return nil, nil
-		}
-		out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("rename-look"), Args: args})
-		var sections map[string]node.Section
-		if err == nil {
-			sections, err = parseNameAnswer(out)
-		}
+
+	read := func(name string, args ...string) (map[string]node.Section, error) {
+		sections, err := runNameScript(ctx, nodes[name], args)
 		if err != nil {
 			return nil, node.WrapError(name, fmt.Errorf("look for the name %s: %w", from, err))
 		}
 		return sections, nil
 	}
+
 	var mu sync.Mutex
 	err = node.Each(v.Names(), func(name string) error {
-		answer, err := look(name, "look_at_names", firstLabel(from), s.Name)
+		answer, err := read(name, "look_at_names", firstLabel(from), s.Name)
 		mu.Lock()
 		defer mu.Unlock()
 		survey.Nodes[name] = answer
 		return err
 	})
-	if on := pacemaker.Contact(v); err == nil && on != nil {
-		survey.Shared, err = look(on.Name, "look_at_shared", from)
-	} else if member := v.PVEMember(); err == nil && member != nil {
-		survey.Shared, err = look(member.Node, append([]string{"look_at_shared", from}, pve.FilesWithNames()...)...)
+	if err != nil {
+		return survey, err
 	}
-	if err == nil {
-		r := renaming{v: v, n: n, from: from, to: s.Name}
-		survey.Found = search.Run(ctx, r.query(), nodes)
-		survey.Subject, err = look(n.Name, append([]string{"look_at_subject"}, survey.agentsWithName()...)...)
+
+	if contact := pacemaker.Contact(v); contact != nil {
+		survey.Shared, err = read(contact.Name, "look_at_shared", from)
+	} else if member := v.PVEMember(); member != nil {
+		survey.Shared, err = read(member.Node, append([]string{"look_at_shared", from}, pve.FilesWithNames()...)...)
 	}
-	if err == nil {
-		survey.Hosts, err = machine.ReadHostsFiles(ctx, v, nodes)
+	if err != nil {
+		return survey, err
 	}
+
+	r := renaming{v: v, n: n, from: from, to: s.Name}
+	survey.Found = search.Run(ctx, r.query(), nodes)
+	survey.Subject, err = read(n.Name, append([]string{"look_at_subject"}, survey.agentsWithName()...)...)
+	if err != nil {
+		return survey, err
+	}
+
+	survey.Hosts, err = machine.ReadHostsFiles(ctx, v, nodes)
 	return survey, err
+}
+
+// runNameScript runs a function of script/rename_look.sh on a node. It returns nil if the node has no shell.
+func runNameScript(ctx context.Context, n node.Node, args []string) (map[string]node.Section, error) {
+	shell, ok := n.(script.Shell)
+	if !ok {
+		return nil, nil
+	}
+
+	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("rename-look"), Args: args})
+	if err != nil {
+		return nil, err
+	}
+	return parseNameAnswer(out)
 }
 
 // parseNameAnswer fails if something that a rename has to change could not be read.
@@ -140,6 +167,7 @@ func parseNameAnswer(out []byte) (map[string]node.Section, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	const noMatch, noFile = 1, 2
 	r := script.NewReader(sections)
 	r.Optional("cib", "cibadmin")
@@ -165,8 +193,8 @@ func (r *renaming) query() search.Query {
 func (s NameSurvey) agentsWithName() []string {
 	var agents []string
 	for _, setting := range s.Found.Settings {
-		if agent := agentOf(setting.Resource); agent != "" && !slices.Contains(agents, agent) {
-			agents = append(agents, agent)
+		if agent := agentOf(setting.Resource); agent != "" {
+			agents = lists.AppendNew(agents, agent)
 		}
 	}
 	return agents
@@ -205,14 +233,17 @@ func (s NameSurvey) resolved(on, name string) []netip.Addr {
 
 // check reports what the survey has found against a rename, and what the admin must change by hand.
 func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from, to string) {
-	if daemons := ceph.ParseHost(s.Nodes[n.Name]).Daemons; len(daemons) > 0 || s.text(n.Name, "ceph-managers") != "" {
+	daemons := ceph.ParseHost(s.Nodes[n.Name]).Daemons
+	if len(daemons) > 0 || s.text(n.Name, "ceph-managers") != "" {
 		ps.Add(problem.CodeCeph, n.Name, "remove them from the node first, and create them again afterwards",
 			"it has daemons of Ceph (%s), which Ceph knows by the host name", cmp.Or(problem.AndList(daemons), "a manager"))
 	}
+
 	var strangers []string
 	for _, name := range v.Names() {
 		found := s.resolved(name, to)
-		if len(found) > 0 && !slices.ContainsFunc(found, func(a netip.Addr) bool { return a.IsLoopback() || node.HasAddress(n.Facts, a) }) {
+		isOwn := func(a netip.Addr) bool { return a.IsLoopback() || node.HasAddress(n.Facts, a) }
+		if len(found) > 0 && !slices.ContainsFunc(found, isOwn) {
 			strangers = append(strangers, name)
 		}
 		if v.Node(name).Facts == nil {
@@ -220,6 +251,7 @@ func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from
 				"its /etc/hosts is not changed, and its files are not searched")
 		}
 	}
+
 	if len(strangers) > 0 { // Proxmox VE takes that address for the node's own
 		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", "correct /etc/hosts or DNS, or choose another name",
 			"on %s the name %s resolves to an address that %s does not have", problem.NamesOrCount(strangers), to, n.Name))

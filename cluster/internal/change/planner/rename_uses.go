@@ -20,7 +20,8 @@ var (
 	ownNameFile = regexp.MustCompile(`^/etc/(drbd|sudoers|lvm/|ocfs2/)|^/var/lib/linstor\.d/`)
 	// These files grant access, and may list both names.
 	accessFile = regexp.MustCompile(`^/etc/(exports|lvm/)`)
-	// The other settings of storage.cfg name pools and volume groups. The default one, like the default node, is called pve.
+	// The other settings of storage.cfg name pools and volume groups. The default one, like the default
+	// node, is called pve.
 	storageServer = regexp.MustCompile(`^\s*(\w*(server|portal|host|controller|address|url)\w*)\s`)
 )
 
@@ -36,14 +37,17 @@ func (r *renaming) checkFiles() {
 			others = append(others, l)
 		}
 	}
+
 	for _, f := range search.ByFile(breaking) {
 		r.accepted.Refuse(&r.problems, problem.CodeNameInUse, f[0].Path, "", r.remedyForFile(f[0]),
 			"%s has the name %s, and %s depends on that file", f, problem.AndList(f.Words()), f.Dependent())
 	}
+
 	var paths []string
 	for _, f := range search.ByFile(others) {
 		paths = append(paths, f[0].Path)
 	}
+
 	if len(paths) > 0 {
 		r.problems.Warn(problem.CodeLeftToDo, "", "if they mean the node, edit them",
 			"these files have the word %s, and are not changed: %s", problem.AndList(r.query()), problem.AndList(paths))
@@ -56,7 +60,9 @@ func (r *renaming) isEdited(l search.Line) bool {
 	case hosts.Path, hostnamePath, node.ConfPath, node.PVEConfPath, "/var/lib/pcsd/known-hosts":
 		return true
 	}
-	if _, isSBD := r.sbdFiles()[l.Path]; isSBD && l.Node == r.n.Name {
+
+	_, isSBD := r.sbdFiles()[l.Path]
+	if isSBD && l.Node == r.n.Name {
 		return true
 	}
 	return pve.RenamesLine(l.Path, l.Text, r.from, r.to)

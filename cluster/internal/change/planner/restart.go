@@ -24,29 +24,35 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps, stopped problem.Problems
 	var chosen []*view.Node
 	for _, n := range ChooseNodes(s, &ps, v, "restart") {
-		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+		if !s.checkTakesPart(&ps, n) {
 			continue
 		}
 		if view.IsActive(n) {
 			chosen = append(chosen, n)
 		} else {
-			stopped.Warn(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name), "not restarted, because corosync is not running")
+			stopped.Warn(problem.CodeNoRunning, n.Name, problem.ToolCommand("start", n.Name),
+				"not restarted, because corosync is not running")
 		}
 	}
+
 	if len(chosen) > 0 {
 		ps = append(ps, stopped...)
 	}
+
 	CheckRestartable(&ps, v, chosen)
 	p := v.NewPlan()
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	turn := outofservice.Request{Stop: s.stopOf(risk.Restart, nil)}
 	majority := PlanMajority(&ps, v, p, chosen)
-	turn.KeepsResources, turn.ShiftsMajority, turn.SparesMachine = s.KeepResources, majority.Shifts, true
+	turn.KeepsResources = s.KeepResources
+	turn.ShiftsMajority = majority.Shifts
+	turn.SparesMachine = true
 	roll := planRollingRestart(v, &ps, p, chosen, turn, nil)
 	p.Steps = slices.Concat(roll.stopHA, majority.Before, roll.turns, majority.After, roll.startHA)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p.Notes = ps
 	if s.KeepResources {
 		kept, err := pacemaker.KeepResources(v, &p.Notes, view.NamesOf(chosen))
@@ -87,26 +93,36 @@ func planRollingRestart(
 	if len(nodes) == 0 {
 		return rollingRestart{}
 	}
+
 	roll := rollingRestart{turns: pacemaker.BeforeRollingRestart(v)}
 	turn.Nodes = view.NamesOf(nodes)
 	roll.stopHA, roll.startHA = outofservice.HAAround(v, turn.Nodes)
 	roll.stopHA = append(outofservice.TaskSteps(v, turn.Stop), roll.stopHA...)
-	quorate, members, deadline := v.IsQuorate(), v.RunningMembers(nil), view.FormTime(len(v.Names()))
-	turn.IsTurn, turn.IsWholeCluster = true, len(v.Names()) == 1
+	quorate := v.IsQuorate()
+	members := v.RunningMembers(nil)
+	deadline := view.FormTime(len(v.Names()))
+	turn.IsTurn = true
+	turn.IsWholeCluster = len(v.Names()) == 1
 	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}
 	for i, n := range pacemaker.InRollingOrder(v, nodes, nil) {
-		turn.Nodes, turn.ID = []string{n.Name}, fmt.Sprint(i+1)
+		turn.Nodes = []string{n.Name}
+		turn.ID = fmt.Sprint(i + 1)
 		away := verdict.Add(ps, v, p, turn.Stop)
 		view.NoteLowest(p, away)
 		if len(nodes) > 1 {
 			pacemaker.CheckKnown(ps, n, "restart one node at a time")
 		}
 		turn.Gone = &node.Want{
-			Members: v.RunningMembers(turn.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: quorate && away.Quorate, Cmap: values, Deadline: deadline,
+			Members:  v.RunningMembers(turn.Nodes),
+			Gone:     []node.ID{n.Conf.ID},
+			Quorate:  quorate && away.Quorate,
+			Cmap:     values,
+			Deadline: deadline,
 		}
 		s := outofservice.For(v, turn)
 		steps := slices.Concat(s.AddVote, view.InPhase(restartPhase(n), s.Restart()...), s.DropVote)
-		roll.turns, roll.rollback = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...), append(s.Rollback, roll.rollback...)
+		roll.turns = append(roll.turns, view.InTurn(i+1, len(nodes), steps...)...)
+		roll.rollback = append(s.Rollback, roll.rollback...)
 	}
 	return roll
 }
@@ -123,20 +139,24 @@ func restartPhase(n *view.Node) string {
 // nothing has to change.
 func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
 	var ps problem.Problems
-	verb, setBoot, class := "enable", op.EnableUnit, node.ClassPrepare
+	verb, setBoot := "enable", op.EnableUnit
 	if !enable {
-		verb, setBoot = "disable", op.DisableUnit
+		verb = "disable"
+		setBoot = op.DisableUnit
 	}
-	units, byUnit := append([]string{"corosync"}, companion.Units(v)...), map[string][]string{}
+
+	units := append([]string{"corosync"}, companion.Units(v)...)
+	byUnit := map[string][]string{}
 	for _, n := range ChooseNodes(s, &ps, v, verb) {
-		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+		if !s.checkTakesPart(&ps, n) {
 			continue
 		}
 		if !enable {
 			pve.WarnOfDisable(&ps, n)
 		}
 		for _, unit := range units {
-			if u := n.Facts.Units[unit]; u.Loaded && u.Enabled != enable {
+			u := n.Facts.Units[unit]
+			if u.Loaded && u.Enabled != enable {
 				byUnit[unit] = append(byUnit[unit], n.Name)
 			}
 		}
@@ -144,15 +164,18 @@ func Enable(s ServiceSpec, v *view.View, enable bool) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p := v.NewPlan()
 	p.Notes = ps
 	p.Quorum = v.UnchangedQuorum(v.Conf.Config())
 	for _, unit := range units {
 		if nodes := byUnit[unit]; len(nodes) > 0 {
 			p.Steps = append(p.Steps, node.Step{
-				ID: verb + "-" + unit, What: fmt.Sprintf("%s %s on %s", verb, unit, problem.AndList(nodes)), Class: class,
-				Do:   node.ActOn(nodes, setBoot(unit)),
-				Undo: []node.Act{node.ActOn(nodes, op.ResetBoot(unit))},
+				ID:    verb + "-" + unit,
+				What:  fmt.Sprintf("%s %s on %s", verb, unit, problem.AndList(nodes)),
+				Class: node.ClassPrepare,
+				Do:    node.ActOn(nodes, setBoot(unit)),
+				Undo:  []node.Act{node.ActOn(nodes, op.ResetBoot(unit))},
 			})
 		}
 	}

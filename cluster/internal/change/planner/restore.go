@@ -42,6 +42,7 @@ func NewRestoring(a *backupfile.Archive, asked []machine.NodeSpec) (*Restoring, 
 			r.Nodes = append(r.Nodes, machine.NodeSpec{Name: machineName(saved), ID: saved.ID})
 		}
 	}
+
 	for _, n := range asked {
 		i := slices.IndexFunc(a.Nodes, func(s backupfile.Node) bool {
 			return node.SameHost(s.Name, n.Name) || node.SameHost(s.Hostname, n.Name)
@@ -51,15 +52,18 @@ func NewRestoring(a *backupfile.Archive, asked []machine.NodeSpec) (*Restoring, 
 			ps.Add(problem.CodeNoSuchNode, n.Name, "give the machine the name of an old node: "+problem.OrList(names),
 				"the backup has no such node")
 		case n.ID != 0 && n.ID != a.Nodes[i].ID:
-			ps.Add(problem.CodeBadID, n.Name, "leave id out", "its node id is %d in the backup, and cannot change", a.Nodes[i].ID)
+			ps.Add(problem.CodeBadID, n.Name, "leave id out",
+				"its node id is %d in the backup, and cannot change", a.Nodes[i].ID)
 		case r.hasNode(a.Nodes[i].ID):
-			ps.Add(problem.CodeDuplicate, n.Name, "name each node once", "it is node %s, which is given twice", a.Nodes[i].Name)
+			ps.Add(problem.CodeDuplicate, n.Name, "name each node once",
+				"it is node %s, which is given twice", a.Nodes[i].Name)
 		default:
 			name := machineName(a.Nodes[i])
 			if name != n.Name { // it is still reached by the name that was typed
 				n.SSH = cmp.Or(n.SSH, n.Name)
 			}
-			n.Name, n.ID = name, a.Nodes[i].ID
+			n.Name = name
+			n.ID = a.Nodes[i].ID
 			r.Nodes = append(r.Nodes, n)
 		}
 	}
@@ -78,7 +82,8 @@ func (r *Restoring) hasNode(id node.ID) bool {
 	return slices.ContainsFunc(r.Nodes, func(n machine.NodeSpec) bool { return n.ID == id })
 }
 
-// ArbiterHost returns how to reach the host of the quorum device. It is false if the cluster had none, or gets too few nodes for one.
+// ArbiterHost returns how to reach the host of the quorum device. It is false if the cluster had none, or
+// gets too few nodes for one.
 func (r *Restoring) ArbiterHost() (node.PlanNode, bool) {
 	device := r.Backup.Conf.Config().Quorum.Device
 	if device == nil || len(r.Nodes) < 2 {
@@ -90,7 +95,7 @@ func (r *Restoring) ArbiterHost() (node.PlanNode, bool) {
 // HasArbiter reports whether the cluster gets its quorum device back.
 func (r *Restoring) HasArbiter() bool { return r.Arbiter != nil && r.Arbiter.Installed }
 
-// CheckNotOld refuses a machine that is a node of the backup's cluster, and reports whether it is none.
+// CheckNotOld refuses a machine that is a node of the backup's cluster, and returns false in that case.
 func (r *Restoring) CheckNotOld(ps *problem.Problems, f *node.Facts) bool {
 	isOld := f.Conf.IsOfCluster() && f.Conf.ParsedConfig().Totem.ClusterName == r.Backup.Cluster
 	for _, saved := range r.Backup.Nodes { // the cluster may have been renamed since
@@ -105,20 +110,26 @@ func (r *Restoring) CheckNotOld(ps *problem.Problems, f *node.Facts) bool {
 	return !isOld
 }
 
-// Restore plans the cluster of a backup on fresh machines. The facts are those of r.Nodes, in order. The error, if any, is Problems.
+// Restore plans the cluster of a backup on fresh machines. The facts are those of r.Nodes, in order. The
+// error, if any, is Problems.
 //
-// The plan is that of create with the old corosync.conf. The nodes get the files of Pacemaker and sbd as in add, and their
-// certificates as in qdevice add.
+// The plan is that of create with the old corosync.conf. The nodes get the files of Pacemaker and sbd as
+// in add, and their certificates as in qdevice add.
 func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	var ps problem.Problems
 	for _, f := range facts {
-		if r.CheckNotOld(&ps, f) && f.Conf.IsOfCluster() {
-			ps.Add(problem.CodeOtherCluster, f.Node, "remove it from that cluster first", "it is a node of cluster %s", f.Conf.ClusterName())
+		isNew := r.CheckNotOld(&ps, f)
+		if isNew && f.Conf.IsOfCluster() {
+			ps.Add(problem.CodeOtherCluster, f.Node, "remove it from that cluster first",
+				"it is a node of cluster %s", f.Conf.ClusterName())
 		}
 	}
-	if pve.CheckRestore(&ps, r.Backup, facts); ps.Err() != nil {
+
+	pve.CheckRestore(&ps, r.Backup, facts)
+	if ps.Err() != nil {
 		return nil, ps.Err()
 	}
+
 	spec, nodes := CheckFounders(r.createSpec(facts), &ps, facts)
 	ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeLogin }) // no machine loses its keys
 	r.Databases.WarnOfLosses(&ps, facts)
@@ -126,16 +137,19 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	v := &view.View{Conf: r.Backup.Conf.Clone()}
 	for i := range nodes {
 		v.Nodes = append(v.Nodes, view.Node{Name: nodes[i].Name, Conf: &nodes[i], Facts: facts[i]})
 	}
+
 	if err := r.editConf(&ps, v); err != nil {
 		ps.Add(problem.CodeConfEdit, "", "", "adapt corosync.conf: %v", err)
 		return nil, ps.Err()
 	}
 	if !spec.isEncrypted() {
-		ps.Warn(problem.CodeKeyUnused, "", "keep the old nodes switched off", "the cluster uses no authkey, so old nodes could join it")
+		ps.Warn(problem.CodeKeyUnused, "", "keep the old nodes switched off",
+			"the cluster uses no authkey, so old nodes could join it")
 	}
 
 	old := r.Backup.Conf.Bytes()
@@ -148,8 +162,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	certify, startDevice := r.planDevice(f, v)
 	p.Steps = slices.Concat(
 		handover.FirstSteps(),
-		planDefaultStop(f.running),
-		companion.BeforeJoin(&p.Notes, f.join),
+		f.clearMachines(),
 		certify,
 		f.writeFiles(r.Key),
 		view.InPhase("restore the files of Pacemaker, sbd and uidgid.d", handover.Steps(p, "handover", f.names)...),
@@ -182,7 +195,9 @@ func (r *Restoring) createSpec(facts []*node.Facts) CreateSpec {
 		}
 		maps.Copy(links, n.Links)
 		listed := conf.Nodes[slices.IndexFunc(r.Backup.Nodes, func(saved backupfile.Node) bool { return saved.ID == n.ID })]
-		n.Links, n.Votes, n.AddressOption = links, cmp.Or(n.Votes, &listed.Votes), "linkN=ADDR"
+		n.Links = links
+		n.Votes = cmp.Or(n.Votes, &listed.Votes)
+		n.AddressOption = "linkN=ADDR"
 		s.Nodes = append(s.Nodes, n)
 	}
 	return s
@@ -195,23 +210,28 @@ func (f founding) disableCorosync() []node.Step {
 	}
 	return []node.Step{{
 		ID: "disable", What: "do not start corosync at boot, as in the old cluster", Class: node.ClassPrepare,
-		Do: node.ActOn(f.names, op.DisableUnit("corosync")), Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"))},
+		Do:   node.ActOn(f.names, op.DisableUnit("corosync")),
+		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"))},
 	}}
 }
 
-// planDevice returns the steps for a quorum device, before and after corosync starts. Until it votes, all nodes together have quorum.
+// planDevice returns the steps for a quorum device, before and after corosync starts. Until it votes, all
+// nodes together have quorum.
 func (r *Restoring) planDevice(f founding, v *view.View) (certify, start []node.Step) {
 	if !v.HasDevice() {
 		return nil, nil
 	}
-	p, device := f.plan, v.Conf.Config().Quorum.Device
+
+	p := f.plan
+	device := v.Conf.Config().Quorum.Device
 	p.Arbiter, _ = r.ArbiterHost()
 	p.UntestedArbiter = net.JoinHostPort(device.Host, strconv.Itoa(device.Port))
 	s := DeviceSpec{Host: p.Arbiter, Address: device.Host, TLS: device.TLS}
 	s.checkArbiter(&p.Notes, v, r.Arbiter)
 	s.checkMembers(&p.Notes, v, r.Arbiter, nil)
 	step := view.StartStep("device", companion.QdeviceUnit, f.names)
-	step.Do.Ops, step.Do.Want = append(step.Do.Ops, f.join.BootOp(companion.QdeviceUnit)), companion.WantDevice(f.members, false)
+	step.Do.Ops = append(step.Do.Ops, f.join.BootOp(companion.QdeviceUnit))
+	step.Do.Want = companion.WantDevice(f.members, false)
 	step.Undo = []node.Act{node.ActOn(f.names, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	return companion.RecertifyDevice(v, f.names, p.Cluster), []node.Step{step}
 }

@@ -13,7 +13,7 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// editConf makes v.Conf, a copy of the corosync.conf in the backup, that of the nodes of v.
+// editConf adapts v.Conf, a copy of the backup's corosync.conf, to the nodes of v.
 func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 	f := v.Conf
 	f.EditFor(v.Release())
@@ -28,6 +28,7 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 	if err != nil {
 		return err
 	}
+
 	reportNewFindings(ps, r.Backup.Conf, f, v.Target())
 	v.Conf, err = corosyncconf.Parse(node.ConfPath, f.Bytes())
 	return err
@@ -40,6 +41,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 			"it is left out, because it was parked")
 		view.DropParked(v.Conf, old.Label())
 	}
+
 	for _, old := range r.Backup.Conf.Config().Nodes {
 		n := v.ByID(old.ID)
 		if n == nil {
@@ -53,7 +55,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 		}
 		if old.Name == "" { // Pacemaker knows it by ring0_addr if that is a name, and else by its host name
 			name := old.Label()
-			if _, notAddress := netip.ParseAddr(name); notAddress == nil {
+			if _, parseErr := netip.ParseAddr(name); parseErr == nil {
 				name = n.Facts.Hostname
 			}
 			err = errors.Join(err, setPath(v.Conf, name, "nodelist.node[%d].name", old.ID))
@@ -69,6 +71,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 	if slices.ContainsFunc(old.Nodes, func(n corosyncconf.Node) bool { return n.Name == "" }) {
 		return errors.New("a node has no name")
 	}
+
 	for link := range view.MaxLink + 1 {
 		addrs := map[node.ID]string{}
 		for _, n := range v.Nodes {
@@ -82,10 +85,12 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
 			ps.Warn(problem.CodeAfterRestore, "", "to add it later: "+problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR"),
-				"link %d is left out: each machine has either no address in its network or several, and none was given", link)
+				"link %d is left out: each machine has either no address in its network or several, and none was given",
+				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
 		}
 	}
+
 	if len(v.Conf.Config().Interfaces) > 0 && !slices.Equal(old.Links(), v.Conf.Config().Links()) {
 		err = errors.Join(err, pve.AdaptLinks(v, v.Conf))
 	}
@@ -94,28 +99,36 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 
 // editQuorum removes a quorum device that cannot be used. If the votes are not the old ones, the rules of create apply.
 func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
-	f, old := v.Conf, r.Backup.Conf.Config()
-	if device := old.Quorum.Device; device != nil && !r.HasArbiter() {
+	f := v.Conf
+	old := r.Backup.Conf.Config()
+	device := old.Quorum.Device
+	if device != nil && !r.HasArbiter() {
 		ps.Warn(problem.CodeAfterRestore, "", "to add one later: "+problem.ToolCommand("qdevice", "add", "HOST", "--prepare"),
 			"the quorum device is left out: it needs two nodes, and %s must answer and have corosync-qnetd", device.Host)
 		err = unsetPath(f, "quorum.device")
 	}
+
 	conf := f.Config()
 	hasSameVotes := func(a, b corosyncconf.Node) bool { return a.Votes == b.Votes }
-	if slices.EqualFunc(old.Nodes, conf.Nodes, hasSameVotes) && (old.Quorum.Device == nil) == (conf.Quorum.Device == nil) {
+	isDeviceUnchanged := (old.Quorum.Device == nil) == (conf.Quorum.Device == nil)
+	if slices.EqualFunc(old.Nodes, conf.Nodes, hasSameVotes) && isDeviceUnchanged {
 		return err
 	}
 	if view.CountVoters(conf) == 0 {
-		ps.Add(problem.CodeBadVotes, "", "give a node a vote: NAME,votes=1", "no node has a vote: the cluster could never be quorate")
+		ps.Add(problem.CodeBadVotes, "", "give a node a vote: NAME,votes=1",
+			"no node has a vote: the cluster could never be quorate")
 	}
+
 	err = errors.Join(err, unsetPath(f, "quorum.expected_votes")) // corosync counts the votes of the nodelist
 	setup := NodeSetup{pve: v.IsPVE(), disklessSBD: r.Handover.HasDisklessSBD()}
-	switch conf = f.Config(); {
+	conf = f.Config()
+	switch {
 	case setup.wantsTwoNode(conf) || conf.Quorum.TwoNode && view.CountVoters(conf) != 2:
 		err = errors.Join(err, f.SetTwoNode(setup.wantsTwoNode(conf)))
 	case lacksTieBreaker(conf) && setup.wantsTieBreaker(conf):
 		err = errors.Join(err, setPath(f, "1", "quorum.auto_tie_breaker"))
 	}
+
 	if risk := setup.RiskOf(f.Config()); risk != NoVoteRisk {
 		*ps = append(*ps, risk.Warning())
 	}

@@ -70,6 +70,7 @@ func newRollout(v *view.View, p *node.Plan, steps int) *rollout {
 			r.members = append(r.members, node.Member{Name: n.Name, ID: n.Conf.ID})
 		}
 	}
+
 	r.before = r.members
 	r.linksAfter = v.ConnectedLinks(r.members)
 	r.linksBefore = r.linksAfter
@@ -124,6 +125,7 @@ func (r *rollout) finishPlan() error {
 	if err := ps.Err(); err != nil {
 		return err
 	}
+
 	p.Notes = append(p.Notes, ps...)
 
 	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
@@ -151,7 +153,8 @@ func (r *rollout) checkQuorumAfter(what string, now quorum.Tally) error {
 	switch {
 	case !now.Quorate:
 		ps.Add(problem.CodeQuorum, "", "bring nodes that are offline back first",
-			"to %s would cost quorum: %s of %d, %d needed", what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
+			"to %s would cost quorum: %s of %d, %d needed",
+			what, problem.CountOf(now.Votes, "vote"), now.Expected, now.Quorum)
 	case waits && now.Votes < now.Expected:
 		remedy := "bring nodes that are offline back first, or take them out, or update corosync"
 		if len(r.members) == len(r.conf.Config().Nodes) { // it is the quorum device that does not vote yet
@@ -210,11 +213,12 @@ func (r *rollout) wantAfter(conf *corosyncconf.File) *node.Want {
 // are together, and have not lost quorum.
 func (r *rollout) wantMembers() *node.Want {
 	want := r.wantAfter(r.conf)
-	want.Links, want.Version = nil, 0
+	want.Links = nil
+	want.Version = 0
 	return want
 }
 
-// findWaitForAll looks for a member that waits for all votes after a reload. It
+// findWaitForAll searches for a member that waits for all votes after a reload. It
 // returns that member's version of corosync, or false if there is none.
 //
 // Up to 2.4.5 and 3.0.3, every reload sets the state of wait_for_all again.

@@ -79,6 +79,7 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	if err := r.checkQuorumAfter(what, tally); err != nil {
 		return c, err
 	}
+
 	view.NoteLowest(r.plan, tally)
 
 	// During the rollback, nodes that were added may be leaving already.
@@ -139,15 +140,21 @@ func (r *rollout) stageStep(c confChange) node.Step {
 	if r.count == 1 || c.undo.Config().Quorum.TwoNode != c.old.Config().Quorum.TwoNode {
 		ops = append(ops, c.back.Test())
 	}
+
 	ops = append(ops, c.is.Stage(c.was.Hash))
 	what := "test the new corosync.conf: " + c.what
 	if c.stageWant != nil {
 		what = c.stageWantText + ", and " + what
 	}
+
 	return node.Step{
-		ID: r.stepID("stage"), What: what, Class: node.ClassPrepare, Stands: r.noRollback, Phase: cmp.Or(c.stagePhase, c.phase),
-		Do:   node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
-		Undo: []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
+		ID:     r.stepID("stage"),
+		What:   what,
+		Class:  node.ClassPrepare,
+		Stands: r.noRollback,
+		Phase:  cmp.Or(c.stagePhase, c.phase),
+		Do:     node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
+		Undo:   []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
 	}
 }
 
@@ -165,6 +172,7 @@ func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
 	if len(r.members) == 0 {
 		return append([]node.Act{node.ActOn(r.nodes, append(restore, c.is.TakeBack(c.was.Hash))...)}, c.undoLast...)
 	}
+
 	// After the swap a node that restarts runs the new version, before any reload. So the rollback
 	// needs a higher version.
 	return slices.Concat(
@@ -198,6 +206,7 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 	if r.noRollback != "" {
 		rollbackTo = c.conf
 	}
+
 	c.undo, err = r.withRollbackVersion(rollbackTo)
 	if err != nil {
 		return c, err

@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 )
 
 // publishSteps returns the step that puts a new corosync.conf into /etc/pve, if there is one.
@@ -41,5 +42,6 @@ func (r *rollout) withPublish(reload node.Step, conf, old string) []node.Step {
 // writableMembers returns those of the view's WritableMembers that are members
 // of the rollout now.
 func (r *rollout) writableMembers() []string {
-	return slices.DeleteFunc(r.view.WritableMembers(), func(name string) bool { return !slices.Contains(node.MemberNames(r.members), name) })
+	members := node.MemberNames(r.members)
+	return lists.Filter(r.view.WritableMembers(), func(name string) bool { return slices.Contains(members, name) })
 }

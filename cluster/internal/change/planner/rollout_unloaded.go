@@ -17,6 +17,7 @@ func (r *rollout) noteUnloaded() error {
 	if len(p.Steps) == 0 {
 		return nil
 	}
+
 	var ps problem.Problems
 	for _, u := range view.FindUnloaded(v, view.SyncedMembers(v), v.Conf) {
 		own := corosyncconf.Compare(v.Conf, r.conf, v.Release())
@@ -27,12 +28,14 @@ func (r *rollout) noteUnloaded() error {
 		switch {
 		case len(u.Changes) == 0:
 		case u.IsReloadable() || p.StopsAll():
-			ps.Warn(problem.CodeConfigPending, "", "", "this also activates an earlier edit that corosync has not loaded (%s)", u.Describe())
+			ps.Warn(problem.CodeConfigPending, "", "",
+				"this also activates an earlier edit that corosync has not loaded (%s)", u.Describe())
 		default:
 			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key
 			ps.Report(r.force || isHarmless, u.AsProblem(v, "; the reload of this change is not enough for it"))
 		}
 	}
+
 	p.Notes = append(p.Notes, ps...)
 	return ps.Err()
 }

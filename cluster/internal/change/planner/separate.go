@@ -28,14 +28,20 @@ func Separate(s SeparateSpec, newKey []byte, v *view.View) (*node.Plan, error) {
 		newKey = nil
 	}
 	return planRemoval(DeleteSpec{
-		Nodes: []string{s.Node}, NewKey: newKey, Force: s.Force, Purge: s.Purge, KeepKey: s.KeepKey, NoOutage: s.NoOutage,
+		Nodes:    []string{s.Node},
+		NewKey:   newKey,
+		Force:    s.Force,
+		Purge:    s.Purge,
+		KeepKey:  s.KeepKey,
+		NoOutage: s.NoOutage,
 	}, v, true)
 }
 
 // statePaths returns the files in which corosync and its companions keep a node's state of the cluster.
 func statePaths(n *view.Node) []string {
 	ringID := fmt.Sprintf(node.RingIDPath, n.Conf.ID)
-	if a, known := view.AddressOnLink(n, 0); known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
+	a, known := view.AddressOnLink(n, 0)
+	if known && n.Facts.Corosync.Major == 2 { // exec/main.c, corosync_ring_id_create_or_load
 		ringID = fmt.Sprintf(node.RingIDPath, a)
 	}
 	return append([]string{ringID, node.EventTrackingPath}, pacemaker.StatePaths(n)...)

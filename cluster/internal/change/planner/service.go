@@ -32,7 +32,7 @@ type ServiceSpec struct {
 
 	Migrate        bool // for PowerOff and OKToStopWith: Proxmox VE's guests outside HA move away
 	WithLocalDisks bool // with Migrate, and for Drain: also those whose disks have to be copied
-	Parallel       int  // so many migrations at a time; 0 means what datacenter.cfg allows
+	Parallel       int  // the number of migrations at a time; 0 means what datacenter.cfg allows
 	risk.GuestOptions
 }
 
@@ -53,14 +53,17 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	if !v.CheckAsked(ps) {
 		return nil
 	}
+
 	needsVotes := verb == "restart" || verb == "stop" && !s.All || verb == "start" && !namesOnlyStoppedNodes(s, v)
 	if needsVotes && !view.CheckAnswered(ps, v) {
 		return nil
 	}
 	if s.All && len(s.Nodes) > 0 {
-		ps.Add(problem.CodeBadOption, "", "give one or the other", "--all and %s exclude each other", problem.AndList(s.Nodes))
+		ps.Add(problem.CodeBadOption, "", "give one or the other",
+			"--all and %s exclude each other", problem.AndList(s.Nodes))
 		return nil
 	}
+
 	wanted := map[int]bool{}
 	for _, name := range s.Nodes {
 		i := v.FindNode(name)
@@ -70,12 +73,15 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 		}
 		wanted[i] = true
 	}
+
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Conf != nil && (s.All || wanted[i] || len(s.Nodes) == 0 && n.Local) {
+		isMeant := s.All || wanted[i] || len(s.Nodes) == 0 && n.Local
+		if n.Conf != nil && isMeant {
 			chosen = append(chosen, n)
 		}
 	}
+
 	if len(chosen) == 0 && len(*ps) == 0 {
 		ps.Add(problem.CodeBadOption, "", problem.ToolCommand(verb, "NODE...")+", or "+problem.ToolCommand(verb, "--all"),
 			"no node named, and this machine is not one of the cluster's")
@@ -86,107 +92,145 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 // namesOnlyStoppedNodes reports whether a request names nodes, and corosync is known to be stopped on each of them.
 func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
 	for _, name := range v.Named(s.Nodes) {
-		if n := v.Node(name); n == nil || n.Facts == nil || n.Facts.Runtime != nil {
+		n := v.Node(name)
+		if n == nil || n.Facts == nil || n.Facts.Runtime != nil {
 			return false
 		}
 	}
 	return len(s.Nodes) > 0
 }
 
-// skipOffline reports whether to leave out a node because it does not answer,
-// and adds a warning. Only a request for all nodes leaves a node out: a node
-// that was named must answer.
-func (s ServiceSpec) skipOffline(ps *problem.Problems, n *view.Node) bool {
-	if !s.All || n.Facts != nil {
+// checkTakesPart reports whether a chosen node takes part in the command, and adds a problem if not.
+// A request for all nodes skips an offline node with a warning. A node that was named must answer.
+func (s ServiceSpec) checkTakesPart(ps *problem.Problems, n *view.Node) bool {
+	if s.All && n.Facts == nil {
+		p := view.NodeProblem(n.Name, n.Err)
+		p.Severity = problem.Warning
+		*ps = append(*ps, p)
 		return false
 	}
-	p := view.NodeProblem(n.Name, n.Err)
-	p.Severity = problem.Warning
-	*ps = append(*ps, p)
-	return true
+	return view.CheckUsable(n, ps)
 }
 
-// Start plans the start of nodes. A plan without steps means that all of
-// them run already.
+// Start plans the start of nodes. A plan without steps means that all of them are running already.
 func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	conf := v.EffectiveConfig()
+	nodes, stopped := checkStart(&ps, s, v)
+	if err := ps.Err(); err != nil {
+		return nil, err
+	}
+
+	before, voting := v.VotingNow(conf)
+	var ids []node.ID
+	for _, m := range stopped {
+		ids = append(ids, m.ID)
+	}
+
+	after := voting.With(ids...).Tally()
+
+	p := v.NewPlan()
+	p.Notes = ps
+	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
+
+	members := membersAfterStart(v, stopped)
+	running := v.RunningMembers(nil)
+	switch {
+	case len(stopped) > 0 && !after.Quorate:
+		p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(stopped[0].Name, after.Votes),
+			"the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
+			after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
+	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
+		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
+			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
+			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
+	}
+
+	if after.Quorate {
+		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
+	}
+
+	p.Steps = startSteps(s, v, nodes, members, after.Quorate)
+	return p, nil
+}
+
+// checkStart returns the nodes that a start is about, and those of them on which corosync does not run yet.
+func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []string, stopped []node.Member) {
 	files := v.NewFileJudge()
-	var nodes, names []string // names are those of the nodes on which corosync does not run yet
-	var members []node.Member
-	v.CheckSameKey(&ps, v.Conf)
-	v.CheckNothingPending(&ps)
-	for _, n := range ChooseNodes(s, &ps, v, "start") {
-		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+	v.CheckSameKey(ps, v.Conf)
+	v.CheckNothingPending(ps)
+
+	var stoppedNames []string
+	for _, n := range ChooseNodes(s, ps, v, "start") {
+		if !s.checkTakesPart(ps, n) {
 			continue
 		}
 		if v.IsNewMachine(n) {
 			ps.Report(s.All, v.NewMachine(n))
 			continue
 		}
-		files.Check(&ps, n)
-		checkReturnOfGuests(&ps, v, n)
+
+		files.Check(ps, n)
+		checkReturnOfGuests(ps, v, n)
 		if !pacemaker.Runs(n.Facts) {
-			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
+			pacemaker.CheckFeatureSet(ps, v, n.Facts)
 		}
+
 		nodes = append(nodes, n.Name)
-		if view.IsActive(n) {
-			continue
-		}
-		names = append(names, n.Name)
-		members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
-	}
-	view.CheckStartBeside(&ps, v, names)
-	if err := ps.Err(); err != nil {
-		return nil, err
-	}
-	p := v.NewPlan()
-	p.Notes = ps
-	before, voting := v.VotingNow(conf)
-	var ids []node.ID
-	for _, m := range members {
-		ids = append(ids, m.ID)
-	}
-	after := voting.With(ids...).Tally()
-	p.Quorum = node.QuorumRange{Before: before, Lowest: before, After: view.QuorumPoint(after)}
-	if len(names) > 0 {
-		for _, n := range v.Nodes { // nodes that run already must see the new members
-			if view.IsActive(&n) && n.Conf != nil && v.HasClusterFile(n.Facts) {
-				members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
-			}
-		}
-		if !after.Quorate {
-			p.Notes.Warn(problem.CodeQuorum, "", operation.HowToReachQuorum(names[0], after.Votes),
-				"the cluster will not be quorate: %d of %d votes, %d needed; missing: %s",
-				after.Votes, after.Expected, after.Quorum, problem.AndList(v.NodesWithout(members)))
+		if !view.IsActive(n) {
+			stoppedNames = append(stoppedNames, n.Name)
+			stopped = append(stopped, node.Member{Name: n.Name, ID: n.Conf.ID})
 		}
 	}
-	if running := v.RunningMembers(nil); len(names) == 0 && len(running) > 0 && !v.IsQuorate() {
-		p.Notes.Warn(problem.CodeNotQuorate, "", operation.HowToReachQuorum(running[0].Name, before.Votes),
-			"corosync runs, but the cluster is not quorate: %d of %d votes are present; missing: %s",
-			before.Votes, before.Expected, problem.AndList(v.NodesWithout(running)))
+
+	view.CheckStartBeside(ps, v, stoppedNames)
+	return nodes, stopped
+}
+
+// membersAfterStart returns the nodes that must see each other after a start: those that start, and
+// those that run already. It returns nil if no node starts.
+func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
+	if len(starting) == 0 {
+		return nil
 	}
+
+	members := slices.Clone(starting)
+	for _, n := range v.Nodes {
+		if view.IsActive(&n) && n.Conf != nil && v.HasClusterFile(n.Facts) {
+			members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
+		}
+	}
+	return members
+}
+
+// startSteps returns the steps that start corosync and its companions on nodes, and end their drain.
+func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Member, quorate bool) []node.Step {
+	conf := v.EffectiveConfig()
 	quorumWait := awaitQuorum(s, v)
-	seen := &node.Want{
-		Members: members, Quorate: after.Quorate || len(quorumWait) > 0,
-		Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(conf.Nodes)),
+	joined := &node.Want{
+		Members:  members,
+		Quorate:  quorate || len(quorumWait) > 0,
+		Links:    view.MonitoredLinks(conf),
+		Soft:     true,
+		Deadline: view.FormTime(len(conf.Nodes)),
 	}
-	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: seen}
+
+	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
 	if s.All || s.Each {
 		request.Stands = WhatStartedRuns
 	}
+
 	up := outofservice.For(v, request)
-	p.Steps = slices.Concat(quorumWait, outofservice.ReleaseLeftSteps(v, nodes), up.StartCorosync, up.StartServices, up.StartHA)
-	if after.Quorate {
-		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(v.RunningMembers(nil), members...)))
-	}
-	if wait := pacemaker.AwaitStarted(v, nodes); s.Wait && len(wait) > 0 {
-		p.Steps = append(view.ThenCommit("the nodes are started", p.Steps...), wait...)
+	steps := slices.Concat(quorumWait, outofservice.ReleaseLeftSteps(v, nodes), up.StartCorosync, up.StartServices, up.StartHA)
+
+	wait := pacemaker.AwaitStarted(v, nodes)
+	if s.Wait && len(wait) > 0 {
+		steps = append(view.ThenCommit("the nodes are started", steps...), wait...)
 	}
 	if len(up.Undrain) > 0 {
-		p.Steps = append(view.ThenCommit("what was started runs", p.Steps...), up.Undrain...)
+		steps = append(view.ThenCommit("what was started runs", steps...), up.Undrain...)
 	}
-	return p, nil
+	return steps
 }
 
 // WhatStartedRuns is the commit point after each start of a whole cluster, as after a power cut. A node that does not
@@ -196,11 +240,15 @@ const WhatStartedRuns = "what could be started runs"
 // Stop plans the stop of nodes. A plan without steps means that none of them runs.
 func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	p, request, err := BeginStop(s, v, risk.StayOff)
-	if err == nil && len(request.Nodes) > 0 {
+	if err != nil {
+		return nil, err
+	}
+
+	if len(request.Nodes) > 0 {
 		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
 		p.Steps = outofservice.For(v, request).Down()
 	}
-	return p, err
+	return p, nil
 }
 
 // BeginStop asks the verdict about the nodes of a request. It returns a plan without steps, and the request for the
@@ -210,26 +258,36 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	var reached, running []string
 	var ids []node.ID
 	for _, n := range ChooseNodes(s, &ps, v, "stop") {
-		if s.skipOffline(&ps, n) || !view.CheckUsable(n, &ps) {
+		if !s.checkTakesPart(&ps, n) {
 			continue
 		}
 		reached = append(reached, n.Name)
 		if n.Facts.MayRunCorosync() {
-			running, ids = append(running, n.Name), append(ids, n.Conf.ID)
+			running = append(running, n.Name)
+			ids = append(ids, n.Conf.ID)
 		}
 	}
+
 	stop := s.stopOf(purpose, reached)
 	stop.IsWholeCluster = s.All
 	after := verdict.Check(&ps, v, stop)
 	if err := ps.Err(); err != nil {
 		return nil, outofservice.Request{}, err
 	}
+
 	conf := v.EffectiveConfig()
 	p := v.NewPlan()
-	p.Notes, p.Stops = ps, []risk.Stop{stop}
+	p.Notes = ps
+	p.Stops = []risk.Stop{stop}
 	p.Quorum.Before, _ = v.VotingNow(conf)
-	p.Quorum.Lowest, p.Quorum.After = view.QuorumPoint(after), view.QuorumPoint(after)
+	p.Quorum.Lowest = view.QuorumPoint(after)
+	p.Quorum.After = view.QuorumPoint(after)
 	stop.Nodes = running
-	gone := &node.Want{Members: v.RunningMembers(running), Gone: ids, Quorate: after.Quorate, Deadline: view.FormTime(len(conf.Nodes))}
+	gone := &node.Want{
+		Members:  v.RunningMembers(running),
+		Gone:     ids,
+		Quorate:  after.Quorate,
+		Deadline: view.FormTime(len(conf.Nodes)),
+	}
 	return p, outofservice.Request{Stop: stop, Gone: gone}, nil
 }

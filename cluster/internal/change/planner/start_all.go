@@ -20,24 +20,27 @@ func NotStarted(v *view.View) problem.Problems {
 			running = append(running, n.Name)
 		}
 	}
+
 	kept := "corosync runs on no node that answers"
 	if len(running) > 0 {
 		kept = "corosync keeps running on " + problem.NamesOrCount(running)
 	}
+
 	var ps problem.Problems
 	for _, n := range left {
 		if n.Facts == nil {
 			ps.Add(problem.CodeAbsent, n.Name, "when it answers again: "+problem.ToolCommand("start", "--all"),
 				"it was not started, because it does not answer; %s", kept)
 		} else {
-			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(), "it was not started, because it lacks the cluster's files; %s", kept)
+			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Advice(),
+				"it was not started, because it lacks the cluster's files; %s", kept)
 		}
 	}
 	return ps
 }
 
-// awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs everywhere already, but
-// has none. That is so right after the nodes have booted, and in a split.
+// awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs
+// everywhere already, but has none. That is so right after the nodes have booted, and in a split.
 func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
 	members := v.RunningMembers(nil)
 	if !s.All || v.IsQuorate() || len(v.NodesWithout(members)) > 0 {

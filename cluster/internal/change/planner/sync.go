@@ -29,35 +29,40 @@ type SyncSpec struct {
 // without steps means that all nodes are equal.
 func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	var ps problem.Problems
-	if !v.CheckAsked(&ps) || !view.CheckAnswered(&ps, v) {
+	if !checkAnswers(&ps, v) {
 		return nil, ps
 	}
+
 	sy := newSyncing(v)
-	truth := sy.chooseTruth(&ps, s.From)
-	if truth == nil {
+	source := sy.chooseSource(&ps, s.From)
+	if source == nil {
 		return nil, ps
 	}
-	truth, err := sy.withOwnVersion(truth)
+
+	source, err := sy.withOwnVersion(source)
 	if err != nil {
 		return nil, err
 	}
-	sy.chooseNodes(&ps, truth, key)
-	newVotes{view: v, after: truth.Config()}.check(&ps)
-	checkWatchdogs(&ps, v, truth, nil)
+
+	sy.chooseNodes(&ps, source, key)
+	newVotes{view: v, after: source.Config()}.check(&ps)
+	checkWatchdogs(&ps, v, source, nil)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	p := v.NewPlan()
 	p.Notes = ps
-	p.Quorum = v.UnchangedQuorum(truth.Config())
+	p.Quorum = v.UnchangedQuorum(source.Config())
 	sy.planKey(p, key)
 	if sy.reload {
-		err = sy.planReload(p, truth)
+		err = sy.planReload(p, source)
 		v.WarnMixedVersions(p)
 	} else {
-		sy.planFiles(p, truth)
+		sy.planFiles(p, source)
 	}
-	WarnOfManagedConf(p, truth)
+
+	WarnOfManagedConf(p, source)
 	return p, err
 }
 
@@ -78,6 +83,7 @@ func newSyncing(v *view.View) *syncing {
 	if sy.mainPartition() == nil {
 		return sy
 	}
+
 	for _, n := range sy.mainPartition().Seen {
 		c := n.Facts.Conf
 		if !view.IsRunningOwnFile(n.Facts) {
@@ -99,28 +105,33 @@ func (sy *syncing) mainPartition() *view.Partition {
 	return sy.parts[0]
 }
 
-// chooseTruth returns the configuration that all nodes are to have, or nil if
+// chooseSource returns the configuration that all nodes are to have, or nil if
 // it finds a problem.
-func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.File {
+func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf.File {
 	if from != "" {
 		return fileOf(sy.view, ps, from)
 	}
+
 	remedy := "look with " + problem.ToolCommand("status") + ", and name the node whose file is right: " +
 		problem.ToolCommand("conf", "sync", "--from", "NODE")
 	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
-		ps.Add(problem.CodeNotQuorate, "", remedy, "no partition is quorate, so nothing says whose corosync.conf is right")
+		ps.Add(problem.CodeNotQuorate, "", remedy,
+			"no partition is quorate, so nothing says whose corosync.conf is right")
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
 		ps.Add(problem.CodeConfigDrift, "", "end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
-			"%s and %s have different files under the same config_version, and each has quorum", sy.runs[0].Name, rivals[0].Name)
+			"%s and %s have different files under the same config_version, and each has quorum",
+			sy.runs[0].Name, rivals[0].Name)
 		return nil
 	}
+
 	switch len(sy.runs) {
 	case 1:
 		return sy.runs[0].Facts.Conf.File
 	case 0:
-		ps.Add(problem.CodeConfigPending, "", remedy, "no member has the corosync.conf that it runs: every file was changed since")
+		ps.Add(problem.CodeConfigPending, "", remedy,
+			"no member has the corosync.conf that it runs: every file was changed since")
 	default:
 		ps.Add(problem.CodeConfigDrift, "", remedy,
 			"%s and %s have different files under the config_version that they run", sy.runs[0].Name, sy.runs[1].Name)
@@ -128,12 +139,13 @@ func (sy *syncing) chooseTruth(ps *problem.Problems, from string) *corosyncconf.
 	return nil
 }
 
-// rivalsWithQuorum returns the nodes of other partitions with quorum that have another file under the same config_version.
-// With two_node, both sides of a split have quorum.
+// rivalsWithQuorum returns the nodes of other partitions with quorum that have another file under the same
+// config_version. With two_node, both sides of a split have quorum.
 func (sy *syncing) rivalsWithQuorum() (rivals []*view.Node) {
 	if len(sy.runs) == 0 {
 		return nil
 	}
+
 	own := sy.runs[0].Facts.Conf
 	for _, p := range sy.parts[1:] {
 		for _, n := range p.Seen {
@@ -155,11 +167,13 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 		v.RefuseUnknownNode(ps, name)
 		return nil
 	}
+
 	n := &v.Nodes[i]
 	if n.Facts == nil {
 		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
 		return nil
 	}
+
 	files := v.NewFileJudge()
 	switch files.Verdict(n.Facts) {
 	case view.FileMissing, view.FileDefault, view.FileInvalid:
@@ -173,11 +187,13 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 
 // chooseNodes finds out which nodes need the file or the key, and reports what
 // prevents the sync.
-func (sy *syncing) chooseNodes(ps *problem.Problems, truth *corosyncconf.File, key []byte) {
-	want, listed := node.Hash(truth.Bytes()), truth.Config().Nodes
+func (sy *syncing) chooseNodes(ps *problem.Problems, source *corosyncconf.File, key []byte) {
+	want := node.Hash(source.Bytes())
+	listed := source.Config().Nodes
 	for i := range sy.view.Nodes {
 		n := &sy.view.Nodes[i]
-		if !sy.getsFiles(ps, n, n.Conf != nil && view.HasNodeID(listed, n.Conf.ID)) {
+		isListed := n.Conf != nil && view.HasNodeID(listed, n.Conf.ID)
+		if !sy.checkGetsFiles(ps, n, isListed) {
 			continue
 		}
 		sy.nodes = append(sy.nodes, n.Name)
@@ -187,38 +203,51 @@ func (sy *syncing) chooseNodes(ps *problem.Problems, truth *corosyncconf.File, k
 		if len(key) > 0 && n.Facts.Key.Hash != node.Hash(key) {
 			sy.keys = append(sy.keys, n.Name)
 		}
-		if view.IsActive(n) && n.Facts.Runtime.Err == nil && n.Facts.SeenState().Version != truth.ConfigVersion() {
+
+		isAnswering := view.IsActive(n) && n.Facts.Runtime.Err == nil
+		if isAnswering && n.Facts.SeenState().Version != source.ConfigVersion() {
 			sy.reload = true
 		}
 	}
+
 	if sy.mainPartition() != nil && (len(sy.runs) != 1 || sy.runs[0].Facts.Conf.Hash != want) {
 		sy.reload = true // this file is not the one that runs, even if it has the same version
 	}
 	if main := sy.mainPartition(); main != nil {
-		sy.edits = view.FindUnloaded(sy.view, main.Seen, truth)
+		sy.edits = view.FindUnloaded(sy.view, main.Seen, source)
 	}
-	if sy.reload = sy.reload || len(sy.edits) > 0; sy.reload {
-		sy.checkReload(ps, truth)
+	if len(sy.edits) > 0 {
+		sy.reload = true
+	}
+
+	if sy.reload {
+		sy.checkReload(ps, source)
 	}
 }
 
-// getsFiles reports whether a node is to have the same files as the others. If not, it
-// reports why. listed tells whether the configuration that all are to have lists the node.
-func (sy *syncing) getsFiles(ps *problem.Problems, n *view.Node, listed bool) bool {
-	switch {
-	case n.Facts == nil && listed:
-		sy.view.WarnOffline(ps, n.Name)
-	case n.Facts == nil:
-	case !listed:
-		checkUnlisted(n, ps)
-	case !view.CheckUsable(n, ps):
-	case sy.view.IsNewMachine(n):
-		ps.Report(true, sy.view.NewMachine(n))
-	default:
-		machine.CheckCorosync(ps, n.Facts, n.Name)
-		return true
+// checkGetsFiles reports whether a node is to have the same files as the others, and adds the
+// reason to ps if not. isListed says whether the chosen configuration lists the node.
+func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed bool) bool {
+	if n.Facts == nil {
+		if isListed {
+			sy.view.WarnOffline(ps, n.Name)
+		}
+		return false
 	}
-	return false
+	if !isListed {
+		checkUnlisted(n, ps)
+		return false
+	}
+	if !view.CheckUsable(n, ps) {
+		return false
+	}
+	if sy.view.IsNewMachine(n) {
+		ps.Report(true, sy.view.NewMachine(n))
+		return false
+	}
+
+	machine.CheckCorosync(ps, n.Facts, n.Name)
+	return true
 }
 
 // checkUnlisted refuses to continue without a member that the configuration does not list.
@@ -232,9 +261,9 @@ func checkUnlisted(n *view.Node, ps *problem.Problems) {
 		"it is no node of this configuration and gets nothing")
 }
 
-// checkReload refuses a reload that would cut off members, or that would not bring truth
+// checkReload refuses a reload that would cut off members, or that would not bring source
 // into effect.
-func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
+func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) {
 	sy.view.CheckRingNames(ps)
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
 	switch {
@@ -245,8 +274,9 @@ func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
 		ps.Add(problem.CodeKeyDrift, "", "stop "+problem.AndList(separatedNodes)+" first, then run this again",
 			"a reload would cut off %s, whose authkey is another", problem.AndList(separatedNodes))
 	}
+
 	if len(sy.runs) == 1 { // it is known which file runs
-		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, truth, node.OldestRelease(sy.view.ReachedFacts())) {
+		for _, c := range corosyncconf.Compare(sy.runs[0].Facts.Conf.File, source, node.OldestRelease(sy.view.ReachedFacts())) {
 			if c.Effect > corosyncconf.Reload || c.Node {
 				ps.Add(problem.CodeNeedsRestart, "",
 					problem.ToolCommand("conf", "sync")+" without --from takes the file back; "+problem.ToolCommand("conf",
@@ -258,12 +288,13 @@ func (sy *syncing) checkReload(ps *problem.Problems, truth *corosyncconf.File) {
 	if !ps.HasCode(problem.CodeNeedsRestart, "") {
 		sy.checkEdits(ps)
 	}
+
 	for _, n := range sy.view.Nodes {
-		if p := n.Facts.NoAnswer(); p != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
-			*ps = append(*ps, *p)
+		noAnswer := n.Facts.NoAnswer()
+		if noAnswer != nil && n.Conf != nil && sy.view.CountsMember(n.Conf.ID) {
+			*ps = append(*ps, *noAnswer)
 		}
-		if n.Facts == nil && n.Conf != nil &&
-			slices.ContainsFunc(sy.parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) }) {
+		if n.Facts == nil && isInAnyPartition(sy.parts, &n) {
 			p := view.NodeProblem(n.Name, n.Err)
 			p.Message = "a member, but it cannot be reached, and would reload its old file: " + p.Message
 			*ps = append(*ps, p)
@@ -277,6 +308,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 	if len(sy.edits) != 1 || len(sy.edits[0].Nodes) < len(sy.mainPartition().Seen) {
 		return // some members run the file, and the others are behind
 	}
+
 	u := sy.edits[0]
 	if slices.ContainsFunc(u.Changes, func(c corosyncconf.Change) bool { return c.Node }) {
 		sy.view.CheckNodeIDs(ps)
@@ -284,37 +316,43 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 	if u.IsReloadable() {
 		return
 	}
+
 	p := u.AsProblem(sy.view, "; a reload is not enough for it")
 	p.Code = problem.CodeNeedsRestart
 	// restart refuses while the files differ, or have a version that does not run. Then the
 	// reload has to come first.
-	ps.Report(!u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes), p)
+	isOnlyWarning := !u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes)
+	ps.Report(isOnlyWarning, p)
 }
 
-// isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the config_version of truth.
-// An offline node could join with that file. On Proxmox VE, the file in /etc/pve decides what a version stands for.
-func (sy *syncing) isVersionAmbiguous(truth *corosyncconf.File) bool {
-	version, hash := truth.ConfigVersion(), node.Hash(truth.Bytes())
+// isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the
+// config_version of source. An offline node could join with that file. On Proxmox VE, the file in /etc/pve
+// decides what a version stands for.
+func (sy *syncing) isVersionAmbiguous(source *corosyncconf.File) bool {
+	version := source.ConfigVersion()
+	hash := node.Hash(source.Bytes())
 	if sy.mainPartition() != nil || sy.view.IsPVE() || version == 0 {
 		return false
 	}
+
 	return slices.ContainsFunc(sy.view.Nodes, func(n view.Node) bool {
 		if n.Conf == nil || n.Facts == nil || n.Facts.Conf.File == nil {
 			return false
 		}
 		c := n.Facts.Conf
-		return c.File.ConfigVersion() == version && c.Hash != hash && c.Err == nil && view.FirstRefusal(c.File, n.Facts) == nil
+		isRival := c.File.ConfigVersion() == version && c.Hash != hash
+		return isRival && c.Err == nil && view.FirstRefusal(c.File, n.Facts) == nil
 	})
 }
 
-// withOwnVersion returns the configuration that the nodes get. Normally that is truth. If its version
-// is ambiguous, or pmxcfs would replace it by the file that it has itself, it is truth under a higher
+// withOwnVersion returns the configuration that the nodes get. Normally that is source. If its version
+// is ambiguous, or pmxcfs would replace it by the file that it has itself, it is source under a higher
 // version.
-func (sy *syncing) withOwnVersion(truth *corosyncconf.File) (*corosyncconf.File, error) {
-	if !pve.HasNewerConf(sy.view, truth) && !sy.isVersionAmbiguous(truth) {
-		return truth, nil
+func (sy *syncing) withOwnVersion(source *corosyncconf.File) (*corosyncconf.File, error) {
+	if !pve.HasNewerConf(sy.view, source) && !sy.isVersionAmbiguous(source) {
+		return source, nil
 	}
-	above := truth.Clone()
+	above := source.Clone()
 	if err := above.SetConfigVersion(sy.view.HighestVersion() + 1); err != nil {
 		return nil, fmt.Errorf("edit corosync.conf: %w", err)
 	}
@@ -339,36 +377,39 @@ func (sy *syncing) planKey(p *node.Plan, key []byte) {
 // planFiles plans that nodes get the files that the members run already. A node
 // that boots meanwhile becomes a member with them, and keeps them if this is
 // undone.
-func (sy *syncing) planFiles(p *node.Plan, truth *corosyncconf.File) {
+func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File) {
 	for _, n := range sy.view.Nodes {
 		if slices.Contains(sy.confs, n.Name) {
-			p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+node.ConfPath, node.ConfPath, n.Facts.Conf.Bytes, truth.Bytes())
+			p.Diff += corosyncconf.UnifiedDiff(n.Name+":"+node.ConfPath, node.ConfPath, n.Facts.Conf.Bytes, source.Bytes())
 		}
 	}
+
 	if len(sy.confs) > 0 {
-		file := p.ConfFile(truth)
+		file := p.ConfFile(source)
 		p.Steps = append(p.Steps, node.Step{
-			ID: "conf", What: fmt.Sprintf("put corosync.conf, version %d, on %s", truth.ConfigVersion(), problem.AndList(sy.confs)),
+			ID:    "conf",
+			What:  fmt.Sprintf("put corosync.conf, version %d, on %s", source.ConfigVersion(), problem.AndList(sy.confs)),
 			Class: node.ClassSwitch,
-			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(truth, 0)),
+			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(source, 0)),
 			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
-	pve.SyncConf(sy.view, p, truth)
+	pve.SyncConf(sy.view, p, source)
 }
 
 // planReload plans that every node gets the file under a new version, and that
 // every member runs it. The nodes may have had different files, so there is no
 // common state to restore. An undo puts the same content on every node, under a
 // still higher version.
-func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
+func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	v := sy.view
-	is, again := truth.Clone(), truth.Clone()
+	is, again := source.Clone(), source.Clone()
 	for i, f := range []*corosyncconf.File{is, again} {
-		if err := f.SetConfigVersion(max(v.HighestVersion(), truth.ConfigVersion()) + 1 + uint64(i)); err != nil {
+		if err := f.SetConfigVersion(max(v.HighestVersion(), source.ConfigVersion()) + 1 + uint64(i)); err != nil {
 			return fmt.Errorf("edit corosync.conf: %w", err)
 		}
 	}
+
 	r := newRollout(v, p, 1)
 	r.count = 1
 	if len(sy.runs) == 1 {
@@ -377,6 +418,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 	if err := r.prepareLinks(nil, is); err != nil {
 		return err
 	}
+
 	do := r.reloadAct(r.members, "", r.wantAfter(is))
 	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes())
@@ -386,6 +428,7 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 	if err := r.checkQuorumAfter("make every member use this configuration", after); err != nil {
 		return err
 	}
+
 	file, back := p.ConfFile(is), p.ConfFile(again)
 	do.Conf = file.Hash
 	phase := fmt.Sprintf("load the same corosync.conf everywhere, as version %d", is.ConfigVersion())
@@ -422,38 +465,68 @@ func (sy *syncing) planReload(p *node.Plan, truth *corosyncconf.File) error {
 func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]node.Node) ([]byte, error) {
 	i := v.FindNode(s.From)
 	if s.From == "" || i < 0 {
-		var ps problem.Problems
-		seen := map[string][]string{}
-		if main := newSyncing(v).mainPartition(); main != nil && v.NeedsKeyFile(v.Conf) {
-			for _, n := range main.Seen {
-				seen[n.Facts.Key.Hash] = append(seen[n.Facts.Key.Hash], n.Name)
-			}
-		}
-		if len(seen) > 1 {
-			ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
-				"the members do not have the same authkey, so nothing says which is right")
-			return nil, ps
+		if err := checkMembersShareKey(v); err != nil {
+			return nil, err
 		}
 		return SharedKey(ctx, v, nodes)
 	}
-	n := v.Nodes[i]
-	if n.Facts == nil || !n.Facts.Key.Exists || n.Facts.UID != 0 {
+
+	n := &v.Nodes[i]
+	hasReadableKey := n.Facts != nil && n.Facts.Key.Exists && n.Facts.UID == 0
+	if !hasReadableKey {
 		return nil, nil
 	}
 	if view.UsesInlineKey(v.Conf) && view.UsesInlineKey(n.Facts.Conf.File) {
 		return nil, nil
 	}
-	if main := newSyncing(v).mainPartition(); main != nil && v.EffectiveConfig().Totem.Encrypted() &&
-		len(main.IDs) > 1 && !slices.Contains(main.Seen, &v.Nodes[i]) {
-		for _, m := range main.Seen {
-			if m.Facts.Key.Hash != n.Facts.Key.Hash { // otherwise each member that restarts would fall out
-				var ps problem.Problems
-				ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+
-					problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
-				return nil, ps
-			}
-		}
+	if err := checkKeyOfOutsider(v, n); err != nil {
+		return nil, err
 	}
+
 	key, err := nodes[n.Name].Key(ctx)
 	return key, node.WrapError(n.Name, err)
+}
+
+// checkMembersShareKey refuses a main partition whose members have different key files.
+func checkMembersShareKey(v *view.View) error {
+	main := newSyncing(v).mainPartition()
+	if main == nil || !v.NeedsKeyFile(v.Conf) {
+		return nil
+	}
+
+	hashes := map[string]bool{}
+	for _, n := range main.Seen {
+		hashes[n.Facts.Key.Hash] = true
+	}
+
+	if len(hashes) <= 1 {
+		return nil
+	}
+
+	var ps problem.Problems
+	ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
+		"the members do not have the same authkey, so nothing says which is right")
+	return ps
+}
+
+// checkKeyOfOutsider refuses to spread the key of a node outside the main partition, if the members
+// run with another key. Each member that restarted would drop out.
+func checkKeyOfOutsider(v *view.View, n *view.Node) error {
+	main := newSyncing(v).mainPartition()
+	if main == nil || !v.EffectiveConfig().Totem.Encrypted() {
+		return nil
+	}
+	if len(main.IDs) <= 1 || slices.Contains(main.Seen, n) {
+		return nil
+	}
+
+	hasOtherKey := func(m *view.Node) bool { return m.Facts.Key.Hash != n.Facts.Key.Hash }
+	if !slices.ContainsFunc(main.Seen, hasOtherKey) {
+		return nil
+	}
+
+	var ps problem.Problems
+	ps.Add(problem.CodeKeyDrift, n.Name, problem.ToolCommand("conf", "sync")+" gives it the cluster's key, and then: "+
+		problem.ToolCommand("conf", "sync", "--from", n.Name), "its authkey is not that which the members run with")
+	return ps
 }

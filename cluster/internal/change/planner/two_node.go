@@ -23,7 +23,7 @@ import (
 
 // NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
 type NodeSetup struct {
-	pve         bool // Proxmox VE's HA takes a node without quorum for fenced
+	pve         bool // Proxmox VE's HA assumes that a node without quorum is fenced
 	disklessSBD bool // the watchdog resets a node without quorum, and with two_node one that is left alone
 	fencingOn   bool // Pacemaker reports that fencing is enabled
 	FencingOff  bool // Pacemaker reports that it is disabled
@@ -32,10 +32,12 @@ type NodeSetup struct {
 func setupOf(facts []*node.Facts) NodeSetup {
 	var s NodeSetup
 	for _, f := range facts {
+		isManaging := f.Units["pacemaker"].Active == "active" && !f.Maintenance
+
 		s.pve = s.pve || f.PVE != nil
 		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
 		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn
-		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && f.Units["pacemaker"].Active == "active" && !f.Maintenance
+		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && isManaging
 	}
 	return s
 }
@@ -103,7 +105,8 @@ const (
 
 // RiskOf returns what a single failure does to these nodes with the votes of conf.
 func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
-	q, isPair := conf.Quorum, view.CountVoters(conf) == 2
+	q := conf.Quorum
+	isPair := view.CountVoters(conf) == 2
 	switch {
 	case q.Device != nil:
 	case s.disklessSBD && isPair && q.TwoNode: // sbd reads the key, even if corosync ignores it beside auto_tie_breaker
@@ -127,7 +130,9 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 
 // Warning describes the risk. Its remedy is for a cluster that has the risk already.
 func (r VoteRisk) Warning() problem.Problem {
-	code, remedy, message := problem.CodeTwoNode, pacemaker.AddDevice+"; or "+pacemaker.SetTieBreaker, ""
+	code := problem.CodeTwoNode
+	remedy := pacemaker.AddDevice + "; or " + pacemaker.SetTieBreaker
+	message := ""
 	switch r {
 	case NoVoteRisk:
 	case RiskSplitBrain:
@@ -138,7 +143,8 @@ func (r VoteRisk) Warning() problem.Problem {
 			"and Proxmox VE's HA starts the same guests on both"
 		remedy = pacemaker.AddDevice + "; or let quorum need both nodes: " + pacemaker.UnsetTwoNode
 	case RiskBothNeeded:
-		code, message = problem.CodeQuorum, "with two nodes neither is quorate while the other is offline"
+		code = problem.CodeQuorum
+		message = "with two nodes neither is quorate while the other is offline"
 		remedy = "add a third node, or " + pacemaker.AddDevice
 	case RiskTwoNodeReset:
 		message = "with two_node and sbd without a disk, the watchdog resets the surviving node when the other one fails"
@@ -180,7 +186,8 @@ type newVotes struct {
 // runningVotes returns the cluster's configuration with the voting rules that are in force. The
 // file may have an edit that corosync has not loaded.
 func runningVotes(v *view.View) corosyncconf.Config {
-	conf, parts := v.Conf.Config(), view.Partitions(v)
+	conf := v.Conf.Config()
+	parts := view.Partitions(v)
 	if len(parts) == 0 {
 		return conf
 	}
@@ -194,16 +201,22 @@ func runningVotes(v *view.View) corosyncconf.Config {
 // IgnoresTieBreaker reports whether the file has auto_tie_breaker, but corosync was started without
 // it. With an odd number of votes that is not known: corosync suspends it then, and does not show it.
 func IgnoresTieBreaker(v *view.View) bool {
-	conf, parts := v.Conf.Config(), view.Partitions(v)
+	conf := v.Conf.Config()
+	parts := view.Partitions(v)
 	return conf.Quorum.AutoTieBreaker && canTie(conf) && len(parts) > 0 &&
 		!slices.Contains(parts[0].QuorumStatus().Flags, "AutoTieBreaker")
 }
 
-// check warns of a risk that the change brings, or refuses the change. A risk that the cluster
-// has already is left to doctor.
+// check warns of a risk that the change introduces, or refuses the change. A risk that the cluster
+// already has is left to doctor.
 func (c newVotes) check(ps *problem.Problems) {
-	before, setup := runningVotes(c.view), VoterSetup(c.view, c.after, c.joining...)
-	if setup.disklessSBD && view.CountVoters(before) == 1 && view.CountVoters(c.after) > 1 && len(c.joining) > 0 {
+	before := runningVotes(c.view)
+	setup := VoterSetup(c.view, c.after, c.joining...)
+	votersBefore := view.CountVoters(before)
+	votersAfter := view.CountVoters(c.after)
+
+	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
+	if setup.disklessSBD && addsSecondVoter {
 		ps.Warn(problem.CodeTwoNode, "", "", "two_node is set while the second node gets its vote: "+
 			"if that node fails then, or the add is rolled back, sbd without a disk can reset the first one")
 	}
@@ -211,21 +224,36 @@ func (c newVotes) check(ps *problem.Problems) {
 		ps.Add(problem.CodeQuorum, "", "first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
 			"with an odd number of votes, auto_tie_breaker and last_man_standing, corosync does not start without wait_for_all")
 	}
+
 	if !c.restarts && IgnoresTieBreaker(c.view) {
 		c.after.Quorum.AutoTieBreaker = false
 	}
+
 	risk := setup.RiskOf(c.after)
-	if q := c.after.Quorum; risk == NoVoteRisk && q.TwoNode && lacksTieBreaker(c.after) && view.CountVoters(c.after) == 2 && !before.Quorum.TwoNode {
-		*ps = append(*ps, pacemaker.FenceRaceWarning())
-	}
-	if risk == NoVoteRisk || risk == VoterSetup(c.view, before).RiskOf(before) && view.CountVoters(before) == view.CountVoters(c.after) {
+	if risk == NoVoteRisk {
+		setsTwoNode := c.after.Quorum.TwoNode && !before.Quorum.TwoNode
+		if setsTwoNode && lacksTieBreaker(c.after) && votersAfter == 2 {
+			*ps = append(*ps, pacemaker.FenceRaceWarning())
+		}
 		return
 	}
+
+	isUnchanged := risk == VoterSetup(c.view, before).RiskOf(before) && votersBefore == votersAfter
+	if isUnchanged {
+		return
+	}
+
+	isRemoval := len(c.after.Nodes) < len(before.Nodes)
+	*ps = append(*ps, c.problemOf(risk, setup, isRemoval))
+}
+
+// problemOf returns the warning of a new risk, or the error if the risk is not acceptable.
+func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) problem.Problem {
 	p := risk.Warning()
 	survivor, missing := LoneSurvivor(c.view, c.after)
-	isRemoval := len(c.after.Nodes) < len(before.Nodes)
 	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
 		"; or " + pacemaker.SetTieBreaker + "; delnode --force continues without any of these"
+
 	switch {
 	case risk == RiskLastReset && isRemoval && !c.force:
 		p.Severity = problem.Error
@@ -248,7 +276,7 @@ func (c newVotes) check(ps *problem.Problems) {
 	case survivor != nil && setup.avoidsTwoNode() && c.after.Quorum.TwoNode:
 		p.SetRemedy(WhileAlone(survivor, missing))
 	}
-	*ps = append(*ps, p)
+	return p
 }
 
 // WhileAlone is the remedy for a two_node that one node needs for quorum.
@@ -283,7 +311,8 @@ func hasSeenMember(rt *node.Runtime, id node.ID) bool {
 // checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
 func (r *rollout) checkVotes() error {
 	var ps problem.Problems
-	newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force, restarts: r.plan.StopsAll()}.check(&ps)
+	votes := newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force, restarts: r.plan.StopsAll()}
+	votes.check(&ps)
 	r.plan.Notes = append(r.plan.Notes, ps...)
 	return ps.Err()
 }
@@ -295,7 +324,8 @@ func (r *rollout) setupAfter(conf corosyncconf.Config) NodeSetup {
 
 // setTwoNodeIfWanted sets two_node in a file that is left with two voters, unless it does harm.
 func (r *rollout) setTwoNodeIfWanted(f *corosyncconf.File) error {
-	if conf := f.Config(); conf.Quorum.TwoNode || !r.setupAfter(conf).wantsTwoNode(conf) {
+	conf := f.Config()
+	if conf.Quorum.TwoNode || !r.setupAfter(conf).wantsTwoNode(conf) {
 		return nil
 	}
 	return f.SetTwoNode(true)

@@ -28,16 +28,17 @@ func UnparkKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	return SharedKey(ctx, v, nodes)
 }
 
-// Unpark plans that parked nodes return to a running cluster. They join by the steps of Add: a reload lists them without
-// votes, they start with the cluster's files, and another reload returns their votes. That is a commit point. Then
-// Pacemaker or HA starts, and their drain ends; Start can repeat that part.
+// Unpark plans that parked nodes return to a running cluster. They join by the steps of Add: a reload
+// lists them without votes, they start with the cluster's files, and another reload returns their votes.
+// That is a commit point. Then Pacemaker or HA starts, and their drain ends; Start can repeat that part.
 func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node.Plan, error) {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	checkOthersRun(&ps, v, s, parked)
 	var facts []*node.Facts
 	for _, n := range parked {
-		if checkParked(&ps, v, n) {
+		answers := checkParked(&ps, v, n)
+		if answers {
 			pacemaker.CheckHasSBD(&ps, v, n.Facts)
 			pacemaker.CheckFeatureSet(&ps, v, n.Facts)
 			checkReturnOfGuests(&ps, v, n)
@@ -47,22 +48,27 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	entries := placeParked(&ps, v, parked, facts)
 	join := view.NewJoining(v, facts)
-	join.IsUnparking, join.OffAtBoot = true, unitsOffAtBoot(v.ReachedFacts())
+	join.IsUnparking = true
+	join.OffAtBoot = unitsOffAtBoot(v.ReachedFacts())
 	companion.CheckJoin(&ps, join)
 	machine.CheckSideBySide(&ps, append(v.ReachedFacts(), facts...))
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
+
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
-		p.Notes, join.Added = slices.Clone(ps), nil
+		p.Notes = slices.Clone(ps)
+		join.Added = nil
 		p.RelyOn(facts...)
 		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), nodes: entries, facts: facts, key: key, join: join}
 		a.roll.joining = facts
 		for i, n := range parked {
-			p.Nodes, a.returning = append(p.Nodes, n.Reach), append(a.returning, &entries[i])
+			p.Nodes = append(p.Nodes, n.Reach)
+			a.returning = append(a.returning, &entries[i])
 		}
 		a.roll.addSteps(companion.BeforeJoin(&p.Notes, join)...)
 		return a.roll, planPhases(
@@ -97,6 +103,7 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 		*ps = append(*ps, p)
 		return false
 	}
+
 	machine.CheckMachine(ps, n.Facts, n.Name)
 	view.CheckIdle(ps, n.Facts, n.Name)
 	switch other := v.ByID(n.Conf.ID); {
@@ -122,7 +129,9 @@ func howToEditRecord() string {
 
 // placeParked returns the entries under which parked nodes return. Links may have come, gone or moved meanwhile.
 func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts []*node.Facts) []corosyncconf.Node {
-	conf, all, networks := v.Conf.Config(), append(v.ReachedFacts(), facts...), machine.MemberNetworks(v)
+	conf := v.Conf.Config()
+	all := append(v.ReachedFacts(), facts...)
+	networks := machine.MemberNetworks(v)
 	var entries []corosyncconf.Node
 	for _, n := range parked {
 		entry := v.FindParked(n.Name).Node
@@ -146,6 +155,7 @@ func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts 
 		}
 		entries = append(entries, entry)
 	}
+
 	machine.CheckMTUs(ps, entries, conf.Nodes, all)
 	return entries
 }
@@ -157,7 +167,8 @@ func stillFits(ring string, f *node.Facts, network machine.LinkNetwork) bool {
 	})
 }
 
-// expectInPacemaker returns the step that makes parked nodes members of Pacemaker's cluster again, once corosync runs there.
+// expectInPacemaker returns the step that makes parked nodes members of Pacemaker's cluster again, once
+// corosync runs there.
 func (a *adding) expectInPacemaker(nodes []corosyncconf.Node) []node.Step {
 	if !pacemaker.CanChangeCIB(a.v, nil) {
 		return nil
@@ -179,8 +190,10 @@ func (a *adding) putBackIntoService(s ServiceSpec) error {
 	for i, f := range a.facts {
 		if f.Units[companion.QdeviceUnit].Enabled && !v.HasDevice() { // the device was removed meanwhile
 			a.roll.addSteps(node.Step{
-				ID: "no-qdevice-" + fmt.Sprint(a.nodes[i].ID), What: "disable corosync-qdevice on " + names[i], Class: node.ClassPrepare,
-				Do: node.ActOn(names[i:i+1], op.DisableUnit(companion.QdeviceUnit)),
+				ID:    "no-qdevice-" + fmt.Sprint(a.nodes[i].ID),
+				What:  "disable corosync-qdevice on " + names[i],
+				Class: node.ClassPrepare,
+				Do:    node.ActOn(names[i:i+1], op.DisableUnit(companion.QdeviceUnit)),
 			})
 		}
 		started := *f
@@ -188,9 +201,12 @@ func (a *adding) putBackIntoService(s ServiceSpec) error {
 		started.Units[companion.QdeviceUnit] = node.Unit{Active: "active"} // it has started with corosync
 		v.Nodes = append(v.Nodes, view.Node{Name: names[i], Conf: &a.nodes[i], Facts: &started})
 	}
+
 	up := outofservice.For(v, outofservice.Request{Stop: s.stopOf(risk.Start, names), Back: a.roll.wantMembers()})
 	a.roll.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
-	if wait := pacemaker.AwaitStarted(v, names); s.Wait && len(wait) > 0 {
+
+	wait := pacemaker.AwaitStarted(v, names)
+	if s.Wait && len(wait) > 0 {
 		a.roll.addCommitPoint("the nodes are started")
 		a.roll.addSteps(wait...)
 	}
