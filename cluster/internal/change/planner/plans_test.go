@@ -66,8 +66,8 @@ func commonPlans() map[string]func(*testing.T, *clustertest.World) (*cluster.Pla
 	return plans
 }
 
-// describePlan lists what each step of a plan does on which nodes. It leaves out words
-// and times.
+// describePlan lists what each step of a plan does on which nodes, and marks the commit
+// points. It leaves out the descriptions of steps, and times.
 func describePlan(p *cluster.Plan) string {
 	blobs := map[string]string{"": "", cluster.Absent: cluster.Absent, cluster.Hash(clustertest.Key): "KEY"}
 	for hash, text := range p.Blobs {
@@ -98,6 +98,9 @@ func describePlan(p *cluster.Plan) string {
 		act("do", s.Do)
 		for _, a := range s.Undo {
 			act("undo", a)
+		}
+		if s.Stands != "" {
+			fmt.Fprintf(&out, "  -- commit point: %s\n", s.Stands)
 		}
 	}
 	return out.String()
