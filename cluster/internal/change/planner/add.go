@@ -75,7 +75,7 @@ func AddWith(
 	})
 }
 
-// beginPlan gives a its plan, still without steps, and its rollout.
+// beginPlan creates the plan, still without steps, and the rollout.
 func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 	a.plan = a.v.NewPlan()
 	a.plan.Notes = slices.Clone(notes)

@@ -82,6 +82,7 @@ func Conf(s ConfSpec, v *view.View) (*node.Plan, error) {
 		if rebuild {
 			return r, r.planRebuild(s.What, edit.wanted)
 		}
+
 		return r, r.planActivation(s, edit.effect, edit.changes, edit.wanted)
 	})
 	if err != nil {
@@ -217,7 +218,8 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	connecting := lists.Filter(r.linksAfter, func(link int) bool { return slices.Contains(untouched, link) })
 	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
 		var ps problem.Problems
-		ps.Add(problem.CodeLinkDown, "", "fix the other links first, or add one: "+problem.ToolCommand("link", "add", "N", "CIDR"),
+		ps.Add(problem.CodeLinkDown, "",
+			"fix the other links first, or add one: "+problem.ToolCommand("link", "add", "N", "CIDR"),
 			"no other link connects all members now, so %s cannot be removed", andLinks(lost))
 		return ps
 	}

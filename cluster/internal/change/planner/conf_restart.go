@@ -31,7 +31,12 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
 	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.
 	turn := outofservice.Request{
-		Stop:         risk.Stop{Purpose: risk.Restart, SparesMachine: true, KeepsResources: r.keepsResources, Options: r.stopOptions},
+		Stop: risk.Stop{
+			Purpose:        risk.Restart,
+			SparesMachine:  true,
+			KeepsResources: r.keepsResources,
+			Options:        r.stopOptions,
+		},
 		UndoRestarts: true, Undone: r.wantAfter(conf),
 	}
 	turn.Undone.Version = 0
@@ -63,7 +68,12 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	v := r.view
 	var ps problem.Problems
 	nodes := checkAllTakePart(&ps, v)
-	stop := risk.Stop{Purpose: risk.Restart, Nodes: view.NamesOf(nodes), IsWholeCluster: true, KeepsResources: r.keepsResources}
+	stop := risk.Stop{
+		Purpose:        risk.Restart,
+		Nodes:          view.NamesOf(nodes),
+		IsWholeCluster: true,
+		KeepsResources: r.keepsResources,
+	}
 	stop.Options = r.stopOptions
 	verdict.Add(&ps, v, r.plan, stop)
 	pacemaker.WarnOfIdleSBD(&ps, nodes)

@@ -127,7 +127,12 @@ func Founding(check netcheck.Spec, facts []*node.Facts) netcheck.Founding {
 	}
 	var ps problem.Problems
 	request, nodes := CheckFounders(request, &ps, facts)
-	return netcheck.Founding{Nodes: nodes, Transport: request.Transport, HasNames: len(request.Names()) > 0, Problems: ps}
+	return netcheck.Founding{
+		Nodes:     nodes,
+		Transport: request.Transport,
+		HasNames:  len(request.Names()) > 0,
+		Problems:  ps,
+	}
 }
 
 // CheckFounders checks that the nodes can become the cluster that was asked for.

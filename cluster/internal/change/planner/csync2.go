@@ -88,7 +88,8 @@ func csync2HostsToRemove(
 
 		switch {
 		case !isGone || isStaying:
-			ps.Add(problem.CodeCsync2, n.Name, remedy+"; if it is another machine, add it back after the key has changed",
+			ps.Add(problem.CodeCsync2, n.Name,
+				remedy+"; if it is another machine, add it back after the key has changed",
 				"csync2 shares the cluster's files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
 			ps.Add(problem.CodeCsync2, n.Name, remedy,
@@ -121,7 +122,8 @@ func (d *deleting) leaveCsync2() error {
 
 	if d.key.changesNow {
 		d.key.changesNow = false
-		d.plan.Notes.Warn(problem.CodeKeyOwed, "", "fix the host list of csync2, then: "+problem.ToolCommand("key", "rotate"),
+		d.plan.Notes.Warn(problem.CodeKeyOwed, "",
+			"fix the host list of csync2, then: "+problem.ToolCommand("key", "rotate"),
 			"the key is not changed, because csync2 could send the new one to a removed node")
 	}
 	return nil

@@ -35,7 +35,11 @@ type DeleteSpec struct {
 // stopOf returns the stop of those of the leaving nodes that answer.
 func (s DeleteSpec) stopOf(leaving []*view.Node) risk.Stop {
 	reached := lists.Filter(leaving, func(n *view.Node) bool { return n.Facts != nil })
-	return risk.Stop{Purpose: risk.Leave, Nodes: view.NamesOf(reached), Options: risk.Options{NoOutage: s.NoOutage, Force: s.Force}}
+	return risk.Stop{
+		Purpose: risk.Leave,
+		Nodes:   view.NamesOf(reached),
+		Options: risk.Options{NoOutage: s.NoOutage, Force: s.Force},
+	}
 }
 
 // Delete plans that nodes leave a running cluster. The error, if any, is

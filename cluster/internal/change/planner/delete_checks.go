@@ -89,7 +89,9 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 
 // isInAnyPartition reports whether some partition counts the node as a member.
 func isInAnyPartition(parts []*view.Partition, n *view.Node) bool {
-	return n.Conf != nil && slices.ContainsFunc(parts, func(p *view.Partition) bool { return slices.Contains(p.IDs, n.Conf.ID) })
+	return n.Conf != nil && slices.ContainsFunc(parts, func(p *view.Partition) bool {
+		return slices.Contains(p.IDs, n.Conf.ID)
+	})
 }
 
 // checkReadyWithout is CheckReadyForChange for a removal. Leaving nodes that do not run corosync

@@ -124,7 +124,8 @@ func (d *deleting) refuseFirstToLeave(n *view.Node) error {
 // runs. corosync ignores two_node there, and suspends auto_tie_breaker when one vote is left.
 func refuseBesideTieBreaker(name string) error {
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, name, "stop it first: "+problem.ToolCommand("stop", name)+"; --force accepts a moment without quorum",
+	ps.Add(problem.CodeQuorum, name,
+		"stop it first: "+problem.ToolCommand("stop", name)+"; --force accepts a moment without quorum",
 		"with auto_tie_breaker, the last node would lose quorum while this one gives up its vote")
 	return ps
 }
@@ -159,7 +160,8 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, "", remedy+"; --force does it all the same, and the rest may be without quorum until more nodes are there",
+	ps.Add(problem.CodeQuorum, "",
+		remedy+"; --force does it all the same, and the rest may be without quorum until more nodes are there",
 		"without %s the rest would lose quorum: %s of %d left, %d needed",
 		problem.AndList(leaving), problem.CountOf(votes, "vote"), expected, needed)
 	return ps

@@ -58,7 +58,8 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	}
 
 	for _, n := range view.ParkedIn(v.Conf) {
-		ps.Warn(problem.CodeParked, n.Label(), "to set them aside, first run "+problem.ToolCommand("separate", n.Label()),
+		ps.Warn(problem.CodeParked, n.Label(),
+			"to set them aside, first run "+problem.ToolCommand("separate", n.Label()),
 			"it is parked, and keeps the cluster's files")
 	}
 
@@ -147,7 +148,8 @@ func planLastStop(v *view.View, stop risk.Stop) []node.Step {
 	if len(request.Nodes) == 0 {
 		return nil
 	}
-	if len(view.Partitions(v)) == 1 { // in a rollback Pacemaker starts after that, and would fence a member that is late
+	// in a rollback Pacemaker starts after that, and would fence a member that is late
+	if len(view.Partitions(v)) == 1 {
 		request.Undone = &node.Want{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(stop.Nodes))}
 	}
 	return outofservice.For(v, request).Down()

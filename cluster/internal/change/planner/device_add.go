@@ -73,6 +73,7 @@ func AddDevice(
 		if err := r.planDevice(s); err != nil {
 			return r, err
 		}
+
 		r.noteDeviceUse()
 		return r, nil
 	})
@@ -156,7 +157,8 @@ func (s DeviceSpec) planMissing(
 func (s DeviceSpec) checkSameDevice(ps *problem.Problems, v *view.View) {
 	compare := func(setting, have, want string) {
 		if have != want {
-			ps.Add(problem.CodeDifferent, "", "ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
+			ps.Add(problem.CodeDifferent, "",
+				"ask for what it has, or first: "+problem.ToolCommand("qdevice", "remove"),
 				"the %s of its quorum device is %s, not %s", setting, have, want)
 		}
 	}
@@ -208,7 +210,8 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 		return nil
 	}
 
-	r.noRollback = "the cluster has its quorum device" // without the votes of the device, those of the nodes may be too few
+	// without the votes of the device, those of the nodes may be too few
+	r.noRollback = "the cluster has its quorum device"
 	return r.planEdit("give the quorum device its votes", func(f *corosyncconf.File) error {
 		f.Root().Section("quorum").Section("device").Unset("votes")
 		return nil

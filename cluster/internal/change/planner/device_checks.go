@@ -25,16 +25,19 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
-		ps.Add(problem.CodeConfigInvalid, "", "give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
+		ps.Add(problem.CodeConfigInvalid, "",
+			"give it one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
 			"the cluster has no name, by which corosync-qnetd could know it")
 	case strings.ContainsAny(name, `,+="/`):
-		ps.Add(problem.CodeConfigInvalid, "", "give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
+		ps.Add(problem.CodeConfigInvalid, "",
+			"give it another one: "+problem.ToolCommand("conf", "set", "totem.cluster_name", "NAME", "--restart"),
 			"the name %q cannot be in a certificate", name)
 	}
 
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Label(), problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"),
+			ps.Add(problem.CodeDevice, n.Label(),
+				problem.ToolCommand("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1"),
 				"it has %s: with a quorum device each node must have one", problem.CountOf(n.Votes, "vote"))
 		}
 	}
@@ -89,7 +92,8 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	s.checkQnetdStart(ps, q)
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
-		ps.Add(problem.CodeDevice, host, "set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off",
+		ps.Add(problem.CodeDevice, host,
+			"set -s on in COROSYNC_QNETD_OPTIONS there and restart corosync-qnetd, or give --tls off",
 			"corosync-qnetd runs there without TLS")
 	case q.TLS == "Required" && s.TLS == "off":
 		ps.Add(problem.CodeDevice, host, "leave out --tls off",
@@ -164,7 +168,8 @@ func (s DeviceSpec) checkMembers(
 
 		isWatchdogTooShort := m.Watchdog > 0 && m.Watchdog < 30
 		if n.Facts.Units["sbd"].Running() && isWatchdogTooShort {
-			ps.Add(problem.CodeFence, n.Name, "set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's "+pacemaker.WatchdogProperty(n.Facts)+" to 70",
+			ps.Add(problem.CodeFence, n.Name,
+				"set SBD_WATCHDOG_TIMEOUT to 35 there, and pacemaker's "+pacemaker.WatchdogProperty(n.Facts)+" to 70",
 				"sbd has no disk there, and would reset the node: its watchdog waits %d s, and a quorum device may take 30 s",
 				m.Watchdog)
 		}

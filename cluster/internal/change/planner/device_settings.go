@@ -34,7 +34,9 @@ func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 // reads them only when it starts. It restarts on one node after the other. But the arbiter refuses
 // a node with another tie breaker than the others have. So then all daemons are stopped first.
 func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []corosyncconf.Change) error {
-	needsRestart := slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Effect == corosyncconf.DeviceRestart })
+	needsRestart := slices.ContainsFunc(changes, func(c corosyncconf.Change) bool {
+		return c.Effect == corosyncconf.DeviceRestart
+	})
 	if !needsRestart || len(r.members) == 0 {
 		return r.planReplacement(what, conf)
 	}

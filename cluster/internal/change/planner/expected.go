@@ -153,15 +153,18 @@ func checkHiddenPartition(ps *problem.Problems, v *view.View) (warnings problem.
 	for _, n := range v.Unplaced() {
 		cause := view.WhyUnknown(n)[0].Message
 		if n.Asked && !v.IsQuorate() {
-			ps.Add(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", then name a node of your partition with -H",
+			ps.Add(problem.CodePartition, "",
+				"make sure that corosync is stopped on "+n.Name+", then name a node of your partition with -H",
 				"%s is up and may be in another partition: %s", n.Name, cause)
 		}
-		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+		warnings.Warn(problem.CodePartition, "",
+			"make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
 			"%s is up and may be in another partition: %s", n.Name, cause)
 	}
 
 	for _, n := range v.RefusingLogin() {
-		warnings.Warn(problem.CodePartition, "", "make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
+		warnings.Warn(problem.CodePartition, "",
+			"make sure that corosync is stopped on "+n.Name+", or you risk a split brain",
 			"%s is up and may be in another partition: %s", n.Name, view.NodeProblem(n.Name, n.Err).Message)
 	}
 	return warnings

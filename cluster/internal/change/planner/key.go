@@ -56,6 +56,7 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 		if len(blockers) > 0 {
 			return nil, blockers
 		}
+
 		p.Notes = slices.Concat(p.Notes, v.CompareCsync2Without(gone))
 		r.addSteps(steps...)
 		return r, r.planRekey(key)
@@ -243,7 +244,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 
 	if last == nil {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyDrift, "", problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
+		ps.Add(problem.CodeKeyDrift, "",
+			problem.ToolCommand("start", "--all")+", if the cluster is to run; else "+v.SyncFromMost(),
 			"the cluster is encrypted, but no running member shows its %s", node.KeyPath)
 		return nil, ps
 	}

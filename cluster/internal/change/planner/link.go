@@ -48,18 +48,22 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
 		if slices.Contains(l.conf.Links(), s.Number) {
-			ps.Add(problem.CodeBadLink, "", problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is",
+			ps.Add(problem.CodeBadLink, "",
+				problem.ToolCommand("link", "set", fmt.Sprint(s.Number))+" changes it; link list shows what there is",
 				"link %d exists already", s.Number)
 			return nil, ps
 		}
+
 		addrs := l.pickAddresses(&ps, s)
 		l.checkRestartAllowed(&ps, "add "+l.linkName())
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
+
 		if err := l.planBefore(ps, first); err != nil {
 			return nil, err
 		}
+
 		f := l.base.Clone()
 		if err := l.writeLink(f, addrs); err != nil {
 			return nil, err
@@ -74,6 +78,7 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 				return nil, err
 			}
 		}
+
 		return l.r, l.planFullRestart("add "+l.linkName(), f, addrs)
 	})
 }
@@ -93,13 +98,16 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 			ps.Add(problem.CodeBadLink, "", "give ring 0 the network of ring 1, and ring 1 none: "+problem.ToolCommand("link", "remove", "1")+
 				", then "+problem.ToolCommand("link", "set", "0", "--network", "CIDR"), "corosync 2.4 does without ring 1, but not without ring 0")
 		}
+
 		l.checkRestartAllowed(&ps, "remove "+l.linkName())
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
+
 		if err := l.planBefore(ps, nil); err != nil {
 			return nil, err
 		}
+
 		f := l.base.Clone()
 		if err := l.removeLink(f); err != nil {
 			return nil, err
@@ -112,6 +120,7 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 				return nil, err
 			}
 		}
+
 		return l.r, l.planFullRestart("remove "+l.linkName(), f, nil)
 	})
 }
@@ -135,6 +144,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		if s.picksAddresses() || len(s.Addrs) > 0 {
 			addrs = l.pickAddresses(&ps, s)
 		}
+
 		moved := !maps.Equal(addrs, l.presentAddresses())
 		replaced := moved || s.Port != nil && *s.Port != l.port()
 		if replaced {
@@ -146,6 +156,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		if err := ps.Err(); err != nil {
 			return nil, err
 		}
+
 		if err := l.planBefore(ps, first); err != nil {
 			return nil, err
 		}
@@ -162,6 +173,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 				return pve.AdaptLinks(l.v, f)
 			})
 		}
+
 		return l.r, l.planMove(addrs, moved)
 	})
 }

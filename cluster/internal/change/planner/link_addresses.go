@@ -228,7 +228,9 @@ func SpareNetwork(v *view.View, old netip.Addr) (netip.Prefix, bool) {
 	used := slices.Collect(maps.Values(networksOfLinks(v)))
 	for _, p := range slices.Backward(factsAddrs(facts[0])) {
 		network := p.Masked()
-		isShared := !slices.ContainsFunc(facts, func(f *node.Facts) bool { return len(machine.InNetwork(f, network)) != 1 })
+		isShared := !slices.ContainsFunc(facts, func(f *node.Facts) bool {
+			return len(machine.InNetwork(f, network)) != 1
+		})
 		if isShared && p.Addr().Is4() == old.Is4() && !p.IsSingleIP() && !slices.Contains(used, network) {
 			return network, true
 		}

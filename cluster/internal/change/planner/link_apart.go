@@ -132,7 +132,9 @@ func getsOtherAddress(v *view.View, s LinkChange, n *view.Node) bool {
 	if !s.picksAddresses() || n.Facts == nil {
 		return false
 	}
-	return !slices.ContainsFunc(machine.OnLink(n.Facts, s.linkSpec()), func(a netip.Addr) bool { return a.String() == old })
+	return !slices.ContainsFunc(machine.OnLink(n.Facts, s.linkSpec()), func(a netip.Addr) bool {
+		return a.String() == old
+	})
 }
 
 // withStopped returns the View as it will be once corosync is stopped on the named nodes.
@@ -169,7 +171,8 @@ func (r *rollout) planRebuild(what string, conf *corosyncconf.File) error {
 		return err
 	}
 	start := risk.Stop{Purpose: risk.Start, Nodes: node.MemberNames(r.members)}
-	up := outofservice.For(found, outofservice.Request{Stop: start, Back: &node.Want{Quorate: true}}) // for what did not run before
+	// for what did not run before
+	up := outofservice.For(found, outofservice.Request{Stop: start, Back: &node.Want{Quorate: true}})
 	r.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
 	return nil
 }

@@ -21,8 +21,9 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			node := l.v.Nodes[l.v.FindNode(n.Label())]
 			if node.Facts == nil {
 				var ps problem.Problems
-				ps.Add(problem.CodeConfigInvalid, n.Label(), "bring it back, or give it one: "+problem.ToolCommand("conf", "set",
-					fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
+				ps.Add(problem.CodeConfigInvalid, n.Label(),
+					"bring it back, or give it one: "+problem.ToolCommand("conf", "set",
+						fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME"), "it has no name, which several links need, and cannot be asked for it")
 				return ps
 			}
 			if err := setPath(f, node.Facts.Hostname, "nodelist.node[%d].name", n.ID); err != nil {
@@ -85,7 +86,9 @@ func dropLink(f *corosyncconf.File, link int) error {
 // writeSettings writes the requested port and priority.
 func (l *linkPlan) writeSettings(f *corosyncconf.File) error {
 	if l.Port != nil && *l.Port != l.port() {
-		hasSection := slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool { return i.Number == l.Number })
+		hasSection := slices.ContainsFunc(l.conf.Interfaces, func(i corosyncconf.Interface) bool {
+			return i.Number == l.Number
+		})
 		if l.release == corosyncconf.V24 && !hasSection {
 			if err := f.Root().Section("totem").AddSection("interface").Set("ringnumber", strconv.Itoa(l.Number)); err != nil {
 				return err

@@ -45,6 +45,7 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 		if !needsRestart {
 			return l.r, nil
 		}
+
 		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", "do it when nobody needs the cluster",
 			"only knet changes its links while it runs, so corosync and all that depends on it stop on all nodes")
 		return l.r, l.planFullRestart("use the new addresses", wanted, nil)

@@ -148,7 +148,8 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("park", "NODE..."), "no node named")
 	}
 	if len(nodes) > 0 && len(v.RunningMembers(view.NamesOf(nodes))) == 0 {
-		ps.Add(problem.CodeLast, "", "start another node first; to stop the whole cluster: "+problem.ToolCommand("stop", "--all"),
+		ps.Add(problem.CodeLast, "",
+			"start another node first; to stop the whole cluster: "+problem.ToolCommand("stop", "--all"),
 			"no node would be left that runs corosync")
 	}
 	return nodes

@@ -34,7 +34,9 @@ func mayReturn(n *view.Node, v *view.View) bool {
 func withoutListed(v *view.View, entries []*corosyncconf.Node) *view.View {
 	rest := *v
 	rest.Nodes = lists.Filter(v.Nodes, func(n view.Node) bool {
-		return n.Conf == nil || !slices.ContainsFunc(entries, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.Conf.ID })
+		return n.Conf == nil || !slices.ContainsFunc(entries, func(e *corosyncconf.Node) bool {
+			return e != nil && e.ID == n.Conf.ID
+		})
 	})
 	return &rest
 }

@@ -53,7 +53,15 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey, accepted ...string) (
 		return nil, err
 	}
 
-	r := &renaming{v: v, n: n, survey: survey, from: from, to: s.Name, accepted: risk.NewAccepted(accepted...), noOutage: s.NoOutage}
+	r := &renaming{
+		v:        v,
+		n:        n,
+		survey:   survey,
+		from:     from,
+		to:       s.Name,
+		accepted: risk.NewAccepted(accepted...),
+		noOutage: s.NoOutage,
+	}
 	r.check()
 	if r.problems.Err() != nil {
 		return nil, r.problems
@@ -146,7 +154,8 @@ func (r *renaming) check() {
 
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
-			ps.Warn(problem.CodeLeftToDo, parked.Label(), "when it is back: "+problem.ToolCommand("rename", r.from, r.to),
+			ps.Warn(problem.CodeLeftToDo, parked.Label(),
+				"when it is back: "+problem.ToolCommand("rename", r.from, r.to),
 				"it is parked, so its /etc/hosts is not changed, and its files are not searched")
 		}
 	}
@@ -163,7 +172,8 @@ func (r *renaming) check() {
 	own := n.Facts.Hostname
 	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
 	if v.IsPVE() && !hasOldOrNewName {
-		ps.Add(problem.CodeHostname, n.Name, "finish that rename first: "+problem.ToolCommand("rename", n.Name, firstLabel(own)),
+		ps.Add(problem.CodeHostname, n.Name,
+			"finish that rename first: "+problem.ToolCommand("rename", n.Name, firstLabel(own)),
 			"the machine calls itself %s", own)
 	}
 	if v.IsPVE() && ps.Err() == nil {
@@ -179,7 +189,9 @@ func (r *renaming) formerNames() []string {
 		names = append(names, firstLabel(r.n.Facts.Hostname))
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" || name == firstLabel(r.to) })
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return name == "" || name == firstLabel(r.to)
+	})
 }
 
 // planConf plans the new corosync.conf. A ring address that is the old name becomes the address that
@@ -252,7 +264,9 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	}
 
 	diff := r.plan.Diff
-	add = r.survey.Hosts.PlanEdit(r.plan, "hosts", "add "+r.to+" to /etc/hosts", func(name string, _ []byte) []byte { return both[name] })
+	add = r.survey.Hosts.PlanEdit(r.plan, "hosts", "add "+r.to+" to /etc/hosts", func(name string, _ []byte) []byte {
+		return both[name]
+	})
 	r.plan.Diff = diff // it shows only how the files end up
 	drop = r.survey.Hosts.PlanEdit(r.plan, "unhost", "remove "+r.from+" from /etc/hosts",
 		func(name string, _ []byte) []byte { return final[name] })
@@ -283,7 +297,8 @@ func (r *renaming) checkHostsFile(on string, old, edited []byte) {
 	for i, e := range hosts.Entries(edited) {
 		isOwn := e.Address.IsLoopback() || node.HasAddress(r.n.Facts, e.Address)
 		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(firstLabel(r.n.Name)) {
-			r.problems.Add(problem.CodeNames, on, "remove that line", "%s gives %s the address %s, which %s does not have",
+			r.problems.Add(problem.CodeNames, on,
+				"remove that line", "%s gives %s the address %s, which %s does not have",
 				hosts.Path, before[i].Names[0], e.Address, r.n.Name)
 		}
 	}
@@ -527,8 +542,19 @@ func (r *renaming) planTurn() outofservice.Request {
 	deadline := view.FormTime(len(v.Nodes))
 	return outofservice.Request{
 		Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true,
-		Gone: &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline},
-		Back: &node.Want{Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: deadline},
+		Gone: &node.Want{
+			Members:  v.RunningMembers(stop.Nodes),
+			Gone:     []node.ID{n.Conf.ID},
+			Quorate:  true,
+			Deadline: deadline,
+		},
+		Back: &node.Want{
+			Members:  members,
+			Quorate:  true,
+			Links:    v.ConnectedLinks(members),
+			Device:   v.HasDeviceVotes(),
+			Deadline: deadline,
+		},
 	}
 }
 

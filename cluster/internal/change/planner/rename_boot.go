@@ -17,7 +17,12 @@ import (
 // checkBoot refuses a rename that a boot would undo.
 func (r *renaming) checkBoot() {
 	for _, name := range r.plan.NodeNames() {
-		boot := machine.Boot{Node: r.v.Node(name), Answer: r.survey.Nodes[name], Problems: &r.problems, Accepted: r.accepted}
+		boot := machine.Boot{
+			Node:     r.v.Node(name),
+			Answer:   r.survey.Nodes[name],
+			Problems: &r.problems,
+			Accepted: r.accepted,
+		}
 		if name == r.n.Name {
 			boot.Hostname = r.hostname()
 		}

@@ -56,7 +56,8 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 	}
 
 	if len(uncertain) > 0 {
-		r.problems.Warn(problem.CodeLeftToDo, "", "if they mean the node, put it into standby first, and change them before you end that",
+		r.problems.Warn(problem.CodeLeftToDo, "",
+			"if they mean the node, put it into standby first, and change them before you end that",
 			"these entries of the CIB may mean %s, and are not changed: %s", r.from, problem.AndList(uncertain))
 	}
 }

@@ -54,7 +54,8 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 		return nil, "", ps
 	}
 
-	for _, name := range []string{s.Node, s.Name} { // what the cluster has under the name of a parked node is no leftover
+	// what the cluster has under the name of a parked node is no leftover
+	for _, name := range []string{s.Node, s.Name} {
 		if v.FindParked(name) != nil {
 			view.RefuseParked(&ps, name)
 			return nil, "", ps

@@ -95,12 +95,16 @@ func grantsAccess(l search.Line) bool {
 // hasOneOf reports whether one of the names was found as a whole. With another domain, it may be the node's BMC.
 func hasOneOf(matches []search.Match, names []string) bool {
 	return slices.ContainsFunc(matches, func(m search.Match) bool {
-		return !m.IsPart && slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, m.Word) })
+		return !m.IsPart && slices.ContainsFunc(names, func(name string) bool {
+			return strings.EqualFold(name, m.Word)
+		})
 	})
 }
 
 func (r *renaming) hasNewName(text string) bool {
-	return slices.ContainsFunc(search.Query{firstLabel(r.to)}.Find(text), func(m search.Match) bool { return !m.IsPart })
+	return slices.ContainsFunc(search.Query{firstLabel(r.to)}.Find(text), func(m search.Match) bool {
+		return !m.IsPart
+	})
 }
 
 // noteLostHostnames notes the names that an edit removes from an /etc/hosts.

@@ -59,7 +59,8 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.Steps = slices.Concat(kept.Before, p.Steps, kept.After) // a rolling restart waits by itself until pacemaker is idle
+		// a rolling restart waits by itself until pacemaker is idle
+		p.Steps = slices.Concat(kept.Before, p.Steps, kept.After)
 	}
 	if len(chosen) > 0 {
 		p.Steps = append(p.Steps, outofservice.CompareSteps(v)...)
@@ -103,7 +104,13 @@ func planRollingRestart(
 	deadline := view.FormTime(len(v.Names()))
 	turn.IsTurn = true
 	turn.IsWholeCluster = len(v.Names()) == 1
-	turn.Back = &node.Want{Members: members, Quorate: quorate, Links: v.ConnectedLinks(members), Cmap: values, Deadline: deadline}
+	turn.Back = &node.Want{
+		Members:  members,
+		Quorate:  quorate,
+		Links:    v.ConnectedLinks(members),
+		Cmap:     values,
+		Deadline: deadline,
+	}
 	for i, n := range pacemaker.InRollingOrder(v, nodes, nil) {
 		turn.Nodes = []string{n.Name}
 		turn.ID = fmt.Sprint(i + 1)

@@ -131,7 +131,8 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	}
 
 	spec, nodes := CheckFounders(r.createSpec(facts), &ps, facts)
-	ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeLogin }) // no machine loses its keys
+	// no machine loses its keys
+	ps = slices.DeleteFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeLogin })
 	r.Databases.WarnOfLosses(&ps, facts)
 	handover := r.Handover.Decide(&ps, facts)
 	if err := ps.Err(); err != nil {
@@ -153,7 +154,11 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	}
 
 	old := r.Backup.Conf.Bytes()
-	p := &node.Plan{Cluster: spec.Name, Notes: ps, Diff: corosyncconf.UnifiedDiff("backup", node.ConfPath, old, v.Conf.Bytes())}
+	p := &node.Plan{
+		Cluster: spec.Name,
+		Notes:   ps,
+		Diff:    corosyncconf.UnifiedDiff("backup", node.ConfPath, old, v.Conf.Bytes()),
+	}
 	p.RelyOn(facts...)
 	p.Quorum.After = view.WholeQuorum(v.Conf.Config())
 	f := newFounding(spec, p, v.Conf, nodes, facts)

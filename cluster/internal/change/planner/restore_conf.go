@@ -36,7 +36,8 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 
 // editNodes removes the nodes that are left out, and gives the others their votes.
 func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
-	for _, old := range view.ParkedIn(r.Backup.Conf) { // it may have survived, and its CIB or /etc/pve must not replace the restored one
+	// it may have survived, and its CIB or /etc/pve must not replace the restored one
+	for _, old := range view.ParkedIn(r.Backup.Conf) {
 		ps.Warn(problem.CodeAfterRestore, old.Label(), "reinstall it; then: "+problem.ToolCommand("add", old.Label()),
 			"it is left out, because it was parked")
 		view.DropParked(v.Conf, old.Label())
@@ -45,7 +46,8 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	for _, old := range r.Backup.Conf.Config().Nodes {
 		n := v.ByID(old.ID)
 		if n == nil {
-			ps.Warn(problem.CodeAfterRestore, old.Label(), "when there is a machine for it: "+problem.ToolCommand("add", old.Label()),
+			ps.Warn(problem.CodeAfterRestore, old.Label(),
+				"when there is a machine for it: "+problem.ToolCommand("add", old.Label()),
 				"it is left out, because it was not named")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
 			continue
@@ -84,7 +86,8 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			l := linkPlan{LinkChange: LinkChange{Number: link}, v: v, conf: old}
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
-			ps.Warn(problem.CodeAfterRestore, "", "to add it later: "+problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR"),
+			ps.Warn(problem.CodeAfterRestore, "",
+				"to add it later: "+problem.ToolCommand("link", "add", strconv.Itoa(link), "CIDR"),
 				"link %d is left out: each machine has either no address in its network or several, and none was given",
 				link)
 			err = errors.Join(err, dropLink(v.Conf, link))
@@ -103,7 +106,8 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	old := r.Backup.Conf.Config()
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
-		ps.Warn(problem.CodeAfterRestore, "", "to add one later: "+problem.ToolCommand("qdevice", "add", "HOST", "--prepare"),
+		ps.Warn(problem.CodeAfterRestore, "",
+			"to add one later: "+problem.ToolCommand("qdevice", "add", "HOST", "--prepare"),
 			"the quorum device is left out: it needs two nodes, and %s must answer and have corosync-qnetd", device.Host)
 		err = unsetPath(f, "quorum.device")
 	}

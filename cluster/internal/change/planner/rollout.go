@@ -57,7 +57,14 @@ type rollout struct {
 // newRollout begins to plan for the cluster that v shows. steps is the number
 // of configurations that the plan will have.
 func newRollout(v *view.View, p *node.Plan, steps int) *rollout {
-	r := &rollout{view: v, plan: p, conf: v.Conf, version: v.HighestVersion(), quorate: v.IsQuorate(), device: v.HasDeviceVotes()}
+	r := &rollout{
+		view:    v,
+		plan:    p,
+		conf:    v.Conf,
+		version: v.HighestVersion(),
+		quorate: v.IsQuorate(),
+		device:  v.HasDeviceVotes(),
+	}
 	p.Quorum.Lowest, _ = v.VotingNow(v.Conf.Config())
 	r.back = r.version + uint64(2*steps)
 	r.top = r.back

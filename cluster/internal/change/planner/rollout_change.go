@@ -261,7 +261,14 @@ func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want,
 	if r.reloadsTwice {
 		reloads = slices.Repeat(reloads, 2)
 	}
-	return node.Act{Nodes: node.MemberNames(members), One: true, Ops: append(first, reloads...), Conf: conf, Waits: waits, Want: want}
+	return node.Act{
+		Nodes: node.MemberNames(members),
+		One:   true,
+		Ops:   append(first, reloads...),
+		Conf:  conf,
+		Waits: waits,
+		Want:  want,
+	}
 }
 
 // carryingLinks returns the links that connect the members while a reload

@@ -83,7 +83,8 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	}
 
 	if len(chosen) == 0 && len(*ps) == 0 {
-		ps.Add(problem.CodeBadOption, "", problem.ToolCommand(verb, "NODE...")+", or "+problem.ToolCommand(verb, "--all"),
+		ps.Add(problem.CodeBadOption, "",
+			problem.ToolCommand(verb, "NODE...")+", or "+problem.ToolCommand(verb, "--all"),
 			"no node named, and this machine is not one of the cluster's")
 	}
 	return chosen

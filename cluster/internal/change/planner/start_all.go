@@ -48,6 +48,9 @@ func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
 	}
 	return []node.Step{{
 		ID: "quorum", What: "wait until the cluster has quorum", Class: node.ClassStart,
-		Do: node.Act{Nodes: node.MemberNames(members), Want: &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))}},
+		Do: node.Act{
+			Nodes: node.MemberNames(members),
+			Want:  &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))},
+		},
 	}}
 }

@@ -120,7 +120,8 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
-		ps.Add(problem.CodeConfigDrift, "", "end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
+		ps.Add(problem.CodeConfigDrift, "",
+			"end the split first, or stop corosync on the side whose file is wrong; then "+remedy,
 			"%s and %s have different files under the same config_version, and each has quorum",
 			sy.runs[0].Name, rivals[0].Name)
 		return nil
@@ -257,12 +258,13 @@ func checkUnlisted(n *view.Node, ps *problem.Problems) {
 			"it is a member, and this configuration does not list it")
 		return
 	}
-	ps.Warn(problem.CodeEditedConfig, n.Name, problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none",
+	ps.Warn(problem.CodeEditedConfig, n.Name,
+		problem.ToolCommand("add")+", or "+problem.ToolCommand("delnode")+", makes it a node or none",
 		"it is no node of this configuration and gets nothing")
 }
 
-// checkReload refuses a reload that would cut off members, or that would not bring source
-// into effect.
+// checkReload refuses a reload that would cut off members, or that would not activate
+// the source file.
 func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) {
 	sy.view.CheckRingNames(ps)
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
@@ -326,7 +328,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 }
 
 // isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the
-// config_version of source. An offline node could join with that file. On Proxmox VE, the file in /etc/pve
+// same config_version. An offline node could join with that file. On Proxmox VE, the file in /etc/pve
 // decides what a version stands for.
 func (sy *syncing) isVersionAmbiguous(source *corosyncconf.File) bool {
 	version := source.ConfigVersion()
@@ -345,8 +347,8 @@ func (sy *syncing) isVersionAmbiguous(source *corosyncconf.File) bool {
 	})
 }
 
-// withOwnVersion returns the configuration that the nodes get. Normally that is source. If its version
-// is ambiguous, or pmxcfs would replace it by the file that it has itself, it is source under a higher
+// withOwnVersion returns the configuration that the nodes get. Normally that is the source file. If its version
+// is ambiguous, or pmxcfs would replace it by the file that it has itself, it gets a higher
 // version.
 func (sy *syncing) withOwnVersion(source *corosyncconf.File) (*corosyncconf.File, error) {
 	if !pve.HasNewerConf(sy.view, source) && !sy.isVersionAmbiguous(source) {
@@ -504,7 +506,8 @@ func checkMembersShareKey(v *view.View) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, "", "name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
+	ps.Add(problem.CodeKeyDrift, "",
+		"name the node whose files are right: "+problem.ToolCommand("conf", "sync", "--from", "NODE"),
 		"the members do not have the same authkey, so nothing says which is right")
 	return ps
 }

@@ -221,7 +221,8 @@ func (c newVotes) check(ps *problem.Problems) {
 			"if that node fails then, or the add is rolled back, sbd without a disk can reset the first one")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
-		ps.Add(problem.CodeQuorum, "", "first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
+		ps.Add(problem.CodeQuorum, "",
+			"first: "+problem.ToolCommand("conf", "set", "quorum.wait_for_all", "1", "--restart"),
 			"with an odd number of votes, auto_tie_breaker and last_man_standing, corosync does not start without wait_for_all")
 	}
 
@@ -311,7 +312,13 @@ func hasSeenMember(rt *node.Runtime, id node.ID) bool {
 // checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
 func (r *rollout) checkVotes() error {
 	var ps problem.Problems
-	votes := newVotes{view: r.view, after: r.conf.Config(), joining: r.joining, force: r.force, restarts: r.plan.StopsAll()}
+	votes := newVotes{
+		view:     r.view,
+		after:    r.conf.Config(),
+		joining:  r.joining,
+		force:    r.force,
+		restarts: r.plan.StopsAll(),
+	}
 	votes.check(&ps)
 	r.plan.Notes = append(r.plan.Notes, ps...)
 	return ps.Err()

@@ -64,12 +64,21 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 		p.Notes = slices.Clone(ps)
 		join.Added = nil
 		p.RelyOn(facts...)
-		a := &adding{v: v, plan: p, roll: newRollout(v, p, rollouts), nodes: entries, facts: facts, key: key, join: join}
+		a := &adding{
+			v:     v,
+			plan:  p,
+			roll:  newRollout(v, p, rollouts),
+			nodes: entries,
+			facts: facts,
+			key:   key,
+			join:  join,
+		}
 		a.roll.joining = facts
 		for i, n := range parked {
 			p.Nodes = append(p.Nodes, n.Reach)
 			a.returning = append(a.returning, &entries[i])
 		}
+
 		a.roll.addSteps(companion.BeforeJoin(&p.Notes, join)...)
 		return a.roll, planPhases(
 			func() error { return a.listInBatches(entries) },
@@ -108,7 +117,8 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	view.CheckIdle(ps, n.Facts, n.Name)
 	switch other := v.ByID(n.Conf.ID); {
 	case !n.Facts.Conf.IsOfCluster():
-		ps.Add(problem.CodeReinstalled, n.Name, problem.ToolCommand("delnode", n.Name)+"; then: "+problem.ToolCommand("add", n.Name),
+		ps.Add(problem.CodeReinstalled, n.Name,
+			problem.ToolCommand("delnode", n.Name)+"; then: "+problem.ToolCommand("add", n.Name),
 			"it was reinstalled while it was parked, or has lost its files")
 	case n.Facts.MayRunCorosync():
 		ps.Add(problem.CodeCorosync, n.Name, "stop it first: "+view.CommandOnNode(n, "systemctl stop corosync"),
