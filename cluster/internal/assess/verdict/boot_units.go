@@ -19,14 +19,17 @@ func bootsAgain(s risk.Stop) bool {
 	return !s.IsWholeCluster && (mayReboot(s) || s.Purpose == risk.PowerOff)
 }
 
-// judgeBootUnits makes an outage of a resource that a node would start at boot. Pacemaker then finds two copies, and restarts it.
+// judgeBootUnits adds an outage for each resource that a node would also start at boot.
+// Pacemaker then finds two copies of the resource, and restarts it.
 func (j *judge) judgeBootUnits(n *view.Node) {
 	if !bootsAgain(j.stop) {
 		return
 	}
 
-	for _, r := range (Machines{n.Name: j.evidence.Machines[n.Name]}).BootRisks(j.v) {
-		j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message), risk: &r})
+	machine := Machines{n.Name: j.evidence.Machines[n.Name]}
+	for _, r := range machine.BootRisks(j.v) {
+		p := problem.New(problem.Error, r.Code, n.Name, r.Remedy, "%s", r.Message)
+		j.Outages = append(j.Outages, Outage{Problem: p, risk: &r})
 	}
 }
 
@@ -60,21 +63,24 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		}
 		if err := machines[name].EnabledErr; err != nil {
 			risks = append(risks, risk.Risk{
-				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true, Remedy: "see whether cibadmin --query works on " + name,
+				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true,
+				Remedy:  "see whether cibadmin --query works on " + name,
 				Message: fmt.Sprintf("it is unknown whether a resource of pacemaker also starts at boot on %s: %v", name, err),
 			})
 		}
 	}
 
 	for _, unit := range slices.Sorted(maps.Keys(enabledOn)) {
-		names, disable := enabledOn[unit], ssh.Quote("systemctl", "disable", unit)
+		names := enabledOn[unit]
+		disable := ssh.Quote("systemctl", "disable", unit)
 		r := risk.Risk{
 			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true, Remedy: "run on each of them: " + disable,
 			Message: fmt.Sprintf("%s is a resource of pacemaker and also starts at boot on %s, so a reboot would start it outside the cluster's control",
 				unit, problem.NamesOrCount(names)),
 		}
 		if len(names) == 1 {
-			r.Node, r.Remedy = names[0], view.CommandOnNode(v.Node(names[0]), disable)
+			r.Node = names[0]
+			r.Remedy = view.CommandOnNode(v.Node(names[0]), disable)
 		}
 		risks = append(risks, r)
 	}

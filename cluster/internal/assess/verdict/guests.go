@@ -14,7 +14,7 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// readGuests returns the guests of Proxmox VE if one of the stops is about them, and else nil.
+// readGuests returns the guests of Proxmox VE if any of the stops affects them, and nil otherwise.
 func readGuests(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (*pve.Site, error) {
 	if !v.IsPVE() || !slices.ContainsFunc(stops, isAboutMachines) {
 		return nil, nil
@@ -29,12 +29,15 @@ func leavesGuestsAlone(s risk.Stop) bool { return s.SparesMachine && !s.Drains()
 // judgeGuests finds the guests of Proxmox VE that cannot move, and the tasks that a plan has to wait for.
 func (j *judge) judgeGuests() {
 	site := j.evidence.Guests
-	if !j.evidence.IsDuringRun && (site != nil || !j.v.IsPVE()) {
+
+	areGuestsUnread := site == nil && j.v.IsPVE()
+	if !j.evidence.IsDuringRun && !areGuestsUnread {
 		j.Refusals = append(j.Refusals, site.CheckGuestOptions(j.stop)...)
 	}
 	if site == nil || !isAboutMachines(j.stop) {
 		return
 	}
+
 	if leavesGuestsAlone(j.stop) {
 		tasks, _ := site.CheckTasks(j.stop.Nodes) // a task needs /etc/pve, but a lock is no obstacle
 		j.Delays = append(j.Delays, tasks...)
@@ -42,40 +45,59 @@ func (j *judge) judgeGuests() {
 	}
 	if !j.stop.SparesMachine || j.stop.Migrate {
 		tasks, locks := site.CheckTasks(j.stop.Nodes)
-		j.Delays, j.Refusals = append(j.Delays, tasks...), append(j.Refusals, locks...)
+		j.Delays = append(j.Delays, tasks...)
+		j.Refusals = append(j.Refusals, locks...)
 	}
-	forecast := j.judgeHA(site, site.Forecast(j.stop, j.stop.Purpose != risk.Shutdown))
-	for _, doubt := range forecast.Doubts {
-		if doubt.Severity == problem.Error {
-			j.Outages = append(j.Outages, Outage{Problem: doubt, Names: []string{lackOfMemory}})
+
+	forecast := site.Forecast(j.stop, j.stop.Purpose != risk.Shutdown)
+	forecast = j.judgeHA(site, forecast)
+	j.judgeMigrations(site, forecast)
+	j.judgeUnmovedGuests(forecast.Guests)
+}
+
+// judgeMigrations records what could go wrong with the guests that move.
+func (j *judge) judgeMigrations(site *pve.Site, forecast pve.Forecast) {
+	for _, p := range forecast.Doubts {
+		if p.Severity == problem.Error {
+			j.Outages = append(j.Outages, Outage{Problem: p, Names: []string{lackOfMemory}})
 		} else {
-			j.Warnings = append(j.Warnings, doubt)
+			j.Warnings = append(j.Warnings, p)
 		}
 	}
+
 	risks, warnings := site.MigrationRisks(forecast.Guests, j.stop.Nodes)
 	j.addRisks(append(forecast.Risks, risks...))
 	j.Warnings = append(j.Warnings, warnings...)
-	unmoved := map[string][]string{}
-	for _, g := range forecast.Guests {
+}
+
+// judgeUnmovedGuests refuses guests that can neither move nor shut down, and adds outages for those that shut down.
+func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
+	outsideHA := map[string][]string{} // by node
+	for _, g := range guests {
 		switch {
 		case g.Effect == risk.Stuck:
-			j.Refusals.Add(problem.CodeHAGuest, g.From, "change that, or shut it down first: ha-manager set "+g.ID+" --state stopped",
+			j.Refusals.Add(problem.CodeHAGuest, g.From,
+				"change that, or shut it down first: ha-manager set "+g.ID+" --state stopped",
 				"HA cannot move %s away: %s", g.ID, g.Reason)
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
+			// The guest does not have to shut down.
 		case g.IsPaused && (j.stop.Drains() || g.IsRequested):
 			j.Refusals.Add(problem.CodeGuests, g.From, "resume it, hibernate it or stop it first",
 				"%s does not move, and cannot shut down because it is paused", g.ID)
 		case g.IsRequested:
+			// The admin has asked for this shutdown, so it is not an outage.
 		case j.stop.Migrate:
-			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "", "%s cannot move, and is shut down: %s", g.ID, g.Reason)
+			j.addOutage([]string{g.ID}, problem.CodeGuests, g.From, "",
+				"%s cannot move, and is shut down: %s", g.ID, g.Reason)
 		default:
-			unmoved[g.From] = append(unmoved[g.From], g.ID)
+			outsideHA[g.From] = append(outsideHA[g.From], g.ID)
 		}
 	}
+
 	for _, name := range j.stop.Nodes {
-		if guests := unmoved[name]; len(guests) > 0 {
-			j.addOutage(guests, problem.CodeGuests, name, j.howToMigrate(name),
-				"guests outside HA do not move, and are shut down if the machine goes down: %s", problem.AndList(guests))
+		if ids := outsideHA[name]; len(ids) > 0 {
+			j.addOutage(ids, problem.CodeGuests, name, j.howToMigrate(name),
+				"guests outside HA do not move, and are shut down if the machine goes down: %s", problem.AndList(ids))
 		}
 	}
 }
@@ -90,40 +112,49 @@ func (j *judge) howToMigrate(name string) string {
 	return "to keep them running, migrate them first: " + problem.ToolCommand("drain", name)
 }
 
-// checkGuestReturns returns a risk.UnsafeReturnError if an act would bring VMs back to a processor on which they could crash.
-// It refuses an act that would let HA do so, or break a replication.
+// checkGuestReturns returns a risk.UnsafeReturnError if an act would migrate VMs back to a processor on which they
+// could crash. It refuses an undrain that would let HA do the same, or that would break a replication.
 func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes map[string]node.Node) error {
 	if act.HasOp(op.KindUndrain) {
 		return checkReturnsOfHA(ctx, v, act.Nodes, nodes)
 	}
+
 	inventory, err := pve.ReadInventory(ctx, v, nodes)
 	if err != nil {
 		return err
 	}
+
 	var ps problem.Problems
 	var guests []string
 	for _, move := range op.MigrationOf(act.Ops[0]).Moves {
-		if reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To); reason != "" {
-			guests = append(guests, move.Guest)
-			remedy := fmt.Sprintf("to move it, run there qm shutdown %[1]s && qm migrate %[1]s %[2]s, and on %[2]s qm start %[1]s",
-				strings.TrimPrefix(move.Guest, "vm:"), move.To)
-			ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s stays there: %s", move.Guest, reason)
+		reason := inventory.WhyNotBack(move.Guest, act.Nodes[0], move.To)
+		if reason == "" {
+			continue
 		}
+
+		guests = append(guests, move.Guest)
+		remedy := fmt.Sprintf("to move it, run there qm shutdown %[1]s && qm migrate %[1]s %[2]s, and on %[2]s qm start %[1]s",
+			strings.TrimPrefix(move.Guest, "vm:"), move.To)
+		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s stays there: %s", move.Guest, reason)
 	}
+
 	if len(guests) == 0 {
 		return nil
 	}
 	return &risk.UnsafeReturnError{Guests: guests, Err: ps}
 }
 
-// checkReturnsOfHA reads the inventory only if a VM returns. A container restarts, so its processor may change.
+// checkReturnsOfHA checks the guests that HA would move back to the undrained nodes. It reads the inventory only if
+// a VM is among them: a container restarts when it moves, so a different processor does it no harm.
 func checkReturnsOfHA(ctx context.Context, v *view.View, undrained []string, nodes map[string]node.Node) (err error) {
 	var inventory pve.Inventory
 	if pve.MayHAReturnAVM(v, undrained) {
-		if inventory, err = pve.ReadInventory(ctx, v, nodes); err != nil {
+		inventory, err = pve.ReadInventory(ctx, v, nodes)
+		if err != nil {
 			return err
 		}
 	}
+
 	var ps problem.Problems
 	pve.CheckReturnsOfHA(&ps, v, undrained, inventory)
 	return ps.Err()

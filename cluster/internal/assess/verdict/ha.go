@@ -5,43 +5,47 @@ import (
 
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
-// judgeHA judges what Proxmox VE's HA and replication make of a forecast. It returns the forecast without the guests that
-// HA does not try to move.
+// judgeHA judges how Proxmox VE's HA and replication handle the moves of a forecast.
+// It returns the forecast without the guests that HA does not try to move.
 func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 	isShutdown := j.stop.Purpose == risk.Shutdown
+	isLeftToPolicy := isShutdown && !j.stop.Migrate
+
 	switch {
-	case isShutdown && !j.stop.Migrate && site.ShutdownPolicy() != "migrate":
-		return j.judgeStayingHAGuests(site, forecast, "with shutdown_policy="+site.ShutdownPolicy()+", HA shuts its guests down")
+	case isLeftToPolicy && site.ShutdownPolicy() != "migrate":
+		reason := "with shutdown_policy=" + site.ShutdownPolicy() + ", HA shuts its guests down"
+		return j.judgeStayingHAGuests(site, forecast, reason)
 	case j.stop.Purpose == risk.StayOff:
 		return j.judgeStayingHAGuests(site, forecast, "HA freezes its guests there, so no other node starts them")
-	case !isShutdown && !j.stop.Drains():
-		return forecast
+	case isShutdown || j.stop.Drains():
+		ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
+		j.addProblems(ps)
+		j.addRisks(risks)
 	}
-	ps, risks := site.CheckMoves(j.stop, forecast.Guests, j.evidence.Accepted)
-	for _, p := range ps {
-		if p.Severity == problem.Error {
-			j.Refusals = append(j.Refusals, p)
-		} else {
-			j.Warnings = append(j.Warnings, p)
-		}
-	}
-	j.addRisks(risks)
 	return forecast
 }
 
-// judgeStayingHAGuests makes an outage of the HA guests whose node goes down without a drain, and returns the forecast for the others.
+// judgeStayingHAGuests adds an outage for the HA guests of each node that goes down without a drain.
+// It returns the forecast for the guests outside HA.
 func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reason string) pve.Forecast {
+	isRunning := func(g pve.Guest) bool {
+		isSame := func(other risk.Guest) bool { return other.ID == g.ID }
+		return g.State == "started" || slices.ContainsFunc(forecast.Guests, isSame)
+	}
+
 	for _, name := range j.stop.Nodes {
-		guests := pve.GuestIDs(slices.DeleteFunc(site.HA.GuestsOn(name), func(g pve.Guest) bool {
-			return g.State != "started" && !slices.ContainsFunc(forecast.Guests, func(running risk.Guest) bool { return running.ID == g.ID })
-		}))
-		if len(guests) > 0 {
-			j.addOutage(guests, problem.CodeGuests, name, "to keep them running, migrate them first: "+problem.ToolCommand("drain", name),
-				"%s if the machine goes down: %s", reason, problem.AndList(guests))
+		ids := pve.GuestIDs(lists.Filter(site.HA.GuestsOn(name), isRunning))
+		if len(ids) > 0 {
+			j.addOutage(ids, problem.CodeGuests, name,
+				"to keep them running, migrate them first: "+problem.ToolCommand("drain", name),
+				"%s if the machine goes down: %s", reason, problem.AndList(ids))
 		}
 	}
-	return pve.Forecast{Guests: slices.DeleteFunc(forecast.Guests, func(g risk.Guest) bool { return g.IsHA })}
+
+	outsideHA := lists.Filter(forecast.Guests, func(g risk.Guest) bool { return !g.IsHA })
+	return pve.Forecast{Guests: outsideHA}
 }

@@ -19,7 +19,7 @@ import (
 
 // Machine is what goes down with a machine, beyond the cluster's own services.
 type Machine struct {
-	Guests []string // those of Proxmox VE that run there, such as vm:101
+	Guests []string // the running guests of Proxmox VE, such as vm:101
 	Ceph   ceph.Host
 
 	CephRefusals problem.Problems // why Ceph cannot do without it now, together with the other nodes of its stop
@@ -28,7 +28,7 @@ type Machine struct {
 	EnabledErr   error    // why they are not known
 }
 
-// Machines are by the name of the node.
+// Machines maps node names to their machines.
 type Machines map[string]Machine
 
 // ParseMachine reads the answer of look_at_work or look_at_reboot.
@@ -42,14 +42,18 @@ func ParseMachine(sec map[string]node.Section) Machine {
 	return m
 }
 
-// isAboutMachines reports whether the verdict on a stop covers what goes down with the machines. A stop of the cluster's
-// services alone is held to that only with --no-outage.
-func isAboutMachines(s risk.Stop) bool { return !s.IsWholeCluster && (s.Drains() || s.NoOutage) }
+// isAboutMachines reports whether the verdict on a stop covers what goes down with the machines.
+// If only the cluster's services stop, it does so only with --no-outage.
+func isAboutMachines(s risk.Stop) bool {
+	return !s.IsWholeCluster && (s.Drains() || s.NoOutage)
+}
 
-// stopsMachines reports whether it also covers Ceph, which a drain leaves alone.
-func stopsMachines(s risk.Stop) bool { return isAboutMachines(s) && s.Purpose != risk.Drain }
+// stopsMachines reports whether the verdict also covers Ceph. A drain does not affect Ceph.
+func stopsMachines(s risk.Stop) bool {
+	return isAboutMachines(s) && s.Purpose != risk.Drain
+}
 
-// readMachines reads the machines of stops that follow each other.
+// readMachines reads the machines that a sequence of stops affects, and asks Ceph about them.
 func readMachines(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (Machines, error) {
 	var names []string
 	for _, s := range stops {
@@ -57,6 +61,7 @@ func readMachines(ctx context.Context, v *view.View, stops []risk.Stop, nodes ma
 			names = append(names, s.Nodes...)
 		}
 	}
+
 	entry := "look_at_work"
 	if slices.ContainsFunc(stops, bootsAgain) {
 		entry = "look_at_reboot"
@@ -65,11 +70,14 @@ func readMachines(ctx context.Context, v *view.View, stops []risk.Stop, nodes ma
 	if err != nil {
 		return nil, err
 	}
+
 	machines := Machines{}
 	for name, sec := range answers {
 		machines[name] = ParseMachine(sec)
 	}
-	return machines, machines.askCeph(ctx, stops, nodes)
+
+	err = machines.askCeph(ctx, stops, nodes)
+	return machines, err
 }
 
 // askCeph sets CephRefusals. It never asks about a stop of the whole cluster, which may be running on a UPS.
@@ -85,6 +93,7 @@ func (machines Machines) askCeph(ctx context.Context, stops []risk.Stop, nodes m
 		}
 		groups = append(groups, hosts)
 	}
+
 	refusals, err := ceph.AskToStop(ctx, groups, nodes)
 	for _, p := range refusals {
 		m := machines[p.Node]
@@ -97,10 +106,11 @@ func (machines Machines) askCeph(ctx context.Context, stops []risk.Stop, nodes m
 // leavesPVE reports whether the nodes lose the cluster's /etc/pve. Elsewhere Ceph does not depend on corosync.
 func leavesPVE(v *view.View, s risk.Stop) bool { return s.Purpose == risk.Leave && v.IsPVE() }
 
-// judgeCeph goes by Ceph's own answer, and says what becomes of daemons whose node does not come back.
+// judgeCeph records Ceph's own refusals, and reports what happens to daemons whose node does not come back.
 func (j *judge) judgeCeph(n *view.Node) {
 	m := j.evidence.Machines[n.Name]
 	j.Refusals = append(j.Refusals, m.CephRefusals...)
+
 	switch {
 	case leavesPVE(j.v, j.stop) && j.stop.IsWholeCluster:
 		ceph.WarnOfDestroy(&j.Warnings, n.Name, m.Ceph)
@@ -112,7 +122,10 @@ func (j *judge) judgeCeph(n *view.Node) {
 }
 
 // LookAtEach runs an entry point of script/upgrade_look.sh on those of the nodes that were reached.
-func LookAtEach(ctx context.Context, names []string, nodes map[string]node.Node, entry string) (map[string]map[string]node.Section, error) {
+// It returns the sections of each answer by node name.
+func LookAtEach(
+	ctx context.Context, names []string, nodes map[string]node.Node, entry string,
+) (map[string]map[string]node.Section, error) {
 	answers := map[string]map[string]node.Section{}
 	var mu sync.Mutex
 	err := node.Each(names, func(name string) error {
@@ -120,10 +133,12 @@ func LookAtEach(ctx context.Context, names []string, nodes map[string]node.Node,
 		if !ok {
 			return nil
 		}
-		sec, err := look(ctx, n, entry)
+
+		sec, err := readSections(ctx, n, entry)
 		if err != nil {
 			return node.WrapError(name, fmt.Errorf("look at its packages, guests and Ceph: %w", err))
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		answers[name] = sec
@@ -132,11 +147,12 @@ func LookAtEach(ctx context.Context, names []string, nodes map[string]node.Node,
 	return answers, err
 }
 
-// lookLimit leaves time for a slow mirror.
-const lookLimit = 10 * time.Minute
+// readTimeout leaves time for a slow mirror.
+const readTimeout = 10 * time.Minute
 
-func look(ctx context.Context, n script.Shell, args ...string) (map[string]node.Section, error) {
-	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("upgrade-look"), Args: args, Timeout: lookLimit})
+func readSections(ctx context.Context, n script.Shell, args ...string) (map[string]node.Section, error) {
+	command := ssh.Command{Script: script.Named("upgrade-look"), Args: args, Timeout: readTimeout}
+	out, err := n.RunScript(ctx, command)
 	if err != nil {
 		return nil, err
 	}

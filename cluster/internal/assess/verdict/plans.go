@@ -22,7 +22,7 @@ func Check(ps *problem.Problems, v *view.View, s risk.Stop) quorum.Tally {
 	return d.Quorum
 }
 
-// Add is Check that also lists the stop in the plan.
+// Add lists the stop in the plan, and checks it as Check does.
 func Add(ps *problem.Problems, v *view.View, p *node.Plan, s risk.Stop) quorum.Tally {
 	p.Stops = append(p.Stops, s)
 	return Check(ps, v, s)
@@ -37,35 +37,39 @@ func addNew(ps *problem.Problems, more problem.Problems) {
 	}
 }
 
-// Enforce asks the workloads' tools about the stops of a finished plan. It refuses the plan, or adds the moves
-// and outages to it. It also drops the warnings that those tools show to be needless. v may be nil if the plan has
-// no stops. If it has to wait, it tells the admin with warn.
-func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, accepted *risk.Accepted, warn func(string)) error {
+// Enforce asks the workloads' tools about the stops of a finished plan. It either refuses the plan, or adds the moves
+// and outages to it. It also drops the warnings that those tools show to be unnecessary.
+//
+// v may be nil if the plan has no stops. If Enforce has to wait, it notifies the admin through warn.
+func Enforce(
+	ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node, accepted *risk.Accepted, warn func(string),
+) error {
 	pacemaker.DropSettledWarnings(ctx, v, p, nodes)
 	if len(p.Stops) == 0 {
 		return nil
 	}
+
 	evidence, err := gatherConfirmed(ctx, v, p.Stops, nodes, warn)
 	if err != nil {
 		return err
 	}
+
 	ps := slices.Clone(p.Notes)
 	p.Outages = &risk.Outages{}
 	for i, s := range p.Stops {
-		evidence[i].Accepted = accepted
-		d := Of(v, s, evidence[i])
+		e := evidence[i]
+		e.Accepted = accepted
+		d := Of(v, s, e)
+
 		addNew(&ps, d.Problems(s.Options))
 		warnOfLostReserve(&ps, v, p.Quorum, s)
-		askBeforePowerOff(p, s, evidence[i].Machines)
-		p.Resources = slices.Concat(p.Resources, evidence[i].Resources.Down, evidence[i].Resources.Back)
-		for _, o := range d.Outages {
-			p.Outages.Names = append(p.Outages.Names, o.Names...)
-			p.Outages.Failing = append(p.Outages.Failing, o.failing()...)
-		}
+		askBeforePowerOff(p, s, e.Machines)
+		announce(p, e.Resources, d.Outages)
 		if s.NoOutage {
 			addNew(&ps, findOperations(v))
 		}
 	}
+
 	if err := ps.Err(); err != nil {
 		return err
 	}
@@ -73,16 +77,26 @@ func Enforce(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]n
 	return nil
 }
 
-// Answer is that of ok-to-stop.
+// announce records the moves and outages of one stop in the plan.
+func announce(p *node.Plan, forecast pacemaker.Forecast, outages []Outage) {
+	p.Resources = slices.Concat(p.Resources, forecast.Down, forecast.Back)
+	for _, o := range outages {
+		p.Outages.Names = append(p.Outages.Names, o.Names...)
+		p.Outages.Failing = append(p.Outages.Failing, o.failing()...)
+	}
+}
+
+// Answer is the result of ok-to-stop.
 type Answer struct {
 	Reasons  problem.Problems // why the cluster, or what it runs, cannot do without the machines now; none means yes
-	Warnings problem.Problems // what is no reason to stay, such as an outage that is accepted
+	Warnings problem.Problems // what does not prevent the stop, such as an accepted outage
 	Basis    string           // what a yes rests on, and what was not tested
 }
 
 // AskToStop answers whether some machines may go down now.
 func AskToStop(
-	ctx context.Context, v *view.View, chosen []*view.Node, o risk.Options, nodes map[string]node.Node, accepted *risk.Accepted,
+	ctx context.Context, v *view.View, chosen []*view.Node, o risk.Options,
+	nodes map[string]node.Node, accepted *risk.Accepted,
 ) (*Answer, error) {
 	o.NoOutage = true
 	stop := risk.Stop{Purpose: risk.Shutdown, Nodes: view.NamesOf(chosen), Options: o}
@@ -90,11 +104,13 @@ func AskToStop(
 	if err != nil {
 		return nil, err
 	}
+
 	var reasons problem.Problems
 	view.CheckAnswered(&reasons, v)
 	for _, n := range chosen {
 		view.CheckUsable(n, &reasons)
 	}
+
 	evidence[0].Accepted = accepted
 	d := Of(v, stop, evidence[0])
 	addNew(&reasons, d.Reasons())
@@ -102,7 +118,12 @@ func AskToStop(
 	for _, f := range v.ReachedFacts() { // a yes needs evidence
 		addNew(&reasons, f.Unread())
 	}
-	answer := &Answer{Reasons: v.RootCauses(reasons), Warnings: append(d.Warnings, accepted.Unused()...), Basis: basisOf(v, evidence[0])}
+
+	answer := &Answer{
+		Reasons:  v.RootCauses(reasons),
+		Warnings: append(d.Warnings, accepted.Unused()...),
+		Basis:    basisOf(v, evidence[0]),
+	}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
 			answer.Warnings.Report(true, outage.Problem)
@@ -111,7 +132,8 @@ func AskToStop(
 	return answer, nil
 }
 
-// findOperations returns the operations that are under way or open. They may take another node down at any moment.
+// findOperations returns the running or open operations of the first node that has any.
+// They may take another node down at any moment.
 func findOperations(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for _, n := range v.Nodes {
@@ -122,22 +144,21 @@ func findOperations(v *view.View) problem.Problems {
 	return ps
 }
 
-// gatherConfirmed is gather. If a successor has only just started, it waits until its score is current, and asks again.
+// gatherConfirmed calls gather. If a successor has only just started, it waits until that successor's promotion score
+// is current, and gathers again.
 func gatherConfirmed(
 	ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node, warn func(string),
 ) ([]Evidence, error) {
 	evidence, err := gather(ctx, v, stops, nodes)
-	var latest crm.Candidate
-	for i, e := range evidence {
-		for _, c := range e.Resources.Unconfirmed {
-			if !stops[i].Force && !stops[i].IsWholeCluster && c.UnconfirmedFor > latest.UnconfirmedFor {
-				latest = c
-			}
-		}
-	}
-	if err != nil || latest.UnconfirmedFor == 0 {
+	if err != nil {
 		return evidence, err
 	}
+
+	latest := lastToBeConfirmed(stops, evidence)
+	if latest.UnconfirmedFor == 0 {
+		return evidence, nil
+	}
+
 	warn("waiting " + latest.UnconfirmedFor.String() + " until " + pacemaker.DescribeWait(latest))
 	select {
 	case <-ctx.Done():
@@ -147,7 +168,21 @@ func gatherConfirmed(
 	}
 }
 
-// gather asks the workloads' tools about stops that follow each other.
+// lastToBeConfirmed returns the successor whose score takes longest to become current, or the zero value.
+func lastToBeConfirmed(stops []risk.Stop, evidence []Evidence) crm.Candidate {
+	var latest crm.Candidate
+	for i, e := range evidence {
+		for _, c := range e.Resources.Unconfirmed {
+			needsSuccessor := !stops[i].Force && !stops[i].IsWholeCluster
+			if needsSuccessor && c.UnconfirmedFor > latest.UnconfirmedFor {
+				latest = c
+			}
+		}
+	}
+	return latest
+}
+
+// gather asks the workloads' tools about a sequence of stops, and returns the evidence for each.
 func gather(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) ([]Evidence, error) {
 	machines, err := readMachines(ctx, v, stops, nodes)
 	if err != nil {
@@ -158,6 +193,7 @@ func gather(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[stri
 		return nil, err
 	}
 	networks := readBootNetworks(ctx, v, stops, nodes)
+
 	var all []Evidence
 	for _, f := range pacemaker.ForecastStops(ctx, v, stops, nodes) {
 		all = append(all, Evidence{Resources: f, Machines: machines, Guests: guests, BootNetworks: networks})

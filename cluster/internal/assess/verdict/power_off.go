@@ -11,12 +11,13 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// askBeforePowerOff makes the executor ask again before it switches off machines with daemons of Ceph. The answer that the
-// plan was made with is old after a long drain, or when the operation is resumed.
+// askBeforePowerOff makes the executor ask Ceph again before it powers off machines with Ceph daemons.
+// The answer from planning time is stale after a long drain, or when the operation is resumed.
 func askBeforePowerOff(p *node.Plan, s risk.Stop, machines Machines) {
 	hasDaemons := func(name string) bool { return machines[name].Ceph.HasDaemons() }
 	for i, step := range p.Steps {
-		if step.Do.HasOp(op.KindPowerOff) && step.Asks == nil && slices.ContainsFunc(step.Do.Nodes, hasDaemons) {
+		isUncheckedPowerOff := step.Do.HasOp(op.KindPowerOff) && step.Asks == nil
+		if isUncheckedPowerOff && slices.ContainsFunc(step.Do.Nodes, hasDaemons) {
 			s.Nodes = step.Do.Nodes
 			p.Steps[i].Asks = &s
 		}
@@ -29,6 +30,7 @@ func askOnlyCeph(ctx context.Context, v *view.View, s risk.Stop, nodes map[strin
 	if err != nil {
 		return err
 	}
+
 	var ps problem.Problems
 	for _, name := range s.Nodes {
 		ps = append(ps, machines[name].CephRefusals...)

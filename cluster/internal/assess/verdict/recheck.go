@@ -18,33 +18,44 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// Recheck is what the executor calls during a rolling run. It reads the cluster again, over the connections of the run.
-// It returns why the step must not begin (Step.Asks), what no longer runs (Step.Compares), or which guests must not migrate back.
+// Recheck is called by the executor during a rolling run. It reads the cluster again over the connections of the run.
+// Depending on the step, its error says why the step must not begin (Step.Asks), what no longer runs (Step.Compares),
+// or which guests must not migrate back.
 func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
-	return (&Rechecker{Warn: func(problem.Problem) {}}).Recheck(ctx, p, s, nodes)
+	silent := Rechecker{Warn: func(problem.Problem) {}}
+	return silent.Recheck(ctx, p, s, nodes)
 }
 
-// Rechecker is Recheck for a command with an admin.
+// Rechecker does the work of Recheck for a command that has --accept and can show warnings.
 type Rechecker struct {
-	Accept []string              // the words of this command; those of the plan count too
-	Warn   func(problem.Problem) // gets each doubt that has arisen since the plan was made, once
+	Accept []string              // this command's --accept words, in addition to those of the plan
+	Warn   func(problem.Problem) // called once for each risk that has appeared since the plan was made
 
 	warned problem.Problems
 }
 
-// Recheck is the function of that name.
+// Recheck works like the function Recheck, with the settings of r.
 func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
-	v, err := lookAgain(ctx, p, nodes)
-	switch {
-	case err != nil:
+	v, err := rereadCluster(ctx, p, nodes)
+	if err != nil {
 		return err
-	case s.Asks != nil && s.Asks.Purpose == risk.Park && s.Do.HasOp(op.KindPowerOff): // the nodes have left the cluster
+	}
+
+	powersOffParkedNodes := s.Asks != nil && s.Asks.Purpose == risk.Park && s.Do.HasOp(op.KindPowerOff)
+	switch {
+	case powersOffParkedNodes: // they have already left the cluster
 		return askOnlyCeph(ctx, v, *s.Asks, nodes)
 	case s.Asks != nil:
-		return r.askAgain(ctx, v, p, *s.Asks, nodes)
-	case s.Compares == nil:
+		return r.recheckStop(ctx, v, p, *s.Asks, nodes)
+	case s.Compares != nil:
+		return checkRunsAsBefore(v, p, s)
+	default:
 		return checkGuestReturns(ctx, v, s.Do, nodes)
 	}
+}
+
+// checkRunsAsBefore reports the resources and guests that ran before the plan, and no longer do.
+func checkRunsAsBefore(v *view.View, p *node.Plan, s node.Step) error {
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)
 	pve.CheckRunsAsBefore(&ps, v, s.Compares.Guests)
@@ -54,10 +65,11 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 	return ps.Err()
 }
 
-// askAgain refuses what the verdict refuses by now, and outages that the plan has not announced.
-// A move that is under way is only a warning. Nodes that stay down are no turn of a rolling run, and need only their successors
-// and replicas. A power-off also needs Ceph's consent.
-func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s risk.Stop, nodes map[string]node.Node) error {
+// recheckStop refuses a stop that the verdict now refuses, or that causes an outage that the plan did not announce.
+// A move that is under way is only a warning.
+func (r *Rechecker) recheckStop(
+	ctx context.Context, v *view.View, p *node.Plan, s risk.Stop, nodes map[string]node.Node,
+) error {
 	var ps problem.Problems
 	for _, name := range s.Nodes {
 		if v.Node(name) == nil {
@@ -65,78 +77,124 @@ func (r *Rechecker) askAgain(ctx context.Context, v *view.View, p *node.Plan, s 
 			return ps
 		}
 	}
-	evidence, err := gather(ctx, v, []risk.Stop{s}, nodes)
+
+	evidence, err := r.gatherDuringRun(ctx, v, p, s, nodes)
 	if err != nil {
 		return err
 	}
-	evidence[0].IsDuringRun, evidence[0].Announced = true, p.Outages
-	evidence[0].Accepted = risk.NewAccepted(slices.Concat(p.Accepted, r.Accept)...)
-	if s.ComesBack() {
-		evidence[0].Before = p.Pacemaker
-	}
-	d := Of(v, s, evidence[0])
+	d := Of(v, s, evidence)
 	if !s.ComesBack() {
-		isOther := func(p problem.Problem) bool {
-			isCephRefusal := p.Code == problem.CodeCeph && s.Purpose == risk.PowerOff
-			return p.Code != problem.CodeNoSuccessor && p.Code != problem.CodeNoReplica && !isCephRefusal
-		}
-		d = Verdict{Refusals: slices.DeleteFunc(d.Refusals, isOther), Awaited: d.Awaited}
+		d = d.forNodesThatStayDown(s)
 	}
-	ps = d.Refusals
-	for _, o := range d.Outages {
-		isSame := func(note problem.Problem) bool { return note.Message == o.Message }
-		switch {
-		case o.isAccepted && o.risk != nil:
-		case s.NoOutage && !o.isAccepted || !isAnnounced(p.Outages, o):
-			o.Message += " (the plan did not say so)"
-			if o.risk != nil {
-				o.SetRemedy(risk.OfferAccept(o.Advice(), o.acceptWords()...))
-			}
-			ps = append(ps, o.Problem)
-		case o.risk != nil && !slices.ContainsFunc(slices.Concat(p.Notes, r.warned), isSame):
-			r.warned = append(r.warned, o.Problem)
-			r.Warn(o.Problem)
-		}
-	}
-	if len(d.Awaited) > 0 && len(d.Awaited) == len(d.Refusals) { // outages may be those of what depends on the promoted role
+
+	refusedOutages := r.checkOutages(p, s, d.Outages)
+	ps = slices.Concat(d.Refusals, refusedOutages)
+
+	// Outages do not count here, because they may be those of resources that depend on the promoted role.
+	onlyAwaitsSuccessors := len(d.Awaited) > 0 && len(d.Awaited) == len(d.Refusals)
+	if onlyAwaitsSuccessors {
 		return &risk.NoSuccessorError{Until: pacemaker.DescribeWait(d.Awaited[0]), Err: ps}
 	}
-	if len(ps) > 0 || len(d.Delays) == 0 {
-		return ps.Err()
+
+	if len(ps) == 0 && len(d.Delays) > 0 {
+		ps.Report(true, d.Delays[0])
+		return ps
 	}
-	ps.Report(true, d.Delays[0])
-	return ps
+	return ps.Err()
 }
 
-// isAnnounced reports whether the admin has accepted an outage. announced is nil if a program has made
-// the plan without a Client, and so without a forecast.
+// gatherDuringRun gathers fresh evidence for one stop, and adds what the running plan knows.
+func (r *Rechecker) gatherDuringRun(
+	ctx context.Context, v *view.View, p *node.Plan, s risk.Stop, nodes map[string]node.Node,
+) (Evidence, error) {
+	all, err := gather(ctx, v, []risk.Stop{s}, nodes)
+	if err != nil {
+		return Evidence{}, err
+	}
+
+	evidence := all[0]
+	evidence.IsDuringRun = true
+	evidence.Announced = p.Outages
+	evidence.Accepted = risk.NewAccepted(slices.Concat(p.Accepted, r.Accept)...)
+	if s.ComesBack() {
+		evidence.Before = p.Pacemaker
+	}
+	return evidence, nil
+}
+
+// forNodesThatStayDown reduces the verdict to what is rechecked for a stop that is not a turn of a rolling run:
+// successors and replicas, and for a power-off also Ceph's consent.
+func (d Verdict) forNodesThatStayDown(s risk.Stop) Verdict {
+	refusals := lists.Filter(d.Refusals, func(p problem.Problem) bool {
+		if p.Code == problem.CodeCeph {
+			return s.Purpose == risk.PowerOff
+		}
+		return p.Code == problem.CodeNoSuccessor || p.Code == problem.CodeNoReplica
+	})
+	return Verdict{Refusals: refusals, Awaited: d.Awaited}
+}
+
+// checkOutages returns the outages that the admin has not agreed to. It warns about new risks among the others.
+func (r *Rechecker) checkOutages(p *node.Plan, s risk.Stop, outages []Outage) problem.Problems {
+	var refused problem.Problems
+	for _, o := range outages {
+		isRisk := o.risk != nil
+		if isRisk && o.isAccepted {
+			continue
+		}
+
+		isForbidden := s.NoOutage && !o.isAccepted
+		if isForbidden || !isAnnounced(p.Outages, o) {
+			o.Message += " (the plan did not say so)"
+			if isRisk {
+				o.SetRemedy(risk.OfferAccept(o.Advice(), o.acceptWords()...))
+			}
+			refused = append(refused, o.Problem)
+		} else if isRisk {
+			r.warnOnce(p, o.Problem)
+		}
+	}
+	return refused
+}
+
+// warnOnce shows a warning, unless the plan or an earlier recheck has already shown it.
+func (r *Rechecker) warnOnce(p *node.Plan, warning problem.Problem) {
+	isSame := func(shown problem.Problem) bool { return shown.Message == warning.Message }
+	if slices.ContainsFunc(slices.Concat(p.Notes, r.warned), isSame) {
+		return
+	}
+
+	r.warned = append(r.warned, warning)
+	r.Warn(warning)
+}
+
+// isAnnounced reports whether the plan has announced an outage, so that the admin has agreed to it.
 func isAnnounced(announced *risk.Outages, o Outage) bool {
-	if announced == nil || o.Code == problem.CodeResource && slices.Contains(announced.Names, unknownResources) {
+	// A program has made the plan without a Client, and so without a forecast to compare with.
+	if announced == nil {
 		return true
 	}
-	return len(lists.Without(o.Names, announced.Names))+len(lists.Without(o.failing(), announced.Failing)) == 0
+
+	// The admin has agreed to go ahead without knowing what happens to any resource.
+	if o.Code == problem.CodeResource && slices.Contains(announced.Names, unknownResources) {
+		return true
+	}
+
+	newlyDown := lists.Without(o.Names, announced.Names)
+	newlyFailing := lists.Without(o.failing(), announced.Failing)
+	return len(newlyDown) == 0 && len(newlyFailing) == 0
 }
 
-// lookAgain returns the cluster as the connected nodes report it now. A node that does not answer has no facts.
-func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*view.View, error) {
-	var mu sync.Mutex
-	var facts []*node.Facts
-	byName := map[string]*node.Facts{}
-	err := node.Each(slices.Sorted(maps.Keys(nodes)), func(name string) error {
-		f, err := nodes[name].Facts(ctx, nil)
-		if err != nil {
-			return node.WrapError(name, err)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		f.Node, byName[name] = name, f
-		return nil
-	})
+// rereadCluster returns the cluster as the connected nodes report it now. A node that is not connected has no facts.
+func rereadCluster(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*view.View, error) {
+	factsByName, err := readFacts(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
+
+	var facts []*node.Facts
 	for _, name := range p.NodeNames() {
-		if f := byName[name]; f != nil {
+		if f := factsByName[name]; f != nil {
 			facts = append(facts, f)
 		}
 	}
@@ -144,9 +202,10 @@ func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*
 	if v.Conf == nil {
 		return nil, errors.New("no node that answers has the cluster's corosync.conf")
 	}
+
 	for _, entry := range v.Conf.Config().Nodes {
 		name := plannedName(p, entry)
-		n := view.Node{Name: name, Conf: &entry, Facts: byName[name], Reach: view.MemberTarget(entry)}
+		n := view.Node{Name: name, Conf: &entry, Facts: factsByName[name], Reach: view.MemberTarget(entry)}
 		if n.Facts == nil {
 			n.Err = errors.New("it does not answer")
 		}
@@ -158,10 +217,32 @@ func lookAgain(ctx context.Context, p *node.Plan, nodes map[string]node.Node) (*
 	return v, nil
 }
 
-// plannedName returns the name that a plan has for a node. The plan may have renamed it in corosync.conf by now.
+// readFacts reads the facts of all nodes in parallel, and returns them by node name.
+func readFacts(ctx context.Context, nodes map[string]node.Node) (map[string]*node.Facts, error) {
+	var mu sync.Mutex
+	factsByName := map[string]*node.Facts{}
+
+	err := node.Each(slices.Sorted(maps.Keys(nodes)), func(name string) error {
+		f, err := nodes[name].Facts(ctx, nil)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+
+		mu.Lock()
+		defer mu.Unlock()
+		f.Node = name
+		factsByName[name] = f
+		return nil
+	})
+	return factsByName, err
+}
+
+// plannedName returns the plan's name for a node, which the plan may have changed in corosync.conf by now.
 func plannedName(p *node.Plan, entry corosyncconf.Node) string {
 	for _, name := range p.NodeNames() {
-		if was := p.Seen[name].Baseline; was != nil && was.IsInCluster && entry.ID != 0 && was.ID == entry.ID {
+		before := p.Seen[name].Baseline
+		wasInCluster := before != nil && before.IsInCluster
+		if wasInCluster && entry.ID != 0 && before.ID == entry.ID {
 			return name
 		}
 	}

@@ -8,11 +8,10 @@ import (
 	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 )
 
-// judgeRisks makes an outage of what the scheduler takes for granted, and is false or not known.
+// judgeRisks adds an outage for each assumption of the scheduler that is false or cannot be verified.
 func (j *judge) judgeRisks() {
 	j.addRisks(j.evidence.Resources.Risks)
 	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
@@ -29,10 +28,15 @@ func (j *judge) addRisks(risks []risk.Risk) {
 
 // subjects returns what --accept has to cover for an outage. There are none if it cannot be accepted.
 func (o Outage) subjects() []string {
-	switch {
-	case o.risk != nil && o.risk.Code != "":
+	if o.risk != nil {
+		if o.risk.Code == "" {
+			return nil
+		}
 		return []string{o.risk.Subject}
-	case o.risk != nil || slices.Contains([]string{unknownResources, wholeCluster, oldPacemaker, unjoinedPacemaker, lackOfMemory}, o.Names[0]):
+	}
+
+	switch o.Names[0] {
+	case unknownResources, wholeCluster, oldPacemaker, unjoinedPacemaker, lackOfMemory:
 		return nil
 	}
 	return o.Names
@@ -66,31 +70,50 @@ func (o Outage) failing() []string {
 func (j *judge) applyAccepted() {
 	for i := range j.Outages {
 		o := &j.Outages[i]
-		subjects := o.subjects()
-		open := lists.Filter(subjects, func(subject string) bool {
-			return !j.evidence.Accepted.Covers(o.acceptCode(), subject) && !j.evidence.Accepted.Covers(o.Code, subject) // the released word
-		})
-		if len(subjects) > 0 && len(open) == 0 {
-			o.isAccepted, o.Message = true, o.Message+" (accepted)"
+		if o.isCoveredBy(j.evidence.Accepted) {
+			o.isAccepted = true
+			o.Message += " (accepted)"
 			o.SetRemedy("")
 		}
 	}
 }
 
-// warnOfLostReserve says when nodes give up the votes with which the cluster survives the failure of another one.
+// isCoveredBy reports whether the outage can be accepted, and --accept covers all its subjects.
+func (o Outage) isCoveredBy(accepted *risk.Accepted) bool {
+	subjects := o.subjects()
+
+	// Covers marks a word as used, so the loop must not end early.
+	covered := 0
+	for _, subject := range subjects {
+		// Earlier releases offered the word for o.Code, so that still works.
+		if accepted.Covers(o.acceptCode(), subject) || accepted.Covers(o.Code, subject) {
+			covered++
+		}
+	}
+	return covered > 0 && covered == len(subjects)
+}
+
+// warnOfLostReserve warns if nodes give up the votes that let the cluster survive the failure of another node.
 func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRange, s risk.Stop) {
-	isExplained := slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeTwoNode })
-	if !s.GivesUpVotes() || s.IsWholeCluster || isExplained {
+	if !s.GivesUpVotes() || s.IsWholeCluster {
 		return
 	}
-	hasReserve := func(q node.QuorumPoint, members []node.Member) bool {
-		isNeeded := func(m node.Member) bool { return q.Votes-v.Node(m.Name).Conf.Votes < q.Quorum }
-		return len(members) > 1 && !slices.ContainsFunc(members, isNeeded)
+	isExplained := slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Code == problem.CodeTwoNode })
+	if isExplained {
+		return
 	}
-	if hasReserve(votes.Before, v.RunningMembers(nil)) && !hasReserve(votes.After, v.RunningMembers(s.Nodes)) {
+
+	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
+	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
 		ps.Warn(problem.CodeNotSurvived, "", "afterwards, "+problem.ToolCommand("whatif")+" shows what helps",
 			"without %s, the cluster no longer survives the failure of a node", problem.AndList(s.Nodes))
 	}
+}
+
+// survivesNodeFailure reports whether the members keep quorum, whichever one of them fails.
+func survivesNodeFailure(v *view.View, q node.QuorumPoint, members []node.Member) bool {
+	isNeeded := func(m node.Member) bool { return q.Votes-v.Node(m.Name).Conf.Votes < q.Quorum }
+	return len(members) > 1 && !slices.ContainsFunc(members, isNeeded)
 }
 
 // basisOf says in one line what a yes rests on, and what was not tested.
@@ -100,7 +123,9 @@ func basisOf(v *view.View, e Evidence) string {
 	if pacemaker.Contact(v) != nil {
 		basis.AddChecked("Pacemaker's scheduler")
 	}
-	basis.Checked, basis.Untested = append(basis.Checked, e.Resources.Checked...), slices.Clone(e.Resources.Untested)
+	basis.Checked = append(basis.Checked, e.Resources.Checked...)
+	basis.Untested = slices.Clone(e.Resources.Untested)
+
 	if e.Guests != nil {
 		basis.AddChecked("the guests' settings")
 		basis.AddUntested("a real migration")

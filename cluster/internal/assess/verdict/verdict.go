@@ -1,6 +1,7 @@
-// Package verdict decides whether nodes may go out of service: see Of, in this file. A planner adds only what its own
-// change needs, such as equal files.
-// ok-to-stop prints its answer, every plan obeys it, and a rolling run asks it again before each node.
+// Package verdict decides whether nodes may go out of service. Start reading at Of.
+//
+// ok-to-stop prints the verdict, every plan obeys it, and a rolling run asks for it again before each node.
+// A planner adds only the checks that are specific to its own change, such as that all nodes have the same file.
 package verdict
 
 import (
@@ -23,21 +24,22 @@ import (
 type Verdict struct {
 	Quorum quorum.Tally // the votes that are left
 
-	// Refusals are a loss of quorum, a reset, a loss of data, or a node that could not be drained or could not come back.
-	// No plan goes ahead against them.
+	// Refusals block every plan: a loss of quorum, a reset, a loss of data, or a node that could not be drained
+	// or could not rejoin.
 	Refusals problem.Problems
-	// Outages are the admin's choice. A plan announces them, and --no-outage forbids them. What is not known is among them.
+	// Outages are left to the admin: a plan announces them, and --no-outage forbids them.
+	// An unknown outcome counts as an outage.
 	Outages []Outage
 	// Delays are moves that are under way. A plan waits for them.
 	Delays problem.Problems
-	// Warnings are no reason to stay.
+	// Warnings never prevent the stop.
 	Warnings problem.Problems
 
 	// Awaited has, for each refusal that ends when a standby has caught up, the instance that is waited for.
 	Awaited []crm.Candidate
 }
 
-// Outage is something that stays down while the nodes do, or that may.
+// Outage is something that is down, or may be down, while the nodes are stopped.
 type Outage struct {
 	problem.Problem
 	Names []string // the resources or guests, or one of the names below
@@ -47,7 +49,7 @@ type Outage struct {
 	isAccepted bool
 }
 
-// The names of outages that are not of one resource or guest.
+// Names for outages that do not belong to a particular resource or guest.
 const (
 	unknownResources  = risk.UnknownResources
 	wholeCluster      = "the cluster"
@@ -66,14 +68,14 @@ type Evidence struct {
 
 	BootNetworks map[string]bootnet.Config // by node
 
-	// IsDuringRun is set if the plan is under way. It has begun maintenance mode by then.
+	// IsDuringRun is set if the plan is already running, and so has turned on any maintenance mode that it needs.
 	IsDuringRun bool
-	// Before is Pacemaker's state from before that plan, and Announced has the outages that the admin has accepted.
+	// Before is Pacemaker's state before that plan began, and Announced has the outages that the admin has accepted.
 	Before    *crm.Baseline
 	Announced *risk.Outages
 }
 
-// Of answers what happens if nodes stop. It asks nobody.
+// Of determines what happens if nodes stop. It is a pure function, and contacts no node.
 func Of(v *view.View, s risk.Stop, e Evidence) Verdict {
 	j := judge{v: v, stop: s, evidence: e}
 	for _, name := range s.Nodes {
@@ -81,14 +83,17 @@ func Of(v *view.View, s risk.Stop, e Evidence) Verdict {
 			j.nodes = append(j.nodes, n)
 		}
 	}
-	keepsMembers := s.Purpose == risk.Drain
-	if !keepsMembers {
+
+	// A drain moves the work away, but the nodes remain members.
+	affectsMembership := s.Purpose != risk.Drain
+	if affectsMembership {
 		j.judgeQuorum()
-		j.judgeWayBack()
+		j.judgeColdStart()
 		j.judgeSkippedMembers()
 	}
+
 	for _, n := range j.nodes {
-		if !keepsMembers {
+		if affectsMembership {
 			j.judgeFencing(n)
 			j.judgeRejoining(n)
 			j.judgeRemoval(n)
@@ -98,16 +103,18 @@ func Of(v *view.View, s risk.Stop, e Evidence) Verdict {
 		j.judgeBootAddresses(n)
 		j.judgeBootUnits(n)
 	}
+
 	j.judgeGuests()
 	j.judgeResources()
 	j.judgeSuccessors()
 	j.judgeMoves()
 	j.judgeRisks()
+
 	j.applyAccepted()
 	return j.Verdict
 }
 
-// Reasons returns all that speaks against the stop. ok-to-stop says yes only if there is none.
+// Reasons returns every objection to the stop. ok-to-stop says yes only if there is none.
 func (d Verdict) Reasons() problem.Problems {
 	reasons := slices.Clone(d.Refusals)
 	for _, o := range d.Outages {
@@ -125,6 +132,7 @@ func (d Verdict) Problems(o risk.Options) problem.Problems {
 	if o.NoOutage {
 		ps = append(d.Reasons(), d.Warnings...)
 	}
+
 	for _, outage := range d.Outages {
 		if !o.NoOutage || outage.isAccepted {
 			ps.Report(true, outage.Problem)
@@ -142,11 +150,16 @@ type judge struct {
 	evidence Evidence
 }
 
-// check runs the check of a companion. Its errors are refusals.
+// check runs the check of a companion, and records what it finds.
 func (j *judge) check(run func(*problem.Problems)) {
 	var found problem.Problems
 	run(&found)
-	for _, p := range found {
+	j.addProblems(found)
+}
+
+// addProblems records errors as refusals, and everything else as warnings.
+func (j *judge) addProblems(ps problem.Problems) {
+	for _, p := range ps {
 		if p.Severity == problem.Error {
 			j.Refusals = append(j.Refusals, p)
 		} else {
@@ -156,37 +169,69 @@ func (j *judge) check(run func(*problem.Problems)) {
 }
 
 func (j *judge) addOutage(names []string, code problem.Code, name, remedy, format string, args ...any) {
-	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, code, name, remedy, format, args...), Names: names})
+	p := problem.New(problem.Error, code, name, remedy, format, args...)
+	j.Outages = append(j.Outages, Outage{Problem: p, Names: names})
 }
 
-// judgeQuorum refuses a stop that costs the others their quorum.
+// judgeQuorum refuses a stop that costs the remaining nodes their quorum.
 func (j *judge) judgeQuorum() {
 	running := lists.Filter(j.nodes, func(n *view.Node) bool { return n.Facts.MayRunCorosync() })
+
 	var loss string
 	j.Quorum, loss = quorumWithout(j.v, running)
-	if pair, isPair := j.v.Pair(); isPair && j.stop.ShiftsMajority && !j.evidence.IsDuringRun {
-		j.Quorum, loss = shiftedQuorum(pair), ""
+
+	// In a pair, the plan first gives a spare vote to the node that stays. During the run, the real votes count.
+	pair, isPair := j.v.Pair()
+	willShiftMajority := isPair && j.stop.ShiftsMajority && !j.evidence.IsDuringRun
+	if willShiftMajority {
+		j.Quorum = shiftedQuorum(pair)
+		loss = ""
 	}
-	switch purpose := j.stop.Purpose; {
+
+	switch {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
-		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "leave out --no-outage", "the whole cluster would stop")
+		j.addOutage([]string{wholeCluster}, problem.CodeResource, "", "leave out --no-outage",
+			"the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
-		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "", problem.ToolCommand("status"), "the cluster has no quorum")
-	case loss == "" || len(running) == 0 || j.stop.IsWholeCluster:
+		j.addOutage([]string{wholeCluster}, problem.CodeNotQuorate, "", problem.ToolCommand("status"),
+			"the cluster has no quorum")
+	case loss == "" || len(running) == 0:
+		// The stop does not cost quorum.
+	case j.stop.IsWholeCluster:
+		// No node remains that would need quorum.
 	case j.stop.GivesUpVotes():
-	case purpose == risk.Rejoin || purpose == risk.Disconnect: // they do not vote now, or corosync keeps running
-	case j.stop.ComesBack():
-		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running), j.howToRestart()),
-			"without it the cluster %s%s", loss, j.describeWayBack())
+		// delnode and park are not refused here. Their plans also lower the expected votes, so the count above, which
+		// keeps today's expected votes, does not apply. Their planners check quorum for each reload instead.
+	case j.stop.Purpose == risk.Rejoin || j.stop.Purpose == risk.Disconnect:
+		// No votes are lost: a node that is to rejoin does not vote now, and a disconnected one keeps running corosync.
 	default:
-		j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running), j.howToStop(running)),
-			"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
+		j.refuseQuorumLoss(running, loss)
 	}
+}
+
+// refuseQuorumLoss adds the refusal, with the most specific remedy that applies. loss comes from quorumWithout.
+func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
+	remedy := cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running))
+
+	if j.stop.ComesBack() {
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()),
+			"without it the cluster %s%s", loss, j.describeColdStart())
+		return
+	}
+	j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
+		"without %s the cluster %s", problem.AndList(view.NamesOf(running)), loss)
+}
+
+// offlineNodes returns the nodes of the nodelist that are not running members.
+func (j *judge) offlineNodes() []string {
+	return j.v.NodesWithout(j.v.RunningMembers(nil))
 }
 
 func (j *judge) howToStop(running []*view.Node) string {
 	stopAll := "the whole cluster with: " + problem.ToolCommand("stop", "--all")
-	switch offline := j.v.NodesWithout(j.v.RunningMembers(nil)); {
+	offline := j.offlineNodes()
+
+	switch {
 	case len(running) > 1:
 		return "stop fewer nodes at once, or " + stopAll
 	case len(offline) > 0:
@@ -197,75 +242,104 @@ func (j *judge) howToStop(running []*view.Node) string {
 
 func (j *judge) howToRestart() string {
 	remedy := "bring nodes that are offline back first"
-	if len(j.v.NodesWithout(j.v.RunningMembers(nil))) == 0 {
+	if len(j.offlineNodes()) == 0 {
 		remedy = "quorum needs its votes, so add a node first"
 		if !j.v.HasDevice() {
 			remedy += ", or " + pacemaker.AddDevice
 		}
 	}
+
+	// A restart of the whole cluster is an alternative only if quorum returns afterwards.
 	if len(awaitedAfterFullStop(j.v)) > 0 {
 		return remedy
 	}
-	return remedy + "; " + problem.ToolCommand("stop", "--all") + " and " + problem.ToolCommand("start", "--all") + " restart the whole cluster"
+	return remedy + "; " + problem.ToolCommand("stop", "--all") + " and " + problem.ToolCommand("start", "--all") +
+		" restart the whole cluster"
 }
 
-// describeWayBack says for whom a member that is alone would wait after its restart, as the end of a sentence.
-func (j *judge) describeWayBack() string {
-	if awaited := awaitedAfterFullStop(j.v); len(awaited) > 0 && len(j.v.RunningMembers(j.stop.Nodes)) == 0 {
+// describeColdStart names the nodes that the only running member would wait for after its restart.
+// The text is the end of a sentence, or "" if there are no such nodes.
+func (j *judge) describeColdStart() string {
+	awaited := awaitedAfterFullStop(j.v)
+	if len(awaited) > 0 && len(j.v.RunningMembers(j.stop.Nodes)) == 0 {
 		return "; quorum would return only with " + problem.NamesOrCount(awaited)
 	}
 	return ""
 }
 
-// judgeWayBack warns if the nodes that run now would have no quorum after a stop of the whole cluster.
-func (j *judge) judgeWayBack() {
-	isColdStartAhead := j.stop.Purpose != risk.Leave && j.stop.Purpose != risk.Disconnect
-	if awaited := awaitedAfterFullStop(j.v); j.stop.IsWholeCluster && isColdStartAhead && len(awaited) > 0 {
-		j.Warnings.Warn(problem.CodeQuorum, "", "start all nodes together; without them, only "+problem.ToolCommand("expected", "VOTES")+" helps",
-			"after this stop, quorum returns only with %s", problem.NamesOrCount(awaited))
+// judgeColdStart warns if the nodes that run now would not regain quorum after a stop of the whole cluster.
+func (j *judge) judgeColdStart() {
+	isColdStartAhead := j.stop.IsWholeCluster && j.stop.Purpose != risk.Leave && j.stop.Purpose != risk.Disconnect
+	awaited := awaitedAfterFullStop(j.v)
+	if !isColdStartAhead || len(awaited) == 0 {
+		return
 	}
+
+	remedy := "start all nodes together; without them, only " + problem.ToolCommand("expected", "VOTES") + " helps"
+	j.Warnings.Warn(problem.CodeQuorum, "", remedy,
+		"after this stop, quorum returns only with %s", problem.NamesOrCount(awaited))
 }
 
-// judgeSkippedMembers refuses to stop a whole cluster around a member that does not answer, if that would then be fenced.
+// judgeSkippedMembers refuses to stop the whole cluster if a member that does not answer would then be fenced.
 func (j *judge) judgeSkippedMembers() {
+	if !j.stop.IsWholeCluster || j.stop.Purpose == risk.Disconnect {
+		return
+	}
+
 	for i := range j.v.Nodes {
-		if n := &j.v.Nodes[i]; n.Conf != nil && j.stop.IsWholeCluster && j.stop.Purpose != risk.Disconnect {
+		if n := &j.v.Nodes[i]; n.Conf != nil {
 			pacemaker.CheckSkippedMember(&j.Refusals, j.v, n)
 		}
 	}
 }
 
-// judgeFencing refuses a stop for which Pacemaker, sbd, dlm or Proxmox VE's watchdog would reset this node or another.
+// judgeFencing refuses a stop after which Pacemaker, sbd, dlm or Proxmox VE's watchdog would reset any node.
 func (j *judge) judgeFencing(n *view.Node) {
 	j.check(func(ps *problem.Problems) {
 		pve.CheckHAStop(j.v, ps, n)
-		if j.stop.Purpose == risk.Disconnect && !pacemaker.CheckDisconnection(ps, n, j.stop.IsWholeCluster) {
-			return
-		}
-		if !j.stop.IsWholeCluster {
-			pacemaker.CheckDisklessSBD(ps, j.v, n)
-		}
-		pacemaker.CheckCorosyncStop(ps, n)
-		if !j.stop.KeepsResources || !j.evidence.IsDuringRun {
-			pacemaker.CheckStop(ps, n)
-		}
-		if j.stop.Purpose == risk.Maintain || j.stop.Purpose == risk.Restart && !j.stop.IsWholeCluster {
-			pacemaker.WarnOfLoneRestart(ps, j.v, n)
-		}
+		j.checkPacemakerFencing(ps, n)
 	})
 }
 
-// judgeRejoining finds a Pacemaker that is too old to join those that keep running.
+// checkPacemakerFencing is the part of judgeFencing that covers Pacemaker, sbd and dlm.
+func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
+	if j.stop.Purpose == risk.Disconnect {
+		isSafe := pacemaker.CheckDisconnection(ps, n, j.stop.IsWholeCluster)
+		if !isSafe {
+			return // one refusal is enough
+		}
+	}
+
+	if !j.stop.IsWholeCluster {
+		pacemaker.CheckDisklessSBD(ps, j.v, n)
+	}
+	pacemaker.CheckCorosyncStop(ps, n)
+
+	isInOwnMaintenanceMode := j.stop.KeepsResources && j.evidence.IsDuringRun
+	if !isInOwnMaintenanceMode {
+		pacemaker.CheckStop(ps, n)
+	}
+
+	isRollingRestart := j.stop.Purpose == risk.Restart && !j.stop.IsWholeCluster
+	if j.stop.Purpose == risk.Maintain || isRollingRestart {
+		pacemaker.WarnOfLoneRestart(ps, j.v, n)
+	}
+}
+
+// judgeRejoining detects a Pacemaker that is too old to rejoin the nodes that keep running.
 func (j *judge) judgeRejoining(n *view.Node) {
 	own, theirs, isTooOld := pacemaker.CompareFeatureSets(j.v, n, j.stop.Nodes)
-	if !isTooOld || j.stop.UpdatesPacemaker || j.stop.Purpose == risk.Leave {
+	rejoinsWithSameVersion := !j.stop.UpdatesPacemaker && j.stop.Purpose != risk.Leave
+	if !isTooOld || !rejoinsWithSameVersion {
 		return
 	}
+
 	const message = "pacemaker could not join again: it has feature set %s there, and the nodes that stay have %s"
 	remedy := "update it: " + problem.ToolCommand("upgrade", n.Name)
 	if j.evidence.IsDuringRun {
 		remedy = "when this operation has ended, " + remedy
 	}
+
 	if j.stop.ComesBack() {
 		j.Refusals.Add(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
@@ -273,7 +347,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	}
 }
 
-// judgeRemoval refuses to remove a node from the cluster while work would keep running there, and could then run twice.
+// judgeRemoval refuses to remove a node on which work would keep running, because that work could then run twice.
 func (j *judge) judgeRemoval(n *view.Node) {
 	if j.stop.Purpose == risk.Leave && !j.stop.IsWholeCluster {
 		pacemaker.CheckResourcesLeave(&j.Refusals, j.v, n, j.stop.Force)
@@ -283,103 +357,163 @@ func (j *judge) judgeRemoval(n *view.Node) {
 
 // judgeDrain refuses a node that standby or maintenance mode would not empty.
 func (j *judge) judgeDrain(n *view.Node) {
-	switch {
-	case !isAboutMachines(j.stop):
-	case j.v.IsPVE() && leavesGuestsAlone(j.stop) && pve.ReadHA(j.v).Err == nil:
-	case j.v.IsPVE():
-		j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, pve.ReadHA(j.v), n.Name, j.stop.Nodes) })
-	case !j.stop.KeepsResources:
-		j.check(func(ps *problem.Problems) { pacemaker.CheckDrain(ps, n) })
+	if !isAboutMachines(j.stop) {
+		return
 	}
+
+	if !j.v.IsPVE() {
+		if !j.stop.KeepsResources {
+			j.check(func(ps *problem.Problems) { pacemaker.CheckDrain(ps, n) })
+		}
+		return
+	}
+
+	// If no guest moves, it is enough that the state of HA can be read.
+	ha := pve.ReadHA(j.v)
+	if leavesGuestsAlone(j.stop) && ha.Err == nil {
+		return
+	}
+	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, ha, n.Name, j.stop.Nodes) })
 }
 
-// judgeResources goes by the forecast of Pacemaker's scheduler.
+// judgeResources turns the forecast of Pacemaker's scheduler into refusals and outages.
 func (j *judge) judgeResources() {
-	f := j.evidence.Resources
-	j.Refusals = append(j.Refusals, f.Hangs...)
-	if f.Err != nil {
-		j.addOutage([]string{unknownResources}, problem.CodeResource, "", "make sure that crm_simulate --live-check works on the DC",
-			"it is unknown where resources will move: %v", f.Err)
+	forecast := j.evidence.Resources
+	j.Refusals = append(j.Refusals, forecast.Hangs...)
+
+	if forecast.Err != nil {
+		j.addOutage([]string{unknownResources}, problem.CodeResource, "",
+			"make sure that crm_simulate --live-check works on the DC",
+			"it is unknown where resources will move: %v", forecast.Err)
 	}
+
 	for _, n := range j.nodes {
-		if n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n) && !j.stop.IsWholeCluster {
-			j.addOutage([]string{unjoinedPacemaker}, problem.CodePacemaker, n.Name, "wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
+		isUnjoined := n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
+		if isUnjoined && !j.stop.IsWholeCluster {
+			j.addOutage([]string{unjoinedPacemaker}, problem.CodePacemaker, n.Name,
+				"wait for it: "+problem.ToolCommand("start", "--wait", n.Name),
 				"pacemaker has not joined the cluster there, so it is unknown what happens to its resources")
 		}
 	}
-	for _, r := range f.Stranded {
+
+	for _, r := range forecast.Stranded {
+		names := []string{r.Resource}
 		switch {
-		case r.LacksSuccessor && !j.isForced(r.Resource): // judgeSuccessors refuses it
+		case r.LacksSuccessor && !j.isForced(r.Resource):
+			// This is a refusal, which judgeSuccessors adds.
 		case r.LacksSuccessor:
-			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy,
+			j.addOutage(names, problem.CodeResource, "", r.Remedy,
 				"no other node can take the promoted role of %s: %s", r.Resource, r.Reason)
 		case r.IsLocked:
-			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "%s does not move: %s", r.Resource, r.Reason)
+			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s does not move: %s", r.Resource, r.Reason)
 		default:
-			j.addOutage([]string{r.Resource}, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+			j.addOutage(names, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
 			j.Outages[len(j.Outages)-1].isFault = r.IsFault
 		}
 	}
 }
 
 // judgeSuccessors refuses to take a promoted resource down without a successor. During a rolling run it also refuses
-// to take any other instance down, until those that have had their turn can be promoted again.
+// to take any other instance down until the instances that were already restarted can be promoted again.
 func (j *judge) judgeSuccessors() {
-	f := j.evidence.Resources
 	if j.stop.IsWholeCluster || j.stop.KeepsResources {
 		return
 	}
-	for _, n := range j.nodes {
-		if promoted := pacemaker.PromotedOn(j.v, n); f.Err != nil && len(promoted) > 0 && !j.stop.Force {
-			j.Refusals.Add(problem.CodeNoSuccessor, n.Name, j.howToForce(),
-				"it is unknown whether another node can take the promoted role of %s: %v", problem.AndList(promoted), f.Err)
-		}
+
+	j.refuseUnknownSuccessors()
+	j.refuseMissingSuccessors()
+
+	if j.evidence.IsDuringRun {
+		j.refuseLaggingSuccessors()
+	} else {
+		j.delayForUnconfirmedSuccessors()
 	}
-	for _, r := range f.Stranded {
-		if r.LacksSuccessor && !j.isForced(r.Resource) {
-			j.Refusals.Add(problem.CodeNoSuccessor, "", strings.TrimPrefix(r.Remedy+"; "+j.howToForce(), "; "),
-				"no other node can take the promoted role of %s, so its latest data may be lost: %s", r.Resource, r.Reason)
-			j.Awaited = append(j.Awaited, r.Lagging[:min(len(r.Lagging), 1)]...)
-		}
-	}
-	if !j.evidence.IsDuringRun {
-		for _, c := range f.Unconfirmed {
-			j.Delays.Add(problem.CodeNoSuccessor, "", "ask again in "+c.UnconfirmedFor.String(),
-				"%s has only just started on %s, so its promotion score there may be outdated", c.Resource, c.Node)
-		}
+}
+
+// refuseUnknownSuccessors refuses to stop a promoted resource if the scheduler's forecast has failed.
+func (j *judge) refuseUnknownSuccessors() {
+	err := j.evidence.Resources.Err
+	if err == nil || j.stop.Force {
 		return
 	}
-	for _, c := range slices.Concat(f.Unconfirmed, pacemaker.FindLagging(j.v, j.evidence.Before, j.stop.Nodes)) {
-		isAwaited := slices.ContainsFunc(j.Awaited, func(other crm.Candidate) bool { return other.Resource == c.Resource })
-		if !isAwaited && !j.isForced(c.Resource) {
-			j.Refusals.Add(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp, "%s is not ready to be promoted on %s", c.Resource, c)
-			j.Awaited = append(j.Awaited, c)
+
+	for _, n := range j.nodes {
+		if promoted := pacemaker.PromotedOn(j.v, n); len(promoted) > 0 {
+			j.Refusals.Add(problem.CodeNoSuccessor, n.Name, j.howToForce(),
+				"it is unknown whether another node can take the promoted role of %s: %v", problem.AndList(promoted), err)
 		}
 	}
 }
 
-// isForced reports whether a resource may lack a successor. During a run, --force covers only those that the plan has named.
-func (j *judge) isForced(id string) bool {
-	return j.stop.Force && isAnnounced(j.evidence.Announced, Outage{Problem: problem.Problem{Code: problem.CodeResource}, Names: []string{id}})
+// refuseMissingSuccessors refuses to stop a promoted resource that the scheduler would not promote elsewhere.
+func (j *judge) refuseMissingSuccessors() {
+	for _, r := range j.evidence.Resources.Stranded {
+		if !r.LacksSuccessor || j.isForced(r.Resource) {
+			continue
+		}
+
+		remedy := strings.TrimPrefix(r.Remedy+"; "+j.howToForce(), "; ")
+		j.Refusals.Add(problem.CodeNoSuccessor, "", remedy,
+			"no other node can take the promoted role of %s, so its latest data may be lost: %s", r.Resource, r.Reason)
+		if len(r.Lagging) > 0 {
+			j.Awaited = append(j.Awaited, r.Lagging[0])
+		}
+	}
 }
 
-// howToForce names no --force of delnode or conf set, which allow more than this.
+// refuseLaggingSuccessors adds at most one refusal for each resource that has an instance that cannot be promoted yet.
+func (j *judge) refuseLaggingSuccessors() {
+	lagging := pacemaker.FindLagging(j.v, j.evidence.Before, j.stop.Nodes)
+
+	for _, c := range slices.Concat(j.evidence.Resources.Unconfirmed, lagging) {
+		isAwaited := slices.ContainsFunc(j.Awaited, func(other crm.Candidate) bool { return other.Resource == c.Resource })
+		if isAwaited || j.isForced(c.Resource) {
+			continue
+		}
+
+		j.Refusals.Add(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
+			"%s is not ready to be promoted on %s", c.Resource, c)
+		j.Awaited = append(j.Awaited, c)
+	}
+}
+
+// delayForUnconfirmedSuccessors adds a delay for each successor whose promotion score cannot be trusted yet.
+func (j *judge) delayForUnconfirmedSuccessors() {
+	for _, c := range j.evidence.Resources.Unconfirmed {
+		j.Delays.Add(problem.CodeNoSuccessor, "", "ask again in "+c.UnconfirmedFor.String(),
+			"%s has only just started on %s, so its promotion score there may be outdated", c.Resource, c.Node)
+	}
+}
+
+// isForced reports whether --force allows a resource to go down without a successor.
+// During a run, --force covers only the resources that the plan has announced.
+func (j *judge) isForced(id string) bool {
+	outage := Outage{Problem: problem.Problem{Code: problem.CodeResource}, Names: []string{id}}
+	return j.stop.Force && isAnnounced(j.evidence.Announced, outage)
+}
+
+// howToForce returns the remedy for an admin who accepts the lack of a successor.
+// It never suggests the --force of delnode or conf set, because that overrides other checks too.
 func (j *judge) howToForce() string {
 	if j.stop.Purpose == risk.Drain || j.stop.Purpose == risk.Park {
 		return "if you accept that, give --force"
 	}
-	return "if you accept that, first run " + problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...) +
-		", or give --force to restart, reboot or upgrade"
+
+	forcedStop := problem.ToolCommand(append([]string{"stop", "--force"}, j.stop.Nodes...)...)
+	return "if you accept that, first run " + forcedStop + ", or give --force to restart, reboot or upgrade"
 }
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {
 	if moving := pve.ReadHA(j.v).Moving(); len(moving) > 0 {
-		j.Delays.Add(problem.CodeHAGuest, "", "wait until they have arrived", "HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
+		j.Delays.Add(problem.CodeHAGuest, "", "wait until they have arrived",
+			"HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
 	}
+
 	for _, f := range j.v.ReachedFacts() {
 		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {
-			j.Delays.Add(problem.CodePacemaker, "", "wait until it is idle", "pacemaker is busy with %s", f.Pacemaker.Activity())
+			j.Delays.Add(problem.CodePacemaker, "", "wait until it is idle",
+				"pacemaker is busy with %s", f.Pacemaker.Activity())
 			return
 		}
 	}

@@ -9,34 +9,48 @@ import (
 	"clusterctl/quorum"
 )
 
-// quorumWithout returns the votes that are left when nodes have stopped. loss is empty if they may stop, and otherwise
-// says what happens to quorum. Members that cannot be reached do not count as present, because corosync takes a while to
-// notice that one has died.
+// quorumWithout returns the votes that are left once the nodes have stopped. loss describes the loss of quorum, and is
+// empty if there is none. For loss, unreachable members count as gone, because corosync takes a while to notice that
+// a member has died.
 func quorumWithout(v *view.View, nodes []*view.Node) (after quorum.Tally, loss string) {
-	parts := view.Partitions(v)
-	if len(parts) == 0 {
+	partitions := view.Partitions(v)
+	if len(partitions) == 0 {
 		return view.VotingRules(v.EffectiveConfig()).Tally(), ""
 	}
-	var stopped, gone []node.ID
-	var unseen []string
+
+	var stopped []node.ID
 	for _, n := range nodes {
 		stopped = append(stopped, n.Conf.ID)
 	}
-	for _, n := range v.Nodes {
-		if n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID) {
-			gone, unseen = append(gone, n.Conf.ID), append(unseen, n.Name)
-		}
-	}
-	runtime := parts[0].Seen[0].Facts.Runtime
-	after, sure := runtime.QuorumWithout(stopped...), runtime.QuorumWithout(append(gone, stopped...)...)
-	if sure.Quorate || !runtime.Quorum.Quorate {
+	unreachableIDs, unreachableNames := unreachableMembers(v)
+
+	runtime := partitions[0].Seen[0].Facts.Runtime
+	after = runtime.QuorumWithout(stopped...)
+	worstCase := runtime.QuorumWithout(append(unreachableIDs, stopped...)...)
+
+	losesQuorum := runtime.Quorum.Quorate && !worstCase.Quorate
+	if !losesQuorum {
 		return after, ""
 	}
+
 	loss = "loses quorum"
-	if len(unseen) > 0 {
-		loss = "could lose quorum, since " + problem.AndList(unseen) + " cannot be reached"
+	if len(unreachableNames) > 0 {
+		loss = "could lose quorum, since " + problem.AndList(unreachableNames) + " cannot be reached"
 	}
-	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed", loss, sure.Votes, sure.Expected, sure.Quorum)
+	return after, fmt.Sprintf("%s: %d of %d votes are left, %d are needed",
+		loss, worstCase.Votes, worstCase.Expected, worstCase.Quorum)
+}
+
+// unreachableMembers returns the nodes that corosync counts as members, but that have not answered.
+func unreachableMembers(v *view.View) (ids []node.ID, names []string) {
+	for _, n := range v.Nodes {
+		isUnreachableMember := n.Facts == nil && n.Conf != nil && v.CountsMember(n.Conf.ID)
+		if isUnreachableMember {
+			ids = append(ids, n.Conf.ID)
+			names = append(names, n.Name)
+		}
+	}
+	return ids, names
 }
 
 // howToRegainDeviceVote returns the remedy if the nodes that stay lack only the vote of the quorum device, and else "".
@@ -56,11 +70,15 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 
 	var stopped, voteless []string
 	for _, m := range staying {
-		switch f := v.Node(m.Name).Facts; {
-		case f == nil || f.Runtime == nil || f.Runtime.Err != nil || node.HasDeviceVote(f.Runtime.Quorum):
-		case f.Units["corosync-qdevice"].Running():
+		f := v.Node(m.Name).Facts
+		isQuorumKnown := f != nil && f.Runtime != nil && f.Runtime.Err == nil
+		if !isQuorumKnown || node.HasDeviceVote(f.Runtime.Quorum) {
+			continue
+		}
+
+		if f.Units["corosync-qdevice"].Running() {
 			voteless = append(voteless, m.Name)
-		default:
+		} else {
 			stopped = append(stopped, m.Name)
 		}
 	}
@@ -70,21 +88,22 @@ func howToRegainDeviceVote(v *view.View, stopping []*view.Node) string {
 		return "corosync-qdevice is not running on " + problem.NamesOrCount(stopped) + "; start it first: " +
 			problem.ToolCommand(append([]string{"start"}, stopped...)...)
 	case len(voteless) > 0:
-		return "corosync-qdevice casts no vote on " + problem.NamesOrCount(voteless) + "; see why: " + problem.ToolCommand("qdevice", "status")
+		return "corosync-qdevice casts no vote on " + problem.NamesOrCount(voteless) + "; see why: " +
+			problem.ToolCommand("qdevice", "status")
 	}
 	return ""
 }
 
-// awaitedAfterFullStop returns the nodes that are offline, if the members have quorum now and would have none without
-// them after a cold start. wait_for_all then applies again, and so do the expected votes of corosync.conf.
+// awaitedAfterFullStop returns the offline nodes if the members have quorum now, but could not regain it without those
+// nodes after a cold start. At a cold start, wait_for_all and the expected votes of corosync.conf apply again.
 func awaitedAfterFullStop(v *view.View) []string {
 	members := v.RunningMembers(nil)
 	offline := v.NodesWithout(members)
 	if len(offline) == 0 || !v.IsQuorate() {
 		return nil
 	}
-	conf := v.EffectiveConfig()
-	votes := view.VotesAfter(conf, members)
+
+	votes := view.VotesAfter(v.EffectiveConfig(), members)
 	votes.Quorate = false
 	for i := range votes.Nodes {
 		votes.Nodes[i].Device = v.HasDeviceVotes()
