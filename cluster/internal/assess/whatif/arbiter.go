@@ -34,21 +34,28 @@ func (c *cluster) readRoutes(ctx context.Context, nodes map[string]node.Node) {
 	if !c.v.HasDevice() {
 		return
 	}
+
 	var mu sync.Mutex
 	command := ssh.Command{Script: script.Named("arbiter-route"), Args: []string{strconv.Itoa(c.conf.Quorum.Device.Port)}}
-	_ = node.Each(view.NamesOf(c.members), func(name string) error { // findDeviceVoters reports a missing route where it matters
+
+	// Errors are ignored, because findDeviceVoters reports a missing route where it matters.
+	_ = node.Each(view.NamesOf(c.members), func(name string) error {
 		shell, hasShell := nodes[name].(script.Shell)
 		if !hasShell {
 			return nil
 		}
+
 		out, _ := shell.RunScript(ctx, command)
 		sec, err := node.ParseSections(out)
 		answer := script.NewReader(sec)
-		connection, neighbours := answer.Text("connection", "ss"), ""
+		connection := answer.Text("connection", "ss")
+		var neighbours string
 		if c.v.IsPVE() { // the arbiter may be a guest
 			neighbours = answer.Text("neighbours", "ip neigh")
 		}
-		if r, isFound := parseRoute(connection, neighbours); isFound && answer.Err() == nil {
+
+		r, isFound := parseRoute(connection, neighbours)
+		if isFound && answer.Err() == nil {
 			mu.Lock()
 			defer mu.Unlock()
 			c.routes[name] = r
@@ -68,10 +75,14 @@ func parseRoute(connection, neighbours string) (r route, isFound bool) {
 	if len(ends) < 2 {
 		return r, false
 	}
-	r.source, r.arbiter = ends[0].Addr(), ends[1]
+	r.source = ends[0].Addr()
+	r.arbiter = ends[1]
+
 	for line := range strings.Lines(neighbours) {
 		words := strings.Fields(line)
-		if i := slices.Index(words, "lladdr"); i > 0 && i+1 < len(words) && words[0] == r.arbiter.Addr().String() {
+		i := slices.Index(words, "lladdr")
+		hasMAC := i > 0 && i+1 < len(words)
+		if hasMAC && words[0] == r.arbiter.Addr().String() {
 			r.mac = words[i+1]
 		}
 	}
@@ -84,23 +95,40 @@ type arbiterHome struct {
 	guest string // "": it runs on the node itself
 }
 
-// findArbiterHome looks for the arbiter's address among the members, and for its MAC address among the guests, which may be nil.
+// findArbiterHome searches the members for the arbiter's IP address, and then the guests for its MAC address.
+// guests may be nil.
 func (c *cluster) findArbiterHome(guests *pve.Site) (home arbiterHome) {
-	var r route
+	r := c.bestRoute()
+
+	isArbiter := func(a netip.Prefix) bool { return a.Addr() == r.arbiter.Addr() }
 	for _, n := range c.members {
-		if own, hasRoute := c.routes[n.Name]; hasRoute && r.mac == "" && !own.arbiter.Addr().IsLoopback() {
-			r = own
-		}
-	}
-	for _, n := range c.members {
-		if n.Facts != nil && slices.ContainsFunc(n.Facts.Addrs, func(a netip.Prefix) bool { return a.Addr() == r.arbiter.Addr() }) {
+		if n.Facts != nil && slices.ContainsFunc(n.Facts.Addrs, isArbiter) {
 			return arbiterHome{node: n.Name}
 		}
 	}
+
 	if guests != nil && c.v.HasDevice() {
 		home.guest, home.node = guests.FindGuest(r.mac, c.conf.Quorum.Device.Host, r.arbiter.Addr())
 	}
 	return home
+}
+
+// bestRoute returns the first route that has the arbiter's MAC address, or else the last route.
+// It skips routes to a loopback address, which identifies no machine.
+func (c *cluster) bestRoute() route {
+	var best route
+	for _, n := range c.members {
+		r, hasRoute := c.routes[n.Name]
+		if !hasRoute || r.arbiter.Addr().IsLoopback() {
+			continue
+		}
+
+		best = r
+		if best.mac != "" {
+			break
+		}
+	}
+	return best
 }
 
 func (h arbiterHome) String() string {
@@ -110,11 +138,13 @@ func (h arbiterHome) String() string {
 	return "the arbiter is the guest " + h.guest + " on " + h.node
 }
 
-// cutsArbiter reports whether a failure takes the arbiter from a node.
+// cutsArbiter reports whether a failure cuts a node's connection to the arbiter.
 func (c *cluster) cutsArbiter(f Failure, n *view.Node) bool {
 	r, hasRoute := c.routes[n.Name]
-	switch isNamed := f.names(n); {
-	case f.Kind == Arbiter || f.losesNodes() && isNamed:
+	isNamed := f.names(n)
+
+	switch {
+	case f.Kind == Arbiter, f.losesNodes() && isNamed:
 		return true
 	case hasRoute && f.Kind == Link:
 		address, _ := view.AddressOnLink(n, *f.Link)
@@ -125,44 +155,72 @@ func (c *cluster) cutsArbiter(f Failure, n *view.Node) bool {
 	return false
 }
 
-// findDeviceVoters returns the nodes on which the quorum device votes afterwards. The arbiter chooses one group at most
-// (qnetd-algo-ffsplit.c, qnetd-algo-lms.c).
+// findDeviceVoters returns the nodes on which the quorum device votes after a failure.
+// The arbiter chooses at most one group (qnetd-algo-ffsplit.c, qnetd-algo-lms.c).
 func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.Node, isArbiterLost bool) []*view.Node {
 	device := c.conf.Quorum.Device
 	if device == nil {
 		return nil
 	}
-	if f.losesNodes() && len(c.routes) == 0 && slices.ContainsFunc(c.members, c.hasDeviceVote) {
-		e.AddUnknown("make sure that ss and ip work on the nodes", "it is unknown whether the arbiter runs on the node that fails")
-	}
+	c.reportMissingRoutes(e, f, groups)
+
 	isLMS := strings.HasSuffix(device.Algorithm, "lms")
+	keepsVoteWithoutArbiter := device.Algorithm == "lms" && c.conf.Quorum.WaitForAll // see qdevice-net-algo-lms.c
+
 	var voters []*view.Node
 	var contenders []contender
 	for _, group := range groups {
 		var clients []*view.Node
-		for _, n := range group {
-			if _, hasRoute := c.routes[n.Name]; !hasRoute && len(groups) > 1 && f.Kind != Split && c.hasDeviceVote(n) {
-				e.AddUnknown("make sure that ss works there", "it is unknown over which network %s reaches the arbiter", n.Name)
-			}
-			switch {
-			case !c.hasDeviceVote(n):
-			case !isArbiterLost && !c.cutsArbiter(f, n):
+		for _, n := range lists.Filter(group, c.hasDeviceVote) {
+			reachesArbiter := !isArbiterLost && !c.cutsArbiter(f, n)
+			if reachesArbiter {
 				clients = append(clients, n)
-			case device.Algorithm == "lms" && c.conf.Quorum.WaitForAll: // it keeps the vote that it has (qdevice-net-algo-lms.c)
+			} else if keepsVoteWithoutArbiter {
 				voters = append(voters, n)
 			}
 		}
-		if len(clients) > 0 && (isLMS || 2*len(group) >= len(c.conf.Nodes)) {
-			contenders = append(contenders, contender{group, clients})
+
+		isLargeEnough := isLMS || 2*len(group) >= len(c.conf.Nodes)
+		if len(clients) > 0 && isLargeEnough {
+			contenders = append(contenders, contender{members: group, clients: clients})
 		}
 	}
 	if len(contenders) == 0 {
 		return voters
 	}
-	if mode, _ := c.runtime.CmapValue("quorum.device.heuristics.mode"); len(contenders) > 1 && cmp.Or(mode.Text, "off") != "off" {
-		e.AddUnknown("see what they test: "+problem.ToolCommand("conf", "show"), "the heuristics of the quorum device decide which side wins")
+
+	if len(contenders) > 1 && c.usesHeuristics() {
+		e.AddUnknown("see what they test: "+problem.ToolCommand("conf", "show"),
+			"the heuristics of the quorum device decide which side wins")
 	}
-	return append(voters, c.chooseContender(e, contenders)...)
+	winners := c.chooseContender(e, contenders)
+	return append(voters, winners...)
+}
+
+// reportMissingRoutes marks the forecast as uncertain where it depends on a route that could not be read.
+func (c *cluster) reportMissingRoutes(e *risk.Effects, f Failure, groups [][]*view.Node) {
+	needsArbiterHome := f.losesNodes() && slices.ContainsFunc(c.members, c.hasDeviceVote)
+	if needsArbiterHome && len(c.routes) == 0 {
+		e.AddUnknown("make sure that ss and ip work on the nodes",
+			"it is unknown whether the arbiter runs on the node that fails")
+	}
+
+	// In a split, both sides reach the arbiter by definition.
+	if len(groups) <= 1 || f.Kind == Split {
+		return
+	}
+	for _, n := range slices.Concat(groups...) {
+		_, hasRoute := c.routes[n.Name]
+		if !hasRoute && c.hasDeviceVote(n) {
+			e.AddUnknown("make sure that ss works there",
+				"it is unknown over which network %s reaches the arbiter", n.Name)
+		}
+	}
+}
+
+func (c *cluster) usesHeuristics() bool {
+	mode, _ := c.runtime.CmapValue("quorum.device.heuristics.mode")
+	return mode.Text != "" && mode.Text != "off"
 }
 
 // contender is a group that may get the vote of the quorum device.
@@ -171,7 +229,8 @@ type contender struct {
 	clients []*view.Node // those that reach the arbiter
 }
 
-// tieBreaker returns the id of the node that wins a tie. ffsplit chooses it from the nodelist, and lms from its clients.
+// tieBreaker returns the id of the node that wins a tie, and whether the configuration names that id.
+// ffsplit chooses the node from the nodelist, and lms from its clients.
 func (c *cluster) tieBreaker(contenders []contender) (id string, isNamed bool) {
 	var ids []node.ID
 	for _, n := range c.conf.Nodes {
@@ -180,7 +239,9 @@ func (c *cluster) tieBreaker(contenders []contender) (id string, isNamed bool) {
 			ids = append(ids, n.ID)
 		}
 	}
-	switch setting := c.conf.Quorum.Device.TieBreaker; {
+
+	setting := c.conf.Quorum.Device.TieBreaker
+	switch {
 	case len(ids) > 0 && (setting == "" || setting == "lowest"):
 		return fmt.Sprint(slices.Min(ids)), false
 	case len(ids) > 0 && setting == "highest":
@@ -191,33 +252,45 @@ func (c *cluster) tieBreaker(contenders []contender) (id string, isNamed bool) {
 }
 
 func findByID(nodes []*view.Node, id string) *view.Node {
-	if i := slices.IndexFunc(nodes, func(n *view.Node) bool { return fmt.Sprint(n.Conf.ID) == id }); i >= 0 {
-		return nodes[i]
+	for _, n := range nodes {
+		if fmt.Sprint(n.Conf.ID) == id {
+			return n
+		}
 	}
 	return nil
 }
 
 // chooseContender returns the clients of the group that has most of them. Among equals, tie_breaker decides.
 func (c *cluster) chooseContender(e *risk.Effects, contenders []contender) []*view.Node {
-	most := len(slices.MaxFunc(contenders, func(a, b contender) int { return cmp.Compare(len(a.clients), len(b.clients)) }).clients)
+	most := 0
+	for _, group := range contenders {
+		most = max(most, len(group.clients))
+	}
 	largest := lists.Filter(contenders, func(group contender) bool { return len(group.clients) >= most })
 	if len(largest) == 1 {
 		return largest[0].clients
 	}
+
 	id, isNamed := c.tieBreaker(contenders)
 	for _, group := range largest {
 		winner := findByID(group.members, id)
 		if winner == nil {
 			continue
 		}
-		if isNamed && c.conf.Quorum.Device.Algorithm == "lms" && len(group.members) > 1 { // qnetd-algo-lms.c compares only the asking node
+
+		// qnetd-algo-lms.c compares a configured id only with the node that is asking.
+		favoursOnlyWinner := isNamed && c.conf.Quorum.Device.Algorithm == "lms"
+		if favoursOnlyWinner && len(group.members) > 1 {
 			e.AddHarm("set quorum.device.net.tie_breaker to lowest or highest",
-				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum", winner.Name)
+				"with lms and a node id as tie_breaker, only %s gets the arbiter's vote, and the rest of its partition loses quorum",
+				winner.Name)
 			return []*view.Node{winner}
 		}
 		return group.clients
 	}
-	e.AddUnknown("let quorum.device.net.tie_breaker name a node that runs", "the largest partitions are equal, and none has the tie-breaker")
+
+	e.AddUnknown("let quorum.device.net.tie_breaker name a node that runs",
+		"the largest partitions are equal, and none has the tie-breaker")
 	return nil
 }
 
@@ -227,13 +300,15 @@ func (c *cluster) hasDeviceVote(n *view.Node) bool {
 	return node.HasDeviceVote(status)
 }
 
-// timeToMissArbiter returns how long it takes on average until the loss of a connection to the arbiter is noticed. The arbiter
-// drops a node 1.5 heartbeats after its last message. A node notices only when an echo request is still unanswered at the next one.
+// timeToMissArbiter returns the average time until a lost connection to the arbiter is noticed.
+// The arbiter drops a node 1.5 heartbeats after its last message. A node notices the loss only when an echo request
+// is still unanswered at the time of the next one.
 func (c *cluster) timeToMissArbiter(f Failure) time.Duration {
 	const defaultTimeout = 10000
 	value, _ := c.runtime.CmapValue("quorum.device.timeout")
 	timeout, _ := strconv.Atoi(value.Text)
 	heartbeat := time.Duration(cmp.Or(timeout, defaultTimeout)) * time.Millisecond * 8 / 10
+
 	if f.losesNodes() {
 		return heartbeat
 	}

@@ -42,10 +42,14 @@ func ParseFailure(words []string) (Failure, error) {
 	if len(words) == 0 {
 		return Failure{}, fmt.Errorf("name a failure: %s", forms)
 	}
-	f, rest := Failure{Kind: words[0]}, strings.Fields(strings.ReplaceAll(strings.Join(words[1:], " "), ",", " "))
+
+	f := Failure{Kind: words[0]}
+	rest := strings.Fields(strings.ReplaceAll(strings.Join(words[1:], " "), ",", " "))
+
 	switch f.Kind {
 	case Node, Power, Split:
-		if f.Nodes = rest; len(rest) == 0 {
+		f.Nodes = rest
+		if len(rest) == 0 {
 			return f, fmt.Errorf("%s needs the names of nodes, as in: %[1]s n1", f.Kind)
 		}
 		if f.Kind == Split && len(words) > 2 {
@@ -84,28 +88,48 @@ func (f Failure) losesNodes() bool { return f.Kind == Node || f.Kind == Power }
 
 func (f Failure) names(n *view.Node) bool { return slices.Contains(f.Nodes, n.Name) }
 
-// resolve checks that the cluster has what is to fail, and returns the failure with the names of the nodelist, in its order.
+// resolve checks that what is to fail exists in the cluster.
+// It returns the failure with its nodes named and ordered as in the nodelist.
 func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 	for _, name := range f.Nodes {
 		if c.v.FindNode(name) < 0 {
 			c.v.RefuseUnknownNode(ps, name)
 		}
 	}
+
 	named := c.v.Named(f.Nodes)
-	f.Nodes = slices.DeleteFunc(c.v.Names(), func(name string) bool { return !slices.Contains(named, name) })
+	f.Nodes = lists.Filter(c.v.Names(), func(name string) bool { return slices.Contains(named, name) })
+	if len(*ps) > 0 {
+		return f
+	}
+
 	members := view.NamesOf(c.members)
-	switch others := lists.Without(members, f.Nodes); {
-	case len(*ps) > 0:
-	case !slices.Contains([]string{Node, Power, Link, Arbiter, Split}, f.Kind) || (f.Kind == Link) != (f.Link != nil):
+	others := lists.Without(members, f.Nodes)
+	isOneSided := len(others) == 0 || len(others) == len(members)
+
+	switch {
+	case !f.canBeAsked():
 		ps.Add(problem.CodeBadOption, "", "", "%q is no failure", f)
 	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
-		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("link", "list")+" shows the links", "the cluster has no link %d", *f.Link)
+		ps.Add(problem.CodeBadOption, "", problem.ToolCommand("link", "list")+" shows the links",
+			"the cluster has no link %d", *f.Link)
 	case f.Kind == Arbiter && !c.v.HasDevice():
 		ps.Add(problem.CodeBadOption, "", "", "the cluster has no quorum device, and so no arbiter")
-	case f.Kind == Split && (len(others) == 0 || len(others) == len(members)):
+	case f.Kind == Split && isOneSided:
 		ps.Add(problem.CodeBadOption, "", "name the nodes of one side", "a split needs members on both sides")
 	}
 	return f
+}
+
+// canBeAsked reports whether a caller may ask about the failure. Only singleFailures creates failures of a NIC.
+func (f Failure) canBeAsked() bool {
+	switch f.Kind {
+	case Link:
+		return f.Link != nil
+	case Node, Power, Arbiter, Split:
+		return f.Link == nil
+	}
+	return false
 }
 
 // singleFailures returns a failure for each member, link and shared NIC, and for the arbiter.
@@ -114,19 +138,23 @@ func (c *cluster) singleFailures() []Failure {
 	for _, n := range c.members {
 		all = append(all, Failure{Kind: Node, Nodes: []string{n.Name}})
 	}
-	if pacemaker.Contact(c.v) != nil { // only its fence devices tell a loss of power from a crash
+
+	if pacemaker.Contact(c.v) != nil { // a power loss differs from a crash only for Pacemaker's fence devices
 		for _, n := range c.members {
 			all = append(all, Failure{Kind: Power, Nodes: []string{n.Name}})
 		}
 	}
+
 	for _, link := range c.conf.Links() {
 		all = append(all, Failure{Kind: Link, Link: &link})
 	}
+
 	for _, n := range c.members {
 		for _, name := range sharedNICs(n) {
 			all = append(all, Failure{Kind: NIC, Nodes: []string{n.Name}, NIC: name})
 		}
 	}
+
 	if c.v.HasDevice() {
 		all = append(all, Failure{Kind: Arbiter})
 	}

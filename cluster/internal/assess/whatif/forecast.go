@@ -51,8 +51,11 @@ type Options struct {
 	SkipsFenceTest bool // the fence devices do not log in
 }
 
-// Ask forecasts failures, or without any, every single failure. The commands in the remedies are not yet completed.
-func Ask(ctx context.Context, v *view.View, nodes map[string]node.Node, options Options, asked ...Failure) ([]Outcome, error) {
+// Ask forecasts the given failures, or every single failure if none is given.
+// The caller still has to complete the commands in the remedies.
+func Ask(
+	ctx context.Context, v *view.View, nodes map[string]node.Node, options Options, asked ...Failure,
+) ([]Outcome, error) {
 	c, failures, err := begin(ctx, v, nodes, asked)
 	if err != nil {
 		return nil, err
@@ -61,7 +64,7 @@ func Ask(ctx context.Context, v *view.View, nodes map[string]node.Node, options 
 	return withoutRepeatedPower(outcomes), err
 }
 
-// withoutRepeatedPower leaves out each loss of power that ends as the crash of that node does.
+// withoutRepeatedPower drops each power loss that has the same outcome as a crash of that node.
 func withoutRepeatedPower(outcomes []Outcome) []Outcome {
 	crashes := map[string]Outcome{}
 	for _, o := range outcomes {
@@ -69,25 +72,49 @@ func withoutRepeatedPower(outcomes []Outcome) []Outcome {
 			crashes[o.Nodes[0]] = o
 		}
 	}
+
 	return slices.DeleteFunc(outcomes, func(o Outcome) bool {
 		if o.Kind != Power {
 			return false
 		}
 		crash, isListed := crashes[o.Nodes[0]]
-		return isListed && o.Survived == crash.Survived && slices.Equal(o.Fenced, crash.Fenced) &&
-			slices.Equal(o.Moves, crash.Moves) && slices.Equal(o.Accept, crash.Accept)
+		return isListed && o.endsLike(crash)
 	})
+}
+
+func (o Outcome) endsLike(other Outcome) bool {
+	return o.Survived == other.Survived &&
+		slices.Equal(o.Fenced, other.Fenced) &&
+		slices.Equal(o.Moves, other.Moves) &&
+		slices.Equal(o.Accept, other.Accept)
+}
+
+// checkCluster adds the first reason, if any, why no forecast is possible for the cluster.
+func checkCluster(ps *problem.Problems, v *view.View) {
+	if ok := v.CheckProvider(ps); !ok {
+		return
+	}
+	if ok := v.CheckNodelist(ps); !ok {
+		return
+	}
+	if ok := view.CheckAnswered(ps, v); !ok {
+		return
+	}
+
+	if !v.IsQuorate() {
+		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" looks for the cause",
+			"the cluster has no quorum even now")
+	}
 }
 
 // begin checks the cluster and the failures, and reads the routes to the arbiter.
 func begin(ctx context.Context, v *view.View, nodes map[string]node.Node, asked []Failure) (*cluster, []Failure, error) {
 	var ps problem.Problems
-	if v.CheckProvider(&ps) && v.CheckNodelist(&ps) && view.CheckAnswered(&ps, v) && !v.IsQuorate() {
-		ps.Add(problem.CodeNotQuorate, "", problem.ToolCommand("doctor")+" looks for the cause", "the cluster has no quorum even now")
-	}
+	checkCluster(&ps, v)
 	if err := v.RootCauses(ps).Err(); err != nil {
 		return nil, nil, err
 	}
+
 	c := newCluster(v)
 	var failures []Failure
 	for _, f := range asked {
@@ -99,6 +126,7 @@ func begin(ctx context.Context, v *view.View, nodes map[string]node.Node, asked 
 	if len(failures) == 0 {
 		failures = c.singleFailures()
 	}
+
 	c.readRoutes(ctx, nodes)
 	return c, failures, nil
 }
@@ -113,64 +141,86 @@ type evidence struct {
 	bootRisks []risk.Risk      // what happens when nodes that have failed boot again
 }
 
+// readEvidence asks the workloads' tools about all failures at once.
 func (c *cluster) readEvidence(
 	ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure,
 ) (known evidence, err error) {
-	var sides []risk.Side
-	var dead [][]string
-	for _, f := range failures {
-		left := c.sides(&risk.Effects{}, f, false)
-		switch sides = append(sides, left...); f.Kind {
-		case Node, Power:
-			if f.Kind == failures[0].Kind { // the list of single failures has each node under both kinds
-				dead = append(dead, f.Nodes)
-			}
-		case Split:
-			dead = append(dead, pve.FindResets(c.v, left))
-		default:
-			if reset := pve.FindResets(c.v, left); len(failures) == 1 && len(reset) > 0 { // that list asks about each node anyway
-				dead = append(dead, reset)
-			}
-		}
-	}
+	sides, dead := c.sidesAndDeadNodes(failures)
+
 	if c.v.IsPVE() {
 		inventory, err := pve.ReadInventoryForFailures(ctx, c.v, nodes)
 		if err != nil {
 			return known, err
 		}
 		known.guests = pve.NewSite(c.v, inventory)
-		if known.machines, err = verdict.ReadLostMachines(ctx, c.v, dead, nodes); err != nil {
+
+		known.machines, err = verdict.ReadLostMachines(ctx, c.v, dead, nodes)
+		if err != nil {
 			return known, err
 		}
 	}
+
 	var wg sync.WaitGroup
 	wg.Go(func() { known.bootRisks = c.findBootRisks(ctx, nodes, slices.Concat(dead...)) })
 	known.pacemaker = pacemaker.AskAboutLosses(ctx, c.v, sides, nodes, !options.SkipsFenceTest)
 	wg.Wait()
+
 	known.arbiter = c.findArbiterHome(known.guests)
 	known.moving = verdict.Of(c.v, risk.Stop{Purpose: risk.Shutdown}, verdict.Evidence{}).Delays
 	return known, ctx.Err()
 }
 
+// sidesAndDeadNodes returns the partitions that the failures leave, and the groups of nodes that go down together.
+func (c *cluster) sidesAndDeadNodes(failures []Failure) (sides []risk.Side, dead [][]string) {
+	for _, f := range failures {
+		left := c.sides(&risk.Effects{}, f, false)
+		sides = append(sides, left...)
+
+		switch f.Kind {
+		case Node, Power:
+			// The list of single failures has each node under both kinds, and it must count only once.
+			if f.Kind == failures[0].Kind {
+				dead = append(dead, f.Nodes)
+			}
+		case Split:
+			dead = append(dead, pve.FindResets(c.v, left))
+		default:
+			// The list of single failures covers each node anyway.
+			reset := pve.FindResets(c.v, left)
+			if len(failures) == 1 && len(reset) > 0 {
+				dead = append(dead, reset)
+			}
+		}
+	}
+	return sides, dead
+}
+
+// findBootRisks finds the resources of Pacemaker that the dead nodes would start by themselves when they boot.
 func (c *cluster) findBootRisks(ctx context.Context, nodes map[string]node.Node, dead []string) []risk.Risk {
 	var names []string
 	for _, n := range c.members {
-		if n.Facts != nil && n.Facts.UID == 0 && pacemaker.Runs(n.Facts) && slices.Contains(dead, n.Name) {
+		canReadCIB := n.Facts != nil && n.Facts.UID == 0 && pacemaker.Runs(n.Facts)
+		if canReadCIB && slices.Contains(dead, n.Name) {
 			names = append(names, n.Name)
 		}
 	}
 	return verdict.ReadBootUnits(ctx, names, nodes).BootRisks(c.v)
 }
 
-func (c *cluster) forecastAll(ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure) ([]Outcome, error) {
+func (c *cluster) forecastAll(
+	ctx context.Context, nodes map[string]node.Node, options Options, failures []Failure,
+) ([]Outcome, error) {
 	known, err := c.readEvidence(ctx, nodes, options, failures)
 	if err != nil {
 		return nil, err
 	}
+
 	var outcomes []Outcome
 	for _, f := range failures {
 		o := c.forecast(f, known)
-		o.Accept, o.Accepted = acceptWords(o.risks), areCovered(options.Accepted, o.risks)
+		o.Accept = acceptWords(o.risks)
+		o.Accepted = areCovered(options.Accepted, o.risks)
+
 		o.Warnings = []string{}
 		for _, flaw := range o.flaws {
 			if !areCovered(options.Accepted, []risk.Risk{flaw}) {
@@ -193,13 +243,17 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 	if f.Kind == Link || f.Kind == NIC {
 		e.AddUntested("other traffic on a failed network")
 	}
-	if sides = c.sides(&e, f, isArbiterLost); c.isUntouched(sides) {
+
+	sides = c.sides(&e, f, isArbiterLost)
+	if c.isUntouched(sides) {
 		return sides, e
 	}
+
 	known.pacemaker.AddRecovery(&e, sides)
 	if known.guests != nil {
 		known.guests.AddRecovery(&e, view.NamesOf(c.members), sides)
 	}
+
 	lost := e.Fenced
 	if f.losesNodes() {
 		lost = f.Nodes
@@ -209,60 +263,101 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 			e.AddHarm(p.Advice(), "%s", p.Message)
 		}
 	}
+
 	if f.losesNodes() {
-		concernsOthers := func(r risk.Risk) bool { return r.Node != "" && !slices.Contains(f.Nodes, r.Node) }
-		e.Flaws = append(e.Flaws, slices.DeleteFunc(slices.Clone(known.bootRisks), concernsOthers)...)
+		concernsFailedNodes := func(r risk.Risk) bool { return r.Node == "" || slices.Contains(f.Nodes, r.Node) }
+		e.Flaws = append(e.Flaws, lists.Filter(known.bootRisks, concernsFailedNodes)...)
 	}
-	c.addDoubts(&e, known)
+
+	c.addUnknowns(&e, known)
 	return sides, e
 }
 
-// forecast asks nobody.
+// forecast determines the outcome of one failure. It is a pure function of the evidence, and contacts no node.
 func (c *cluster) forecast(f Failure, known evidence) Outcome {
 	sides, e := c.findEffects(f, known, false)
+
+	// If the arbiter runs on a node that fails or is fenced, start over without the arbiter.
 	home := known.arbiter.node
-	isArbiterLost := f.losesNodes() && slices.Contains(f.Nodes, home) || slices.Contains(e.Fenced, home)
+	homeFails := f.losesNodes() && slices.Contains(f.Nodes, home)
+	isArbiterLost := homeFails || slices.Contains(e.Fenced, home)
 	if isArbiterLost {
 		sides, e = c.findEffects(f, known, true)
 	}
-	o, isUntouched := Outcome{Failure: f, members: view.NamesOf(c.members)}, c.isUntouched(sides)
+
+	isUntouched := c.isUntouched(sides)
+	var seconds float64
 	if !isUntouched {
-		o.Seconds = math.Ceil((c.timeToNotice(f, sides) + e.Delay).Seconds())
+		seconds = math.Ceil((c.timeToNotice(f, sides) + e.Delay).Seconds())
 	}
+
 	quorate := lists.Filter(sides, func(s risk.Side) bool {
-		return s.IsQuorate && len(lists.Without(s.Nodes, e.Fenced)) != 0
+		unfenced := lists.Without(s.Nodes, e.Fenced)
+		return s.IsQuorate && len(unfenced) > 0
 	})
 	if isArbiterLost && len(quorate) == 0 {
 		e.AddRisk(risk.Risk{
 			Message: "no partition keeps quorum: " + known.arbiter.String() + ", and fails with it",
-			Remedy:  "run the arbiter on a machine outside this cluster", IsFault: true,
+			Remedy:  "run the arbiter on a machine outside this cluster",
+			IsFault: true,
 		})
 	} else {
 		c.judgeQuorum(&e, f, sides, quorate)
 	}
-	// A drill blocks only corosync's packets. A node that loses all links with its NIC loses its resources anyway.
-	if !f.isCutOff && len(quorate) == 1 && (f.Kind == Link || isUntouched) {
+
+	// Resources may need the failed network too. That does not apply to a drill, which blocks only corosync's packets,
+	// or to a node that loses all links with its NIC, which loses its resources anyway.
+	mayCutOffResources := !f.isCutOff && (f.Kind == Link || isUntouched)
+	if mayCutOffResources && len(quorate) == 1 {
 		known.pacemaker.AddNetworkLoss(&e, sides)
 	}
-	for _, s := range quorate {
-		o.Quorate = append(o.Quorate, lists.Without(s.Nodes, e.Fenced)...)
-	}
-	o.Nodes, o.Quorate, o.Fenced = orEmpty(f.Nodes), c.inOrder(o.Quorate), c.inOrder(e.Fenced)
-	o.Moves, o.Stops, o.Harms, o.Unknown = orEmpty(e.Moves), orEmpty(e.Stops), orEmpty(e.Harms), orEmpty(e.Unknown)
-	o.Survived = len(o.Stops)+len(o.Harms)+len(o.Unknown) == 0
+
 	if f.Kind == NIC && !isUntouched {
 		e.AddRemedy("move one of the links to another NIC: " + problem.ToolCommand("link", "set", "N", "--network", "CIDR"))
 	}
-	if !o.Survived && len(e.Remedies) == 0 {
+	if !isSurvived(e) && len(e.Remedies) == 0 {
 		e.AddRemedy("add a node that can take over: " + problem.ToolCommand("add", "NODE"))
 	}
-	o.Remedy, o.flaws = strings.Join(e.Remedies, "; "), e.Flaws
-	o.Checked, o.Untested, o.risks, o.leftOff = orEmpty(e.Checked), orEmpty(e.Untested), e.Risks, e.LeftOff
-	return o
+
+	return c.newOutcome(f, e, quorate, seconds)
 }
 
-// addDoubts adds what makes any forecast uncertain.
-func (c *cluster) addDoubts(e *risk.Effects, known evidence) {
+// isSurvived reports whether nothing stops, nothing else is harmed, and nothing is unknown.
+func isSurvived(e risk.Effects) bool {
+	return len(e.Stops) == 0 && len(e.Harms) == 0 && len(e.Unknown) == 0
+}
+
+// newOutcome converts the effects of a failure into an Outcome. forecastAll adds the fields that depend on --accept.
+func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, seconds float64) Outcome {
+	var quorateNodes []string
+	for _, s := range quorate {
+		quorateNodes = append(quorateNodes, lists.Without(s.Nodes, e.Fenced)...)
+	}
+
+	f.Nodes = orEmpty(f.Nodes)
+	return Outcome{
+		Failure:  f,
+		Survived: isSurvived(e),
+		Quorate:  c.inOrder(quorateNodes),
+		Fenced:   c.inOrder(e.Fenced),
+		Moves:    orEmpty(e.Moves),
+		Stops:    orEmpty(e.Stops),
+		Harms:    orEmpty(e.Harms),
+		Seconds:  seconds,
+		Unknown:  orEmpty(e.Unknown),
+		Remedy:   strings.Join(e.Remedies, "; "),
+		Checked:  orEmpty(e.Checked),
+		Untested: orEmpty(e.Untested),
+
+		members: view.NamesOf(c.members),
+		risks:   e.Risks,
+		flaws:   e.Flaws,
+		leftOff: e.LeftOff,
+	}
+}
+
+// addUnknowns adds what makes any forecast uncertain: members that could not be read, and moves that are under way.
+func (c *cluster) addUnknowns(e *risk.Effects, known evidence) {
 	for _, n := range c.members {
 		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
 			e.AddUnknown(reasons[0].Advice(), "%s: %s", n.Name, reasons[0].Message)
@@ -281,15 +376,20 @@ func (c *cluster) timeToNotice(f Failure, sides []risk.Side) time.Duration {
 	if len(sides) != 1 || len(sides[0].Nodes) < len(c.members) {
 		took = view.TimeoutsOf(c.v.Conf, c.v.Release()).Failover()
 	}
-	if slices.ContainsFunc(c.members, func(n *view.Node) bool { return c.hasDeviceVote(n) && c.cutsArbiter(f, n) }) {
+
+	losesArbiter := func(n *view.Node) bool { return c.hasDeviceVote(n) && c.cutsArbiter(f, n) }
+	if slices.ContainsFunc(c.members, losesArbiter) {
 		took = max(took, c.timeToMissArbiter(f))
 	}
 	return took
 }
 
-// judgeQuorum finds a cluster in which no side keeps quorum, or several do. quorate has those that keep it and are not fenced.
+// judgeQuorum adds a harm if no side keeps quorum, or if several do.
+// quorate has the sides that keep quorum and are not fenced.
 func (c *cluster) judgeQuorum(e *risk.Effects, f Failure, sides, quorate []risk.Side) {
 	blocksRecovery := func(r risk.Risk) bool { return r.Code == problem.CodeCannotFence && !r.IsUnknown }
+	isQuorate := func(s risk.Side) bool { return s.IsQuorate }
+
 	switch {
 	case len(quorate) > 1 && slices.ContainsFunc(e.Risks, blocksRecovery):
 		e.AddHarm(c.howToKeepQuorum(f), "%d partitions keep quorum, and cannot fence each other", len(quorate))
@@ -297,13 +397,15 @@ func (c *cluster) judgeQuorum(e *risk.Effects, f Failure, sides, quorate []risk.
 		e.AddHarm(c.howToKeepQuorum(f), "split brain: %d partitions keep quorum", len(quorate))
 	case len(sides) == 0:
 		e.AddHarm("", "no node is left")
-	case !e.NeedsNoQuorum && !slices.ContainsFunc(sides, func(s risk.Side) bool { return s.IsQuorate }):
+	case !e.NeedsNoQuorum && !slices.ContainsFunc(sides, isQuorate):
 		e.AddHarm(c.howToKeepQuorum(f), "no partition keeps quorum")
 	}
 }
 
 func (c *cluster) howToKeepQuorum(f Failure) string {
 	offline := lists.Without(c.v.Names(), view.NamesOf(c.members))
+	losesSeveralNodes := f.losesNodes() && len(f.Nodes) > 1
+
 	switch {
 	case f.Kind == Link && len(c.conf.Links()) == 1:
 		return "add a second link: " + problem.ToolCommand("link", "add", "N", "CIDR")
@@ -313,16 +415,23 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 		return "bring back " + problem.NamesOrCount(offline) + ": " + problem.ToolCommand("start", "--all")
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():
 		return "repair the quorum device: " + problem.ToolCommand("qdevice", "status")
-	case f.losesNodes() && len(f.Nodes) > 1 && c.conf.Quorum.LastManStanding:
+	case losesSeveralNodes && c.conf.Quorum.LastManStanding:
 		return "last_man_standing helps only if nodes fail one after the other: add nodes, or put these where they do not fail together"
-	case !c.v.HasDevice() && view.WholeQuorum(c.conf).Votes%2 == 0 && 2*len(f.Nodes) <= len(c.members):
+	case !c.v.HasDevice() && c.wouldDeviceHelp(f):
 		return pacemaker.AddDevice
 	}
 	return "more than half of the votes must stay together: add nodes, or spread the votes evenly"
 }
 
+// wouldDeviceHelp reports whether the number of votes is even, and the failure affects at most half of the members.
+func (c *cluster) wouldDeviceHelp(f Failure) bool {
+	return view.WholeQuorum(c.conf).Votes%2 == 0 && 2*len(f.Nodes) <= len(c.members)
+}
+
+// inOrder returns the named members in the order of the nodelist. The result is never nil.
 func (c *cluster) inOrder(names []string) []string {
-	return orEmpty(slices.DeleteFunc(view.NamesOf(c.members), func(name string) bool { return !slices.Contains(names, name) }))
+	isNamed := func(name string) bool { return slices.Contains(names, name) }
+	return orEmpty(lists.Filter(view.NamesOf(c.members), isNamed))
 }
 
 // orEmpty makes a list [] in JSON, and never null.

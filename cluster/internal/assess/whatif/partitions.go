@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/risk"
 	"clusterctl/quorum"
 )
@@ -25,34 +26,56 @@ type linkSet uint8
 
 const allLinks = ^linkSet(0)
 
+func (s linkSet) has(link int) bool { return s&(1<<link) != 0 }
+
 func newCluster(v *view.View) *cluster {
 	main := view.Partitions(v)[0]
-	c := &cluster{v: v, conf: v.EffectiveConfig(), runtime: main.Seen[0].Facts.Runtime, down: map[*view.Node]map[*view.Node]linkSet{}}
+	c := &cluster{
+		v:       v,
+		conf:    v.EffectiveConfig(),
+		runtime: main.Seen[0].Facts.Runtime,
+		down:    map[*view.Node]map[*view.Node]linkSet{},
+	}
+
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Conf != nil && slices.Contains(main.IDs, n.Conf.ID) {
-			c.members, c.down[n] = append(c.members, n), map[*view.Node]linkSet{}
+		n := &v.Nodes[i]
+		if n.Conf != nil && slices.Contains(main.IDs, n.Conf.ID) {
+			c.members = append(c.members, n)
+			c.down[n] = map[*view.Node]linkSet{}
 		}
 	}
+
 	for _, n := range main.Seen {
-		for _, link := range view.MonitoredLinks(c.conf) {
-			stateTo := node.LinkStates(n.Facts.Runtime, link)
-			for _, peer := range c.members {
-				if c.down[n] != nil && stateTo(peer.Conf.ID) == quorum.Disconnected {
-					c.down[n][peer] |= 1 << link
-					c.down[peer][n] |= 1 << link
-				}
-			}
-		}
+		c.recordDownLinks(n)
 	}
 	return c
 }
 
-// cutAt returns the links that a failure takes from a node, to all its peers. A bond with another NIC fails over.
+// recordDownLinks records the links that a member reports as disconnected. They count as down in both directions.
+func (c *cluster) recordDownLinks(n *view.Node) {
+	if _, isMember := c.down[n]; !isMember {
+		return
+	}
+
+	for _, link := range view.MonitoredLinks(c.conf) {
+		stateTo := node.LinkStates(n.Facts.Runtime, link)
+		for _, peer := range c.members {
+			if stateTo(peer.Conf.ID) == quorum.Disconnected {
+				c.down[n][peer] |= 1 << link
+				c.down[peer][n] |= 1 << link
+			}
+		}
+	}
+}
+
+// cutAt returns the links on which a failure cuts a node off from all its peers.
+// A bond with another NIC fails over.
 func (f Failure) cutAt(n *view.Node) (cut linkSet) {
 	switch {
 	case f.Kind == Link:
 		return 1 << *f.Link
 	case !f.names(n):
+		return 0
 	case f.losesNodes():
 		return allLinks
 	case f.Kind == NIC:
@@ -70,36 +93,77 @@ func (f Failure) separates(a, b *view.Node) bool {
 	return f.Kind == Split && f.names(a) != f.names(b)
 }
 
-// partition returns the groups of members that are left. isClean is false if two nodes of a group do not reach each other.
+// partition returns the groups of members that are left after a failure.
+// isClean is false if a node can still reach some, but not all, nodes of another group.
 func (c *cluster) partition(f Failure) (groups [][]*view.Node, isClean bool) {
+	killsNodes := f.losesNodes() && !f.isCutOff
+	alive := c.members
+	if killsNodes {
+		alive = lists.Filter(c.members, func(n *view.Node) bool { return !f.names(n) })
+	}
+
+	// These failures cut no link between the survivors, so the survivors stay together.
+	if killsNodes || f.Kind == Arbiter {
+		if len(alive) == 0 {
+			return nil, true
+		}
+		return [][]*view.Node{slices.Clone(alive)}, true
+	}
+
+	return groupByLinks(alive, c.linkedAfter(f))
+}
+
+// linkedAfter returns a function that reports whether two members still share a working link after a failure.
+func (c *cluster) linkedAfter(f Failure) func(a, b *view.Node) bool {
 	var configured linkSet
 	for _, link := range c.conf.Links() {
 		configured |= 1 << link
 	}
-	left := map[*view.Node]linkSet{}
-	var waiting []*view.Node
+
+	remaining := map[*view.Node]linkSet{}
 	for _, n := range c.members {
-		if isDead := f.losesNodes() && !f.isCutOff && f.names(n); !isDead {
-			left[n], waiting = configured&^f.cutAt(n), append(waiting, n)
-		}
+		remaining[n] = configured &^ f.cutAt(n)
 	}
-	if f.losesNodes() && !f.isCutOff || f.Kind == Arbiter { // the others are together now, and stay so
-		return slices.DeleteFunc([][]*view.Node{waiting}, func(g []*view.Node) bool { return len(g) == 0 }), true
+
+	return func(a, b *view.Node) bool {
+		working := remaining[a] & remaining[b] &^ c.down[a][b]
+		return working != 0 && !f.separates(a, b)
 	}
-	areLinked := func(a, b *view.Node) bool { return left[a]&left[b]&^c.down[a][b] != 0 && !f.separates(a, b) }
-	for isClean = true; len(waiting) > 0; {
-		group := []*view.Node{waiting[0]}
-		waiting = slices.DeleteFunc(waiting[1:], func(n *view.Node) bool {
-			isLinked := !slices.ContainsFunc(group, func(other *view.Node) bool { return !areLinked(n, other) })
-			if isLinked {
-				group = append(group, n)
+}
+
+// groupByLinks divides nodes into groups in which each node reaches every other one. A node joins the first group
+// that it fits. isClean is false if any link is left between two groups.
+func groupByLinks(nodes []*view.Node, areLinked func(a, b *view.Node) bool) (groups [][]*view.Node, isClean bool) {
+	countLinked := func(n *view.Node, group []*view.Node) int {
+		count := 0
+		for _, other := range group {
+			if areLinked(n, other) {
+				count++
 			}
-			return isLinked
-		})
-		for _, n := range waiting {
-			isClean = isClean && !slices.ContainsFunc(group, func(other *view.Node) bool { return areLinked(n, other) })
 		}
+		return count
+	}
+
+	isClean = true
+	for len(nodes) > 0 {
+		group := []*view.Node{nodes[0]}
+		var rest []*view.Node
+		for _, n := range nodes[1:] {
+			if countLinked(n, group) == len(group) {
+				group = append(group, n)
+			} else {
+				rest = append(rest, n)
+			}
+		}
+
+		for _, n := range rest {
+			if countLinked(n, group) > 0 {
+				isClean = false
+			}
+		}
+
 		groups = append(groups, group)
+		nodes = rest
 	}
 	return groups, isClean
 }
@@ -108,32 +172,45 @@ func (c *cluster) partition(f Failure) (groups [][]*view.Node, isClean bool) {
 func (c *cluster) sides(e *risk.Effects, f Failure, isArbiterLost bool) []risk.Side {
 	groups, isClean := c.partition(f)
 	if !isClean {
-		e.AddUnknown("repair the links that are down", "some nodes would reach only a part of the others, so a race decides the membership")
+		e.AddUnknown("repair the links that are down",
+			"some nodes would reach only a part of the others, so a race decides the membership")
 	}
 	voters := c.findDeviceVoters(e, f, groups, isArbiterLost)
+
 	var sides []risk.Side
 	for _, group := range groups {
-		side := risk.Side{Nodes: view.NamesOf(group), IsQuorate: c.tally(group, voters).Quorate}
+		side := risk.Side{
+			Nodes:        view.NamesOf(group),
+			IsQuorate:    c.tally(group, voters).Quorate,
+			CutAddresses: f.cutAddresses(group),
+		}
 		if f.Kind == Power {
 			side.Unpowered = f.Nodes
-		}
-		for _, n := range group {
-			for link := range n.Conf.Addrs {
-				if n.Facts != nil && f.cutAt(n)&(1<<link) != 0 {
-					address, _ := view.AddressOnLink(n, link)
-					side.CutAddresses = append(side.CutAddresses, address.String())
-				}
-			}
 		}
 		sides = append(sides, side)
 	}
 	return sides
 }
 
+// cutAddresses returns the addresses that the nodes have on the links that the failure cuts.
+func (f Failure) cutAddresses(nodes []*view.Node) []string {
+	var addresses []string
+	for _, n := range nodes {
+		for link := range n.Conf.Addrs {
+			if n.Facts != nil && f.cutAt(n).has(link) {
+				address, _ := view.AddressOnLink(n, link)
+				addresses = append(addresses, address.String())
+			}
+		}
+	}
+	return addresses
+}
+
 // tally counts the votes of a group as the verdict on a stop does. The quorum device votes only on the nodes in voters.
 func (c *cluster) tally(group, voters []*view.Node) quorum.Tally {
 	runtime := *c.runtime
 	runtime.Quorum.Members = slices.Clone(runtime.Quorum.Members)
+
 	var gone []node.ID
 	for i, m := range runtime.Quorum.Members {
 		isMember := func(n *view.Node) bool { return n.Conf.ID == m.NodeID }

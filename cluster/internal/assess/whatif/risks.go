@@ -9,7 +9,7 @@ import (
 	"clusterctl/internal/text"
 )
 
-// mayHideHarm reports whether a risk is a doubt that --accept cannot cover, such as a fence race.
+// mayHideHarm reports whether a risk is uncertain and cannot be covered by --accept, such as a fence race.
 func mayHideHarm(r risk.Risk) bool { return r.IsUnknown && r.Code == "" }
 
 // acceptWords returns the words of --accept that cover all the risks, or none if one of them cannot be covered.
@@ -28,7 +28,7 @@ func acceptWords(risks []risk.Risk) []string {
 // areCovered reports whether there are risks, and the admin has accepted each.
 func areCovered(accepted *risk.Accepted, risks []risk.Risk) bool {
 	covered := 0
-	for _, r := range risks { // to the end, so that each word that covers something counts as used
+	for _, r := range risks { // Covers marks a word as used, so the loop must not end early
 		if r.Code != "" && accepted.Covers(r.AcceptCode(), r.Subject) {
 			covered++
 		}
@@ -36,35 +36,30 @@ func areCovered(accepted *risk.Accepted, risks []risk.Risk) bool {
 	return covered > 0 && covered == len(risks)
 }
 
-// Weakness is a risk with the failures in which it shows.
+// Weakness is a risk, together with the failures that expose it.
 type Weakness struct {
 	risk.Risk
 	Failures []string
 	Accept   []string // the words that cover it
 }
 
-// Weaknesses returns the risks of all outcomes. Those with the same message are one.
+// Weaknesses returns the risks of all outcomes. Risks with the same message are merged.
 // Each outcome that is neither survived nor accepted has at least one.
 func Weaknesses(outcomes []Outcome, accepted *risk.Accepted) []Weakness {
 	var all []Weakness
 	index := map[string]int{} // by message
 	for _, o := range outcomes {
-		risks := o.risks
-		if len(risks) == 0 && !o.Survived {
-			risks = []risk.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
-		}
-		if len(o.Quorate) == 0 {
-			risks = withHarmsByDesign(risks)
-		}
-		for _, r := range slices.Concat(risks, o.flaws) {
+		for _, r := range o.risksAndFlaws() {
 			if areCovered(accepted, []risk.Risk{r}) {
 				continue
 			}
+
 			i, isListed := index[r.Message]
 			if !isListed {
-				i, index[r.Message] = len(all), len(all)
+				i = len(all)
+				index[r.Message] = i
 				all = append(all, Weakness{Risk: r})
-				all[i].Resources = nil
+				all[i].Resources = nil // add collects them
 			}
 			all[i].add(r, o.Failure)
 		}
@@ -72,7 +67,21 @@ func Weaknesses(outcomes []Outcome, accepted *risk.Accepted) []Weakness {
 	return all
 }
 
-// withHarmsByDesign marks the harms of a failure that leaves no quorum. The cluster has no votes to spare for it.
+// risksAndFlaws returns what an outcome contributes to Weaknesses.
+// A failure that is not survived always yields a risk, if only one made from the reasons in its row.
+func (o Outcome) risksAndFlaws() []risk.Risk {
+	risks := o.risks
+	if len(risks) == 0 && !o.Survived {
+		risks = []risk.Risk{{Message: strings.Join(o.row().Reasons, "; "), Remedy: o.Remedy}}
+	}
+	if len(o.Quorate) == 0 {
+		risks = withHarmsByDesign(risks)
+	}
+	return slices.Concat(risks, o.flaws)
+}
+
+// withHarmsByDesign marks the harms of a failure that leaves no quorum as limits of the design:
+// the cluster has no votes to spare for that failure.
 func withHarmsByDesign(risks []risk.Risk) []risk.Risk {
 	risks = slices.Clone(risks)
 	for i, r := range risks {
@@ -100,6 +109,10 @@ func (w Weakness) Describe() string {
 
 // Basis says in one line what the outcomes rest on, and what was not tested. It is "" if there are none.
 func Basis(outcomes []Outcome) string {
+	if len(outcomes) == 0 {
+		return ""
+	}
+
 	var all risk.Effects
 	for _, o := range outcomes {
 		for _, text := range o.Checked {
@@ -108,9 +121,6 @@ func Basis(outcomes []Outcome) string {
 		for _, text := range o.Untested {
 			all.AddUntested(text)
 		}
-	}
-	if len(outcomes) == 0 {
-		return ""
 	}
 	return all.Basis()
 }

@@ -35,73 +35,111 @@ func Rows(outcomes []Outcome) []Row {
 		row := o.row()
 		i := slices.IndexFunc(rows, func(other Row) bool { return reflect.DeepEqual(row, other) })
 		if i < 0 {
-			i, rows, alike = len(rows), append(rows, row), append(alike, nil)
+			i = len(rows)
+			rows = append(rows, row)
+			alike = append(alike, nil)
 		}
 		alike[i] = append(alike[i], o.Failure)
 	}
+
 	for i, failures := range alike {
-		var names []string
-		for _, f := range failures {
-			names = append(names, strings.TrimPrefix(f.String(), rows[i].Failure))
-		}
-		if len(names) > 5 {
-			names = append(names[:3], fmt.Sprintf("one of %d more", len(names)-3))
-		}
-		rows[i].Failure = strings.TrimSpace(rows[i].Failure + problem.OrList(names))
+		rows[i].Failure = describeFailures(rows[i].Failure, failures)
 	}
 	return rows
 }
 
-// row leaves in Row.Failure only the words that failures must have in common to share the row.
+// describeFailures names failures that begin with the same words, as in "node n1, n2 or n3".
+func describeFailures(prefix string, failures []Failure) string {
+	var names []string
+	for _, f := range failures {
+		names = append(names, strings.TrimPrefix(f.String(), prefix))
+	}
+	if len(names) > 5 {
+		names = append(names[:3], fmt.Sprintf("one of %d more", len(names)-3))
+	}
+	return strings.TrimSpace(prefix + problem.OrList(names))
+}
+
+// row returns the row of one outcome. Its Failure lacks the last word, so that similar failures have equal rows.
 func (o Outcome) row() Row {
+	failure := o.String()
 	row := Row{
-		Survived: "no", Quorum: o.describe(o.Quorate), Fenced: o.describe(o.Fenced), Time: "-", Remedy: o.Remedy,
-		Moves: []string{}, Stops: []string{}, Reasons: orEmpty(slices.Concat(o.Harms, o.Unknown)),
+		Failure:  failure[:strings.LastIndex(failure, " ")+1],
+		Survived: o.describeSurvival(),
+		Quorum:   o.describe(o.Quorate),
+		Fenced:   o.describe(o.Fenced),
+		Moves:    o.describeMoves(),
+		Stops:    []string{},
+		Time:     "-",
+		Reasons:  o.reasons(),
+		Remedy:   o.Remedy,
+		Accepted: o.Accepted,
 	}
-	if row.Accepted = o.Accepted; !o.Accepted {
-		row.Remedy = risk.OfferAccept(o.Remedy, o.Accept...)
-	}
-	row.Failure = o.String()[:strings.LastIndex(o.String(), " ")+1]
-	if o.Survived {
-		row.Survived = "yes"
-	} else if len(o.Harms)+len(o.Stops) == 0 {
-		row.Survived = "unknown"
+
+	for _, s := range o.Stops {
+		row.Stops = append(row.Stops, s.ID)
 	}
 	if o.Seconds > 0 {
 		row.Time = fmt.Sprintf("%g s", o.Seconds)
 	}
-	// A table shows only the first moves, and must not hide the oldest replica.
-	oldestFirst := func(a, b risk.Move) int { return cmp.Compare(b.ReplicaSeconds, a.ReplicaSeconds) }
-	for _, m := range slices.SortedStableFunc(slices.Values(o.Moves), oldestFirst) {
-		row.Moves = append(row.Moves, m.String())
-	}
-	var reasons []string
-	stopped := map[string][]string{} // by reason
-	for _, s := range o.Stops {
-		if stopped[s.Reason] == nil {
-			reasons = append(reasons, s.Reason)
-		}
-		row.Stops, stopped[s.Reason] = append(row.Stops, s.ID), append(stopped[s.Reason], s.ID)
-	}
-	for _, reason := range reasons {
-		ids := stopped[reason]
-		row.Reasons = append(row.Reasons, problem.AndList(ids)+text.SingularOrPlural(len(ids), " stops: ", " stop: ")+reason)
-	}
-	row.Reasons = append(row.Reasons, o.Warnings...)
-	if o.Kind == NIC && o.Seconds > 0 {
-		row.Reasons = append(row.Reasons, "the node's links fail together")
+	if !o.Accepted {
+		row.Remedy = risk.OfferAccept(o.Remedy, o.Accept...)
 	}
 	return row
 }
 
+func (o Outcome) describeSurvival() string {
+	switch {
+	case o.Survived:
+		return "yes"
+	case len(o.Harms) > 0 || len(o.Stops) > 0:
+		return "no"
+	}
+	return "unknown"
+}
+
+// describeMoves lists the moves with the oldest replica first, because a table shows only the first few.
+func (o Outcome) describeMoves() []string {
+	oldestFirst := func(a, b risk.Move) int { return cmp.Compare(b.ReplicaSeconds, a.ReplicaSeconds) }
+
+	moves := []string{}
+	for _, m := range slices.SortedStableFunc(slices.Values(o.Moves), oldestFirst) {
+		moves = append(moves, m.String())
+	}
+	return moves
+}
+
+// reasons explains the outcome. Everything that stops for the same reason shares a line.
+func (o Outcome) reasons() []string {
+	reasons := orEmpty(slices.Concat(o.Harms, o.Unknown))
+
+	for _, stops := range lists.GroupBy(o.Stops, func(s risk.Stopped) string { return s.Reason }) {
+		var ids []string
+		for _, s := range stops {
+			ids = append(ids, s.ID)
+		}
+		verb := text.SingularOrPlural(len(ids), " stops: ", " stop: ")
+		reasons = append(reasons, problem.AndList(ids)+verb+stops[0].Reason)
+	}
+
+	reasons = append(reasons, o.Warnings...)
+	if o.Kind == NIC && o.Seconds > 0 {
+		reasons = append(reasons, "the node's links fail together")
+	}
+	return reasons
+}
+
 // describe names some nodes relative to one that fails, so that rows can be merged.
 func (o Outcome) describe(names []string) string {
-	switch isOneNode := len(o.Nodes) == 1; {
+	isOneNode := len(o.Nodes) == 1
+	areAllOthers := len(names) > 0 && slices.Equal(names, lists.Without(o.members, o.Nodes))
+
+	switch {
 	case len(names) == len(o.members):
 		return "all"
 	case isOneNode && slices.Equal(names, o.Nodes):
 		return "that node"
-	case isOneNode && len(names) > 0 && slices.Equal(names, lists.Without(o.members, o.Nodes)):
+	case isOneNode && areAllOthers:
 		return text.SingularOrPlural(len(names), "the other", "the others")
 	}
 	return cmp.Or(strings.Join(names, ", "), "none")
