@@ -111,7 +111,7 @@ func (e *Endpoint) borrowLogin(other Endpoint) {
 	}
 }
 
-// borrowedArgs returns the arguments that tell ssh(1) of the files that borrowLogin has set.
+// borrowedArgs returns the arguments that point ssh(1) to the files that borrowLogin has set.
 func (e Endpoint) borrowedArgs() []string {
 	var args, known []string
 	quote := func(path string) string { return quoteConfig(escapeTokens(path)) }

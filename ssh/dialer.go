@@ -58,9 +58,9 @@ type Options struct {
 
 // timing holds the intervals that tests shorten.
 type timing struct {
-	keepalive  time.Duration // between signs of life that are asked of a connection
+	keepalive  time.Duration // interval of the keepalive requests on a connection
 	dead       time.Duration // without an answer to one a connection is given up
-	heartbeat  time.Duration // between signs of life that are given to a shell
+	heartbeat  time.Duration // interval of the heartbeats that are sent to a shell
 	silence    time.Duration // without one a shell ends itself; whole seconds
 	headStart  time.Duration // of a target's address before the next one is tried too
 	briefWait  time.Duration // for a TCP connection after Target.Hurry; it allows for one lost SYN, which is sent again after 1 s
@@ -127,7 +127,7 @@ type Dialer struct {
 	evaluation map[string]*evaluation // by destination
 	agentConns []io.Closer
 	detours    map[string]*Endpoint          // by the name of a target; nil: it was reached without one
-	proxies    map[*os.Process]chan struct{} // the ProxyCommands that were told to end: see killUnlessEnded
+	proxies    map[*os.Process]chan struct{} // the ProxyCommands that were asked to exit: see killUnlessEnded
 	moves      map[string]netip.Addr         // the new addresses of hosts, by host:port
 
 	knownHostsMu sync.Mutex
@@ -336,7 +336,7 @@ func (d *Dialer) forgetClient(c *Client) {
 	maps.DeleteFunc(d.flights, func(_ string, f *sharedDial) bool { return f.isOver() && f.client == c })
 }
 
-// stopwatch tells the time, but stands still in pauses.
+// stopwatch measures time, and can be paused.
 type stopwatch struct {
 	began time.Time
 
@@ -348,7 +348,7 @@ type stopwatch struct {
 
 func (w *stopwatch) runningTime() time.Duration { return time.Since(w.began) - w.pausedTime() }
 
-// pausedTime returns how long the stopwatch has stood still.
+// pausedTime returns how long the stopwatch has been paused.
 func (w *stopwatch) pausedTime() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -358,7 +358,7 @@ func (w *stopwatch) pausedTime() time.Duration {
 	return w.paused
 }
 
-// pauseWhile runs f while the stopwatch stands still.
+// pauseWhile runs f with the stopwatch paused.
 func (w *stopwatch) pauseWhile(f func()) {
 	w.mu.Lock()
 	if w.pausing++; w.pausing == 1 {
@@ -373,14 +373,14 @@ func (w *stopwatch) pauseWhile(f func()) {
 	w.mu.Unlock()
 }
 
-// isPaused reports whether it stands still.
+// isPaused reports whether the stopwatch is paused.
 func (w *stopwatch) isPaused() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.pausing > 0
 }
 
-// waitingTimeOf returns the stopwatch of a dial, which stands still while the dial waits for its turn.
+// waitingTimeOf returns the stopwatch of a dial, which is paused while the dial waits for its turn.
 func waitingTimeOf(ctx context.Context) *stopwatch { return ctx.Value(waitingTimeKey{}).(*stopwatch) }
 
 // waitingTimeKey is the context's key of the stopwatch that pauses while a dial waits for its turn.

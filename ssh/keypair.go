@@ -59,7 +59,7 @@ func generateKey(keyType string) (crypto.Signer, error) {
 	return nil, fmt.Errorf("unsupported key type %q", keyType)
 }
 
-// OneLine returns what stands between the first and the last line of the private key, on one line. OpenSSH reads it like that,
+// OneLine returns the text between the first and the last line of the private key, on one line. OpenSSH reads it like that,
 // too.
 func (k KeyPair) OneLine() string {
 	block, _ := pem.Decode([]byte(k.Private))

@@ -16,22 +16,22 @@ const (
 	gatherAtLeast = 100 * time.Millisecond
 )
 
-// newHosts gathers the hosts whose key is not known, so that one question is about all that are dialled at a time.
+// newHosts collects the hosts with unknown keys, so that one prompt covers all hosts that are dialled together.
 type newHosts struct {
 	mu     sync.Mutex
 	coming int // dials whose host has not shown its key yet
 	hosts  []*newHost
-	first  time.Time // when the first one of hosts came
+	first  time.Time // when the first of hosts was added
 	timer  *time.Timer
 }
 
-// newHost is one that the user is to be asked about.
+// newHost is a host with an unknown key, waiting for the user to decide whether to trust it.
 type newHost struct {
 	e        Endpoint
 	key      gossh.PublicKey
 	answered chan struct{}
-	trusted  bool  // to be read after answered
-	err      error // why there is no answer; to be read after answered
+	trusted  bool  // valid once answered is closed
+	err      error // why there is no answer; valid once answered is closed
 }
 
 // expectHostKey notes that a host is dialled. The caller calls arrived when the host has shown its key, or the dial has failed.

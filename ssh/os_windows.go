@@ -21,8 +21,8 @@ func agentSocket() string {
 
 const windowsAgentPipe = `\\.\pipe\openssh-ssh-agent`
 
-// dialAgent opens a named pipe, which is a file to Windows. A write to it would wait for a read that is under way: that
-// the connection shows no Close tells the agent's client to make one request at a time.
+// dialAgent opens a named pipe, which Windows treats as a file. A write to it would block behind a pending read.
+// So the connection hides its Close method, which makes the agent's client send one request at a time.
 func dialAgent(socket string) (io.ReadWriter, io.Closer, error) {
 	pipe, err := os.OpenFile(socket, os.O_RDWR, 0)
 	return struct{ io.ReadWriter }{pipe}, pipe, err

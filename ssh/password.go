@@ -145,7 +145,7 @@ func (t *passwordTries) endTries(isAccepted bool) {
 	}
 }
 
-// askUser asks the user. Meanwhile the time of all dials stands still.
+// askUser asks the user. Meanwhile the timeouts of all dials are paused.
 func (d *Dialer) askUser(question string, secret bool) (answer string, err error) {
 	d.asking.Lock()
 	defer d.asking.Unlock()

@@ -86,7 +86,7 @@ func (d *Dialer) killUnlessEnded(p *os.Process, ended <-chan struct{}) {
 	}()
 }
 
-// awaitProxies waits until the ProxyCommands that were told to end have exited, or are killed.
+// awaitProxies waits until the ProxyCommands that were asked to exit have exited, or are killed.
 func (d *Dialer) awaitProxies() {
 	d.mu.Lock()
 	ending := slices.Collect(maps.Values(d.proxies))

@@ -27,7 +27,7 @@ type Command struct {
 	// cannot be stopped by Timeout, must not exit, and must leave the shell's options and traps as they are.
 	InShell bool
 
-	// Look says that the script only asks how things are, perhaps many times, until they are as awaited: see Traffic.
+	// Look marks a script that only polls for a state, and so may run many times. Traffic counts it separately.
 	Look bool
 }
 

@@ -2,13 +2,13 @@ package ssh
 
 import "sync/atomic"
 
-// Traffic is what was asked of a host over the network. Unlike times, all of it but the looks is
-// the same on every machine.
+// Traffic counts the requests to a host over the network. Unlike timings, the counts are the same on every machine,
+// except for Looks.
 type Traffic struct {
 	Connections int `json:"connections"` // logged in
 	Sessions    int `json:"sessions"`    // shells and programs, each a channel of a connection
 	RoundTrips  int `json:"round_trips"` // scripts that a shell was given, but for those with Look; a program counts as none
-	Looks       int `json:"looks"`       // those with Look: how many depends on how long something takes
+	Looks       int `json:"looks"`       // polling scripts (Command.Look); their number depends on timing
 }
 
 // Plus is the sum of both.
@@ -17,11 +17,11 @@ func (t Traffic) Plus(o Traffic) Traffic {
 }
 
 // traffic is a Traffic that is being counted.
-type traffic struct{ connections, sessions, roundTrips, looks atomic.Int64 }
+type traffic struct{ connections, sessions, roundTrips, polls atomic.Int64 }
 
 func (t *traffic) countCommand(c Command) {
 	if c.Look {
-		t.looks.Add(1)
+		t.polls.Add(1)
 	} else {
 		t.roundTrips.Add(1)
 	}
@@ -33,7 +33,7 @@ func (d *Dialer) Traffic() map[string]Traffic {
 	defer d.mu.Unlock()
 	all := map[string]Traffic{}
 	for name, t := range d.traffic {
-		all[name] = Traffic{int(t.connections.Load()), int(t.sessions.Load()), int(t.roundTrips.Load()), int(t.looks.Load())}
+		all[name] = Traffic{int(t.connections.Load()), int(t.sessions.Load()), int(t.roundTrips.Load()), int(t.polls.Load())}
 	}
 	return all
 }

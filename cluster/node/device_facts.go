@@ -102,7 +102,7 @@ type ArbiterClient struct {
 	Vote    string // ACK if the node has the vote
 }
 
-func (n deviceShell) lookAtDevice(ctx context.Context, args ...string) (map[string]Section, error) {
+func (n deviceShell) readDeviceSections(ctx context.Context, args ...string) (map[string]Section, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("device-look"), Args: args})
 	if err != nil {
 		return nil, fmt.Errorf("look at the quorum device: %w", err)
@@ -112,7 +112,7 @@ func (n deviceShell) lookAtDevice(ctx context.Context, args ...string) (map[stri
 
 // LookAtMember implements DeviceMachine.
 func (n deviceShell) LookAtMember(ctx context.Context, host string, port int) (*DeviceMember, error) {
-	sec, err := n.lookAtDevice(ctx, "look_member", host, strconv.Itoa(port))
+	sec, err := n.readDeviceSections(ctx, "look_member", host, strconv.Itoa(port))
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (n deviceShell) LookAtArbiter(ctx context.Context) (*Arbiter, error) {
 	if err != nil {
 		return nil, err
 	}
-	sec, err := n.lookAtDevice(ctx, "look_arbiter")
+	sec, err := n.readDeviceSections(ctx, "look_arbiter")
 	if err != nil {
 		return nil, err
 	}

@@ -12,8 +12,7 @@ import (
 	"clusterctl/internal/script"
 )
 
-// Signs are signs of trouble on a node. doctor reads them in the same round trip as the
-// Facts.
+// Signs are the symptoms of trouble on a node. doctor reads them in the same round trip as the Facts.
 type Signs struct {
 	Test       []string    // error lines of corosync -t; none: it accepts the file
 	Result     string      // how corosync's unit ended, in systemd's words: success, exit-code, signal, ...
@@ -32,7 +31,7 @@ type Signs struct {
 	Device     *DeviceMember // what the node says of the quorum device; nil: there is none
 	BondFaults []BondFault
 
-	FailedTools []string // why some signs are missing, such as "df: the tool timed out"
+	FailedTools []string // why some symptoms are missing, such as "df: the tool timed out"
 	AutoUpdater string   // the program that would update corosync unattended; "": there is none
 
 	FileSystems    []FileSystem // those that corosync and clusterctl write to
@@ -88,8 +87,8 @@ type Interface struct {
 	Addrs   []netip.Prefix
 }
 
-// parseSigns reads the sections of script/doctor.sh; nil if the script did not run.
-func parseSigns(sec map[string]Section) *Signs {
+// parseSymptoms reads the sections of script/doctor.sh; nil if the script did not run.
+func parseSymptoms(sec map[string]Section) *Signs {
 	// Unchecked: the test's output has its exit status. The files need not exist. The unit and the process only explain a fault
 	// that the facts show.
 	if _, ok := sec["service"]; !ok {

@@ -73,7 +73,7 @@ type Facts struct {
 
 	KeyUnloaded bool // the authkey was written after corosync last read it
 
-	Signs *Signs // signs of trouble; nil: the node was not examined
+	Signs *Signs // symptoms of trouble; nil: the node was not examined
 
 	IsUnmanaged bool // corosync is running, but systemd has not started it
 
@@ -133,7 +133,7 @@ type FileState struct {
 	Hash   string // SHA-256 in hex; Absent if the file does not exist, "unknown" if it could not be read
 }
 
-// wasRead tells whether the file is there and could be read. A login that is not root
+// wasRead reports whether the file is there and could be read. A login that is not root
 // cannot read the authkey, and then its hash says nothing.
 func (f FileState) wasRead() bool { return f.Exists && f.Hash != Absent && f.Hash != unknownHash }
 
@@ -274,7 +274,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	_, f.HasNetworkManager = sec["network-manager"]
 	f.KnetPlugins = knet.Installed(text("knet-plugins"))
 	f.Csync2 = parseCsync2(sec)
-	f.Signs = parseSigns(sec)
+	f.Signs = parseSymptoms(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)
 	}

@@ -251,7 +251,7 @@ func expandVerdictMap(line string) []string {
 	return all
 }
 
-// Blocks tells whether the filter blocks UDP packets to a port. It looks at protocol and
+// Blocks reports whether the filter blocks UDP packets to a port. It looks at protocol and
 // port. If a rule has other conditions, such as an address, Blocks assumes that some
 // packets meet them. If a condition cannot be judged, it assumes that packets pass.
 func (f Filter) Blocks(port int) bool {
@@ -268,7 +268,7 @@ func (f Filter) Blocks(port int) bool {
 	return all(way) && !slices.ContainsFunc(way, uncertain.MatchString) && !slices.ContainsFunc(f.accepts, all)
 }
 
-// concernsPort tells whether a rule can match a UDP packet to a port. The packet comes from
+// concernsPort reports whether a rule can match a UDP packet to a port. The packet comes from
 // another node, and belongs to no flow that the filter knows.
 func concernsPort(rule string, port int) bool {
 	if foreign.MatchString(rule) || headers.MatchString(rule) {

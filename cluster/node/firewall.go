@@ -86,7 +86,7 @@ func (f Filter) zoneOf(device string) string {
 	return rest
 }
 
-// hasChainNamed tells whether the name of a chain contains part. It looks at the filter's
+// hasChainNamed reports whether the name of a chain contains part. It looks at the filter's
 // own chain, and at those that its rules and the accepting rules before it jump to.
 func (f Filter) hasChainNamed(part string) bool {
 	has := func(way []string) bool {

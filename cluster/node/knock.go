@@ -199,7 +199,7 @@ func plannedKnocks(conf corosyncconf.Config, facts []*Facts) []Knock {
 	return all
 }
 
-// isPair tells whether node i of n sends a packet to node j.
+// isPair reports whether node i of n sends a packet to node j.
 //
 // Up to 16 nodes all test each other. Of more nodes, each sends to the nodes that are 1, 2,
 // 4, ... places after it: nine of 384. A node starts a process for each packet, and a few

@@ -22,7 +22,7 @@ type Node interface {
 	Address() string
 	// Facts reads the facts of the node. The node also resolves the names.
 	Facts(ctx context.Context, names []string) (*Facts, error)
-	// Examine reads the facts of the node and its signs of trouble.
+	// Examine reads the facts of the node and its symptoms of trouble.
 	Examine(ctx context.Context) (*Facts, error)
 	// Relied reads the journal and what a plan relies on (see Seen). The other
 	// facts are empty.

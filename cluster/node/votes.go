@@ -14,7 +14,7 @@ import (
 // less than half the time of Node.Runtime.
 type VotesReader interface {
 	// Votes returns a status without members if corosync does not answer at once.
-	// Node.Runtime tells why.
+	// Node.Runtime has the reason.
 	Votes(ctx context.Context) (quorum.Status, error)
 }
 

@@ -14,7 +14,7 @@ import (
 	"clusterctl/internal/editfile"
 )
 
-// Tag tells whose backup a file is. It is not encrypted, because whoever makes backups may lack the private key.
+// Tag identifies whose backup a file is. It is not encrypted, because whoever makes backups may lack the private key.
 // It is a stanza of age's header, which other readers skip. The zero Tag is that of an unknown file.
 type Tag struct {
 	cluster    string // a hash

@@ -71,8 +71,8 @@ func (t *Task) Update(text string) {
 	t.p.applyAndDraw(func() { t.text, t.note = Clean(text), "" })
 }
 
-// Explain says what the step that was started last waits for. On a terminal that stands
-// beside the step while it runs, and elsewhere on a line of its own, which is not repeated.
+// Explain says what the most recently started step is waiting for. On a terminal the text appears beside the step
+// while it runs. Elsewhere it is printed once, on a line of its own.
 func (p *Progress) Explain(note string) {
 	p.applyAndDraw(func() {
 		switch {

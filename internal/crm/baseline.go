@@ -7,7 +7,7 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// Baseline is what a journal keeps of the state before an operation, to tell after a rollback
+// Baseline is what a journal keeps of the state before an operation, to detect after a rollback
 // what has become worse. A move is no damage.
 type Baseline struct {
 	Running  map[string]int `json:"running,omitempty"`  // the number of working instances, by resource

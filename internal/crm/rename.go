@@ -276,7 +276,7 @@ func (edits Edits) check() error {
 	return nil
 }
 
-// Script returns the edits as op_editcib reads them, or with isUndo those that take them back. A line has four fields, separated
+// Script returns the edits as op_editcib reads them, or with isUndo those that roll them back. A line has four fields, separated
 // by tabs: an XPath that matches before the edit, one that matches after it, an action of cibadmin, and its XML.
 func (edits Edits) Script(isUndo bool) []byte {
 	var script []byte

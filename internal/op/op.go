@@ -46,7 +46,7 @@ func (o Op) ChangesNetwork() bool {
 // BeginsTrial reports whether the operation makes a node try a new network.
 func (o Op) BeginsTrial() bool { return o.Kind == KindTryNetwork || o.Kind == KindTryNetworkDetached }
 
-// WarningError reports that a node has carried out all operations of a step, and has something to tell the admin.
+// WarningError reports that a node has carried out all operations of a step, and has a warning for the admin.
 type WarningError struct{ Text string }
 
 func (e WarningError) Error() string { return e.Text }

@@ -27,7 +27,7 @@ const (
 	NeedsPacemaker    // it fails unless Pacemaker runs on the node
 	WaitsForPacemaker // the executor waits for Pacemaker, as WaitOf says, before it sends the Op
 
-	RunsPackageManager // it must not be interrupted, and its output tells the remedy
+	RunsPackageManager // it must not be interrupted, and its output contains the remedy
 	PreparesMachine    // it is sent only to the machines that need it
 	InstallsUpdates    // it may leave configuration files for the admin to compare
 	Reboots            // it succeeds only in the node's next boot, which may take Op.N seconds
@@ -48,7 +48,7 @@ type Traits struct {
 	Flags Flag
 	// PendingLimit is how long the executor sends the Op again while the node is still at work; 0: it is sent once.
 	PendingLimit time.Duration
-	// Remedy says what to do if the Op fails; "" if only its error can tell.
+	// Remedy says what to do if the Op fails; "" if that depends on the error.
 	Remedy string
 	// Kept says what stays of the Op when the operation is rolled back; "": nothing.
 	Kept string

@@ -156,8 +156,8 @@ type answer struct {
 	Report *Report `json:",omitempty"`
 }
 
-// An agent ends when it has heard nothing for so long; it is told something
-// several times as often.
+// An agent exits when it has received nothing for this long. It is sent a message
+// several times within that period.
 const (
 	silence   = 30 * time.Second
 	heartbeat = 5 * time.Second

@@ -122,7 +122,7 @@ func (e *Effects) AddHarm(remedy, format string, args ...any) {
 	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
-// AddUnknown adds a doubt that --accept never covers, because it may hide one of those harms.
+// AddUnknown adds an uncertainty that --accept never covers, because it may hide one of those harms.
 func (e *Effects) AddUnknown(remedy, format string, args ...any) {
 	e.AddRisk(Risk{Message: fmt.Sprintf(format, args...), Remedy: remedy, IsUnknown: true})
 }

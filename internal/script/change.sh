@@ -96,8 +96,8 @@ step() {
   [ -z "$HAS_WARNED" ] || return 81
 }
 
-# An Op is nine words, which are the fields of Op in cluster/node/op.go. The functions op_KIND read them from the
-# variables that read_op sets. op.go says what each kind does.
+# An Op is nine words, which are the fields of Op in internal/op/op.go. The functions op_KIND read them from the
+# variables that read_op sets. The files of internal/op say what each kind does.
 read_op() {
   kind=$1 path=$2 blob=$3 base=$4 mode=$5 unit=$6 name=$7 n=$8 version=$9
 }

@@ -19,7 +19,7 @@ op_markdrained() {
   fi
 }
 
-op_undrain() { # op_upgrade.go says what $name means
+op_undrain() { # $name is a Drainer; see internal/op/drain.go
   local drained_by=''
   { read -r drained_by <"$DRAINED"; } 2>/dev/null
   [[ $drained_by == "${ENTRY##*/}" || -n $drained_by && $name == any || $name == always ]] || return 0

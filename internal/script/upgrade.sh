@@ -7,7 +7,7 @@ op_fetch() {
   run_quietly download_updates "$(find_package_manager)" || return 1
 }
 
-op_update() { # op_upgrade.go says what $name and $n mean
+op_update() { # internal/op/packages.go says what $name and $n mean
   local status deadline=$((SECONDS + 15))
   if [ ! -s "$ENTRY/update.status" ]; then
     case $(systemctl is-active "$UPDATE_UNIT") in

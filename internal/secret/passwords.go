@@ -40,7 +40,7 @@ var (
 		regexp.MustCompile(`(?i)token:\s*(\S{12})`),
 	}, commandForms...)
 
-	// logForms match in a log line. There, "key" and "token" alone are no sign of a secret.
+	// logForms match in a log line. There, "key" and "token" alone do not indicate a secret.
 	logForms = append([]*regexp.Regexp{
 		wirelessForm,
 		regexp.MustCompile(`(?i)` + secretName + `"\s+value=` + value), // Pacemaker logs changes of the CIB as XML
@@ -86,7 +86,7 @@ func mayHaveSecret(text string) bool {
 	return strings.HasPrefix(lower, "-") || hasTokenKey(lower) || slices.ContainsFunc([]string{
 		"pass", "pw", "secret", "key", "authorization", "bearer", "community", "identified", "exec_", "@", "--", " -", "\t-",
 		"sqlplus", "rman ", "dgmgrl", "as sys", "wpa", "wireless",
-	}, func(sign string) bool { return strings.Contains(lower, sign) })
+	}, func(marker string) bool { return strings.Contains(lower, marker) })
 }
 
 // hasTokenKey reports whether "token" is followed by a value. In corosync's frequent messages, it is a word of a sentence.

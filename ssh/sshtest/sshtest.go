@@ -250,7 +250,7 @@ func (s *Server) Drop() {
 }
 
 // Freeze makes all connections, those there are and those to come, as if the network were cut: nothing that is sent
-// arrives, in either direction, and nobody is told.
+// arrives, in either direction, and neither side is notified.
 func (s *Server) Freeze() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -302,7 +302,7 @@ func (s *Server) serve(c *conn) {
 	config := *s.server
 	config.AuthLogCallback = func(_ gossh.ConnMetadata, _ string, err error) {
 		if err == nil {
-			over() // before the client is told, which then begins the next one
+			over() // before the client is notified, which then begins the next one
 		}
 	}
 	ssh, channels, requests, err := gossh.NewServerConn(c, &config)

@@ -10,11 +10,11 @@ import (
 
 // chooseConf returns the configuration that counts for the nodes that were found,
 // or nil.
-func (l *looker) chooseConf() *corosyncconf.File {
-	facts := withoutParkedFiles(l.foundFacts())
+func (r *nodeReader) chooseConf() *corosyncconf.File {
+	facts := withoutParkedFiles(r.foundFacts())
 	conf := node.ChooseReference(facts)
 	runs := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Runtime != nil })
-	if l.Closely && (conf == nil || !runs) {
+	if r.Closely && (conf == nil || !runs) {
 		return chooseConfWhenStopped(facts)
 	}
 	return conf

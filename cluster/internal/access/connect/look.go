@@ -27,61 +27,61 @@ func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*view.View
 // LookWithin is Look, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
 // asked first, and the other nodes in up to two more rounds. Each round has that time.
 func (c *Connector) LookWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
-	l := &looker{Connector: c, limit: limit}
-	l.askAll(ctx, seeds, nil)
-	for i := range l.found {
-		l.found[i].Asked = true
+	r := &nodeReader{Connector: c, limit: limit}
+	r.askAll(ctx, seeds, nil)
+	for i := range r.found {
+		r.found[i].Asked = true
 	}
-	if conf := l.seedsConf(); conf != nil {
-		l.leaveOtherClusters(node.NewIdentity(conf, l.foundFacts()))
+	if conf := r.seedsConf(); conf != nil {
+		r.leaveOtherClusters(node.NewIdentity(conf, r.foundFacts()))
 	}
-	facts := l.foundFacts()
+	facts := r.foundFacts()
 	if len(facts) == 0 {
-		return nil, nil, l.whyNobodyAnswered()
+		return nil, nil, r.whyNobodyAnswered()
 	}
 	// The nodelist of a seed may be out of date. So the nodes that a newer one adds are
 	// asked too.
 	for range 2 {
-		conf := l.chooseConf()
+		conf := r.chooseConf()
 		if conf == nil {
 			break
 		}
 		var more []node.PlanNode
-		id := node.NewIdentity(conf, l.foundFacts())
-		known := l.alreadyAsked(id)
+		id := node.NewIdentity(conf, r.foundFacts())
+		known := r.alreadyAsked(id)
 		for _, n := range id.Conf.Nodes {
 			if !known(n) {
-				more = append(more, l.loginLike(seeds, l.withPVEAddress(l.memberTarget(n))))
+				more = append(more, r.loginLike(seeds, r.withPVEAddress(r.memberTarget(n))))
 			}
 		}
 		if len(more) == 0 {
 			break
 		}
-		l.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
+		r.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
 			n := id.NodeOf(f)
 			return n != nil && n.Label() == target.Name
 		})
 	}
-	conf := l.chooseConf()
+	conf := r.chooseConf()
 	if conf == nil {
-		l.closeAll()
+		r.closeAll()
 		return nil, nil, notClustered(facts)
 	}
-	parked := l.takeParked(conf, seeds)
-	if err := l.checkCluster(conf); err != nil {
-		l.closeAll()
+	parked := r.takeParked(conf, seeds)
+	if err := r.checkCluster(conf); err != nil {
+		r.closeAll()
 		return nil, nil, err
 	}
-	v, nodes := l.makeView(conf)
+	v, nodes := r.makeView(conf)
 	v.Parked = parked
 	return v, nodes, nil
 }
 
 // withPVEAddress adds the management address that a member has in Proxmox VE, if it is dialled from another node.
 // Nodes need not resolve each other's names there, and its firewall allows SSH only in the management network.
-func (l *looker) withPVEAddress(member node.PlanNode) node.PlanNode {
-	for _, v := range l.found {
-		dialsFromThere := v.Local || l.Through != nil && v.Asked
+func (r *nodeReader) withPVEAddress(member node.PlanNode) node.PlanNode {
+	for _, v := range r.found {
+		dialsFromThere := v.Local || r.Through != nil && v.Asked
 		if !dialsFromThere || v.Facts == nil || v.Facts.PVE == nil {
 			continue
 		}
@@ -105,31 +105,31 @@ func (c *Connector) LookEvenIfBroken(ctx context.Context, seeds []node.PlanNode)
 // seedsConf returns the configuration that the seeds have. If they are the nodes
 // that one cluster is known by, those that still are in it come first: another
 // cluster may have taken one of the others.
-func (l *looker) seedsConf() *corosyncconf.File {
+func (r *nodeReader) seedsConf() *corosyncconf.File {
 	var known []*node.Facts
-	for _, f := range withoutParkedFiles(l.foundFacts()) {
-		if l.Cluster != "" && f.Conf.File != nil && f.Conf.ClusterName() == l.Cluster {
+	for _, f := range withoutParkedFiles(r.foundFacts()) {
+		if r.Cluster != "" && f.Conf.File != nil && f.Conf.ClusterName() == r.Cluster {
 			known = append(known, f)
 		}
 	}
 	if conf := node.ChooseReference(known); conf != nil {
 		return conf
 	}
-	return l.chooseConf()
+	return r.chooseConf()
 }
 
 // checkCluster refuses a cluster of another name than the one that the seeds are
 // known by, unless it has all of them: then it was renamed. Of a cluster without a
 // name, one seed is enough, since the others may have been removed.
-func (l *looker) checkCluster(conf *corosyncconf.File) error {
-	id := node.NewIdentity(conf, l.foundFacts())
+func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
+	id := node.NewIdentity(conf, r.foundFacts())
 	name := id.Conf.Totem.ClusterName
-	if l.Cluster == "" || name == l.Cluster {
+	if r.Cluster == "" || name == r.Cluster {
 		return nil
 	}
 	var others []string
 	hasSeed := false
-	for _, v := range l.found {
+	for _, v := range r.found {
 		isListed := slices.ContainsFunc(id.Conf.Nodes, func(n corosyncconf.Node) bool { return node.SameHost(n.Label(), v.Name) })
 		switch {
 		case !v.Asked:
@@ -144,7 +144,7 @@ func (l *looker) checkCluster(conf *corosyncconf.File) error {
 	}
 	var ps problem.Problems
 	ps.Add(problem.CodeNoCluster, "", "name a node of the cluster that you mean, with -H HOST",
-		"the nodes that are known as cluster %s lead to cluster %s, which does not have %s", l.Cluster, name, others[0])
+		"the nodes that are known as cluster %s lead to cluster %s, which does not have %s", r.Cluster, name, others[0])
 	return ps
 }
 
@@ -190,10 +190,10 @@ func formerPeer(f *node.Facts) string {
 
 // alreadyAsked returns a function that reports whether a node of a nodelist was
 // asked already, perhaps under another name.
-func (l *looker) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
+func (r *nodeReader) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
 	asked := map[string]bool{} // names and hosts of the nodes that did not answer
 	found := map[int]bool{}
-	for _, v := range l.found {
+	for _, v := range r.found {
 		if v.Facts == nil {
 			asked[v.Name], asked[node.HostOf(v.Name)] = true, true
 		} else if own := id.NodeOf(v.Facts); own != nil {
@@ -208,13 +208,13 @@ func (l *looker) alreadyAsked(id node.Identity) func(corosyncconf.Node) bool {
 
 // makeView returns the nodes that were found as a View. They get the order and the
 // names of the nodelist.
-func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.Node) {
-	id := node.NewIdentity(conf, l.foundFacts())
+func (r *nodeReader) makeView(conf *corosyncconf.File) (*view.View, map[string]node.Node) {
+	id := node.NewIdentity(conf, r.foundFacts())
 	config := id.Conf
 	v := &view.View{Conf: conf}
-	used := make([]bool, len(l.found))
-	own := make([]*corosyncconf.Node, len(l.found))
-	for j, f := range l.found {
+	used := make([]bool, len(r.found))
+	own := make([]*corosyncconf.Node, len(r.found))
+	for j, f := range r.found {
 		if f.Facts != nil {
 			own[j] = id.NodeOf(f.Facts)
 		}
@@ -225,7 +225,7 @@ func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.
 		cn := &config.Nodes[i]
 		entry := view.Node{Name: cn.Label(), Conf: cn, Reach: view.MemberTarget(*cn)}
 		entry.Err = errors.New("its name and addresses led to other machines")
-		for j, f := range l.found {
+		for j, f := range r.found {
 			same := own[j] == cn
 			if f.Facts == nil {
 				same = f.Name == cn.Label() || slices.Contains(entry.Reach.Addresses, node.HostOf(f.Name))
@@ -241,7 +241,7 @@ func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.
 				}
 			}
 			entry.Reach.Addresses = f.Reach.Addresses
-			if n := l.conns[j]; n != nil {
+			if n := r.conns[j]; n != nil {
 				conns[entry.Name] = node.RenameNode(n, entry.Name)
 			}
 			if f.Facts != nil {
@@ -255,11 +255,11 @@ func (l *looker) makeView(conf *corosyncconf.File) (*view.View, map[string]node.
 		}
 		v.Nodes = append(v.Nodes, entry)
 	}
-	for j, f := range l.found {
+	for j, f := range r.found {
 		if used[j] {
 			continue
 		}
-		n := l.conns[j]
+		n := r.conns[j]
 		if f.Facts != nil && answered[f.Name] { // a second connection to a node that the View has already
 			if n != nil {
 				_ = n.Close()

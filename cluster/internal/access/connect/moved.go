@@ -13,7 +13,7 @@ import (
 // in corosync.conf. If the machine that answers is the node meant, it is added to v and
 // nodes.
 func (c *Connector) LookAtNewAddresses(ctx context.Context, addrs map[string]string, v *view.View, nodes map[string]node.Node) {
-	l := &looker{Connector: c}
+	r := &nodeReader{Connector: c}
 	id := node.NewIdentity(v.Conf, v.ReachedFacts())
 	isMeant := func(target node.PlanNode, f *node.Facts) bool {
 		n := id.NodeOf(f)
@@ -34,7 +34,7 @@ func (c *Connector) LookAtNewAddresses(ctx context.Context, addrs map[string]str
 		}
 		visits.Go(func() {
 			target := node.PlanNode{Name: v.Nodes[i].Name, Addresses: []string{addr}}
-			found, conn := l.findMachine(ctx, l.loginLike(seeds, target), isMeant)
+			found, conn := r.findMachine(ctx, r.loginLike(seeds, target), isMeant)
 			if conn == nil {
 				return
 			}

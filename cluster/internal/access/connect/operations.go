@@ -22,38 +22,38 @@ import (
 func (c *Connector) FindOperations(
 	ctx context.Context, seeds []node.PlanNode,
 ) ([]*operation.Operation, map[string]node.Node, problem.Problems, error) {
-	l := &looker{Connector: c}
-	l.askAll(ctx, seeds, nil)
-	if len(l.foundFacts()) == 0 {
-		return nil, nil, nil, l.whyNobodyAnswered()
+	r := &nodeReader{Connector: c}
+	r.askAll(ctx, seeds, nil)
+	if len(r.foundFacts()) == 0 {
+		return nil, nil, nil, r.whyNobodyAnswered()
 	}
 	for range 3 { // the nodes that the seeds name may name others in turn
 		var more []node.PlanNode
-		is := l.namedMatcher()
-		for _, p := range l.namedNodes() {
+		is := r.namedMatcher()
+		for _, p := range r.namedNodes() {
 			switch {
-			case slices.ContainsFunc(l.found, func(v view.Node) bool { return v.Facts != nil && is(p, v.Facts) }):
-			case !l.wasUnreachable(p):
+			case slices.ContainsFunc(r.found, func(v view.Node) bool { return v.Facts != nil && is(p, v.Facts) }):
+			case !r.wasUnreachable(p):
 				more = append(more, p)
-			case p.MovesTo.IsValid() && !l.wasUnreachable(p.AfterChange()):
+			case p.MovesTo.IsValid() && !r.wasUnreachable(p.AfterChange()):
 				more = append(more, p.AfterChange())
 			}
 		}
 		if len(more) == 0 {
 			break
 		}
-		l.askAll(ctx, more, is)
+		r.askAll(ctx, more, is)
 	}
-	ops := operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts())
-	unread := (&view.View{Nodes: l.found}).WhyUnread(node.PartJournal)
+	ops := operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts())
+	unread := (&view.View{Nodes: r.found}).WhyUnread(node.PartJournal)
 	if len(ops) == 0 && len(unread) > 0 {
-		l.closeAll()
+		r.closeAll()
 		return nil, nil, nil, unread
 	}
 
 	nodes := map[string]node.Node{}
-	for i, v := range l.found {
-		n := l.conns[i]
+	for i, v := range r.found {
+		n := r.conns[i]
 		if n == nil {
 			continue
 		}
@@ -69,7 +69,7 @@ func (c *Connector) FindOperations(
 	for _, p := range unread {
 		warnings.Report(true, p)
 	}
-	for _, v := range l.found {
+	for _, v := range r.found {
 		if v.Err != nil && nodes[v.Name] == nil {
 			p := view.NodeProblem(v.Name, v.Err)
 			p.Severity, p.Message = problem.Warning, "not asked: "+p.Message
@@ -79,12 +79,12 @@ func (c *Connector) FindOperations(
 			warnings = append(warnings, p)
 		}
 	}
-	return operation.WithMembers(operation.Operations(l.foundFacts()), l.foundFacts()), nodes, warnings, nil
+	return operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts()), nodes, warnings, nil
 }
 
 // wasUnreachable reports whether a node was asked in this way, and has not answered.
-func (l *looker) wasUnreachable(p node.PlanNode) bool {
-	return slices.ContainsFunc(l.found, func(v view.Node) bool {
+func (r *nodeReader) wasUnreachable(p node.PlanNode) bool {
+	return slices.ContainsFunc(r.found, func(v view.Node) bool {
 		return v.Facts == nil && v.Name == p.Name && v.Reach.IsChanged == p.IsChanged
 	})
 }
@@ -106,8 +106,8 @@ func nameIn(ops []*operation.Operation, v view.Node) (name string, isMeant bool)
 
 // namedMatcher returns a function that reports whether a machine is the node that the
 // open operations or the configuration call by a given name.
-func (l *looker) namedMatcher() isNode {
-	facts := l.foundFacts()
+func (r *nodeReader) namedMatcher() isNode {
+	facts := r.foundFacts()
 	ops := operation.WithMembers(operation.Operations(facts), facts)
 	conf := node.ChooseReference(withoutParkedFiles(facts))
 	var id node.Identity
@@ -127,21 +127,21 @@ func (l *looker) namedMatcher() isNode {
 }
 
 // namedNodes returns the nodes that the open operations and the configuration name.
-func (l *looker) namedNodes() []node.PlanNode {
+func (r *nodeReader) namedNodes() []node.PlanNode {
 	var all []node.PlanNode
 	add := func(p node.PlanNode) {
 		if !slices.ContainsFunc(all, func(q node.PlanNode) bool { return q.Name == p.Name }) {
 			all = append(all, p)
 		}
 	}
-	for _, o := range operation.Operations(l.foundFacts()) {
+	for _, o := range operation.Operations(r.foundFacts()) {
 		for _, p := range o.Plan().Nodes {
 			// Try the name first. It may lead to the node from here, whatever it meant on the
 			// machine where the operation began.
 			add(node.PlanNode{Name: p.Name, MovesTo: p.MovesTo, Addresses: withFirst(p.Name, p.Addresses)})
 		}
 	}
-	if conf := node.ChooseReference(withoutParkedFiles(l.foundFacts())); conf != nil {
+	if conf := node.ChooseReference(withoutParkedFiles(r.foundFacts())); conf != nil {
 		for _, n := range conf.Config().Nodes {
 			add(view.MemberTarget(n))
 		}

@@ -88,26 +88,26 @@ func isParkedNode(id node.Identity, f *node.Facts, n corosyncconf.Node) bool {
 }
 
 // takeParked returns the parked nodes of conf, without facts. It closes the connections to those that were among the seeds.
-func (l *looker) takeParked(conf *corosyncconf.File, seeds []node.PlanNode) []view.Node {
+func (r *nodeReader) takeParked(conf *corosyncconf.File, seeds []node.PlanNode) []view.Node {
 	var parked []view.Node
 	for _, e := range view.ParkedIn(conf) {
-		id := identityWithParked(conf, l.foundFacts())
+		id := identityWithParked(conf, r.foundFacts())
 		entry := e.Node
 		entry.Votes = 0
-		n := view.Node{Name: e.Label(), Conf: &entry, Err: errParked, Reach: l.loginLike(seeds, view.MemberTarget(entry))}
-		i := slices.IndexFunc(l.found, func(f view.Node) bool {
+		n := view.Node{Name: e.Label(), Conf: &entry, Err: errParked, Reach: r.loginLike(seeds, view.MemberTarget(entry))}
+		i := slices.IndexFunc(r.found, func(f view.Node) bool {
 			return f.Facts == nil && isTargetOf(f.Reach, entry) || f.Facts != nil && isParkedNode(id, f.Facts, entry)
 		})
 		if j := slices.IndexFunc(seeds, func(s node.PlanNode) bool { return isTargetOf(s, entry) }); j >= 0 {
 			n.Reach.Addresses = append(lists.Without(seeds[j].Addresses, n.Reach.Addresses), n.Reach.Addresses...)
 		}
 		if i >= 0 {
-			n.Local = l.found[i].Local
-			n.Reach.Addresses = append(lists.Without(l.found[i].Reach.Addresses, n.Reach.Addresses), n.Reach.Addresses...)
-			if l.conns[i] != nil {
-				node.HangUp(l.conns[i])
+			n.Local = r.found[i].Local
+			n.Reach.Addresses = append(lists.Without(r.found[i].Reach.Addresses, n.Reach.Addresses), n.Reach.Addresses...)
+			if r.conns[i] != nil {
+				node.HangUp(r.conns[i])
 			}
-			l.found, l.conns = slices.Delete(l.found, i, i+1), slices.Delete(l.conns, i, i+1)
+			r.found, r.conns = slices.Delete(r.found, i, i+1), slices.Delete(r.conns, i, i+1)
 		}
 		parked = append(parked, n)
 	}
@@ -116,19 +116,19 @@ func (l *looker) takeParked(conf *corosyncconf.File, seeds []node.PlanNode) []vi
 
 // LookAtParked connects to parked nodes of v, and reads their facts into it. The connections are added to nodes.
 func (c *Connector) LookAtParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
-	id, l := identityWithParked(v.Conf, v.ReachedFacts()), &looker{Connector: c}
+	id, r := identityWithParked(v.Conf, v.ReachedFacts()), &nodeReader{Connector: c}
 	var targets []node.PlanNode
 	for _, n := range parked {
 		targets = append(targets, n.Reach)
 	}
-	l.askAll(ctx, targets, func(target node.PlanNode, f *node.Facts) bool {
+	r.askAll(ctx, targets, func(target node.PlanNode, f *node.Facts) bool {
 		return isParkedNode(id, f, v.FindParked(target.Name).Node)
 	})
 	for i, n := range parked {
-		found := l.found[i]
+		found := r.found[i]
 		n.Facts, n.Err, n.Local, n.Reach = found.Facts, found.Err, found.Local, found.Reach
-		if l.conns[i] != nil {
-			nodes[n.Name] = l.conns[i]
+		if r.conns[i] != nil {
+			nodes[n.Name] = r.conns[i]
 		}
 	}
 }

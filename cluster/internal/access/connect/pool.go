@@ -13,7 +13,7 @@ import (
 )
 
 // Pool connects to nodes as its Connector does, and keeps the connections. It is
-// for a caller that looks at a cluster again and again. Its method Connect is for
+// for a caller that reads a cluster repeatedly. Its method Connect is for
 // Connector.Connect.
 //
 // A node that does not answer costs time only once. After that, the Pool tries it

@@ -51,13 +51,13 @@ func Here(ctx context.Context, names ...string) *corosyncconf.Machine {
 	return m
 }
 
-// IsPVE tells whether Proxmox VE is installed on this machine.
+// IsPVE reports whether Proxmox VE is installed on this machine.
 func IsPVE() bool {
 	_, err := exec.LookPath("pmxcfs")
 	return err == nil
 }
 
-// InPVE tells whether a file is in Proxmox VE's cluster file system.
+// InPVE reports whether a file is in Proxmox VE's cluster file system.
 func InPVE(path string) bool {
 	path, err := filepath.Abs(path)
 	return err == nil && strings.HasPrefix(path, filepath.Dir(node.PVEConfPath)+"/")

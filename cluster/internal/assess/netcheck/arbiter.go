@@ -23,8 +23,8 @@ type ArbiterPath struct {
 	PortOpen bool     `json:"port_open"`
 }
 
-// slowArbiter is a round trip that is noticed. When members come or go, the cluster stands
-// still until the arbiter has decided, which takes several round trips.
+// slowArbiter is the round-trip time from which the delay is noticeable. When members join or leave, the cluster
+// blocks until the arbiter has decided, which takes several round trips.
 const slowArbiter = 200 * time.Millisecond
 
 // arbiterAddress returns where the nodes of a cluster reach corosync-qnetd, or "" without a

@@ -76,7 +76,7 @@ type Check struct {
 	named     bool                 // some link address is given as a name
 	device    *corosyncconf.Device // nil: there is no quorum device
 
-	// connected tells whether corosync on one node sees another one on a link.
+	// connected reports whether corosync on one node sees another one on a link.
 	connected func(link int, from, to string) bool
 
 	paths   []Path

@@ -47,10 +47,10 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 		Check: c, agents: map[string]*agent{}, bound: map[string]map[int]probe.Bound{},
 		reports: map[string]probe.Report{}, failed: map[string]error{},
 	}
-	var looking sync.WaitGroup
+	var reading sync.WaitGroup
 	var mu sync.Mutex
 	for _, name := range c.names {
-		looking.Go(func() {
+		reading.Go(func() {
 			limited, cancel := context.WithTimeoutCause(ctx, c.Time()+measureGrace, view.ErrSlow)
 			defer cancel()
 			s, err := surveyorOf(nodes[name]).survey(limited, c.names)
@@ -65,7 +65,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 		})
 	}
 	m.run(ctx, nodes, p)
-	looking.Wait()
+	reading.Wait()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

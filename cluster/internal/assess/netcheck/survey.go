@@ -153,7 +153,7 @@ func RowsOf(text string, words int) iter.Seq[[]string] {
 	}
 }
 
-// isLibrary tells whether a package contains the library itself, such as libqb, libqb100 or
+// isLibrary reports whether a package contains the library itself, such as libqb, libqb100 or
 // libknet1t64, and not its headers or plugins.
 func isLibrary(pkg, lib string) bool {
 	rest, ok := strings.CutPrefix(pkg, lib)
@@ -185,7 +185,7 @@ func (s *Survey) parseInterfaces(text []byte) {
 	})
 }
 
-// sharesHardware tells whether the packets of two interfaces use the same cable.
+// sharesHardware reports whether the packets of two interfaces use the same cable.
 func (s *Survey) sharesHardware(a, b string) bool {
 	return len(nic.Common(s.stack.NICs(a), s.stack.NICs(b))) > 0
 }

@@ -460,7 +460,7 @@ func faultyOn(v *view.View, ring int) []string {
 	return names
 }
 
-// areTogether tells whether both nodes are in one partition.
+// areTogether reports whether both nodes are in one partition.
 func (s *Status) areTogether(a, b string) bool {
 	return slices.ContainsFunc(s.Partitions, func(p []string) bool { return slices.Contains(p, a) && slices.Contains(p, b) })
 }

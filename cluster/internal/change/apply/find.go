@@ -19,9 +19,9 @@ import (
 func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) error {
 	ofFile := machine.Targets(desired.Specs(f.File.Nodes))
 	if len(seeds) > 0 {
-		err := f.lookFrom(ctx, seeds)
+		err := f.readClusterFrom(ctx, seeds)
 		if err == nil {
-			return f.lookForUnreached(ctx)
+			return f.retryUnreached(ctx)
 		}
 		if !isNoCluster(err) || !slices.ContainsFunc(seeds, f.isInFile) { // a seed may be one of the new nodes
 			return err
@@ -31,7 +31,7 @@ func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) err
 		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", "list them, or name one with -H",
 			"which cluster? The file lists no nodes")}
 	}
-	if err := f.lookFrom(ctx, ofFile); !isNoCluster(err) {
+	if err := f.readClusterFrom(ctx, ofFile); !isNoCluster(err) {
 		return err
 	}
 	return nil
@@ -51,9 +51,9 @@ func (f *forecaster) isInFile(seed node.PlanNode) bool {
 	})
 }
 
-// lookFrom reads the cluster of the seeds, and refuses one of another name. Machines that are
+// readClusterFrom reads the cluster of the seeds, and refuses one of another name. Machines that are
 // not in its nodelist are left out.
-func (f *forecaster) lookFrom(ctx context.Context, seeds []node.PlanNode) error {
+func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode) error {
 	v, nodes, err := f.Connector.Look(ctx, seeds)
 	if err != nil {
 		return err
@@ -78,8 +78,8 @@ func (f *forecaster) lookFrom(ctx context.Context, seeds []node.PlanNode) error 
 	return nil
 }
 
-// lookForUnreached looks again if the file knows another way to a node that did not answer.
-func (f *forecaster) lookForUnreached(ctx context.Context) error {
+// retryUnreached reads the cluster again if the file has another way to reach a node that did not answer.
+func (f *forecaster) retryUnreached(ctx context.Context) error {
 	var more []node.PlanNode
 	for _, n := range f.File.Nodes {
 		entry := n.FindIn(f.view)
@@ -94,7 +94,7 @@ func (f *forecaster) lookForUnreached(ctx context.Context) error {
 	if len(more) == 0 {
 		return nil
 	}
-	return f.lookFrom(ctx, append(reachedMembers(f.view), more...))
+	return f.readClusterFrom(ctx, append(reachedMembers(f.view), more...))
 }
 
 // reachedMembers returns the ways to the nodes that have answered. v may be nil.

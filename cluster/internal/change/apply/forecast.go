@@ -33,7 +33,7 @@ type Request struct {
 
 	Connector *connect.Connector
 	Reading   func(what string) (end func(error)) // reports a step
-	Reached   func(name, address string)          // is told where a node has answered
+	Reached   func(name, address string)          // is called with the address at which a node has answered
 }
 
 // Result is what Forecast has found. After an error, it has what was known until then.
@@ -145,7 +145,7 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 	var refusals problem.Problems
 	for _, s := range c.Steps {
 		if len(s.Newcomers) > 0 && f.newcomers == nil {
-			if err := f.lookAtNewcomers(ctx, s.Newcomers); err != nil {
+			if err := f.connectNewcomers(ctx, s.Newcomers); err != nil {
 				return nil, err
 			}
 		}
@@ -219,8 +219,8 @@ func (f *forecaster) advance(p *Plan) {
 	}
 }
 
-// lookAtNewcomers connects to the machines that become nodes.
-func (f *forecaster) lookAtNewcomers(ctx context.Context, newcomers []desired.Node) error {
+// connectNewcomers connects to the machines that become nodes.
+func (f *forecaster) connectNewcomers(ctx context.Context, newcomers []desired.Node) error {
 	specs := desired.Specs(newcomers)
 	if f.view != nil {
 		f.Connector.ExpectJoining(nil, specs)

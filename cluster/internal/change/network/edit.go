@@ -426,7 +426,7 @@ func commandOptions(commands []string) []interfaces.Option {
 }
 
 // forwardingEdits returns the edits with which the node forwards packets of its guests. ifupdown2
-// runs a post-up again at every reload, so it first looks whether the rule is there. hasFirewall
+// runs a post-up again at every reload, so it first checks whether the rule is there. hasFirewall
 // says whether guests are behind Proxmox VE's firewall. routed is s.Routed as the file calls it.
 func forwardingEdits(s Change, routed string, address netip.Prefix, hasFirewall bool) []interfaces.Edit {
 	forward := interfaces.Option{Name: "post-up", Value: "echo 1 > /proc/sys/net/ipv4/ip_forward"}

@@ -111,7 +111,7 @@ func (n *renumberedNode) findMoves(ps *problem.Problems, rule addressRule) (isFo
 }
 
 // isOwnAddress reports whether an address belongs to the node, and not to a service that moves between nodes. Where the
-// interfaces file cannot tell, the first address of a network does.
+// interfaces file does not settle that, the first address in a network counts as the node's own.
 func (n *renumberedNode) isOwnAddress(a netip.Addr, isFirst bool) bool {
 	for link := range n.view.Conf.Addrs {
 		if n.isLinkAddress(link, a) {

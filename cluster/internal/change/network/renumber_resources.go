@@ -96,7 +96,7 @@ func isFloatingAddress(s crm.Setting) bool {
 	return s.Name == "ip" && strings.HasPrefix(s.Resource.Type, "IPaddr") || s.Name == "ipv6addr" && s.Resource.Type == "IPv6addr"
 }
 
-// checkFloatingAddress refuses an address that could no longer start. Unless its agent is told the interface and the
+// checkFloatingAddress refuses an address that could no longer start. Unless its agent is given the interface and the
 // prefix length, it takes them from the node's own address in that network (findif.sh in resource-agents).
 func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 	a, _ := netip.ParseAddr(s.Value)

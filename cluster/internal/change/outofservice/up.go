@@ -241,7 +241,8 @@ func (b builder) endDrainOf(nodes []string, whose op.Drainer) []node.Step {
 	}}
 }
 
-// endAnyDrain gives one node its work back, whoever has drained it. Each step stands: another undrain does the rest.
+// endAnyDrain gives one node its work back, no matter who drained it.
+// Each step is a commit point: after a failure, another undrain does the rest.
 func (b builder) endAnyDrain() []node.Step {
 	n := b.v.Node(b.Nodes[0])
 	var steps, wait []node.Step

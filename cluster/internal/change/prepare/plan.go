@@ -24,9 +24,9 @@ type Preparation struct {
 
 // change is what a step does on one machine.
 type change struct {
-	what   string
-	ops    []node.Op
-	stands string // see node.Step.Stands
+	what        string
+	ops         []node.Op
+	commitPoint string // see node.Step.Stands
 
 	mayFail bool // a failure is only a warning
 }
@@ -77,11 +77,11 @@ func (m *bareMachine) install() []change {
 		return nil
 	}
 	list := problem.AndList(lacks)
-	stands := list + " stays installed"
+	commitPoint := list + " stays installed"
 	if m.wouldStartSBD() {
-		stands += ", and sbd disabled"
+		commitPoint += ", and sbd disabled"
 	}
-	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), stands: stands}}
+	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), commitPoint: commitPoint}}
 }
 
 func (m *bareMachine) packageOps(newOp func(manager string, packages []string) node.Op, packages []string) []node.Op {
@@ -122,7 +122,7 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 			}
 			if !slices.Contains(whats, c.what) {
 				whats = append(whats, c.what)
-				shown = append(shown, node.Step{ID: id, What: c.what, Class: node.ClassPrepare, Stands: c.stands})
+				shown = append(shown, node.Step{ID: id, What: c.what, Class: node.ClassPrepare, Stands: c.commitPoint})
 			}
 			same := &shown[slices.Index(whats, c.what)]
 			same.Do.Nodes = append(same.Do.Nodes, name)

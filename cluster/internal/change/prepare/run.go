@@ -48,12 +48,12 @@ func (p *Preparation) RollBack(ctx context.Context, x operation.Executor, comman
 	for _, failed := range problem.ProblemsOf(err) {
 		left.Add(problem.CodeNotRestored, failed.Node, "remove the firewall rule by hand there", "%s", failed.Message)
 	}
-	_, stood := p.plan.FirstToUndo(len(p.plan.Steps) - 1)
+	_, committed := p.plan.FirstToUndo(len(p.plan.Steps) - 1)
 	switch {
 	case len(left) > 0:
-		return &operation.UnfinishedOpError{Cause: cause, Undo: left, Stood: stood, NotRestored: true}
-	case stood != "":
-		return &operation.UndoneError{Cause: cause, Stood: stood}
+		return &operation.UnfinishedOpError{Cause: cause, Undo: left, Stood: committed, NotRestored: true}
+	case committed != "":
+		return &operation.UndoneError{Cause: cause, Stood: committed}
 	}
 	return cause
 }

@@ -249,7 +249,7 @@ func plainProblem(p problem.Problem) string {
 	return "status: " + text
 }
 
-// accountsFor tells whether a problem follows from the cause. Its code must be one that the
+// accountsFor reports whether a problem follows from the cause. Its code must be one that the
 // cause explains. If the cause concerns certain nodes, the problem must be on one of them,
 // mention one, or concern the whole cluster.
 func (c *Cause) accountsFor(p problem.Problem) bool {

@@ -46,10 +46,11 @@ func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, ca
 	return o
 }
 
-// addWeaknesses sorts weaknesses into faults, doubts and limits. One that is not known to be a limit is a doubt.
+// addWeaknesses sorts weaknesses into faults, uncertainties and limits of the design.
+// A weakness that is not known to be a limit counts as an uncertainty.
 func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
 	link := onlyLink(o.Outcomes)
-	var doubts, ofOnlyLink, limits []whatif.Weakness
+	var uncertain, ofOnlyLink, limits []whatif.Weakness
 	for _, w := range all {
 		isFound := func(c Cause) bool { return c.Code == w.Code && w.Code == problem.CodeCannotFence && c.Node == w.Node }
 		switch {
@@ -61,12 +62,12 @@ func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
 		case w.IsLimit():
 			limits = append(limits, w)
 		default:
-			doubts = append(doubts, w)
+			uncertain = append(uncertain, w)
 		}
 	}
 
-	slices.SortStableFunc(doubts, func(a, b whatif.Weakness) int { return cmp.Compare(vagueness(a), vagueness(b)) })
-	for _, w := range doubts {
+	slices.SortStableFunc(uncertain, func(a, b whatif.Weakness) int { return cmp.Compare(vagueness(a), vagueness(b)) })
+	for _, w := range uncertain {
 		o.Doubts = append(o.Doubts, noteOf(w, w.Describe()+whereItShows(w)))
 	}
 
@@ -76,7 +77,8 @@ func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
 	}
 }
 
-// vagueness orders doubts: a certain outage, a sign of a defect, a check without a result, a setting that nothing reads.
+// vagueness ranks uncertainties, the most definite first: a certain outage, a symptom of a defect, a check without
+// a result, and a setting that clusterctl does not model.
 func vagueness(w whatif.Weakness) int {
 	switch {
 	case !w.IsUnknown:

@@ -216,7 +216,7 @@ func (d *diagnosis) addPendingReload(pending []string, runs uint64) {
 		", by hand; only if all are to run it: " + problem.ToolCommand("conf", "sync", "--from", pending[0])
 }
 
-// hasOtherFileInPVE tells whether, on one of the nodes, /etc/pve has the version that runs
+// hasOtherFileInPVE reports whether, on one of the nodes, /etc/pve has the version that runs
 // and /etc/corosync has another one.
 func (d *diagnosis) hasOtherFileInPVE(nodes []string) bool {
 	return slices.ContainsFunc(nodes, func(name string) bool {

@@ -92,7 +92,7 @@ func (f fix) command(v *view.View, other string) string {
 // fixedByCommand is fixedBy with the command line of the fix itself.
 func (c *Cause) fixedByCommand(v *view.View, f fix) { c.fixedBy(f, f.command(v, "")) }
 
-// Fixable tells whether doctor --fix does something about the cause.
+// Fixable reports whether doctor --fix does something about the cause.
 func (c *Cause) Fixable() bool { return c.fix.verb != fixNothing }
 
 // Operation returns the open operation that must be ended to fix the cause, and whether to
@@ -288,7 +288,7 @@ func lastGood(v *view.View) *corosyncconf.File {
 	return best
 }
 
-// isTakenEverywhere tells whether corosync accepts the file on every node that was reached,
+// isTakenEverywhere reports whether corosync accepts the file on every node that was reached,
 // and works well with it.
 func isTakenEverywhere(v *view.View, file *corosyncconf.File) bool {
 	return len(file.Config().Nodes) > 0 && !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {

@@ -13,7 +13,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// followUp has the answers to what doctor asks after its first look, mostly because of a symptom.
+// followUp has the answers to doctor's follow-up questions, most of which are prompted by a symptom.
 type followUp struct {
 	arbiter    *node.Arbiter // nil: it was not asked, or does not answer
 	arbiterErr error         // why it does not answer

@@ -198,7 +198,7 @@ func (d *diagnosis) keepsUnreachedOut(n *view.Node, f node.Filter, link int, dev
 	})
 }
 
-// hasLinkDown tells whether a link between this node and another one is down, although
+// hasLinkDown reports whether a link between this node and another one is down, although
 // corosync runs on both.
 func (d *diagnosis) hasLinkDown(n *view.Node, link int) bool {
 	for _, s := range d.status.Nodes {
@@ -216,7 +216,7 @@ func (d *diagnosis) hasLinkDown(n *view.Node, link int) bool {
 	return false
 }
 
-// isRunning tells whether corosync is known to run on a node.
+// isRunning reports whether corosync is known to run on a node.
 func (d *diagnosis) isRunning(name string) bool {
 	n := d.v.Node(name)
 	return n != nil && view.IsActive(n)

@@ -68,7 +68,7 @@ func (d *diagnosis) findOpenOperations() {
 	}
 }
 
-// hasCause tells whether a cause of that rank concerns the node.
+// hasCause reports whether a cause of that rank concerns the node.
 func (d *diagnosis) hasCause(r rank, n *view.Node) bool {
 	return slices.ContainsFunc(d.causes, func(c *Cause) bool { return c.rank == r && slices.Contains(c.nodes, n.Name) })
 }
@@ -181,7 +181,7 @@ func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
 	}
 }
 
-// seesNobodyElse tells whether corosync on the node sees no other member.
+// seesNobodyElse reports whether corosync on the node sees no other member.
 func seesNobodyElse(n *view.Node) bool {
 	return view.IsActive(n) && n.Facts.Runtime.Err == nil && len(n.Facts.Runtime.Quorum.Members) == 1
 }
@@ -268,17 +268,17 @@ func (d *diagnosis) findDeviceFaults() {
 		return
 	}
 	outdated := view.OutdatedApart(d.parts)
-	d.eachExamined(func(n *view.Node, signs *node.Signs) {
+	d.eachExamined(func(n *view.Node, symptoms *node.Signs) {
 		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart starts its device too
 			return
 		}
-		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && signs.Device == nil {
+		if u := n.Facts.Units[companion.QdeviceUnit]; view.IsActive(n) && !u.Running() && symptoms.Device == nil {
 			d.add(rankHung, problem.CodeDevice, n, "start it; journalctl -u corosync-qdevice there says why it ended",
 				"a quorum device is configured, and corosync-qdevice is %s there", u.Active).explaining(problem.CodeDeviceSilent).
 				command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 		}
-		if view.IsActive(n) && n.Facts.Runtime.Err == nil && signs.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
-			p := status.DeviceProblem(d.v, n, signs.Device, d.asked.arbiter, d.asked.arbiterErr)
+		if view.IsActive(n) && n.Facts.Runtime.Err == nil && symptoms.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
+			p := status.DeviceProblem(d.v, n, symptoms.Device, d.asked.arbiter, d.asked.arbiterErr)
 			c := d.add(rankHung, problem.CodeDevice, n, p.Advice(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
 			if p.Code == problem.CodeCertificate {
 				c.Code = p.Code

@@ -146,7 +146,7 @@ func parsePaths(out []byte, paths []*peerPath) error {
 	if err != nil {
 		return err
 	}
-	// The link is reported as down in any case. What ip does not tell only leaves that without a cause.
+	// The link is reported as down in any case. If ip gives no answer, only the cause is missing.
 	lines := func(name string) []ipLine { return parseIPLines([]byte(sec[name].Unchecked())) }
 	neighbours := lines("neighbours")
 	for i, p := range paths {

@@ -49,7 +49,7 @@ func (d *diagnosis) findQuorumLoss() {
 	if only := d.v.ReadOnly(); only != "" {
 		message += "; " + only
 	}
-	c := d.add(rankQuorum, code, nil, d.wayBack(code, q, startable), "%s", message).
+	c := d.add(rankQuorum, code, nil, d.howToRegainQuorum(code, q, startable), "%s", message).
 		explaining(problem.CodeNotQuorate, problem.CodeUnreachable, problem.CodeAuth, problem.CodeHostKey,
 			problem.CodeFacts, problem.CodeNotTheNode, problem.CodeInactive)
 	c.addEvidence(fmt.Sprintf("corosync-quorumtool: Total votes: %d, Expected votes: %d, Quorum: %d, Flags: %s",
@@ -95,7 +95,7 @@ func (d *diagnosis) offlineNodes() (away, startable []string) {
 	return away, startable
 }
 
-// canDeeperFixGiveQuorum tells whether fixing other causes would give quorum: the missing nodes
+// canDeeperFixGiveQuorum reports whether fixing other causes would give quorum: the missing nodes
 // that have such a cause have enough votes.
 func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 	votes := q.Total
@@ -111,8 +111,8 @@ func (d *diagnosis) canDeeperFixGiveQuorum(q quorum.Status) bool {
 	return votes > q.Total && votes >= q.Quorum
 }
 
-// wayBack says how to get quorum back, and warns of the dangers.
-func (d *diagnosis) wayBack(code problem.Code, q quorum.Status, startable []string) string {
+// howToRegainQuorum says how to get quorum back, and warns of the dangers.
+func (d *diagnosis) howToRegainQuorum(code problem.Code, q quorum.Status, startable []string) string {
 	var lost []string
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]

@@ -81,7 +81,7 @@ func observable(forecast, seen []risk.Move) (moves []risk.Move) {
 	return moves
 }
 
-// describeMoves leaves out what restarts where it is, which may happen between two looks.
+// describeMoves leaves out restarts on the same node, which may happen between two snapshots.
 func describeMoves(moves []risk.Move) []string {
 	var texts []string
 	for _, m := range moves {

@@ -61,7 +61,7 @@ func readBootIDs(ctx context.Context, v *view.View, nodes map[string]node.Node) 
 	return ids
 }
 
-// Add takes in a look at the cluster during the fault. Only the first move of a resource counts, since it may move back
+// Add records a snapshot of the cluster during the fault. Only the first move of a resource counts, since it may move back
 // when its node has rebooted.
 func (w *Watch) Add(v *view.View, elapsed time.Duration) {
 	seconds := math.Ceil(elapsed.Seconds()*10) / 10

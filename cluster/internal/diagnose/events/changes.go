@@ -36,7 +36,7 @@ func (a *analysis) operationAt(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool { return op.lastsAt(t) })
 }
 
-// poweroffBefore returns the operation that has told machines to power off shortly before a time, or nil.
+// poweroffBefore returns the operation that powered machines off shortly before a given time, or nil.
 func (a *analysis) poweroffBefore(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool {
 		return strings.Contains(op.what, " --poweroff") && op.lastsAt(t.Add(-restartTime))

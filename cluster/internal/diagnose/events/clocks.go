@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A node's clock may have been set since it wrote its log, so today's offset does not tell everything. But all members
+// A node's clock may have been set since it wrote its log, so today's offset may not apply to the log. But all members
 // log a new membership at the same moment, with the same ring id. That shows the offsets of that time.
 
 // Smaller offsets are noise. With larger ones, two rings only have the same id.

@@ -11,7 +11,7 @@ type departure struct {
 	*entry              // Node has dropped Peer
 	joined    time.Time // when Peer had joined it before; zero: before the log begins
 	rejoined  time.Time // zero: it has not
-	tokenLost *entry    // the first sign of it on Node; nil: there was none
+	tokenLost *entry    // the first symptom of it on Node; nil: there was none
 }
 
 // began returns when the witness first missed the node.
@@ -161,7 +161,7 @@ func (a *analysis) nicFaultBefore(node string, d departure) *entry {
 // strength rates the best partition in which a node was during a split: by quorum, and then by its size. A node that
 // was fenced before it formed one has 0.
 func (a *analysis) strength(node string, from, to time.Time) int {
-	const quorate, mostLooked = 1 << 20, 10
+	const quorate, maxExamined = 1 << 20, 10
 	if !to.IsZero() {
 		to = to.Add(-slack / 2)
 	}
@@ -175,7 +175,7 @@ func (a *analysis) strength(node string, from, to time.Time) int {
 			best += quorate
 		}
 	}
-	for i, e := range memberships[:min(len(memberships), mostLooked)] {
+	for i, e := range memberships[:min(len(memberships), maxExamined)] {
 		end := earlier(memberships[i+1:].first().at(), to)
 		if i > 0 && !end.IsZero() && end.Sub(e.Time) < slack {
 			continue // the nodes do not all come back at the same moment
@@ -248,7 +248,7 @@ func (a *analysis) hasLostAll(d departure) bool {
 		!slices.ContainsFunc(d.ids(), func(id string) bool { return a.hasLog(a.names.ofID(id), d.Time) })
 }
 
-// isOrderly reports whether a node has told the others that it leaves, as a corosync does that is stopped.
+// isOrderly reports whether a node announced that it was leaving, as corosync does when it is stopped.
 func (a *analysis) isOrderly(d departure) bool {
 	if d.tokenLost != nil || a.find(d.Node, kindLost, d.Peer, d.Time, d.Time.Add(slack)).first() != nil {
 		return false

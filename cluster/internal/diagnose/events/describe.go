@@ -57,17 +57,17 @@ func (c *cluster) incidents(all []*finding) []Incident {
 	incidents := []Incident{}
 	for _, f := range all {
 		i := Incident{Start: f.start, End: cmp.Or(f.end, c.now), Cause: f.cause, Nodes: []string{}, QuorumLost: f.noQuorum > 0,
-			Message: clean(c.message(f)), Evidence: []string{}, Remedy: c.remedy(f),
+			Message: printable(c.message(f)), Evidence: []string{}, Remedy: c.remedy(f),
 			Ongoing: f.end.IsZero(), Link: f.link, Times: f.repeats}
 		i.End = later(i.Start, i.End)
 		if i.Times == nil {
 			i.Times = []Span{{i.Start, i.End}}
 		}
 		for _, name := range f.nodes {
-			i.Nodes = append(i.Nodes, clean(name))
+			i.Nodes = append(i.Nodes, printable(name))
 		}
 		for _, e := range slices.SortedStableFunc(slices.Values(f.evidence), func(a, b *entry) int { return a.loggedAt().Compare(b.loggedAt()) }) {
-			i.Evidence = append(i.Evidence, clean(fmt.Sprintf("%s %s: %s", e.loggedAt().Format(time.TimeOnly), e.Node, e.Message)))
+			i.Evidence = append(i.Evidence, printable(fmt.Sprintf("%s %s: %s", e.loggedAt().Format(time.TimeOnly), e.Node, e.Message)))
 		}
 		i.Evidence = slices.Compact(i.Evidence) // a line may have given several events
 		incidents = append(incidents, i)
@@ -127,7 +127,7 @@ func (f *finding) sentence() string {
 var adviceMeasure = problem.ToolCommand("check") + " measures latency, loss and MTU"
 
 func (c *cluster) remedy(f *finding) string {
-	remedy := strings.ReplaceAll(cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]), "{nodes}", clean(problem.AndList(f.nodes)))
+	remedy := strings.ReplaceAll(cmp.Or(f.nicAdvice(), f.advice, remedies[f.cause]), "{nodes}", printable(problem.AndList(f.nodes)))
 	if f.end.IsZero() && !c.isFromFiles {
 		remedy += "; " + problem.ToolCommand("doctor") + " says what to do now"
 	}

@@ -145,8 +145,9 @@ func exitFor(t timeline, e *entry) *entry {
 	return exit
 }
 
-// doubtCutLines takes the cause from findings near lines that are cut off. Most causes also rest on what a log does not say.
-func (a *analysis) doubtCutLines(all []*finding) {
+// clearCausesNearCutLines removes the cause from findings near truncated lines.
+// Most causes also depend on the absence of certain messages, which a truncated log cannot prove.
+func (a *analysis) clearCausesNearCutLines(all []*finding) {
 	for _, f := range all {
 		sawItsFencing := f.cause == Fenced && len(a.find(f.nodes[0], kindFenced, "", f.start, f.start.Add(fenceTime))) > 0
 		isStated := slices.Contains([]Cause{Config, Arbiter, Crashed, Reboot}, f.cause) || f.cause == Frozen && f.length > 0 ||

@@ -117,10 +117,10 @@ func explain(c *cluster, entries []*entry) []*finding {
 	all = a.mergeSimultaneous(a.withDrills(a.withOperations(all)))
 	all = a.withTrouble(append(all, a.unexplainedTokenLosses(all)...))
 	if c.isFromFiles {
-		all = a.withSigns(a.withSilentClients(a.withWaitsForAll(all)))
+		all = a.withSymptoms(a.withSilentClients(a.withWaitsForAll(all)))
 	}
 	sortByStart(all)
-	a.doubtCutLines(all)
+	a.clearCausesNearCutLines(all)
 	for _, f := range all {
 		a.addQuorumEffect(f, noQuorum)
 	}
@@ -153,7 +153,7 @@ func (a *analysis) add(f *finding) *finding {
 // addTo adds a finding to those of a node, unless it is among them.
 func (a *analysis) addTo(node string, f *finding) {
 	list := a.ofNode[node]
-	if at := list.countUntil(f.start); !slices.Contains(list[max(at-lookBack, 0):at], f) {
+	if at := list.countUntil(f.start); !slices.Contains(list[max(at-searchDepth, 0):at], f) {
 		a.ofNode[node] = slices.Insert(list, at, f)
 	}
 }

@@ -299,7 +299,7 @@ func FuzzLogs(f *testing.F) {
 		for _, i := range h.Incidents {
 			shown += fmt.Sprint(i.Message, i.Evidence, i.Nodes)
 		}
-		if shown != clean(shown) {
+		if shown != printable(shown) {
 			t.Errorf("control characters in %q", shown)
 		}
 	})

@@ -126,7 +126,7 @@ func (a *analysis) explainFence(target string, request, done *entry) {
 	f.isFenced = true
 	nextRequest := a.find(anyone, kindFenceRequest, target, ended.Add(slack), never).first()
 	confirmed := later(ended, a.find(anyone, kindFenced, target, ended, earlier(nextRequest.at(), ended.Add(fenceTime))).last().at())
-	for range lookBack {
+	for range searchDepth {
 		// What the fence device did to the node looks like a reset or a shutdown, or like nothing if its log is missing.
 		result := a.ofNode[target].latest(confirmed.Add(a.detection()), func(o *finding) bool {
 			isResult := o.isOutage && o.cause != Config && o.what != whatAlone || o.cause == Unknown

@@ -156,7 +156,7 @@ func (f *fetcher) addOperations(answer map[string]node.Section) {
 	}
 	for text := range strings.Lines(answer["names"].Unchecked()) {
 		if words := strings.Fields(text); len(words) == 2 {
-			f.names[words[0]] = clean(words[1])
+			f.names[words[0]] = printable(words[1])
 		}
 	}
 }
@@ -182,7 +182,7 @@ func (f *fetcher) add(lines []line) {
 }
 
 func (f *fetcher) addGap(end time.Time, reason, remedy string) {
-	f.gaps = append(f.gaps, Gap{Node: f.node, From: f.Start, To: end, Reason: clean(reason), Remedy: remedy})
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: f.Start, To: end, Reason: printable(reason), Remedy: remedy})
 }
 
 // addFailureGap adds a gap from the last line that journalctl has printed.
@@ -191,7 +191,7 @@ func (f *fetcher) addFailureGap(status string) {
 	if len(f.lines) > 0 {
 		from = f.lines[len(f.lines)-1].Time
 	}
-	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: clean("journalctl has failed with exit code " + status),
+	f.gaps = append(f.gaps, Gap{Node: f.node, From: from, To: f.End, Reason: printable("journalctl has failed with exit code " + status),
 		Remedy: "look for a damaged journal file; on the node: journalctl --verify"})
 }
 

@@ -97,7 +97,7 @@ func makeBundle(read *logfile.Files, s Spec, readUntil time.Time, isUndated bool
 	}
 	h.Until = later(h.Since, h.Until)
 	for _, note := range notes {
-		h.Assumptions = append(h.Assumptions, clean(note))
+		h.Assumptions = append(h.Assumptions, printable(note))
 	}
 	return &Bundle{h, read.Conf}, nil
 }

@@ -370,7 +370,7 @@ func FuzzFiles(f *testing.F) {
 		for _, i := range b.Incidents {
 			shown += fmt.Sprint(i.Message, i.Evidence, i.Nodes)
 		}
-		if _, err := json.Marshal(b.History); err != nil || shown != clean(shown) {
+		if _, err := json.Marshal(b.History); err != nil || shown != printable(shown) {
 			t.Errorf("%v, or control characters in %q", err, shown)
 		}
 	})

@@ -19,12 +19,12 @@ const (
 	followTimeout = 15 * time.Second
 )
 
-// Follower reads the logs again and again, and tells what is new.
+// Follower reads the logs repeatedly, and reports what is new.
 type Follower struct {
-	spec   Spec
-	logs   map[string]*nodeLog  // all that was read, by node
-	readTo map[string]time.Time // by node
-	told   map[string]bool      // the keys of what was known after the last call
+	spec     Spec
+	logs     map[string]*nodeLog  // all that was read, by node
+	readTo   map[string]time.Time // by node
+	reported map[string]bool      // the keys of what was known after the last call
 }
 
 // NewFollower returns a Follower that begins at s.Since. It ignores s.Until.
@@ -34,12 +34,12 @@ func NewFollower(s Spec) *Follower {
 }
 
 // Next reads what the connected nodes of v have logged since the last call, and returns what is new. The first call
-// fails as Read does. An incident is told when its cause is clear, a few seconds after it began. It is told again when
-// it has ended or more is known.
+// fails as Read does. An incident is reported once its cause is clear, a few seconds after it began. It is reported
+// again when it has ended or more is known.
 func (f *Follower) Next(ctx context.Context, v *view.View, nodes map[string]node.Node) (*History, error) {
 	now := time.Now().Round(0)
 	logs := fetchAll(v, func(n *view.Node) *nodeLog { return f.fetch(ctx, v, n, nodes[n.Name], now) })
-	if err := checkLogs(ctx, logs); err != nil && (f.told == nil || ctx.Err() != nil) {
+	if err := checkLogs(ctx, logs); err != nil && (f.reported == nil || ctx.Err() != nil) {
 		return nil, err
 	}
 	for _, l := range logs {
@@ -48,7 +48,7 @@ func (f *Follower) Next(ctx context.Context, v *view.View, nodes map[string]node
 		}
 	}
 	c := newCluster(v, logs, now)
-	if f.told == nil {
+	if f.reported == nil {
 		var err error
 		if f.spec.Nodes, err = c.resolve(v, f.spec.Nodes); err != nil {
 			return nil, err
@@ -104,27 +104,28 @@ func identityOf(l line) line {
 	return line{Time: l.Time, Program: l.Program, Text: l.Text}
 }
 
-// news explains the logs, and returns what has not been told. The first time, it makes series of what repeats.
+// news explains the logs, and returns what has not been reported yet.
+// On the first call, it merges repeated incidents into series.
 func (f *Follower) news(c *cluster, logs []*nodeLog) *History {
 	s := f.spec
 	s.Until = c.now
 	known := map[string]bool{}
-	wasTold := func(key ...any) bool {
+	wasReported := func(key ...any) bool {
 		text := fmt.Sprintln(key...)
 		known[text] = true
-		return f.told[text]
+		return f.reported[text]
 	}
 	entries := parseAll(c, logs)
 	findings := slices.DeleteFunc(s.findings(explain(c, entries)), func(x *finding) bool {
 		isSettled := c.now.Sub(x.start) > c.detection()
-		return !isSettled || wasTold(x.start.UnixMicro(), x.cause, x.nodes, x.end.IsZero(), x.isFenced)
+		return !isSettled || wasReported(x.start.UnixMicro(), x.cause, x.nodes, x.end.IsZero(), x.isFenced)
 	})
-	if f.told == nil {
+	if f.reported == nil {
 		findings = asSeries(findings)
 	}
 	h := &History{Since: s.Since, Until: s.Until, Incidents: c.incidents(findings)}
-	h.Events = slices.DeleteFunc(s.events(entries), func(e Event) bool { return wasTold(e.Time.UnixMicro(), e.Node, e.Peer, e.Message) })
-	h.Gaps = slices.DeleteFunc(s.gaps(c), func(g Gap) bool { return wasTold(g.Node, g.To.Equal(c.now)) })
-	f.told = known
+	h.Events = slices.DeleteFunc(s.events(entries), func(e Event) bool { return wasReported(e.Time.UnixMicro(), e.Node, e.Peer, e.Message) })
+	h.Gaps = slices.DeleteFunc(s.gaps(c), func(g Gap) bool { return wasReported(g.Node, g.To.Equal(c.now)) })
+	f.reported = known
 	return h
 }

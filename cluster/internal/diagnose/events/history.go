@@ -22,7 +22,7 @@ type History struct {
 	// Logs is the time that log files cover, which may lie outside the period. It is nil for a cluster.
 	Logs *Span `json:"logs,omitempty"`
 
-	// Assumptions are sentences on what log files do not tell, such as the year, and on files that could not be read.
+	// Assumptions describe what the log files leave out, such as the year, and the files that could not be read.
 	Assumptions []string `json:"assumptions,omitempty"`
 }
 

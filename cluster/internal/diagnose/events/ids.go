@@ -35,7 +35,7 @@ func identifyNodes(logs []*nodeLog, listed []corosyncconf.Node) (nodeNames, []st
 	var open []*idClues
 	for _, n := range listed {
 		if n.ID != 0 {
-			names[strconv.FormatUint(uint64(n.ID), 10)] = clean(n.Label())
+			names[strconv.FormatUint(uint64(n.ID), 10)] = printable(n.Label())
 		}
 	}
 	for _, l := range logs {
@@ -117,11 +117,11 @@ func byLostLinks(open, all []*idClues, best map[*idClues][]string) (*idClues, st
 
 // idsAtOtherEnds returns the ids to which known nodes lost a link, while the host lost its link to those nodes.
 func (c *idClues) idsAtOtherEnds(all []*idClues) []string {
-	const mostLooked, bothEndsNotice = 16, 5 * time.Second
+	const maxExamined, bothEndsNotice = 16, 5 * time.Second
 	var ids []string
 	for _, peer := range all {
 		downs := c.events.find(anyone, kindLinkDown, "node "+peer.id, never, never)
-		for _, down := range downs[:min(len(downs), mostLooked)] {
+		for _, down := range downs[:min(len(downs), maxExamined)] {
 			for _, back := range peer.events.own(anyone, kindLinkDown, down.Time.Add(-bothEndsNotice), down.Time.Add(bothEndsNotice)) {
 				if *back.Link == *down.Link {
 					ids = append(ids, strings.TrimPrefix(back.Peer, "node "))
@@ -132,7 +132,7 @@ func (c *idClues) idsAtOtherEnds(all []*idClues) []string {
 	return lists.SortedSet(ids)
 }
 
-// areInterchangeable reports whether no log tells of more trouble with one of the ids than with another. Then a guess
+// areInterchangeable reports whether no log shows more trouble with one of the ids than with another. Then a guess
 // among them blames nobody.
 func areInterchangeable(ids []string, all []*idClues) bool {
 	for _, c := range all {

@@ -98,18 +98,18 @@ func (a *analysis) linkUpAfter(down *entry) time.Time {
 	if down.Peer == "" { // corosync 2 forgets a faulty ring when it starts
 		return earlier(up, a.own(down.Node, kindStart, down.Time, never).first().at())
 	}
-	otherSign := earlier(a.nextLinkUp(down.Peer, down.Node, down), a.silentRejoin(down))
-	if up.IsZero() || !otherSign.IsZero() && up.Sub(otherSign) > joinTime {
-		return otherSign
+	otherEvidence := earlier(a.nextLinkUp(down.Peer, down.Node, down), a.silentRejoin(down))
+	if up.IsZero() || !otherEvidence.IsZero() && up.Sub(otherEvidence) > joinTime {
+		return otherEvidence
 	}
 	return up
 }
 
 // nextLinkUp returns when a node next logged that the link of down reaches a peer, or zero.
 func (a *analysis) nextLinkUp(node, peer string, down *entry) time.Time {
-	const mostLooked = 200 // other links may flap meanwhile
+	const maxExamined = 200 // other links may flap meanwhile
 	ups := a.find(node, kindLinkUp, peer, down.Time, never)
-	for _, e := range ups[:min(len(ups), mostLooked)] {
+	for _, e := range ups[:min(len(ups), maxExamined)] {
 		if *e.Link == *down.Link {
 			return e.Time
 		}
@@ -207,7 +207,7 @@ func (f *finding) nicAdvice() string {
 			nic = m[1] + m[2]
 		}
 		return fmt.Sprintf("update the NIC's driver and firmware on %s, or turn off its offloading: ethtool -K %s tso off gso off",
-			clean(problem.AndList(hangs.loggers())), nic)
+			printable(problem.AndList(hangs.loggers())), nic)
 	}
 
 	switch downs := faults(kindCarrierDown); {

@@ -22,14 +22,14 @@ const (
 // withPacketLoss adds the times in which packets were lost. Short splits and link failures of such a time become part of it.
 func (a *analysis) withPacketLoss(all []*finding) []*finding {
 	sortByStart(all)
-	signs := a.all(kindTokenLost).withText(textFailedToReceive)
+	symptoms := a.all(kindTokenLost).withText(textFailedToReceive)
 	for _, f := range all {
 		if f.isBriefLinkFailure() {
-			signs = append(signs, f.evidence[0])
+			symptoms = append(symptoms, f.evidence[0])
 		}
 	}
 	var losses []*finding
-	for _, ep := range episodesOf(logfile.FloodPause, a.all(kindRetransmit), a.all(kindMTU), signs) {
+	for _, ep := range episodesOf(logfile.FloodPause, a.all(kindRetransmit), a.all(kindMTU), symptoms) {
 		if f := a.packetLoss(ep, a.findingsNear(all, ep.Span)); f != nil {
 			losses = append(losses, f)
 		}

@@ -16,9 +16,16 @@ import (
 
 type line = logfile.Line
 
-var earlier, later, clean = logfile.Earlier, logfile.Later, text.PrintableLine
+// earlier returns the earlier of two times. A zero time counts as missing, so the other one is returned.
+func earlier(a, b time.Time) time.Time { return logfile.Earlier(a, b) }
 
-// entry is an Event with what the rules need beside it.
+// later returns the later of two times.
+func later(a, b time.Time) time.Time { return logfile.Later(a, b) }
+
+// printable makes text from a log safe to show on one line of a terminal.
+func printable(s string) string { return text.PrintableLine(s) }
+
+// entry is an Event with the extra fields that the rules need.
 type entry struct {
 	Event
 	program string
@@ -30,7 +37,9 @@ type entry struct {
 	op      string        // the id of an operation
 	detail  string
 
-	original *entry // of a stand-in, the event that it was made from: see withStandIns
+	// original is set only for a stand-in, which is an event that was inferred rather than logged.
+	// It is the logged event that the stand-in was inferred from; see withStandIns.
+	original *entry
 }
 
 func (e *entry) ids() []string { return strings.Fields(e.idList) }

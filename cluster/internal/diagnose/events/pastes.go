@@ -2,7 +2,7 @@ package events
 
 import "clusterctl/cluster/internal/diagnose/logfile"
 
-// A paste is a short file that the user has named. Somebody has picked its lines because they tell of trouble, and has often
+// A paste is a short file that the user has named. Somebody has picked its lines because they show trouble, and has often
 // cut off their time, host and program. So it is read more loosely than a log.
 
 var (

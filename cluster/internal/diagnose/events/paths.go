@@ -12,10 +12,10 @@ const whatPathCut = "The network path between {nodes} was cut{when}"
 // byBrokenPath explains a departure by two nodes that do not reach each other, while a third reaches both. corosync needs
 // all paths, so it drops some node. That may be any of them.
 func (a *analysis) byBrokenPath(d departure) bool {
-	const mostLooked = 8
+	const maxExamined = 8
 	during := Span{a.windowBefore(d), d.Time.Add(slack)}
 	downs := a.find(anyone, kindLinkDown, anyone, never, during.End)
-	downs = downs[max(len(downs)-mostLooked, 0):]
+	downs = downs[max(len(downs)-maxExamined, 0):]
 	if direct := cmp.Or(a.cutBy(d.Node, d.Peer, during), a.cutBy(d.Peer, d.Node, during)); direct != nil {
 		downs = found{direct}
 	}
@@ -34,11 +34,11 @@ func (a *analysis) byBrokenPath(d departure) bool {
 
 // cutBy returns the line in which a node lost the last of its links to a peer, if all were down during a time. Otherwise it is nil.
 func (a *analysis) cutBy(node, peer string, during Span) *entry {
-	const mostLooked = 16
+	const maxExamined = 16
 	downs := a.find(node, kindLinkDown, peer, never, during.End)
 	links := map[int]bool{}
 	var last *entry
-	for _, e := range downs[max(len(downs)-mostLooked, 0):] {
+	for _, e := range downs[max(len(downs)-maxExamined, 0):] {
 		if up := a.linkUpAfter(e); up.IsZero() || up.After(during.Start) {
 			links[*e.Link], last = true, e
 		}
@@ -59,8 +59,8 @@ func (a *analysis) isUnharmed(d departure, nodes ...string) bool {
 
 // reachesBoth returns a node whose links to two others stayed up, or "".
 func (a *analysis) reachesBoth(d departure, one, other string, during Span) string {
-	const mostLooked = 5
-	for _, third := range append([]string{d.Node, d.Peer}, a.nodes[:min(len(a.nodes), mostLooked)]...) {
+	const maxExamined = 5
+	for _, third := range append([]string{d.Node, d.Peer}, a.nodes[:min(len(a.nodes), maxExamined)]...) {
 		isLost := func(end string) bool {
 			return end == third || a.cutBy(end, third, during) != nil || a.cutBy(third, end, during) != nil
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // isQuorate reports whether a node had quorum at a time, by its last line about that. If the log begins later, its
-// first line tells.
+// first line decides.
 func (a *analysis) isQuorate(node string, t time.Time) bool {
 	gained := a.own(node, kindQuorumGained, never, t).last().at()
 	lost := later(a.own(node, kindQuorumLost, never, t).last().at(), a.own(node, kindStart, never, t).last().at())

@@ -127,7 +127,7 @@ func clusterOf(conf corosyncconf.Config, logs []*nodeLog, now time.Time) *cluste
 	c := &cluster{names: nodeNames{}, links: conf.Links(), gaps: map[string][]Gap{}, now: now}
 	c.token = time.Duration(max(conf.TokenTimeout(), 1000)) * time.Millisecond
 	if conf.Quorum.Device != nil {
-		c.arbiter = clean(conf.Quorum.Device.Host)
+		c.arbiter = printable(conf.Quorum.Device.Host)
 	}
 	for _, l := range logs {
 		c.nodes, c.gaps[l.node] = append(c.nodes, l.node), l.gaps
@@ -160,7 +160,7 @@ func (c *cluster) resolve(v *view.View, asked []string) ([]string, error) {
 	return names, ps.Err()
 }
 
-// historyOf returns the history that the logs tell.
+// historyOf returns the history that the logs record.
 func historyOf(c *cluster, entries []*entry, s Spec) *History {
 	incidents := c.incidents(asSeries(s.findings(explain(c, entries))))
 	return &History{Since: s.Since, Until: s.Until, Incidents: incidents, Events: s.events(entries), Gaps: s.gaps(c)}

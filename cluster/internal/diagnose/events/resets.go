@@ -116,9 +116,9 @@ func (o *outages) watchdogSymptom(end *entry) (*entry, string) {
 
 // armedWatchdog returns the line with which a program armed the watchdog, if it was still armed at the end of a boot.
 func (o *outages) armedWatchdog(end *entry) *entry {
-	const mostLooked = 8
+	const maxExamined = 8
 	armed := o.own(o.node, kindArmed, o.bootBefore(end), end.Time)
-	return armed[max(len(armed)-mostLooked, 0):].where(func(e *entry) bool {
+	return armed[max(len(armed)-maxExamined, 0):].where(func(e *entry) bool {
 		return !slices.ContainsFunc(o.own(o.node, kindDisarmed, e.Time, end.Time), func(d *entry) bool { return d.program == e.program })
 	}).last()
 }

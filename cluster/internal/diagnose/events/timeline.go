@@ -110,8 +110,8 @@ func justAfter(t time.Time) time.Time  { return t.Add(time.Nanosecond) }
 // byStart is a list of findings that is sorted by their start.
 type byStart []*finding
 
-// lookBack is how many findings that began before a time are searched for one that still lasts.
-const lookBack = 8
+// searchDepth is how many findings that began before a time are searched for one that still lasts.
+const searchDepth = 8
 
 // countUntil returns how many findings began at or before t.
 func (list byStart) countUntil(t time.Time) int {
@@ -121,7 +121,7 @@ func (list byStart) countUntil(t time.Time) int {
 // latest returns the last finding that began at or before t and fits, or nil.
 func (list byStart) latest(t time.Time, fits func(*finding) bool) *finding {
 	end := list.countUntil(t)
-	for _, f := range slices.Backward(list[max(end-lookBack, 0):end]) {
+	for _, f := range slices.Backward(list[max(end-searchDepth, 0):end]) {
 		if fits(f) {
 			return f
 		}

@@ -162,7 +162,7 @@ func (a *analysis) withTrouble(all []*finding) []*finding {
 func (a *analysis) findingsNear(all byStart, s Span) []*finding {
 	from, to := s.Start.Add(-a.detection()), s.End.Add(a.detection())
 	begun := all[:all.countUntil(to)]
-	near := slices.Clone(begun[max(begun.countUntil(justBefore(from))-lookBack, 0):])
+	near := slices.Clone(begun[max(begun.countUntil(justBefore(from))-searchDepth, 0):])
 	return slices.DeleteFunc(near, func(f *finding) bool { return !f.lastsAt(from) || f.isDropped })
 }
 

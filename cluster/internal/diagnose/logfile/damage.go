@@ -124,7 +124,7 @@ func lastClock(text []byte) (last int) {
 }
 
 // cutLastStamp takes the second of two times, since a terminal or a collector may put its own before each line. If the two
-// agree, the first tells the year and the zone.
+// agree, the first supplies the year and the zone.
 func cutLastStamp(text []byte) (at stamp, rest []byte, ok bool) {
 	at, rest, ok = cutStamp(text)
 	logged, after, hasSecond := cutStamp(rest)

@@ -13,7 +13,7 @@ import (
 )
 
 // Many logs have no year and no time zone. The files' own dates and this computer's zone stand in for them, unless other
-// logs among the files tell more.
+// logs among the files have better information.
 
 // settleYears moves sources without a year to the year of those that have one. It returns what was assumed.
 func settleYears(sources []*Source) []string {

@@ -124,11 +124,11 @@ func nameIn(part string) string {
 	return strings.Trim(commonWords.ReplaceAllString(part, "-"), "._-")
 }
 
-// UnnamedHost stands for a host whose name no file tells.
+// UnnamedHost is the placeholder for a host whose name appears in no file.
 const UnnamedHost = "this node"
 
 // hostByPath names a host after a part of the path that is a node's name, or a sosreport's. If there are other logs to
-// tell it from, the last part that is not the same on all machines will do.
+// distinguish it from, the last part that is not the same on all machines will do.
 func hostByPath(file string, listed []corosyncconf.Node, isOnlyLog bool) string {
 	last := ""
 	for _, part := range slices.Backward(strings.Split(file, "/")) {

@@ -16,7 +16,7 @@ import (
 type scanner struct {
 	*Collection
 	path       string
-	notAfter   time.Time // the file was written by then. That tells the year
+	notAfter   time.Time // the file was written by then. That determines the year
 	latest     time.Time // of all lines so far
 	hasHeader  bool      // journalctl has stated notAfter
 	byKey      map[sourceKey]*Source
@@ -209,8 +209,8 @@ func (s *scanner) classOf(r *Record) *Class {
 	return nil
 }
 
-// tellingLength is how many bytes of a message say what it is about. The rest is advice and details.
-const tellingLength = 100
+// significantLength is how many bytes of a message say what it is about. The rest is advice and details.
+const significantLength = 100
 
 // The classes of the lines that the scanner adds.
 var bootClass, damageClass = &Class{IsNeeded: true}, &Class{}
@@ -234,7 +234,7 @@ func (s *scanner) add(at stamp, r Record) {
 	}
 	if (s.isPaste || bytes.ContainsAny(r.Message[max(0, len(r.Message)-3):], ">$")) && s.filter.isKnown(r.Program) && cutEnd.Match(r.Message) {
 		s.noteDamage(noteCut, s.path)
-		if r.Message = cutEnd.ReplaceAll(r.Message, []byte("$1>")); len(r.Message) < tellingLength {
+		if r.Message = cutEnd.ReplaceAll(r.Message, []byte("$1>")); len(r.Message) < significantLength {
 			s.keepLine(source, damageClass, OwnLine(t, TextLineCut))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// stamp is the time at the beginning of a line, as far as the line tells it.
+// stamp is the time at the beginning of a line, as far as the line specifies it.
 type stamp struct {
 	dating
 	year, month, day int
@@ -19,7 +19,7 @@ type stamp struct {
 // dating says what the times of a log have beside the day and the time of day.
 type dating struct {
 	hasYear, hasZone bool
-	hasOddZone       bool // its name does not tell the offset
+	hasOddZone       bool // its name does not determine the offset
 	isMadeUp         bool // the lines have no time at all
 }
 

@@ -15,7 +15,7 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// Reading is what one look at a cluster has found.
+// Reading is one snapshot of a cluster.
 type Reading struct {
 	At         time.Time
 	Status     *status.Status

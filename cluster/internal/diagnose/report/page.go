@@ -149,7 +149,7 @@ func (p *page) graveIncidents() []int {
 	return slices.Concat(losses, failures, others)
 }
 
-// addMainIncidents tells the gravest incidents in a few sentences. If nothing has failed, it tells the last one.
+// addMainIncidents summarises the worst incidents in a few sentences. If nothing has failed, it describes the last one.
 func (p *page) addMainIncidents() {
 	const most = 3
 	shown := p.graveIncidents()

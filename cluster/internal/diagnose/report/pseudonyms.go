@@ -11,7 +11,7 @@ import (
 )
 
 // pseudonyms replaces all that may not stay, each name always by the same pseudonym. Names that it has learned get a
-// pseudonym that tells their kind, such as node-1, and are replaced even if they are ordinary words.
+// pseudonym that shows their kind, such as node-1, and are replaced even if they are ordinary words.
 type pseudonyms struct {
 	learned   []realName
 	known     map[string]bool   // the learned names

@@ -34,7 +34,7 @@ type Findings struct {
 	Conf    []byte             // without a View: the corosync.conf among the files, if any
 	Logins  []string           // the machines and users on the way to the nodes, as [user@]host[:port]
 
-	NeedsChecking bool // doctor has doubts about a failover
+	NeedsChecking bool // doctor is not sure that a failover would work
 }
 
 // Report is what the page shows. Its JSON is embedded in the page.

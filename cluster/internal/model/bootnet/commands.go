@@ -91,8 +91,8 @@ func (c Config) save(d device, changes []Change) (commands []string, start strin
 		return nil, "", fmt.Errorf("%s all configure %s", sourcesOf(setups, " and "), d.Name)
 	case d.Master != "":
 		return nil, "", fmt.Errorf("%s is a port of %s", d.Name, d.Master)
-	case setups[0].doubt != "":
-		return nil, "", errors.New(setups[0].doubt)
+	case setups[0].uncertainty != "":
+		return nil, "", errors.New(setups[0].uncertainty)
 	}
 	s := setups[0]
 	if err := c.checkAddresses(d, s, changes); err != nil {

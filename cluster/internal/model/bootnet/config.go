@@ -41,7 +41,7 @@ type setup struct {
 	addresses        []netip.Addr
 	leases4, leases6 bool
 	obstacle         string // why the device certainly gets none of this
-	doubt            string // why it may get something else
+	uncertainty      string // why it may get something else
 
 	// save returns the commands that store changes and leave the running system alone. Its error says why there are none.
 	save func(changes []Change) ([]string, error)
@@ -153,7 +153,7 @@ func (c Config) setupsOf(d device) []setup {
 	hasDefinitions := slices.ContainsFunc(c.devices, func(other device) bool { return len(c.netplan.definitionsOf(other)) > 0 })
 	switch {
 	case !d.isNIC() && (hasProfiles || hasDefinitions):
-		return []setup{{source: "the saved network settings", doubt: "neither NetworkManager nor netplan has settings for " + d.Name}}
+		return []setup{{source: "the saved network settings", uncertainty: "neither NetworkManager nor netplan has settings for " + d.Name}}
 	case c.nm.manages(d) && hasProfiles:
 		return []setup{c.nm.blankSetup(d)}
 	case hasDefinitions:
@@ -168,7 +168,7 @@ func (c Config) savedSetupsOf(d device) []setup {
 		for _, file := range s.files {
 			isEdited, isCloudInits := c.cloudInit[file]
 			if isEdited {
-				all[i].doubt = fmt.Sprintf("%s was edited, and cloud-init may write it again", file)
+				all[i].uncertainty = fmt.Sprintf("%s was edited, and cloud-init may write it again", file)
 			}
 			if isCloudInits {
 				all[i].save = cannotSave("cloud-init may write %s again", file)

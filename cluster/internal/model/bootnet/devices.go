@@ -99,12 +99,12 @@ func (d device) isUsuallyManaged() bool {
 	return d.isNIC() || d.LinkType == "infiniband" || slices.Contains([]string{"vlan", "bond", "bridge", "team"}, d.LinkInfo.Kind)
 }
 
-// standsAlone reports whether a device is a NIC on which no other device is built.
-func (d device) standsAlone() bool { return d.isNIC() && d.Master == "" && !d.hasChildren }
+// isStandalone reports whether a device is a NIC on which no other device is built.
+func (d device) isStandalone() bool { return d.isNIC() && d.Master == "" && !d.hasChildren }
 
 // isUnused reports whether nothing is lost if a device goes down.
 func (d device) isUnused() bool {
-	return d.standsAlone() && !slices.ContainsFunc(d.Addresses, func(a address) bool { return a.Local.IsGlobalUnicast() })
+	return d.isStandalone() && !slices.ContainsFunc(d.Addresses, func(a address) bool { return a.Local.IsGlobalUnicast() })
 }
 
 func (d device) has(a netip.Addr) bool {

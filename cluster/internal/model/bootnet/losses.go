@@ -56,8 +56,8 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 			continue
 		}
 		l := Loss{Advice: "make sure that the saved network settings have it"}
-		if doubt := c.doubtAbout(d, own, setups); doubt != "" {
-			l.Message = fmt.Sprintf("it is not known whether it has the address %s after the next boot: %s", a, doubt)
+		if uncertainty := c.whyLossIsUncertain(d, own, setups); uncertainty != "" {
+			l.Message = fmt.Sprintf("it is not known whether it has the address %s after the next boot: %s", a, uncertainty)
 			losses = append(losses, l)
 			continue
 		}
@@ -94,7 +94,7 @@ func (c Config) Refuse(ps *problem.Problems, accepted *risk.Accepted, n *view.No
 
 // restores reports whether an address is sure to come back. A DHCP server is trusted to give the same one again.
 func (s setup) restores(a address) bool {
-	return s.obstacle == "" && s.doubt == "" && (slices.Contains(s.addresses, a.Local) || a.isLeased && s.leases(a.Local))
+	return s.obstacle == "" && s.uncertainty == "" && (slices.Contains(s.addresses, a.Local) || a.isLeased && s.leases(a.Local))
 }
 
 // mayBeLease reports whether an address that looks as if it was added by hand may be an infinite lease. A device has at most
@@ -103,12 +103,12 @@ func (s setup) mayBeLease(d device, a address) bool {
 	return s.leases(a.Local) && !a.isLeased && !slices.Contains(s.addresses, a.Local) && (a.Local.Is6() || !d.hasLease(a.Local))
 }
 
-// doubtAbout returns why an address may come back although one of the setups lacks it. It returns "" if the loss is certain.
-func (c Config) doubtAbout(d device, a address, setups []setup) string {
+// whyLossIsUncertain returns why an address may come back although one of the setups lacks it. It returns "" if the loss is certain.
+func (c Config) whyLossIsUncertain(d device, a address, setups []setup) string {
 	for _, s := range setups {
 		switch {
-		case s.doubt != "":
-			return s.doubt
+		case s.uncertainty != "":
+			return s.uncertainty
 		case s.restores(a):
 			return fmt.Sprintf("%s all configure %s, and not all of them have the address", sourcesOf(setups, " and "), d.Name)
 		case s.mayBeLease(d, a):

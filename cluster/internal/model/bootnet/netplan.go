@@ -106,7 +106,7 @@ func addressOfEntry(entry any) netip.Addr {
 	return addressOf(fmt.Sprint(entry))
 }
 
-// setupsOf returns the definitions that match a device. Of several, systemd-networkd uses the first, and tells us which that is.
+// setupsOf returns the definitions that match a device. Of several, systemd-networkd uses the first, and reports which that is.
 func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 	for _, def := range m.definitionsOf(d) {
 		s := m.setupOf(d, def)
@@ -114,7 +114,7 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 			return []setup{s}
 		}
 		if link.NetworkFile != "" {
-			s.doubt = fmt.Sprintf("systemd-networkd configures %s from %s, and not from %s", d.Name, link.NetworkFile, s.source)
+			s.uncertainty = fmt.Sprintf("systemd-networkd configures %s from %s, and not from %s", d.Name, link.NetworkFile, s.source)
 		}
 		all = append(all, s)
 	}
@@ -124,7 +124,7 @@ func (m netplan) setupsOf(d device, link networkdLink) (all []setup) {
 	}
 	s := m.blankSetup(d) // the definition was edited or removed, and that was not applied
 	if slices.ContainsFunc(m.definitions, func(def definition) bool { return def.id == id }) {
-		s.doubt = fmt.Sprintf("netplan's definition %s no longer seems to match %s", id, d.Name)
+		s.uncertainty = fmt.Sprintf("netplan's definition %s no longer seems to match %s", id, d.Name)
 	} else if !d.isNIC() {
 		s.save = cannotSave("netplan no longer defines %s", d.Name)
 	}
@@ -137,10 +137,10 @@ func (m netplan) setupOf(d device, def definition) setup {
 		s.addresses = append(s.addresses, addressOfEntry(entry))
 	}
 	if slices.ContainsFunc(s.files, func(file string) bool { return strings.HasPrefix(file, "/run/") }) {
-		s.doubt = s.source + " has settings in /run/netplan, which a boot empties"
+		s.uncertainty = s.source + " has settings in /run/netplan, which a boot empties"
 	}
 	if def.ActivationMode != "" {
-		s.doubt = fmt.Sprintf("%s has activation-mode %s, so only another program can bring it up", s.source, def.ActivationMode)
+		s.uncertainty = fmt.Sprintf("%s has activation-mode %s, so only another program can bring it up", s.source, def.ActivationMode)
 	}
 	switch isPattern := def.Match != nil && def.Match.MACAddress == "" && def.Match.Name != d.Name; {
 	case !m.isRecent:

@@ -140,7 +140,7 @@ func unsavedSetup(d device, active loadedProfile) setup {
 	s := setup{source: "NetworkManager's profile for " + d.Name, leases4: true, leases6: true}
 	s.save = cannotSave("%s has no file", s.source)
 	if active.priority != defaultPriority {
-		s.doubt = s.source + " is not saved" // the initrd or a plug-in may make it again
+		s.uncertainty = s.source + " is not saved" // the initrd or a plug-in may make it again
 	}
 	return s
 }
@@ -156,15 +156,15 @@ func (m networkManager) setupOf(d device, p profile) setup {
 	}
 	switch {
 	case m.isDisabled && p.isIfcfg():
-		s.doubt = "NetworkManager does not start at boot" // the network scripts read the same file
+		s.uncertainty = "NetworkManager does not start at boot" // the network scripts read the same file
 	case m.isDisabled:
 		s.obstacle = "NetworkManager does not start at boot"
-	case !p.autoconnects && d.standsAlone():
+	case !p.autoconnects && d.isStandalone():
 		s.obstacle = p.path + " has autoconnect turned off"
 	case !p.autoconnects:
-		s.doubt = p.path + " has autoconnect turned off" // a port or a child may start it
+		s.uncertainty = p.path + " has autoconnect turned off" // a port or a child may start it
 	case len(d.ports) > 0 && !slices.ContainsFunc(d.ports, m.startsAtBoot):
-		s.doubt = fmt.Sprintf("no port of %s has a saved profile that connects automatically", d.Name)
+		s.uncertainty = fmt.Sprintf("no port of %s has a saved profile that connects automatically", d.Name)
 	}
 	return s
 }

@@ -127,7 +127,7 @@ var (
 	readsHostname    = regexp.MustCompile(`(cat\s|<|-F)\s*/etc/hostname\b([^.]|$)`)
 )
 
-// checkScripts looks at units, cron jobs, sysctl settings and the kernel's command line.
+// checkScripts examines units, cron jobs, sysctl settings and the kernel's command line.
 func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []search.Line) {
 	lines, _ := b.lines("boot-lines")
 	var reported []string

@@ -81,8 +81,8 @@ func TestDaemonsAreFoundOnTheDisk(t *testing.T) {
 			}
 		}
 		// A power-off on a UPS reads this too, so it must not wait for Ceph.
-		look := "CEPH_DATA='" + dir + `'; look_at_work; [ ! -e "$ASKED" ] || exit 1`
-		out := nodetest.RunScript(t, script.Named("upgrade-look"), map[string]string{"ceph": `: >"$ASKED"`}, "eval", look)
+		readSections := "CEPH_DATA='" + dir + `'; look_at_work; [ ! -e "$ASKED" ] || exit 1`
+		out := nodetest.RunScript(t, script.Named("upgrade-look"), map[string]string{"ceph": `: >"$ASKED"`}, "eval", readSections)
 		sec, err := node.ParseSections(out)
 		if diff := cmp.Diff(c.want, ceph.ParseHost(sec)); err != nil || diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)

@@ -56,7 +56,7 @@ func (cs clients) questionsFor(ps *problem.Problems, hosts Hosts) []*question {
 }
 
 func (q *question) ask(ctx context.Context, c client) error {
-	sec, err := c.look(ctx, "look_at_stop", q.daemons...)
+	sec, err := c.readSections(ctx, "look_at_stop", q.daemons...)
 	if err != nil {
 		return node.WrapError(q.asker, err)
 	}

@@ -35,7 +35,7 @@ func findClients(ctx context.Context, nodes map[string]node.Node) clients {
 			return nil
 		}
 		c := client{shell: shell}
-		if sec, err := c.look(ctx, "look_at_access"); err != nil {
+		if sec, err := c.readSections(ctx, "look_at_access"); err != nil {
 			c.fault = err.Error()
 		} else {
 			c.fsid, c.fault = fsidPattern.FindString(textOf(sec["fsid"])), textOf(sec["unknown"])
@@ -48,8 +48,8 @@ func findClients(ctx context.Context, nodes map[string]node.Node) clients {
 	return all
 }
 
-// look runs an entry point of script/ceph_look.sh.
-func (c client) look(ctx context.Context, entry string, daemons ...string) (map[string]node.Section, error) {
+// readSections runs an entry point of script/ceph_look.sh.
+func (c client) readSections(ctx context.Context, entry string, daemons ...string) (map[string]node.Section, error) {
 	out, err := c.shell.RunScript(ctx, ssh.Command{
 		Script: script.Named("ceph-look"), Args: append([]string{entry}, daemons...), Timeout: op.TimeLimit(),
 	})

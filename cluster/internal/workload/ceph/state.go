@@ -33,7 +33,7 @@ func ReadStates(ctx context.Context, hosts Hosts, nodes map[string]node.Node) (m
 		if len(s.Askers) == 0 {
 			return nil
 		}
-		sec, err := cs[s.Askers[0]].look(ctx, "look_at_health", hosts[name].Daemons...)
+		sec, err := cs[s.Askers[0]].readSections(ctx, "look_at_health", hosts[name].Daemons...)
 		if err != nil {
 			return node.WrapError(s.Askers[0], err)
 		}

@@ -28,7 +28,7 @@ type Steps struct {
 	Back         []node.Step // before the node gets its work back
 }
 
-// Steps returns Ceph's part of the turn. The steps name the daemons, because the node cannot tell after a reboot which ones it lacks.
+// Steps returns Ceph's part of the turn. The steps name the daemons, because after a reboot the node does not know which are missing.
 func (t Turn) Steps() Steps {
 	atRisk := t.Host.AtRisk(!t.MayReboot)
 	if !atRisk.HasDaemons() {

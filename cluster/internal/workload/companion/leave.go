@@ -33,7 +33,7 @@ func LeftAfterDestroy(v *view.View, names []string) []string {
 }
 
 // LeaveOps returns the operations on nodes that leave the cluster: those of stop come before corosync
-// is stopped, and those of off after its files were set aside. undo takes off back.
+// is stopped, and those of off after its files were set aside. undo is the rollback of off.
 func LeaveOps(v *view.View) (stop, off, undo []node.Op) {
 	for _, lockOut := range []func(*view.View) (off, undo []node.Op){pve.LockOutOps, pacemaker.LockOutOps, deviceLockOutOps} {
 		do, back := lockOut(v)

@@ -8,7 +8,7 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// AddChanges adds what Pacemaker has done between two looks at a cluster, in the terms of a forecast.
+// AddChanges adds what Pacemaker has done between two snapshots of a cluster, in the terms of a forecast.
 func AddChanges(e *risk.Effects, before, now *view.View) {
 	was, is := clusterState(before), clusterState(now)
 	devices := was.IDsWhere(crm.Resource.IsFenceDevice)

@@ -71,7 +71,7 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 // featureSet has the major and the minor number. It is zero if it is not known, which counts as the oldest.
 type featureSet [2]int
 
-// parseFeatureSet reads a set such as 3.16.1. crm_mon prints "<3.15.1" for a node that does not tell its set.
+// parseFeatureSet reads a set such as 3.16.1. crm_mon prints "<3.15.1" for a node that does not report its set.
 func parseFeatureSet(text string) (set featureSet) {
 	if _, err := fmt.Sscanf(strings.TrimPrefix(text, "<"), "%d.%d", &set[0], &set[1]); err != nil {
 		return featureSet{}

@@ -25,7 +25,7 @@ func fenceDeviceWarning(newNode string) problem.Problem {
 		"fencing is enabled, and clusterctl does not set up a fence device (STONITH) for a new node")
 }
 
-// DropSettledWarnings removes the warnings about fencing that the admin has already dealt with. Planners cannot tell,
+// DropSettledWarnings removes the warnings about fencing that the admin has already dealt with. Planners cannot know that,
 // because the fence devices are not among the facts. The warnings stay if the CIB cannot be read.
 func DropSettledWarnings(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) {
 	isAboutRace := func(note problem.Problem) bool { return note == FenceRaceWarning() }

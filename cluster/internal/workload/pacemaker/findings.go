@@ -30,7 +30,7 @@ func Diagnose(ps *problem.Problems, v *view.View) {
 	}
 }
 
-// diagnoseDaemon looks at pacemaker on a node that runs corosync. isUsed is set if it runs on some member.
+// diagnoseDaemon examines pacemaker on a node that runs corosync. isUsed is set if it runs on some member.
 func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	f, start := n.Facts, problem.ToolCommand("start", n.Name)
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")

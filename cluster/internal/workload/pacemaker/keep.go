@@ -76,7 +76,7 @@ func checkKeepable(ps *problem.Problems, n *view.Node) {
 	case n.Facts.DLM || len(resourcesOn(n, crm.Resource.IsDLM)) > 0:
 		ps.Add(problem.CodeFence, n.Name, remedy, "the distributed lock manager (dlm) runs there, and the node is fenced if it loses corosync")
 	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
-		// sbd does not tell its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
+		// sbd does not report its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
 		ps.Add(problem.CodeFence, n.Name, remedy,
 			"sbd is used there beside a pacemaker before 2.1, and an sbd before 1.4.1 resets the node if pacemaker stops while resources run")
 	}

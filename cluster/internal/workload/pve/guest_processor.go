@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -43,7 +44,7 @@ func parseUsableTypes(session string) (types []string) {
 		var answer struct {
 			Return []struct {
 				Name    string
-				Missing []string `json:"unavailable-features"` // nil: QEMU cannot tell
+				Missing []string `json:"unavailable-features"` // nil: QEMU does not know
 			}
 		}
 		if json.Unmarshal([]byte(line), &answer) != nil {
@@ -58,8 +59,8 @@ func parseUsableTypes(session string) (types []string) {
 	return types
 }
 
-// lacks returns those of the flags that the processor does not have.
-func (p processor) lacks(flags []string) (missing []string) {
+// missingFlags returns the given flags that the processor does not have.
+func (p processor) missingFlags(flags []string) (missing []string) {
 	if slices.Equal(p.flags, flags) {
 		return nil
 	}
@@ -80,9 +81,14 @@ func (p processor) isSameModel(other processor) bool {
 var guestVisibleFlag = regexp.MustCompile(`^(avx.*|amx.*|sse.*|bmi.|v?aes|v?pclmulqdq|fma|f16c|adx|gfni|sha_ni|rdrand|rdseed|xsave.*|` +
 	`hle|rtm|mpx|pku|nx|la57|pcid|invpcid|erms|fsrm|waitpkg|vmx|svm|ibrs|ibpb|stibp|ssbd|md_clear|flush_l1d|arch_capabilities)$`)
 
-// lacksOf returns the flags of another processor that a guest could miss on this one.
-func (p processor) lacksOf(other processor) []string {
-	return slices.DeleteFunc(p.lacks(other.flags), func(flag string) bool { return p.isSameModel(other) && !guestVisibleFlag.MatchString(flag) })
+// flagsLostFrom returns the flags that a guest could lose when it migrates from source to this processor.
+// Between processors of the same model, only the flags that guests use count.
+func (p processor) flagsLostFrom(source processor) []string {
+	missing := p.missingFlags(source.flags)
+	if p.isSameModel(source) {
+		return lists.Filter(missing, guestVisibleFlag.MatchString)
+	}
+	return missing
 }
 
 const (
@@ -157,7 +163,7 @@ func (c virtualCPU) withoutRemoved(flags []string) []string {
 // whatPreventsStart returns why the VM cannot start on the processor of a node, or "".
 func (c virtualCPU) whatPreventsStart(name string, p processor) string {
 	needed := max(c.cores, 1) * cmp.Or(c.sockets, c.smp, 1)
-	switch missing := c.withoutRemoved(p.lacks(genericTypes[c.kind])); {
+	switch missing := c.withoutRemoved(p.missingFlags(genericTypes[c.kind])); {
 	case p.threads > 0 && needed > p.threads:
 		return fmt.Sprintf("it has %d vCPUs, and %s allows only %d", needed, name, p.threads)
 	case p.threads > 0 && c.firstPinned >= p.threads:
@@ -179,7 +185,7 @@ func (c virtualCPU) whatPreventsMigration(name string, from, to processor) strin
 	if !to.isSameModel(from) {
 		return name + " has another processor, and it has cpu: host"
 	}
-	if missing := c.withoutRemoved(to.lacksOf(from)); len(missing) > 0 {
+	if missing := c.withoutRemoved(to.flagsLostFrom(from)); len(missing) > 0 {
 		return c.describeMissing(name, missing)
 	}
 	return ""
@@ -192,11 +198,11 @@ func (c virtualCPU) describeMissing(name string, flags []string) string {
 // mayNotStart reports whether a VM may need a flag that only its present processor has.
 func (c virtualCPU) mayNotStart(from, to processor) bool {
 	_, isGeneric := genericTypes[c.kind]
-	isSupported := (isGeneric || slices.Contains(to.usableTypes, c.kind)) && len(to.lacks(c.added)) == 0
+	isSupported := (isGeneric || slices.Contains(to.usableTypes, c.kind)) && len(to.missingFlags(c.added)) == 0
 	if isSupported || c.isEmulated || c.isHost() {
 		return false
 	}
-	return len(to.lacksOf(from)) > 0
+	return len(to.flagsLostFrom(from)) > 0
 }
 
 // WhyNotBack returns why a VM that runs on a node could crash if it returns to another, or "". That node may have got

@@ -42,7 +42,7 @@ func (s *Site) NetworkRisks(addresses []string) (risks, flaws []risk.Risk) {
 			switch {
 			case m == nil: // a remote node has no link
 			case m.err != nil:
-				l.addDoubt(problem.CodeNotKnown, r.ID, "repair that, and ask again",
+				l.addUnknown(problem.CodeNotKnown, r.ID, "repair that, and ask again",
 					"it is unknown whether %s needs the failed network: %s: %v", r.ID, name, m.err)
 			default:
 				l.judgeLostServers(r, m)
@@ -100,7 +100,7 @@ func (l *networkLoss) judgeRule(location crm.Location, setters map[string]*crm.P
 	}
 
 	if ids = slices.Compact(ids); len(ids) > 0 {
-		l.addDoubt(problem.CodeNotKnown, ids[0], "change the constraint to tolerate the loss of one network, or make that network redundant",
+		l.addUnknown(problem.CodeNotKnown, ids[0], "change the constraint to tolerate the loss of one network, or make that network redundant",
 			"the constraint %s may stop %s: %s", location.ID, problem.AndList(ids), cause)
 	}
 }
@@ -155,7 +155,7 @@ var serverParameter = regexp.MustCompile(`(?i)(device|portal|host|server)$`)
 func (l *networkLoss) judgeLostServers(r *resource, m *machine) {
 	add := func(host, what string) {
 		if l.isCutOff(m, host) {
-			l.addDoubt(problem.CodeNotKnown, r.ID, "make that network redundant, or give corosync another one",
+			l.addUnknown(problem.CodeNotKnown, r.ID, "make that network redundant, or give corosync another one",
 				"%s may fail: it reaches %s over the failed network", r.ID, what)
 		}
 	}

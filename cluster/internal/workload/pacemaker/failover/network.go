@@ -51,7 +51,7 @@ func (c *comparison) bringsNetwork(a netip.Addr) bool {
 	})
 }
 
-// checkFloatingAddress follows findif.sh of resource-agents: unless the agent is told both the interface and the prefix
+// checkFloatingAddress follows findif.sh of resource-agents: unless the agent is given both the interface and the prefix
 // length, it takes them from a direct route to the address in the main table.
 func (c *comparison) checkFloatingAddress() {
 	a := parseAddress(c.floatingAddress(c.r, c.there.name))

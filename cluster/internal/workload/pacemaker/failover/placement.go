@@ -108,11 +108,11 @@ func (j *judge) judgeAttributes() {
 		for _, name := range location.Attributes {
 			switch p := setters[name]; {
 			case name == "#is_dc" && j.mayElectDC():
-				j.addDoubt(problem.CodeNotKnown, id, "do not tie resources to the DC",
+				j.addUnknown(problem.CodeNotKnown, id, "do not tie resources to the DC",
 					"it is unknown whether %s may run on %s: the constraint %s depends on which node becomes the DC", id, problem.AndList(j.is[id]), location.ID)
 			case p == nil:
 			case j.isChangedFor(p.ID, id):
-				j.addDoubt(problem.CodeNotKnown, id, "use a colocation constraint in place of the rule",
+				j.addUnknown(problem.CodeNotKnown, id, "use a colocation constraint in place of the rule",
 					"it is unknown whether %s may run on %s: the constraint %s reads the attribute %s, which changes when %s moves",
 					id, problem.AndList(j.is[id]), location.ID, name, p.ID)
 			case strings.HasPrefix(p.Type, "ping"):
@@ -140,7 +140,7 @@ func (j *judge) judgePing(location crm.Location, id, attribute string, ping *crm
 		lost := slices.DeleteFunc(strings.Fields(parameters["host_list"]), func(host string) bool { return !j.isSilenced(node, host) })
 		changed := map[string]string{attribute: j.pingScoreWithout(len(lost), node, attribute, parameters)}
 		if len(lost) > 0 && j.layout.Applies(location, node, changed) != j.layout.Applies(location, node, nil) {
-			j.addDoubt(problem.CodeNotKnown, id, "let "+ping.ID+" ping hosts outside the cluster, such as the router",
+			j.addUnknown(problem.CodeNotKnown, id, "let "+ping.ID+" ping hosts outside the cluster, such as the router",
 				"the constraint %s may keep %s off %s: %s pings %s, which would no longer answer", location.ID, id, node, ping.ID, problem.AndList(lost))
 		}
 	}
@@ -185,7 +185,7 @@ func (s *Site) ownerOf(from, host string) (node, id string) {
 func (j *judge) judgeServers(r *resource, node string) {
 	add := func(server, what string) {
 		if slices.Contains(j.Off, server) {
-			j.addDoubt(problem.CodeNotKnown, r.ID, "serve that from a floating address, or from outside the cluster",
+			j.addUnknown(problem.CodeNotKnown, r.ID, "serve that from a floating address, or from outside the cluster",
 				"%s may not work on %s without %s: it uses %s", r.ID, node, server, what)
 		}
 	}
@@ -224,7 +224,7 @@ func (j *judge) judgePromotions() {
 			}
 		}
 		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
-			j.addDoubt(problem.CodeNotKnown, r.ID, "repair its replication; the clone needs notify=true",
+			j.addUnknown(problem.CodeNotKnown, r.ID, "repair its replication; the clone needs notify=true",
 				"%s may lack the data on %s: no connection from that standby to the primary was found", r.ID, m.To[0])
 		}
 	}

@@ -66,9 +66,9 @@ func (j *judge) judgeSynchronousStandbys(r *resource) {
 		return
 	}
 	if spare, _, err := j.countSpareStandbys(r, j.After); err != nil {
-		j.addDoubt(problem.CodeNotKnown, r.ID, "repair that, and ask again", "it is unknown whether %s needs a synchronous standby: %v", r.ID, err)
+		j.addUnknown(problem.CodeNotKnown, r.ID, "repair that, and ask again", "it is unknown whether %s needs a synchronous standby: %v", r.ID, err)
 	} else if spare < 0 {
-		j.addDoubt(problem.CodeOwnQuorum, r.ID, "add a standby, or change synchronous_standby_names",
+		j.addUnknown(problem.CodeOwnQuorum, r.ID, "add a standby, or change synchronous_standby_names",
 			"%s commits nothing, unless it has a standby outside Pacemaker: too few synchronous standbys are left", r.ID)
 	}
 }

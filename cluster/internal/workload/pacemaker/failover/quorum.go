@@ -117,15 +117,15 @@ func (j *judge) judgeQuorum(r *resource) {
 	case len(left) == len(before):
 	case kind == ofAll:
 		if all := j.countConfigured(r); 2*len(left) <= all {
-			j.addDoubt(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
+			j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
 				"%s has a quorum of its own, and may lose it on %s with %d of its %d members", r.ID, problem.AndList(j.is[r.ID]), len(left), all)
 		}
 	case !j.IsCrash || j.bootstrapsAlone(r):
 	case j.mentions(r, "weights"):
-		j.addDoubt(problem.CodeOwnQuorum, r.ID, "check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options",
+		j.addUnknown(problem.CodeOwnQuorum, r.ID, "check pc.weight, pc.ignore_sb and pc.ignore_quorum in wsrep_provider_options",
 			"it is unknown whether %s keeps Galera's quorum on %s: its options change how votes count", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) == len(before) && len(before) == j.countConfigured(r):
-		j.addDoubt(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
+		j.addUnknown(problem.CodeOwnQuorum, r.ID, howToAddMembers(r),
 			"%s loses Galera's own quorum on %s, unless an arbitrator runs outside Pacemaker", r.ID, problem.AndList(j.is[r.ID]))
 	case 2*len(left) <= len(before):
 		j.add(r.ID, risk.Risk{Code: problem.CodeOwnQuorum, Remedy: howToAddMembers(r), Message: fmt.Sprintf(

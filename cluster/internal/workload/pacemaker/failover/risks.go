@@ -146,7 +146,7 @@ func (j *judge) add(id string, r risk.Risk) {
 	}
 }
 
-func (j *judge) addDoubt(code problem.Code, id, remedy, format string, args ...any) {
+func (j *judge) addUnknown(code problem.Code, id, remedy, format string, args ...any) {
 	j.add(id, risk.Risk{Code: code, IsUnknown: true, Remedy: remedy, Message: fmt.Sprintf(format, args...)})
 }
 
@@ -225,7 +225,7 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 	j.add(r.ID, risk)
 }
 
-// judgeStart adds the doubts about a node that gets a resource.
+// judgeStart adds what is uncertain about a node that gets a resource.
 func (j *judge) judgeStart(r *resource, node string) {
 	found := j.obstacles[placed{r.ID, node}]
 	if j.machines[node] == nil && j.layout.HasFailedProbe(r.ID, node) { // nothing else is known of a remote node
@@ -243,7 +243,7 @@ func (j *judge) judgeStart(r *resource, node string) {
 		for _, other := range j.resources {
 			meets := other != r && slices.Contains(j.is[other.ID], node) && !slices.Contains(other.nodes, r.nodes[0])
 			if meets && slices.ContainsFunc(j.ports[other.ID], own.clashesWith) {
-				j.addDoubt(problem.CodeCannotFailOver, r.ID, "give them different ports or addresses, or keep them apart with a constraint",
+				j.addUnknown(problem.CodeCannotFailOver, r.ID, "give them different ports or addresses, or keep them apart with a constraint",
 					"%s may not work on %s: %s holds its %s port %s there", r.ID, node, other.ID, own.protocol, own.port)
 			}
 		}
@@ -262,10 +262,10 @@ func (j *judge) judgeProviders(r *resource, node string) {
 		ran := slices.ContainsFunc(providers, func(id string) bool { return slices.Contains(j.was[id], node) })
 		switch i := slices.IndexFunc(providers, func(id string) bool { return slices.Contains(j.is[id], node) }); {
 		case i < 0 && (ran || j.arrives(r.ID, node)):
-			j.addDoubt(problem.CodeCannotFailOver, r.ID, remedy,
+			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
 				"%s may not work on %s: it uses %s, and %s does not run there", r.ID, node, what, providers[used])
 		case i >= 0 && !ran && j.arrives(r.ID, node) && !slices.Contains(j.layout.Predecessors(r.ID), providers[i]):
-			j.addDoubt(problem.CodeCannotFailOver, r.ID, remedy,
+			j.addUnknown(problem.CodeCannotFailOver, r.ID, remedy,
 				"%s may not work on %s: it uses %s, and may start before %s", r.ID, node, what, providers[i])
 		}
 	}

@@ -73,12 +73,12 @@ func Read(ctx context.Context, on *view.Node, members []*view.Node, shells map[s
 	}
 	s.findProviders()
 	things := s.listThings()
-	lookForThings := func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", s.listShared(m)+things)) }
-	s.each(lookForThings)
+	inspect := func(m *machine) { m.readThings(m.ask(ctx, shells, "put_things", s.listShared(m)+things)) }
+	s.each(inspect)
 	s.readSharedFiles(ctx, shells)
 	if more := s.listThings(); more != things {
 		things = more
-		s.each(lookForThings)
+		s.each(inspect)
 	}
 	s.testConfigs(ctx, shells)
 	s.compareNodes()

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// AgentTime is assumed for a fence agent. Nothing short of fencing a node would tell the real time.
+	// AgentTime is assumed for a fence agent. Nothing short of fencing a node would reveal the real time.
 	AgentTime = 2 * time.Second
 	// silenceTime is assumed until an agent gives up on a device that does not answer.
 	silenceTime = 20 * time.Second

@@ -160,7 +160,7 @@ func (d *device) addressFor(target string) string {
 	return strings.Trim(d.get("ip", "ipaddr"), "[]")
 }
 
-// actionFor returns what the agent is told when the fencer wants a reboot or an off (xml2device_params in fenced_commands.c).
+// actionFor returns the action that the agent gets when the fencer wants a reboot or an off (xml2device_params in fenced_commands.c).
 func (d *device) actionFor(wanted string) string {
 	if wanted == "reboot" && len(d.actions) > 0 && !d.can("reboot") {
 		wanted = "off"

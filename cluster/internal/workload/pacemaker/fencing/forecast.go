@@ -194,7 +194,7 @@ func (t trial) tryLevels(levels []crm.FenceLevel) attempt {
 func inTurn(attempts []attempt) attempt {
 	var least, most time.Duration
 	var reasons []string
-	var doubtful *attempt
+	var uncertain *attempt
 	for _, a := range attempts {
 		least, most = least+a.least, most+a.most
 		a.least, a.most = least, most
@@ -202,12 +202,12 @@ func inTurn(attempts []attempt) attempt {
 		case works, mayMisfire, misfires:
 			return a
 		case isUnknown:
-			doubtful = cmp.Or(doubtful, &a)
+			uncertain = cmp.Or(uncertain, &a)
 		case fails:
 			reasons = append(reasons, a.reason)
 		}
 	}
-	return *cmp.Or(doubtful, &attempt{finding: finding{fails, strings.Join(reasons, "; "), attempts[len(attempts)-1].remedy}})
+	return *cmp.Or(uncertain, &attempt{finding: finding{fails, strings.Join(reasons, "; "), attempts[len(attempts)-1].remedy}})
 }
 
 // tryAnyDevice fences a node without levels. The order of the devices is not defined.

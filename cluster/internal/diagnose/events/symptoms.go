@@ -10,9 +10,9 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// signsOfTrouble are the events that an admin would ask about, the most telling first. A serious one is an incident unless
+// troubleSymptoms are the events that an admin would ask about, the most significant first. A serious one is an incident unless
 // another incident is near. The others count only in logs that have no incident at all.
-var signsOfTrouble = []struct {
+var troubleSymptoms = []struct {
 	kind      Kind
 	name      string
 	isSerious bool
@@ -30,8 +30,8 @@ var signsOfTrouble = []struct {
 	{kindWaiting, "a wait for all nodes", false}, {kindError, "errors", true}, {kindWarning, "warnings", false},
 }
 
-// withSigns adds what log files show of trouble, but no rule explains.
-func (a *analysis) withSigns(all []*finding) []*finding {
+// withSymptoms adds what log files show of trouble, but no rule explains.
+func (a *analysis) withSymptoms(all []*finding) []*finding {
 	sortByStart(all)
 	for _, f := range all {
 		isBetweenLists := len(a.own(anyone, kindMembers, never, f.start)) > 0 && len(a.own(anyone, kindMembers, f.start, never)) > 0
@@ -41,22 +41,22 @@ func (a *analysis) withSigns(all []*finding) []*finding {
 		}
 	}
 	var serious []*entry
-	for _, sign := range signsOfTrouble {
-		if sign.isSerious {
-			serious = append(serious, a.signsOfKind(sign.kind, Span{})...)
+	for _, symptom := range troubleSymptoms {
+		if symptom.isSerious {
+			serious = append(serious, a.symptomsOfKind(symptom.kind, Span{})...)
 		}
 	}
 	var added []*finding
 	for _, ep := range episodesOf(logfile.FloodPause, serious) {
 		// Errors also lead up to a failure, and come with the recovery from it.
 		if len(a.findingsNear(all, Span{ep.Start.Add(-recoveryTime), ep.End.Add(joinTime)})) == 0 {
-			added = append(added, a.signsWithin(Span{ep.Start.Add(-joinTime), ep.End.Add(joinTime)}))
+			added = append(added, a.symptomsWithin(Span{ep.Start.Add(-joinTime), ep.End.Add(joinTime)}))
 		}
 	}
 	if len(all)+len(added) > 0 {
 		return append(all, added...)
 	}
-	f := a.signsWithin(Span{})
+	f := a.symptomsWithin(Span{})
 	if joined := a.all(kindJoined).last(); joined != nil && a.own(anyone, kindMembers, joined.Time.Add(-slack), never).first() == nil {
 		f.start, f.end = earlier(f.start, joined.Time), later(f.end, joined.Time)
 		f.addEffect("They end before a new membership is synchronized.")
@@ -70,14 +70,14 @@ func (a *analysis) withSigns(all []*finding) []*finding {
 
 const adviceMoreLogs = "add the logs of all nodes, from some minutes before to some minutes after"
 
-// signsWithin returns a finding with the signs of a time. Its start is zero if there are none.
-func (a *analysis) signsWithin(s Span) *finding {
+// symptomsWithin returns a finding with the symptoms within a time span. Its start is zero if there are none.
+func (a *analysis) symptomsWithin(s Span) *finding {
 	f := &finding{cause: Unknown, what: "The logs show signs of trouble{when}, but too little to tell what happened",
 		advice: adviceMoreLogs}
 	var names []string
-	for _, sign := range signsOfTrouble {
-		if list := a.signsOfKind(sign.kind, s); len(list) > 0 {
-			names = append(names, sign.name)
+	for _, symptom := range troubleSymptoms {
+		if list := a.symptomsOfKind(symptom.kind, s); len(list) > 0 {
+			names = append(names, symptom.name)
 			f.start, f.end = earlier(f.start, list.first().Time), later(f.end, list.last().Time)
 			f.affected = lists.SortedSet(append(f.affected, list.loggers()...))
 			f.cite(list.first())
@@ -96,7 +96,7 @@ func (a *analysis) signsWithin(s Span) *finding {
 			client = pmxcfs[0]
 		}
 		f.what = client + " on {nodes} could not connect to corosync{when}"
-		f.nodes = a.signsOfKind(first.Kind, s).loggers()
+		f.nodes = a.symptomsOfKind(first.Kind, s).loggers()
 		f.evidence = found(f.evidence).where(func(e *entry) bool { return e.Kind != kindWarning })
 		f.advice = "see whether corosync runs; on {nodes}: journalctl -u corosync"
 	default:
@@ -106,14 +106,14 @@ func (a *analysis) signsWithin(s Span) *finding {
 	if names = slices.DeleteFunc(names, func(name string) bool { return name == "warnings" }); len(names) > 1 {
 		f.addEffect("The logs also have " + problem.AndList(names[1:]) + ".")
 	}
-	if len(a.signsOfKind(kindRetransmit, s)) > 0 {
+	if len(a.symptomsOfKind(kindRetransmit, s)) > 0 {
 		f.addEffect("A few retransmits are normal; many mean packet loss, a congested network or an overloaded node.")
 	}
 	return f
 }
 
-// signsOfKind returns the events of a kind within a time, without those that a successful start brings with it.
-func (a *analysis) signsOfKind(kind Kind, s Span) found {
+// symptomsOfKind returns the events of a kind within a time, without those that a successful start brings with it.
+func (a *analysis) symptomsOfKind(kind Kind, s Span) found {
 	return lists.Filter(a.own(anyone, kind, s.Start, s.End), func(e *entry) bool {
 		isUsual := slices.Contains([]Kind{kindNoLinks, kindQuorumLost, kindWaiting, kindNoCorosync, kindWarning}, kind) ||
 			kind == kindError && e.program == pmxcfs[0]
