@@ -17,6 +17,6 @@
 //	undo_decide.go         decide what a rollback does, from what the nodes report
 //	undo_last_resort.go    say how to give up if a rollback needs a dead node
 //	restored*.go           check after a rollback that the cluster is as it was
-//	sighting.go            what the nodes report at one moment
+//	snapshot.go            what the nodes report at one moment
 //	operation.go agreed.go what the journals say of an operation
 package operation

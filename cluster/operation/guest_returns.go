@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
@@ -29,13 +29,13 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, nil
 	}
 	err := r.recheckReturns(ctx, act, act.Nodes[0], back.Moves[0].To)
-	hindered, isHindered := errors.AsType[*risk.UnsafeReturnError](err)
-	if !isHindered {
+	unsafe, isUnsafe := errors.AsType[*risk.UnsafeReturnError](err)
+	if !isUnsafe {
 		return act, err
 	}
-	r.warnOf("warning: ", hindered.Err)
-	r.keptAway = append(r.keptAway, withoutNames(hindered.Guests, r.keptAway)...)
-	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
+	r.warnOf("warning: ", unsafe.Err)
+	r.unreturnedGuests = append(r.unreturnedGuests, lists.Without(unsafe.Guests, r.unreturnedGuests)...)
+	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(unsafe.Guests, m.Guest) })
 	act.Ops = []node.Op{op.MigrateGuests(back)}
 	return act, nil
 }
@@ -59,23 +59,4 @@ func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string)
 		}
 	}
 	return err
-}
-
-// findKeptMaintenance finds the nodes that the rollback has left in HA's maintenance mode.
-func (c *comparison) findKeptMaintenance() {
-	for _, name := range c.plan.NodeNames() {
-		err, format := c.keptInMaintenance[name], "it is still in maintenance mode: %s"
-		if !c.states[name].isDrained {
-			continue
-		}
-		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
-			format = "it is still in maintenance mode, because HA's guests could not be checked before their return: %s"
-		}
-		for _, p := range problem.ProblemsOf(err) {
-			if p.Node != "" && p.Node != name {
-				p.Message = p.Node + ": " + p.Message
-			}
-			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), format, p.Message)
-		}
-	}
 }

@@ -170,25 +170,25 @@ func (o *Operation) stepIndex(step string) int {
 	return slices.IndexFunc(o.entry.Plan.Steps, func(s node.Step) bool { return s.ID == step })
 }
 
-// owedNodes returns the nodes that still have to be rolled back, if the operation
+// pendingNodes returns the nodes that still have to be rolled back, if the operation
 // was rolled back on others. These are the nodes that the operation may have
 // changed. They include nodes whose journal could not be read, and nodes that were left
-// behind. If the operation was rolled back on no node, owedNodes returns nil.
-func (o *Operation) owedNodes() []string {
-	var owed []string
+// behind. If the operation was rolled back on no node, pendingNodes returns nil.
+func (o *Operation) pendingNodes() []string {
+	var pending []string
 	undone := false
 	for _, name := range o.entry.Plan.NodeNames() {
 		log, read := o.logs[name]
 		ended := (node.Entry{Log: log}).Ended() == node.Undone
 		undone = undone || ended
 		if !ended && (len(log) > 0 || !read) || o.isLeftBehind(name) {
-			owed = append(owed, name)
+			pending = append(pending, name)
 		}
 	}
 	if !undone {
 		return nil
 	}
-	return append([]string{}, owed...)
+	return append([]string{}, pending...)
 }
 
 // isLeftBehind reports whether a rollback has put a corosync.conf in place on other nodes that
@@ -198,7 +198,7 @@ func (o *Operation) isLeftBehind(name string) bool {
 	for _, step := range o.entry.Plan.Steps {
 		for i, act := range step.Undo {
 			puts := actHas(act, op.InstallsConf)
-			did := func(name string) bool { return hasUndone(o.logs[name], actName(step, i)) }
+			did := func(name string) bool { return hasUndone(o.logs[name], actID(step, i)) }
 			if puts && slices.Contains(act.Nodes, name) && !did(name) && slices.ContainsFunc(act.Nodes, did) {
 				return true
 			}
@@ -244,18 +244,18 @@ func (o *Operation) lastMaybeBegun() int {
 	return last
 }
 
-// commitsBy reports whether the operation has passed a commit point that the journals do not
+// hasUnrecordedCommitPoint reports whether the operation has passed a commit point that the journals do not
 // show, if the step with index last was begun.
-func (o *Operation) commitsBy(last int) bool {
+func (o *Operation) hasUnrecordedCommitPoint(last int) bool {
 	known, _ := o.entry.Plan.FirstToUndo(o.lastBegun())
-	first, stood := o.entry.Plan.FirstToUndo(last)
-	return first > known && stood != ""
+	first, commitPoint := o.entry.Plan.FirstToUndo(last)
+	return first > known && commitPoint != ""
 }
 
 // firstOpen returns the index of the first step that is not complete. Some of its
 // nodes have not carried it out, or its effect may not have been seen.
 func (o *Operation) firstOpen() int {
-	if drain := o.givenBack(); drain >= 0 {
+	if drain := o.canceledDrain(); drain >= 0 {
 		return drain
 	}
 	last := o.lastBegun()
@@ -282,8 +282,8 @@ func (o *Operation) firstOpen() int {
 
 // Stood returns the commit point that Undo would keep, or "". See Step.Stands.
 func (o *Operation) Stood() string {
-	_, stood := o.entry.Plan.FirstToUndo(o.lastBegun())
-	return cmp.Or(stood, keptByPaused(o.entry.Plan, o.lastBegun()))
+	_, commitPoint := o.entry.Plan.FirstToUndo(o.lastBegun())
+	return cmp.Or(commitPoint, commitPointOfPaused(o.entry.Plan, o.lastBegun()))
 }
 
 // Plan returns the plan of the operation.

@@ -43,13 +43,13 @@ func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act, send func(nod
 	first.Ops, rest.Ops = act.Ops[:at], act.Ops[at:]
 	if at > 0 {
 		err = send(first)
-		rest.Nodes = withoutNames(rest.Nodes, node.NamedNodes(err))
+		rest.Nodes = lists.Without(rest.Nodes, node.NamedNodes(err))
 	}
 	refusals, lost := g.awaitJoined(ctx, lists.Filter(rest.Nodes, func(name string) bool {
 		return slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.entry.Plan, name, o) })
 	}))
 	joined := rest
-	joined.Nodes = withoutNames(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))
+	joined.Nodes = lists.Without(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))
 	rest.Nodes = node.NamedNodes(refusals)
 	return rest, refusals, node.JoinErrors(err, lost, send(joined))
 }
@@ -74,7 +74,7 @@ func needsGuard(plan *node.Plan, name string, o node.Op) bool {
 // awaitJoined waits until Pacemaker may start on the nodes. It returns why it must not on some of
 // them, and the errors of those that cannot be asked.
 func (g pacemakerGuard) awaitJoined(ctx context.Context, waiting []string) (refusals, lost error) {
-	seen := sighting{}
+	seen := snapshot{}
 	refuse := func(name string) error { return g.refusal(name, seen) }
 	limit := g.grace() + g.moreTime()
 	defer g.explainWait(limit, func() string { return "pacemaker starts only on a node that has joined the others; waiting" })()
@@ -83,7 +83,7 @@ func (g pacemakerGuard) awaitJoined(ctx context.Context, waiting []string) (refu
 		own := g.askWith(ctx, waiting, g.votesOf)
 		silent := own.silentNodes()
 		lost = node.JoinErrors(lost, node.Each(silent, func(name string) error { return node.WrapError(name, own[name].err) }))
-		waiting = slices.DeleteFunc(withoutNames(waiting, silent), func(name string) bool { return hasMajority(own.quorumStatus(name)) })
+		waiting = slices.DeleteFunc(lists.Without(waiting, silent), func(name string) bool { return hasMajority(own.quorumStatus(name)) })
 		if len(waiting) == 0 {
 			return nil, lost
 		}
@@ -119,7 +119,7 @@ func hasMajority(s quorum.Status) bool {
 }
 
 // refusal returns why Pacemaker must not start on a node now, or nil.
-func (g pacemakerGuard) refusal(name string, seen sighting) error {
+func (g pacemakerGuard) refusal(name string, seen snapshot) error {
 	reason, remedy := g.whyNotJoined(name, seen)
 	if reason == "" {
 		return nil
@@ -131,7 +131,7 @@ func (g pacemakerGuard) refusal(name string, seen sighting) error {
 
 // whyNotJoined returns why a node has not joined the others and what to do about it, or "". Nodes on
 // which corosync is stopped are not waited for. A node that was seen running is not taken for stopped when it goes silent.
-func (g pacemakerGuard) whyNotJoined(name string, seen sighting) (reason, remedy string) {
+func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy string) {
 	plan, own, then := g.entry.Plan, seen.quorumStatus(name), "; then: "+g.next(name)
 	switch {
 	case seen.isStopped(name):
@@ -143,7 +143,7 @@ func (g pacemakerGuard) whyNotJoined(name string, seen sighting) (reason, remedy
 	}
 	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)" + then
 	var apart, unknown []string
-	for _, other := range withoutNames(plan.NodeNames(), []string{name}) {
+	for _, other := range lists.Without(plan.NodeNames(), []string{name}) {
 		status, was := seen.quorumStatus(other), plan.Seen[other]
 		switch {
 		case seen.isStopped(other), hasMember(own, status.NodeID), was.Baseline != nil && hasMember(own, was.Baseline.ID):
@@ -197,39 +197,4 @@ func missesUnplannedMembers(plan *node.Plan, name string, now quorum.Status) boo
 // withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
 func withoutPacemaker(ops []node.Op) []node.Op {
 	return withoutOps(ops, op.StartsPacemaker|op.NeedsPacemaker)
-}
-
-// stopPacemaker stops Pacemaker on the nodes of an act that restarts corosync. A lost connection is left to that act.
-func (u *undoing) stopPacemaker(ctx context.Context, what, name string, act node.Act) error {
-	if err := u.awaitSuccessor(ctx, act); err != nil {
-		return err
-	}
-	return node.Each(act.Nodes, func(nodeName string) error {
-		if !u.run.runsPacemaker(ctx, nodeName) {
-			return nil
-		}
-		u.restarted.Store(nodeName, true)
-		stop := node.Step{ID: pacemakerActName(name), What: what, Do: node.ActOn([]string{nodeName}, op.StopUnit("pacemaker"))}
-		if err := u.run.runAct(ctx, backward{undoing: u}, stop); !node.MayWorkLater(err) {
-			return err
-		}
-		return nil
-	})
-}
-
-// pacemakerActName returns the name in the journal for the stop and the start of Pacemaker around an act.
-func pacemakerActName(name string) string { return name + "-pacemaker" }
-
-// restartPacemaker starts Pacemaker again where an act of the rollback has stopped it, to restart corosync.
-func (u *undoing) restartPacemaker(ctx context.Context, what, name string) error {
-	var nodes []string
-	for _, nodeName := range u.plan.NodeNames() {
-		if _, wasStopped := u.restarted.LoadAndDelete(nodeName); wasStopped {
-			nodes = append(nodes, nodeName)
-		}
-	}
-	if len(nodes) == 0 {
-		return nil
-	}
-	return u.undoAct(ctx, what, pacemakerActName(name), node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("pacemaker")}, Soft: true})
 }

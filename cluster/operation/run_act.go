@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -96,6 +97,61 @@ func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit
 	}
 	return r.followPending(ctx, name, step, err)
 }
+
+// backward is the direction of a rollback. It skips what is refused and continues, because later acts
+// may have services to start. The verification at the end of the rollback reports what is missing.
+type backward struct {
+	*rollback
+	seen snapshot // the nodes just before the act; it may be nil unless the act reloads corosync.conf
+}
+
+func (b backward) send(ctx context.Context, step node.Step) error {
+	act := step.Do
+	return node.Each(act.Nodes, func(name string) error {
+		err := b.sendOps(ctx, name, step.ID, act.OpsFor(name))
+
+		hasReloadFailed := isPermanent(err) && act.HasOp(op.KindReloadConf)
+		if hasReloadFailed && b.seen.isAlone(name) {
+			err = b.restartInstead(ctx, name, step.ID, err)
+		}
+		err = b.adviseIfUnjoined(name, err)
+
+		if act.Soft && isPermanent(err) {
+			b.noteStandbyFailure(name, act)
+			b.noteNooutFailure(step)
+			err = b.run.warnInstead(ctx, err)
+		}
+		return node.WrapStepError(name, step.What, err)
+	})
+}
+
+// sendOps runs Ops on one node, except those that must not run there. id names the act in the journal.
+func (b backward) sendOps(ctx context.Context, name, id string, ops []node.Op) error {
+	n, err := b.run.connectFor(ctx, name, ops)
+	if err != nil {
+		return err
+	}
+
+	ops = b.withoutForbiddenStarts(name, ops)
+	b.notePacemakerRestart(ctx, name, ops)
+
+	note := node.Note{Phase: node.Undoing, Step: id}
+	return b.run.doOps(ctx, n, note, ops, op.TimeLimit(ops...)+b.run.moreTime())
+}
+
+// restartInstead restarts corosync on a node that is alone, and on which a reload has failed. The others may have made a
+// change that no reload can carry out, such as another address for a link.
+func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr error) error {
+	err := b.sendOps(ctx, name, id, []node.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")})
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("%w; and it cannot be restarted: %w", reloadErr, err)
+	return (&problem.NodeError{Node: name, Code: problem.CodeStep, Err: err}).Advise(restartByHand)
+}
+
+// isPermanent reports whether err is a failure that another attempt would not fix.
+func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) }
 
 // doOps has a node carry out operations. If the first one is op.AwaitIdle, it waits for pacemaker before.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {

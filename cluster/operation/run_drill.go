@@ -23,7 +23,7 @@ func unblockStep(drill *node.Plan) node.Step {
 func (r *run) endDrill(ctx context.Context) error {
 	step := unblockStep(r.entry.Plan)
 	ended := r.reportStep(step, true)
-	err := r.carryOut(ctx, step)
+	err := r.sendStep(ctx, step)
 	ended(err)
 	if err != nil {
 		return r.unfinishedError(err, nil, "")

@@ -3,6 +3,7 @@ package operation
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"clusterctl/cluster/problem"
 )
@@ -70,3 +71,25 @@ func Stood(err error) string {
 func (e *UndoneError) Error() string { return e.Cause.Error() }
 
 func (e *UndoneError) Unwrap() error { return e.Cause }
+
+func (r *run) unfinishedError(cause, undo error, commitPoint string) error {
+	e := &UnfinishedOpError{ID: r.entry.ID, Node: r.names()[0], Cause: cause, Undo: undo, Stood: commitPoint}
+
+	isFailure := func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored }
+	e.NotRestored = undo != nil && !slices.ContainsFunc(problem.ProblemsOf(undo), isFailure)
+
+	for _, name := range r.names() {
+		if r.nodes[name] != nil {
+			e.Node = name
+			break
+		}
+	}
+	return e
+}
+
+// endedByOther returns the error of a run whose operation another clusterctl has
+// ended. That clusterctl has already reported the outcome.
+func (r *run) endedByOther() error {
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", problem.ToolCommand("status")+" shows what there is now",
+		"operation %s was ended by another clusterctl, while this one was held up", r.entry.ID)}
+}

@@ -85,7 +85,7 @@ func (r *run) resumeWithForeignChanges(ctx context.Context, first, lastBegun int
 	}
 	for _, act := range acts {
 		step := node.Step{ID: r.planned.Steps[first].ID + "/merge", What: "give corosync.conf a higher config_version", Do: act}
-		if err := r.carryOut(ctx, step); err != nil {
+		if err := r.sendStep(ctx, step); err != nil {
 			return r.unfinishedError(err, nil, "")
 		}
 	}
@@ -93,19 +93,34 @@ func (r *run) resumeWithForeignChanges(ctx context.Context, first, lastBegun int
 }
 
 // keepForeignChanges prepares a rollback down to the step with index first. It waits for lost nodes as an act does.
-func (u *undoing) keepForeignChanges(ctx context.Context, first int) (err error) {
-	rest := foreign.Rest{Undoes: true, First: first, Last: u.last, IsLate: u.late != nil, HasJustFailed: u.run.hasJustFailed}
+func (rb *rollback) keepForeignChanges(ctx context.Context, first int) error {
+	rest := foreign.Rest{
+		Undoes:        true,
+		First:         first,
+		Last:          rb.last,
+		IsLate:        rb.isLate(),
+		HasJustFailed: rb.run.hasJustFailed,
+	}
+
+	var err error
 	for attempt := range maxLosses + 1 {
 		if attempt > 0 {
-			u.lookAtNodes(ctx)
+			rb.takeSnapshot(ctx) // waits for lost nodes, or leaves them out
 		}
-		names := slices.DeleteFunc(u.presentNodes(), func(name string) bool { return rest.IsLate && !slices.Contains(u.late, name) })
-		_, err = u.run.keepForeignChanges(ctx, rest, names)
-		if _, isRefused := errors.AsType[conflictError](err); err == nil || isRefused {
+
+		names := rb.presentNodes()
+		if rest.IsLate {
+			names = lists.Filter(names, func(name string) bool { return slices.Contains(rb.late, name) })
+		}
+
+		_, err = rb.run.keepForeignChanges(ctx, rest, names)
+		_, isConflict := errors.AsType[conflictError](err)
+		if err == nil || isConflict {
 			break
 		}
 	}
-	u.plan = u.run.entry.Plan
+
+	rb.plan = rb.run.entry.Plan
 	return err
 }
 

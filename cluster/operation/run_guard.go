@@ -189,7 +189,7 @@ func (r *run) guardStop(ctx context.Context, a node.Act) error {
 
 // checkVotesWithout returns the reason why an act must not stop its nodes now, or nil. The
 // members in a.Want must have been asked.
-func checkVotesWithout(a node.Act, seen sighting) error {
+func checkVotesWithout(a node.Act, seen snapshot) error {
 	relied := map[node.ID]bool{}
 	var all []*node.Runtime
 	down := 0
@@ -243,7 +243,7 @@ func stopsDeviceAlone(a node.Act) bool {
 
 // checkVotesWithoutDevice refuses an act for those of its nodes that need the quorum device now. A node of the plan counts
 // only if its corosync has answered, because the others may not have noticed its loss yet.
-func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen sighting) error {
+func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen snapshot) error {
 	isLost := map[node.ID]bool{}
 	for _, m := range plan.AwaitedMembers() {
 		isLost[m.ID] = slices.Contains(plan.NodeNames(), m.Name) && len(seen.quorumStatus(m.Name).Members) == 0
@@ -279,7 +279,7 @@ func (r *run) guardLinks(ctx context.Context, a node.Act) error {
 
 // checkLinkRemoval returns the reason why no link may be removed or interrupted now,
 // or nil. One of the links that stay must connect all members. The members must have been asked.
-func checkLinkRemoval(stay []int, members []node.Member, seen sighting) error {
+func checkLinkRemoval(stay []int, members []node.Member, seen snapshot) error {
 	missing := ""
 	for _, link := range stay {
 		if missing = seen.missingLink(link, members); missing == "" {

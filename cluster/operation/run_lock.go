@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/node"
@@ -68,4 +69,46 @@ func (r *run) lockNode(ctx context.Context, n node.Node) error {
 		return &problem.NodeError{Node: n.Name(), Code: problem.CodeHeld, Err: held, Remedy: "wait until that has ended, then run this again"}
 	}
 	return node.WrapError(n.Name(), err)
+}
+
+// checkUnchanged reads every node once more, now that no other clusterctl can change it.
+// It refuses if anything that the plan was made from has changed.
+func (r *run) checkUnchanged(ctx context.Context) error {
+	if r.entry.Plan.Seen == nil {
+		return nil
+	}
+	facts := make(map[string]*node.Facts)
+	seen := make(map[string]node.Seen)
+	var mu sync.Mutex
+	err := node.Each(r.names(), func(name string) error {
+		f, err := r.nodes[name].Relied(ctx)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		if p := f.NoAnswer(); p != nil && r.entry.Plan.Seen[name].Active {
+			return &problem.NodeError{Node: name, Code: p.Code, Remedy: p.Remedy, Err: f.Runtime.Err}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		facts[name], seen[name] = f, f.SeenState()
+		if f.Runtime != nil {
+			r.noteTimeouts(f.Runtime)
+		}
+		f.Runtime = nil // it takes much memory
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var ps problem.Problems
+	var all []*node.Facts
+	for _, name := range r.names() {
+		all = append(all, facts[name])
+		was, is := r.entry.Plan.Seen[name], seen[name]
+		if what := was.WhatChanged(is); what != "" {
+			ps.Add(problem.CodeChanged, name, "run the command again", "%s changed while this began", what)
+		}
+	}
+	r.ended = node.EndedOperations(all)
+	return ps.Err()
 }

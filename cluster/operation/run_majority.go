@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/quorum"
 )
@@ -27,7 +28,7 @@ type shift struct {
 func shiftsUpTo(plan *node.Plan, last int) []shift {
 	var shifts []shift
 	for _, step := range plan.Steps[:last+1] {
-		others := withoutNames(plan.NodeNames(), step.Do.Nodes)
+		others := lists.Without(plan.NodeNames(), step.Do.Nodes)
 		switch {
 		case step.Do.HasOp(op.KindAddSpareVote) && len(step.Do.Nodes) == 1 && len(others) == 1:
 			shifts = append(shifts, shift{SpareVote: op.SpareVoteOf(step.Do.Ops[0]), step: step, holder: step.Do.Nodes[0], other: others[0]})
@@ -50,7 +51,7 @@ func currentShift(plan *node.Plan, i int) (shift, bool) {
 // renewSpareVote repeats the shift of a turn that is resumed, because a restart or a reload may have ended the vote since.
 func (r *run) renewSpareVote(ctx context.Context, last int) {
 	if s, isShifted := currentShift(r.entry.Plan, last); isShifted {
-		r.warnOf("warning: ", r.carryOut(ctx, s.step)) // without the vote, the guards refuse to take the other node down
+		r.warnOf("warning: ", r.sendStep(ctx, s.step)) // without the vote, the guards refuse to take the other node down
 	}
 }
 
@@ -99,25 +100,25 @@ func (r *run) explainLostMajority(ctx context.Context, failed int, cause error) 
 }
 
 // checkShifts refuses an act of a rollback that is not safe while a node may have a spare vote.
-func (u *undoState) checkShifts(act node.Act, seen sighting) error {
-	if act.HasOp(op.KindDropSpareVote) && seen.seesMember(u.leftOutIDs()) {
-		return u.checkLostNodes(seen) // sshd stops early in a shutdown, so that member may be about to leave
+func (rb *rollbackState) checkShifts(act node.Act, seen snapshot) error {
+	if act.HasOp(op.KindDropSpareVote) && seen.seesMember(rb.leftOutIDs()) {
+		return rb.checkLostNodes(seen) // sshd stops early in a shutdown, so that member may be about to leave
 	}
 	if act.HasOp(op.KindReloadConf) {
-		return u.checkSpareVoteReload(act, seen)
+		return rb.checkSpareVoteReload(act, seen)
 	}
 	i := slices.IndexFunc(act.Ops, func(o node.Op) bool { return opHas(o, op.InstallsConf) })
-	shifts := shiftsUpTo(u.plan, u.last)
+	shifts := shiftsUpTo(rb.plan, rb.last)
 	if i < 0 || len(shifts) == 0 {
 		return nil
 	}
-	conf, err := u.plan.ConfigOf(act.Ops[i].Blob)
+	conf, err := rb.plan.ConfigOf(act.Ops[i].Blob)
 	if err != nil {
 		return err
 	}
 	for _, s := range shifts {
 		hasFewerVotes := func(n corosyncconf.Node) bool { return n.ID == s.Holder && n.Votes < s.Votes }
-		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !u.mayRestoreVotes(s, seen) {
+		if slices.ContainsFunc(conf.Nodes, hasFewerVotes) && !rb.mayRestoreVotes(s, seen) {
 			return (&problem.NodeError{Node: s.other, Code: problem.CodeQuorum,
 				Err: fmt.Errorf("cannot restore its majority unless both nodes are members; until then, corosync.conf gives each %s",
 					problem.CountOf(s.Votes, "vote"))}).
@@ -128,13 +129,13 @@ func (u *undoState) checkShifts(act node.Act, seen sighting) error {
 }
 
 // checkSpareVoteReload refuses a reload that would end the spare vote of a node that is alone, and with it its quorum.
-func (u *undoState) checkSpareVoteReload(act node.Act, seen sighting) error {
-	for _, s := range shiftsUpTo(u.plan, len(u.plan.Steps)-1) { // a rollback that restarts nodes gives such votes too
+func (rb *rollbackState) checkSpareVoteReload(act node.Act, seen snapshot) error {
+	for _, s := range shiftsUpTo(rb.plan, len(rb.plan.Steps)-1) { // a rollback that restarts nodes gives such votes too
 		members := seen.quorumStatus(s.holder).Members
 		if len(members) != 1 || members[0].Votes <= s.Votes {
 			continue
 		}
-		conf, err := u.plan.ConfigOf(act.Conf)
+		conf, err := rb.plan.ConfigOf(act.Conf)
 		if err != nil {
 			return err
 		}
@@ -149,11 +150,11 @@ func plannedVotes(_ quorum.Member, planned int) int { return planned }
 
 // mayRestoreVotes reports whether the other node of a shift may get its majority back in corosync.conf. If the holder
 // still had its spare vote, both would have quorum alone.
-func (u *undoState) mayRestoreVotes(s shift, seen sighting) bool {
+func (rb *rollbackState) mayRestoreVotes(s shift, seen snapshot) bool {
 	switch {
-	case u.leftOut[s.holder]:
+	case rb.leftOut[s.holder]:
 		return seen.hasQuorum(s.other)
-	case u.leftOut[s.other]:
+	case rb.leftOut[s.other]:
 		return false
 	}
 	hasEndedVote := func(m quorum.Member) bool { return m.NodeID == s.Holder && m.Votes <= s.Votes }
@@ -161,8 +162,8 @@ func (u *undoState) mayRestoreVotes(s shift, seen sighting) bool {
 }
 
 // howToExpect is the remedy for a node that expects other votes after a rollback than it did before.
-func (u *undoState) howToExpect(votes int) string {
-	if len(shiftsUpTo(u.plan, u.last)) > 0 {
+func (rb *rollbackState) howToExpect(votes int) string {
+	if len(shiftsUpTo(rb.plan, rb.last)) > 0 {
 		return "when both nodes are members, run there: corosync-cfgtool -R"
 	}
 	return problem.ToolCommand("expected", fmt.Sprint(votes))

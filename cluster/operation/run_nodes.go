@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 )
 
 // node returns the node with this name. If its connection was lost, node connects
@@ -127,7 +128,7 @@ func (r *run) isConnected(name string) bool {
 // connectedFirst returns the names of the nodes. Those that would have to be dialled again come last.
 func (r *run) connectedFirst() []string {
 	lost := slices.DeleteFunc(r.names(), r.isConnected)
-	return append(withoutNames(r.names(), lost), lost...)
+	return append(lists.Without(r.names(), lost), lost...)
 }
 
 // fromEachNode asks nodes at once, and returns their answers by name.

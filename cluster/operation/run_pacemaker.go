@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -27,18 +28,18 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 	began, joinedAt, busyAt, dc := time.Now(), time.Now(), time.Now(), ""
 	explain := r.explainChanges()
 	for {
-		look, err := reader.LookAtPacemaker(ctx, dc)
+		snap, err := reader.LookAtPacemaker(ctx, dc)
 		switch {
 		case err != nil:
 			return err
-		case look.Unit.Active == "", w.IfRunning && !look.Unit.Running():
+		case snap.Unit.Active == "", w.IfRunning && !snap.Unit.Running():
 			return nil
-		case !look.Unit.Running():
-			return pacemakerError(name, problem.ToolCommand("start", name), "pacemaker is %s; its log ends:\n%s", look.Unit.Active, look.Log)
+		case !snap.Unit.Running():
+			return pacemakerError(name, problem.ToolCommand("start", name), "pacemaker is %s; its log ends:\n%s", snap.Unit.Active, snap.Log)
 		}
 		awaited, askedDC := "pacemaker on "+name+" to answer", dc
 		dc = ""
-		if s := look.State; s != nil {
+		if s := snap.State; s != nil {
 			down := r.services.noteResources(s)
 			if err := r.checkIncidents(name, w, s, down); err != nil {
 				return err
@@ -47,7 +48,7 @@ func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerR
 				return nil
 			}
 			if awaited = w.Missing(s); awaited == "" {
-				if !look.IsIdle || s.DC != askedDC {
+				if !snap.IsIdle || s.DC != askedDC {
 					busyAt = time.Now()
 				} else if err := r.checkOutages(name, w, s); err != nil || len(down) == 0 || !r.services.isAwaitingMove {
 					return err
@@ -170,15 +171,6 @@ func (r *run) isFenced(name string) bool {
 	return isFenced
 }
 
-// mustStayOpen reports whether a rollback from this step would stop more nodes, after one was fenced.
-func (r *run) mustStayOpen(last int) bool {
-	stopsNodes := func(a node.Act) bool { return actHas(a, op.RestartsUnit|op.StopsUnit) }
-	first, _ := r.entry.Plan.FirstToUndo(last)
-	steps := r.entry.Plan.Steps[first : last+1]
-	return slices.ContainsFunc(r.names(), r.isFenced) &&
-		slices.ContainsFunc(steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, stopsNodes) })
-}
-
 // watchStop looks at pacemaker from another node while a step stops it. It says which resource the
 // stop waits for. The function that it returns gets the step's error, and returns it with its cause.
 func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) error) {
@@ -191,7 +183,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 	}
 	var incidents []crm.Incident // a failed stop is forgotten when its node has been fenced, so they are collected
 	explain := r.explainChanges()
-	look := func() {
+	snap := func() {
 		seen, err := witness.LookAtPacemaker(ctx, "")
 		if err != nil || seen.State == nil {
 			return
@@ -212,7 +204,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 	go func() {
 		defer close(watched)
 		for pauseFor(stepCtx, time.Second) {
-			look()
+			snap()
 		}
 	}()
 	hasFenced := func() bool {
@@ -221,7 +213,7 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 	return func(err error) error {
 		stepEnded()
 		<-watched
-		for began := time.Now(); len(node.LostNodes(err)) > 0 && !hasFenced() && time.Since(began) < fenceLimit; look() {
+		for began := time.Now(); len(node.LostNodes(err)) > 0 && !hasFenced() && time.Since(began) < fenceLimit; snap() {
 			if !pauseFor(ctx, time.Second) {
 				break
 			}
@@ -242,7 +234,7 @@ func (r *run) findWitness(ctx context.Context, step node.Step) (node.PacemakerRe
 		return nil, crm.Wait{}
 	}
 	wait, _ := op.WaitOf(steps[next].Do.Ops[0]) // the next step reports an error
-	for _, name := range withoutNames(steps[next].Do.Nodes, step.Do.Nodes) {
+	for _, name := range lists.Without(steps[next].Do.Nodes, step.Do.Nodes) {
 		if n, err := r.node(ctx, name); err == nil {
 			reader, _ := n.(node.PacemakerReader)
 			return reader, wait

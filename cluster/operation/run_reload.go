@@ -17,7 +17,7 @@ import (
 // the expected votes of the quorate members, which still had the old configuration.
 // Then it was cut off from them during the reload. A second reload corrects its
 // expected votes.
-func (r *run) needsSecondReload(ctx context.Context, a node.Act, said map[string]*node.Runtime) bool {
+func (r *run) needsSecondReload(ctx context.Context, a node.Act, answers map[string]*node.Runtime) bool {
 	f, err := corosyncconf.Parse(node.ConfPath, r.entry.Plan.Blobs[a.Conf])
 	if a.Conf == "" || err != nil || !a.HasOp(op.KindReloadConf) {
 		return false
@@ -30,21 +30,21 @@ func (r *run) needsSecondReload(ctx context.Context, a node.Act, said map[string
 		return rt.Err == nil && rt.Quorum.Expected > max(conf.ExpectedVotes(), rt.Quorum.Total)
 	}
 	for end := time.Now().Add(time.Second); ; { // the member may be about to learn the new votes
-		maps.DeleteFunc(said, func(_ string, rt *node.Runtime) bool { return !more(rt) })
-		if len(said) == 0 || time.Now().After(end) {
-			return len(said) > 0
+		maps.DeleteFunc(answers, func(_ string, rt *node.Runtime) bool { return !more(rt) })
+		if len(answers) == 0 || time.Now().After(end) {
+			return len(answers) > 0
 		}
 		select {
 		case <-ctx.Done():
 			return false
 		case <-time.After(pollLast):
 		}
-		for name := range said {
+		for name := range answers {
 			rt, err := r.readRuntime(ctx, name)
 			if err != nil {
 				rt = &node.Runtime{Err: err}
 			}
-			said[name] = rt
+			answers[name] = rt
 		}
 	}
 }

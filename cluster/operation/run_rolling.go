@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
@@ -37,15 +38,15 @@ func (r *run) pausesAt(i int) bool {
 // pausedError reports that the operation stays open after a step has failed.
 func (r *run) pausedError(step node.Step, cause error) error {
 	e := &UnfinishedOpError{ID: r.entry.ID, Node: r.names()[0], Cause: cause, IsPaused: true}
-	if others := withoutNames(r.names(), slices.Concat(step.Do.Nodes, node.NamedNodes(cause))); len(others) > 0 {
+	if others := lists.Without(r.names(), slices.Concat(step.Do.Nodes, node.NamedNodes(cause))); len(others) > 0 {
 		e.Node = others[0]
 	}
 	return e
 }
 
-// keptByPaused returns what the undo of a plan that pauses leaves in place, or "". last is the
+// commitPointOfPaused returns what the undo of a plan that pauses leaves in place, or "". last is the
 // index of the last step that was begun.
-func keptByPaused(plan *node.Plan, last int) string {
+func commitPointOfPaused(plan *node.Plan, last int) string {
 	for _, step := range plan.Steps[:last+1] {
 		if kept := op.TraitsOf(step.Do.Ops...).Kept; kept != "" {
 			return kept
@@ -227,7 +228,7 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 
 // checkOthersUp refuses to take a node down unless all other members run and see each other, even
 // if quorum could do without two. They must have been asked.
-func (r *run) checkOthersUp(others []node.Member, seen sighting) error {
+func (r *run) checkOthersUp(others []node.Member, seen snapshot) error {
 	for _, m := range others {
 		if !slices.Contains(r.names(), m.Name) { // it takes no part, so only the others can tell
 			continue

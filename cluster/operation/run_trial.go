@@ -30,7 +30,7 @@ func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.
 	}
 	switch {
 	case node.Act{Ops: ops}.HasOp(op.KindKeepNetwork), needsNewAddress(planned, ops):
-		return r.connectAnew(ctx, name, confirmPatience)
+		return r.connectOverNewNetwork(ctx, name, confirmPatience)
 	case losesAddress && planned.MovesTo.IsValid():
 		return r.connectAtOldAddress(ctx, name)
 	}
@@ -53,7 +53,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 	case trial.Kind == op.KindKeepNetwork, !isMoving && !node.LostConnection(err):
 		return r.blameVLANs(name, err)
 	}
-	n, err := r.connectAnew(ctx, name, time.Duration(trial.N)*time.Second)
+	n, err := r.connectOverNewNetwork(ctx, name, time.Duration(trial.N)*time.Second)
 	if err != nil {
 		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
 			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
@@ -155,9 +155,9 @@ func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault 
 	return node.FindBondFaults(sections)
 }
 
-// connectAnew closes the connection to a node, and makes another one to the address that the node
+// connectOverNewNetwork closes the connection to a node, and makes another one to the address that the node
 // has with its new network. An old connection may survive a change that keeps everybody else out.
-func (r *run) connectAnew(ctx context.Context, name string, patience time.Duration) (node.Node, error) {
+func (r *run) connectOverNewNetwork(ctx context.Context, name string, patience time.Duration) (node.Node, error) {
 	connect := func() (node.Node, error) { return r.connectAndLock(ctx, r.plannedNode(name).AfterChange()) }
 	return r.replaceConnection(ctx, name, patience, connect)
 }

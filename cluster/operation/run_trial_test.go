@@ -25,7 +25,7 @@ func TestATrialWaitsForTheNetworkButRepeatsNoRefusedLogin(t *testing.T) {
 			return nil, &problem.NodeError{Node: "n1", Code: problem.CodeAuth, Err: errors.New("permission denied")}
 		}}
 		r := x.newRun(node.Entry{Plan: &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}}}, nil)
-		if _, err := r.connectAnew(t.Context(), "n1", confirmPatience); err == nil || tries != 3 {
+		if _, err := r.connectOverNewNetwork(t.Context(), "n1", confirmPatience); err == nil || tries != 3 {
 			t.Errorf("%d tries: %v", tries, err)
 		}
 	})

@@ -14,9 +14,9 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// askAgain asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
+// recheckStop asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
 // step, or at the one with which it is resumed. It also asks before a power-off, whose script checks nothing.
-func (r *run) askAgain(ctx context.Context, step node.Step) error {
+func (r *run) recheckStop(ctx context.Context, step node.Step) error {
 	if step.Asks == nil || slices.Equal(step.Asks.Nodes, r.askedAbout) && !step.Do.HasOp(op.KindPowerOff) {
 		return nil
 	}
@@ -71,24 +71,6 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 			return ctx.Err()
 		}
 	}
-}
-
-// awaitSuccessor holds a rollback back until the promoted resources of the node that an act restarts have a successor.
-// It asks about a node that stays off, for which the verdict has no other objection.
-func (u *undoing) awaitSuccessor(ctx context.Context, act node.Act) error {
-	plan := u.plan
-	i := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Asks != nil && slices.Equal(s.Asks.Nodes, act.Nodes) })
-	if i < 0 || plan.Pacemaker == nil || len(plan.Pacemaker.Promoted) == 0 || plan.Steps[i].Asks.KeepsResources {
-		return nil
-	}
-	stop := *plan.Steps[i].Asks
-	stop.Purpose = risk.StayOff
-	ps := problem.ProblemsOf(u.run.recheck(ctx, node.Step{Asks: &stop}))
-	for i := range ps {
-		ps[i].Remedy = "repair the other instances; or, if you accept the loss, run systemctl stop pacemaker on " +
-			problem.AndList(act.Nodes) + "; then: " + problem.ToolCommand("op", "undo")
-	}
-	return ps.Err()
 }
 
 // connectedNodes returns those of the nodes that are connected, or can be connected again.

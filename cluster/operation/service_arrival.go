@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
@@ -42,13 +43,13 @@ func (r *run) watchArrival(ctx context.Context, step node.Step) {
 		return
 	}
 
-	if _, look := r.askPacemaker(ctx, ""); look.State != nil {
-		if !w.hasMoved && !r.hasEarlierRunMoved(step) && look.State.Activity() == "" {
-			w.compareWith(look.State.Baseline())
+	if _, snap := r.askPacemaker(ctx, ""); snap.State != nil {
+		if !w.hasMoved && !r.hasEarlierRunMoved(step) && snap.State.Activity() == "" {
+			w.compareWith(snap.State.Baseline())
 		}
-		w.noteResources(look.State)
+		w.noteResources(snap.State)
 		if !w.isArriving() {
-			w.beforeArrival = look.State
+			w.beforeArrival = snap.State
 		}
 	}
 	w.hasMoved = true
@@ -93,20 +94,20 @@ func (r *run) checkAfterArrival(ctx context.Context, name string) error {
 	}
 
 	for began := time.Now(); ; {
-		look, ok := r.lookAtServices(ctx, serviceLook{})
+		snap, ok := r.readServices(ctx, serviceSnapshot{})
 		if !ok {
 			return nil
 		}
-		if fencings := look.pacemaker.FencingsSince(w.beforeArrival); len(fencings) > 0 {
+		if fencings := snap.pacemaker.FencingsSince(w.beforeArrival); len(fencings) > 0 {
 			return r.incidentError(name, fencings)
 		}
 
-		down := withoutNames(look.down, w.before.DownIn(w.beforeArrival))
+		down := lists.Without(snap.down, w.before.DownIn(w.beforeArrival))
 		if len(down) == 0 {
 			return nil
 		}
 		if time.Since(began) > w.patience() {
-			return cmp.Or(r.checkOutages(name, crm.Wait{}, look.pacemaker), strandedError(name, down))
+			return cmp.Or(r.checkOutages(name, crm.Wait{}, snap.pacemaker), strandedError(name, down))
 		}
 		if !pauseFor(ctx, time.Second) {
 			return ctx.Err()

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/crm"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 	"clusterctl/ssh"
@@ -19,10 +20,10 @@ import (
 // If a step fails while a service is down, the drained nodes get their work back before the run pauses or rolls back.
 // All of it follows from the steps of package outofservice, so it works for every command, and for older journals.
 
-// giveBackSuffix follows the id of a drain's step in the journal, when that drain is ended early.
-const giveBackSuffix = "/back"
+// cancelDrainSuffix follows the id of a drain's step in the journal, when that drain is ended early.
+const cancelDrainSuffix = "/back"
 
-func isGiveBack(n node.Note) bool { return strings.HasSuffix(n.Step, giveBackSuffix) }
+func cancelsDrain(n node.Note) bool { return strings.HasSuffix(n.Step, cancelDrainSuffix) }
 
 // openDrains returns the indexes of the steps that have moved work away from nodes which are still as they were: nothing
 // was stopped or switched since. last is the index of the last step that was begun.
@@ -40,11 +41,11 @@ func openDrains(plan *node.Plan, last int) (drains []int) {
 	return drains
 }
 
-// givenBack returns the index of the first step of a drain that was ended early, and has to be repeated; or -1.
-func (o *Operation) givenBack() int {
+// canceledDrain returns the index of the first step of a drain that was ended early, and has to be repeated; or -1.
+func (o *Operation) canceledDrain() int {
 	drains := openDrains(o.entry.Plan, o.lastBegun())
 	for _, log := range o.logs {
-		if slices.ContainsFunc(log, func(n node.Note) bool { return isGiveBack(n) && slices.Contains(drains, o.stepIndex(n.Step)) }) {
+		if slices.ContainsFunc(log, func(n node.Note) bool { return cancelsDrain(n) && slices.Contains(drains, o.stepIndex(n.Step)) }) {
 			return drains[0]
 		}
 	}
@@ -71,8 +72,8 @@ func (r *run) newRecovery(ctx context.Context) *recovery {
 	return c
 }
 
-// giveBack ends the drains if a service is down, and waits until it runs. failed is the index of the step that has failed.
-func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
+// restoreServices ends the drains if a service is down, and waits until it runs. failed is the index of the step that has failed.
+func (c *recovery) restoreServices(ctx context.Context, failed int, cause error) {
 	plan := c.entry.Plan
 	drains := openDrains(plan, failed)
 	if len(drains) > 0 && ctx.Err() == nil && !node.MayWorkLater(cause) && c.isGuestDown(ctx, drains[0], failed) {
@@ -85,13 +86,13 @@ func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*c.limit)
 	defer cancel()
-	look, ok := c.look(ctx, serviceLook{})
-	if !ok || len(look.down) == 0 {
+	snap, ok := c.readAndTrack(ctx, serviceSnapshot{})
+	if !ok || len(snap.down) == 0 {
 		return
 	}
 	var home string
 	for _, i := range drains {
-		if step := plan.Steps[i]; step.Do.HasOp(op.KindDrain) && c.mayTakeWork(ctx, step.Do.Nodes[0], look) {
+		if step := plan.Steps[i]; step.Do.HasOp(op.KindDrain) && c.mayTakeWork(ctx, step.Do.Nodes[0], snap) {
 			name := step.Do.Nodes[0]
 			if c.send(ctx, step.ID, "give "+name+" its work back", node.ActOn(step.Do.Nodes, op.Undrain(op.ByThisOperation))) {
 				home = name
@@ -106,23 +107,23 @@ func (c *recovery) giveBack(ctx context.Context, failed int, cause error) {
 	})
 }
 
-// look is lookAtServices that remembers what it has found down.
-func (c *recovery) look(ctx context.Context, last serviceLook) (serviceLook, bool) {
-	look, ok := c.lookAtServices(ctx, last)
-	c.affected = append(c.affected, withoutNames(look.down, c.affected)...)
-	return look, ok
+// readAndTrack is readServices that remembers what it has found down.
+func (c *recovery) readAndTrack(ctx context.Context, last serviceSnapshot) (serviceSnapshot, bool) {
+	snap, ok := c.readServices(ctx, last)
+	c.affected = append(c.affected, lists.Without(snap.down, c.affected)...)
+	return snap, ok
 }
 
 // send carries out an act that ends the drain with this id. It tries twice, and reports whether it has worked.
 func (c *recovery) send(ctx context.Context, id, what string, act node.Act) bool {
-	step := node.Step{ID: id + giveBackSuffix, What: what, Class: node.ClassStart, Do: act}
+	step := node.Step{ID: id + cancelDrainSuffix, What: what, Class: node.ClassStart, Do: act}
 	ended := c.reportStep(step, true)
-	err := c.carryOut(ctx, step)
+	err := c.sendStep(ctx, step)
 	if err != nil {
 		for _, name := range node.LostNodes(err) {
 			c.dropNode(name)
 		}
-		err = c.carryOut(ctx, step)
+		err = c.sendStep(ctx, step)
 	}
 	ended(err)
 	c.findings = append(c.findings, problem.ProblemsOf(err)...)
@@ -138,7 +139,7 @@ func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 	}
 	check := steps[1]
 	check.ID = c.entry.Plan.Steps[drain].ID + "/check"
-	err := c.carryOut(ctx, check)
+	err := c.sendStep(ctx, check)
 	if err == nil || node.MayWorkLater(err) {
 		return false
 	}
@@ -150,7 +151,7 @@ func (c *recovery) isGuestDown(ctx context.Context, drain, failed int) bool {
 // from the undo of their drain.
 func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 	steps := c.entry.Plan.Steps
-	c.keptAway = nil // those of earlier turns belong to other nodes
+	c.unreturnedGuests = nil // those of earlier turns belong to other nodes
 	revives := func(a node.Act) bool { return a.HasOp(op.KindRunNotedGuests) }
 	for _, step := range slices.Backward(steps[:failed]) {
 		i := slices.IndexFunc(step.Undo, revives)
@@ -170,8 +171,8 @@ func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 		case !isBack:
 			c.lost.Add(problem.CodeGuests, "", "start it with qm start or pct start, or migrate it by hand",
 				"a guest of %s is down, and could not be brought back", home)
-		case len(c.keptAway) > 0:
-			c.findings.Warn(problem.CodeGuests, "", "", "the guests run on %s again, except for %s", home, problem.AndList(c.keptAway))
+		case len(c.unreturnedGuests) > 0:
+			c.findings.Warn(problem.CodeGuests, "", "", "the guests run on %s again, except for %s", home, problem.AndList(c.unreturnedGuests))
 		default:
 			c.findings.Warn(problem.CodeGuests, "", "", "the guests run again on %s, %s after they began to leave it",
 				home, time.Since(c.migratedAt).Round(time.Second))
@@ -181,15 +182,15 @@ func (c *recovery) returnGuests(ctx context.Context, drain, failed int) {
 }
 
 // mayTakeWork reports whether the drain of a node may end.
-func (c *recovery) mayTakeWork(ctx context.Context, name string, look serviceLook) bool {
-	if look.pacemaker == nil {
+func (c *recovery) mayTakeWork(ctx context.Context, name string, snap serviceSnapshot) bool {
+	if snap.pacemaker == nil {
 		return true
 	}
-	member := c.memberIn(look.pacemaker, name)
+	member := c.memberIn(snap.pacemaker, name)
 	if !member.Online || member.Unclean || member.Shutdown || c.isFenced(name) {
 		return false
 	}
-	refusal := c.awaitCurrentScores(ctx, name, look)
+	refusal := c.awaitCurrentScores(ctx, name, snap)
 	c.findings, c.isUnsafe = append(c.findings, refusal...), c.isUnsafe || len(refusal) > 0
 	return len(refusal) == 0
 }
@@ -204,17 +205,17 @@ func (r *run) memberIn(s *crm.State, name string) crm.Node {
 
 // awaitCurrentScores waits until the agents have lowered the scores of the outdated copies on a drained node. If they do
 // not, it refuses while a service is down: Pacemaker then has a reason to move the promoted role.
-func (c *recovery) awaitCurrentScores(ctx context.Context, name string, look serviceLook) (refusal problem.Problems) {
+func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap serviceSnapshot) (refusal problem.Problems) {
 	explain := c.explainChanges()
 	for began := time.Now(); ; {
-		member := c.memberIn(look.pacemaker, name)
-		stale := c.services.staleCopiesOn(member.Name, look.pacemaker)
+		member := c.memberIn(snap.pacemaker, name)
+		stale := c.services.staleCopiesOn(member.Name, snap.pacemaker)
 		if len(stale) == 0 || !member.Standby {
 			return nil
 		}
 		explain("until the outdated copy of " + stale[0] + " on " + name + " cannot be promoted")
 		if time.Since(began) > min(promotionLimit, c.limit) || !pauseFor(ctx, time.Second) {
-			if len(look.down) > 0 {
+			if len(snap.down) > 0 {
 				refusal.Add(problem.CodeResource, name,
 					"repair the service on the other nodes; if you know that this copy has all data, end the standby by hand: "+
 						ssh.Quote("crm_standby", "--node", member.Name, "--delete"),
@@ -222,25 +223,10 @@ func (c *recovery) awaitCurrentScores(ctx context.Context, name string, look ser
 			}
 			return refusal
 		}
-		if next, ok := c.look(ctx, look); ok {
-			look = next
+		if next, ok := c.readAndTrack(ctx, snap); ok {
+			snap = next
 		}
 	}
-}
-
-// guardUndrain is awaitCurrentScores for an act of a rollback.
-func (u *undoing) guardUndrain(ctx context.Context, act node.Act) error {
-	c := u.run.recovery
-	if before := c.services.before; before == nil || len(before.Promoted) == 0 || !act.HasOp(op.KindUndrain) {
-		return nil
-	}
-	var ps problem.Problems
-	for _, name := range act.Nodes {
-		if look, ok := c.look(ctx, serviceLook{}); ok && !u.leftOut[name] {
-			ps = append(ps, c.awaitCurrentScores(ctx, name, look)...)
-		}
-	}
-	return ps.Err()
 }
 
 // staleCopiesOn returns the resources that Pacemaker could promote on a drained node, although another node may have
@@ -257,7 +243,7 @@ func (w *serviceWatch) staleCopiesOn(name string, s *crm.State) (stale []string)
 		})
 		isPromoting := slices.ContainsFunc(s.Resources, func(r crm.Resource) bool { return r.ID == id && r.Pending == "Promoting" })
 		wasLast := slices.Equal(w.lastOn[id], []string{name}) && !mayHaveServed && !isPromoting
-		hasStayed := len(withoutNames(serving[id], w.ranOn[id])) < len(serving[id])
+		hasStayed := len(lists.Without(serving[id], w.ranOn[id])) < len(serving[id])
 		if !wasLast && !hasStayed {
 			stale = append(stale, id)
 		}
@@ -268,22 +254,22 @@ func (w *serviceWatch) staleCopiesOn(name string, s *crm.State) (stale []string)
 // awaitServices waits until nothing is down, or the cluster manager has given up. It removes the obstacles that this run
 // has caused, with send. home is a node that has just got its work back, or "".
 func (c *recovery) awaitServices(ctx context.Context, home string, send func(act node.Act, what string)) {
-	first, ok := c.look(ctx, serviceLook{})
+	first, ok := c.readAndTrack(ctx, serviceSnapshot{})
 	if !ok || len(first.down) == 0 {
 		return
 	}
 	ended := c.report("wait for " + problem.AndList(first.down) + " to run again")
 	defer func() { ended(c.downProblems().Err()) }()
 	began, busyAt := time.Now(), time.Now()
-	for look := first; !ok || len(look.down) > 0; look, ok = c.look(ctx, look) {
-		for _, repair := range c.repairsFor(first, look, home) {
+	for snap := first; !ok || len(snap.down) > 0; snap, ok = c.readAndTrack(ctx, snap) {
+		for _, repair := range c.repairsFor(first, snap, home) {
 			send(repair.Do, repair.What)
-			look.isBusy = true
+			snap.isBusy = true
 		}
 		patience := c.services.patience()
-		if look.isBusy {
+		if snap.isBusy {
 			busyAt = time.Now()
-		} else if !look.isIdle {
+		} else if !snap.isIdle {
 			patience = max(patience, c.grace())
 		}
 		if time.Since(busyAt) > patience || time.Since(began) > c.limit || !pauseFor(ctx, pacemakerPoll+min(time.Since(began)/40, time.Second)) {
@@ -293,7 +279,7 @@ func (c *recovery) awaitServices(ctx context.Context, home string, send func(act
 }
 
 // repairsFor returns what has to be done before the cluster manager starts the services again, each only once.
-func (c *recovery) repairsFor(first, look serviceLook, home string) (repairs []node.Step) {
+func (c *recovery) repairsFor(first, snap serviceSnapshot, home string) (repairs []node.Step) {
 	add := func(on string, o node.Op, what string) {
 		step := node.Step{ID: "repair", What: what, Do: node.ActOn([]string{on}, o)}
 		check := node.Plan{Nodes: c.entry.Plan.Nodes, Steps: []node.Step{step}} // the names come from a node
@@ -302,12 +288,12 @@ func (c *recovery) repairsFor(first, look serviceLook, home string) (repairs []n
 		}
 	}
 	if home != "" {
-		for _, id := range look.inError {
+		for _, id := range snap.inError {
 			add(home, op.ReclaimGuest(id), "bring "+id+" back to "+home)
 		}
 	}
-	for _, f := range c.services.blockingStarts(first, look) {
-		add(look.from, op.ConfineFailure(f.Resource, f.Node),
+	for _, f := range c.services.blockingStarts(first, snap) {
+		add(snap.from, op.ConfineFailure(f.Resource, f.Node),
 			fmt.Sprintf("keep %s off %s only, where it does not start", f.Resource, f.Node))
 	}
 	return repairs
@@ -315,7 +301,7 @@ func (c *recovery) repairsFor(first, look serviceLook, home string) (repairs []n
 
 // blockingStarts returns the failed starts that this run has caused by moving a resource, and that keep it from the nodes
 // which can run it. Either the agent calls the failure fatal, or Pacemaker tries the same node again and again.
-func (w *serviceWatch) blockingStarts(first, now serviceLook) []crm.Failure {
+func (w *serviceWatch) blockingStarts(first, now serviceSnapshot) []crm.Failure {
 	if now.pacemaker == nil || !w.hasMoved {
 		return nil
 	}
@@ -370,17 +356,17 @@ func (c *recovery) outageCode() problem.Code {
 
 // endedOutages says how long the services were down that run again. Those with the same story are named together.
 func (c *recovery) endedOutages() (ps problem.Problems) {
-	byStory := map[string][]string{}
+	byOutcome := map[string][]string{}
 	for _, id := range c.affected {
 		wasDown := !slices.Contains(c.services.guests, id) || slices.Contains(c.services.seenDown, id)
 		if o := c.services.outages[id]; wasDown && len(o.runsOn) > 0 {
-			story := fmt.Sprintf("again on %s, after an outage of %s",
+			outcome := fmt.Sprintf("again on %s, after an outage of %s",
 				problem.NamesOrCount(o.runsOn), max(time.Second, o.ended.Sub(o.began).Round(time.Second)))
-			byStory[story] = append(byStory[story], id)
+			byOutcome[outcome] = append(byOutcome[outcome], id)
 		}
 	}
-	for _, story := range slices.Sorted(maps.Keys(byStory)) {
-		ps.Warn(c.outageCode(), "", "", "%s %s %s", problem.AndList(byStory[story]), runOrRuns(byStory[story]), story)
+	for _, outcome := range slices.Sorted(maps.Keys(byOutcome)) {
+		ps.Warn(c.outageCode(), "", "", "%s %s %s", problem.AndList(byOutcome[outcome]), runOrRuns(byOutcome[outcome]), outcome)
 	}
 	return ps
 }
@@ -398,26 +384,26 @@ func (c *recovery) explain(cause error) error {
 }
 
 // awaitServices ends a rollback: the nodes that it has brought back may still be starting their work.
-func (u *undoing) awaitServices(ctx context.Context, steps []node.Step) {
-	if len(steps) == 0 || u.late != nil {
+func (rb *rollback) awaitServices(ctx context.Context, steps []node.Step) {
+	if len(steps) == 0 || rb.isLate() {
 		return
 	}
-	u.run.recovery.awaitServices(context.WithoutCancel(ctx), "", func(act node.Act, what string) {
-		repair := node.Step{ID: steps[len(steps)-1].ID + giveBackSuffix, What: what, Do: act}
-		u.run.warnOf("warning: ", u.run.runAct(ctx, backward{undoing: u}, repair))
+	rb.run.recovery.awaitServices(context.WithoutCancel(ctx), "", func(act node.Act, what string) {
+		repair := node.Step{ID: steps[len(steps)-1].ID + cancelDrainSuffix, What: what, Do: act}
+		rb.run.warnOf("warning: ", rb.run.runAct(ctx, backward{rollback: rb}, repair))
 	})
 }
 
 // findServicesDown finds what the operation has moved and the rollback has not brought back, also without a failed action.
-func (u *undoing) findServicesDown(ctx context.Context) (ps problem.Problems) {
-	w := u.run.services
+func (rb *rollback) findServicesDown(ctx context.Context) (ps problem.Problems) {
+	w := rb.run.services
 	if len(w.stillDown()) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
-	u.run.recovery.look(ctx, serviceLook{}) // it may have returned during the comparison
-	if down := w.stillDown(); len(down) > 0 && w.hasMoved && !u.plan.Pauses {
+	rb.run.recovery.readAndTrack(ctx, serviceSnapshot{}) // it may have returned during the comparison
+	if down := w.stillDown(); len(down) > 0 && w.hasMoved && !rb.plan.Pauses {
 		ps.Add(problem.CodeNotRestored, "", problem.ToolCommand("doctor")+" looks for the cause",
 			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
 	}

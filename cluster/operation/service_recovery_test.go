@@ -82,7 +82,7 @@ func TestOnlyAFailedStartOfTheOwnMoveIsCleared(t *testing.T) {
 		now.Failures = []crm.Failure{{Resource: "db", Action: "start", Node: "n2", ExitCode: 6}}
 		tt.change(before, now)
 		w := watchFrom(before)
-		look := serviceLook{pacemaker: now, down: w.noteResources(now)}
+		look := serviceSnapshot{pacemaker: now, down: w.noteResources(now)}
 		if got := w.blockingStarts(look, look); len(got) > 0 != tt.isCleared {
 			t.Errorf("%s: %v", tt.name, got)
 		}

@@ -70,8 +70,8 @@ func keepsQuorum(plan *node.Plan) bool {
 	return !plan.StopsAll() && plan.Quorum.Lowest.Votes >= plan.Quorum.Lowest.Quorum
 }
 
-// serviceLook is one look at the services.
-type serviceLook struct {
+// serviceSnapshot is one look at the services.
+type serviceSnapshot struct {
 	from      string     // the node that has answered
 	down      []string   // without the outages that the plan has announced
 	isBusy    bool       // something is being started, stopped or fenced
@@ -86,7 +86,7 @@ func (w *serviceWatch) note(down, failed []string, serving map[string][]string) 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.plan.Outages != nil {
-		down = withoutNames(down, withoutNames(w.plan.Outages.Names, failed))
+		down = lists.Without(down, lists.Without(w.plan.Outages.Names, failed))
 	}
 	for id, o := range w.outages {
 		if o.ended.IsZero() && !slices.Contains(down, id) {
@@ -177,8 +177,8 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 		w = newServiceWatch(plan)
 		r.services = w
 		if w.before != nil && !r.hasEarlierRunMoved(step) {
-			if _, look := r.askPacemaker(ctx, ""); look.State != nil && look.State.Activity() == "" {
-				w.compareWith(look.State.Baseline())
+			if _, snap := r.askPacemaker(ctx, ""); snap.State != nil && snap.State.Activity() == "" {
+				w.compareWith(snap.State.Baseline())
 			}
 		}
 	}
@@ -205,28 +205,28 @@ func (r *run) watchGuestsOf(ctx context.Context, nodes []string) {
 func (r *run) hasEarlierRunMoved(step node.Step) bool {
 	return slices.ContainsFunc(step.Do.Nodes, func(name string) bool {
 		log := r.logs[name]
-		return slices.Contains(log, node.Note{Phase: node.Doing, Step: step.ID}) && !isGiveBack(log[len(log)-1])
+		return slices.Contains(log, node.Note{Phase: node.Doing, Step: step.ID}) && !cancelsDrain(log[len(log)-1])
 	})
 }
 
-// lookAtServices asks the cluster manager. last is the look before it, which knows the DC. ok is false if no node can tell.
-func (r *run) lookAtServices(ctx context.Context, last serviceLook) (look serviceLook, ok bool) {
+// readServices asks the cluster manager. last is the look before it, which knows the DC. ok is false if no node can tell.
+func (r *run) readServices(ctx context.Context, last serviceSnapshot) (snap serviceSnapshot, ok bool) {
 	if len(r.services.guests) > 0 {
-		return r.lookAtGuests(ctx)
+		return r.readGuests(ctx)
 	}
 	dc := ""
 	if last.pacemaker != nil {
 		dc = last.pacemaker.DC
 	}
 	if r.services.before == nil {
-		return look, false
+		return snap, false
 	}
 	from, seen := r.askPacemaker(ctx, dc)
 	if seen.State == nil {
-		return look, false
+		return snap, false
 	}
 	s := seen.State
-	return serviceLook{from: from, down: r.services.noteResources(s), isBusy: s.Activity() != "", isIdle: seen.IsIdle, pacemaker: s}, true
+	return serviceSnapshot{from: from, down: r.services.noteResources(s), isBusy: s.Activity() != "", isIdle: seen.IsIdle, pacemaker: s}, true
 }
 
 // askPacemaker returns the answer of the node that sees the most others. It asks no further if that is a majority.
@@ -242,18 +242,18 @@ func (r *run) askPacemaker(ctx context.Context, dc string) (from string, best no
 		if err != nil || !canAsk {
 			continue
 		}
-		look, err := reader.LookAtPacemaker(ctx, dc)
+		snap, err := reader.LookAtPacemaker(ctx, dc)
 		if node.LostConnection(err) {
 			r.dropNode(name)
 		}
-		if look.State == nil || look.State.DC == "" {
+		if snap.State == nil || snap.State.DC == "" {
 			continue
 		}
-		online := lists.Filter(look.State.Nodes, func(n crm.Node) bool { return n.Online })
+		online := lists.Filter(snap.State.Nodes, func(n crm.Node) bool { return n.Online })
 		if len(online) > most {
-			from, best, most = name, look, len(online)
+			from, best, most = name, snap, len(online)
 		}
-		if 2*most > len(look.State.Nodes) {
+		if 2*most > len(snap.State.Nodes) {
 			break
 		}
 	}
@@ -278,34 +278,34 @@ func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatu
 	return "", status
 }
 
-// lookAtGuests goes by what the guests' nodes have reported to HA. A guest that its owner stops or removes is not down.
-func (r *run) lookAtGuests(ctx context.Context) (look serviceLook, ok bool) {
+// readGuests goes by what the guests' nodes have reported to HA. A guest that its owner stops or removes is not down.
+func (r *run) readGuests(ctx context.Context) (snap serviceSnapshot, ok bool) {
 	from, status := r.askHA(ctx)
 	if from == "" {
-		return look, false
+		return snap, false
 	}
 	var unconfirmed []string
 	serving := map[string][]string{}
 	for _, id := range r.services.guests {
 		switch g := status.Services[id]; {
 		case g.State == "error":
-			look.inError = append(look.inError, id)
+			snap.inError = append(snap.inError, id)
 		case g.State == "migrate" && !slices.Contains(r.services.stillDown(), id), g.State == "started" && g.Running == "1":
 			serving[id] = []string{g.Node}
 		case g.State == "stopped" && r.recovery != nil && slices.Contains(r.recovery.tried, op.ReclaimGuest(id)):
-			look.inError = append(look.inError, id)
+			snap.inError = append(snap.inError, id)
 		case !slices.Contains([]string{"", "stopped", "request_stop", "freeze"}, g.State):
-			look.down = append(look.down, id)
+			snap.down = append(snap.down, id)
 			// After a migration, even a failed one, HA takes a round to confirm that a VM runs.
 			if g.State == "started" && len(g.FailedNodes) == 0 && strings.HasPrefix(id, "vm:") {
 				unconfirmed = append(unconfirmed, id)
 			}
 		}
 	}
-	look.from, look.isBusy, look.isIdle = from, len(look.down) > 0, len(look.down) == 0
-	look.down = r.services.note(append(look.down, look.inError...), look.inError, serving)
-	r.services.seenDown = append(r.services.seenDown, withoutNames(look.down, append(unconfirmed, r.services.seenDown...))...)
-	return look, true
+	snap.from, snap.isBusy, snap.isIdle = from, len(snap.down) > 0, len(snap.down) == 0
+	snap.down = r.services.note(append(snap.down, snap.inError...), snap.inError, serving)
+	r.services.seenDown = append(r.services.seenDown, lists.Without(snap.down, append(unconfirmed, r.services.seenDown...))...)
+	return snap, true
 }
 
 // awaitGuests ends the drain of a node with HA guests. HA calls a guest moved before it has tried to start it.
@@ -315,17 +315,17 @@ func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 	}
 	explain := r.explainChanges()
 	for began := time.Now(); ; {
-		look, ok := r.lookAtGuests(ctx)
+		snap, ok := r.readGuests(ctx)
 		var err error
 		switch {
-		case ok && len(look.down) == 0:
+		case ok && len(snap.down) == 0:
 			return nil
 		case !ok && time.Since(began) > r.grace():
 			err = errors.New("it is not known whether the HA guests run: no node with quorum shows HA's status")
-		case len(look.inError) > 0:
-			err = fmt.Errorf("HA could not start %s after the move", problem.AndList(look.inError))
+		case len(snap.inError) > 0:
+			err = fmt.Errorf("HA could not start %s after the move", problem.AndList(snap.inError))
 		case time.Since(began) > startLimit:
-			err = fmt.Errorf("HA has not started %s after %s", problem.AndList(look.down), startLimit)
+			err = fmt.Errorf("HA has not started %s after %s", problem.AndList(snap.down), startLimit)
 		}
 		if err != nil {
 			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "",

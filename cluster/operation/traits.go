@@ -16,3 +16,8 @@ func opHas(o node.Op, flags op.Flag) bool { return op.TraitsOf(o).Has(flags) }
 func withoutOps(ops []node.Op, flags op.Flag) []node.Op {
 	return lists.Filter(ops, func(o node.Op) bool { return !opHas(o, flags) })
 }
+
+// withoutStart returns ops without those that only start a unit.
+func withoutStart(ops []node.Op) []node.Op {
+	return lists.Filter(ops, func(o node.Op) bool { return !opHas(o, op.StartsUnit) || opHas(o, op.ResetsUnit) })
+}

@@ -41,7 +41,7 @@ func (r *run) await(ctx context.Context, w node.Want) error {
 // Members that run with longer timeouts get more time: see Runtime.MoreTime.
 func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.Runtime, error) {
 	names := r.names()
-	a := &awaiting{run: r, Want: w, began: time.Now(), said: map[string]*node.Runtime{}, unseen: map[string]string{}}
+	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]string{}}
 	left := lists.Filter(w.Members, func(m node.Member) bool {
 		return slices.Contains(names, m.Name) // offline since before the operation
 	})
@@ -50,11 +50,11 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 	for limit := w.Deadline; limit > waited && ctx.Err() == nil; limit = w.Deadline + a.more {
 		var err error
 		if left, err = a.waitFor(ctx, left, limit-waited); err != nil || len(left) == 0 {
-			return a.said, err
+			return a.answers, err
 		}
 		waited = limit
 	}
-	return a.said, node.Each(left, func(m node.Member) error {
+	return a.answers, node.Each(left, func(m node.Member) error {
 		n, err := r.node(ctx, m.Name)
 		if err != nil {
 			return node.WrapError(m.Name, err)
@@ -77,7 +77,7 @@ func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.D
 	pause := pollFirst
 	for every := pollAll; ; every = min(2*every, pollRest) {
 		asked := time.Now()
-		if err := a.lookAtMembers(ctx, left); err != nil {
+		if err := a.pollMembers(ctx, left); err != nil {
 			return left, err
 		}
 		pause = max(pause, pauseAfter(asked))
@@ -90,7 +90,7 @@ func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.D
 				}
 				last, cancel := context.WithTimeout(whole, pollAll) // most of the answers are old by now
 				defer cancel()
-				err := a.lookAtMembers(last, left)
+				err := a.pollMembers(last, left)
 				return slices.DeleteFunc(left, a.seesAll), err
 			case <-time.After(pause):
 			}
@@ -98,7 +98,7 @@ func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.D
 				break
 			}
 			asked := time.Now()
-			if err := a.lookAtMembers(ctx, left[:1]); err != nil {
+			if err := a.pollMembers(ctx, left[:1]); err != nil {
 				return left, err
 			}
 			pause = max(min(2*pause, pollLast), pauseAfter(asked))
@@ -124,10 +124,10 @@ type awaiting struct {
 	node.Want
 	began time.Time
 
-	mu     sync.Mutex
-	more   time.Duration            // time beyond the deadline, because the cluster has longer timeouts
-	said   map[string]*node.Runtime // answers of members that see the wanted state, by name
-	unseen map[string]string        // what each member does not see yet, by name; "": it sees everything
+	mu      sync.Mutex
+	more    time.Duration            // time beyond the deadline, because the cluster has longer timeouts
+	answers map[string]*node.Runtime // answers of members that see the wanted state, by name
+	unseen  map[string]string        // what each member does not see yet, by name; "": it sees everything
 }
 
 // whatIsMissing returns what is waited for, with one reason, or "".
@@ -160,9 +160,9 @@ func (a *awaiting) askMember(ctx context.Context, m node.Member, n node.Node) (*
 	return runtimeOf(ctx, n)
 }
 
-// lookAtMembers asks members what they see. If it fails, there is no use in waiting
+// pollMembers asks members what they see. If it fails, there is no use in waiting
 // longer.
-func (a *awaiting) lookAtMembers(ctx context.Context, members []node.Member) error {
+func (a *awaiting) pollMembers(ctx context.Context, members []node.Member) error {
 	return node.Each(members, func(m node.Member) error {
 		n, err := a.node(ctx, m.Name)
 		if err != nil {
@@ -197,7 +197,7 @@ func (a *awaiting) lookAtMembers(ctx context.Context, members []node.Member) err
 		defer a.mu.Unlock()
 		a.more = max(a.more, more)
 		if missing == "" && rt != nil {
-			a.said[m.Name] = rt.QuorumOnly()
+			a.answers[m.Name] = rt.QuorumOnly()
 		}
 		a.unseen[m.Name] = missing
 		return nil

@@ -17,9 +17,9 @@ import (
 // restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
 var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " + problem.ToolCommand("op", "undo")
 
-// sighting is what nodes reported about corosync when they were all asked at once,
+// snapshot is what nodes reported about corosync when they were all asked at once,
 // by name. Its methods decide without asking again.
-type sighting map[string]reply
+type snapshot map[string]reply
 
 // reply is a node's answer to readRuntime.
 type reply struct {
@@ -28,13 +28,13 @@ type reply struct {
 }
 
 // askNodes asks nodes what corosync reports there.
-func (r *run) askNodes(ctx context.Context, nodes []string) sighting {
+func (r *run) askNodes(ctx context.Context, nodes []string) snapshot {
 	return r.askWith(ctx, nodes, runtimeOf)
 }
 
 // askWith is askNodes with runtimeOf or votesOf.
-func (r *run) askWith(ctx context.Context, nodes []string, read func(context.Context, node.Node) (*node.Runtime, error)) sighting {
-	seen := sighting{}
+func (r *run) askWith(ctx context.Context, nodes []string, read func(context.Context, node.Node) (*node.Runtime, error)) snapshot {
+	seen := snapshot{}
 	var mu sync.Mutex
 	_ = node.Each(nodes, func(name string) error {
 		rt, err := r.readWith(ctx, name, read)
@@ -47,7 +47,7 @@ func (r *run) askWith(ctx context.Context, nodes []string, read func(context.Con
 }
 
 // silentNodes returns the nodes that did not answer, sorted.
-func (s sighting) silentNodes() []string {
+func (s snapshot) silentNodes() []string {
 	var silent []string
 	for name := range s {
 		if !s.isRunning(name) && !s.isStopped(name) {
@@ -60,7 +60,7 @@ func (s sighting) silentNodes() []string {
 
 // quorumStatus returns what a node reports about quorum. If corosync does not run there, or
 // does not answer, the status is empty.
-func (s sighting) quorumStatus(node string) quorum.Status {
+func (s snapshot) quorumStatus(node string) quorum.Status {
 	if rt := s[node].rt; rt != nil && rt.Err == nil {
 		return rt.Quorum
 	}
@@ -68,7 +68,7 @@ func (s sighting) quorumStatus(node string) quorum.Status {
 }
 
 // checkAnswered returns an error for the first of the nodes whose corosync runs, but did not answer.
-func (s sighting) checkAnswered(nodes []string) error {
+func (s snapshot) checkAnswered(nodes []string) error {
 	for _, name := range nodes {
 		if rt := s[name].rt; rt != nil && rt.Err != nil {
 			return noAnswer(name, rt.Err)
@@ -82,23 +82,23 @@ func noAnswer(name string, why error) error {
 		Err: fmt.Errorf("corosync did not answer, so its quorum is unknown: %w", why)}
 }
 
-func (s sighting) isRunning(node string) bool { return s[node].rt != nil }
+func (s snapshot) isRunning(node string) bool { return s[node].rt != nil }
 
-func (s sighting) isStopped(name string) bool { return node.IsNotRunning(s[name].err) }
+func (s snapshot) isStopped(name string) bool { return node.IsNotRunning(s[name].err) }
 
 // isAlone reports whether a node sees no other member and has no quorum.
-func (s sighting) isAlone(node string) bool {
+func (s snapshot) isAlone(node string) bool {
 	status := s.quorumStatus(node)
 	return len(status.Members) == 1 && !status.Quorate
 }
 
 // hasQuorum reports whether at least one of the nodes has quorum.
-func (s sighting) hasQuorum(nodes ...string) bool {
+func (s snapshot) hasQuorum(nodes ...string) bool {
 	return slices.ContainsFunc(nodes, func(name string) bool { return s.quorumStatus(name).Quorate })
 }
 
 // seesMember reports whether one of the nodes has a member with one of these ids.
-func (s sighting) seesMember(ids []node.ID) bool {
+func (s snapshot) seesMember(ids []node.ID) bool {
 	for name := range s {
 		if slices.ContainsFunc(s.quorumStatus(name).Members, func(m quorum.Member) bool { return slices.Contains(ids, m.NodeID) }) {
 			return true
@@ -109,7 +109,7 @@ func (s sighting) seesMember(ids []node.ID) bool {
 
 // groupByMembership groups nodes by the membership that they are in. Nodes that run no
 // corosync are in none.
-func (s sighting) groupByMembership(nodes []string) [][]string {
+func (s snapshot) groupByMembership(nodes []string) [][]string {
 	var groups [][]string
 	index := map[string]int{}
 	for _, name := range nodes {
@@ -128,7 +128,7 @@ func (s sighting) groupByMembership(nodes []string) [][]string {
 
 // missingLink returns the first member that is not connected to all others on a link, and
 // why, or "".
-func (s sighting) missingLink(link int, members []node.Member) string {
+func (s snapshot) missingLink(link int, members []node.Member) string {
 	want := node.Want{Members: members, Links: []int{link}}
 	for _, m := range members {
 		missing := "corosync does not answer"
@@ -147,7 +147,7 @@ func (s sighting) missingLink(link int, members []node.Member) string {
 //
 // A member that was cut off during an earlier reload may run none of the links that stay.
 // No reload gives it one: corosync must be restarted there.
-func (s sighting) checkLinkLoss(stay []int, members []node.Member) error {
+func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
 	members = lists.Filter(members, func(m node.Member) bool { return s.isRunning(m.Name) && !s.isAlone(m.Name) })
 	for _, m := range members {
 		rt := s[m.Name].rt
@@ -166,7 +166,7 @@ func (s sighting) checkLinkLoss(stay []int, members []node.Member) error {
 //
 // A membership may lose quorum only if another one keeps it: each half of a two_node
 // cluster has quorum, for example.
-func (s sighting) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes []string, away []node.ID) error {
+func (s snapshot) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes []string, away []node.ID) error {
 	var keepers [][]quorum.Member // memberships that keep quorum
 	refusals := map[string]error{}
 	for _, name := range nodes {

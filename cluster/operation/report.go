@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -62,4 +63,54 @@ func (r *run) explainNodes(limit time.Duration, nodes []string) (done func(name 
 		}
 		return ""
 	})
+}
+
+// Reporter receives the progress of an operation.
+type Reporter interface {
+	// Start reports that something begins. The function that it returns reports the
+	// end.
+	Start(what string) (end func(error))
+	// Warn reports something that the admin should read.
+	Warn(text string)
+}
+
+// report reports that what begins. The function that it returns reports the end.
+func (r *run) report(what string) func(error) {
+	if r.Report == nil {
+		return func(error) {}
+	}
+	return r.Report.Start(what)
+}
+
+// warn reports a warning. The text may contain commands.
+func (r *run) warn(text string) {
+	if r.Report != nil {
+		Warn(r.Report, r.Complete, text)
+	}
+}
+
+// Warn reports a warning, and completes the commands in its text. complete may be nil.
+func Warn(report Reporter, complete problem.CompleteCommand, text string) {
+	if complete == nil {
+		report.Warn(problem.PlainText(text))
+	} else {
+		report.Warn(problem.CompleteCommands(text, complete))
+	}
+}
+
+// warnOf reports each problem in err as a warning that begins with head.
+func (r *run) warnOf(head string, err error) {
+	for _, p := range problem.ProblemsOf(err) {
+		r.warn(head + p.InText())
+	}
+}
+
+// warnInstead reports err as a warning and returns nil. If ctx has ended, it
+// returns err.
+func (r *run) warnInstead(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	r.warnOf("warning: ", err)
+	return nil
 }

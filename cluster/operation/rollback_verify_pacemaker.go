@@ -13,25 +13,25 @@ import (
 
 // comparesPacemaker reports whether a rollback answers for resources and fencing. The undo of a
 // paused run promises only to end standby, and a late one only returns files to single nodes.
-func (u *undoState) comparesPacemaker() bool {
-	return u.plan.Pacemaker != nil && !u.plan.Pauses && len(u.late) == 0
+func (rb *rollbackState) comparesPacemaker() bool {
+	return rb.plan.Pacemaker != nil && !rb.plan.Pauses && len(rb.late) == 0
 }
 
 // readPacemaker returns what pacemaker on a node reports. After a new failure the DC is also
 // asked whether it is idle: until then it may still recover the resource.
-func (u *undoing) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *crm.State, isIdle bool) {
-	if s = f.Pacemaker; s == nil || !u.comparesPacemaker() || !s.HasJoined(id) {
+func (rb *rollback) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *crm.State, isIdle bool) {
+	if s = f.Pacemaker; s == nil || !rb.comparesPacemaker() || !s.HasJoined(id) {
 		return nil, false
 	}
 	reader, canAsk := n.(node.PacemakerReader)
-	if !canAsk || s.Member(id).Name != s.DC || len(u.plan.Pacemaker.NewFailures(s)) == 0 {
+	if !canAsk || s.Member(id).Name != s.DC || len(rb.plan.Pacemaker.NewFailures(s)) == 0 {
 		return s, false
 	}
-	look, err := reader.LookAtPacemaker(ctx, s.DC)
-	if err != nil || look.State == nil || look.State.DC != s.DC {
+	snap, err := reader.LookAtPacemaker(ctx, s.DC)
+	if err != nil || snap.State == nil || snap.State.DC != s.DC {
 		return s, false
 	}
-	return look.State, look.IsIdle
+	return snap.State, snap.IsIdle
 }
 
 // comparePacemaker finds nodes that are newly fenced, and resources that a new failure has left down.
@@ -45,7 +45,7 @@ func (c *comparison) comparePacemaker() {
 	for _, f := range damage.Fencings {
 		c.found = append(c.found, difference{what: f.Text, remedy: c.howToRecoverFenced(f), mayHeal: !f.IsOver})
 	}
-	add := c.addPassing
+	add := c.addTransient
 	if isSettled {
 		add = c.add
 	}
@@ -66,11 +66,11 @@ func (c *comparison) comparePacemaker() {
 func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 	for _, name := range c.plan.NodeNames() {
 		switch is := c.states[name]; {
-		case !is.Quorate || is.isSuperseded || !c.wasMember(name) || c.left[name]:
-		case is.isPacemakerMute && !isKnown:
-			c.addPassing(name, problem.ToolCommand("doctor"), "pacemaker does not answer there, so the state of its resources is unknown")
-		case !is.isPacemakerMute && is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker"):
-			c.addPassing(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"), "pacemaker runs, but has not joined the cluster")
+		case !is.Quorate || is.isSuperseded || !c.wasMember(name) || c.departed[name]:
+		case is.isPacemakerSilent && !isKnown:
+			c.addTransient(name, problem.ToolCommand("doctor"), "pacemaker does not answer there, so the state of its resources is unknown")
+		case !is.isPacemakerSilent && is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker"):
+			c.addTransient(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"), "pacemaker runs, but has not joined the cluster")
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (c *comparison) findMaintenanceMode() {
 	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) })
 	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
 	if isOwn && slices.ContainsFunc(c.plan.NodeNames(), isOn) {
-		c.addPassing("", "unless that is wanted, run on a node: crm_attribute -n maintenance-mode -D",
+		c.addTransient("", "unless that is wanted, run on a node: crm_attribute -n maintenance-mode -D",
 			"pacemaker is still in maintenance mode")
 	}
 }
@@ -112,7 +112,7 @@ func (c *comparison) pacemakerState() (s *crm.State, isSettled bool) {
 		if is.isSuperseded {
 			return nil, false
 		}
-		if !c.wasMember(name) || c.left[name] || !is.Quorate {
+		if !c.wasMember(name) || c.departed[name] || !is.Quorate {
 			continue
 		}
 		if slices.Contains(is.Baseline.Running, "pacemaker") {
@@ -135,7 +135,7 @@ func (c *comparison) howToRecoverFenced(f crm.Fencing) string {
 	if !f.IsOver {
 		remedy += ", and " + problem.ToolCommand("status") + " whether the fencing succeeds"
 	}
-	if isBack := f.IsOver && f.Node.Online; !isBack && c.wasMember(f.Node.Name) && !c.left[f.Node.Name] {
+	if isBack := f.IsOver && f.Node.Online; !isBack && c.wasMember(f.Node.Name) && !c.departed[f.Node.Name] {
 		remedy += "; when the node is back and repaired: " + problem.ToolCommand("start", f.Node.Name)
 	}
 	return remedy

@@ -49,7 +49,7 @@ func TestStatesAreCompared(t *testing.T) {
 			changed := nodeState{Seen: healthy(2)}
 			c.change(&changed)
 			states := map[string]nodeState{"n1": {Seen: healthy(1)}, "n2": changed}
-			said := problemsOf(compareStates(&undoState{plan: plan, last: len(c.steps) - 1}, "ID", states)).Error()
+			said := problemsOf(compareStates(&rollbackState{plan: plan, last: len(c.steps) - 1}, "ID", states)).Error()
 			if !strings.Contains(said, c.want) || c.want == "" && said != "" {
 				t.Errorf("got %q, want %q", said, c.want)
 			}
@@ -62,7 +62,7 @@ func TestTheUndoOfAPausedRunLeavesPacemakerOut(t *testing.T) {
 		plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{}}, Pauses: pauses, Pacemaker: &crm.Baseline{}}
 		plan.Seen = map[string]node.Seen{"n1": healthy(1)}
 		s := &crm.State{DC: "n1", Fencing: true, Nodes: []crm.Node{{Name: "n2", Unclean: true}}}
-		found := compareStates(&undoState{plan: plan}, "ID", map[string]nodeState{"n1": {Seen: healthy(1), pacemaker: s}})
+		found := compareStates(&rollbackState{plan: plan}, "ID", map[string]nodeState{"n1": {Seen: healthy(1), pacemaker: s}})
 		if (len(found) == 0) != pauses {
 			t.Errorf("pauses %v: %v", pauses, found)
 		}
@@ -75,7 +75,7 @@ func TestARollbackNamesOnlyTheStandbyThatItsOperationHasBegun(t *testing.T) {
 		plan.Seen = map[string]node.Seen{"n1": healthy(1)}
 		state := nodeState{Seen: healthy(1), drainedBy: drainedBy}
 		state.reportedPacemaker = &crm.State{Nodes: []crm.Node{{ID: "1", Standby: true}}}
-		said := problemsOf(compareStates(&undoState{plan: plan}, "ID", map[string]nodeState{"n1": state})).Error()
+		said := problemsOf(compareStates(&rollbackState{plan: plan}, "ID", map[string]nodeState{"n1": state})).Error()
 		if strings.Contains(said, "still in standby") != isNamed {
 			t.Errorf("drained by %q: got %q", drainedBy, said)
 		}

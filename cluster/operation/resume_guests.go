@@ -30,7 +30,7 @@ func foundStateOf(facts []*node.Facts) foundState {
 // readFoundState asks the nodes again, because the question and the wait for the locks may have taken long.
 // Only a plan that protects guests or switches machines off needs the answer.
 func (r *run) readFoundState(ctx context.Context) (foundState, error) {
-	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return isGuard(s) || powersOff(s) }) {
+	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return protectsGuests(s) || powersOff(s) }) {
 		return foundState{}, nil
 	}
 	names := r.names()
@@ -64,9 +64,9 @@ func (o *Operation) countStaleGuards() int {
 	case o.found.isTryingNetwork: // a wait would use up the time for the confirmation
 		return 0
 	case checksGuests(step), keepsHAOff(step), slices.ContainsFunc(step.Do.Ops, node.Op.BeginsTrial):
-		return countAtEnd(before, isGuard)
+		return countAtEnd(before, protectsGuests)
 	case (stopsUnit || actHas(step.Do, op.InstallsUpdates)) && o.mayHaveRunningNode(step):
-		return countAtEnd(before, isGuard)
+		return countAtEnd(before, protectsGuests)
 	case stopsUnit: // tasks may hang on a node whose corosync has stopped
 		return countAtEnd(before, keepsHAOff)
 	}
@@ -97,7 +97,7 @@ func (o *Operation) CheckResume() error {
 // checkFailedDrain refuses to repeat a drain that has taken a service down. Only a plan that pauses checks again
 // whether the other nodes can run the services.
 func (o *Operation) checkFailedDrain() error {
-	if o.entry.Plan.Pauses || o.State != StateInterrupted || o.givenBack() < 0 {
+	if o.entry.Plan.Pauses || o.State != StateInterrupted || o.canceledDrain() < 0 {
 		return nil
 	}
 	return o.refuseResume("a service failed when it was moved, and the drain was canceled")
@@ -159,7 +159,7 @@ func countAtEnd(steps []node.Step, is func(node.Step) bool) (count int) {
 	return count
 }
 
-func isGuard(s node.Step) bool {
+func protectsGuests(s node.Step) bool {
 	return s.Do.HasOp(op.KindAwaitTasks) || checksGuests(s) || keepsHAOff(s)
 }
 

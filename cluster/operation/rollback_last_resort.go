@@ -7,23 +7,24 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // failedUndoError reports that Undo has stopped. If it needs members that may never return, the
 // error names a last resort. The open operation would otherwise keep delnode from removing them.
-func (r *run) failedUndoError(ctx context.Context, err error, stood string) error {
+func (r *run) failedUndoError(ctx context.Context, err error, commitPoint string) error {
 	unread := r.unreadNodes()
-	present := withoutNames(r.names(), unread)
-	if isForLackOf(unread, err) {
+	present := lists.Without(r.names(), unread)
+	if isCausedByAbsence(unread, err) {
 		if gone := r.askNodes(ctx, present).goneMembers(r.entry.Plan, unread); len(gone) > 0 {
-			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, withoutNames(present, r.op.missing)))
+			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, lists.Without(present, r.op.missing)))
 		}
 	}
-	return r.unfinishedError(r.recovery.explain(errors.New("the operation was interrupted")), err, stood)
+	return r.unfinishedError(r.recovery.explain(errors.New("the operation was interrupted")), err, commitPoint)
 }
 
-// isForLackOf reports whether the absence of these nodes explains all of err.
-func isForLackOf(absent []string, err error) bool {
+// isCausedByAbsence reports whether the absence of these nodes explains all of err.
+func isCausedByAbsence(absent []string, err error) bool {
 	return len(absent) > 0 && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
 		return p.Code == problem.CodeNotRestored || p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
 	})
@@ -31,7 +32,7 @@ func isForLackOf(absent []string, err error) bool {
 
 // goneMembers returns the members of a plan among the absent nodes. The result is empty if
 // another node still sees one of them, or does not answer.
-func (s sighting) goneMembers(plan *node.Plan, absent []string) []string {
+func (s snapshot) goneMembers(plan *node.Plan, absent []string) []string {
 	var names []string
 	var ids []node.ID
 	for _, m := range plan.AwaitedMembers() {

@@ -9,76 +9,14 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
-
-// difference is one thing that is not as it was before the operation. Its node is "" if it concerns the cluster.
-type difference struct {
-	node, what, remedy string
-	mayHeal            bool // it may end by itself
-}
-
-// comparison compares the nodes after a rollback with Plan.Seen. What has become better does
-// not count, such as a node that was offline and has joined.
-type comparison struct {
-	*undoState
-	id     string // of the operation
-	states map[string]nodeState
-	found  []difference
-
-	// What a rollback to a commit point keeps is no difference: see Step.Stands.
-	hasCommitPoint bool
-	keptActs       []node.Act      // the acts that stand, and then those of the rollback
-	keptWant       *node.Want      // the last state that a step which stands has waited for
-	left           map[string]bool // the nodes that are no members in that state
-}
-
-// compareStates returns how states differ from those before the operation with this id.
-func compareStates(u *undoState, id string, states map[string]nodeState) []difference {
-	c := &comparison{undoState: u, id: id, states: states}
-	c.noteCommitPoint()
-	for _, name := range u.plan.NodeNames() {
-		if _, isKnown := u.plan.Seen[name]; isKnown && !c.left[name] && !states[name].isSuperseded {
-			c.compareNode(name)
-		}
-	}
-	if u.comparesPacemaker() {
-		c.comparePacemaker()
-	}
-	c.findMaintenanceMode()
-	c.findStandby()
-	c.findKeptMaintenance()
-	c.findNoout()
-	return c.found
-}
-
-func (c *comparison) noteCommitPoint() {
-	first, stood := c.plan.FirstToUndo(c.last)
-	if c.hasCommitPoint = stood != ""; !c.hasCommitPoint {
-		return
-	}
-	for _, step := range c.plan.Steps[:first] {
-		c.keptActs = append(c.keptActs, step.Do)
-		// A wait for the quorum device alone names only the nodes on which it starts.
-		if want := step.Do.Want; want != nil && (want.Quorate || !want.Device) {
-			c.keptWant = want
-		}
-	}
-	for _, step := range slices.Backward(c.plan.Steps[first : c.last+1]) {
-		c.keptActs = append(c.keptActs, step.Undo...)
-	}
-	if c.keptWant != nil {
-		c.left = map[string]bool{}
-		for _, name := range withoutNames(c.plan.NodeNames(), node.MemberNames(c.keptWant.Members)) {
-			c.left[name] = true
-		}
-	}
-}
 
 // staysStopped reports whether the commit point includes that a unit is stopped on a node.
 func (c *comparison) staysStopped(name, unit string) bool {
 	isStopped := false
-	for _, act := range c.keptActs {
+	for _, act := range c.committedActs {
 		if !slices.Contains(act.Nodes, name) {
 			continue
 		}
@@ -96,39 +34,9 @@ func (c *comparison) add(name, remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy})
 }
 
-// addPassing notes a difference that may end by itself.
-func (c *comparison) addPassing(name, remedy, format string, args ...any) {
+// addTransient notes a difference that may end by itself.
+func (c *comparison) addTransient(name, remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy, mayHeal: true})
-}
-
-func (c *comparison) compareNode(name string) {
-	was, is := c.plan.Seen[name], c.states[name]
-	switch {
-	case c.leftOut[name]:
-		return // the rollback reports it: see finish
-	case is.err != nil:
-		c.addPassing(name, "when it answers again: "+problem.ToolCommand("doctor"),
-			"its state is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
-		return
-	}
-	if was.Baseline == nil {
-		was.Baseline = c.guessBaseline(was, is.Seen)
-	}
-	if c.hasKeptConf(name, was) && !c.isSameOnMembers(func(s node.Seen) string { return s.Conf }) {
-		c.add(name, "to give all nodes that file: "+problem.ToolCommand("conf", "sync", "--from", c.newestConfOn()),
-			"%s is not the same on all nodes, because someone else has changed it; the newest file is on %s", node.ConfPath, c.newestConfOn())
-	}
-	if !c.hasCommitPoint {
-		c.compareFiles(name, was, is.Seen)
-		c.compareBoot(name, was.Baseline, is.Baseline)
-		c.compareAddresses(name, was.Baseline, is.Baseline)
-	}
-	c.compareUnits(name, was.Baseline, is)
-	if was.Active && is.Active {
-		c.compareLoaded(name, was, is.Seen)
-		c.compareMembers(name, was.Baseline, is.Seen)
-		c.compareVotes(name, was, is.Seen)
-	}
 }
 
 // guessBaseline stands in for the baseline that the journal of an older clusterctl lacks. Such a
@@ -136,18 +44,18 @@ func (c *comparison) compareNode(name string) {
 func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 	b := &node.Baseline{IsInCluster: was.Version > 0, IsLoaded: is.Baseline.IsLoaded, Enabled: is.Baseline.Enabled}
 	b.Unloaded = is.Baseline.Unloaded
-	if c.putsBack(is.Conf) {
+	if c.reinstalls(is.Conf) {
 		b.Content, b.IsLoaded = is.Baseline.Content, true
 	}
-	b.Running = withoutNames(is.Baseline.Running, []string{"corosync"})
+	b.Running = lists.Without(is.Baseline.Running, []string{"corosync"})
 	if was.Active {
 		b.Running = append(b.Running, "corosync")
 	}
 	return b
 }
 
-// putsBack reports whether the rollback installs the file with this hash.
-func (c *comparison) putsBack(hash string) bool {
+// reinstalls reports whether the rollback installs the file with this hash.
+func (c *comparison) reinstalls(hash string) bool {
 	puts := func(o node.Op) bool { return opHas(o, op.InstallsFile) && o.Blob == hash }
 	return slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool {
 		return slices.ContainsFunc(s.Undo, func(a node.Act) bool { return slices.ContainsFunc(a.Ops, puts) })
@@ -156,18 +64,18 @@ func (c *comparison) putsBack(hash string) bool {
 
 func (c *comparison) compareFiles(name string, was, is node.Seen) {
 	sync := problem.ToolCommand("conf", "sync") + " gives all nodes the same files"
-	if !c.hasKeptConf(name, was) && was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content {
+	if !c.hasForeignConfEdit(name, was) && was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content {
 		c.add(name, "the old file is kept there, below "+node.JournalDir+"/done/"+c.id+"/before; "+sync,
 			"%s is not the file from before", node.ConfPath)
 	}
-	isKeptKey := c.states[name].hasForeignKey && c.isSameOnMembers(func(s node.Seen) string { return s.Key })
-	if was.Key != is.Key && !isKeptKey {
+	hasForeignKeyEdit := c.states[name].hasForeignKey && c.isSameOnMembers(func(s node.Seen) string { return s.Key })
+	if was.Key != is.Key && !hasForeignKeyEdit {
 		c.add(name, sync, "%s is not the key from before", node.KeyPath)
 	}
 }
 
-// hasKeptConf reports whether a node has a corosync.conf with someone else's change, which the rollback was right to keep.
-func (c *comparison) hasKeptConf(name string, was node.Seen) bool {
+// hasForeignConfEdit reports whether a node has a corosync.conf with someone else's change, which the rollback was right to keep.
+func (c *comparison) hasForeignConfEdit(name string, was node.Seen) bool {
 	is := c.states[name]
 	return is.hasForeignConf && is.Baseline.IsInCluster == was.Baseline.IsInCluster
 }
@@ -176,7 +84,7 @@ func (c *comparison) hasKeptConf(name string, was node.Seen) bool {
 func (c *comparison) isSameOnMembers(valueOf func(node.Seen) string) bool {
 	values := map[string]bool{}
 	for name, is := range c.states {
-		if is.Baseline != nil && is.Baseline.IsInCluster && !c.left[name] {
+		if is.Baseline != nil && is.Baseline.IsInCluster && !c.departed[name] {
 			values[valueOf(is.Seen)] = true
 		}
 	}
@@ -202,7 +110,7 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	was, is := before.Baseline, now.Baseline
 	sync := "when the cluster has quorum: " + problem.ToolCommand("conf", "sync")
 	if was.IsLoaded && !is.IsLoaded {
-		c.addPassing(name, sync, "corosync runs another config_version than its corosync.conf has")
+		c.addTransient(name, sync, "corosync runs another config_version than its corosync.conf has")
 	}
 	if !was.IsLoaded && before.Version != now.Version && !c.hasCommitPoint {
 		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
@@ -212,9 +120,9 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	}
 	switch {
 	case was.IsMounted && !is.IsMounted:
-		c.addPassing(name, "run there: systemctl restart pve-cluster", "pmxcfs does not answer")
+		c.addTransient(name, "run there: systemctl restart pve-cluster", "pmxcfs does not answer")
 	case was.IsPublished && !is.IsPublished:
-		c.addPassing(name, sync, "/etc/pve has another corosync.conf than corosync")
+		c.addTransient(name, sync, "/etc/pve has another corosync.conf than corosync")
 	}
 }
 
@@ -223,7 +131,7 @@ func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 	switch was.Unloaded {
 	case is.Unloaded:
 	case "":
-		c.addPassing(name, problem.ToolCommand("status")+" names them", "corosync runs other settings than its corosync.conf has")
+		c.addTransient(name, problem.ToolCommand("status")+" names them", "corosync runs other settings than its corosync.conf has")
 	default:
 		c.add(name, "if that edit is not wanted, revert it: "+problem.ToolCommand("conf", "edit"),
 			"corosync has loaded an edit of corosync.conf that it did not run before")
@@ -231,11 +139,11 @@ func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 }
 
 func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
-	if units := withoutNames(was.Enabled, is.Enabled); len(units) > 0 {
+	if units := lists.Without(was.Enabled, is.Enabled); len(units) > 0 {
 		c.add(name, "run there: systemctl enable "+strings.Join(units, " "),
 			"no longer enabled at boot: %s", problem.AndList(units))
 	}
-	if units := withoutNames(is.Enabled, was.Enabled); len(units) > 0 {
+	if units := lists.Without(is.Enabled, was.Enabled); len(units) > 0 {
 		c.add(name, "run there: systemctl disable "+strings.Join(units, " "),
 			"enabled at boot, unlike before: %s", problem.AndList(units))
 	}
@@ -249,26 +157,26 @@ func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	}
 	for _, addr := range was.Addrs {
 		if !slices.Contains(is.Addrs, addr) {
-			c.addPassing(name, "bring its interface up there with ifup, or reboot the node",
+			c.addTransient(name, "bring its interface up there with ifup, or reboot the node",
 				"it no longer has the address %s", addr)
 		}
 	}
 }
 
 func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState) {
-	down := slices.DeleteFunc(withoutNames(was.Running, is.Baseline.Running), func(unit string) bool {
+	down := slices.DeleteFunc(lists.Without(was.Running, is.Baseline.Running), func(unit string) bool {
 		return c.staysStopped(name, unit)
 	})
 	if len(down) > 0 {
 		add := c.add
-		if len(withoutNames(down, is.starting)) == 0 {
-			add = c.addPassing
+		if len(lists.Without(down, is.starting)) == 0 {
+			add = c.addTransient
 		}
 		add(name, c.howToStart(name, down, was.IsInCluster),
 			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
 	}
 	_, touched := c.plan.TouchedBy(name)
-	extra := slices.DeleteFunc(withoutNames(is.Baseline.Running, was.Running), func(unit string) bool {
+	extra := slices.DeleteFunc(lists.Without(is.Baseline.Running, was.Running), func(unit string) bool {
 		return !slices.Contains(touched, unit)
 	})
 	if len(extra) > 0 && !c.hasCommitPoint {
@@ -304,7 +212,7 @@ func (c *comparison) howToStart(name string, units []string, isInCluster bool) s
 		remedy += ": " + problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
 		started = []string{"pacemaker"}
 	}
-	if units = withoutNames(units, started); len(units) == 0 {
+	if units = lists.Without(units, started); len(units) == 0 {
 		return remedy
 	}
 	if len(started) > 0 {
@@ -351,7 +259,7 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 			continue
 		}
 		isPlanned[peer.ID] = true
-		if peer.ID == was.ID || c.left[other] || !c.states[other].Active {
+		if peer.ID == was.ID || c.departed[other] || !c.states[other].Active {
 			continue
 		}
 		if _, isSeen := slices.BinarySearch(is.Members, peer.ID); isSeen {
@@ -362,9 +270,9 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 	}
 	switch hasUnplanned := len(isPlanned) < was.Members; { // members that clusterctl has not reached are known only by their number
 	case len(unseen) > 0:
-		c.addPassing(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
+		c.addTransient(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
 	case hasUnplanned && len(is.Members) < was.Members && !c.hasCommitPoint:
-		c.addPassing(name, problem.ToolCommand("doctor"),
+		c.addTransient(name, problem.ToolCommand("doctor"),
 			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
 	}
 	if was.Membership == is.Baseline.Membership {
@@ -387,22 +295,22 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 			}
 		}
 		if len(lost) > 0 {
-			c.addPassing(name, "check its NIC, cable and switch; "+problem.ToolCommand("doctor")+" looks for the cause",
+			c.addTransient(name, "check its NIC, cable and switch; "+problem.ToolCommand("doctor")+" looks for the cause",
 				"link %d no longer reaches %s", link, problem.NamesOrCount(lost))
 		}
 	}
 }
 
 func (c *comparison) compareVotes(name string, was, is node.Seen) {
-	if was.Quorate && !is.Quorate && (c.keptWant == nil || c.keptWant.Quorate) {
-		c.addPassing(name, "bring the missing members back; "+problem.ToolCommand("status")+" names them", "quorum is lost")
+	if was.Quorate && !is.Quorate && (c.committedWant == nil || c.committedWant.Quorate) {
+		c.addTransient(name, "bring the missing members back; "+problem.ToolCommand("status")+" names them", "quorum is lost")
 	}
 	before, now := was.Baseline, is.Baseline
 	if before.HasDevice && !now.HasDevice && slices.Contains(now.Running, "corosync-qdevice") {
-		c.addPassing(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
+		c.addTransient(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
 	}
 	if before.Membership == now.Membership && before.Expected != now.Expected && !c.hasCommitPoint {
-		c.addPassing(name, c.howToExpect(before.Expected),
+		c.addTransient(name, c.howToExpect(before.Expected),
 			"corosync expects %s, and expected %d before", problem.CountOf(now.Expected, "vote"), before.Expected)
 	}
 }

@@ -3,16 +3,29 @@ package operation
 import (
 	"slices"
 
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/op"
 	"clusterctl/ssh"
 )
 
+// A rollback continues if it cannot clear Ceph's noout flag, and reports that at its end.
+
+// noteNooutFailure records for findNoout that a failed act may have left noout set.
+func (rb *rollback) noteNooutFailure(step node.Step) {
+	rb.mu.Lock()
+	defer rb.mu.Unlock()
+
+	if step.Do.HasOp(op.KindClearNoout) {
+		rb.failedNooutActs = append(rb.failedNooutActs, step.ID)
+	}
+}
+
 // findNoout finds the OSDs whose noout the rollback has failed to clear. Ceph would never replace one that fails.
 func (c *comparison) findNoout() {
 	for _, step := range c.plan.Steps {
 		for _, o := range step.Do.Ops {
-			if o.Kind == op.KindSetNoout && slices.Contains(c.failedNooutActs, actName(step, 0)) {
+			if o.Kind == op.KindSetNoout && slices.Contains(c.failedNooutActs, actID(step, 0)) {
 				osds := op.DaemonsOf(o)
 				c.add("", "unless you have set it yourself, run: ceph osd unset-group noout "+ssh.Quote(osds...),
 					"noout may still be set for %s", problem.AndList(osds))

@@ -15,12 +15,12 @@ type Rollback struct {
 	Answers map[string]*node.Runtime
 }
 
-func (r Rollback) decide() (*undoState, sighting) {
-	u := &undoState{plan: r.Plan, last: r.Last, logs: r.Logs, late: r.Late, leftOut: map[string]bool{}}
+func (r Rollback) decide() (*rollbackState, snapshot) {
+	u := &rollbackState{plan: r.Plan, last: r.Last, logs: r.Logs, late: r.Late, leftOut: map[string]bool{}}
 	for _, name := range r.LeftOut {
 		u.leftOut[name] = true
 	}
-	seen := sighting{}
+	seen := snapshot{}
 	for name, rt := range r.Answers {
 		seen[name] = reply{rt: rt}
 		if rt == nil {

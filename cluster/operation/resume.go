@@ -1,0 +1,249 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+)
+
+// This file finishes or rolls back an interrupted operation, from its journals.
+
+// Resume continues an interrupted operation. It first takes the locks of the nodes,
+// and then decides by what their journals say. It can be repeated.
+func (x *Executor) Resume(ctx context.Context, o *Operation, nodes map[string]node.Node) error {
+	r, o, err := x.reopen(ctx, o, nodes)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+
+	if o.State == StateDone {
+		return r.endJournal(ctx, node.Done, nil)
+	}
+	if err := r.checkJournalsAllowResume(o); err != nil {
+		return err
+	}
+	if isDrill(r.entry.Plan) {
+		return r.endDrill(ctx)
+	}
+
+	o.found, err = r.readFoundState(ctx)
+	if err != nil {
+		return err
+	}
+	refusal := o.CheckResume()
+	changed := r.checkNotBegunNodes(ctx)
+	if err := cmp.Or(refusal, changed); err != nil {
+		return err
+	}
+
+	if err := r.loadBlobs(ctx); err != nil {
+		return err
+	}
+	if err := r.begin(ctx); err != nil { // on the nodes where it has not begun
+		return err
+	}
+	if err := r.resumeWithForeignChanges(ctx, o.firstOpen(), o.lastBegun()); err != nil {
+		return err
+	}
+
+	if o.canceledDrain() >= 0 || o.countStaleGuards() > 0 {
+		r.repeatsUpTo = o.lastBegun()
+	}
+	r.renewSpareVote(ctx, o.lastBegun())
+	return r.runSteps(ctx, o.firstOpen(), o.skipsStep)
+}
+
+// checkJournalsAllowResume refuses if a rollback has begun, or if any node cannot show the operation.
+func (r *run) checkJournalsAllowResume(o *Operation) error {
+	if o.State == StateUndoing {
+		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "",
+			problem.ToolCommand("op", "undo", o.ID),
+			"operation %s was being undone; it can no longer continue", o.ID)}
+	}
+
+	if unread := r.unreadNodes(); len(unread) > 0 {
+		name := unread[0]
+		remedy := "bring it back, or: " + problem.ToolCommand("op", "undo", o.ID)
+		err := &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: errors.New("its journal cannot be read")}
+		return err.Advise(adviceIfHolder(r.entry.Plan, o.lastMaybeBegun(), name, "resume", remedy))
+	}
+
+	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
+		slices.Sort(o.missing)
+		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
+			problem.ToolCommand("op", "undo", o.ID)+", then run the command again",
+			"operation %s is not in the journal of %s: it stopped before it began there, or that journal was lost",
+			o.ID, problem.AndList(o.missing))}
+	}
+	return nil
+}
+
+// checkNotBegunNodes checks the nodes on which the operation has not begun. It
+// refuses if such a node has other files than the plan was made from: the cluster
+// may have been changed since the interruption.
+func (r *run) checkNotBegunNodes(ctx context.Context) error {
+	var ps problem.Problems
+	for _, name := range r.names() {
+		was, relied := r.entry.Plan.Seen[name]
+		if len(r.logs[name]) > 0 || !relied {
+			continue
+		}
+		f, err := r.nodes[name].Relied(ctx)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		was.Active, was.Version, was.Quorate, was.Members = false, 0, false, nil
+		if what := was.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
+			ps.Add(problem.CodeChanged, name, problem.ToolCommand("op", "undo", r.entry.ID), "%s changed since the operation was interrupted", what)
+		}
+	}
+	return ps.Err()
+}
+
+// Undo rolls back an interrupted operation. It first takes the locks of the nodes,
+// and then decides by what their journals say. It can be repeated.
+//
+// Problems with CodeFinished mean that the operation was already complete. Undo has
+// then only closed its journal. With *UnfinishedOpError, the cluster is not as it was.
+func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node.Node) error {
+	r, o, err := x.reopen(ctx, o, nodes)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+
+	if o.State == StateDone {
+		if err := r.endJournal(ctx, node.Done, nil); err != nil {
+			return err
+		}
+		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", "",
+			"operation %s had been carried out in full; only its journal was still open, and is closed now", o.ID)}
+	}
+
+	r.recovery = r.newRecovery(ctx)
+	begun := r.planned.Steps[:o.lastBegun()+1]
+	r.services.hasMoved = slices.ContainsFunc(begun, movesServices) || slices.ContainsFunc(begun, admitsWork)
+
+	pending := o.pendingNodes()
+	isRolledBackEverywhere := pending != nil && len(pending) == 0
+	if isRolledBackEverywhere { // only the journal is still open
+		if err := r.newRollback(o.lastBegun(), pending).verifyAndClose(ctx); err != nil {
+			return r.failedUndoError(ctx, err, o.Stood())
+		}
+		return nil
+	}
+
+	if err := r.loadBlobs(ctx); err != nil {
+		return err
+	}
+	last := o.lastMaybeBegun()
+	_, commitPoint := o.entry.Plan.FirstToUndo(last)
+	if err := r.checkUnreadNodes(ctx, o, last); err != nil {
+		return r.failedUndoError(ctx, err, "")
+	}
+
+	if err := r.rollBack(ctx, last, pending); err != nil {
+		if refusal, ok := errors.AsType[conflictError](err); ok { // nothing was changed
+			return r.recovery.explain(refusal.Problems)
+		}
+		return r.failedUndoError(ctx, err, commitPoint)
+	}
+
+	r.warnOf("warning: ", r.recovery.downProblems())
+	return nil
+}
+
+// checkUnreadNodes refuses a rollback if a node whose journal was not read may have passed a commit
+// point, or may be ahead of the others and have quorum. last is the last step that it may have begun.
+func (r *run) checkUnreadNodes(ctx context.Context, o *Operation, last int) error {
+	if o.hasUnrecordedCommitPoint(last) {
+		_, commitPoint := o.entry.Plan.FirstToUndo(last)
+		return &problem.NodeError{Node: r.unreadNodes()[0], Code: problem.CodeUnreachable,
+			Err:    fmt.Errorf("its journal is needed to know whether this step was committed: %s", commitPoint),
+			Remedy: "bring it back, and undo again"}
+	}
+
+	mayBeAhead := last > o.lastBegun() && r.entry.Plan.WasQuorate()
+	if mayBeAhead && r.mayBeMinority(ctx) {
+		lost := r.unreadNodes()[0]
+		err := &problem.NodeError{Node: lost, Code: problem.CodeUnreachable,
+			Err: errors.New("it may be a step ahead, and none of the others has quorum")}
+		return err.Advise(adviceIfHolder(r.entry.Plan, last, lost, "undo", lostQuorumRemedy))
+	}
+	return nil
+}
+
+// mayBeMinority reports whether the nodes whose journals were read may be cut off
+// from the rest of the cluster. That is possible if corosync runs on some of them,
+// but none of them has quorum.
+func (r *run) mayBeMinority(ctx context.Context) bool {
+	read := slices.Collect(maps.Keys(r.logs))
+	seen := r.askNodes(ctx, read)
+	return slices.ContainsFunc(read, seen.isRunning) && !seen.hasQuorum(read...)
+}
+
+// reopen takes the locks of the nodes for an interrupted operation, and reads their journals
+// again. The caller closes the run.
+func (x *Executor) reopen(ctx context.Context, o *Operation, nodes map[string]node.Node) (*run, *Operation, error) {
+	if err := o.Check(); err != nil {
+		return nil, nil, err
+	}
+	r := x.newRun(o.entry, nodes)
+	r.op = o
+	o, err := r.rereadJournals(ctx, o)
+	if err != nil {
+		r.close()
+		return nil, nil, err
+	}
+	// The caller had only the open entries. A closed one may show a commit point, which Stood must name.
+	maps.Copy(r.op.logs, o.logs)
+	return r, o, nil
+}
+
+// rereadJournals takes the locks and reads the journals again. The interrupted run may
+// have continued for a while since they were last read.
+func (r *run) rereadJournals(ctx context.Context, op *Operation) (*Operation, error) {
+	if err := r.lockAfter(ctx, op); err != nil {
+		return nil, err
+	}
+	now := &Operation{ID: op.ID, Command: op.Command, entry: op.entry, logs: map[string][]node.Note{}}
+	var mu sync.Mutex
+	err := node.Each(r.names(), func(name string) error {
+		n := r.nodes[name]
+		if n == nil {
+			return nil
+		}
+		e, err := n.Journal(ctx, op.ID)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if now.logs[name] = nil; e != nil {
+			now.logs[name] = e.Log
+		} else {
+			now.missing = append(now.missing, name)
+		}
+		return nil
+	})
+	now.State, now.Step = now.judgeState(false)
+	r.logs = now.logs
+	return now, err
+}
+
+// unreadNodes returns the nodes whose journal was not read.
+func (r *run) unreadNodes() []string {
+	return lists.Filter(r.names(), func(name string) bool {
+		_, isRead := r.logs[name]
+		return !isRead
+	})
+}

@@ -1,0 +1,343 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
+)
+
+// This file is the main loop of a rollback, from top to bottom. rollBack goes through the steps in
+// reverse, undoStep through the acts of Step.Undo, and undoAct runs one act when it is safe. An act
+// that stays unsafe stops the rollback; op undo continues it later. The path ends in rollback_verify.go.
+//
+// The special cases are single calls here. The package comment lists their files.
+
+// rollback is the rollback of one run.
+type rollback struct {
+	rollbackState
+	run   *run
+	grace time.Duration // how long to wait for a node that does not answer
+
+	restarted sync.Map   // the names of the nodes on which the current act has stopped Pacemaker
+	mu        sync.Mutex // guards what the nodes of an act record in rollbackState concurrently
+}
+
+// rollbackState is what a rollback knows apart from the nodes' answers. Its methods decide from that
+// and from a snapshot. They never call a node.
+type rollbackState struct {
+	plan     *node.Plan
+	last     int                    // index of the step that is undone first
+	logs     map[string][]node.Note // the journals from before this rollback, by node
+	late     []string               // the nodes that missed an earlier rollback; nil: roll back all nodes
+	leftOut  map[string]bool        // the nodes that are lost, or whose journal was not read
+	lost     []error                // why nodes were left out during this rollback
+	noQuorum bool                   // a wait for quorum has timed out, because no node has it
+
+	// The state of the special cases, which the verification reports.
+	unjoined          []string         // Pacemaker: the nodes on which pacemakerGuard refused to start it
+	mayBeInStandby    []string         // Pacemaker: the nodes whose standby could not be restored
+	heldInMaintenance map[string]error // Proxmox VE: by node, why HA must not move its guests back
+	failedNooutActs   []string         // Ceph: the IDs of the acts that failed to clear noout
+}
+
+// rollBack undoes the steps from index last back to the last commit point, verifies the result and
+// closes the journal. It has its own deadline, so it also runs after Ctrl-C. It returns nil only if
+// it has verified that the cluster is as it was.
+//
+// late is nil unless an earlier rollback has missed some nodes: see rollback_partial.go.
+func (r *run) rollBack(ctx context.Context, last int, late []string) error {
+	plan := r.entry.Plan
+	first, _ := plan.FirstToUndo(last)
+	limit := rollbackLimit(plan.Steps[first:last+1], r.moreTime())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+
+	rb := r.newRollback(last, late)
+	if err := rb.keepForeignChanges(ctx, first); err != nil {
+		return rb.withLostNodes(err)
+	}
+
+	steps := stepsToUndo(rb.plan, last)
+	for i, step := range steps {
+		ended := r.reportStep(wordedAsUndo(plan, step, rb.describeLeftOut(step)), isLastOfPhase(steps, i))
+		err := rb.undoStep(ctx, step)
+		ended(err)
+		if err != nil {
+			return rb.withLostNodes(err)
+		}
+	}
+
+	seen := r.askNodes(ctx, rb.presentNodes())
+	if err := rb.checkLostNodes(seen); err != nil { // a member was not rolled back, so the journal stays open
+		return rb.withLostNodes(err)
+	}
+
+	rb.awaitServices(ctx, steps)
+	return rb.verifyAndClose(ctx)
+}
+
+func (r *run) newRollback(last int, late []string) *rollback {
+	plan := r.entry.Plan
+	rb := &rollback{
+		run:   r,
+		grace: r.grace() + plan.TrialTime(),
+		rollbackState: rollbackState{
+			plan:              plan,
+			last:              last,
+			logs:              r.logs,
+			late:              late,
+			leftOut:           map[string]bool{},
+			heldInMaintenance: map[string]error{},
+		},
+	}
+
+	// Without a node's journal, nobody knows what to roll back there.
+	if r.logs != nil {
+		for _, name := range r.unreadNodes() {
+			rb.leftOut[name] = true
+		}
+	}
+	return rb
+}
+
+// undoStep runs the undo acts of a step in order.
+func (rb *rollback) undoStep(ctx context.Context, step node.Step) error {
+	what := "undo: " + step.What
+	for i, act := range step.Undo {
+		if rb.isNeedlessTaskWait(act, step.Undo[i+1:]) {
+			continue
+		}
+		if err := rb.guardUndrain(ctx, act); err != nil {
+			return err
+		}
+
+		id := actID(step, i)
+		actErr := rb.undoAct(ctx, what, id, act)
+		restartErr := rb.restartPacemaker(ctx, what, id) // also if the act has failed
+		if err := cmp.Or(actErr, restartErr); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// actID returns the name of an undo act in the journal.
+func actID(step node.Step, i int) string { return fmt.Sprintf("%s/%d", step.ID, i) }
+
+// errRollbackTimeout reports that a rollback has reached its deadline: see rollbackLimit.
+var errRollbackTimeout = errors.New("the rollback has timed out")
+
+// maxLosses is how often an act may lose connections before these nodes are left out.
+const maxLosses = 3
+
+// undoAct runs one act of a rollback. what describes it, and id names it in the journal. If it
+// fails, the rollback must stop.
+func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) error {
+	deadline := time.Now() // until then, an unsafe act may wait to become safe
+	if act.Want != nil {
+		deadline = deadline.Add(act.Want.Deadline + rb.run.moreTime())
+	}
+
+	var done []string // the nodes that have run the act
+	losses := 0
+	isPacemakerStopped := false
+
+	for {
+		// 1. Read the nodes.
+		seen := rb.takeSnapshot(ctx)
+		if ctx.Err() != nil { // without answers, it would seem that nothing is left to do
+			return errRollbackTimeout
+		}
+
+		// 2. Work out what remains to be done.
+		remaining := rb.remainingAct(id, act, seen)
+		remaining.Nodes = lists.Without(remaining.Nodes, done)
+		remaining, err := rb.withSafeDeviceStop(remaining, seen)
+		if err != nil {
+			return err
+		}
+
+		// 3. Wait until that is safe.
+		if reason := rb.checkAct(act, remaining, seen); reason != nil {
+			if err := rb.pauseWhileUnsafe(ctx, reason, deadline); err != nil {
+				return err
+			}
+			continue
+		}
+		if restartsVoters(remaining) && !isPacemakerStopped {
+			if err := rb.stopPacemaker(ctx, what, id, remaining); err != nil {
+				return err
+			}
+			isPacemakerStopped = true
+			continue // that can take minutes, so the votes are counted again
+		}
+
+		// 4. Send it, and wait for its effect.
+		err = rb.run.runAct(ctx, backward{rb, seen}, node.Step{ID: id, What: what, Do: remaining})
+		if err == nil {
+			return rb.awaitEffect(ctx, remaining)
+		}
+		if hasPermanentFailure(err) {
+			return err
+		}
+
+		// 5. Connections were lost. Try again on those nodes.
+		done = append(done, lists.Without(remaining.Nodes, node.NamedNodes(err))...)
+		losses++
+		if losses == maxLosses {
+			rb.leaveOut(err)
+		}
+		if !pauseFor(ctx, pollLast) {
+			return err
+		}
+	}
+}
+
+// remainingAct returns what remains to be done of the act with this id.
+func (rb *rollbackState) remainingAct(id string, act node.Act, seen snapshot) node.Act {
+	act.Nodes = lists.Filter(act.Nodes, rb.takesPart)
+	act = rb.afterEarlierRollback(id, act, seen)
+	act = rb.withSafeStarts(act, seen)
+	act = skipTaskWaitWithoutQuorum(act, seen)
+	act.Nodes = rb.nodesToRestart(id, act)
+	act = tolerateReadOnlyPmxcfs(act, seen)
+
+	if act.One {
+		act.Nodes = onePerMembership(act, seen)
+	}
+	if stopsNewVoters(act) {
+		want := *act.Want
+		want.Quorate = false // with wait_for_all, quorum may return only when the nodes are off the nodelist
+		act.Want = &want
+	}
+	if len(act.Ops) == 0 {
+		act.Nodes = nil // the journal gets no note, because the act is still to be done
+	}
+	return act
+}
+
+// onePerMembership chooses the nodes for an act that one node runs for all. A reload reaches only
+// one membership, and a node that came back with a different file may be alone.
+func onePerMembership(act node.Act, seen snapshot) []string {
+	var nodes []string
+	for _, membership := range writableMemberships(act, seen) {
+		nodes = append(nodes, membership[0])
+	}
+	return nodes
+}
+
+// checkAct returns why the remaining part of an act is not safe now, or nil.
+func (rb *rollbackState) checkAct(whole, remaining node.Act, seen snapshot) error {
+	if len(remaining.Nodes) == 0 {
+		return rb.checkSkippedAct(whole, seen)
+	}
+	if err := rb.checkClusterChange(remaining, seen); err != nil {
+		return err
+	}
+	if err := rb.checkVoterStop(whole, remaining, seen); err != nil {
+		return err
+	}
+	if len(remaining.Carry) > 0 && remaining.Want != nil {
+		return seen.checkLinkLoss(remaining.Carry, remaining.Want.Members)
+	}
+	return nil
+}
+
+// checkSkippedAct returns why the rollback must not continue past an act that no node can run, or nil.
+func (rb *rollbackState) checkSkippedAct(act node.Act, seen snapshot) error {
+	if rb.isLate() {
+		return nil
+	}
+	if err := checkSkippedMaintenanceEnd(act); err != nil {
+		return err
+	}
+	if changesConfOrKey(act.Ops) && rb.areMembersLeftOut(act.Nodes, seen) {
+		return rb.checkLostNodes(seen) // the next act may stop a node that these members still count on
+	}
+	return nil
+}
+
+// checkClusterChange refuses an act that would leave a lost member behind, or whose change of votes
+// or configuration would cost quorum. The acts of late nodes do not affect the cluster.
+func (rb *rollbackState) checkClusterChange(act node.Act, seen snapshot) error {
+	if rb.isLate() {
+		return nil
+	}
+
+	needsAllMembers := act.Conf != "" || changesConfOrKey(act.Ops) || rb.strandsLostMember(act, seen)
+	if needsAllMembers {
+		if err := rb.checkLostNodes(seen); err != nil {
+			return err
+		}
+	}
+	if err := rb.checkShifts(act, seen); err != nil {
+		return err
+	}
+	if act.NeedsQuorum() {
+		return rb.checkReload(act, seen)
+	}
+	return nil
+}
+
+// pauseWhileUnsafe pauses before an unsafe act is checked again. It returns reason if the rollback
+// has to stop instead.
+func (rb *rollback) pauseWhileUnsafe(ctx context.Context, reason error, deadline time.Time) error {
+	if time.Now().After(deadline) {
+		if !errors.Is(reason, errNoQuorum) {
+			return reason
+		}
+		rb.noQuorum = true // there is no quorum to lose, so the act may run
+	}
+
+	if !pauseFor(ctx, pollLast) {
+		return reason
+	}
+	return nil
+}
+
+// hasPermanentFailure reports whether err names a node that answered, but could not run the act.
+func hasPermanentFailure(err error) bool {
+	failed := node.NodesWhere(err, func(e *problem.NodeError) bool { return !node.MayWorkLater(e) })
+	return len(failed) > 0
+}
+
+// awaitEffect waits until the nodes see the effect of an act. It does not wait for nodes that are
+// lost meanwhile or run no corosync: they have their files, and can be started later.
+func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
+	if act.Want == nil {
+		return nil
+	}
+
+	for {
+		seen := rb.takeSnapshot(ctx)
+		if ctx.Err() != nil { // without answers, no member would be left to wait for
+			return errRollbackTimeout
+		}
+
+		err := rb.run.await(ctx, rb.remainingWant(*act.Want, seen))
+		hasLostMember := len(node.LostNodes(err)) > 0 || len(node.StoppedNodes(err)) > 0
+		if !hasLostMember || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// remainingWant returns the part of w that a rollback can wait for. It ignores links, because a link
+// that is down may have caused the rollback. It requires quorum only if all members run.
+func (rb *rollbackState) remainingWant(w node.Want, seen snapshot) node.Want {
+	running := lists.Filter(w.Members, func(m node.Member) bool { return seen.isRunning(m.Name) })
+	canHaveQuorum := len(running) == len(w.Members) && !rb.noQuorum
+
+	w.Members = running
+	w.Quorate = w.Quorate && canHaveQuorum
+	w.Later = true
+	w.Links = nil
+	return w
+}

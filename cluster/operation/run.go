@@ -1,0 +1,304 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+)
+
+// This file is the main path of an operation, from top to bottom: Run, the loop over the steps, and
+// what happens when a step fails. It continues in rollback.go.
+
+// Executor carries plans out, and rolls them back if a step fails.
+type Executor struct {
+	// Connect connects to a node again after its connection was lost.
+	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
+	// Report receives progress and warnings. If it is nil, nothing is reported.
+	Report Reporter
+	// Complete completes the commands in warnings. It may be nil.
+	Complete problem.CompleteCommand
+	// User and Host are the person and the machine that run clusterctl. The lock
+	// and the journal name them.
+	User, Host string
+	// Grace is how long a rollback waits for a lost node, and at its end for members, links
+	// and quorum to return. The start of Pacemaker waits as long for its node to join. 0 means 30 s.
+	Grace time.Duration
+	// Patience is how long Resume and Undo wait for locks that the interrupted run
+	// still holds. 0 means 45 s, which is longer than a shell waits for its client.
+	Patience time.Duration
+	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
+	Hook func(ctx context.Context, moment, node string) error
+	// Recheck judges the cluster again for a step with Asks or Compares, or one that migrates guests back. An error
+	// fails the step, and warnings only delay it. It may be nil.
+	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
+	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
+	Overwrite bool
+}
+
+// run is one operation that is being carried out or rolled back.
+type run struct {
+	*Executor
+
+	entry   node.Entry
+	planned *node.Plan // the plan in the journal; entry.Plan may also contain other people's changes
+
+	mu    sync.Mutex
+	nodes map[string]node.Node // by name; nil if the connection was lost
+	own   []node.Node          // the connections that the run opened itself, and must close
+
+	// Set only when an interrupted operation is resumed or undone.
+	op          *Operation
+	logs        map[string][]node.Note // the journals by node, without those that could not be read
+	repeatsUpTo int                    // if a drain or a wait is repeated: the last step that an earlier run began
+
+	ended         map[string]node.Phase // other operations that are over, although some journals do not say so
+	askedAbout    []string              // the nodes of the turn for which this run has called Recheck
+	hasJustFailed bool                  // the nodes reported a failure of a step that no earlier run had sent
+
+	services         *serviceWatch
+	recovery         *recovery // nil until a step fails, or Undo begins
+	migratedAt       time.Time // when guests outside HA last began to move, or else when the run began
+	unreturnedGuests []string  // running guests that were not migrated back, because their nodes cannot take them
+
+	awaited       atomic.Value // the last text that a wait for Pacemaker reported; several nodes may wait at once
+	fenced        sync.Map     // the names of the nodes that Pacemaker has fenced during this run
+	moved         sync.Map     // the names of the nodes that last answered at PlanNode.MovesTo
+	extraWait     atomic.Int64 // a time.Duration that is added to each wait: see Runtime.MoreTime
+	knowsTimeouts atomic.Bool  // whether extraWait was read from a node
+}
+
+// Run executes plan on nodes, which must contain every node of the plan. If it returns nil, every
+// step was executed and verified.
+//
+// With *UndoneError, the operation failed and was rolled back, and the nodes were verified to be
+// as before. With *UnfinishedOpError, it could not be rolled back everywhere, or the rollback has
+// not restored the cluster. With any other error nothing was changed, unless the error says that
+// another clusterctl has ended the operation.
+func (x *Executor) Run(ctx context.Context, plan *node.Plan, nodes map[string]node.Node) error {
+	r := x.newRun(x.newEntry(plan), nodes)
+	defer r.close()
+
+	if err := r.lock(ctx); err != nil {
+		return err
+	}
+	if err := r.checkUnchanged(ctx); err != nil {
+		return err
+	}
+	if err := r.getCertificates(ctx); err != nil {
+		return err
+	}
+	if err := r.begin(ctx); err != nil {
+		r.retireEntries(ctx)
+		return err
+	}
+
+	return r.runSteps(ctx, 0, nil)
+}
+
+func (x *Executor) newRun(e node.Entry, nodes map[string]node.Node) *run {
+	r := &run{
+		Executor:   x,
+		entry:      e,
+		planned:    e.Plan,
+		nodes:      map[string]node.Node{},
+		services:   newServiceWatch(e.Plan),
+		migratedAt: time.Now(),
+	}
+	maps.Copy(r.nodes, nodes)
+	return r
+}
+
+// runSteps runs the steps from index first on, and then closes the journal. skips may be nil.
+func (r *run) runSteps(ctx context.Context, first int, skips func(node.Step) bool) error {
+	for i := first; i < len(r.entry.Plan.Steps); i++ {
+		step := r.entry.Plan.Steps[i]
+		if skips != nil && skips(step) {
+			continue
+		}
+
+		ended := r.reportStep(withTitle(step), isLastOfPhase(r.entry.Plan.Steps, i))
+		r.noteWaitAfterCommit(ctx, i)
+		err := r.runStep(ctx, i)
+		ended(err)
+
+		if err != nil {
+			return r.endAfterFailure(ctx, i, err)
+		}
+	}
+
+	return r.endJournal(ctx, node.Done, nil)
+}
+
+// runStep sends the step with this index to its nodes, and waits for its effect.
+func (r *run) runStep(ctx context.Context, i int) error {
+	step := r.entry.Plan.Steps[i]
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := r.recheckStop(ctx, step); err != nil {
+		return err
+	}
+
+	r.watchBefore(ctx, i)
+	endWatch := r.watchStop(ctx, step)
+	err := r.sendStep(ctx, step)
+	err = endWatch(err)
+	if step.Do.Soft {
+		err = r.warnInstead(ctx, err)
+	}
+	if err != nil {
+		return err
+	}
+
+	if err := r.awaitGuests(ctx, step); err != nil {
+		return err
+	}
+	if err := r.awaitArrival(ctx, i); err != nil {
+		return err
+	}
+	if err := r.runHook(ctx, step); err != nil {
+		return err
+	}
+	if err := r.compareWork(ctx, step); err != nil {
+		return err
+	}
+	return r.awaitWant(ctx, step)
+}
+
+// sendStep checks the guards, and sends a step to all its nodes at once. If one node is enough
+// (Act.One), it tries them in turn until it reaches one.
+func (r *run) sendStep(ctx context.Context, step node.Step) error {
+	if !step.Do.One {
+		if err := r.guardAct(ctx, step.Do); err != nil {
+			return err
+		}
+		return r.runAct(ctx, forward{r}, step)
+	}
+
+	var err error
+	for _, name := range step.Do.Nodes {
+		if err := r.guardAct(ctx, step.Do); err != nil { // the previous attempt may have taken a while
+			return err
+		}
+
+		attempt := step
+		attempt.Do.Nodes = []string{name}
+		err = r.runAct(ctx, forward{r}, attempt)
+		if err == nil || !node.MayWorkLater(err) {
+			return err
+		}
+		r.dropNode(name)
+	}
+	return err
+}
+
+// awaitWant waits until the members see the state that the step is meant to produce.
+func (r *run) awaitWant(ctx context.Context, step node.Step) error {
+	want := step.Do.Want
+	switch {
+	case want == nil:
+		return nil
+	case want.Steady > 0:
+		return r.awaitSteady(ctx, *want)
+	case want.Most:
+		return r.awaitMost(ctx, *want)
+	}
+
+	answers, err := r.awaitMembers(ctx, *want)
+	if err != nil {
+		return err
+	}
+	if !r.needsSecondReload(ctx, step.Do, answers) {
+		return nil
+	}
+
+	if err := r.sendStep(ctx, step); err != nil {
+		return err
+	}
+	return r.await(ctx, *want)
+}
+
+// endAfterFailure ends a run after the step with index failed has returned cause. It first restores
+// the services that are down. Then it pauses the operation, or rolls it back.
+func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) error {
+	if ctx.Err() != nil {
+		cause = context.Cause(ctx)
+	}
+	if errors.Is(cause, node.ErrOver) {
+		return r.endedByOther()
+	}
+
+	step := r.entry.Plan.Steps[failed]
+	last := max(failed, r.repeatsUpTo) // the last step that any run has begun
+	isFirstRun := r.op == nil
+	r.hasJustFailed = isFirstRun && ctx.Err() == nil && !node.MayWorkLater(cause)
+
+	r.recovery = r.newRecovery(ctx)
+	r.recovery.restoreServices(ctx, failed, cause)
+
+	if r.mustPause(failed, last) {
+		cause = r.recovery.explain(cause)
+		cause = r.explainLostMajority(ctx, failed, cause)
+		return r.pausedError(step, cause)
+	}
+	if ctx.Err() != nil {
+		r.awaitInterrupted(ctx, step)
+	}
+
+	_, commitPoint := r.entry.Plan.FirstToUndo(last)
+	if r.mustStayOpen(last) {
+		return r.unfinishedError(r.recovery.explain(cause), nil, commitPoint)
+	}
+
+	rollbackErr := r.rollBack(ctx, last, nil)
+	if errors.Is(rollbackErr, node.ErrOver) {
+		return r.endedByOther()
+	}
+
+	cause = r.recovery.explain(cause)
+	if rollbackErr != nil {
+		return r.unfinishedError(cause, rollbackErr, commitPoint)
+	}
+	return &UndoneError{Cause: cause, Stood: commitPoint}
+}
+
+// mustPause reports whether a failure leaves the operation open for Resume. failed is below last
+// if a resumed run has failed in a step that it repeats.
+func (r *run) mustPause(failed, last int) bool {
+	repeatsForPausedStep := protectsGuests(r.entry.Plan.Steps[failed]) && r.pausesAt(last)
+	return r.pausesAt(failed) || repeatsForPausedStep || r.recovery.isUnsafe
+}
+
+// awaitInterrupted waits for an interrupted step that must end before the rollback begins. No
+// file may change during a reload, and a package manager can take longer than a rollback may.
+func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
+	switch {
+	case step.Class == node.ClassReload:
+		r.awaitLastCommand(ctx, step, 20*time.Second)
+	case actHas(step.Do, op.RunsPackageManager):
+		ended := r.report("wait for the package manager to end")
+		r.awaitLastCommand(ctx, step, op.TimeLimit(step.Do.Ops...))
+		ended(nil)
+	}
+}
+
+// awaitLastCommand waits until a step has ended on its nodes. A node answers readRuntime
+// only when its last command has ended: see node.Node.
+func (r *run) awaitLastCommand(ctx context.Context, step node.Step, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	_ = node.Each(step.Do.Nodes, func(name string) error { // the rollback finds out what is wrong with the node
+		_, err := r.readRuntime(ctx, name)
+		return err
+	})
+}
+
+// names returns the names of the plan's nodes, in the order of the plan.
+func (r *run) names() []string { return r.entry.Plan.NodeNames() }

@@ -1,0 +1,148 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+)
+
+// begin writes the journal on every node. If that fails on a node, nothing was
+// changed anywhere.
+func (r *run) begin(ctx context.Context) error {
+	if err := r.entry.Encode(); err != nil {
+		return fmt.Errorf("begin: %w", err)
+	}
+	return node.Each(r.names(), func(name string) error {
+		n, err := r.node(ctx, name)
+		if err != nil {
+			return node.WrapError(name, err)
+		}
+		paths, units := r.entry.Plan.TouchedBy(name)
+		err = n.Begin(ctx, r.entry, r.entry.Plan.BlobsFor(name), paths, units, r.ended)
+		if u, ok := errors.AsType[*node.UnfinishedError](err); ok {
+			return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: u}).Advise(HowToEndOperation(name, u.ID))
+		}
+		return node.WrapError(name, err)
+	})
+}
+
+// retireEntries closes the journal entries of an operation that did nothing. An
+// entry that stays open does no harm, because its log shows that nothing was done.
+func (r *run) retireEntries(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	_ = node.Each(r.names(), func(name string) error {
+		if r.nodes[name] == nil {
+			return nil
+		}
+		return r.nodes[name].Retire(ctx, r.entry.ID)
+	})
+}
+
+// loadBlobs reads the new file contents from the journals. That is needed if the
+// plan was itself read from a journal, since a plan there does not contain them. A
+// single journal may lack some of the contents.
+func (r *run) loadBlobs(ctx context.Context) error {
+	if len(r.entry.Plan.Blobs) > 0 || !r.entry.Plan.NeedsBlobs() {
+		return nil
+	}
+	all := map[string][]byte{}
+	var last error
+	for _, name := range r.names() {
+		if r.nodes[name] == nil {
+			continue
+		}
+		blobs, err := r.nodes[name].Blobs(ctx, r.entry.ID)
+		if err != nil {
+			last = node.WrapError(name, err)
+			continue
+		}
+		maps.Copy(all, blobs)
+	}
+	if len(all) == 0 {
+		return last
+	}
+	r.entry.Plan.Blobs = all
+	return nil
+}
+
+// newEntry returns the journal entry of an operation that starts now.
+func (x *Executor) newEntry(plan *node.Plan) node.Entry {
+	started := time.Now().UTC().Truncate(time.Second)
+	return node.Entry{
+		Schema:  op.JournalSchema,
+		ID:      newID(started),
+		User:    x.User,
+		Host:    x.Host,
+		Started: started,
+		Plan:    plan,
+	}
+}
+
+// newID returns the id of a new operation. Ids sort by time, and two ids from the
+// same second differ.
+func newID(t time.Time) string {
+	return fmt.Sprintf("%s-%04x", t.Format("20060102T150405"), uint16(time.Now().UnixNano()>>10))
+}
+
+// noteWaitAfterCommit notes the step with this index in the journals if it waits for pacemaker right after a
+// commit point. A wait is otherwise noted only when it is over, and op undo would not know of the commit point.
+func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
+	steps := r.entry.Plan.Steps
+	if i == 0 || steps[i-1].Stands == "" || !actHas(steps[i].Do, op.WaitsForPacemaker) {
+		return
+	}
+	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step finds out what is wrong with a node
+		n, err := r.node(ctx, name)
+		if err != nil {
+			return err
+		}
+		return n.Do(ctx, r.entry.ID, node.Note{Phase: node.Doing, Step: steps[i].ID}, nil, stepTimeout)
+	})
+}
+
+// endJournal closes the journal. First every node notes that the operation is over.
+// Then every node removes it from its open operations.
+//
+// If a node is offline, none of them does the second part. So that node can find
+// out later how the operation ended. without are nodes on which the operation is
+// not over.
+func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[string]bool) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	defer cancel()
+	var mu sync.Mutex
+	away := len(without) > 0
+	err := node.Each(r.names(), func(name string) error {
+		if without[name] {
+			return nil
+		}
+		n, err := r.node(ctx, name)
+		if err == nil {
+			err = n.End(ctx, r.entry.ID, phase)
+		}
+		if err == nil {
+			return nil
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		away = true
+		return node.WrapError(name, err)
+	})
+	for _, p := range problem.ProblemsOf(err) {
+		r.warn(fmt.Sprintf("%s: does not know yet that the operation is over (%s); later: %s",
+			p.Node, p.Message, problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
+	}
+	if away {
+		return nil
+	}
+	err = node.Each(r.names(), func(name string) error { return node.WrapError(name, r.nodes[name].Retire(ctx, r.entry.ID)) })
+	r.warnOf("", err)
+	return nil
+}
