@@ -22,8 +22,8 @@ const (
 	JournalDir = op.JournalDir
 )
 
-// Plan is what an operation does, step by step. It is plain data. --dry-run prints
-// this value, operation.Executor carries it out, and the journal on the nodes keeps it.
+// Plan is what an operation does, step by step. It is plain data: --dry-run prints it,
+// operation.Executor runs it, and the journal on the nodes stores it.
 type Plan struct {
 	Command string           `json:"command"` // as the admin would type it
 	Cluster string           `json:"cluster"`
@@ -36,8 +36,8 @@ type Plan struct {
 	// Pauses is set if a failure leaves the operation open for Resume, in place of a rollback.
 	Pauses bool `json:"pauses,omitempty"`
 
-	// Retires lists the host names, addresses and networks that the plan gives up. When it is done, a Client searches
-	// the nodes for what is left of them.
+	// Retires lists the host names, addresses and networks that the plan stops using. Afterwards a
+	// Client searches the nodes for remaining references to them.
 	Retires []string `json:"retires,omitempty"`
 
 	// Changes say what an edit of corosync.conf means, for the admin to read.
@@ -49,14 +49,14 @@ type Plan struct {
 	// Stops lists the nodes that go out of service, in order. A Client asks their workloads about them.
 	Stops []risk.Stop `json:"-"`
 
-	// Outages are those that a Client has announced. It is nil if no Client has asked.
+	// Outages are the service outages that a Client has announced. It is nil if no forecast was made.
 	Outages *risk.Outages `json:"outages,omitempty"`
 
-	// MovesNothing is set if Pacemaker's scheduler predicts that no resource moves to the nodes on which the plan starts
-	// Pacemaker. Otherwise the Executor waits for such moves. A Client sets it.
+	// MovesNothing is set if Pacemaker's scheduler predicts that no resource moves to the nodes on
+	// which the plan starts Pacemaker. Otherwise the Executor waits for such moves. A Client sets it.
 	MovesNothing bool `json:"moves_nothing,omitempty"`
 
-	// Accepted has the words of --accept that cover a risk of this plan.
+	// Accepted lists the values of --accept that cover a risk of this plan.
 	Accepted []string `json:"accepted,omitempty"`
 
 	// Seen holds the state of each node that the plan was made from. Once the
@@ -91,8 +91,8 @@ type PlanNode struct {
 	// MovesTo is the IP address at which SSH reaches the node once the plan has changed its
 	// network. It is the zero Addr if the old one stays.
 	MovesTo netip.Addr `json:"moves_to,omitzero"`
-	// IsChanged asks for a connection that shows that the new network works. It is a new one. It
-	// goes to MovesTo, if that is set, with the login and the host key of Addresses.
+	// IsChanged requests a fresh connection, which proves that the new network works. It goes to
+	// MovesTo if that is set, with the login and the host key of Addresses.
 	IsChanged bool `json:"-"`
 }
 
@@ -102,16 +102,16 @@ func (n PlanNode) AfterChange() PlanNode {
 	return n
 }
 
-// Seen is the state of a node that a plan relies on.
+// Seen is a snapshot of a node, taken when a plan is made. The plan is valid only for that state.
 type Seen struct {
 	Conf      string `json:"conf"` // hash of corosync.conf
 	Key       string `json:"key"`  // hash of the authkey
 	Active    bool   `json:"active"`
 	Version   uint64 `json:"version"` // the config_version that corosync runs
 	Quorate   bool   `json:"quorate"`
-	Members   []ID   `json:"-"`                    // the members that it sees, sorted; not in the journal, where the lists of all nodes would be long
+	Members   []ID   `json:"-"`                    // its membership, sorted; too large for the journal
 	Machine   string `json:"machine,omitempty"`    // the machine id, which clones share
-	AddrsHash string `json:"addrs_hash,omitempty"` // of the machine's addresses, which tell clones apart; older journals have none
+	AddrsHash string `json:"addrs_hash,omitempty"` // of its addresses, to distinguish clones; not in older journals
 
 	Baseline *Baseline `json:"baseline,omitempty"` // nil in the journals of older versions
 }
@@ -179,25 +179,27 @@ type Step struct {
 	What  string `json:"what"` // "start corosync"
 	Class string `json:"class"`
 	Do    Act    `json:"do"`
-	Undo  []Act  `json:"undo"` // carried out in this order if this step or a later one fails
+	Undo  []Act  `json:"undo"` // run in this order if this step or a later one fails
 
-	// Stands marks a commit point, and says what is then final.
-	// Once the next step has begun, a failure rolls back to here and no further.
+	// Stands marks the step as a commit point, and describes what is committed there. Once the next
+	// step has begun, a failure rolls back to here and no further.
 	Stands string `json:"stands,omitempty"`
 
 	// Hook names a moment at which the admin's own check runs for the step's node. The check itself
 	// is never part of a plan, because a journal is not trusted.
 	Hook string `json:"hook,omitempty"`
 
-	// Asks is set on the steps that take a node down in a rolling run. The Executor asks again whether it may stop.
+	// Asks is the stop to recheck before this step. It is set on the steps of a rolling run that take
+	// a node down: the Executor asks again whether the node may stop.
 	Asks *risk.Stop `json:"asks,omitempty"`
-	// Compares is set on the last step of a rolling run, which fails unless this work runs again.
+	// Compares lists the resources and guests that must run again, or else the step fails. It is set
+	// on the last step of a rolling run.
 	Compares *risk.Work `json:"compares,omitempty"`
 
 	// Phase says in the admin's terms what this step and its neighbours with the same Phase achieve:
 	// "remove the vote of n4". If it is "", as in older journals, the step is a phase of its own.
 	Phase string `json:"phase,omitempty"`
-	// Turn says how far a plan has come that takes one node after the other: "node 2 of 5".
+	// Turn shows the progress of a plan that handles one node at a time: "node 2 of 5".
 	Turn string `json:"turn,omitempty"`
 }
 
@@ -209,21 +211,21 @@ func (s Step) SharesPhase(neighbour Step) bool {
 	return s.Phase != "" && s.Phase == neighbour.Phase && s.Turn == neighbour.Turn
 }
 
-// Act is a list of operations that some nodes carry out at the same time.
+// Act is a list of operations that a set of nodes runs in parallel.
 type Act struct {
 	Nodes []string `json:"nodes"`
-	One   bool     `json:"one,omitempty"` // only one node carries them out: the first that can
+	One   bool     `json:"one,omitempty"` // only one node runs them: the first that can
 	Ops   []Op     `json:"ops"`
 	Conf  string   `json:"conf,omitempty"`  // hash of the configuration that a reload is about to activate
-	Waits bool     `json:"waits,omitempty"` // the reload costs quorum unless all votes are present; see findWaitForAll in package planner
+	Waits bool     `json:"waits,omitempty"` // the reload triggers wait_for_all, so all votes must be present
 	Want  *Want    `json:"want,omitempty"`  // the state to wait for after the operations
-	Carry []int    `json:"carry,omitempty"` // one of these links must connect all members of Want before the act removes or interrupts another link
+	Carry []int    `json:"carry,omitempty"` // the links that carry the traffic while the act interrupts another; one must connect all members of Want
 	Soft  bool     `json:"soft,omitempty"`  // a failure is only a warning
 	Force bool     `json:"force,omitempty"` // reload even if that costs quorum
 	Leave []ID     `json:"leave,omitempty"` // nodes that are about to be stopped; refused if quorum needs their votes now
 }
 
-// Want is a state of the cluster that a step waits for.
+// Want is a postcondition: the state of the cluster that a step waits for.
 type Want struct {
 	Members  []Member      `json:"members"`            // all of them see each other
 	Exactly  bool          `json:"exactly,omitempty"`  // and no other member
@@ -231,7 +233,7 @@ type Want struct {
 	Quorate  bool          `json:"quorate"`            // every member is quorate
 	Links    []int         `json:"links,omitempty"`    // all members are connected to each other on these links
 	Soft     bool          `json:"soft,omitempty"`     // only warn of links that stay down, and of a quorum device that does not vote
-	Most     bool          `json:"most,omitempty"`     // only warn of members that stay offline, if the others are quorate
+	Most     bool          `json:"most,omitempty"`     // a quorate majority is enough: only warn of members that stay offline
 	Version  uint64        `json:"version,omitempty"`  // the config_version that every member runs, after a reload without an error
 	Expected int           `json:"expected,omitempty"` // the votes that every member expects; 0: not checked
 	Later    bool          `json:"later,omitempty"`    // accept a config_version above Version; fail at once if a member runs no corosync
@@ -305,16 +307,18 @@ func (p *Plan) Starts() bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Class == ClassStart })
 }
 
-// FirstToUndo returns the index of the first step that a rollback undoes, if last
-// is the index of the last step that was begun. The steps before it stay done.
-// stood describes the commit point that they reached: see Step.Stands.
-func (p *Plan) FirstToUndo(last int) (first int, stood string) {
+// FirstToUndo returns the index of the earliest step that a rollback undoes, if last is the index of
+// the last step that was begun. The steps before it are committed. commitPoint describes what they
+// have committed, or is "" if there is no commit point: see Step.Stands.
+func (p *Plan) FirstToUndo(last int) (first int, commitPoint string) {
 	for i, s := range p.Steps[:max(0, min(last+1, len(p.Steps)))] {
-		if s.Do.isIrreversible() || s.Stands != "" && i < last {
-			first, stood = i+1, cmp.Or(s.Stands, stood, op.TraitsOf(s.Do.Ops...).Kept)
+		isPassedCommitPoint := s.Stands != "" && i < last
+		if isPassedCommitPoint || s.Do.isIrreversible() {
+			first = i + 1
+			commitPoint = cmp.Or(s.Stands, commitPoint, op.TraitsOf(s.Do.Ops...).Kept)
 		}
 	}
-	return first, stood
+	return first, commitPoint
 }
 
 // NeedsBlobs reports whether the plan gives any node new file contents.

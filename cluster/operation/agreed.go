@@ -16,61 +16,70 @@ type nodeEntry struct {
 	node.Entry
 }
 
-// agreedEntry returns the entry of an operation if all nodes have the same plan. If
-// they do not, it returns a problem that names the nodes to look at. A plan is
-// carried out on all nodes, so no single node may decide what it is.
+// agreedEntry returns the entry of an operation if all nodes have the same plan. Otherwise it also
+// returns a problem that names the nodes to inspect. A plan runs on all nodes, so no single node may
+// decide what it contains.
 //
-// A damaged entry does not count, as long as another node has the entry.
+// A damaged entry is ignored, as long as another node has an intact one.
 func agreedEntry(entries []nodeEntry) (node.Entry, *problem.Problem) {
 	id := entries[0].ID
-	disagree := func(nodes []string, remedy, format string, args ...any) *problem.Problem {
-		p := problem.New(problem.Error, problem.CodeJournal, "", remedy, format, args...)
-		if len(nodes) == 1 {
-			p.Node = nodes[0]
-		} else {
-			p.Message = problem.AndList(nodes) + ": " + p.Message
-		}
-		return &p
-	}
-
-	var plans [][]nodeEntry // the entries, grouped by plan
-	var damaged []string
 	for _, e := range entries {
 		if e.Schema > op.JournalSchema {
-			return e.Entry, disagree([]string{e.node},
+			return e.Entry, journalProblem([]string{e.node},
 				fmt.Sprintf("resume or undo it with the clusterctl of %s@%s, or a newer one than this", e.User, e.Host),
 				"operation %s was begun by a newer clusterctl", id)
 		}
-		if e.Plan == nil {
-			damaged = append(damaged, e.node)
-			continue
-		}
-		same := slices.IndexFunc(plans, func(like []nodeEntry) bool { return reflect.DeepEqual(like[0].Plan, e.Plan) })
-		if same < 0 {
-			plans = append(plans, nil)
-			same = len(plans) - 1
-		}
-		plans[same] = append(plans[same], e)
 	}
+
+	plans := groupByPlan(entries)
 	if len(plans) == 0 {
-		return node.Entry{ID: id}, disagree(damaged, howToSetAside(id, damaged), "the journal of operation %s is damaged", id)
+		damaged := nodesWith(entries)
+		return node.Entry{ID: id}, journalProblem(damaged, howToSetAside(id, damaged),
+			"the journal of operation %s is damaged", id)
 	}
-	slices.SortStableFunc(plans, func(a, b []nodeEntry) int { return len(b) - len(a) })
+
 	entry := plans[0][0].Entry
+	majority := nodesWith(plans[0])
 	if len(plans) > 1 {
-		var others []string
-		for _, like := range plans[1:] {
-			others = append(others, nodesWith(like)...)
-		}
-		return entry, disagree(others, "find out who changed it there; "+howToSetAside(id, others),
-			"the journal has another plan of operation %s than that of %s", id, problem.AndList(nodesWith(plans[0])))
+		others := nodesWith(slices.Concat(plans[1:]...))
+		return entry, journalProblem(others, "find out who changed it there; "+howToSetAside(id, others),
+			"the journal has another plan of operation %s than that of %s", id, problem.AndList(majority))
 	}
 	if err := entry.Plan.Check(); err != nil {
-		nodes := nodesWith(plans[0])
-		return entry, disagree(nodes, "find out who wrote it; "+howToSetAside(id, nodes),
+		return entry, journalProblem(majority, "find out who wrote it; "+howToSetAside(id, majority),
 			"the plan of operation %s is not one of clusterctl: %v", id, err)
 	}
 	return entry, nil
+}
+
+// groupByPlan groups the intact entries by their plan, with the largest group first.
+func groupByPlan(entries []nodeEntry) [][]nodeEntry {
+	var groups [][]nodeEntry
+	for _, e := range entries {
+		if e.Plan == nil {
+			continue
+		}
+
+		i := slices.IndexFunc(groups, func(group []nodeEntry) bool { return reflect.DeepEqual(group[0].Plan, e.Plan) })
+		if i < 0 {
+			groups = append(groups, []nodeEntry{e})
+		} else {
+			groups[i] = append(groups[i], e)
+		}
+	}
+
+	slices.SortStableFunc(groups, func(a, b []nodeEntry) int { return len(b) - len(a) })
+	return groups
+}
+
+func journalProblem(nodes []string, remedy, format string, args ...any) *problem.Problem {
+	p := problem.New(problem.Error, problem.CodeJournal, "", remedy, format, args...)
+	if len(nodes) == 1 {
+		p.Node = nodes[0]
+	} else {
+		p.Message = problem.AndList(nodes) + ": " + p.Message
+	}
+	return &p
 }
 
 func nodesWith(entries []nodeEntry) []string {

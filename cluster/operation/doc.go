@@ -1,22 +1,43 @@
-// Package operation carries plans out, and rolls them back if a step fails.
+// Package operation runs plans, and rolls them back if a step fails.
 //
-// An Executor takes the locks of all nodes, writes the journals and does one Step after the
-// other. Before a step that could cost quorum or the last link, it asks the nodes again.
+// An [Executor] locks all nodes, writes their journals and runs one Step after the other. Before a
+// step that could cost quorum or the last link, it asks the nodes again.
 //
-// The journal of each node has the plan with all its undo acts, what was done there, and the
-// files from before. So an operation can be resumed or undone from any machine. An Operation
-// has what the journals say about one operation. A journal reserves space for its own notes.
-// Putting a file back needs more, so a full disk can stop a rollback.
+// The journal of each node has the plan with all its undo acts, what was done there, and the files
+// from before. So an operation can be resumed or undone from any machine. An [Operation] is what the
+// journals say about one operation. A journal reserves space for its own notes. Restoring a file
+// needs more, so a full disk can stop a rollback.
 //
-//	exec.go run_*.go       carry a plan out: lock, journal, guards, steps
-//	run_steps.go           one step after the other, and what happens if one fails
-//	run_nodes.go           connect again, and check that the machine is still the node
-//	run_trial.go           find a node again whose network changes
-//	want.go                wait for the effect of a step
-//	undo.go                roll a plan back
-//	undo_decide.go         decide what a rollback does, from what the nodes report
-//	undo_last_resort.go    say how to give up if a rollback needs a dead node
-//	restored*.go           check after a rollback that the cluster is as it was
-//	snapshot.go            what the nodes report at one moment
-//	operation.go agreed.go what the journals say of an operation
+// A plan may have commit points (Step.Stands). A rollback stops at the last one that was passed, and
+// the changes up to there are committed.
+//
+// # Where to start reading
+//
+// A command whose step fails, such as an add, passes through four files:
+//
+//	run.go              Executor.Run, runSteps, runStep; after the failure, endAfterFailure
+//	run_act.go          runAct sends an act to the nodes: forward for a step, backward for its undo
+//	rollback.go         rollBack, undoStep, undoAct: undo each act when it is safe
+//	rollback_verify.go  verifyAndClose compares the nodes with their state from before
+//
+// The other files have the details and special cases that these four call by name:
+//
+//	run_lock.go run_journal.go  locks and journals
+//	run_guard.go want.go        the checks before a step, and the wait for its effect
+//	run_*.go                    connections, and steps of particular kinds
+//	service_*.go                watch resources and guests, and bring them back after a failure
+//	pacemaker_guard.go          start Pacemaker only on nodes that have joined
+//	guest_returns.go            check guests before they migrate back
+//
+//	rollback_pacemaker.go       what a rollback does differently for Pacemaker,
+//	rollback_pve.go             for Proxmox VE,
+//	rollback_ceph.go            and for Ceph
+//	rollback_quorum.go          the checks that keep a rollback from costing quorum
+//	rollback_lost_nodes.go      nodes that do not answer
+//	rollback_last_resort.go     how to give up if such a node never returns
+//	rollback_partial.go         continue an earlier rollback
+//	rollback_verify_*.go        the individual comparisons
+//
+//	resume*.go                  Executor.Resume and Executor.Undo
+//	operation.go agreed.go      what the journals say about an operation
 package operation

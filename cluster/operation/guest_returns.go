@@ -11,10 +11,11 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// A node, or a guest's replication, may change while the guest is away. So each guest is checked just before it returns.
+// A node, or a guest's replication, may change while the guest is away. So each guest is checked just
+// before it returns.
 
-// withSafeReturns takes the guests that must stay where they are out of an act that migrates guests back. HA cannot be
-// told that, so an act that ends its maintenance mode is refused.
+// withSafeReturns removes the guests that must stay where they are from an act that migrates guests back.
+// HA has no such exceptions, so an act that ends its maintenance mode is refused instead.
 func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, error) {
 	switch {
 	case r.Recheck == nil || len(act.Nodes) == 0:
@@ -34,6 +35,7 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, err
 	}
 	r.warnOf("warning: ", unsafe.Err)
+
 	r.unreturnedGuests = append(r.unreturnedGuests, lists.Without(unsafe.Guests, r.unreturnedGuests)...)
 	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(unsafe.Guests, m.Guest) })
 	act.Ops = []node.Op{op.MigrateGuests(back)}
@@ -46,7 +48,8 @@ func (r *run) involvesHA() bool {
 	})
 }
 
-// recheckReturns asks once more if a connection was lost.
+// recheckReturns asks Executor.Recheck whether the guests may return. It retries once after a lost
+// connection.
 func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string) (err error) {
 	for range 2 {
 		err = r.Recheck(ctx, r.entry.Plan, node.Step{Do: act}, r.connectedNodes(ctx, names...))

@@ -50,23 +50,32 @@ type Operation struct {
 // Operations combines the journals of the nodes into operations, oldest first.
 func Operations(facts []*node.Facts) []*Operation {
 	node.EndedOperations(facts)
+
 	byID := map[string][]nodeEntry{}
 	running := map[string]bool{}
 	for _, f := range facts {
 		for _, e := range f.Ops {
 			byID[e.ID] = append(byID[e.ID], nodeEntry{f.Node, e})
-			running[e.ID] = running[e.ID] || f.Holder != nil && e.Plan != nil && f.Holder.Command == e.Plan.Command
+
+			holdsLock := f.Holder != nil && e.Plan != nil && f.Holder.Command == e.Plan.Command
+			if holdsLock {
+				running[e.ID] = true
+			}
 		}
 	}
+
 	var ops []*Operation
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		if o := operationOf(id, byID[id], running[id]); o != nil {
-			o.found = foundStateOf(facts)
-			if o.State == StateInterrupted && o.CheckResume() != nil {
-				o.setRemedy(problem.ToolCommand("op", "undo", id))
-			}
-			ops = append(ops, o)
+		o := operationOf(id, byID[id], running[id])
+		if o == nil {
+			continue
 		}
+
+		o.found = foundStateOf(facts)
+		if o.State == StateInterrupted && o.CheckResume() != nil {
+			o.setRemedy(problem.ToolCommand("op", "undo", id))
+		}
+		ops = append(ops, o)
 	}
 	return ops
 }
@@ -86,16 +95,22 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 			o.damaged = append(o.damaged, e.node)
 		}
 	}
-	var refused *problem.Problem
-	if o.entry, refused = agreedEntry(entries); refused != nil {
-		if !touched && o.entry.Plan == nil && o.entry.Schema == 0 {
+
+	entry, refused := agreedEntry(entries)
+	o.entry = entry
+	if refused != nil {
+		isUnreadable := entry.Plan == nil && entry.Schema == 0
+		if isUnreadable && !touched {
 			return nil
 		}
 		o.markRefused(*refused, entries)
 		return o
 	}
-	o.Command, o.Nodes = o.entry.Plan.Command, o.entry.Plan.NodeNames()
+
+	o.Command = entry.Plan.Command
+	o.Nodes = entry.Plan.NodeNames()
 	o.State, o.Step = o.judgeState(running)
+
 	switch o.State {
 	case StateRunning:
 		o.setRemedy("wait until it has ended")
@@ -109,7 +124,10 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 	return o
 }
 
-func (o *Operation) setRemedy(text string) { o.Remedy, o.remedy = problem.PlainText(text), text }
+func (o *Operation) setRemedy(text string) {
+	o.Remedy = problem.PlainText(text)
+	o.remedy = text
+}
 
 // Advice returns the remedy with its commands as data, for the Remedy of a Problem.
 func (o *Operation) Advice() string { return o.remedy }
@@ -119,16 +137,21 @@ func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
 	o.Remedy = problem.CompleteCommands(o.remedy, complete)
 }
 
-// markRefused marks the operation as refused. It removes the steps from the plan,
-// so that nobody can carry them out.
+// markRefused marks the operation as refused. It removes the steps from the plan, so that nobody can
+// run them.
 func (o *Operation) markRefused(p problem.Problem, entries []nodeEntry) {
-	o.State, o.refused = StateRefused, problem.Problems{p}
+	o.State = StateRefused
+	o.refused = problem.Problems{p}
 	o.setRemedy(p.Advice())
+
 	plan := &node.Plan{}
 	if o.entry.Plan != nil {
-		plan.Command, plan.Cluster = o.entry.Plan.Command, o.entry.Plan.Cluster
+		plan.Command = o.entry.Plan.Command
+		plan.Cluster = o.entry.Plan.Cluster
 	}
-	o.entry.Plan, o.Command = plan, cmp.Or(plan.Command, "(its journal cannot be read)")
+	o.entry.Plan = plan
+	o.Command = cmp.Or(plan.Command, "(its journal cannot be read)")
+
 	for _, e := range entries {
 		o.Nodes = append(o.Nodes, e.node)
 	}
@@ -138,6 +161,7 @@ func (o *Operation) markRefused(p problem.Problem, entries []nodeEntry) {
 // nil if it can.
 func (o *Operation) Check() error { return o.refused }
 
+// judgeState returns the state of the operation, and the ID of the last step that was begun.
 func (o *Operation) judgeState(running bool) (State, string) {
 	state, reached := StateBegun, -1
 	for _, log := range o.logs {
@@ -170,36 +194,41 @@ func (o *Operation) stepIndex(step string) int {
 	return slices.IndexFunc(o.entry.Plan.Steps, func(s node.Step) bool { return s.ID == step })
 }
 
-// pendingNodes returns the nodes that still have to be rolled back, if the operation
-// was rolled back on others. These are the nodes that the operation may have
-// changed. They include nodes whose journal could not be read, and nodes that were left
-// behind. If the operation was rolled back on no node, pendingNodes returns nil.
+// pendingNodes returns the nodes that still have to be rolled back after a rollback has finished on
+// others: those that the operation has changed, those whose journal was not read, and those that were
+// left behind. The result is nil only if no node has finished a rollback.
 func (o *Operation) pendingNodes() []string {
-	var pending []string
-	undone := false
+	pending := []string{}
+	isAnyUndone := false
 	for _, name := range o.entry.Plan.NodeNames() {
-		log, read := o.logs[name]
-		ended := (node.Entry{Log: log}).Ended() == node.Undone
-		undone = undone || ended
-		if !ended && (len(log) > 0 || !read) || o.isLeftBehind(name) {
+		log, isRead := o.logs[name]
+		isUndone := (node.Entry{Log: log}).Ended() == node.Undone
+		isAnyUndone = isAnyUndone || isUndone
+
+		mayBeChanged := !isUndone && (len(log) > 0 || !isRead)
+		if mayBeChanged || o.isLeftBehind(name) {
 			pending = append(pending, name)
 		}
 	}
-	if !undone {
+
+	if !isAnyUndone {
 		return nil
 	}
-	return append([]string{}, pending...)
+	return pending
 }
 
-// isLeftBehind reports whether a rollback has put a corosync.conf in place on other nodes that
-// this node has to get too. Such a file has a higher version than the one before. The node may
-// have begun nothing, or an earlier rollback did not know how far the others had come.
+// isLeftBehind reports whether a rollback has installed a corosync.conf on other nodes that this node
+// needs too, because it has a higher version. The node may have begun no step at all, or an earlier
+// rollback did not know how far the others had come.
 func (o *Operation) isLeftBehind(name string) bool {
 	for _, step := range o.entry.Plan.Steps {
 		for i, act := range step.Undo {
-			puts := actHas(act, op.InstallsConf)
-			did := func(name string) bool { return hasUndone(o.logs[name], actID(step, i)) }
-			if puts && slices.Contains(act.Nodes, name) && !did(name) && slices.ContainsFunc(act.Nodes, did) {
+			if !actHas(act, op.InstallsConf) || !slices.Contains(act.Nodes, name) {
+				continue
+			}
+
+			hasRunAct := func(name string) bool { return hasUndone(o.logs[name], actID(step, i)) }
+			if !hasRunAct(name) && slices.ContainsFunc(act.Nodes, hasRunAct) {
 				return true
 			}
 		}
@@ -232,11 +261,13 @@ func (o *Operation) lastMaybeBegun() int {
 	if last < 0 || len(o.logs) == len(o.entry.Plan.Nodes) {
 		return last
 	}
+
 	for ; last+1 < len(o.entry.Plan.Steps); last++ {
 		step := o.entry.Plan.Steps[last]
 		for name, log := range o.logs {
-			does := !step.Do.One && slices.Contains(step.Do.Nodes, name)
-			if slices.ContainsFunc(log, node.Note.IsUndoing) || does && !slices.Contains(log, node.Note{Phase: node.Did, Step: step.ID}) {
+			mustDoStep := !step.Do.One && slices.Contains(step.Do.Nodes, name)
+			holdsBackNextStep := mustDoStep && !o.hasDone(name, step)
+			if holdsBackNextStep || slices.ContainsFunc(log, node.Note.IsUndoing) {
 				return last
 			}
 		}
@@ -244,43 +275,58 @@ func (o *Operation) lastMaybeBegun() int {
 	return last
 }
 
-// hasUnrecordedCommitPoint reports whether the operation has passed a commit point that the journals do not
-// show, if the step with index last was begun.
+// hasUnrecordedCommitPoint reports whether the operation has passed a commit point that the journals
+// do not show, assuming that the step with index last was begun.
 func (o *Operation) hasUnrecordedCommitPoint(last int) bool {
 	known, _ := o.entry.Plan.FirstToUndo(o.lastBegun())
 	first, commitPoint := o.entry.Plan.FirstToUndo(last)
 	return first > known && commitPoint != ""
 }
 
-// firstOpen returns the index of the first step that is not complete. Some of its
-// nodes have not carried it out, or its effect may not have been seen.
+// firstOpen returns the index of the step with which a resume begins. Usually that is the first step
+// that some node has not finished, or whose effect may not have been verified.
 func (o *Operation) firstOpen() int {
 	if drain := o.canceledDrain(); drain >= 0 {
 		return drain
 	}
+
 	last := o.lastBegun()
-	for i, s := range o.entry.Plan.Steps {
-		if i == last && i > 0 && s.Do.HasOp(op.KindKeepNetwork) {
-			return i - 1 - o.countStaleGuards() // the node may have returned to its old network, and then tries the new one again
-		}
-		if i == last && i > 0 && s.Do.HasOp(op.KindSkipCephCheck) {
-			return i - 1 // the answer that another node got from Ceph may be days old
-		}
+	for i, step := range o.entry.Plan.Steps {
 		if i == last {
-			return i - o.countStaleGuards() // the last step that was begun is repeated: perhaps nobody waited for its effect
+			return o.firstToRepeat(last)
 		}
-		if s.Do.Soft && i < last {
-			continue // if it has failed, the operation has continued without it
-		}
-		did := func(name string) bool { return o.hasDone(name, s) }
-		if s.Do.One && !slices.ContainsFunc(s.Do.Nodes, did) || !s.Do.One && slices.ContainsFunc(s.Do.Nodes, func(n string) bool { return !did(n) }) {
+
+		mayHaveBeenSkipped := step.Do.Soft && i < last // the operation continues if such a step fails
+		if !mayHaveBeenSkipped && !o.isComplete(step) {
 			return i
 		}
 	}
 	return len(o.entry.Plan.Steps)
 }
 
-// Stood returns the commit point that Undo would keep, or "". See Step.Stands.
+// firstToRepeat returns where a resume begins if all steps before the one with index last are
+// complete. That step is always repeated, because its effect may not have been verified.
+func (o *Operation) firstToRepeat(last int) int {
+	act := o.entry.Plan.Steps[last].Do
+	switch {
+	case last > 0 && act.HasOp(op.KindKeepNetwork):
+		return last - 1 - o.countStaleGuards() // the node may be back on its old network, so the trial is repeated
+	case last > 0 && act.HasOp(op.KindSkipCephCheck):
+		return last - 1 // the answer that another node got from Ceph may be days old
+	}
+	return last - o.countStaleGuards()
+}
+
+// isComplete reports whether all nodes that had to run a step have done so.
+func (o *Operation) isComplete(step node.Step) bool {
+	done := lists.Filter(step.Do.Nodes, func(name string) bool { return o.hasDone(name, step) })
+	if step.Do.One {
+		return len(done) > 0
+	}
+	return len(done) == len(step.Do.Nodes)
+}
+
+// Stood returns the commit point at which Undo would stop, or "". See Step.Stands.
 func (o *Operation) Stood() string {
 	_, commitPoint := o.entry.Plan.FirstToUndo(o.lastBegun())
 	return cmp.Or(commitPoint, commitPointOfPaused(o.entry.Plan, o.lastBegun()))
@@ -292,24 +338,30 @@ func (o *Operation) Plan() *node.Plan { return o.entry.Plan }
 // Left returns a plan for --dry-run with the steps that remain to be done or, with
 // undo, to be rolled back.
 func (o *Operation) Left(undo bool) *node.Plan {
-	p := *o.entry.Plan
-	p.Steps, p.Diff, p.Notes = nil, "", nil
-	if !undo {
-		p.Steps = o.entry.Plan.Steps[min(o.firstOpen(), len(o.entry.Plan.Steps)):]
-		p.Steps = slices.DeleteFunc(slices.Clone(p.Steps), o.skipsStep)
-		if isDrill(&p) {
-			p.Steps = []node.Step{unblockStep(&p)}
+	whole := o.entry.Plan
+	p := *whole
+	p.Steps = nil
+	p.Diff = ""
+	p.Notes = nil
+
+	if undo {
+		if o.Stood() == "" {
+			p.Quorum.After = p.Quorum.Before
 		}
-		// They say how to start the resources and guests of a restored cluster.
-		p.Notes = lists.Filter(o.entry.Plan.Notes, func(n problem.Problem) bool { return n.Code == problem.CodeAfterRestore })
+		for _, s := range stepsToUndo(whole, o.lastBegun()) {
+			p.Steps = append(p.Steps, wordedAsUndo(whole, s, ""))
+		}
 		return &p
 	}
-	if o.Stood() == "" {
-		p.Quorum.After = p.Quorum.Before
+
+	open := whole.Steps[min(o.firstOpen(), len(whole.Steps)):]
+	p.Steps = lists.Filter(open, func(s node.Step) bool { return !o.skipsStep(s) })
+	if isDrill(&p) {
+		p.Steps = []node.Step{unblockStep(&p)}
 	}
-	for _, s := range stepsToUndo(o.entry.Plan, o.lastBegun()) {
-		p.Steps = append(p.Steps, wordedAsUndo(o.entry.Plan, s, ""))
-	}
+
+	// These notes say how to start the resources and guests of a restored cluster.
+	p.Notes = lists.Filter(whole.Notes, func(n problem.Problem) bool { return n.Code == problem.CodeAfterRestore })
 	return &p
 }
 

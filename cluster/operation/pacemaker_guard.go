@@ -29,29 +29,39 @@ type pacemakerGuard struct {
 	pauses    bool                     // a refusal leaves the operation open
 }
 
-// sendAct sends the operations before the start of Pacemaker, waits, and sends the rest to the nodes that have
-// joined. The others get nothing more: refusals says why, and rest is what they have missed.
+// sendAct sends the Ops that precede the start of Pacemaker, waits, and sends the rest to the nodes
+// that have joined. The other nodes get nothing more: refusals says why, and rest is what they missed.
 //
-// The journal calls the act done after its first part. That does no harm, since op resume repeats the last
-// step that was begun, and op undo repeats every start.
-func (g pacemakerGuard) sendAct(ctx context.Context, act node.Act, send func(node.Act) error) (rest node.Act, refusals, err error) {
+// The journal records the act as done after its first part. That is harmless, because op resume repeats
+// the last step that was begun, and op undo repeats every start.
+func (g pacemakerGuard) sendAct(
+	ctx context.Context, act node.Act, send func(node.Act) error,
+) (rest node.Act, refusals, err error) {
 	at := slices.IndexFunc(act.Ops, startsPacemaker)
 	if at < 0 {
 		return node.Act{}, nil, send(act)
 	}
-	first, rest := act, act
-	first.Ops, rest.Ops = act.Ops[:at], act.Ops[at:]
+
+	rest = act
+	rest.Ops = act.Ops[at:]
 	if at > 0 {
+		first := act
+		first.Ops = act.Ops[:at]
 		err = send(first)
 		rest.Nodes = lists.Without(rest.Nodes, node.NamedNodes(err))
 	}
-	refusals, lost := g.awaitJoined(ctx, lists.Filter(rest.Nodes, func(name string) bool {
+
+	guarded := lists.Filter(rest.Nodes, func(name string) bool {
 		return slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.entry.Plan, name, o) })
-	}))
+	})
+	refusals, lost := g.awaitJoined(ctx, guarded)
+
 	joined := rest
 	joined.Nodes = lists.Without(rest.Nodes, node.NamedNodes(node.JoinErrors(refusals, lost)))
+	startErr := send(joined)
+
 	rest.Nodes = node.NamedNodes(refusals)
-	return rest, refusals, node.JoinErrors(err, lost, send(joined))
+	return rest, refusals, node.JoinErrors(err, lost, startErr)
 }
 
 func startsPacemaker(o node.Op) bool { return opHas(o, op.StartsPacemaker) }
@@ -71,31 +81,57 @@ func needsGuard(plan *node.Plan, name string, o node.Op) bool {
 	return was.Baseline.IsInCluster && slices.Contains(was.Baseline.Running, "pacemaker")
 }
 
-// awaitJoined waits until Pacemaker may start on the nodes. It returns why it must not on some of
-// them, and the errors of those that cannot be asked.
+// awaitJoined waits until Pacemaker may start on the nodes. It returns the refusals for those that have
+// not joined, and the errors of those that do not answer.
 func (g pacemakerGuard) awaitJoined(ctx context.Context, waiting []string) (refusals, lost error) {
-	seen := snapshot{}
-	refuse := func(name string) error { return g.refusal(name, seen) }
 	limit := g.grace() + g.moreTime()
-	defer g.explainWait(limit, func() string { return "pacemaker starts only on a node that has joined the others; waiting" })()
-	for began, isFirst := time.Now(), true; ; isFirst = false {
+	stop := g.explainWait(limit, func() string {
+		return "pacemaker starts only on a node that has joined the others; waiting"
+	})
+	defer stop()
+
+	began := time.Now()
+	for attempt := 0; ; attempt++ {
+		// A node that sees a majority has joined, whatever the others see.
 		asked := time.Now()
 		own := g.askWith(ctx, waiting, g.votesOf)
 		silent := own.silentNodes()
-		lost = node.JoinErrors(lost, node.Each(silent, func(name string) error { return node.WrapError(name, own[name].err) }))
-		waiting = slices.DeleteFunc(lists.Without(waiting, silent), func(name string) bool { return hasMajority(own.quorumStatus(name)) })
+		silence := node.Each(silent, func(name string) error { return node.WrapError(name, own[name].err) })
+		lost = node.JoinErrors(lost, silence)
+
+		waiting = lists.Without(waiting, silent)
+		waiting = lists.Filter(waiting, func(name string) bool { return !hasMajority(own.quorumStatus(name)) })
 		if len(waiting) == 0 {
 			return nil, lost
 		}
-		seen = g.askWith(ctx, g.reachable, g.votesOf)
-		waiting = slices.DeleteFunc(waiting, func(name string) bool {
-			return refuse(name) == nil || isFirst && g.runsPacemaker(ctx, name) // then there is nothing to start
-		})
+
+		// For the rest, it depends on the other nodes.
+		seen := g.askWith(ctx, g.reachable, g.votesOf)
+		refusal := func(name string) error { return g.refusal(name, seen) }
+		waiting = lists.Filter(waiting, func(name string) bool { return refusal(name) != nil })
+		if attempt == 0 {
+			waiting = g.withoutRunningPacemaker(ctx, waiting)
+		}
+
 		mayJoin := slices.ContainsFunc(waiting, func(name string) bool { return !seen.isStopped(name) })
-		if !mayJoin || time.Since(began) > limit || !pauseFor(ctx, max(pollLast, pauseAfter(asked))) {
-			return node.Each(waiting, refuse), lost
+		if !mayJoin || time.Since(began) > limit {
+			return node.Each(waiting, refusal), lost
+		}
+		if !pauseFor(ctx, max(pollLast, pauseAfter(asked))) {
+			return node.Each(waiting, refusal), lost
 		}
 	}
+}
+
+// withoutRunningPacemaker asks the nodes in turn, and returns those on which Pacemaker has yet to start.
+func (r *run) withoutRunningPacemaker(ctx context.Context, names []string) []string {
+	var stopped []string
+	for _, name := range names {
+		if !r.runsPacemaker(ctx, name) {
+			stopped = append(stopped, name)
+		}
+	}
+	return stopped
 }
 
 // runsPacemaker reports whether a node says that Pacemaker runs there.
@@ -129,10 +165,10 @@ func (g pacemakerGuard) refusal(name string, seen snapshot) error {
 	}).Advise(remedy)
 }
 
-// whyNotJoined returns why a node has not joined the others and what to do about it, or "". Nodes on
-// which corosync is stopped are not waited for. A node that was seen running is not taken for stopped when it goes silent.
+// whyNotJoined returns why a node has not joined the others and what to do about it, or "".
 func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy string) {
-	plan, own, then := g.entry.Plan, seen.quorumStatus(name), "; then: "+g.next(name)
+	own := seen.quorumStatus(name)
+	then := "; then: " + g.next(name)
 	switch {
 	case seen.isStopped(name):
 		return "corosync does not run there", "journalctl -u corosync there shows why" + then
@@ -141,18 +177,9 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 	case hasMajority(own):
 		return "", ""
 	}
+
 	repair := "repair the cluster network (" + problem.ToolCommand("doctor") + " looks for the cause)" + then
-	var apart, unknown []string
-	for _, other := range lists.Without(plan.NodeNames(), []string{name}) {
-		status, was := seen.quorumStatus(other), plan.Seen[other]
-		switch {
-		case seen.isStopped(other), hasMember(own, status.NodeID), was.Baseline != nil && hasMember(own, was.Baseline.ID):
-		case len(status.Members) > 0:
-			apart = append(apart, other)
-		case was.Active || seen.isRunning(other):
-			unknown = append(unknown, other)
-		}
-	}
+	apart, unknown := unseenNodes(g.entry.Plan, name, seen)
 	prevails := own.Quorate && len(own.Members) > 1 && !seen.hasQuorum(apart...)
 	switch {
 	case len(apart) > 0 && !prevails:
@@ -160,15 +187,36 @@ func (g pacemakerGuard) whyNotJoined(name string, seen snapshot) (reason, remedy
 	case len(unknown) > 0:
 		names := problem.NamesOrCount(unknown)
 		remedy = "bring " + names + " back, or cut the power there" + then
-		if g.pauses { // the journal has them as running, so op resume would wait for them again
+		if g.pauses { // the journal lists them as running, so op resume would wait for them again
 			remedy = "bring " + names + " back" + then + "; or cut the power there; then: " +
 				problem.ToolCommand("op", "undo") + ", and " + problem.ToolCommand("start", name)
 		}
 		return "corosync there does not see " + names + ", which may still be running", remedy
-	case missesUnplannedMembers(plan, name, own):
+	case missesUnplannedMembers(g.entry.Plan, name, own):
 		return "corosync there does not see all members from before", repair
 	}
 	return "", ""
+}
+
+// unseenNodes returns the nodes that are missing from a node's membership: those in another partition,
+// and those that ran corosync and are now silent. Nodes on which corosync is stopped do not count.
+func unseenNodes(plan *node.Plan, name string, seen snapshot) (apart, unknown []string) {
+	own := seen.quorumStatus(name)
+	for _, other := range lists.Without(plan.NodeNames(), []string{name}) {
+		status := seen.quorumStatus(other)
+		was := plan.Seen[other]
+		isMember := hasMember(own, status.NodeID) || was.Baseline != nil && hasMember(own, was.Baseline.ID)
+		if isMember || seen.isStopped(other) {
+			continue
+		}
+
+		if len(status.Members) > 0 {
+			apart = append(apart, other)
+		} else if was.Active || seen.isRunning(other) {
+			unknown = append(unknown, other)
+		}
+	}
+	return apart, unknown
 }
 
 func hasMember(s quorum.Status, id node.ID) bool {

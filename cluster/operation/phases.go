@@ -38,14 +38,19 @@ func stepsToUndo(plan *node.Plan, last int) []node.Step {
 	return steps
 }
 
-// wordedAsUndo returns a step with the words for its undo. remark ends them.
+// wordedAsUndo returns a step with the progress text of its undo. remark is appended to that text.
 func wordedAsUndo(plan *node.Plan, step node.Step, remark string) node.Step {
-	step.Turn, step.Stands = "", ""
+	step.Turn = ""
+	step.Stands = ""
+
 	changesConf := step.Do.HasOp(op.KindStageFile) || step.Do.HasOp(op.KindSwapFile)
-	if plan.Pauses && !step.Do.HasOp(op.KindSetNoout) && !changesConf {
-		step.What, step.Phase = "make sure that "+problem.AndList(step.Undo[0].Nodes)+" is back in service"+remark, ""
+	returnsNodeToService := plan.Pauses && !step.Do.HasOp(op.KindSetNoout) && !changesConf
+	if returnsNodeToService {
+		step.What = "make sure that " + problem.AndList(step.Undo[0].Nodes) + " is back in service" + remark
+		step.Phase = ""
 		return step
 	}
+
 	step.What = "undo: " + step.What + remark
 	if step.Phase != "" {
 		step.Phase = "undo: " + step.Phase + remark

@@ -54,7 +54,7 @@ func (r *run) explainWait(limit time.Duration, what func() string) (stop func())
 	return func() { timer.Stop() }
 }
 
-// explainNodes is explainWait for nodes that carry out something.
+// explainNodes is explainWait for the nodes that run an act. Call done for each node that has finished.
 func (r *run) explainNodes(limit time.Duration, nodes []string) (done func(name string), stop func()) {
 	w := &waiting{nodes: slices.Clone(nodes)}
 	return w.done, r.explainWait(limit, func() string {
@@ -113,4 +113,23 @@ func (r *run) warnInstead(ctx context.Context, err error) error {
 	}
 	r.warnOf("warning: ", err)
 	return nil
+}
+
+// explainChanges returns a function that reports what a long wait is waiting for, whenever that
+// changes. Its argument follows the word "waiting".
+func (r *run) explainChanges() func(awaited string) {
+	began := time.Now()
+	r.awaited.Store("")
+
+	return func(awaited string) {
+		report, ok := r.Report.(WaitReporter)
+		if !ok || time.Since(began) <= longWait {
+			return
+		}
+
+		previous := r.awaited.Swap(awaited)
+		if previous != awaited {
+			report.Wait("waiting " + awaited)
+		}
+	}
 }

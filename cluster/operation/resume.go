@@ -87,23 +87,29 @@ func (r *run) checkJournalsAllowResume(o *Operation) error {
 	return nil
 }
 
-// checkNotBegunNodes checks the nodes on which the operation has not begun. It
-// refuses if such a node has other files than the plan was made from: the cluster
-// may have been changed since the interruption.
+// checkNotBegunNodes refuses if a node on which the operation has not begun no longer has the files that
+// the plan was made from. The cluster may have been changed since the interruption.
 func (r *run) checkNotBegunNodes(ctx context.Context) error {
 	var ps problem.Problems
 	for _, name := range r.names() {
-		was, relied := r.entry.Plan.Seen[name]
-		if len(r.logs[name]) > 0 || !relied {
+		was, isKnown := r.entry.Plan.Seen[name]
+		if len(r.logs[name]) > 0 || !isKnown {
 			continue
 		}
+
 		f, err := r.nodes[name].Relied(ctx)
 		if err != nil {
 			return node.WrapError(name, err)
 		}
-		was.Active, was.Version, was.Quorate, was.Members = false, 0, false, nil
+
+		// Only the files are compared.
+		was.Active = false
+		was.Version = 0
+		was.Quorate = false
+		was.Members = nil
 		if what := was.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
-			ps.Add(problem.CodeChanged, name, problem.ToolCommand("op", "undo", r.entry.ID), "%s changed since the operation was interrupted", what)
+			ps.Add(problem.CodeChanged, name, problem.ToolCommand("op", "undo", r.entry.ID),
+				"%s changed since the operation was interrupted", what)
 		}
 	}
 	return ps.Err()
@@ -228,9 +234,10 @@ func (r *run) rereadJournals(ctx context.Context, op *Operation) (*Operation, er
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if now.logs[name] = nil; e != nil {
+		if e != nil {
 			now.logs[name] = e.Log
 		} else {
+			now.logs[name] = nil
 			now.missing = append(now.missing, name)
 		}
 		return nil

@@ -10,7 +10,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// foundState is what the nodes of an open operation are doing. Their journals do not show a reboot.
+// foundState is what currently runs on the nodes of an open operation. The journals alone do not reveal
+// a reboot.
 type foundState struct {
 	runsCorosync    map[string]bool // by node
 	runsHA          bool
@@ -27,8 +28,8 @@ func foundStateOf(facts []*node.Facts) foundState {
 	return found
 }
 
-// readFoundState asks the nodes again, because the question and the wait for the locks may have taken long.
-// Only a plan that protects guests or switches machines off needs the answer.
+// readFoundState asks the nodes again, because the confirmation and the wait for the locks may have taken
+// long. Only plans that protect guests or power machines off need it.
 func (r *run) readFoundState(ctx context.Context) (foundState, error) {
 	if !slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return protectsGuests(s) || powersOff(s) }) {
 		return foundState{}, nil
@@ -45,9 +46,9 @@ func (r *run) readFoundState(ctx context.Context) (foundState, error) {
 	return foundStateOf(facts), nil
 }
 
-// countStaleGuards returns how many steps a resume repeats before the last one that was begun, or before its network trial.
-// These steps protect Proxmox VE's guests from it. Since they ran, a migration may have begun, or a reboot may have started
-// HA and the guests.
+// countStaleGuards returns how many extra steps a resume repeats before the last step that was begun, or
+// before its network trial. These steps protect Proxmox VE's guests. Since they ran, a migration may have
+// begun, or a reboot may have started HA and the guests.
 func (o *Operation) countStaleGuards() int {
 	steps, last := o.entry.Plan.Steps, o.lastBegun()
 	if last < 0 {
@@ -56,7 +57,9 @@ func (o *Operation) countStaleGuards() int {
 	if last > 0 && steps[last].Do.HasOp(op.KindKeepNetwork) {
 		last--
 	}
-	step, before := steps[last], steps[:last]
+
+	step := steps[last]
+	before := steps[:last]
 	stopsUnit := step.Do.HasOp(op.KindStopUnit)
 	switch {
 	case o.mustShutGuestsDownAgain(last):
@@ -76,11 +79,12 @@ func (o *Operation) countStaleGuards() int {
 // mustShutGuestsDownAgain reports whether a power-off of the whole cluster has to start over.
 func (o *Operation) mustShutGuestsDownAgain(last int) bool {
 	begun := o.entry.Plan.Steps[:last+1]
-	return slices.ContainsFunc(begun, stopsAllGuests) && !slices.ContainsFunc(begun, powersOff) && o.mayHaveRunningNode(begun[last])
+	awaitsPowerOff := slices.ContainsFunc(begun, stopsAllGuests) && !slices.ContainsFunc(begun, powersOff)
+	return awaitsPowerOff && o.mayHaveRunningNode(begun[last])
 }
 
-// skipsStep reports whether a power-off that starts over leaves out a step that it has completed. While HA is off everywhere,
-// a wait for its queued commands would fail.
+// skipsStep reports whether a power-off that starts over skips a step that it has already completed. While
+// HA is off everywhere, a wait for its queued commands would fail.
 func (o *Operation) skipsStep(step node.Step) bool {
 	if o.found.runsHA || !step.Do.HasOp(op.KindAwaitHASettled) {
 		return false
@@ -159,6 +163,7 @@ func countAtEnd(steps []node.Step, is func(node.Step) bool) (count int) {
 	return count
 }
 
+// protectsGuests reports whether a step makes sure that Proxmox VE's guests are safe during the next one.
 func protectsGuests(s node.Step) bool {
 	return s.Do.HasOp(op.KindAwaitTasks) || checksGuests(s) || keepsHAOff(s)
 }

@@ -21,7 +21,8 @@ func (rb *rollback) noteNooutFailure(step node.Step) {
 	}
 }
 
-// findNoout finds the OSDs whose noout the rollback has failed to clear. Ceph would never replace one that fails.
+// findNoout finds the OSDs whose noout flag the rollback has failed to clear. Ceph would never replace
+// such an OSD if it failed.
 func (c *comparison) findNoout() {
 	for _, step := range c.plan.Steps {
 		for _, o := range step.Do.Ops {

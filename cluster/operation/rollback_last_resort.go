@@ -11,23 +11,30 @@ import (
 )
 
 // failedUndoError reports that Undo has stopped. If it needs members that may never return, the
-// error names a last resort. The open operation would otherwise keep delnode from removing them.
+// error names a last resort, because the open operation would keep delnode from removing them.
 func (r *run) failedUndoError(ctx context.Context, err error, commitPoint string) error {
 	unread := r.unreadNodes()
-	present := lists.Without(r.names(), unread)
 	if isCausedByAbsence(unread, err) {
-		if gone := r.askNodes(ctx, present).goneMembers(r.entry.Plan, unread); len(gone) > 0 {
+		present := lists.Without(r.names(), unread)
+		seen := r.askNodes(ctx, present)
+		if gone := seen.goneMembers(r.entry.Plan, unread); len(gone) > 0 {
 			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, lists.Without(present, r.op.missing)))
 		}
 	}
-	return r.unfinishedError(r.recovery.explain(errors.New("the operation was interrupted")), err, commitPoint)
+
+	cause := r.recovery.explain(errors.New("the operation was interrupted"))
+	return r.unfinishedError(cause, err, commitPoint)
 }
 
-// isCausedByAbsence reports whether the absence of these nodes explains all of err.
+// isCausedByAbsence reports whether the absence of these nodes explains every problem in err.
 func isCausedByAbsence(absent []string, err error) bool {
-	return len(absent) > 0 && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
-		return p.Code == problem.CodeNotRestored || p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
-	})
+	for _, p := range problem.ProblemsOf(err) {
+		isExplained := p.Code == problem.CodeQuorum || slices.Contains(absent, p.Node)
+		if !isExplained || p.Code == problem.CodeNotRestored {
+			return false
+		}
+	}
+	return len(absent) > 0
 }
 
 // goneMembers returns the members of a plan among the absent nodes. The result is empty if
@@ -37,7 +44,8 @@ func (s snapshot) goneMembers(plan *node.Plan, absent []string) []string {
 	var ids []node.ID
 	for _, m := range plan.AwaitedMembers() {
 		if slices.Contains(absent, m.Name) && !slices.Contains(names, m.Name) {
-			names, ids = append(names, m.Name), append(ids, m.ID)
+			names = append(names, m.Name)
+			ids = append(ids, m.ID)
 		}
 	}
 	if s.seesMember(ids) || len(s.silentNodes()) > 0 {

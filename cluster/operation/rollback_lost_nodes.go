@@ -198,7 +198,7 @@ func (rb *rollback) withLostNodes(err error) error {
 	return node.JoinErrors(append([]error{err}, rb.lost...)...)
 }
 
-// describeLeftOut names the nodes of a step that do not answer, as the end of its description.
+// describeLeftOut returns a suffix for the description of a step, which names the nodes that do not answer.
 func (rb *rollback) describeLeftOut(step node.Step) string {
 	absent := lists.Without(step.Do.Nodes, rb.presentNodes())
 	if len(absent) == 0 || rb.isLate() {
@@ -209,7 +209,9 @@ func (rb *rollback) describeLeftOut(step node.Step) string {
 
 func (rb *rollback) howToRollBackLater(name string) string {
 	remedy := "when it is back: " + problem.ToolCommand("op", "undo", rb.run.entry.ID)
-	if was := rb.plan.Seen[name]; was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster {
+	was := rb.plan.Seen[name]
+	wasMember := was.Version > 0 || was.Baseline != nil && was.Baseline.IsInCluster
+	if wasMember {
 		remedy += "; if it is dead for good: " + problem.ToolCommand("delnode", "--offline", name)
 	}
 	return remedy

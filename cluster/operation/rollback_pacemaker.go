@@ -132,13 +132,16 @@ func (rb *rollback) adviseIfUnjoined(name string, err error) error {
 	return err
 }
 
-// mustStayOpen reports whether a rollback from this step would stop more nodes, after one was fenced.
+// mustStayOpen reports whether a node was fenced, and a rollback from this step would stop more nodes.
 func (r *run) mustStayOpen(last int) bool {
+	if !slices.ContainsFunc(r.names(), r.isFenced) {
+		return false
+	}
+
 	stopsNodes := func(a node.Act) bool { return actHas(a, op.RestartsUnit|op.StopsUnit) }
-	first, _ := r.entry.Plan.FirstToUndo(last)
-	steps := r.entry.Plan.Steps[first : last+1]
-	return slices.ContainsFunc(r.names(), r.isFenced) &&
-		slices.ContainsFunc(steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, stopsNodes) })
+	return slices.ContainsFunc(stepsToUndo(r.entry.Plan, last), func(s node.Step) bool {
+		return slices.ContainsFunc(s.Undo, stopsNodes)
+	})
 }
 
 // guardUndrain refuses to end a drain while an outdated copy on the node could be promoted.

@@ -119,7 +119,7 @@ func (rb *rollbackState) wasUndone(id string) bool {
 	return slices.ContainsFunc(rb.plan.NodeNames(), func(name string) bool { return hasUndone(rb.logs[name], id) })
 }
 
-// hasUndone reports whether a node's journal says that it has carried out an act of the undo.
+// hasUndone reports whether a node's journal records an undo act as done.
 func hasUndone(log []node.Note, act string) bool {
 	return slices.Contains(log, node.Note{Phase: node.Undid, Step: act})
 }

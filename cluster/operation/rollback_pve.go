@@ -56,7 +56,7 @@ func writableMemberships(act node.Act, seen snapshot) [][]string {
 // from the nodelist, its /etc/pve still shows the guests that it once had.
 func withoutMemberOnlyOps(ops []node.Op) []node.Op { return withoutOps(ops, op.NeedsMembership) }
 
-// skipReturn leaves the guests where they run. undrain brings them back.
+// skipReturn leaves the guests where they run. The undrain command brings them back later.
 func (b backward) skipReturn(act node.Act, reason error) error {
 	if !act.HasOp(op.KindUndrain) {
 		b.run.warnOf("warning: the guests stay where they are, because they could not be checked: ", reason)
@@ -71,13 +71,16 @@ func (b backward) skipReturn(act node.Act, reason error) error {
 // findHAMaintenance finds the nodes that the rollback has left in HA's maintenance mode.
 func (c *comparison) findHAMaintenance() {
 	for _, name := range c.plan.NodeNames() {
-		err, format := c.heldInMaintenance[name], "it is still in maintenance mode: %s"
 		if !c.states[name].isDrained {
 			continue
 		}
+
+		err := c.heldInMaintenance[name]
+		format := "it is still in maintenance mode: %s"
 		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
 			format = "it is still in maintenance mode, because HA's guests could not be checked before their return: %s"
 		}
+
 		for _, p := range problem.ProblemsOf(err) {
 			if p.Node != "" && p.Node != name {
 				p.Message = p.Node + ": " + p.Message

@@ -5,7 +5,11 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
+	"clusterctl/quorum"
 )
 
 // This file has the checks that keep a rollback from costing quorum. run_majority.go has those for spare votes.
@@ -78,3 +82,69 @@ func (rb *rollback) withSafeDeviceStop(act node.Act, seen snapshot) (node.Act, e
 	act.Ops = withoutOps(act.Ops, op.StopsDevice)
 	return act, nil
 }
+
+// checkReloadQuorum returns the reason why a reload of conf would cost quorum now, or nil.
+// nodes are those that could be asked for the reload, and away are members that keep
+// their old file.
+//
+// A membership may lose quorum only if another one keeps it: each half of a two_node
+// cluster has quorum, for example.
+func (s snapshot) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes []string, away []node.ID) error {
+	var keepers [][]quorum.Member // memberships that keep quorum
+	refusals := map[string]error{}
+	for _, name := range nodes {
+		status := s.quorumStatus(name)
+		if !status.Quorate {
+			continue // it has no quorum to lose
+		}
+		votes := countReloadVotes(status, conf, waits, func(m quorum.Member, planned int) int {
+			if slices.Contains(away, m.NodeID) {
+				return min(m.Votes, planned)
+			}
+			return planned // a rollback returns votes before it raises the expected votes
+		})
+		running, _ := s[name].rt.Cmap.Uint("totem.config_version")
+		if running == conf.Totem.ConfigVersion || votes.present >= votes.needed {
+			keepers = append(keepers, status.Members)
+		} else {
+			refusals[name] = votes.asError(name)
+		}
+	}
+	for _, name := range nodes {
+		own := s.quorumStatus(name).Members
+		isOtherPartition := func(others []quorum.Member) bool { return !haveCommonMember(own, others) }
+		if refusals[name] != nil && !slices.ContainsFunc(keepers, isOtherPartition) {
+			return refusals[name]
+		}
+	}
+	return nil
+}
+
+func haveCommonMember(a, b []quorum.Member) bool {
+	return slices.ContainsFunc(a, func(m quorum.Member) bool {
+		return slices.ContainsFunc(b, func(o quorum.Member) bool { return o.NodeID == m.NodeID })
+	})
+}
+
+// checkLinkLoss returns why a rollback must not remove the links other than stay, or nil. Members that
+// run no corosync or are alone have no link to lose.
+//
+// A member that was cut off during an earlier reload may run none of the links that stay. No reload
+// gives it one, so corosync must be restarted there.
+func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
+	members = lists.Filter(members, func(m node.Member) bool { return s.isRunning(m.Name) && !s.isAlone(m.Name) })
+	stays := func(l quorum.Link) bool { return slices.Contains(stay, l.Number) }
+
+	for _, m := range members {
+		rt := s[m.Name].rt
+		reportsLinks := rt.Err == nil && len(rt.Links.Links) > 0
+		if reportsLinks && !slices.ContainsFunc(rt.Links.Links, stays) {
+			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown,
+				Err: errors.New("corosync runs there on none of the links that stay")}).Advise(restartByHand)
+		}
+	}
+	return checkLinkRemoval(stay, members, s)
+}
+
+// restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
+var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " + problem.ToolCommand("op", "undo")

@@ -85,7 +85,7 @@ type nodeState struct {
 
 	pacemaker         *crm.State // nil unless it has joined there
 	isPacemakerIdle   bool       // see readPacemaker
-	isPacemakerSilent bool       // it runs, and reports no state
+	isPacemakerSilent bool       // it runs, but reports no state
 	isMaintained      bool       // pacemaker is in maintenance mode
 
 	reportedPacemaker *crm.State // also if the rollback does not compare pacemaker
@@ -168,7 +168,8 @@ func hasLaterOperation(f *node.Facts, id string) bool {
 	return slices.ContainsFunc(ids, func(other string) bool { return other > id && !strings.HasPrefix(other, second) })
 }
 
-// difference is one thing that is not as it was before the operation. Its node is "" if it concerns the cluster.
+// difference is one thing that is not as it was before the operation. Its node is "" if it concerns the
+// whole cluster.
 type difference struct {
 	node, what, remedy string
 	mayHeal            bool // it may end by itself
@@ -214,19 +215,25 @@ func compareStates(rb *rollbackState, id string, states map[string]nodeState) []
 
 func (c *comparison) noteCommitPoint() {
 	first, commitPoint := c.plan.FirstToUndo(c.last)
-	if c.hasCommitPoint = commitPoint != ""; !c.hasCommitPoint {
+	if commitPoint == "" {
 		return
 	}
+	c.hasCommitPoint = true
+
 	for _, step := range c.plan.Steps[:first] {
 		c.committedActs = append(c.committedActs, step.Do)
-		// A wait for the quorum device alone names only the nodes on which it starts.
-		if want := step.Do.Want; want != nil && (want.Quorate || !want.Device) {
+
+		// A wait for the quorum device alone lists only the nodes on which it starts.
+		want := step.Do.Want
+		listsAllMembers := want != nil && (want.Quorate || !want.Device)
+		if listsAllMembers {
 			c.committedWant = want
 		}
 	}
 	for _, step := range slices.Backward(c.plan.Steps[first : c.last+1]) {
 		c.committedActs = append(c.committedActs, step.Undo...)
 	}
+
 	if c.committedWant != nil {
 		c.departed = map[string]bool{}
 		for _, name := range lists.Without(c.plan.NodeNames(), node.MemberNames(c.committedWant.Members)) {
@@ -235,11 +242,12 @@ func (c *comparison) noteCommitPoint() {
 	}
 }
 
+// compareNode compares one node. rollback_verify_compare.go has the individual comparisons.
 func (c *comparison) compareNode(name string) {
 	was, is := c.plan.Seen[name], c.states[name]
 	switch {
 	case c.leftOut[name]:
-		return // the rollback reports it: see verifyAndClose
+		return // verifyAndClose reports it
 	case is.err != nil:
 		c.addTransient(name, "when it answers again: "+problem.ToolCommand("doctor"),
 			"its state is unknown: %s", problem.ProblemsOf(is.err)[0].Message)
@@ -248,16 +256,15 @@ func (c *comparison) compareNode(name string) {
 	if was.Baseline == nil {
 		was.Baseline = c.guessBaseline(was, is.Seen)
 	}
-	if c.hasForeignConfEdit(name, was) && !c.isSameOnMembers(func(s node.Seen) string { return s.Conf }) {
-		c.add(name, "to give all nodes that file: "+problem.ToolCommand("conf", "sync", "--from", c.newestConfOn()),
-			"%s is not the same on all nodes, because someone else has changed it; the newest file is on %s", node.ConfPath, c.newestConfOn())
-	}
+
+	c.findUnsyncedEdit(name, was)
 	if !c.hasCommitPoint {
 		c.compareFiles(name, was, is.Seen)
 		c.compareBoot(name, was.Baseline, is.Baseline)
 		c.compareAddresses(name, was.Baseline, is.Baseline)
 	}
 	c.compareUnits(name, was.Baseline, is)
+
 	if was.Active && is.Active {
 		c.compareLoaded(name, was, is.Seen)
 		c.compareMembers(name, was.Baseline, is.Seen)
@@ -288,6 +295,26 @@ func problemsOf(found []difference) problem.Problems {
 		} else {
 			ps.Add(problem.CodeNotRestored, "", d.remedy, "%s: %s", problem.NamesOrCount(names), d.what)
 		}
+	}
+	return ps
+}
+
+// findServicesDown finds the services that the operation has moved and that are still down, even if no
+// action has failed.
+func (rb *rollback) findServicesDown(ctx context.Context) (ps problem.Problems) {
+	w := rb.run.services
+	if len(w.stillDown()) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
+	defer cancel()
+	rb.run.recovery.readAndTrack(ctx, serviceSnapshot{}) // it may have returned during the comparison
+
+	down := w.stillDown()
+	isResponsible := w.hasMoved && !rb.plan.Pauses
+	if len(down) > 0 && isResponsible {
+		ps.Add(problem.CodeNotRestored, "", problem.ToolCommand("doctor")+" looks for the cause",
+			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
 	}
 	return ps
 }

@@ -13,39 +13,46 @@ import (
 	"clusterctl/internal/op"
 )
 
-// staysStopped reports whether the commit point includes that a unit is stopped on a node.
+// staysStopped reports whether the committed steps and the rollback leave a unit stopped on a node.
 func (c *comparison) staysStopped(name, unit string) bool {
 	isStopped := false
 	for _, act := range c.committedActs {
 		if !slices.Contains(act.Nodes, name) {
 			continue
 		}
+
 		for _, o := range act.OpsFor(name) {
-			if o.Unit == unit {
-				isStopped = isStopped && !opHas(o, op.StartsUnit) || opHas(o, op.StopsUnit)
+			if o.Unit != unit {
+				continue
+			}
+			if opHas(o, op.StopsUnit) {
+				isStopped = true
+			} else if opHas(o, op.StartsUnit) {
+				isStopped = false
 			}
 		}
 	}
 	return isStopped
 }
 
-// add notes a difference that will not end by itself.
+// add records a difference that will not go away by itself.
 func (c *comparison) add(name, remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy})
 }
 
-// addTransient notes a difference that may end by itself.
+// addTransient records a difference that may go away by itself.
 func (c *comparison) addTransient(name, remedy, format string, args ...any) {
 	c.found = append(c.found, difference{node: name, what: fmt.Sprintf(format, args...), remedy: remedy, mayHeal: true})
 }
 
-// guessBaseline stands in for the baseline that the journal of an older clusterctl lacks. Such a
-// journal has only the hashes of the files, whether corosync ran, and whether it had quorum.
+// guessBaseline substitutes for the baseline that journals of older versions lack. They record only the
+// hashes of the files, whether corosync ran, and whether it had quorum.
 func (c *comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 	b := &node.Baseline{IsInCluster: was.Version > 0, IsLoaded: is.Baseline.IsLoaded, Enabled: is.Baseline.Enabled}
 	b.Unloaded = is.Baseline.Unloaded
 	if c.reinstalls(is.Conf) {
-		b.Content, b.IsLoaded = is.Baseline.Content, true
+		b.Content = is.Baseline.Content
+		b.IsLoaded = true
 	}
 	b.Running = lists.Without(is.Baseline.Running, []string{"corosync"})
 	if was.Active {
@@ -64,17 +71,34 @@ func (c *comparison) reinstalls(hash string) bool {
 
 func (c *comparison) compareFiles(name string, was, is node.Seen) {
 	sync := problem.ToolCommand("conf", "sync") + " gives all nodes the same files"
-	if !c.hasForeignConfEdit(name, was) && was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content {
+
+	hasOtherConf := was.Conf != is.Conf && was.Baseline.Content != is.Baseline.Content
+	if hasOtherConf && !c.hasForeignConfEdit(name, was) {
 		c.add(name, "the old file is kept there, below "+node.JournalDir+"/done/"+c.id+"/before; "+sync,
 			"%s is not the file from before", node.ConfPath)
 	}
+
 	hasForeignKeyEdit := c.states[name].hasForeignKey && c.isSameOnMembers(func(s node.Seen) string { return s.Key })
 	if was.Key != is.Key && !hasForeignKeyEdit {
 		c.add(name, sync, "%s is not the key from before", node.KeyPath)
 	}
 }
 
-// hasForeignConfEdit reports whether a node has a corosync.conf with someone else's change, which the rollback was right to keep.
+// findUnsyncedEdit reports an edit of corosync.conf that the rollback has preserved, but that not all
+// members have.
+func (c *comparison) findUnsyncedEdit(name string, was node.Seen) {
+	if !c.hasForeignConfEdit(name, was) || c.isSameOnMembers(func(s node.Seen) string { return s.Conf }) {
+		return
+	}
+
+	newest := c.newestConfOn()
+	c.add(name, "to give all nodes that file: "+problem.ToolCommand("conf", "sync", "--from", newest),
+		"%s is not the same on all nodes, because someone else has changed it; the newest file is on %s",
+		node.ConfPath, newest)
+}
+
+// hasForeignConfEdit reports whether a node's corosync.conf has an edit by someone else that the rollback
+// was right to preserve.
 func (c *comparison) hasForeignConfEdit(name string, was node.Seen) bool {
 	is := c.states[name]
 	return is.hasForeignConf && is.Baseline.IsInCluster == was.Baseline.IsInCluster
@@ -91,33 +115,38 @@ func (c *comparison) isSameOnMembers(valueOf func(node.Seen) string) bool {
 	return len(values) <= 1
 }
 
-// newestConfOn returns the node with the highest config_version among those that have someone else's corosync.conf.
+// newestConfOn returns the node with the highest config_version among those whose corosync.conf
+// someone else has edited.
 func (c *comparison) newestConfOn() string {
-	changed := slices.DeleteFunc(c.plan.NodeNames(), func(name string) bool { return !c.states[name].hasForeignConf })
-	return c.nameNow(slices.MaxFunc(changed, func(a, b string) int { return cmp.Compare(c.states[a].fileVersion, c.states[b].fileVersion) }))
+	edited := lists.Filter(c.plan.NodeNames(), func(name string) bool { return c.states[name].hasForeignConf })
+	byVersion := func(a, b string) int { return cmp.Compare(c.states[a].fileVersion, c.states[b].fileVersion) }
+	return c.nameNow(slices.MaxFunc(edited, byVersion))
 }
 
-// nameNow returns a node's name for a command. It is not the plan's if the rollback has kept a rename.
+// nameNow returns a node's current name, which differs from that in the plan if a rename was committed.
 func (c *comparison) nameNow(name string) string {
-	if from, to, _ := c.plan.RenamedNode(); c.hasCommitPoint && from == name {
+	from, to, _ := c.plan.RenamedNode()
+	if c.hasCommitPoint && from == name {
 		return to
 	}
 	return name
 }
 
-// compareLoaded checks that corosync and pmxcfs have taken the node's corosync.conf.
+// compareLoaded checks that corosync and pmxcfs have loaded the node's corosync.conf.
 func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	was, is := before.Baseline, now.Baseline
 	sync := "when the cluster has quorum: " + problem.ToolCommand("conf", "sync")
-	if was.IsLoaded && !is.IsLoaded {
+
+	switch {
+	case was.IsLoaded && !is.IsLoaded:
 		c.addTransient(name, sync, "corosync runs another config_version than its corosync.conf has")
-	}
-	if !was.IsLoaded && before.Version != now.Version && !c.hasCommitPoint {
+	case c.hasCommitPoint: // the committed steps may have changed the settings
+	case !was.IsLoaded && before.Version != now.Version:
 		c.add(name, sync, "corosync has loaded an edit of corosync.conf that it did not run before")
-	}
-	if was.IsLoaded && is.IsLoaded && was.Content == is.Content && !c.hasCommitPoint {
+	case was.IsLoaded && was.Content == is.Content:
 		c.compareUnloaded(name, was, is)
 	}
+
 	switch {
 	case was.IsMounted && !is.IsMounted:
 		c.addTransient(name, "run there: systemctl restart pve-cluster", "pmxcfs does not answer")
@@ -126,7 +155,7 @@ func (c *comparison) compareLoaded(name string, before, now node.Seen) {
 	}
 }
 
-// compareUnloaded finds that corosync runs other settings, although its file is the one from before.
+// compareUnloaded detects that corosync runs different settings, although its file is unchanged.
 func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 	switch was.Unloaded {
 	case is.Unloaded:
@@ -149,8 +178,8 @@ func (c *comparison) compareBoot(name string, was, is *node.Baseline) {
 	}
 }
 
-// compareAddresses looks only after a change of the network, since a resource may move an address at any time.
-// The plan of such a change has only the addresses that do not move.
+// compareAddresses applies only to plans that change the network, because a resource may move an address
+// at any time. The baseline of such a plan lists only the addresses that do not move.
 func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 	if c.plan.TrialTime() == 0 {
 		return
@@ -164,21 +193,20 @@ func (c *comparison) compareAddresses(name string, was, is *node.Baseline) {
 }
 
 func (c *comparison) compareUnits(name string, was *node.Baseline, is nodeState) {
-	down := slices.DeleteFunc(lists.Without(was.Running, is.Baseline.Running), func(unit string) bool {
-		return c.staysStopped(name, unit)
-	})
+	stopped := lists.Without(was.Running, is.Baseline.Running)
+	down := lists.Filter(stopped, func(unit string) bool { return !c.staysStopped(name, unit) })
 	if len(down) > 0 {
 		add := c.add
-		if len(lists.Without(down, is.starting)) == 0 {
+		if areAllStarting := len(lists.Without(down, is.starting)) == 0; areAllStarting {
 			add = c.addTransient
 		}
 		add(name, c.howToStart(name, down, was.IsInCluster),
 			"%s ran before, and no longer %s", problem.AndList(down), runOrRuns(down))
 	}
+
 	_, touched := c.plan.TouchedBy(name)
-	extra := slices.DeleteFunc(lists.Without(is.Baseline.Running, was.Running), func(unit string) bool {
-		return !slices.Contains(touched, unit)
-	})
+	started := lists.Without(is.Baseline.Running, was.Running)
+	extra := lists.Filter(started, func(unit string) bool { return slices.Contains(touched, unit) })
 	if len(extra) > 0 && !c.hasCommitPoint {
 		c.add(name, "if that is not wanted, run there: systemctl stop "+strings.Join(extra, " "),
 			"%s did not run before, and %s now", problem.AndList(extra), runOrRuns(extra))
@@ -212,7 +240,9 @@ func (c *comparison) howToStart(name string, units []string, isInCluster bool) s
 		remedy += ": " + problem.ToolCommand(append([]string{"start"}, c.nodesToStartWith(name)...)...)
 		started = []string{"pacemaker"}
 	}
-	if units = lists.Without(units, started); len(units) == 0 {
+
+	units = lists.Without(units, started)
+	if len(units) == 0 {
 		return remedy
 	}
 	if len(started) > 0 {
@@ -221,8 +251,8 @@ func (c *comparison) howToStart(name string, units []string, isInCluster bool) s
 	return remedy + ", run there: systemctl start " + strings.Join(units, " ")
 }
 
-// nodesToStartWith returns the nodes that clusterctl start must be given to start pacemaker on one of them. If
-// pacemaker runs nowhere, these are all that run corosync: otherwise it takes the cluster for one without pacemaker.
+// nodesToStartWith returns the arguments for clusterctl start that start Pacemaker on a node. If Pacemaker
+// runs nowhere, these are all nodes that run corosync: otherwise start assumes a cluster without Pacemaker.
 func (c *comparison) nodesToStartWith(name string) []string {
 	var active []string
 	for _, other := range c.plan.NodeNames() {
@@ -268,10 +298,13 @@ func (c *comparison) compareMembers(name string, was *node.Baseline, is node.See
 			unseen = append(unseen, other)
 		}
 	}
-	switch hasUnplanned := len(isPlanned) < was.Members; { // members that clusterctl has not reached are known only by their number
+
+	// Of the members that clusterctl has not reached, only the number is known.
+	hasLostUnplanned := len(isPlanned) < was.Members && len(is.Members) < was.Members
+	switch {
 	case len(unseen) > 0:
 		c.addTransient(name, howToReunite, "corosync no longer sees %s", problem.NamesOrCount(unseen))
-	case hasUnplanned && len(is.Members) < was.Members && !c.hasCommitPoint:
+	case hasLostUnplanned && !c.hasCommitPoint:
 		c.addTransient(name, problem.ToolCommand("doctor"),
 			"corosync sees %d of the %d members from before", len(is.Members), was.Members)
 	}
@@ -290,10 +323,13 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 		unreached, reachesAny := is.Links[link]
 		var lost []string
 		for _, m := range members {
-			if !slices.Contains(was.Links[link], m.ID) && (!reachesAny || slices.Contains(unreached, m.ID)) {
+			wasReached := !slices.Contains(was.Links[link], m.ID)
+			isReached := reachesAny && !slices.Contains(unreached, m.ID)
+			if wasReached && !isReached {
 				lost = append(lost, m.Name)
 			}
 		}
+
 		if len(lost) > 0 {
 			c.addTransient(name, "check its NIC, cable and switch; "+problem.ToolCommand("doctor")+" looks for the cause",
 				"link %d no longer reaches %s", link, problem.NamesOrCount(lost))
@@ -302,14 +338,20 @@ func (c *comparison) compareLinks(name string, was, is *node.Baseline, members [
 }
 
 func (c *comparison) compareVotes(name string, was, is node.Seen) {
-	if was.Quorate && !is.Quorate && (c.committedWant == nil || c.committedWant.Quorate) {
-		c.addTransient(name, "bring the missing members back; "+problem.ToolCommand("status")+" names them", "quorum is lost")
+	needsQuorum := was.Quorate && (c.committedWant == nil || c.committedWant.Quorate)
+	if needsQuorum && !is.Quorate {
+		c.addTransient(name, "bring the missing members back; "+problem.ToolCommand("status")+" names them",
+			"quorum is lost")
 	}
+
 	before, now := was.Baseline, is.Baseline
-	if before.HasDevice && !now.HasDevice && slices.Contains(now.Running, "corosync-qdevice") {
+	hasLostDevice := before.HasDevice && !now.HasDevice
+	if hasLostDevice && slices.Contains(now.Running, "corosync-qdevice") {
 		c.addTransient(name, problem.ToolCommand("qdevice", "status")+" shows why", "the quorum device no longer votes")
 	}
-	if before.Membership == now.Membership && before.Expected != now.Expected && !c.hasCommitPoint {
+
+	expectsOtherVotes := before.Membership == now.Membership && before.Expected != now.Expected
+	if expectsOtherVotes && !c.hasCommitPoint {
 		c.addTransient(name, c.howToExpect(before.Expected),
 			"corosync expects %s, and expected %d before", problem.CountOf(now.Expected, "vote"), before.Expected)
 	}

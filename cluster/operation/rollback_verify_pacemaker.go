@@ -11,24 +11,32 @@ import (
 	"clusterctl/internal/op"
 )
 
-// comparesPacemaker reports whether a rollback answers for resources and fencing. The undo of a
-// paused run promises only to end standby, and a late one only returns files to single nodes.
+// comparesPacemaker reports whether a rollback is responsible for resources and fencing. That of a paused
+// run promises only to end standby, and a late one only restores files on single nodes.
 func (rb *rollbackState) comparesPacemaker() bool {
 	return rb.plan.Pacemaker != nil && !rb.plan.Pauses && len(rb.late) == 0
 }
 
-// readPacemaker returns what pacemaker on a node reports. After a new failure the DC is also
-// asked whether it is idle: until then it may still recover the resource.
-func (rb *rollback) readPacemaker(ctx context.Context, n node.Node, f *node.Facts, id node.ID) (s *crm.State, isIdle bool) {
-	if s = f.Pacemaker; s == nil || !rb.comparesPacemaker() || !s.HasJoined(id) {
+// readPacemaker returns what Pacemaker reports on a node. After a new failure it also asks the DC
+// whether it is idle, because until then it may still recover the resource.
+func (rb *rollback) readPacemaker(
+	ctx context.Context, n node.Node, f *node.Facts, id node.ID,
+) (s *crm.State, isIdle bool) {
+	s = f.Pacemaker
+	hasJoined := s != nil && s.HasJoined(id)
+	if !hasJoined || !rb.comparesPacemaker() {
 		return nil, false
 	}
+
 	reader, canAsk := n.(node.PacemakerReader)
-	if !canAsk || s.Member(id).Name != s.DC || len(rb.plan.Pacemaker.NewFailures(s)) == 0 {
+	canAskDC := canAsk && s.Member(id).Name == s.DC
+	if !canAskDC || len(rb.plan.Pacemaker.NewFailures(s)) == 0 {
 		return s, false
 	}
+
 	snap, err := reader.LookAtPacemaker(ctx, s.DC)
-	if err != nil || snap.State == nil || snap.State.DC != s.DC {
+	hasSameDC := err == nil && snap.State != nil && snap.State.DC == s.DC
+	if !hasSameDC {
 		return s, false
 	}
 	return snap.State, snap.IsIdle
@@ -53,30 +61,45 @@ func (c *comparison) comparePacemaker() {
 	for _, o := range damage.Outages {
 		add("", cleanup, "%s", describeOutage(o))
 	}
-	// These may only wait for their turn to start, and a commit point may include that they stop.
+
+	// A stopped resource may only be waiting for its turn to start, or its stop may be committed.
 	isCaused := isSettled || len(damage.Fencings)+len(damage.Outages) > 0
-	if ids := damage.Stopped; len(ids) > 0 && isCaused && !c.hasCommitPoint {
+	mustRun := isCaused && !c.hasCommitPoint
+	if ids := damage.Stopped; len(ids) > 0 && mustRun {
 		add("", "bring fenced nodes back; after a failed action, "+cleanup,
 			"in pacemaker, %s ran before, and no longer %s", problem.AndList(ids), runOrRuns(ids))
 	}
 }
 
-// findUnjoinedPacemakers finds the quorate members whose pacemaker runs, but takes no resources. One
-// that does not answer is left out if isKnown is set: then another one has said what has become of the resources.
+// findUnjoinedPacemakers finds the quorate members whose Pacemaker runs, but takes no resources. If
+// isKnown is set, another node has reported the resources, and a silent Pacemaker is ignored.
 func (c *comparison) findUnjoinedPacemakers(isKnown bool) {
 	for _, name := range c.plan.NodeNames() {
-		switch is := c.states[name]; {
-		case !is.Quorate || is.isSuperseded || !c.wasMember(name) || c.departed[name]:
-		case is.isPacemakerSilent && !isKnown:
-			c.addTransient(name, problem.ToolCommand("doctor"), "pacemaker does not answer there, so the state of its resources is unknown")
-		case !is.isPacemakerSilent && is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker"):
-			c.addTransient(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"), "pacemaker runs, but has not joined the cluster")
+		is := c.states[name]
+		if !c.isQuorateMember(name) || is.isSuperseded {
+			continue
+		}
+
+		if is.isPacemakerSilent {
+			if !isKnown {
+				c.addTransient(name, problem.ToolCommand("doctor"),
+					"pacemaker does not answer there, so the state of its resources is unknown")
+			}
+		} else if is.pacemaker == nil && slices.Contains(is.Baseline.Running, "pacemaker") {
+			c.addTransient(name, "wait for it: "+problem.ToolCommand("start", "--all", "--wait"),
+				"pacemaker runs, but has not joined the cluster")
 		}
 	}
 }
 
-// findMaintenanceMode finds that the mode is still on, which the plan has switched on. A node that was cut off
-// may bring it back after the others were rolled back. It is not ended then, because an admin may have set it since.
+// isQuorateMember reports whether a node was a member before, is meant to stay one, and has quorum.
+func (c *comparison) isQuorateMember(name string) bool {
+	return c.wasMember(name) && !c.departed[name] && c.states[name].Quorate
+}
+
+// findMaintenanceMode detects that maintenance mode is still on after the plan has enabled it. A node
+// that was cut off may bring it back after the others were rolled back. The rollback does not end it
+// again, because an admin may have set it since.
 func (c *comparison) findMaintenanceMode() {
 	isOwn := slices.ContainsFunc(c.plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSetMaintenance) })
 	isOn := func(name string) bool { return c.states[name].isMaintained && !c.states[name].isSuperseded }
@@ -86,18 +109,25 @@ func (c *comparison) findMaintenanceMode() {
 	}
 }
 
-// findStandby finds the nodes whose standby the rollback has failed to end. Such a node may be down, so every member counts.
+// findStandby finds the nodes whose standby the rollback has failed to end. Such a node may be down,
+// so the report of any member counts.
 func (c *comparison) findStandby() {
 	names := c.plan.NodeNames()
 	for _, name := range names {
-		was := c.plan.Seen[name].Baseline
+		was, is := c.plan.Seen[name].Baseline, c.states[name]
+
+		// A rollback cannot end the standby of a node that is down. The node may have returned since.
+		hasReturnedDrained := !c.hasCommitPoint && is.drainedBy == c.id && is.reportedPacemaker != nil
+		isSuspect := hasReturnedDrained || slices.Contains(c.mayBeInStandby, name)
+		if was == nil || !isSuspect {
+			continue
+		}
+
 		showsStandby := func(member string) bool {
 			s := c.states[member].reportedPacemaker
 			return s != nil && s.Member(was.ID).Standby
 		}
-		// A rollback leaves the standby of a node that is down, which may have come back since.
-		isBackDrained := !c.hasCommitPoint && c.states[name].drainedBy == c.id && c.states[name].reportedPacemaker != nil
-		if was != nil && (isBackDrained || slices.Contains(c.mayBeInStandby, name)) && slices.ContainsFunc(names, showsStandby) {
+		if slices.ContainsFunc(names, showsStandby) {
 			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), "it is still in standby")
 		}
 	}
@@ -112,7 +142,7 @@ func (c *comparison) pacemakerState() (s *crm.State, isSettled bool) {
 		if is.isSuperseded {
 			return nil, false
 		}
-		if !c.wasMember(name) || c.departed[name] || !is.Quorate {
+		if !c.isQuorateMember(name) {
 			continue
 		}
 		if slices.Contains(is.Baseline.Running, "pacemaker") {
@@ -135,7 +165,10 @@ func (c *comparison) howToRecoverFenced(f crm.Fencing) string {
 	if !f.IsOver {
 		remedy += ", and " + problem.ToolCommand("status") + " whether the fencing succeeds"
 	}
-	if isBack := f.IsOver && f.Node.Online; !isBack && c.wasMember(f.Node.Name) && !c.departed[f.Node.Name] {
+
+	isBack := f.IsOver && f.Node.Online
+	isMember := c.wasMember(f.Node.Name) && !c.departed[f.Node.Name]
+	if isMember && !isBack {
 		remedy += "; when the node is back and repaired: " + problem.ToolCommand("start", f.Node.Name)
 	}
 	return remedy

@@ -16,7 +16,7 @@ import (
 // This file is the main path of an operation, from top to bottom: Run, the loop over the steps, and
 // what happens when a step fails. It continues in rollback.go.
 
-// Executor carries plans out, and rolls them back if a step fails.
+// Executor runs plans, and rolls them back if a step fails.
 type Executor struct {
 	// Connect connects to a node again after its connection was lost.
 	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
@@ -35,14 +35,15 @@ type Executor struct {
 	Patience time.Duration
 	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
 	Hook func(ctx context.Context, moment, node string) error
-	// Recheck judges the cluster again for a step with Asks or Compares, or one that migrates guests back. An error
-	// fails the step, and warnings only delay it. It may be nil.
+	// Recheck judges the cluster again for a step with Asks or Compares, or for one that migrates
+	// guests back. An error fails the step, and warnings only delay it. It may be nil.
 	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
-	// Overwrite lets Resume and Undo overwrite the changes of other people that they cannot keep. The nodes keep copies.
+	// Overwrite lets Resume and Undo overwrite other people's changes that cannot be merged. The
+	// nodes keep copies.
 	Overwrite bool
 }
 
-// run is one operation that is being carried out or rolled back.
+// run is one execution or rollback of an operation.
 type run struct {
 	*Executor
 
@@ -289,8 +290,8 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 	}
 }
 
-// awaitLastCommand waits until a step has ended on its nodes. A node answers readRuntime
-// only when its last command has ended: see node.Node.
+// awaitLastCommand waits until a step has ended on its nodes. It relies on node.Node answering
+// readRuntime only after its previous command has ended.
 func (r *run) awaitLastCommand(ctx context.Context, step node.Step, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()

@@ -12,10 +12,10 @@ import (
 	"clusterctl/internal/op"
 )
 
-// Every act reaches the nodes through runAct, whether it belongs to a step, to a rollback or to the recovery of a
-// service. So none of them can skip a check.
+// Every act reaches the nodes through runAct, whether it belongs to a step, a rollback or the recovery
+// of a service, so none of them can skip a check. Steps go forward, and rollbacks backward.
 
-// direction has what differs between an act that goes forward and one that rolls back.
+// direction is what differs between an act that goes forward and one that rolls back.
 type direction interface {
 	// skipReturn is called instead of an act that would bring back guests which must stay away, or could not be checked.
 	skipReturn(act node.Act, reason error) error
@@ -23,12 +23,12 @@ type direction interface {
 	guardFor(act node.Act) pacemakerGuard
 	// skipPacemaker deals with the nodes that the guard has refused. rest has the Ops that they have missed.
 	skipPacemaker(ctx context.Context, rest node.Step, refusals error) error
-	// send has the nodes of step.Do carry it out. step.ID is its name in their journals.
+	// send runs step.Do on its nodes. step.ID is its name in their journals.
 	send(ctx context.Context, step node.Step) error
 }
 
-// runAct carries out step.Do. Guests return only to nodes that can run them, and Pacemaker starts only on nodes that have
-// joined the others.
+// runAct runs step.Do. Guests return only to nodes that can run them, and Pacemaker starts only on
+// nodes that have joined the others.
 func (r *run) runAct(ctx context.Context, dir direction, step node.Step) error {
 	act, err := r.withSafeReturns(ctx, step.Do)
 	if err != nil {
@@ -40,7 +40,9 @@ func (r *run) runAct(ctx context.Context, dir direction, step node.Step) error {
 	if refusals == nil {
 		return err
 	}
-	return node.JoinErrors(err, dir.skipPacemaker(ctx, withAct(step, rest), refusals))
+
+	skipErr := dir.skipPacemaker(ctx, withAct(step, rest), refusals)
+	return node.JoinErrors(err, skipErr)
 }
 
 func withAct(step node.Step, act node.Act) node.Step {
@@ -48,8 +50,8 @@ func withAct(step node.Step, act node.Act) node.Step {
 	return step
 }
 
-// forward is the direction of a plan's steps, in which every refusal fails the act. The recovery of a service goes
-// forward too, because an operation can no longer be resumed once its journal shows a rollback.
+// forward is the direction of a plan's steps, in which every refusal fails the act. The recovery of a
+// service also goes forward, because an operation cannot be resumed once its journal shows a rollback.
 type forward struct{ *run }
 
 func (forward) skipReturn(_ node.Act, reason error) error { return reason }
@@ -68,8 +70,9 @@ func (f forward) guardFor(node.Act) pacemakerGuard {
 func (forward) skipPacemaker(_ context.Context, _ node.Step, refusals error) error { return refusals }
 
 func (f forward) send(ctx context.Context, step node.Step) error {
-	limit, explained := op.TimeLimit(step.Do.Ops...)+f.moreTime(), step.Do.Nodes
-	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait explains itself
+	limit := op.TimeLimit(step.Do.Ops...) + f.moreTime()
+	explained := step.Do.Nodes
+	if actHas(step.Do, op.WaitsForPacemaker) || outlastsCall(step.Do) { // such a wait reports its own progress
 		explained = nil
 	}
 	done, stop := f.explainNodes(limit, explained)
@@ -77,18 +80,22 @@ func (f forward) send(ctx context.Context, step node.Step) error {
 
 	return node.Each(step.Do.Nodes, func(name string) error {
 		defer done(name)
-		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, f.sendToNode(ctx, name, step, limit)))
+		err := f.sendToNode(ctx, name, step, limit)
+		return withPackageRemedy(step.Do, node.WrapStepError(name, step.What, err))
 	})
 }
 
-// sendToNode has one node carry out a step, and follows the operations that outlast the call.
+// sendToNode runs a step on one node, and waits for the Ops that outlast the call.
 func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit time.Duration) error {
-	note, ops := node.Note{Phase: node.Doing, Step: step.ID}, step.Do.OpsFor(name)
+	ops := step.Do.OpsFor(name)
 	n, err := r.connectFor(ctx, name, ops)
 	if err != nil {
 		return err
 	}
+
+	note := node.Note{Phase: node.Doing, Step: step.ID}
 	err = r.doOps(ctx, n, note, ops, limit)
+
 	switch {
 	case slices.ContainsFunc(ops, node.Op.ChangesNetwork):
 		return r.followTrial(ctx, name, note, ops, err)
@@ -139,8 +146,8 @@ func (b backward) sendOps(ctx context.Context, name, id string, ops []node.Op) e
 	return b.run.doOps(ctx, n, note, ops, op.TimeLimit(ops...)+b.run.moreTime())
 }
 
-// restartInstead restarts corosync on a node that is alone, and on which a reload has failed. The others may have made a
-// change that no reload can carry out, such as another address for a link.
+// restartInstead restarts corosync on a node that is alone, after a reload has failed there. The others
+// may have made a change that a reload cannot apply, such as a new address for a link.
 func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr error) error {
 	err := b.sendOps(ctx, name, id, []node.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")})
 	if err == nil {
@@ -153,22 +160,18 @@ func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr
 // isPermanent reports whether err is a failure that another attempt would not fix.
 func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) }
 
-// doOps has a node carry out operations. If the first one is op.AwaitIdle, it waits for pacemaker before.
+// doOps runs Ops on a node, and reports their warning if there is one.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
-	if reader, ok := n.(node.PacemakerReader); ok && len(ops) > 0 && opHas(ops[0], op.WaitsForPacemaker) {
-		wait, err := op.WaitOf(ops[0])
-		if err == nil {
-			err = r.awaitIdle(ctx, n.Name(), reader, wait, limit)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	err := n.Do(ctx, r.entry.ID, note, ops, limit)
-	warning, isDone := errors.AsType[op.WarningError](err)
-	if !isDone {
+	if err := r.awaitPacemakerFor(ctx, n, ops, limit); err != nil {
 		return err
 	}
+
+	err := n.Do(ctx, r.entry.ID, note, ops, limit)
+	warning, isWarning := errors.AsType[op.WarningError](err)
+	if !isWarning {
+		return err
+	}
+
 	if r.Report != nil {
 		r.Report.Warn("warning: " + n.Name() + ": " + warning.Text)
 	}

@@ -20,7 +20,9 @@ func (r *run) renumbers() bool {
 // old one, or only test the new one.
 func needsNewAddress(planned node.PlanNode, ops []node.Op) bool {
 	return planned.MovesTo.IsValid() && slices.ContainsFunc(ops, func(o node.Op) bool {
-		return o.BeginsTrial() && op.RemovesAddress(o) || o == op.ReachAddresses([]string{planned.MovesTo.String()})
+		removesOld := o.BeginsTrial() && op.RemovesAddress(o)
+		testsNew := o == op.ReachAddresses([]string{planned.MovesTo.String()})
+		return removesOld || testsNew
 	})
 }
 
@@ -28,17 +30,26 @@ func needsNewAddress(planned node.PlanNode, ops []node.Op) bool {
 func (r *run) hangUpVia(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	via := r.nodes[name]
+	if via == nil {
+		return
+	}
+
+	isLocal := via.Address() == ""
 	for other, n := range r.nodes {
-		if via != nil && n != nil && other != name && (via.Address() == "" || node.IsBehind(n, via)) {
+		if n == nil || other == name {
+			continue
+		}
+		if isLocal || node.IsBehind(n, via) {
 			node.HangUp(n)
 			r.nodes[other] = nil
 		}
 	}
 }
 
-// connectAtOldAddress returns a connection that outlasts the removal of the node's new address. If the old address does
-// not answer, the new one has to do.
+// connectAtOldAddress returns a connection that survives the removal of the node's new address. It falls
+// back to the new address if the old one does not answer.
 func (r *run) connectAtOldAddress(ctx context.Context, name string) (node.Node, error) {
 	r.moved.Delete(name)
 	return r.replaceConnection(ctx, name, confirmPatience, func() (node.Node, error) { return r.node(ctx, name) })

@@ -15,9 +15,8 @@ import (
 	"clusterctl/internal/op"
 )
 
-// getCertificates has the nodes make keys, and has the host of the quorum device sign
-// their certificates, if the plan installs any. The nodes are locked, and nothing uses the
-// keys yet.
+// getCertificates obtains the quorum device's certificates, if the plan installs any. The nodes generate
+// keys, and the arbiter signs their requests. The nodes are locked, and nothing uses the keys yet.
 func (r *run) getCertificates(ctx context.Context) error {
 	plan := r.entry.Plan
 	i := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindInstallCertificate) })

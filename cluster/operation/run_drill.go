@@ -15,11 +15,14 @@ func isDrill(plan *node.Plan) bool {
 // unblockStep returns the step that takes the place of an interrupted drill.
 func unblockStep(drill *node.Plan) node.Step {
 	step := drill.Steps[0]
-	step.What, step.Class, step.Do = "end the drill", node.ClassStart, node.ActOn(step.Do.Nodes, op.UnblockTraffic())
+	step.What = "end the drill"
+	step.Class = node.ClassStart
+	step.Do = node.ActOn(step.Do.Nodes, op.UnblockTraffic())
 	return step
 }
 
-// endDrill is Resume for a drill. Its fault must not begin now: the forecast may be out of date, and nobody would watch.
+// endDrill is Resume for a drill. It does not start the fault, because the forecast may be out of date
+// and nobody would be watching.
 func (r *run) endDrill(ctx context.Context) error {
 	step := unblockStep(r.entry.Plan)
 	ended := r.reportStep(step, true)

@@ -16,7 +16,7 @@ type UnfinishedOpError struct {
 	Node  string // a node that took part, for the option -H
 	Cause error  // why the operation stopped
 	Undo  error  // why the rollback failed; nil if it was not tried
-	Stood string // the commit point that the rollback kept, see Step.Stands; "": none
+	Stood string // the commit point at which the rollback stopped; "": none
 
 	// NotRestored is set if the rollback ran to its end, but the cluster is not as it was. Undo
 	// then lists what differs, with remedies. The operation no longer blocks other changes.
@@ -53,11 +53,11 @@ func (e *UnfinishedOpError) Problems() problem.Problems {
 // commit point if it had reached one. The nodes were read afterwards, and are as they were.
 type UndoneError struct {
 	Cause error
-	Stood string // the commit point that the rollback kept, see Step.Stands; "": everything was rolled back
+	Stood string // the commit point at which the rollback stopped; "": everything was rolled back
 }
 
-// Stood returns the commit point that a plan has kept although it failed with err, or
-// "". See Step.Stands.
+// Stood returns the commit point that a plan had passed when it failed with err, or "". The changes up
+// to that point are committed, and were not rolled back. See Step.Stands.
 func Stood(err error) string {
 	if u, ok := errors.AsType[*UndoneError](err); ok {
 		return u.Stood

@@ -13,47 +13,59 @@ import (
 	"clusterctl/internal/op"
 )
 
-// keepForeignChanges fits the rest of the plan to what other people have changed on these nodes. It changes only the
-// journals. It returns the acts that have to come before a resumed step.
+// keepForeignChanges adapts the rest of the plan to what other people have changed on these nodes. It
+// writes only to the journals. It returns the acts that must run before a resumed step.
 func (r *run) keepForeignChanges(ctx context.Context, rest foreign.Rest, names []string) ([]node.Act, error) {
-	rest.Plan, r.entry.Plan = r.planned, r.planned
+	rest.Plan = r.planned
+	r.entry.Plan = r.planned
+
 	files, err := r.readFiles(ctx, rest, names)
 	if err != nil || len(rest.Changes(files)) == 0 {
 		return nil, err
 	}
+
 	names = slices.Sorted(maps.Keys(files))
 	facts, err := fromEachNode(ctx, r, names, func(n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) })
 	if err != nil {
 		return nil, err
 	}
+
 	result := rest.Reconcile(files, facts)
-	if len(result.Conflicts) > 0 && (!r.Overwrite || r.op == nil || result.LowersVersion()) {
+	mayOverwrite := r.Overwrite && r.op != nil && !result.LowersVersion()
+	if len(result.Conflicts) > 0 && !mayOverwrite {
 		r.noteStoppedNodes(facts)
 		return nil, conflictError{rest.Refusals(r.entry.ID, result.Conflicts, howToSetAside(r.entry.ID, r.names()))}
 	}
+
 	if r.planned.Blobs == nil {
 		r.planned.Blobs = map[string][]byte{}
 	}
 	maps.Copy(r.planned.Blobs, result.Blobs)
 	result.Plan.Blobs = r.planned.Blobs
+
 	_, err = fromEachNode(ctx, r, names, func(n node.Node) (struct{}, error) {
 		return struct{}{}, journalOf(n).Amend(ctx, r.entry.ID, result.Blobs, result.AcceptedOn(n.Name()))
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	r.warnOf("warning: ", result.Notes(r.entry.ID))
 	r.entry.Plan = result.Plan
 	return result.CatchUp, nil
 }
 
-// noteStoppedNodes makes the refusal of a rollback begin with the members that it leaves stopped.
+// noteStoppedNodes records the members that a refused rollback leaves stopped. The error names them first.
 func (r *run) noteStoppedNodes(facts map[string]*node.Facts) {
-	stopped := slices.DeleteFunc(r.names(), func(name string) bool {
-		return facts[name] == nil || facts[name].Runtime != nil || r.planned.Seen[name].Version == 0
+	stopped := lists.Filter(r.names(), func(name string) bool {
+		wasRunning := r.planned.Seen[name].Version > 0
+		isStopped := facts[name] != nil && facts[name].Runtime == nil
+		return wasRunning && isStopped
 	})
+
 	if len(stopped) > 0 && r.recovery != nil {
-		r.recovery.lost.Add(problem.CodeInactive, "", "", "the cluster is down on %s, until the rollback can continue", problem.NamesOrCount(stopped))
+		r.recovery.lost.Add(problem.CodeInactive, "", "",
+			"the cluster is down on %s, until the rollback can continue", problem.NamesOrCount(stopped))
 	}
 }
 
@@ -92,7 +104,8 @@ func (r *run) resumeWithForeignChanges(ctx context.Context, first, lastBegun int
 	return nil
 }
 
-// keepForeignChanges prepares a rollback down to the step with index first. It waits for lost nodes as an act does.
+// keepForeignChanges merges other people's edits into a rollback that ends at the step with index first.
+// Like an act, it waits for lost nodes.
 func (rb *rollback) keepForeignChanges(ctx context.Context, first int) error {
 	rest := foreign.Rest{
 		Undoes:        true,

@@ -24,7 +24,8 @@ func (r *run) guardAct(ctx context.Context, a node.Act) error {
 			return err
 		}
 		if stopsDeviceAlone(a) {
-			if err := checkVotesWithoutDevice(r.entry.Plan, a, r.askNodes(ctx, r.names())); err != nil {
+			seen := r.askNodes(ctx, r.names())
+			if err := checkVotesWithoutDevice(r.entry.Plan, a, seen); err != nil {
 				return err
 			}
 		}
@@ -32,20 +33,21 @@ func (r *run) guardAct(ctx context.Context, a node.Act) error {
 	})
 }
 
-// retryIfSlow calls ask, and calls it again if it took long: then a member may have
-// been lost since the first answers, and the others may know of it by now. ask runs
-// three times at most. It may take longer if there are many members, since only
-// node.MaxAnswers of them are asked at a time.
+// retryIfSlow calls ask, and repeats it if it took long: a member may have been lost since the first
+// answers arrived. ask runs at most three times. It is given more time for many members, because only
+// node.MaxAnswers of them are asked at once.
 func retryIfSlow(members int, ask func() error) error {
 	patience := 500 * time.Millisecond * time.Duration(1+members/node.MaxAnswers)
-	var err error
 	for range 3 {
 		began := time.Now()
-		if err = ask(); err != nil || time.Since(began) < patience {
+		if err := ask(); err != nil {
+			return err
+		}
+		if time.Since(began) < patience {
 			break
 		}
 	}
-	return err
+	return nil
 }
 
 // guardReload refuses a reload that would cost quorum right now. Members may have
@@ -68,7 +70,8 @@ func (r *run) guardReload(ctx context.Context, a node.Act) error {
 			return noAnswer(name, rt.Err)
 		}
 		// The others learn of the new votes at different moments.
-		votes := countReloadVotes(rt.Quorum, conf, a.Waits, func(m quorum.Member, planned int) int { return min(m.Votes, planned) })
+		fewest := func(m quorum.Member, planned int) int { return min(m.Votes, planned) }
+		votes := countReloadVotes(rt.Quorum, conf, a.Waits, fewest)
 		if votes.present < votes.needed {
 			return votes.asError(name)
 		}
@@ -99,14 +102,19 @@ func countReloadVotes(seen quorum.Status, conf corosyncconf.Config, waits bool, 
 		}
 		present += votes
 	}
-	if all := conf.ExpectedVotes(); waits && after < all {
+
+	all := conf.ExpectedVotes()
+	if waits && after < all {
 		return reloadVotes{after, all, all}
 	}
-	expected, voters := conf.ExpectedVotesWith(present), len(seen.Members)
+
+	expected := conf.ExpectedVotesWith(present)
+	voters := len(seen.Members)
 	if voters > 1 {
 		expected = max(expected, seen.Expected)
 	}
-	if device := conf.DeviceVotes(); device > 0 && node.HasDeviceVote(seen) { // it keeps its vote, unless the reload removes it
+	device := conf.DeviceVotes()
+	if device > 0 && node.HasDeviceVote(seen) { // it keeps its vote, unless the reload removes it
 		present += device
 		voters++
 	}
@@ -180,49 +188,55 @@ func (r *run) guardStop(ctx context.Context, a node.Act) error {
 	if !a.StopsVoters() {
 		return nil
 	}
+
 	seen := r.askNodes(ctx, node.MemberNames(a.Want.Members))
-	if err := checkVotesWithout(a, seen); err != nil || !r.entry.Plan.Pauses {
+	if err := checkVotesWithout(a, seen); err != nil {
 		return err
 	}
-	return r.checkOthersUp(a.Want.Members, seen)
+	if r.entry.Plan.Pauses {
+		return r.checkOthersUp(a.Want.Members, seen)
+	}
+	return nil
 }
 
-// checkVotesWithout returns the reason why an act must not stop its nodes now, or nil. The
-// members in a.Want must have been asked.
+// checkVotesWithout returns why an act must not stop its nodes now, or nil. seen must include the
+// members of a.Want.
 func checkVotesWithout(a node.Act, seen snapshot) error {
-	relied := map[node.ID]bool{}
-	var all []*node.Runtime
-	down := 0
+	stays := map[node.ID]bool{}
+	var answers []*node.Runtime
+	stopped := 0
 	for _, m := range a.Want.Members {
 		switch rt := seen[m.Name].rt; {
 		case seen.isStopped(m.Name):
-			down++
+			stopped++
 		case rt != nil:
-			relied[m.ID] = !slices.Contains(a.Leave, m.ID)
+			stays[m.ID] = !slices.Contains(a.Leave, m.ID)
 			if rt.Err == nil {
-				all = append(all, rt)
+				answers = append(answers, rt)
 			}
 		}
 	}
-	if len(all) == 0 && (down == 0 || down < len(a.Want.Members)) {
-		var ps problem.Problems
+
+	var ps problem.Problems
+	areAllStopped := stopped > 0 && stopped == len(a.Want.Members)
+	if len(answers) == 0 && !areAllStopped {
 		ps.Add(problem.CodeQuorum, "", "bring the others back", "to stop it now could cost quorum: no other member answers")
 		return ps
 	}
-	for _, rt := range all {
+
+	for _, rt := range answers {
 		var gone []node.ID
 		for _, m := range rt.Quorum.Members {
-			if !relied[m.NodeID] {
+			if !stays[m.NodeID] {
 				gone = append(gone, m.NodeID)
 			}
 		}
-		left := rt.QuorumWithout(gone...)
-		if left.Quorate {
-			continue
+
+		if left := rt.QuorumWithout(gone...); !left.Quorate {
+			ps.Add(problem.CodeQuorum, "", "bring the members that are offline back",
+				"to stop it now would cost quorum: %s", describeMissingVotes(left))
+			return ps
 		}
-		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", "bring the members that are offline back", "to stop it now would cost quorum: %s", describeMissingVotes(left))
-		return ps
 	}
 	return nil
 }
@@ -252,7 +266,9 @@ func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen snapshot) error {
 		if !seen.isRunning(name) && !seen.isStopped(name) {
 			return node.WrapError(name, seen[name].err)
 		}
-		status, votes := seen.quorumStatus(name), 0
+
+		status := seen.quorumStatus(name)
+		votes := 0
 		for _, m := range status.Members {
 			if !isLost[m.NodeID] {
 				votes += m.Votes
@@ -274,7 +290,9 @@ func (r *run) guardLinks(ctx context.Context, a node.Act) error {
 	if len(a.Carry) == 0 || a.Want == nil {
 		return nil
 	}
-	return checkLinkRemoval(a.Carry, a.Want.Members, r.askNodes(ctx, node.MemberNames(a.Want.Members)))
+
+	seen := r.askNodes(ctx, node.MemberNames(a.Want.Members))
+	return checkLinkRemoval(a.Carry, a.Want.Members, seen)
 }
 
 // checkLinkRemoval returns the reason why no link may be removed or interrupted now,
@@ -282,7 +300,8 @@ func (r *run) guardLinks(ctx context.Context, a node.Act) error {
 func checkLinkRemoval(stay []int, members []node.Member, seen snapshot) error {
 	missing := ""
 	for _, link := range stay {
-		if missing = seen.missingLink(link, members); missing == "" {
+		missing = seen.missingLink(link, members)
+		if missing == "" {
 			return nil
 		}
 	}

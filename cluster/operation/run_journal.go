@@ -92,14 +92,17 @@ func newID(t time.Time) string {
 	return fmt.Sprintf("%s-%04x", t.Format("20060102T150405"), uint16(time.Now().UnixNano()>>10))
 }
 
-// noteWaitAfterCommit notes the step with this index in the journals if it waits for pacemaker right after a
-// commit point. A wait is otherwise noted only when it is over, and op undo would not know of the commit point.
+// noteWaitAfterCommit records the step with this index in the journals if it waits for Pacemaker
+// right after a commit point. Other waits are recorded only when they are over, so op undo would not
+// know that the commit point was passed.
 func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	steps := r.entry.Plan.Steps
-	if i == 0 || steps[i-1].Stands == "" || !actHas(steps[i].Do, op.WaitsForPacemaker) {
+	followsCommitPoint := i > 0 && steps[i-1].Stands != ""
+	if !followsCommitPoint || !actHas(steps[i].Do, op.WaitsForPacemaker) {
 		return
 	}
-	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step finds out what is wrong with a node
+
+	_ = node.Each(steps[i].Do.Nodes, func(name string) error { // the step itself reports a node that fails
 		n, err := r.node(ctx, name)
 		if err != nil {
 			return err
@@ -108,21 +111,22 @@ func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	})
 }
 
-// endJournal closes the journal. First every node notes that the operation is over.
+// endJournal closes the journal in two phases. First every node records that the operation is over.
 // Then every node removes it from its open operations.
 //
-// If a node is offline, none of them does the second part. So that node can find
-// out later how the operation ended. without are nodes on which the operation is
-// not over.
+// If any node has missed the first phase, the second one is skipped, so that this node can find out
+// later how the operation ended. without are the nodes on which the operation is not over.
 func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[string]bool) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
+
 	var mu sync.Mutex
-	away := len(without) > 0
+	isNodeMissing := len(without) > 0
 	err := node.Each(r.names(), func(name string) error {
 		if without[name] {
 			return nil
 		}
+
 		n, err := r.node(ctx, name)
 		if err == nil {
 			err = n.End(ctx, r.entry.ID, phase)
@@ -130,19 +134,23 @@ func (r *run) endJournal(ctx context.Context, phase node.Phase, without map[stri
 		if err == nil {
 			return nil
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
-		away = true
+		isNodeMissing = true
 		return node.WrapError(name, err)
 	})
 	for _, p := range problem.ProblemsOf(err) {
 		r.warn(fmt.Sprintf("%s: does not know yet that the operation is over (%s); later: %s",
 			p.Node, p.Message, problem.ToolCommand("-H", p.Node, "op", "resume", r.entry.ID)))
 	}
-	if away {
+	if isNodeMissing {
 		return nil
 	}
-	err = node.Each(r.names(), func(name string) error { return node.WrapError(name, r.nodes[name].Retire(ctx, r.entry.ID)) })
+
+	err = node.Each(r.names(), func(name string) error {
+		return node.WrapError(name, r.nodes[name].Retire(ctx, r.entry.ID))
+	})
 	r.warnOf("", err)
 	return nil
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -34,31 +35,27 @@ func (r *run) lock(ctx context.Context) error {
 	return node.Each(names[1:], take)
 }
 
-// lockAfter takes the locks as soon as the interrupted run has released them. The
-// last command of that run may still be working. And a node that was cut off from
-// the network notices only after a while that its client is gone.
-func (r *run) lockAfter(ctx context.Context, op *Operation) error {
-	patience := r.Patience
-	if patience == 0 {
-		patience = 45 * time.Second
-	}
-	deadline := time.Now().Add(patience)
+// lockAfter takes the locks as soon as the interrupted run has released them. The last command of
+// that run may still be working, and a node that was cut off needs a while to notice that its client
+// is gone.
+func (r *run) lockAfter(ctx context.Context, o *Operation) error {
+	deadline := time.Now().Add(cmp.Or(r.Patience, 45*time.Second))
 	ended := func(error) {}
-	for isReported := false; ; isReported = true {
+	for attempt := 0; ; attempt++ {
 		err := r.lock(ctx)
-		held, ok := errors.AsType[*node.HeldError](err)
-		if !ok || held.Holder.Command != op.Command || time.Now().After(deadline) {
+		held, isHeld := errors.AsType[*node.HeldError](err)
+		isHeldByInterruptedRun := isHeld && held.Holder.Command == o.Command
+		if !isHeldByInterruptedRun || time.Now().After(deadline) {
 			ended(err)
 			return err
 		}
-		if !isReported {
+
+		if attempt == 0 {
 			ended = r.report("wait for the interrupted run to let go of the nodes")
 		}
-		select {
-		case <-ctx.Done():
+		if !pauseFor(ctx, 500*time.Millisecond) {
 			ended(ctx.Err())
 			return context.Cause(ctx)
-		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }
@@ -77,38 +74,44 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 	if r.entry.Plan.Seen == nil {
 		return nil
 	}
-	facts := make(map[string]*node.Facts)
-	seen := make(map[string]node.Seen)
+
 	var mu sync.Mutex
+	facts := map[string]*node.Facts{}
+	states := map[string]node.Seen{}
 	err := node.Each(r.names(), func(name string) error {
 		f, err := r.nodes[name].Relied(ctx)
 		if err != nil {
 			return node.WrapError(name, err)
 		}
-		if p := f.NoAnswer(); p != nil && r.entry.Plan.Seen[name].Active {
-			return &problem.NodeError{Node: name, Code: p.Code, Remedy: p.Remedy, Err: f.Runtime.Err}
+		silence := f.NoAnswer()
+		if silence != nil && r.entry.Plan.Seen[name].Active {
+			return &problem.NodeError{Node: name, Code: silence.Code, Remedy: silence.Remedy, Err: f.Runtime.Err}
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
-		facts[name], seen[name] = f, f.SeenState()
+		facts[name] = f
+		states[name] = f.SeenState()
 		if f.Runtime != nil {
 			r.noteTimeouts(f.Runtime)
 		}
-		f.Runtime = nil // it takes much memory
+		f.Runtime = nil // it is large, and no longer needed
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+
 	var ps problem.Problems
 	var all []*node.Facts
 	for _, name := range r.names() {
 		all = append(all, facts[name])
-		was, is := r.entry.Plan.Seen[name], seen[name]
-		if what := was.WhatChanged(is); what != "" {
+		was := r.entry.Plan.Seen[name]
+		if what := was.WhatChanged(states[name]); what != "" {
 			ps.Add(problem.CodeChanged, name, "run the command again", "%s changed while this began", what)
 		}
 	}
+
 	r.ended = node.EndedOperations(all)
 	return ps.Err()
 }

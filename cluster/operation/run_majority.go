@@ -16,7 +16,7 @@ import (
 
 // This file supports plans that give one of two nodes a spare vote while the other one is down.
 
-// shift is a step that gives a node a spare vote.
+// shift is a step that shifts the majority to one node, the holder, by giving it a spare vote.
 type shift struct {
 	op.SpareVote
 	step          node.Step
@@ -29,9 +29,15 @@ func shiftsUpTo(plan *node.Plan, last int) []shift {
 	var shifts []shift
 	for _, step := range plan.Steps[:last+1] {
 		others := lists.Without(plan.NodeNames(), step.Do.Nodes)
+		isOneOfTwo := len(step.Do.Nodes) == 1 && len(others) == 1
 		switch {
-		case step.Do.HasOp(op.KindAddSpareVote) && len(step.Do.Nodes) == 1 && len(others) == 1:
-			shifts = append(shifts, shift{SpareVote: op.SpareVoteOf(step.Do.Ops[0]), step: step, holder: step.Do.Nodes[0], other: others[0]})
+		case step.Do.HasOp(op.KindAddSpareVote) && isOneOfTwo:
+			shifts = append(shifts, shift{
+				SpareVote: op.SpareVoteOf(step.Do.Ops[0]),
+				step:      step,
+				holder:    step.Do.Nodes[0],
+				other:     others[0],
+			})
 		case step.Do.HasOp(op.KindDropSpareVote) && len(shifts) > 0:
 			shifts[len(shifts)-1].isOver = true
 		}
@@ -51,7 +57,8 @@ func currentShift(plan *node.Plan, i int) (shift, bool) {
 // renewSpareVote repeats the shift of a turn that is resumed, because a restart or a reload may have ended the vote since.
 func (r *run) renewSpareVote(ctx context.Context, last int) {
 	if s, isShifted := currentShift(r.entry.Plan, last); isShifted {
-		r.warnOf("warning: ", r.sendStep(ctx, s.step)) // without the vote, the guards refuse to take the other node down
+		err := r.sendStep(ctx, s.step)
+		r.warnOf("warning: ", err) // without the vote, the guards refuse to take the other node down
 	}
 }
 
@@ -62,7 +69,8 @@ func (s shift) howToContinue(verb string) string {
 		s.holder, s.other, s.Votes, problem.ToolCommand("op", verb), problem.ToolCommand("op", "undo"))
 }
 
-// adviceIfHolder returns howToContinue if a lost node has the spare vote at the step with index last, and else usual.
+// adviceIfHolder returns howToContinue if the lost node holds the spare vote at the step with index last.
+// Otherwise it returns usual.
 func adviceIfHolder(plan *node.Plan, last int, lost, verb, usual string) string {
 	if s, isShifted := currentShift(plan, last); isShifted && s.holder == lost {
 		return s.howToContinue(verb)
@@ -139,7 +147,8 @@ func (rb *rollbackState) checkSpareVoteReload(act node.Act, seen snapshot) error
 		if err != nil {
 			return err
 		}
-		if votes := countReloadVotes(seen.quorumStatus(s.holder), conf, act.Waits, plannedVotes); votes.present < votes.needed {
+		votes := countReloadVotes(seen.quorumStatus(s.holder), conf, act.Waits, plannedVotes)
+		if votes.present < votes.needed {
 			return votes.asError(s.holder)
 		}
 	}

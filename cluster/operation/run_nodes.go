@@ -2,7 +2,6 @@ package operation
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"clusterctl/cluster/node"
@@ -95,7 +94,8 @@ func (r *run) reconnect(ctx context.Context, planned node.PlanNode) (node.Node, 
 			return nil, err
 		}
 		others.AddMachine(n.Address(), f)
-		if planned.Addresses = node.WithoutAddress(planned.Addresses, n.Address()); len(planned.Addresses) == 0 {
+		planned.Addresses = node.WithoutAddress(planned.Addresses, n.Address())
+		if len(planned.Addresses) == 0 {
 			return nil, others.AsError(nil)
 		}
 	}
@@ -127,7 +127,7 @@ func (r *run) isConnected(name string) bool {
 
 // connectedFirst returns the names of the nodes. Those that would have to be dialled again come last.
 func (r *run) connectedFirst() []string {
-	lost := slices.DeleteFunc(r.names(), r.isConnected)
+	lost := lists.Filter(r.names(), func(name string) bool { return !r.isConnected(name) })
 	return append(lists.Without(r.names(), lost), lost...)
 }
 

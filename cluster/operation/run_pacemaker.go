@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,71 +23,139 @@ const (
 	fenceLimit    = 30 * time.Second // for the other nodes to report the fencing of a node that is lost
 )
 
-// awaitIdle waits until nodes have joined and pacemaker is idle. It asks the DC only after it has
-// seen them join, because before that the DC is idle too.
-func (r *run) awaitIdle(ctx context.Context, name string, reader node.PacemakerReader, w crm.Wait, limit time.Duration) error {
-	began, joinedAt, busyAt, dc := time.Now(), time.Now(), time.Now(), ""
+// awaitIdle waits until the nodes of w have joined and Pacemaker is idle. It asks the DC only after it
+// has seen them join, because the DC is also idle before that.
+func (r *run) awaitIdle(
+	ctx context.Context, name string, reader node.PacemakerReader, w crm.Wait, limit time.Duration,
+) error {
+	began := time.Now()
+	wait := &idleWait{run: r, name: name, wait: w, joinedAt: time.Now(), busyAt: time.Now()}
 	explain := r.explainChanges()
+
 	for {
-		snap, err := reader.LookAtPacemaker(ctx, dc)
-		switch {
-		case err != nil:
+		askedDC := wait.dc
+		snap, err := reader.LookAtPacemaker(ctx, askedDC)
+		if err != nil {
 			return err
-		case snap.Unit.Active == "", w.IfRunning && !snap.Unit.Running():
-			return nil
-		case !snap.Unit.Running():
-			return pacemakerError(name, problem.ToolCommand("start", name), "pacemaker is %s; its log ends:\n%s", snap.Unit.Active, snap.Log)
 		}
-		awaited, askedDC := "pacemaker on "+name+" to answer", dc
-		dc = ""
-		if s := snap.State; s != nil {
-			down := r.services.noteResources(s)
-			if err := r.checkIncidents(name, w, s, down); err != nil {
-				return err
-			}
-			if w.IfMaintenance && !s.Maintenance {
-				return nil
-			}
-			if awaited = w.Missing(s); awaited == "" {
-				if !snap.IsIdle || s.DC != askedDC {
-					busyAt = time.Now()
-				} else if err := r.checkOutages(name, w, s); err != nil || len(down) == 0 || !r.services.isAwaitingMove {
-					return err
-				} else if time.Since(busyAt) > r.services.patience() {
-					return strandedError(name, down)
-				}
-				dc, joinedAt, awaited = s.DC, time.Now(), s.Activity()
-			}
+
+		awaited, err := wait.update(snap)
+		if err != nil || awaited == "" {
+			return err
 		}
-		if awaited == "" {
-			awaited = "pacemaker to become idle"
+
+		if time.Since(wait.joinedAt) > joinLimit+r.moreTime() || time.Since(began) > limit {
+			return pacemakerError(name, waitRemedy(w),
+				"timed out after %s, waiting for %s", time.Since(began).Round(time.Second), awaited)
 		}
-		if time.Since(joinedAt) > joinLimit+r.moreTime() || time.Since(began) > limit {
-			return pacemakerError(name, waitRemedy(w), "timed out after %s, waiting for %s", time.Since(began).Round(time.Second), awaited)
-		}
-		if askedDC == "" && dc != "" { // there is nothing to wait for yet: the DC has not been asked
+		if askedDC == "" && wait.dc != "" { // the nodes have just joined, so ask the DC without a pause
 			continue
 		}
+
 		explain("for " + awaited)
-		if !pauseFor(ctx, pacemakerPoll+min(time.Since(began)/40, time.Second)) {
+		if !pauseFor(ctx, pacemakerPause(began)) {
 			return ctx.Err()
 		}
 	}
 }
 
-// checkIncidents returns what ends a wait at once. down has the services that are down in the state.
+// pacemakerPause returns the pause between two polls of a wait that began at this time. It grows slowly.
+func pacemakerPause(began time.Time) time.Duration {
+	return pacemakerPoll + min(time.Since(began)/40, time.Second)
+}
+
+// idleWait is the state of one call of awaitIdle.
+type idleWait struct {
+	run  *run
+	name string // the node that is polled
+	wait crm.Wait
+
+	dc       string    // the DC to ask in the next poll; "" until the nodes have joined
+	joinedAt time.Time // when the nodes were last seen joined, or else when the wait began
+	busyAt   time.Time // when Pacemaker was last seen busy, or else when the wait began
+}
+
+// update evaluates the answer to one poll. It returns what is still awaited, or "" if the wait is over.
+func (w *idleWait) update(snap node.PacemakerLook) (awaited string, err error) {
+	askedDC := w.dc
+	w.dc = ""
+
+	switch {
+	case snap.Unit.Active == "", w.wait.IfRunning && !snap.Unit.Running():
+		return "", nil
+	case !snap.Unit.Running():
+		return "", pacemakerError(w.name, problem.ToolCommand("start", w.name),
+			"pacemaker is %s; its log ends:\n%s", snap.Unit.Active, snap.Log)
+	case snap.State == nil:
+		return "pacemaker on " + w.name + " to answer", nil
+	}
+
+	s, services := snap.State, w.run.services
+	down := services.noteResources(s)
+	if err := w.run.checkIncidents(w.name, w.wait, s, down); err != nil {
+		return "", err
+	}
+	if w.wait.IfMaintenance && !s.Maintenance {
+		return "", nil
+	}
+	if missing := w.wait.Missing(s); missing != "" {
+		return missing, nil
+	}
+
+	if snap.IsIdle && s.DC == askedDC {
+		if err := w.run.checkOutages(w.name, w.wait, s); err != nil {
+			return "", err
+		}
+		if len(down) == 0 || !services.isAwaitingMove {
+			return "", nil
+		}
+		if time.Since(w.busyAt) > services.patience() {
+			return "", strandedError(w.name, down)
+		}
+	} else {
+		w.busyAt = time.Now()
+	}
+
+	w.dc = s.DC
+	w.joinedAt = time.Now()
+	return cmp.Or(s.Activity(), "pacemaker to become idle"), nil
+}
+
+// awaitPacemakerFor does the waiting for ops that begin with op.AwaitIdle. The Op is sent afterwards,
+// so its note in the journal means that Pacemaker was idle.
+func (r *run) awaitPacemakerFor(ctx context.Context, n node.Node, ops []node.Op, limit time.Duration) error {
+	reader, canAsk := n.(node.PacemakerReader)
+	beginsWithWait := len(ops) > 0 && opHas(ops[0], op.WaitsForPacemaker)
+	if !canAsk || !beginsWithWait {
+		return nil
+	}
+
+	wait, err := op.WaitOf(ops[0])
+	if err != nil {
+		return err
+	}
+	return r.awaitIdle(ctx, n.Name(), reader, wait, limit)
+}
+
+// checkIncidents returns an error for the incidents that end a wait at once. down lists the services
+// that are down in s.
 func (r *run) checkIncidents(name string, w crm.Wait, s *crm.State, down []string) error {
 	incidents := w.NewIncidents(s)
-	isFencing := slices.ContainsFunc(incidents, func(i crm.Incident) bool { return i.Fenced != "" })
-	if isGoingForward := r.recovery == nil; isGoingForward && !isFencing {
+	isGoingForward := r.recovery == nil
+	if isGoingForward && !hasFencing(incidents) {
 		if err := r.services.checkArrival(s, down); err != nil {
 			return err
 		}
 	}
+
 	if len(incidents) > 0 {
 		return r.incidentError(name, incidents)
 	}
 	return nil
+}
+
+func hasFencing(incidents []crm.Incident) bool {
+	return slices.ContainsFunc(incidents, func(i crm.Incident) bool { return i.Fenced != "" })
 }
 
 // checkOutages refuses an idle state in which a resource is down that ran before. A wait accepts
@@ -125,32 +194,27 @@ func pacemakerError(name, remedy, format string, args ...any) error {
 	return (&problem.NodeError{Node: name, Code: problem.CodePacemaker, Err: fmt.Errorf(format, args...)}).Advise(remedy)
 }
 
-// explainChanges returns a function that reports what is waited for, whenever that changes in a long wait.
-// Its text follows the word "waiting".
-func (r *run) explainChanges() func(awaited string) {
-	began := time.Now()
-	r.awaited.Store("")
-	return func(awaited string) {
-		if report, ok := r.Report.(WaitReporter); ok && time.Since(began) > longWait && r.awaited.Swap(awaited) != awaited {
-			report.Wait("waiting " + awaited)
-		}
-	}
-}
-
 // incidentError describes new incidents that a node has reported, and remembers the nodes that were fenced.
 func (r *run) incidentError(name string, incidents []crm.Incident) error {
 	var texts []string
-	code, remedy := problem.CodeResource, "fix the cause, then run on a node: crm_resource --cleanup"
-	for at, i := range incidents {
-		isLaterStage := func(later crm.Incident) bool { return later.Fenced != "" && later.Fenced == i.Fenced }
-		if !slices.Contains(texts, i.Text) && !slices.ContainsFunc(incidents[at+1:], isLaterStage) {
-			texts = append(texts, i.Text)
+	code := problem.CodeResource
+	remedy := "fix the cause, then run on a node: crm_resource --cleanup"
+
+	for i, incident := range incidents {
+		hasLaterStage := slices.ContainsFunc(incidents[i+1:], func(later crm.Incident) bool {
+			return later.Fenced != "" && later.Fenced == incident.Fenced
+		})
+		if !hasLaterStage {
+			texts = lists.AppendNew(texts, incident.Text)
 		}
-		if i.Fenced != "" {
-			r.fenced.Store(i.Fenced, true)
-			code, remedy = problem.CodeFenced, r.fencingRemedy(i.Fenced)
+
+		if incident.Fenced != "" {
+			r.fenced.Store(incident.Fenced, true)
+			code = problem.CodeFenced
+			remedy = r.fencingRemedy(incident.Fenced)
 		}
 	}
+
 	return (&problem.NodeError{Node: name, Code: code, Err: errors.New(strings.Join(texts, "; "))}).Advise(remedy)
 }
 
@@ -171,8 +235,8 @@ func (r *run) isFenced(name string) bool {
 	return isFenced
 }
 
-// watchStop looks at pacemaker from another node while a step stops it. It says which resource the
-// stop waits for. The function that it returns gets the step's error, and returns it with its cause.
+// watchStop polls Pacemaker on another node while a step stops it, and reports which resource the stop
+// is waiting for. Pass the step's error to end, which replaces it if a node was fenced.
 func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) error) {
 	if !actHas(step.Do, op.StopsPacemaker) {
 		return func(err error) error { return err }
@@ -181,47 +245,68 @@ func (r *run) watchStop(ctx context.Context, step node.Step) (end func(error) er
 	if witness == nil {
 		return suspectFencing
 	}
-	var incidents []crm.Incident // a failed stop is forgotten when its node has been fenced, so they are collected
-	explain := r.explainChanges()
-	snap := func() {
-		seen, err := witness.LookAtPacemaker(ctx, "")
-		if err != nil || seen.State == nil {
-			return
-		}
-		r.services.noteResources(seen.State)
-		if activity := seen.State.Activity(); activity != "" {
-			explain("for " + activity)
-		}
-		for _, i := range wait.NewIncidents(seen.State) {
-			if !slices.Contains(incidents, i) {
-				incidents = append(incidents, i)
-				r.warn("warning: " + i.Text)
-			}
-		}
-	}
+
+	watch := &stopWatcher{run: r, witness: witness, wait: wait, explain: r.explainChanges()}
 	stepCtx, stepEnded := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
 		for pauseFor(stepCtx, time.Second) {
-			snap()
+			watch.poll(ctx)
 		}
 	}()
-	hasFenced := func() bool {
-		return slices.ContainsFunc(incidents, func(i crm.Incident) bool { return i.Fenced != "" })
-	}
+
 	return func(err error) error {
 		stepEnded()
 		<-watched
-		for began := time.Now(); len(node.LostNodes(err)) > 0 && !hasFenced() && time.Since(began) < fenceLimit; snap() {
-			if !pauseFor(ctx, time.Second) {
-				break
-			}
+
+		if len(node.LostNodes(err)) > 0 {
+			watch.awaitFencing(ctx)
 		}
-		if hasFenced() {
-			return r.incidentError(step.Do.Nodes[0], incidents)
+		if hasFencing(watch.incidents) {
+			return r.incidentError(step.Do.Nodes[0], watch.incidents)
 		}
 		return err
+	}
+}
+
+// stopWatcher is the state of one call of watchStop.
+type stopWatcher struct {
+	run     *run
+	witness node.PacemakerReader
+	wait    crm.Wait
+	explain func(awaited string)
+
+	incidents []crm.Incident // of all polls, because Pacemaker forgets a failed stop once it has fenced the node
+}
+
+func (w *stopWatcher) poll(ctx context.Context) {
+	snap, err := w.witness.LookAtPacemaker(ctx, "")
+	if err != nil || snap.State == nil {
+		return
+	}
+
+	w.run.services.noteResources(snap.State)
+	if activity := snap.State.Activity(); activity != "" {
+		w.explain("for " + activity)
+	}
+
+	for _, incident := range w.wait.NewIncidents(snap.State) {
+		if !slices.Contains(w.incidents, incident) {
+			w.incidents = append(w.incidents, incident)
+			w.run.warn("warning: " + incident.Text)
+		}
+	}
+}
+
+// awaitFencing gives the witness time to report that a lost node was fenced.
+func (w *stopWatcher) awaitFencing(ctx context.Context) {
+	began := time.Now()
+	for !hasFencing(w.incidents) && time.Since(began) < fenceLimit {
+		if !pauseFor(ctx, time.Second) {
+			return
+		}
+		w.poll(ctx)
 	}
 }
 

@@ -21,10 +21,13 @@ func withTitle(step node.Step) node.Step {
 // withPackageRemedy adds a remedy to the error of a step in which a package manager has failed.
 func withPackageRemedy(act node.Act, err error) error {
 	failed, ok := errors.AsType[*problem.NodeError](err)
-	if ok && actHas(act, op.RunsPackageManager) && failed.Code == problem.CodeStep {
-		failed.Code, failed.Remedy = problem.CodePackages, packageRemedy(failed.Err.Error())
+	isStepFailure := ok && failed.Code == problem.CodeStep
+	if isStepFailure && actHas(act, op.RunsPackageManager) {
+		failed.Code = problem.CodePackages
+		failed.Remedy = packageRemedy(failed.Err.Error())
 		if act.Soft && actHas(act, op.PreparesMachine) {
-			failed.Code, failed.Remedy = problem.CodeLeftToDo, "the node joins without them; if the cluster needs them, install them by hand"
+			failed.Code = problem.CodeLeftToDo
+			failed.Remedy = "the node joins without them; if the cluster needs them, install them by hand"
 		}
 	}
 	return err

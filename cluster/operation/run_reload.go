@@ -18,27 +18,34 @@ import (
 // Then it was cut off from them during the reload. A second reload corrects its
 // expected votes.
 func (r *run) needsSecondReload(ctx context.Context, a node.Act, answers map[string]*node.Runtime) bool {
+	if a.Conf == "" || !a.HasOp(op.KindReloadConf) {
+		return false
+	}
 	f, err := corosyncconf.Parse(node.ConfPath, r.entry.Plan.Blobs[a.Conf])
-	if a.Conf == "" || err != nil || !a.HasOp(op.KindReloadConf) {
+	if err != nil {
 		return false
 	}
 	conf := f.Config()
 	if conf.Quorum.Device != nil { // its votes come and go
 		return false
 	}
-	more := func(rt *node.Runtime) bool {
+
+	expectsTooMany := func(rt *node.Runtime) bool {
 		return rt.Err == nil && rt.Quorum.Expected > max(conf.ExpectedVotes(), rt.Quorum.Total)
 	}
-	for end := time.Now().Add(time.Second); ; { // the member may be about to learn the new votes
-		maps.DeleteFunc(answers, func(_ string, rt *node.Runtime) bool { return !more(rt) })
-		if len(answers) == 0 || time.Now().After(end) {
-			return len(answers) > 0
-		}
-		select {
-		case <-ctx.Done():
+	deadline := time.Now().Add(time.Second) // the member may be about to learn the new votes
+	for {
+		maps.DeleteFunc(answers, func(_ string, rt *node.Runtime) bool { return !expectsTooMany(rt) })
+		if len(answers) == 0 {
 			return false
-		case <-time.After(pollLast):
 		}
+		if time.Now().After(deadline) {
+			return true
+		}
+		if !pauseFor(ctx, pollLast) {
+			return false
+		}
+
 		for name := range answers {
 			rt, err := r.readRuntime(ctx, name)
 			if err != nil {

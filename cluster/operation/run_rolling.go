@@ -15,7 +15,7 @@ import (
 	"clusterctl/internal/op"
 )
 
-// This file has what plans need that take one node after the other out of service: they pause
+// This file supports rolling plans, which take one node at a time out of service. They pause
 // instead of rolling back (Plan.Pauses), and their steps outlast a connection.
 
 const (
@@ -23,15 +23,19 @@ const (
 	retryPause     = 500 * time.Millisecond
 )
 
-// pausesAt reports whether a failure of the step with this index leaves the operation open. Until
-// a step with an undo has begun, nothing is lost by ending it. A power-off that has failed is
-// neither done nor can it be rolled back, and no rollback brings back a resource that is missing at the end.
+// pausesAt reports whether a failure of the step with this index leaves the operation open.
 func (r *run) pausesAt(i int) bool {
 	plan := r.entry.Plan
 	step := plan.Steps[i]
-	if actHas(step.Do, op.StaysOpen) || step.Compares != nil && !step.Compares.RollsBack {
+
+	// A failed power-off cannot be rolled back, and no rollback brings back a resource that is missing
+	// at the end.
+	isFinalComparison := step.Compares != nil && !step.Compares.RollsBack
+	if actHas(step.Do, op.StaysOpen) || isFinalComparison {
 		return true
 	}
+
+	// Until a step with an undo has begun, nothing is lost by ending the operation.
 	return plan.Pauses && slices.ContainsFunc(plan.Steps[:i+1], func(s node.Step) bool { return len(s.Undo) > 0 })
 }
 
@@ -44,12 +48,12 @@ func (r *run) pausedError(step node.Step, cause error) error {
 	return e
 }
 
-// commitPointOfPaused returns what the undo of a plan that pauses leaves in place, or "". last is the
-// index of the last step that was begun.
+// commitPointOfPaused describes what a plan that pauses has committed, such as installed packages, or
+// returns "". last is the index of the last step that was begun.
 func commitPointOfPaused(plan *node.Plan, last int) string {
 	for _, step := range plan.Steps[:last+1] {
-		if kept := op.TraitsOf(step.Do.Ops...).Kept; kept != "" {
-			return kept
+		if committed := op.TraitsOf(step.Do.Ops...).Kept; committed != "" {
+			return committed
 		}
 	}
 	return ""
@@ -73,7 +77,7 @@ func (r *run) followPending(ctx context.Context, name string, step node.Step, er
 	return withRollingRemedy(name, traits, err)
 }
 
-// repeatStep has a node carry out a step again. It connects first if that is needed.
+// repeatStep sends a step to a node again, and reconnects first if necessary.
 func (r *run) repeatStep(ctx context.Context, name string, step node.Step) error {
 	n, err := r.node(ctx, name)
 	if err != nil {
@@ -83,44 +87,64 @@ func (r *run) repeatStep(ctx context.Context, name string, step node.Step) error
 	return r.doOps(ctx, n, node.Note{Phase: node.Doing, Step: step.ID}, ops, op.TimeLimit(ops...)+r.moreTime())
 }
 
-func (r *run) repeatWhilePending(ctx context.Context, name string, step node.Step, limit time.Duration, err error) error {
-	began, explain := time.Now(), r.explainChanges()
-	for heard := began; time.Since(began) < limit; err = r.repeatStep(ctx, name, step) {
+// repeatWhilePending sends a step again until it ends on the node. err is the result of the first attempt.
+func (r *run) repeatWhilePending(
+	ctx context.Context, name string, step node.Step, limit time.Duration, err error,
+) error {
+	began := time.Now()
+	lastAnswer := began
+	explain := r.explainChanges()
+
+	for time.Since(began) < limit {
 		switch {
 		case errors.Is(err, node.ErrPending):
-			heard = time.Now()
+			lastAnswer = time.Now()
 			explain("for " + name + ": " + err.Error())
-		case node.MayWorkLater(err) && time.Since(heard) < reconnectLimit:
+		case node.MayWorkLater(err) && time.Since(lastAnswer) < reconnectLimit:
 			r.dropNode(name)
 		default:
 			return err
 		}
+
 		if !pauseFor(ctx, retryPause) {
 			break
 		}
+		err = r.repeatStep(ctx, name, step)
 	}
 	return err
 }
 
-// followReboot waits until a node has booted. The node goes down when its lock is released. It
-// has noted its boot id, so the step succeeds only in the next boot, and can be sent any number of times.
+// followReboot waits until a node has booted. The node goes down when its lock is released. It has
+// recorded its boot id, so the step succeeds only in the next boot, and can be sent any number of times.
 func (r *run) followReboot(ctx context.Context, name string, step node.Step, err error) error {
 	if !errors.Is(err, node.ErrPending) && !node.LostConnection(err) {
 		return err
 	}
-	if isLocal := r.hangUpForReboot(name); isLocal {
+
+	isLocal := r.hangUpForReboot(name)
+	if isLocal {
 		return (&problem.NodeError{Node: name, Code: problem.CodeUnfinished, Err: errors.New("this machine reboots now")}).
 			Advise("when it is back, finish the run with: " + problem.ToolCommand("op", "resume"))
 	}
+
 	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return opHas(o, op.Reboots) })
 	limit := time.Duration(step.Do.Ops[i].N) * time.Second
 	ended := r.report("wait for " + name + " to boot")
-	for began := time.Now(); time.Since(began) < limit && pauseFor(ctx, retryPause); r.dropNode(name) {
-		if err = r.repeatStep(ctx, name, step); err == nil || errors.Is(err, node.ErrOver) {
+
+	began := time.Now()
+	for time.Since(began) < limit {
+		if !pauseFor(ctx, retryPause) {
+			break
+		}
+
+		err = r.repeatStep(ctx, name, step)
+		if err == nil || errors.Is(err, node.ErrOver) {
 			ended(err)
 			return err
 		}
+		r.dropNode(name)
 	}
+
 	ended(err)
 	return &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Remedy: "look at its console, and get it to boot",
 		Err: fmt.Errorf("it is not back after %s: %s", limit, problem.ProblemsOf(err)[0].Message)}
@@ -164,11 +188,15 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 	}
 }
 
-// withRollingRemedy adds what to do to the error of a step that has failed on a node.
+// withRollingRemedy adds the remedy of the Ops to the error of a step that has failed on a node.
 func withRollingRemedy(name string, traits op.Traits, err error) error {
-	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy || err == nil || node.MayWorkLater(err) || traits.Remedy == "" {
+	if !isPermanent(err) || traits.Remedy == "" {
 		return err
 	}
+	if _, hasRemedy := errors.AsType[*problem.NodeError](err); hasRemedy {
+		return err
+	}
+
 	code := problem.CodeStep
 	if traits.Has(op.InstallsUpdates) {
 		code = problem.CodePackages
@@ -199,19 +227,22 @@ func (r *run) awaitSteady(ctx context.Context, w node.Want) error {
 	}
 }
 
-// watchMembers returns the first break of w within w.Steady. A new ring id shows one that began and
-// ended between two looks.
+// watchMembers returns the first violation of w within w.Steady. A new ring id reveals one that began
+// and ended between two polls.
 func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 	ring := ""
-	for end := time.Now().Add(w.Steady); ; {
+	end := time.Now().Add(w.Steady)
+	for {
 		seen := r.askNodes(ctx, node.MemberNames(w.Members))
 		for _, m := range w.Members {
 			rt := seen[m.Name].rt
 			if rt == nil {
 				return node.WrapError(m.Name, seen[m.Name].err)
 			}
+
+			ring = cmp.Or(ring, rt.Quorum.RingID)
 			missing := cmp.Or(w.WhatIsMissing(rt), w.MissingConnection(m, rt))
-			if ring = cmp.Or(ring, rt.Quorum.RingID); missing == "" && ring != rt.Quorum.RingID {
+			if missing == "" && ring != rt.Quorum.RingID {
 				missing = "the membership has changed"
 			}
 			if missing != "" {
@@ -220,7 +251,12 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 					Err:    fmt.Errorf("the cluster does not stay healthy for %s: %s", w.Steady, missing)}
 			}
 		}
-		if left := time.Until(end); left <= 0 || !pauseFor(ctx, min(left, time.Second)) {
+
+		left := time.Until(end)
+		if left <= 0 {
+			return ctx.Err()
+		}
+		if !pauseFor(ctx, min(left, time.Second)) {
 			return ctx.Err()
 		}
 	}
@@ -230,7 +266,7 @@ func (r *run) watchMembers(ctx context.Context, w node.Want) error {
 // if quorum could do without two. They must have been asked.
 func (r *run) checkOthersUp(others []node.Member, seen snapshot) error {
 	for _, m := range others {
-		if !slices.Contains(r.names(), m.Name) { // it takes no part, so only the others can tell
+		if !slices.Contains(r.names(), m.Name) { // it takes no part, so it was not asked
 			continue
 		}
 		missing := node.Want{Members: others}.WhatIsMissing(seen[m.Name].rt)

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/script"
 	"clusterctl/ssh"
@@ -24,7 +25,8 @@ const confirmPatience = 10 * time.Second
 
 // connectFor returns the connection over which a node is to carry out ops.
 func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.Node, error) {
-	planned, losesAddress := r.plannedNode(name), slices.ContainsFunc(ops, op.RemovesAddress)
+	planned := r.plannedNode(name)
+	losesAddress := slices.ContainsFunc(ops, op.RemovesAddress)
 	if losesAddress {
 		r.hangUpVia(name)
 	}
@@ -37,29 +39,37 @@ func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.
 	return r.node(ctx, name)
 }
 
-// followTrial finds a node again that has begun a trial and is disconnected by it. It waits there
-// until the new network is set up. err is how ops have ended; it is returned in all other cases.
-// When a new network is kept, it looks at the bonds.
+// followTrial finishes ops that try or confirm a new network. err is their result. If the trial has
+// disconnected the node, followTrial reconnects and waits until the network is set up. After a
+// confirmation, it checks the bonds.
 func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops []node.Op, err error) error {
 	i := slices.IndexFunc(ops, func(o node.Op) bool { return o.BeginsTrial() || o.Kind == op.KindKeepNetwork })
 	if i < 0 || ctx.Err() != nil {
 		return err
 	}
+
 	trial := ops[i]
-	switch isMoving := err == nil && trial.Kind == op.KindTryNetworkDetached; {
-	case trial.Kind == op.KindKeepNetwork && err == nil:
-		r.warnOfBonds(ctx, name, trial)
-		return nil
-	case trial.Kind == op.KindKeepNetwork, !isMoving && !node.LostConnection(err):
+	if trial.Kind == op.KindKeepNetwork {
+		if err == nil {
+			r.warnOfBonds(ctx, name, trial)
+		}
 		return r.blameVLANs(name, err)
 	}
+
+	isMoving := err == nil && trial.Kind == op.KindTryNetworkDetached
+	if !isMoving && !node.LostConnection(err) {
+		return r.blameVLANs(name, err)
+	}
+
 	n, err := r.connectOverNewNetwork(ctx, name, time.Duration(trial.N)*time.Second)
 	if err != nil {
 		return &problem.NodeError{Node: name, Code: problem.CodeNetwork, Remedy: r.adviseCutOff(name),
 			Err: fmt.Errorf("it cannot be reached with the new network: %s", firstCause(err))}
 	}
-	trial = op.AwaitNetwork(trial)
-	return r.blameVLANs(name, n.Do(ctx, r.entry.ID, note, []node.Op{trial}, op.TimeLimit(trial)))
+
+	wait := op.AwaitNetwork(trial)
+	err = n.Do(ctx, r.entry.ID, note, []node.Op{wait}, op.TimeLimit(wait))
+	return r.blameVLANs(name, err)
 }
 
 // firstCause says why a connection has failed. A node that is cut off fails in the same way at each
@@ -73,7 +83,7 @@ func firstCause(err error) string {
 	return problem.ProblemsOf(err)[0].Message
 }
 
-// adviseCutOff says what to look at if a node reaches nobody with its new network.
+// adviseCutOff says what to check if a node is unreachable with its new network.
 func (r *run) adviseCutOff(name string) string {
 	var checks []string
 	if address := r.plannedNode(name).MovesTo; address.IsValid() {
@@ -131,15 +141,22 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 	if len(changed) == 0 {
 		return
 	}
-	isUnchanged := func(f node.BondFault) bool { return !slices.Contains(changed, f.Bond) }
-	for deadline := time.Now().Add(bondPatience); ; {
-		faults := slices.DeleteFunc(r.readBondFaults(ctx, name), isUnchanged)
-		if len(faults) == 0 || time.Now().After(deadline) || !pauseFor(ctx, 500*time.Millisecond) {
-			for _, f := range faults {
-				r.warn("warning: " + name + ": " + f.Message + "; " + f.Remedy)
-			}
-			return
+
+	var faults []node.BondFault
+	deadline := time.Now().Add(bondPatience)
+	for {
+		all := r.readBondFaults(ctx, name)
+		faults = lists.Filter(all, func(f node.BondFault) bool { return slices.Contains(changed, f.Bond) })
+		if len(faults) == 0 || time.Now().After(deadline) {
+			break
 		}
+		if !pauseFor(ctx, 500*time.Millisecond) {
+			break
+		}
+	}
+
+	for _, f := range faults {
+		r.warn("warning: " + name + ": " + f.Message + "; " + f.Remedy)
 	}
 }
 
@@ -155,14 +172,15 @@ func (r *run) readBondFaults(ctx context.Context, name string) []node.BondFault 
 	return node.FindBondFaults(sections)
 }
 
-// connectOverNewNetwork closes the connection to a node, and makes another one to the address that the node
-// has with its new network. An old connection may survive a change that keeps everybody else out.
+// connectOverNewNetwork closes the connection to a node, and opens one to the address that it has in its
+// new network. An old connection may survive a change that locks everybody else out.
 func (r *run) connectOverNewNetwork(ctx context.Context, name string, patience time.Duration) (node.Node, error) {
 	connect := func() (node.Node, error) { return r.connectAndLock(ctx, r.plannedNode(name).AfterChange()) }
 	return r.replaceConnection(ctx, name, patience, connect)
 }
 
-// replaceConnection closes the connection to a node, and calls connect until it succeeds or patience is over.
+// replaceConnection closes the connection to a node, and calls connect until it succeeds or patience
+// runs out.
 func (r *run) replaceConnection(
 	ctx context.Context, name string, patience time.Duration, connect func() (node.Node, error),
 ) (node.Node, error) {
@@ -173,9 +191,15 @@ func (r *run) replaceConnection(
 		r.nodes[name] = nil
 	}
 	r.mu.Unlock()
-	for deadline, pause := time.Now().Add(patience), pollLast; ; pause = min(2*pause, 2*time.Second) {
+
+	deadline := time.Now().Add(patience)
+	for pause := pollLast; ; pause = min(2*pause, 2*time.Second) {
 		n, err := connect()
-		if err == nil || !node.MayWorkLater(err) || isRefusedLogin(err) || time.Now().After(deadline) || !pauseFor(ctx, pause) {
+		mayRetry := err != nil && node.MayWorkLater(err) && !isRefusedLogin(err)
+		if !mayRetry || time.Now().After(deadline) {
+			return n, err
+		}
+		if !pauseFor(ctx, pause) {
 			return n, err
 		}
 	}

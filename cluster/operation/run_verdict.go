@@ -14,14 +14,21 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// recheckStop asks whether the nodes of a step may still go out of service. A run asks once in each turn: at its first
-// step, or at the one with which it is resumed. It also asks before a power-off, whose script checks nothing.
+// recheckStop asks again whether the nodes of a step may go out of service. A run asks once in each
+// turn: at its first step, or at the one where it is resumed. It also asks before a power-off, whose
+// script checks nothing.
 func (r *run) recheckStop(ctx context.Context, step node.Step) error {
-	if step.Asks == nil || slices.Equal(step.Asks.Nodes, r.askedAbout) && !step.Do.HasOp(op.KindPowerOff) {
+	if step.Asks == nil {
+		return nil
+	}
+	isSameTurn := slices.Equal(step.Asks.Nodes, r.askedAbout)
+	if isSameTurn && !step.Do.HasOp(op.KindPowerOff) {
 		return nil
 	}
 	r.askedAbout = step.Asks.Nodes
-	// A reboot may be over by now, and an update must be finished. Their scripts check that the node is still drained.
+
+	// A reboot that has begun may be over by now, and an update must be finished. Their scripts check
+	// that the node is still drained.
 	hasBegun := func(name string) bool {
 		return slices.Contains(r.logs[name], node.Note{Phase: node.Doing, Step: step.ID})
 	}
@@ -39,21 +46,25 @@ func (r *run) compareWork(ctx context.Context, step node.Step) error {
 	return r.recheck(ctx, step)
 }
 
-// recheck calls Executor.Recheck until that has no objection. A node that has just come back needs a moment. The standby of
-// a promoted resource may need much longer, and has a limit of its own.
+// recheck calls Executor.Recheck until it has no objection. A node that has just returned needs a
+// moment. The standby of a promoted resource may need much longer, and has its own time limit.
 func (r *run) recheck(ctx context.Context, step node.Step) error {
 	if r.Recheck == nil {
 		return nil
 	}
-	began, explain := time.Now(), r.explainChanges()
-	patience := 2 * r.grace()
-	if w := step.Compares; w != nil && w.RollsBack && len(w.Guests) == 0 && len(r.entry.Plan.Stops) == 0 {
-		patience = r.grace() / 3 // Pacemaker is idle, and nothing has restarted
-	}
-	for graceBegan := began; ; {
-		err := r.Recheck(ctx, r.entry.Plan, step, r.connectedNodes(ctx, r.names()...))
+
+	began := time.Now()
+	graceBegan := began
+	patience := r.recheckPatience(step)
+	explain := r.explainChanges()
+
+	for {
+		nodes := r.connectedNodes(ctx, r.names()...)
+		err := r.Recheck(ctx, r.entry.Plan, step, nodes)
 		waited := time.Since(began)
-		switch lagging, isLagging := errors.AsType[*risk.NoSuccessorError](err); {
+
+		lagging, isLagging := errors.AsType[*risk.NoSuccessorError](err)
+		switch {
 		case isLagging && waited >= cmp.Or(step.Asks.PromoteTimeout, risk.DefaultPromoteTimeout):
 			return lagging.Err
 		case isLagging:
@@ -64,6 +75,7 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 		default:
 			explain("for this to pass: " + problem.ProblemsOf(err)[0].Message)
 		}
+
 		for _, name := range node.LostNodes(err) {
 			r.dropNode(name)
 		}
@@ -71,6 +83,16 @@ func (r *run) recheck(ctx context.Context, step node.Step) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// recheckPatience returns how long recheck waits for an objection to go away.
+func (r *run) recheckPatience(step node.Step) time.Duration {
+	work := step.Compares
+	comparesOnlyResources := work != nil && work.RollsBack && len(work.Guests) == 0
+	if comparesOnlyResources && len(r.entry.Plan.Stops) == 0 {
+		return r.grace() / 3 // Pacemaker is idle, and nothing has restarted
+	}
+	return 2 * r.grace()
 }
 
 // connectedNodes returns those of the nodes that are connected, or can be connected again.

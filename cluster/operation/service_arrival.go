@@ -30,34 +30,41 @@ func admitsWork(s node.Step) bool {
 // isArriving reports whether services may be moving to a node that has come into service.
 func (w *serviceWatch) isArriving() bool { return w.cameFrom != nil }
 
-// watchArrival notes where the services run before a step that admits work.
+// watchArrival records where the services run before a step that admits work.
 func (r *run) watchArrival(ctx context.Context, step node.Step) {
 	w := r.services
 	if w.before == nil {
-		if step.Do.HasOp(op.KindUndrain) && r.involvesHA() && len(w.guests) == 0 {
+		endsHAMaintenance := step.Do.HasOp(op.KindUndrain) && r.involvesHA()
+		if endsHAMaintenance && len(w.guests) == 0 {
 			r.watchGuestsOf(ctx, step.Do.Nodes)
 		}
 		return
 	}
-	if isResumed := r.op != nil; r.entry.Plan.MovesNothing && !isResumed { // the forecast may be hours old by then
+
+	isResumed := r.op != nil // then the forecast may be hours old
+	if r.entry.Plan.MovesNothing && !isResumed {
 		return
 	}
 
-	if _, snap := r.askPacemaker(ctx, ""); snap.State != nil {
-		if !w.hasMoved && !r.hasEarlierRunMoved(step) && snap.State.Activity() == "" {
-			w.compareWith(snap.State.Baseline())
+	_, snap := r.askPacemaker(ctx, "")
+	if s := snap.State; s != nil {
+		isFirstMove := !w.hasMoved && !r.hasEarlierRunMoved(step)
+		if isFirstMove && s.Activity() == "" {
+			w.compareWith(s.Baseline())
 		}
-		w.noteResources(snap.State)
+		w.noteResources(s)
 		if !w.isArriving() {
-			w.beforeArrival = snap.State
+			w.beforeArrival = s
 		}
 	}
+
 	w.hasMoved = true
 	w.cameFrom = maps.Clone(w.lastOn)
 }
 
-// awaitArrival waits until the moves are over that the step with this index has allowed, unless a later step does so.
-// It fails only if a service was interrupted. The plan has not promised that Pacemaker becomes idle.
+// awaitArrival waits for the moves that the step with this index has allowed, unless a later step waits
+// for them. It fails only if a service was interrupted: the plan does not promise that Pacemaker becomes
+// idle.
 func (r *run) awaitArrival(ctx context.Context, i int) error {
 	steps := r.entry.Plan.Steps
 	if !admitsWork(steps[i]) || !r.services.isArriving() || isAwaitedIn(steps[i+1:]) {
@@ -85,8 +92,11 @@ func isOutage(err error) bool {
 	return hasFailed && failed.Code == problem.CodeResource
 }
 
-// checkAfterArrival finds the damage that has other causes than a failed start on the new node: a resource may have failed
-// to stop, so that it is blocked or its old node was fenced.
+// checkAfterArrival finds damage that was not caused by a failed start on the new node. For example, a
+// resource may have failed to stop, so that it is blocked or its old node was fenced.
+//
+// It has its own polling loop, because it waits for resources to run, while awaitIdle waits for
+// Pacemaker to become idle.
 func (r *run) checkAfterArrival(ctx context.Context, name string) error {
 	w := r.services
 	if w.beforeArrival == nil {
@@ -165,7 +175,7 @@ func (w *serviceWatch) checkArrival(s *crm.State, down []string) error {
 		if wasInService && !slices.Contains(down, f.Resource) {
 			continue
 		}
-		// A resource with one instance was stopped for the move, even if it has returned between two looks.
+		// A resource with one instance was stopped for the move, even if it returned between two polls.
 		hasLeft := f.Action == "start" && len(w.cameFrom[f.Resource]) > 0 && s.IsSingleService(f.Resource)
 		if hasLeft || slices.Contains(down, f.Resource) {
 			return failedMoveError(s, f)

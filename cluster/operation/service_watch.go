@@ -35,7 +35,8 @@ type outage struct {
 	runsOn       []string  // afterwards
 }
 
-// serviceWatch is what a run has seen of the services since it last began to move them. Several nodes may report at once.
+// serviceWatch tracks the services since a run last began to move them. Several nodes may report to it
+// at once.
 type serviceWatch struct {
 	plan   *node.Plan
 	before *crm.Baseline       // nil without Pacemaker
@@ -70,7 +71,7 @@ func keepsQuorum(plan *node.Plan) bool {
 	return !plan.StopsAll() && plan.Quorum.Lowest.Votes >= plan.Quorum.Lowest.Quorum
 }
 
-// serviceSnapshot is one look at the services.
+// serviceSnapshot is the state of the services at one moment.
 type serviceSnapshot struct {
 	from      string     // the node that has answered
 	down      []string   // without the outages that the plan has announced
@@ -80,8 +81,8 @@ type serviceSnapshot struct {
 	inError   []string   // the guests that HA has given up
 }
 
-// note records which services are down, and returns those for which the plan has not said so. No plan announces
-// a failed action.
+// note records which services are down, and returns those whose outage the plan has not announced. A
+// failed action never counts as announced.
 func (w *serviceWatch) note(down, failed []string, serving map[string][]string) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,17 +121,19 @@ func (w *serviceWatch) noteResources(s *crm.State) []string {
 
 // compareWith makes a baseline the state before the move.
 func (w *serviceWatch) compareWith(b *crm.Baseline) {
-	w.before, w.ranOn = b, map[string][]string{}
-	for _, id := range b.Promoted { // all that an older journal tells
+	w.before = b
+	w.ranOn = map[string][]string{}
+	for _, id := range b.Promoted { // older journals record nothing more
 		w.ranOn[id] = b.Promotable[id][:min(1, len(b.Promotable[id]))]
 	}
 	maps.Copy(w.ranOn, b.ServedOn)
 	w.lastOn = maps.Clone(w.ranOn)
 }
 
-// stillDown returns the services that were down at the last look, sorted.
+// stillDown returns the services that were down in the last snapshot, sorted.
 func (w *serviceWatch) stillDown() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.outages)), func(id string) bool { return !w.outages[id].ended.IsZero() })
+	ids := slices.Sorted(maps.Keys(w.outages))
+	return lists.Filter(ids, func(id string) bool { return w.outages[id].ended.IsZero() })
 }
 
 // hasForecast reports whether the plan says which resources stay down.
@@ -150,15 +153,18 @@ func movesServices(s node.Step) bool {
 	return s.Do.HasOp(op.KindDrain) || actHas(s.Do, op.StopsPacemaker)
 }
 
-// watchBefore notes what runs, if the step with this index moves services. Other people may have changed that since
-// the plan was made.
+// watchBefore records what runs, if the step with this index moves services. Other people may have
+// changed that since the plan was made.
 func (r *run) watchBefore(ctx context.Context, i int) {
-	plan, w := r.entry.Plan, r.services
+	plan := r.entry.Plan
 	step := plan.Steps[i]
-	w.isAwaitingMove = i > 0 && movesServices(plan.Steps[i-1]) && w.hasForecast()
+
+	followsMove := i > 0 && movesServices(plan.Steps[i-1])
+	r.services.isAwaitingMove = followsMove && r.services.hasForecast()
 	if step.Do.HasOp(op.KindMigrateGuests) {
 		r.migratedAt = time.Now()
 	}
+
 	if !keepsQuorum(plan) {
 		return
 	}
@@ -166,34 +172,56 @@ func (r *run) watchBefore(ctx context.Context, i int) {
 		r.watchArrival(ctx, step)
 		return
 	}
-	var drained []string
-	for _, drain := range openDrains(plan, i) {
-		if s := plan.Steps[drain]; s.Do.HasOp(op.KindDrain) {
-			drained = append(drained, s.Do.Nodes...)
-		}
+
+	drained := drainedNodes(plan, i)
+	isDrain := step.Do.HasOp(op.KindDrain)
+	isResumedDrain := len(drained) > 0 && !r.services.hasMoved
+	isFirstDrain := isDrain && len(drained) == 1
+	isMoveWithoutDrain := movesServices(step) && len(drained) == 0
+	if isFirstDrain || isMoveWithoutDrain {
+		r.restartWatch(ctx, step)
 	}
-	isDrain, isResumedDrain := step.Do.HasOp(op.KindDrain), len(drained) > 0 && !w.hasMoved
-	if beginsMove := isDrain && len(drained) == 1 || movesServices(step) && len(drained) == 0; beginsMove {
-		w = newServiceWatch(plan)
-		r.services = w
-		if w.before != nil && !r.hasEarlierRunMoved(step) {
-			if _, snap := r.askPacemaker(ctx, ""); snap.State != nil && snap.State.Activity() == "" {
-				w.compareWith(snap.State.Baseline())
-			}
-		}
+
+	if isResumedDrain || movesServices(step) {
+		r.services.hasMoved = true
 	}
-	w.hasMoved = w.hasMoved || isResumedDrain || movesServices(step)
-	if w.before == nil && (isDrain || isResumedDrain) {
+	if r.services.before == nil && (isDrain || isResumedDrain) {
 		r.watchGuestsOf(ctx, drained)
 	}
 }
 
-// watchGuestsOf adds the HA guests that run on nodes, or have left them for their maintenance mode.
+// drainedNodes returns the nodes of the drains that are open at the step with index last.
+func drainedNodes(plan *node.Plan, last int) []string {
+	var drained []string
+	for _, i := range openDrains(plan, last) {
+		if act := plan.Steps[i].Do; act.HasOp(op.KindDrain) {
+			drained = append(drained, act.Nodes...)
+		}
+	}
+	return drained
+}
+
+// restartWatch begins a new serviceWatch for the move that begins with step. Its baseline is the
+// current state if Pacemaker is at rest, and otherwise that of the plan.
+func (r *run) restartWatch(ctx context.Context, step node.Step) {
+	r.services = newServiceWatch(r.entry.Plan)
+	if r.services.before == nil || r.hasEarlierRunMoved(step) {
+		return
+	}
+
+	_, snap := r.askPacemaker(ctx, "")
+	if snap.State != nil && snap.State.Activity() == "" {
+		r.services.compareWith(snap.State.Baseline())
+	}
+}
+
+// watchGuestsOf starts watching the HA guests that run on nodes, or have left them for maintenance.
 func (r *run) watchGuestsOf(ctx context.Context, nodes []string) {
 	w := r.services
 	_, status := r.askHA(ctx)
 	for id, g := range status.Services {
-		if slices.Contains(nodes, g.Node) && g.Running == "1" || slices.Contains(nodes, g.MaintenanceNode) {
+		runsThere := slices.Contains(nodes, g.Node) && g.Running == "1"
+		if runsThere || slices.Contains(nodes, g.MaintenanceNode) {
 			w.guests = append(w.guests, id)
 		}
 	}
@@ -201,7 +229,7 @@ func (r *run) watchGuestsOf(ctx context.Context, nodes []string) {
 	w.guests = slices.Compact(w.guests)
 }
 
-// hasEarlierRunMoved reports whether an interrupted run has begun the step, and has not given the work back.
+// hasEarlierRunMoved reports whether an interrupted run has begun the step, and has not canceled its drain.
 func (r *run) hasEarlierRunMoved(step node.Step) bool {
 	return slices.ContainsFunc(step.Do.Nodes, func(name string) bool {
 		log := r.logs[name]
@@ -209,34 +237,48 @@ func (r *run) hasEarlierRunMoved(step node.Step) bool {
 	})
 }
 
-// readServices asks the cluster manager. last is the look before it, which knows the DC. ok is false if no node can tell.
+// readServices asks the cluster manager. last is the previous snapshot, which names the DC. ok is false
+// if no node can answer.
 func (r *run) readServices(ctx context.Context, last serviceSnapshot) (snap serviceSnapshot, ok bool) {
 	if len(r.services.guests) > 0 {
 		return r.readGuests(ctx)
 	}
+	if r.services.before == nil {
+		return serviceSnapshot{}, false
+	}
+
 	dc := ""
 	if last.pacemaker != nil {
 		dc = last.pacemaker.DC
 	}
-	if r.services.before == nil {
-		return snap, false
+	from, answer := r.askPacemaker(ctx, dc)
+	if answer.State == nil {
+		return serviceSnapshot{}, false
 	}
-	from, seen := r.askPacemaker(ctx, dc)
-	if seen.State == nil {
-		return snap, false
-	}
-	s := seen.State
-	return serviceSnapshot{from: from, down: r.services.noteResources(s), isBusy: s.Activity() != "", isIdle: seen.IsIdle, pacemaker: s}, true
+
+	down := r.services.noteResources(answer.State)
+	return serviceSnapshot{
+		from:      from,
+		down:      down,
+		isBusy:    answer.State.Activity() != "",
+		isIdle:    answer.IsIdle,
+		pacemaker: answer.State,
+	}, true
 }
 
-// askPacemaker returns the answer of the node that sees the most others. It asks no further if that is a majority.
+// askPacemaker returns the answer of the node that sees the most nodes online. It stops at the first one
+// that sees a majority.
 func (r *run) askPacemaker(ctx context.Context, dc string) (from string, best node.PacemakerLook) {
-	most := 0
+	mostOnline := 0
 	for _, name := range r.connectedFirst() {
 		was := r.entry.Plan.Seen[name].Baseline
-		if was == nil || !was.IsInCluster || most > 0 && !r.isConnected(name) {
+		if was == nil || !was.IsInCluster {
 			continue
 		}
+		if mostOnline > 0 && !r.isConnected(name) { // a better answer is not worth a reconnect
+			continue
+		}
+
 		n, err := r.node(ctx, name)
 		reader, canAsk := n.(node.PacemakerReader)
 		if err != nil || !canAsk {
@@ -249,18 +291,20 @@ func (r *run) askPacemaker(ctx context.Context, dc string) (from string, best no
 		if snap.State == nil || snap.State.DC == "" {
 			continue
 		}
+
 		online := lists.Filter(snap.State.Nodes, func(n crm.Node) bool { return n.Online })
-		if len(online) > most {
-			from, best, most = name, snap, len(online)
+		if len(online) > mostOnline {
+			from, best = name, snap
+			mostOnline = len(online)
 		}
-		if 2*most > len(snap.State.Nodes) {
+		if 2*mostOnline > len(snap.State.Nodes) {
 			break
 		}
 	}
 	return from, best
 }
 
-// askHA returns HA's status as a node with quorum has it. from is "" if there is none.
+// askHA reads HA's status from a node with quorum. from is "" if there is none.
 func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatus) {
 	for _, name := range r.connectedFirst() {
 		n, err := r.node(ctx, name)
@@ -271,44 +315,61 @@ func (r *run) askHA(ctx context.Context) (from string, status pveha.ManagerStatu
 		if node.LostConnection(err) {
 			r.dropNode(name)
 		}
-		if err == nil && f.PVE != nil && f.PVE.Writable && json.Unmarshal([]byte(f.PVE.Files[pveha.StatusFile]), &status) == nil {
+
+		hasQuorum := err == nil && f.PVE != nil && f.PVE.Writable
+		if !hasQuorum {
+			continue
+		}
+		if err := json.Unmarshal([]byte(f.PVE.Files[pveha.StatusFile]), &status); err == nil {
 			return name, status
 		}
 	}
 	return "", status
 }
 
-// readGuests goes by what the guests' nodes have reported to HA. A guest that its owner stops or removes is not down.
+// readGuests returns the state of the watched guests, as their nodes have reported it to HA. A guest
+// that its owner has stopped or removed does not count as down.
 func (r *run) readGuests(ctx context.Context) (snap serviceSnapshot, ok bool) {
 	from, status := r.askHA(ctx)
 	if from == "" {
-		return snap, false
+		return serviceSnapshot{}, false
 	}
-	var unconfirmed []string
+
+	w := r.services
+	var starting, inError, unconfirmed []string
 	serving := map[string][]string{}
-	for _, id := range r.services.guests {
-		switch g := status.Services[id]; {
-		case g.State == "error":
-			snap.inError = append(snap.inError, id)
-		case g.State == "migrate" && !slices.Contains(r.services.stillDown(), id), g.State == "started" && g.Running == "1":
+	for _, id := range w.guests {
+		g := status.Services[id]
+		isMigratingLive := g.State == "migrate" && !slices.Contains(w.stillDown(), id)
+		isRunning := g.State == "started" && g.Running == "1"
+		isBeingReclaimed := g.State == "stopped" && r.recovery != nil && slices.Contains(r.recovery.tried, op.ReclaimGuest(id))
+		isOffOnPurpose := slices.Contains([]string{"", "stopped", "request_stop", "freeze"}, g.State)
+
+		switch {
+		case g.State == "error", isBeingReclaimed:
+			inError = append(inError, id)
+		case isMigratingLive, isRunning:
 			serving[id] = []string{g.Node}
-		case g.State == "stopped" && r.recovery != nil && slices.Contains(r.recovery.tried, op.ReclaimGuest(id)):
-			snap.inError = append(snap.inError, id)
-		case !slices.Contains([]string{"", "stopped", "request_stop", "freeze"}, g.State):
-			snap.down = append(snap.down, id)
-			// After a migration, even a failed one, HA takes a round to confirm that a VM runs.
-			if g.State == "started" && len(g.FailedNodes) == 0 && strings.HasPrefix(id, "vm:") {
+		case !isOffOnPurpose:
+			starting = append(starting, id)
+
+			// After a migration, even a failed one, HA needs a round to confirm that a VM runs.
+			mayBeRunning := g.State == "started" && len(g.FailedNodes) == 0
+			if mayBeRunning && strings.HasPrefix(id, "vm:") {
 				unconfirmed = append(unconfirmed, id)
 			}
 		}
 	}
-	snap.from, snap.isBusy, snap.isIdle = from, len(snap.down) > 0, len(snap.down) == 0
-	snap.down = r.services.note(append(snap.down, snap.inError...), snap.inError, serving)
-	r.services.seenDown = append(r.services.seenDown, lists.Without(snap.down, append(unconfirmed, r.services.seenDown...))...)
-	return snap, true
+
+	down := w.note(slices.Concat(starting, inError), inError, serving)
+	w.seenDown = lists.AppendNew(w.seenDown, lists.Without(down, unconfirmed)...)
+
+	isBusy := len(starting) > 0
+	return serviceSnapshot{from: from, down: down, isBusy: isBusy, isIdle: !isBusy, inError: inError}, true
 }
 
-// awaitGuests ends the drain of a node with HA guests. HA calls a guest moved before it has tried to start it.
+// awaitGuests waits until the HA guests of a drained node run. HA reports a guest as moved before it has
+// tried to start it.
 func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 	if len(r.services.guests) == 0 || !step.Do.HasOp(op.KindAwaitHASettled) {
 		return nil

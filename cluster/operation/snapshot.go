@@ -2,23 +2,18 @@ package operation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
 
-// restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
-var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " + problem.ToolCommand("op", "undo")
-
-// snapshot is what nodes reported about corosync when they were all asked at once,
-// by name. Its methods decide without asking again.
+// snapshot is what the nodes reported about corosync when they were all asked at once, by name. Its
+// methods never call a node.
 type snapshot map[string]reply
 
 // reply is a node's answer to readRuntime.
@@ -100,30 +95,33 @@ func (s snapshot) hasQuorum(nodes ...string) bool {
 // seesMember reports whether one of the nodes has a member with one of these ids.
 func (s snapshot) seesMember(ids []node.ID) bool {
 	for name := range s {
-		if slices.ContainsFunc(s.quorumStatus(name).Members, func(m quorum.Member) bool { return slices.Contains(ids, m.NodeID) }) {
+		if slices.ContainsFunc(ids, func(id node.ID) bool { return hasMember(s.quorumStatus(name), id) }) {
 			return true
 		}
 	}
 	return false
 }
 
-// groupByMembership groups nodes by the membership that they are in. Nodes that run no
-// corosync are in none.
+// groupByMembership groups the nodes that run corosync by the membership that they are in.
 func (s snapshot) groupByMembership(nodes []string) [][]string {
-	var groups [][]string
-	index := map[string]int{}
-	for _, name := range nodes {
-		if !s.isRunning(name) {
-			continue
+	ringOf := func(name string) string { return s.quorumStatus(name).RingID }
+	return lists.GroupBy(lists.Filter(nodes, s.isRunning), ringOf)
+}
+
+// bestPartition returns a member of the partition with the most votes, and its status. A quorate
+// partition beats any other. name is "" if no member reports any votes or quorum.
+func (s snapshot) bestPartition(members []node.Member) (name string, best quorum.Status) {
+	for _, m := range members {
+		status := s.quorumStatus(m.Name)
+		isBetter := status.Quorate
+		if status.Quorate == best.Quorate {
+			isBetter = status.Total > best.Total
 		}
-		ring := s.quorumStatus(name).RingID
-		if _, known := index[ring]; !known {
-			index[ring] = len(groups)
-			groups = append(groups, nil)
+		if isBetter {
+			name, best = m.Name, status
 		}
-		groups[index[ring]] = append(groups[index[ring]], name)
 	}
-	return groups
+	return name, best
 }
 
 // missingLink returns the first member that is not connected to all others on a link, and
@@ -140,64 +138,4 @@ func (s snapshot) missingLink(link int, members []node.Member) string {
 		}
 	}
 	return ""
-}
-
-// checkLinkLoss returns the reason why a rollback must not remove other links than those
-// that stay, or nil. Members that run no corosync or are alone have no link to lose.
-//
-// A member that was cut off during an earlier reload may run none of the links that stay.
-// No reload gives it one: corosync must be restarted there.
-func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
-	members = lists.Filter(members, func(m node.Member) bool { return s.isRunning(m.Name) && !s.isAlone(m.Name) })
-	for _, m := range members {
-		rt := s[m.Name].rt
-		if rt.Err == nil && len(rt.Links.Links) > 0 &&
-			!slices.ContainsFunc(rt.Links.Links, func(l quorum.Link) bool { return slices.Contains(stay, l.Number) }) {
-			return (&problem.NodeError{Node: m.Name, Code: problem.CodeLinkDown,
-				Err: errors.New("corosync runs there on none of the links that stay")}).Advise(restartByHand)
-		}
-	}
-	return checkLinkRemoval(stay, members, s)
-}
-
-// checkReloadQuorum returns the reason why a reload of conf would cost quorum now, or nil.
-// nodes are those that could be asked for the reload, and away are members that keep
-// their old file.
-//
-// A membership may lose quorum only if another one keeps it: each half of a two_node
-// cluster has quorum, for example.
-func (s snapshot) checkReloadQuorum(conf corosyncconf.Config, waits bool, nodes []string, away []node.ID) error {
-	var keepers [][]quorum.Member // memberships that keep quorum
-	refusals := map[string]error{}
-	for _, name := range nodes {
-		status := s.quorumStatus(name)
-		if !status.Quorate {
-			continue // it has no quorum to lose
-		}
-		votes := countReloadVotes(status, conf, waits, func(m quorum.Member, planned int) int {
-			if slices.Contains(away, m.NodeID) {
-				return min(m.Votes, planned)
-			}
-			return planned // a rollback returns votes before it raises the expected votes
-		})
-		running, _ := s[name].rt.Cmap.Uint("totem.config_version")
-		if running == conf.Totem.ConfigVersion || votes.present >= votes.needed {
-			keepers = append(keepers, status.Members)
-		} else {
-			refusals[name] = votes.asError(name)
-		}
-	}
-	for _, name := range nodes {
-		own := s.quorumStatus(name).Members
-		if refusals[name] != nil && !slices.ContainsFunc(keepers, func(others []quorum.Member) bool { return !haveCommonMember(own, others) }) {
-			return refusals[name]
-		}
-	}
-	return nil
-}
-
-func haveCommonMember(a, b []quorum.Member) bool {
-	return slices.ContainsFunc(a, func(m quorum.Member) bool {
-		return slices.ContainsFunc(b, func(o quorum.Member) bool { return o.NodeID == m.NodeID })
-	})
 }

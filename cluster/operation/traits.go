@@ -6,10 +6,10 @@ import (
 	"clusterctl/internal/op"
 )
 
-// actHas reports whether the table of Ops gives one of the flags to an operation of an act.
+// actHas reports whether any Op of an act has one of the flags.
 func actHas(act node.Act, flags op.Flag) bool { return op.TraitsOf(act.Ops...).Has(flags) }
 
-// opHas reports whether the table of Ops gives one of the flags to an operation.
+// opHas reports whether an Op has one of the flags.
 func opHas(o node.Op, flags op.Flag) bool { return op.TraitsOf(o).Has(flags) }
 
 // withoutOps returns ops without those that have one of the flags.

@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
-	"clusterctl/quorum"
 )
 
 // Polling for a Want begins with short pauses, since a membership forms within a second.
@@ -43,13 +42,17 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 	names := r.names()
 	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]string{}}
 	left := lists.Filter(w.Members, func(m node.Member) bool {
-		return slices.Contains(names, m.Name) // offline since before the operation
+		return slices.Contains(names, m.Name) // the others were already offline before the operation
 	})
-	defer r.explainWait(w.Deadline+r.moreTime(), a.whatIsMissing)()
+
+	stop := r.explainWait(w.Deadline+r.moreTime(), a.whatIsMissing)
+	defer stop()
+
 	waited := time.Duration(0)
 	for limit := w.Deadline; limit > waited && ctx.Err() == nil; limit = w.Deadline + a.more {
 		var err error
-		if left, err = a.waitFor(ctx, left, limit-waited); err != nil || len(left) == 0 {
+		left, err = a.waitFor(ctx, left, limit-waited)
+		if err != nil || len(left) == 0 {
 			return a.answers, err
 		}
 		waited = limit
@@ -63,17 +66,16 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 	})
 }
 
-// waitFor waits up to limit, and returns the members that do not see the wanted
-// state by then.
+// waitFor waits up to limit, and returns the members that do not see the wanted state by then.
 //
-// It asks all members at once. Then it repeats the question to only one of those
-// that are left. It asks the others again when that member sees the state, or after
-// a longer pause. The reason is that a change reaches all members at about the same
-// time, and each question takes processor time that corosync may need.
+// It asks all members at once, and then polls only the first one that is not ready. It asks the others
+// again when that one is ready, or after a longer pause. A change reaches all members at about the same
+// time, and each poll takes CPU time that corosync may need.
 func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.Duration) ([]node.Member, error) {
-	whole := ctx
+	parent := ctx
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	pause := pollFirst
 	for every := pollAll; ; every = min(2*every, pollRest) {
 		asked := time.Now()
@@ -82,21 +84,16 @@ func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.D
 		}
 		pause = max(pause, pauseAfter(asked))
 		left = slices.DeleteFunc(left, a.seesAll)
-		for began := time.Now(); len(left) > 0; {
-			select {
-			case <-ctx.Done():
-				if whole.Err() != nil {
-					return left, nil
-				}
-				last, cancel := context.WithTimeout(whole, pollAll) // most of the answers are old by now
-				defer cancel()
-				err := a.pollMembers(last, left)
-				return slices.DeleteFunc(left, a.seesAll), err
-			case <-time.After(pause):
+
+		began := time.Now()
+		for len(left) > 0 {
+			if !pauseFor(ctx, pause) {
+				return a.pollLastTime(parent, left)
 			}
 			if time.Since(began) >= every {
 				break
 			}
+
 			asked := time.Now()
 			if err := a.pollMembers(ctx, left[:1]); err != nil {
 				return left, err
@@ -107,10 +104,23 @@ func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.D
 				break
 			}
 		}
+
 		if len(left) == 0 {
 			return nil, nil
 		}
 	}
+}
+
+// pollLastTime asks the members once more after a timeout, because most of their answers are old by then.
+func (a *awaiting) pollLastTime(ctx context.Context, left []node.Member) ([]node.Member, error) {
+	if ctx.Err() != nil {
+		return left, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, pollAll)
+	defer cancel()
+	err := a.pollMembers(ctx, left)
+	return slices.DeleteFunc(left, a.seesAll), err
 }
 
 // pauseAfter returns the pause after a question that was asked at this time. The
@@ -160,90 +170,107 @@ func (a *awaiting) askMember(ctx context.Context, m node.Member, n node.Node) (*
 	return runtimeOf(ctx, n)
 }
 
-// pollMembers asks members what they see. If it fails, there is no use in waiting
-// longer.
+// pollMembers asks members what they see. An error means that there is no point in waiting longer.
 func (a *awaiting) pollMembers(ctx context.Context, members []node.Member) error {
-	return node.Each(members, func(m node.Member) error {
-		n, err := a.node(ctx, m.Name)
-		if err != nil {
-			return node.WrapError(m.Name, err)
-		}
-		rt, err := a.askMember(ctx, m, n)
-		a.mu.Lock()
-		missing := cmp.Or(a.unseen[m.Name], "corosync has not answered")
-		a.mu.Unlock()
-		more := time.Duration(0)
-		if rt != nil {
-			more = rt.MoreTime()
-			a.noteTimeouts(rt)
-		}
-		switch {
-		case node.LostConnection(err) || err != nil && ctx.Err() == nil:
-			return node.WrapError(m.Name, err)
-		case err == nil && rt == nil && a.Later:
-			return notRunning(m.Name)
-		case err == nil:
-			if missing = a.WhatIsMissing(rt); missing != "" {
-				break
-			}
-			if missing = a.MissingConnection(m, rt); missing != "" && a.Soft && time.Since(a.began) > softLinks+rt.LinkTime() {
-				if a.Report != nil {
-					a.Report.Warn(fmt.Sprintf("warning: %s: %s", m.Name, missing))
-				}
-				rt, missing = nil, ""
-			}
-		}
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.more = max(a.more, more)
-		if missing == "" && rt != nil {
-			a.answers[m.Name] = rt.QuorumOnly()
-		}
-		a.unseen[m.Name] = missing
-		return nil
-	})
+	return node.Each(members, func(m node.Member) error { return a.pollMember(ctx, m) })
 }
 
-// awaitMost is like await, but only for those members that run corosync. If some of
-// these do not find each other, but one of them is quorate, that is only a warning.
+func (a *awaiting) pollMember(ctx context.Context, m node.Member) error {
+	n, err := a.node(ctx, m.Name)
+	if err != nil {
+		return node.WrapError(m.Name, err)
+	}
+	rt, err := a.askMember(ctx, m, n)
+
+	a.mu.Lock()
+	missing := cmp.Or(a.unseen[m.Name], "corosync has not answered")
+	a.mu.Unlock()
+
+	var more time.Duration
+	if rt != nil {
+		more = rt.MoreTime()
+		a.noteTimeouts(rt)
+	}
+
+	isWaived := false
+	switch {
+	case node.LostConnection(err), err != nil && ctx.Err() == nil:
+		return node.WrapError(m.Name, err)
+	case err != nil: // the wait has timed out, so the previous answer counts
+	case rt == nil && a.Later:
+		return notRunning(m.Name)
+	default:
+		missing, isWaived = a.judgeAnswer(m, rt)
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.more = max(a.more, more)
+	a.unseen[m.Name] = missing
+	seesWantedState := missing == "" && !isWaived
+	if seesWantedState && rt != nil {
+		a.answers[m.Name] = rt.QuorumOnly()
+	}
+	return nil
+}
+
+// judgeAnswer returns what a member does not see yet, or "". If an optional link stays down, it warns
+// and stops waiting for it, and isWaived is true.
+func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing string, isWaived bool) {
+	if missing := a.WhatIsMissing(rt); missing != "" {
+		return missing, false
+	}
+
+	missing = a.MissingConnection(m, rt)
+	isOptional := missing != "" && a.Soft
+	if !isOptional || time.Since(a.began) <= softLinks+rt.LinkTime() {
+		return missing, false
+	}
+
+	if a.Report != nil {
+		a.Report.Warn(fmt.Sprintf("warning: %s: %s", m.Name, missing))
+	}
+	return "", true
+}
+
+// awaitMost is like await, but only for the members that run corosync. If some of these do not find
+// each other, but one of them is quorate, it only warns.
 func (r *run) awaitMost(ctx context.Context, w node.Want) error {
-	var down []string
-	var up []node.Member
+	var missing []string
+	var running []node.Member
 	seen := r.askNodes(ctx, node.MemberNames(w.Members))
 	for _, m := range w.Members {
 		if seen.isRunning(m.Name) {
-			up = append(up, m)
+			running = append(running, m)
 		} else {
-			down = append(down, m.Name)
+			missing = append(missing, m.Name)
 		}
 	}
-	w.Members = up
+
+	w.Members = running
 	err := r.await(ctx, w)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	var best node.Member
-	var q quorum.Status
-	seen = r.askNodes(ctx, node.MemberNames(w.Members))
-	for _, m := range w.Members {
-		if s := seen.quorumStatus(m.Name); s.Quorate && !q.Quorate || s.Quorate == q.Quorate && s.Total > q.Total {
-			best, q = m, s
-		}
-	}
-	if q.Quorate {
+
+	seen = r.askNodes(ctx, node.MemberNames(running))
+	name, best := seen.bestPartition(running)
+	if best.Quorate {
 		return r.warnInstead(ctx, err)
 	}
-	if best.Name == "" || !w.Quorate {
+	if name == "" || !w.Quorate {
 		return err
 	}
-	for _, m := range w.Members {
-		if !slices.ContainsFunc(q.Members, func(o quorum.Member) bool { return o.NodeID == m.ID }) {
-			down = append(down, m.Name)
+
+	for _, m := range running {
+		if !hasMember(best, m.ID) {
+			missing = append(missing, m.Name)
 		}
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(best.Name, q.Total),
-		"not quorate: %d of %d votes are present, %d are needed; missing: %s", q.Total, q.Expected, q.Quorum, problem.AndList(down))
+	ps.Add(problem.CodeNotQuorate, "", HowToReachQuorum(name, best.Total),
+		"not quorate: %d of %d votes are present, %d are needed; missing: %s",
+		best.Total, best.Expected, best.Quorum, problem.AndList(missing))
 	return ps
 }
 

@@ -24,7 +24,8 @@ func (r Rest) rollsOutConf() bool {
 	givesConf := func(a node.Act) bool { return slices.ContainsFunc(a.Ops, installsConf) }
 	hasRollout := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, givesConf) })
 	return hasRollout && slices.ContainsFunc(r.acts(r.Plan), func(a *node.Act) bool {
-		return givesConf(*a) || !r.Undoes && a.Want != nil && a.Want.Version > 0
+		awaitsVersion := !r.Undoes && a.Want != nil && a.Want.Version > 0
+		return givesConf(*a) || awaitsVersion
 	})
 }
 
@@ -82,26 +83,41 @@ func (c *reconciling) reconcileConf(changes []Change) {
 	if reason != "" {
 		merged = confs
 	}
+
 	hashes, shift := c.raiseVersions(changes, confs, merged)
+	c.replaceRestores(hashes)
+	c.notePublishedConf()
+	if !c.Undoes {
+		c.planCatchUp(hashes, shift)
+	}
+
+	for _, act := range c.acts(c.result.Plan) {
+		*act = c.withConfs(*act, hashes, shift)
+	}
+}
+
+// replaceRestores makes the Ops that restore a node's old corosync.conf install its merged form instead.
+func (c *reconciling) replaceRestores(hashes map[string]string) {
 	for _, name := range c.Plan.NodeNames() {
-		before := hashes[c.files[name][node.ConfPath].Before.Hash]
+		merged := hashes[c.files[name][node.ConfPath].Before.Hash]
 		c.rewriteFor(name, node.ConfPath, func(o node.Op) []node.Op {
-			if o.Kind == op.KindRestoreFile && !op.RestoresOnlyPending(o) && before != "" {
-				o = putConf(before)
+			restores := o.Kind == op.KindRestoreFile && !op.RestoresOnlyPending(o)
+			if restores && merged != "" {
+				o = putConf(merged)
 			}
 			return []node.Op{o}
 		})
 	}
+}
+
+// notePublishedConf records the current hash of /etc/pve/corosync.conf, as a node with quorum has it.
+func (c *reconciling) notePublishedConf() {
 	for _, name := range c.Plan.NodeNames() {
-		if f := c.facts[name]; f != nil && f.PVE != nil && f.PVE.Writable && f.PVE.Conf.Exists {
+		f := c.facts[name]
+		hasQuorum := f != nil && f.PVE != nil && f.PVE.Writable
+		if hasQuorum && f.PVE.Conf.Exists {
 			c.published = f.PVE.Conf.Hash
 		}
-	}
-	if !c.Undoes {
-		c.planCatchUp(hashes, shift)
-	}
-	for _, act := range c.acts(c.result.Plan) {
-		*act = c.withConfs(*act, hashes, shift)
 	}
 }
 
@@ -115,7 +131,8 @@ func putConf(hash string) node.Op {
 
 // neededConfs returns the files that the nodes may get, by their hashes. A resume may have to install earlier ones again.
 func (c *reconciling) neededConfs() map[string][]byte {
-	confs, whole := map[string][]byte{}, c.Rest
+	confs := map[string][]byte{}
+	whole := c.Rest
 	if !c.Undoes {
 		whole.First = 0
 	}
@@ -135,7 +152,7 @@ func (c *reconciling) neededConfs() map[string][]byte {
 	return confs
 }
 
-// mergeConfs adds the changes to each of the files, or returns why that is not safe.
+// mergeConfs applies the changes to each of the files, or returns why that is not safe.
 func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (merged map[string][]byte, reason string) {
 	merged = map[string][]byte{}
 	for _, change := range changes {
@@ -146,11 +163,10 @@ func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (mer
 		if reason := c.whyNotSafe(changes, settings); reason != "" {
 			return nil, reason
 		}
+
 		for _, hash := range slices.Sorted(maps.Keys(confs)) {
-			text, ok := linediff.Merge(withVersion(change.Base.Text, 1), withVersion(change.Now.Text, 1), withVersion(confs[hash], 1))
-			got, isReadable := settingsBetween(confs[hash], text)
-			isSame := func(a, b corosyncconf.Change) bool { return a.Path == b.Path && a.Old == b.Old && a.New == b.New }
-			if !ok || !isReadable || !slices.EqualFunc(got, settings, isSame) {
+			text, ok := change.applyTo(confs[hash], settings)
+			if !ok {
 				return nil, sameLines
 			}
 			if other := merged[hash]; other != nil && !bytes.Equal(other, text) {
@@ -162,79 +178,122 @@ func (c *reconciling) mergeConfs(changes []Change, confs map[string][]byte) (mer
 	return merged, ""
 }
 
-// whyNotSafe returns why the plan must not roll out these settings, or "". Its votes and links were worked out without
-// them. And its reloads must not be the first to activate them.
+// applyTo merges the change into a corosync.conf. ok is true only if that changes exactly these settings.
+func (c Change) applyTo(conf []byte, settings []corosyncconf.Change) (merged []byte, ok bool) {
+	merged, ok = linediff.Merge(withVersion(c.Base.Text, 1), withVersion(c.Now.Text, 1), withVersion(conf, 1))
+	if !ok {
+		return nil, false
+	}
+
+	got, isReadable := settingsBetween(conf, merged)
+	isSame := func(a, b corosyncconf.Change) bool { return a.Path == b.Path && a.Old == b.Old && a.New == b.New }
+	return merged, isReadable && slices.EqualFunc(got, settings, isSame)
+}
+
+// whyNotSafe returns why the plan must not roll out these settings, or "". The plan's votes and links
+// were calculated without them, and its reloads must not be the first to activate them.
 func (c *reconciling) whyNotSafe(changes []Change, settings []corosyncconf.Change) string {
+	sections := []string{"nodelist", "quorum", "clusterctl", "totem.interface", "totem.crypto", "totem.key"}
 	for _, s := range settings {
 		isBelow := func(section string) bool { return strings.HasPrefix(s.Path, section) }
-		if slices.ContainsFunc([]string{"nodelist", "quorum", "clusterctl", "totem.interface", "totem.crypto", "totem.key"}, isBelow) ||
-			s.Effect > corosyncconf.Reload {
+		if slices.ContainsFunc(sections, isBelow) || s.Effect > corosyncconf.Reload {
 			return "the steps of the operation depend on " + s.Path
 		}
 	}
-	wasMergedBefore := slices.ContainsFunc(changes, func(change Change) bool { return c.Plan.Blobs[change.Now.Hash] != nil })
+
+	wasMergedBefore := slices.ContainsFunc(changes, func(change Change) bool {
+		return c.Plan.Blobs[change.Now.Hash] != nil
+	})
 	if len(settings) == 0 || wasMergedBefore {
 		return ""
 	}
-	reason := "no member runs with the change"
-	for _, name := range c.Plan.NodeNames() {
-		f := c.facts[name]
-		if f == nil || !f.SeenState().Active || !c.wasMember(name) {
-			continue
-		}
-		isChanged := slices.ContainsFunc(changes, func(change Change) bool { return change.Node == name })
-		if is := f.Baseline(); !isChanged || !is.IsLoaded || is.Unloaded != "" {
-			return "corosync on " + name + " does not run with the change"
-		}
-		reason = ""
-	}
-	return reason
+	return c.whyNotActive(changes)
 }
 
-// raiseVersions gives the merged files versions above all that other people have used. It returns their hashes by those of
-// the planned files, and how far the versions have moved. That is a multiple of the plan's range of versions, so a second
-// attempt arrives at the same files as the first.
-func (c *reconciling) raiseVersions(changes []Change, planned, merged map[string][]byte) (hashes map[string]string, shift uint64) {
-	var lowest, highest uint64
-	for _, o := range allOps(c.Plan) {
-		if version := versionOf(c.Plan.Blobs[o.Blob]); installsConf(o) && version > 0 {
-			lowest, highest = min(cmp.Or(lowest, version), version), max(highest, version)
+// whyNotActive returns "" if all running members already use the changed file, and there is at least one.
+func (c *reconciling) whyNotActive(changes []Change) string {
+	members := lists.Filter(c.Plan.NodeNames(), func(name string) bool { return c.isRunning(name) && c.wasMember(name) })
+	if len(members) == 0 {
+		return "no member runs with the change"
+	}
+
+	for _, name := range members {
+		isChanged := slices.ContainsFunc(changes, func(change Change) bool { return change.Node == name })
+		is := c.facts[name].Baseline()
+		runsItsFile := is.IsLoaded && is.Unloaded == ""
+		if !isChanged || !runsItsFile {
+			return "corosync on " + name + " does not run with the change"
 		}
 	}
-	lowest = max(lowest, 1) - 1 // that of the file from before
+	return ""
+}
+
+// isRunning reports whether a node has answered, and runs corosync.
+func (c *reconciling) isRunning(name string) bool {
+	return c.facts[name] != nil && c.facts[name].SeenState().Active
+}
+
+// raiseVersions gives the merged files versions above all that other people have used. It returns their
+// hashes by those of the planned files, and how far the versions have moved. That distance is a multiple
+// of the plan's range of versions, so a second attempt produces the same files as the first.
+func (c *reconciling) raiseVersions(
+	changes []Change, planned, merged map[string][]byte,
+) (hashes map[string]string, shift uint64) {
+	lowest, highest := c.versionRange()
 	span := highest - lowest + 1
+
 	shift = span
 	for _, change := range changes {
-		version, isOurs := versionOf(change.Now.Text), c.Plan.Blobs[change.Now.Hash] != nil
+		version := versionOf(change.Now.Text)
+		isOurs := c.Plan.Blobs[change.Now.Hash] != nil
 		if !isOurs {
 			version = max(version, c.facts[change.Node].SeenState().Version) + span
 		}
 		shift = max(shift, (max(version, lowest)-lowest)/span*span)
 	}
+
+	// One version must never stand for two different files.
 	used := map[uint64][]byte{}
 	for _, text := range c.Plan.Blobs {
 		used[versionOf(text)] = text
 	}
+
 	for ; ; shift += span {
-		texts := map[string][]byte{}
+		raised := map[string][]byte{}
 		for hash, text := range merged {
 			version := max(versionOf(planned[hash]), lowest) + shift
-			if text = withVersion(text, version); used[version] == nil || bytes.Equal(used[version], text) {
-				texts[hash] = text
+			text = withVersion(text, version)
+			if used[version] == nil || bytes.Equal(used[version], text) {
+				raised[hash] = text
 			}
 		}
-		if len(texts) == len(merged) {
-			hashes = map[string]string{}
-			for hash, text := range texts {
-				hashes[hash] = c.addBlob(text)
-			}
-			return hashes, shift
+		if len(raised) < len(merged) {
+			continue
 		}
+
+		hashes = map[string]string{}
+		for hash, text := range raised {
+			hashes[hash] = c.addBlob(text)
+		}
+		return hashes, shift
 	}
 }
 
-// withConfs returns an act with the new files in place of the planned ones. Outside /etc/pve its Ops expect no
-// particular old file: the node refuses any that its journal does not know.
+// versionRange returns the config_version from before the plan, and the highest one that it installs.
+func (c *reconciling) versionRange() (before, highest uint64) {
+	var lowest uint64
+	for _, o := range allOps(c.Plan) {
+		version := versionOf(c.Plan.Blobs[o.Blob])
+		if installsConf(o) && version > 0 {
+			lowest = min(cmp.Or(lowest, version), version)
+			highest = max(highest, version)
+		}
+	}
+	return max(lowest, 1) - 1, highest
+}
+
+// withConfs returns an act with the new files in place of the planned ones. Outside /etc/pve its Ops
+// expect no particular old file, because the node refuses any that its journal does not know.
 func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift uint64) node.Act {
 	var ops []node.Op
 	for _, o := range act.Ops {
@@ -242,33 +301,51 @@ func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift ui
 		switch {
 		case o.Kind == op.KindNoteUsedIDs && o.Version > 0:
 			o.Version += shift
-		case hash == "":
+		case hash == "": // it installs none of the files
 		case o.Kind == op.KindPublishConf && o.Base != "":
-			o.Blob, o.Base, c.published = hash, c.published, hash
+			o.Blob = hash
+			o.Base = c.published
+			c.published = hash
 		case o.Kind == op.KindSwapFile:
 			ops = append(ops, op.NewFile(o.Path, "0644", hash).Stage("").On(o.Node))
-			o.Blob, o.Base = hash, ""
+			o.Blob = hash
+			o.Base = ""
 		case o.Kind == op.KindTakeBackFile && o.Base == node.Absent:
 			o.Blob = hash
 		case o.Kind == op.KindTakeBackFile:
 			o = op.NewFile(o.Path, "0644", hash).Put().On(o.Node)
 		default:
-			o.Blob, o.Base = hash, ""
+			o.Blob = hash
+			o.Base = ""
 		}
 		ops = append(ops, o)
 	}
-	// A rollback accepts higher versions, and an earlier one may have installed the file that a start waits for.
-	if act.Want != nil && act.Want.Version > 0 && (!c.Undoes || act.Conf != "") {
-		want := *act.Want
-		if c.Undoes || c.isPlannedVersion(want.Version, hashes) {
-			want.Version += shift
-		} else { // it waits for the file from before, which now has the version that someone else has given it
-			want.Later = true
-		}
-		act.Want = &want
-	}
-	act.Ops, act.Conf = ops, cmp.Or(hashes[act.Conf], act.Conf)
+
+	act.Ops = ops
+	act.Want = c.shiftedWant(act, hashes, shift)
+	act.Conf = cmp.Or(hashes[act.Conf], act.Conf)
 	return act
+}
+
+// shiftedWant returns the Want of an act, adapted to the new versions.
+func (c *reconciling) shiftedWant(act node.Act, hashes map[string]string, shift uint64) *node.Want {
+	if act.Want == nil || act.Want.Version == 0 {
+		return act.Want
+	}
+
+	// A rollback accepts higher versions, and an earlier one may have installed the file that a start
+	// waits for. So only its reloads wait for the new version.
+	if c.Undoes && act.Conf == "" {
+		return act.Want
+	}
+
+	want := *act.Want
+	if c.Undoes || c.isPlannedVersion(want.Version, hashes) {
+		want.Version += shift
+	} else { // it waits for the old file, to which someone else has given a new version
+		want.Later = true
+	}
+	return &want
 }
 
 // isPlannedVersion reports whether a config_version is that of a planned file which gets a new one.
@@ -282,8 +359,8 @@ func (c *reconciling) isPlannedVersion(version uint64, hashes map[string]string)
 	return false
 }
 
-// planCatchUp gives the nodes the new form of the files that earlier steps have installed. If the members have loaded
-// that file by such a step, they load it again.
+// planCatchUp installs the merged form of the files that earlier steps have installed. If such a step has
+// made the members load its file, they load it again.
 func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 	var install node.Act
 	has := map[string]string{}
@@ -293,26 +370,30 @@ func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 		if hash := hashes[has[name]]; hash != "" && f.Now.Hash != node.Absent {
 			put := putConf(hash)
 			put.Node = name
-			install.Nodes, install.Ops = append(install.Nodes, name), append(install.Ops, put)
+			install.Nodes = append(install.Nodes, name)
+			install.Ops = append(install.Ops, put)
 		}
 	}
 	c.result.CatchUp = []node.Act{install}
+
 	for _, s := range c.Plan.Steps[:c.First] {
-		act, conf := s.Do, s.Do.Conf
+		act := s.Do
+		conf := act.Conf
 		if act.HasOp(op.KindPublishConf) {
 			conf = act.Ops[0].Blob
 		}
-		act.Nodes = lists.Filter(act.Nodes, func(name string) bool {
-			return c.facts[name] != nil && c.facts[name].SeenState().Active
-		})
-		if conf != "" && !slices.ContainsFunc(act.Nodes, func(name string) bool { return has[name] != conf }) {
+
+		act.Nodes = lists.Filter(act.Nodes, c.isRunning)
+		hasOtherConf := func(name string) bool { return has[name] != conf }
+		if conf != "" && !slices.ContainsFunc(act.Nodes, hasOtherConf) {
 			act.Carry = nil // that link is gone already
 			c.result.CatchUp = append(c.result.CatchUp, c.withConfs(act, hashes, shift))
 		}
 	}
 
 	isReloaded := slices.ContainsFunc(c.result.CatchUp, func(a node.Act) bool { return a.HasOp(op.KindReloadConf) })
-	if reload, isNeeded := c.reloadAfterStart(has); isNeeded && !isReloaded {
+	reload, isNeeded := c.reloadAfterStart(has)
+	if isNeeded && !isReloaded {
 		c.result.CatchUp = append(c.result.CatchUp, c.withConfs(reload, hashes, shift))
 	}
 }
@@ -330,10 +411,14 @@ func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, 
 		conf := has[names[0]]
 		isBehind := func(name string) bool {
 			f := c.facts[name]
-			return f == nil || has[name] != conf || f.SeenState().Version != versionOf(c.files[name][node.ConfPath].Now.Text)
+			if f == nil || has[name] != conf {
+				return true
+			}
+			return f.SeenState().Version != versionOf(c.files[name][node.ConfPath].Now.Text)
 		}
 
-		if want.Version > 0 && want.Version == versionOf(c.Plan.Blobs[conf]) && !slices.ContainsFunc(names, isBehind) {
+		awaitsConf := want.Version > 0 && want.Version == versionOf(c.Plan.Blobs[conf])
+		if awaitsConf && !slices.ContainsFunc(names, isBehind) {
 			return node.Act{Nodes: names, One: true, Ops: []node.Op{op.ReloadConf()}, Conf: conf}, true
 		}
 	}

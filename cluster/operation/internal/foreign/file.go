@@ -13,51 +13,64 @@ const (
 	lowerVersion = "the operation's file has no higher config_version"
 )
 
-// reconcileFile deals with a file that need not be the same on all nodes.
+// reconcileFile handles a file that may differ between nodes.
 func (c *reconciling) reconcileFile(change Change) {
 	var ops []node.Op
 	for _, act := range c.acts(c.Plan) {
 		ops = append(ops, opsOn(*act, change.Node, change.Path)...)
 	}
+
 	isConf := change.Path == node.ConfPath
-	wouldLowerVersion := isConf && c.Undoes && c.wasMember(change.Node) && versionOf(change.Now.Text) > 0
-	hasNothingToUndo := c.Undoes && change.Base.Hash == change.Before.Hash && change.Path != node.PVEConfPath
-	if isConf && c.Undoes && !c.wasMember(change.Node) {
+	undoesConf := isConf && c.Undoes
+	if undoesConf && !c.wasMember(change.Node) {
 		c.skipLowerVersions(change)
 	}
-	switch {
-	case len(ops) == 0:
+	if len(ops) == 0 {
 		return
-	case wouldLowerVersion, hasNothingToUndo:
-		c.rewriteFor(change.Node, change.Path, leaveAlone)
-	case isConf && c.Plan.Blobs[change.Now.Hash] != nil: // an earlier attempt has written it
-		return
-	default:
-		merged, reason := c.mergeFile(change, ops)
-		if reason != "" {
-			c.result.Conflicts = append(c.result.Conflicts, Conflict{change, reason})
-			c.rewriteFor(change.Node, change.Path, change.overwrite)
-			return
-		}
-		c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
-			if o.Kind == op.KindRestoreFile || o.Kind == op.KindTakeBackFile {
-				o = op.NewFile(o.Path, change.Mode, change.resultOf(o)).Put()
-			}
-			o.Blob, o.Base = merged[o.Blob], ""
-			if o.Kind == op.KindShareFile {
-				o = op.ShareFile(o.Path, change.Now.Hash, o.Blob).On(o.Node)
-			}
-			return []node.Op{o}
-		})
 	}
+
+	wouldLowerVersion := undoesConf && c.wasMember(change.Node) && versionOf(change.Now.Text) > 0
+	hasNothingToUndo := c.Undoes && change.Base.Hash == change.Before.Hash && change.Path != node.PVEConfPath
+	if wouldLowerVersion || hasNothingToUndo {
+		c.rewriteFor(change.Node, change.Path, leaveAlone)
+		c.result.Kept = append(c.result.Kept, change)
+		return
+	}
+	if isConf && c.Plan.Blobs[change.Now.Hash] != nil { // an earlier attempt has written it
+		return
+	}
+
+	merged, reason := c.mergeFile(change, ops)
+	if reason != "" {
+		c.result.Conflicts = append(c.result.Conflicts, Conflict{change, reason})
+		c.rewriteFor(change.Node, change.Path, change.overwrite)
+		return
+	}
+
+	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op { return []node.Op{change.withMerged(o, merged)} })
 	c.result.Kept = append(c.result.Kept, change)
 }
 
-// skipLowerVersions spares a new node the files through which the others were rolled back, if it has a higher config_version.
-// It keeps its corosync.conf until the rollback has stopped it, and gives it the file from before.
+// withMerged returns an Op that installs the merged content instead. merged maps old hashes to new ones.
+func (c Change) withMerged(o node.Op, merged map[string]string) node.Op {
+	if o.Kind == op.KindRestoreFile || o.Kind == op.KindTakeBackFile {
+		o = op.NewFile(o.Path, c.Mode, c.resultOf(o)).Put()
+	}
+
+	o.Blob = merged[o.Blob]
+	o.Base = ""
+	if o.Kind == op.KindShareFile {
+		return op.ShareFile(o.Path, c.Now.Hash, o.Blob).On(o.Node)
+	}
+	return o
+}
+
+// skipLowerVersions keeps the rollback's intermediate files off a new node that has a higher
+// config_version. The node keeps its corosync.conf until the rollback stops it and restores its old file.
 func (c *reconciling) skipLowerVersions(change Change) {
 	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
-		if installsConf(o) && o.Blob != change.Before.Hash && versionOf(c.Plan.Blobs[o.Blob]) < versionOf(change.Now.Text) {
+		isIntermediate := installsConf(o) && o.Blob != change.Before.Hash
+		if isIntermediate && versionOf(c.Plan.Blobs[o.Blob]) < versionOf(change.Now.Text) {
 			return nil
 		}
 		return []node.Op{o}
@@ -75,7 +88,8 @@ func (c Change) resultOf(o node.Op) string {
 	return o.Blob
 }
 
-// mergeFile adds a change to each content that the Ops install. It returns the new hashes by the old ones, or why that fails.
+// mergeFile applies a change to each content that the Ops install. It returns the new hashes by the old
+// ones, or why the merge fails.
 func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string]string, reason string) {
 	switch change.Path {
 	case node.InterfacesPath, node.IPv6Path:
@@ -118,7 +132,7 @@ func leaveAlone(o node.Op) []node.Op {
 	return []node.Op{op.RestorePendingFile(o.Path)}
 }
 
-// overwrite makes an Op take the changed file for the one that the operation has left.
+// overwrite makes an Op accept the changed file as if the operation had written it.
 func (c Change) overwrite(o node.Op) []node.Op {
 	switch o.Kind {
 	case op.KindRevertNetwork:

@@ -13,14 +13,15 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/linediff"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 )
 
-// Rest is what is left to do of an operation.
+// Rest is the part of an operation that remains to be resumed or rolled back.
 type Rest struct {
 	Plan   *node.Plan
 	Undoes bool
-	First  int // the index of the first step to carry out, or of the earliest one to undo
+	First  int // the index of the first step to run, or of the earliest one to undo
 	Last   int // the index of the last step that was begun
 
 	IsLate bool // the other nodes were rolled back before, and the cluster may have been changed since
@@ -33,7 +34,7 @@ type Rest struct {
 type Change struct {
 	Node, Path string
 	op.JournalFile
-	Base op.FileContent // what the operation had left there
+	Base op.FileContent // the content that the operation had written, and that was then edited
 }
 
 // Conflict is a change that the rest of the operation cannot keep.
@@ -42,23 +43,25 @@ type Conflict struct {
 	Reason string
 }
 
-// Result is the rest of an operation with other people's changes.
+// Result is the rest of an operation, with other people's changes merged in.
 type Result struct {
 	Plan      *node.Plan
-	CatchUp   []node.Act        // come before the steps that are resumed
+	CatchUp   []node.Act        // run before the steps that are resumed
 	Blobs     map[string][]byte // the contents that Plan needs, and the journals lack
 	Kept      []Change
 	Conflicts []Conflict // Plan overwrites them; it may run only if the admin insists
 }
 
-// acts returns the acts that are left, in a plan with the same steps as r.Plan.
+// acts returns pointers to the remaining acts of p, which must have the same steps as r.Plan.
 func (r Rest) acts(p *node.Plan) (acts []*node.Act) {
 	for i := r.First; i < len(p.Steps); i++ {
-		if !r.Undoes {
-			acts = append(acts, &p.Steps[i].Do)
-		} else if i <= r.Last {
-			for j := range p.Steps[i].Undo {
-				acts = append(acts, &p.Steps[i].Undo[j])
+		step := &p.Steps[i]
+		switch {
+		case !r.Undoes:
+			acts = append(acts, &step.Do)
+		case i <= r.Last:
+			for j := range step.Undo {
+				acts = append(acts, &step.Undo[j])
 			}
 		}
 	}
@@ -78,12 +81,12 @@ func replacedPath(o node.Op) string {
 	return o.Path
 }
 
-// opsOn returns the Ops of an act that a node carries out on a file.
+// opsOn returns the Ops of an act that concern one file on one node.
 func opsOn(a node.Act, name, path string) []node.Op {
 	if !slices.Contains(a.Nodes, name) {
 		return nil
 	}
-	return slices.DeleteFunc(a.OpsFor(name), func(o node.Op) bool { return replacedPath(o) != path })
+	return lists.Filter(a.OpsFor(name), func(o node.Op) bool { return replacedPath(o) == path })
 }
 
 // Paths returns the files of a node that Reconcile needs.
@@ -92,7 +95,8 @@ func (r Rest) Paths(name string) (paths []string) {
 		paths = append(paths, node.ConfPath)
 	}
 	for _, act := range r.acts(r.Plan) {
-		if !slices.Contains(act.Nodes, name) || r.IsLate && act.One {
+		isSkipped := r.IsLate && act.One
+		if isSkipped || !slices.Contains(act.Nodes, name) {
 			continue
 		}
 		for _, o := range act.OpsFor(name) {
@@ -114,7 +118,7 @@ func allOps(p *node.Plan) (ops []node.Op) {
 	return ops
 }
 
-// IsPlanned reports whether a plan knows a content.
+// IsPlanned reports whether a plan refers to the content with this hash.
 func IsPlanned(p *node.Plan, hash string) bool {
 	for _, was := range p.Seen {
 		if was.Conf == hash || was.Key == hash {
@@ -133,7 +137,8 @@ func (r Rest) wasMember(name string) bool {
 func (r Rest) Changes(files map[string]op.JournalFiles) (changes []Change) {
 	for _, name := range r.Plan.NodeNames() {
 		for _, path := range slices.Sorted(maps.Keys(files[name])) {
-			if c := r.changeOf(name, path, files[name][path]); r.isForeign(c, files) {
+			c := r.changeOf(name, path, files[name][path])
+			if r.isForeign(c, files) {
 				changes = append(changes, c)
 			}
 		}
@@ -141,24 +146,32 @@ func (r Rest) Changes(files map[string]op.JournalFiles) (changes []Change) {
 	return changes
 }
 
+// isForeign reports whether someone other than the operation has changed the file.
 func (r Rest) isForeign(c Change, files map[string]op.JournalFiles) bool {
 	switch hash := c.Now.Hash; {
 	case hash == c.Before.Hash:
 		return false
 	case hash == node.Absent: // nothing is lost on a machine that was only about to join
-		isAside := func(o node.Op) bool { return o.Kind == op.KindMoveAside }
-		return r.wasMember(c.Node) && !slices.ContainsFunc(r.begunOps(c), isAside)
-	case c.Path == node.PVEConfPath: // it counts as a node's own file once pmxcfs has copied it
-		for _, own := range files {
-			if own[node.ConfPath].Now.Hash == hash {
-				return false
-			}
-		}
-		if was := r.Plan.Seen[c.Node].Baseline; was == nil || !was.IsPublished || r.Plan.Blobs[hash] != nil {
+		movesAside := func(o node.Op) bool { return o.Kind == op.KindMoveAside }
+		return r.wasMember(c.Node) && !slices.ContainsFunc(r.begunOps(c), movesAside)
+	case c.Path == node.PVEConfPath && !r.isOnlyInPmxcfs(c, files):
+		return false
+	}
+	return !IsPlanned(r.Plan, c.Now.Hash)
+}
+
+// isOnlyInPmxcfs reports whether /etc/pve/corosync.conf has a new content that no node has yet. Once
+// pmxcfs has copied it to a node, it counts as a change of that node's own file.
+func (r Rest) isOnlyInPmxcfs(c Change, files map[string]op.JournalFiles) bool {
+	for _, own := range files {
+		if own[node.ConfPath].Now.Hash == c.Now.Hash {
 			return false
 		}
 	}
-	return !IsPlanned(r.Plan, c.Now.Hash)
+
+	was := r.Plan.Seen[c.Node].Baseline
+	wasPublished := was != nil && was.IsPublished
+	return wasPublished && r.Plan.Blobs[c.Now.Hash] == nil
 }
 
 // begunOps returns the Ops on a file in the steps that were begun. Those of their undos come first.
@@ -172,16 +185,19 @@ func (r Rest) begunOps(c Change) (ops []node.Op) {
 	return ops
 }
 
-// changeOf finds the content that was edited. A killed run may or may not have finished its last Op, so that is the nearest
-// one that the operation can have left. Of two that are equally near, it is the later one.
+// changeOf works out which content was edited. A killed run may or may not have finished its last Op,
+// so it takes the closest content that the operation can have left. A tie goes to the later one.
 func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
 	c := Change{Node: name, Path: path, JournalFile: f, Base: f.Before}
-	if strings.HasPrefix(path, "/etc/pve/") { // the journal has no copy
-		if i := slices.IndexFunc(allOps(r.Plan), func(o node.Op) bool { return replacedPath(o) == path && o.Base != "" }); i >= 0 {
-			c.Before = r.content(allOps(r.Plan)[i].Base)
+	if strings.HasPrefix(path, "/etc/pve/") { // the journal has no copy of these files
+		ops := allOps(r.Plan)
+		i := slices.IndexFunc(ops, func(o node.Op) bool { return replacedPath(o) == path && o.Base != "" })
+		if i >= 0 {
+			c.Before = r.content(ops[i].Base)
 			c.Base = c.Before
 		}
 	}
+
 	now := withoutVersion(path, c.Now.Text)
 	distance := func(base op.FileContent) int {
 		if !isText(c.Now) {
@@ -189,30 +205,47 @@ func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
 		}
 		return linediff.Distance(withoutVersion(path, base.Text), now)
 	}
+
 	for _, o := range r.begunOps(c) {
-		left := r.content(o.Blob)
-		if !installs(o) || distance(left) > distance(c.Base) {
+		written := r.content(o.Blob)
+		if !installs(o) || distance(written) > distance(c.Base) {
 			continue
 		}
-		// The last step may have refused to replace the file.
-		isOfLastStep := path != node.ConfPath && slices.Contains(r.Plan.Steps[r.Last].Do.Ops, o)
-		if !isOfLastStep || !isText(c.Now) || c.hasTraceOf(left) || !r.HasJustFailed && c.mayHaveEdited(left) {
-			c.Base = left
+		if r.mayHaveWritten(o, c) {
+			c.Base = written
 		}
 	}
 	return c
 }
 
+// mayHaveWritten reports whether an Op may have replaced the file before it was edited. An Op of the
+// last step may have refused to do so.
+func (r Rest) mayHaveWritten(o node.Op, c Change) bool {
+	isOfLastStep := c.Path != node.ConfPath && slices.Contains(r.Plan.Steps[r.Last].Do.Ops, o)
+	if !isOfLastStep || !isText(c.Now) {
+		return true
+	}
+
+	written := r.content(o.Blob)
+	if c.hasTraceOf(written) {
+		return true
+	}
+	return !r.HasJustFailed && c.mayHaveEdited(written)
+}
+
 // installs reports whether an Op puts its Blob in place.
 func installs(o node.Op) bool {
-	kinds := []node.OpKind{op.KindPutFile, op.KindSwapFile, op.KindTakeBackFile, op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf}
+	kinds := []node.OpKind{
+		op.KindPutFile, op.KindSwapFile, op.KindTakeBackFile,
+		op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf,
+	}
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
 }
 
-// hasTraceOf reports whether the file has one of the lines that next adds to Base. If next only removes lines, one of their
-// words must be gone. Otherwise the admin has edited such a line, and has not written it anew.
+// hasTraceOf reports whether the file has one of the lines that next adds to Base. If next only removes
+// lines, one of their words must be gone: otherwise the admin has merely edited such a line.
 func (c Change) hasTraceOf(next op.FileContent) bool {
-	added := slices.DeleteFunc(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op != '+' })
+	added := lists.Filter(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op == '+' })
 	if len(added) == 0 {
 		return c.mayHaveEdited(next)
 	}
@@ -250,7 +283,7 @@ func (r Rest) content(hash string) op.FileContent {
 	return op.FileContent{Hash: hash, Text: r.Plan.Blobs[hash]}
 }
 
-// reconciling is Reconcile at work.
+// reconciling is the state of one call of Reconcile.
 type reconciling struct {
 	Rest
 	result Result
@@ -260,7 +293,8 @@ type reconciling struct {
 	published string // the hash of /etc/pve/corosync.conf after the acts that were rewritten so far
 }
 
-// Reconcile fits the rest of an operation to what other people have changed. facts are those of the nodes in files.
+// Reconcile adapts the rest of an operation to what other people have changed. facts must cover the
+// nodes in files.
 func (r Rest) Reconcile(files map[string]op.JournalFiles, facts map[string]*node.Facts) Result {
 	plan := *r.Plan
 	plan.Steps = slices.Clone(plan.Steps)
@@ -268,18 +302,27 @@ func (r Rest) Reconcile(files map[string]op.JournalFiles, facts map[string]*node
 		plan.Steps[i].Undo = slices.Clone(plan.Steps[i].Undo)
 	}
 	c := &reconciling{Rest: r, files: files, facts: facts, result: Result{Plan: &plan, Blobs: map[string][]byte{}}}
-	var ofCluster []Change
+
+	var clusterWide []Change
 	for _, change := range r.Changes(files) {
-		if change.Path == node.ConfPath && r.rollsOutConf() && !r.IsLate && r.hasClusterConf(change) {
-			ofCluster = append(ofCluster, change)
+		if r.isClusterWide(change) {
+			clusterWide = append(clusterWide, change)
 		} else {
 			c.reconcileFile(change)
 		}
 	}
-	if len(ofCluster) > 0 {
-		c.reconcileConf(ofCluster)
+	if len(clusterWide) > 0 {
+		c.reconcileConf(clusterWide)
 	}
 	return c.result
+}
+
+// isClusterWide reports whether a change has to be merged into the corosync.conf of all nodes.
+func (r Rest) isClusterWide(c Change) bool {
+	if c.Path != node.ConfPath || r.IsLate {
+		return false
+	}
+	return r.rollsOutConf() && r.hasClusterConf(c)
 }
 
 func (c *reconciling) addBlob(text []byte) string {
@@ -288,25 +331,29 @@ func (c *reconciling) addBlob(text []byte) string {
 	return hash
 }
 
-// rewriteFor replaces each Op that is left to do for one file on one node.
+// rewriteFor replaces each remaining Op for one file on one node. An Op for all nodes is split into one
+// Op per node.
 func (c *reconciling) rewriteFor(name, path string, rewrite func(node.Op) []node.Op) {
 	for _, act := range c.acts(c.result.Plan) {
 		if len(opsOn(*act, name, path)) == 0 {
 			continue
 		}
+
 		var ops []node.Op
 		for _, o := range act.Ops {
-			if replacedPath(o) != path || o.Node != "" && o.Node != name {
+			isForAll := o.Node == ""
+			isForNode := isForAll || o.Node == name
+			if !isForNode || replacedPath(o) != path {
 				ops = append(ops, o)
 				continue
 			}
+
 			for _, own := range rewrite(o) {
 				own.Node = name
 				ops = append(ops, own)
 			}
-			isForAll := o.Node == ""
-			for _, other := range act.Nodes {
-				if isForAll && other != name {
+			if isForAll {
+				for _, other := range lists.Without(act.Nodes, []string{name}) {
 					o.Node = other
 					ops = append(ops, o)
 				}

@@ -13,7 +13,7 @@ import (
 	"clusterctl/ssh"
 )
 
-// Journal is a node's journal, as far as other people's changes concern it.
+// Journal is the part of a node's journal that deals with other people's changes.
 type Journal interface {
 	// ReadFiles returns nil if the operation is not open on the node. It leaves out what /etc/pve does not show.
 	ReadFiles(ctx context.Context, operation string, paths []string) (op.JournalFiles, error)
@@ -42,7 +42,8 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 		return nil, fmt.Errorf("read the files of the operation: %w", err)
 	}
 	sections, err := node.ParseSections(out)
-	if _, isOpen := sections["open"]; err != nil || !isOpen {
+	_, isOpen := sections["open"]
+	if err != nil || !isOpen {
 		return nil, err
 	}
 	content := func(name string) op.FileContent {
@@ -60,7 +61,8 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 func (j shellJournal) Amend(ctx context.Context, operation string, blobs map[string][]byte, accepted []op.AcceptedFile) error {
 	c := ssh.Command{Script: script.Change("foreign.sh"), Args: []string{"amend", operation}, Timeout: op.TimeLimit()}
 	for _, hash := range slices.Sorted(maps.Keys(blobs)) {
-		c.Args, c.Stdin = append(c.Args, "blob", hash, strconv.Itoa(len(blobs[hash]))), append(c.Stdin, blobs[hash])
+		c.Args = append(c.Args, "blob", hash, strconv.Itoa(len(blobs[hash])))
+		c.Stdin = append(c.Stdin, blobs[hash])
 	}
 	for _, a := range accepted {
 		verb := "accept"

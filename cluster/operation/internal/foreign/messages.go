@@ -11,7 +11,8 @@ import (
 	"clusterctl/internal/secret"
 )
 
-// Refusals shows each conflict with a way out that keeps the change. giveUp says how to leave the operation half done.
+// Refusals returns a problem for each conflict, with a remedy that preserves the change. giveUp says how
+// to leave the operation half done.
 func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp string) (ps problem.Problems) {
 	for _, c := range conflicts {
 		remedy := problem.ToolCommand("op", "undo", "--force", operation)
@@ -36,7 +37,9 @@ func (c Change) diff() string {
 	if c.Now.Hash == node.Absent {
 		return "\nthe file was removed"
 	}
-	if !isText(c.Now) || strings.HasPrefix(c.Path, "/etc/pve/priv/") || c.Path == "/etc/pve/user.cfg" {
+
+	mayHaveSecrets := strings.HasPrefix(c.Path, "/etc/pve/priv/") || c.Path == "/etc/pve/user.cfg"
+	if mayHaveSecrets || !isText(c.Now) {
 		return ""
 	}
 	var shown strings.Builder

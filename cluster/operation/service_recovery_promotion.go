@@ -1,0 +1,114 @@
+package operation
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/crm"
+	"clusterctl/ssh"
+)
+
+// A drained node's copy of a promotable resource falls behind. This file keeps such a node in standby
+// while Pacemaker could still promote that copy, which would lose data.
+
+// awaitSafeUndrain waits until the drain of a node may end. If it may not because of an outdated copy,
+// it records the refusal, which also prevents a rollback.
+func (c *recovery) awaitSafeUndrain(ctx context.Context, name string, snap serviceSnapshot) (isSafe bool) {
+	if snap.pacemaker == nil {
+		return true
+	}
+
+	member := c.memberIn(snap.pacemaker, name)
+	isHealthy := member.Online && !member.Unclean && !member.Shutdown
+	if !isHealthy || c.isFenced(name) {
+		return false
+	}
+
+	refusal := c.awaitCurrentScores(ctx, name, snap)
+	if len(refusal) > 0 {
+		c.findings = append(c.findings, refusal...)
+		c.isUnsafe = true
+		return false
+	}
+	return true
+}
+
+// memberIn returns a node of the plan as Pacemaker has it, or the zero Node.
+func (r *run) memberIn(s *crm.State, name string) crm.Node {
+	if was := r.entry.Plan.Seen[name].Baseline; was != nil {
+		return s.Member(was.ID)
+	}
+	return crm.Node{}
+}
+
+// awaitCurrentScores waits until the agents have lowered the promotion scores of the outdated copies on
+// a drained node. After a timeout it refuses only if a service is down, because only then does Pacemaker
+// have a reason to move the promoted role.
+func (c *recovery) awaitCurrentScores(ctx context.Context, name string, snap serviceSnapshot) problem.Problems {
+	explain := c.explainChanges()
+	began := time.Now()
+	for {
+		member := c.memberIn(snap.pacemaker, name)
+		stale := c.services.staleCopiesOn(member.Name, snap.pacemaker)
+		if len(stale) == 0 || !member.Standby {
+			return nil
+		}
+
+		explain("until the outdated copy of " + stale[0] + " on " + name + " cannot be promoted")
+		hasTimedOut := time.Since(began) > min(promotionLimit, c.limit)
+		if hasTimedOut || !pauseFor(ctx, time.Second) {
+			if len(snap.down) == 0 {
+				return nil
+			}
+			return staleCopyRefusal(name, member, stale)
+		}
+
+		next, ok := c.readAndTrack(ctx, snap)
+		if ok {
+			snap = next
+		}
+	}
+}
+
+func staleCopyRefusal(name string, member crm.Node, stale []string) (ps problem.Problems) {
+	ps.Add(problem.CodeResource, name,
+		"repair the service on the other nodes; if you know that this copy has all data, end the standby by hand: "+
+			ssh.Quote("crm_standby", "--node", member.Name, "--delete"),
+		"it stays in standby: its copy of %s may lack later writes, and its old score could get it promoted",
+		problem.AndList(stale))
+	return ps
+}
+
+// staleCopiesOn returns the resources that Pacemaker could promote on a drained node, although another
+// node may have accepted writes since. A copy is not stale if the node was the last primary, or if the
+// primary has not moved.
+func (w *serviceWatch) staleCopiesOn(name string, s *crm.State) (stale []string) {
+	serving := w.before.ServingNodes(s)
+	for _, stopped := range s.StoppedCandidates {
+		id := stopped.Resource
+		couldBePromoted := stopped.Node == name && stopped.IsPromotable()
+		if !couldBePromoted || !slices.Contains(w.before.Promoted, id) {
+			continue
+		}
+
+		hasPrimaryStayed := slices.ContainsFunc(serving[id], func(on string) bool { return slices.Contains(w.ranOn[id], on) })
+		if !hasPrimaryStayed && !w.wasLastPrimary(id, name, s) {
+			stale = append(stale, id)
+		}
+	}
+	return stale
+}
+
+// wasLastPrimary reports whether it is certain that no other node has served a resource after this one.
+func (w *serviceWatch) wasLastPrimary(id, name string, s *crm.State) bool {
+	mayHaveServedElsewhere := slices.ContainsFunc(w.before.NewFailures(s), func(f crm.Failure) bool {
+		hasNeverServed := f.Action == "start" || f.Action == "promote" && !f.HasTimedOut()
+		return f.Resource == id && f.Node != name && !hasNeverServed
+	})
+	isPromoting := slices.ContainsFunc(s.Resources, func(r crm.Resource) bool {
+		return r.ID == id && r.Pending == "Promoting"
+	})
+	return slices.Equal(w.lastOn[id], []string{name}) && !mayHaveServedElsewhere && !isPromoting
+}
