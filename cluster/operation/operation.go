@@ -168,7 +168,7 @@ func (o *Operation) judgeState(running bool) (State, string) {
 		for _, n := range log {
 			reached = max(reached, o.stepIndex(n.Step))
 			switch {
-			case n.IsUndoing(): // this counts more than a Done note on another node, which was offline during the rollback
+			case n.IsUndoing(): // outranks a Done note on a node that was offline during the rollback
 				state = StateUndoing
 			case n.Phase == node.Done && state != StateUndoing:
 				state = StateDone
@@ -383,7 +383,8 @@ func (o *Operation) MarshalJSON() ([]byte, error) {
 		Remedy  string    `json:"remedy"`
 
 		Trials map[string]string `json:"networks,omitempty"`
-	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started, o.State, o.Step, o.Nodes, o.Remedy, o.Trials})
+	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started,
+		o.State, o.Step, o.Nodes, o.Remedy, o.Trials})
 }
 
 // By returns the user who ran the operation, the machine it was run from, and when
@@ -394,7 +395,8 @@ func (o *Operation) By() (user, host string, started time.Time) {
 
 // HowToEndOperation returns a remedy for an operation that was interrupted on a node.
 func HowToEndOperation(node, id string) string {
-	return problem.ToolCommand("-H", node, "op", "resume", id) + ", or: " + problem.ToolCommand("-H", node, "op", "undo", id)
+	return problem.ToolCommand("-H", node, "op", "resume", id) +
+		", or: " + problem.ToolCommand("-H", node, "op", "undo", id)
 }
 
 // IsMachineOf reports whether a machine is the one that the operation means by a

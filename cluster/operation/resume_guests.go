@@ -149,7 +149,7 @@ func (o *Operation) hasDone(name string, step node.Step) bool {
 	return slices.Contains(o.logs[name], node.Note{Phase: node.Did, Step: step.ID})
 }
 
-// mayHaveRunningNode reports whether a node of a step runs corosync, or has not carried out the step.
+// mayHaveRunningNode reports whether a node of a step runs corosync, or has not run the step.
 func (o *Operation) mayHaveRunningNode(step node.Step) bool {
 	return slices.ContainsFunc(step.Do.Nodes, func(name string) bool {
 		return o.found.runsCorosync[name] || !o.hasDone(name, step)

@@ -147,4 +147,5 @@ func (s snapshot) checkLinkLoss(stay []int, members []node.Member) error {
 }
 
 // restartByHand is the remedy for a node on which a rollback cannot restart corosync itself.
-var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " + problem.ToolCommand("op", "undo")
+var restartByHand = "make sure that nothing fences the node, run systemctl restart corosync there, and then: " +
+	problem.ToolCommand("op", "undo")

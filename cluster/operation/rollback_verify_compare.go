@@ -160,7 +160,8 @@ func (c *comparison) compareUnloaded(name string, was, is *node.Baseline) {
 	switch was.Unloaded {
 	case is.Unloaded:
 	case "":
-		c.addTransient(name, problem.ToolCommand("status")+" names them", "corosync runs other settings than its corosync.conf has")
+		c.addTransient(name, problem.ToolCommand("status")+" names them",
+			"corosync runs other settings than its corosync.conf has")
 	default:
 		c.add(name, "if that edit is not wanted, revert it: "+problem.ToolCommand("conf", "edit"),
 			"corosync has loaded an edit of corosync.conf that it did not run before")

@@ -17,7 +17,8 @@ import (
 
 // direction is what differs between an act that goes forward and one that rolls back.
 type direction interface {
-	// skipReturn is called instead of an act that would bring back guests which must stay away, or could not be checked.
+	// skipReturn is called instead of an act that would bring back guests which must stay away, or could
+	// not be checked.
 	skipReturn(act node.Act, reason error) error
 	// guardFor returns the guard that holds back the start of Pacemaker in an act.
 	guardFor(act node.Act) pacemakerGuard

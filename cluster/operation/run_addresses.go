@@ -8,12 +8,14 @@ import (
 	"clusterctl/internal/op"
 )
 
-// A connection whose address is removed hangs, and its shell keeps the lock for half a minute. So before a node loses an
-// address, the run closes all connections that may use it.
+// A connection whose address is removed hangs, and its shell keeps the lock for half a minute. So
+// before a node loses an address, the run closes all connections that may use it.
 
 // renumbers reports whether the trials of the plan only add and remove addresses.
 func (r *run) renumbers() bool {
-	return slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Do.Ops, op.RemovesAddress) })
+	return slices.ContainsFunc(r.entry.Plan.Steps, func(s node.Step) bool {
+		return slices.ContainsFunc(s.Do.Ops, op.RemovesAddress)
+	})
 }
 
 // needsNewAddress reports whether ops must be sent to the address that the node has moved to. They either remove the
@@ -26,7 +28,8 @@ func needsNewAddress(planned node.PlanNode, ops []node.Op) bool {
 	})
 }
 
-// hangUpVia closes the connections to other nodes that begin at a node, or pass through it. The next use connects again.
+// hangUpVia closes the connections to other nodes that begin at a node, or pass through it. The next
+// use connects again.
 func (r *run) hangUpVia(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -31,6 +31,7 @@ func (r *run) endDrill(ctx context.Context) error {
 	if err != nil {
 		return r.unfinishedError(err, nil, "")
 	}
-	r.warn("warning: an interrupted drill is ended, and not repeated; if it has left nodes stopped: " + problem.ToolCommand("start", "--all"))
+	r.warn("warning: an interrupted drill is ended, and not repeated; if it has left nodes stopped: " +
+		problem.ToolCommand("start", "--all"))
 	return r.endJournal(ctx, node.Done, nil)
 }

@@ -88,7 +88,9 @@ type reloadVotes struct{ present, expected, needed int }
 // The expected votes are those before or after the reload, whichever are more. Those
 // before it count only if the node sees another member, which still has them. If the
 // reload makes corosync wait for all nodes (Act.Waits), all votes must be present.
-func countReloadVotes(seen quorum.Status, conf corosyncconf.Config, waits bool, votesOf func(m quorum.Member, planned int) int) reloadVotes {
+func countReloadVotes(
+	seen quorum.Status, conf corosyncconf.Config, waits bool, votesOf func(m quorum.Member, planned int) int,
+) reloadVotes {
 	planned := map[node.ID]int{}
 	for _, n := range conf.Nodes {
 		planned[n.ID] = n.Votes
@@ -124,7 +126,8 @@ func countReloadVotes(seen quorum.Status, conf corosyncconf.Config, waits bool, 
 
 func (v reloadVotes) asError(node string) error {
 	return &problem.NodeError{Node: node, Code: problem.CodeQuorum, Remedy: "bring back the members that are offline",
-		Err: fmt.Errorf("a reload now would cost quorum: %s present of %d, %d needed", problem.CountOf(v.present, "vote"), v.expected, v.needed)}
+		Err: fmt.Errorf("a reload now would cost quorum: %s present of %d, %d needed",
+			problem.CountOf(v.present, "vote"), v.expected, v.needed)}
 }
 
 // runtimeOf reads what corosync reports on a node, or nil if it does not run for the
@@ -160,7 +163,9 @@ func (r *run) readRuntime(ctx context.Context, name string) (*node.Runtime, erro
 }
 
 // readWith is readRuntime with runtimeOf or votesOf.
-func (r *run) readWith(ctx context.Context, name string, read func(context.Context, node.Node) (*node.Runtime, error)) (*node.Runtime, error) {
+func (r *run) readWith(
+	ctx context.Context, name string, read func(context.Context, node.Node) (*node.Runtime, error),
+) (*node.Runtime, error) {
 	n, err := r.node(ctx, name)
 	if err != nil {
 		return nil, err
@@ -255,8 +260,9 @@ func stopsDeviceAlone(a node.Act) bool {
 	return actHas(a, op.StopsDevice) && !actHas(a, op.StopsCorosync)
 }
 
-// checkVotesWithoutDevice refuses an act for those of its nodes that need the quorum device now. A node of the plan counts
-// only if its corosync has answered, because the others may not have noticed its loss yet.
+// checkVotesWithoutDevice refuses an act for those of its nodes that need the quorum device now. A
+// node of the plan counts only if its corosync has answered, because the others may not have noticed
+// its loss yet.
 func checkVotesWithoutDevice(plan *node.Plan, a node.Act, seen snapshot) error {
 	isLost := map[node.ID]bool{}
 	for _, m := range plan.AwaitedMembers() {

@@ -63,7 +63,8 @@ func (r *run) lockAfter(ctx context.Context, o *Operation) error {
 func (r *run) lockNode(ctx context.Context, n node.Node) error {
 	err := n.Lock(ctx, node.Holder{Command: r.entry.Plan.Command, User: r.User, Host: r.Host})
 	if held, ok := errors.AsType[*node.HeldError](err); ok {
-		return &problem.NodeError{Node: n.Name(), Code: problem.CodeHeld, Err: held, Remedy: "wait until that has ended, then run this again"}
+		return &problem.NodeError{Node: n.Name(), Code: problem.CodeHeld, Err: held,
+			Remedy: "wait until that has ended, then run this again"}
 	}
 	return node.WrapError(n.Name(), err)
 }

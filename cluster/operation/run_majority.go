@@ -54,7 +54,8 @@ func currentShift(plan *node.Plan, i int) (shift, bool) {
 	return shifts[len(shifts)-1], true
 }
 
-// renewSpareVote repeats the shift of a turn that is resumed, because a restart or a reload may have ended the vote since.
+// renewSpareVote repeats the shift of a turn that is resumed, because a restart or a reload may have
+// ended the vote since.
 func (r *run) renewSpareVote(ctx context.Context, last int) {
 	if s, isShifted := currentShift(r.entry.Plan, last); isShifted {
 		err := r.sendStep(ctx, s.step)

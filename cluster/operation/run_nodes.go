@@ -132,7 +132,9 @@ func (r *run) connectedFirst() []string {
 }
 
 // fromEachNode asks nodes at once, and returns their answers by name.
-func fromEachNode[T any](ctx context.Context, r *run, names []string, ask func(node.Node) (T, error)) (map[string]T, error) {
+func fromEachNode[T any](
+	ctx context.Context, r *run, names []string, ask func(node.Node) (T, error),
+) (map[string]T, error) {
 	var mu sync.Mutex
 	answers := map[string]T{}
 	err := node.Each(names, func(name string) error {

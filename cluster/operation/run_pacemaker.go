@@ -178,8 +178,9 @@ func (r *run) checkOutages(name string, w crm.Wait, s *crm.State) error {
 }
 
 func strandedError(name string, down []string) error {
-	return &problem.NodeError{Node: name, Code: problem.CodeResource, Remedy: "crm_simulate --live-check --show-scores shows where they may run",
-		Err: fmt.Errorf("pacemaker starts %s on no other node, which the plan did not foresee", problem.AndList(down))}
+	return &problem.NodeError{Node: name, Code: problem.CodeResource,
+		Remedy: "crm_simulate --live-check --show-scores shows where they may run",
+		Err:    fmt.Errorf("pacemaker starts %s on no other node, which the plan did not foresee", problem.AndList(down))}
 }
 
 func waitRemedy(w crm.Wait) string {
@@ -224,7 +225,8 @@ func (r *run) fencingRemedy(name string) string {
 
 	// The waits of the plan stop at every fencing that is newer than the plan.
 	if mayBeResumed := r.entry.Plan.Pauses || r.op != nil; mayBeResumed {
-		remedy += "; before you resume, clear the fencing history on a member: " + ssh.Quote("stonith_admin", "--cleanup", "--history", name)
+		remedy += "; before you resume, clear the fencing history on a member: " +
+			ssh.Quote("stonith_admin", "--cleanup", "--history", name)
 	}
 	return remedy
 }

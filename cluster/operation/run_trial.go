@@ -23,7 +23,7 @@ import (
 // confirmPatience is how long the connection is tried over which a new network is confirmed.
 const confirmPatience = 10 * time.Second
 
-// connectFor returns the connection over which a node is to carry out ops.
+// connectFor returns the connection over which a node has to run ops.
 func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.Node, error) {
 	planned := r.plannedNode(name)
 	losesAddress := slices.ContainsFunc(ops, op.RemovesAddress)

@@ -17,8 +17,8 @@ import (
 	"clusterctl/ssh"
 )
 
-// Services also move when a node comes into service, and may fail to start there. The executor recognises such a step by
-// its Ops and watches the moves, so no planner has to ask for that.
+// Services also move when a node comes into service, and may fail to start there. The executor
+// recognises such a step by its Ops and watches the moves, so no planner has to ask for that.
 
 // admitsWork reports whether a step lets services move to its nodes.
 func admitsWork(s node.Step) bool {

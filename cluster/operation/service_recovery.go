@@ -285,7 +285,8 @@ func (c *recovery) downProblems() (ps problem.Problems) {
 	if len(down) > 1 {
 		verb = "are"
 	}
-	ps.Add(c.outageCode(), "", problem.ToolCommand("doctor")+" looks for the cause", "%s %s down, for %s so far, and could not be brought back",
+	ps.Add(c.outageCode(), "", problem.ToolCommand("doctor")+" looks for the cause",
+		"%s %s down, for %s so far, and could not be brought back",
 		problem.AndList(down), verb, time.Since(since).Round(time.Second))
 	return ps
 }

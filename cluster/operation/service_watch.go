@@ -20,8 +20,9 @@ import (
 	"clusterctl/internal/risk"
 )
 
-// No forecast is complete, so the executor watches what becomes of the services: Pacemaker's resources, and the
-// HA guests of a drained node. This file finds the outages that the plan has not announced. service_recovery.go ends them.
+// No forecast is complete, so the executor watches what becomes of the services: Pacemaker's
+// resources, and the HA guests of a drained node. This file finds the outages that the plan has not
+// announced. service_recovery.go ends them.
 
 const (
 	idleLimit      = 10 * time.Second // an idle Pacemaker may still wait for an attribute that an agent has just set
@@ -390,7 +391,8 @@ func (r *run) awaitGuests(ctx context.Context, step node.Step) error {
 		}
 		if err != nil {
 			return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "",
-				"ha-manager status shows the guests, and journalctl -u pve-ha-lrm on the other nodes why a start has failed", "%v", err)}
+				"ha-manager status shows the guests, and journalctl -u pve-ha-lrm on the other nodes why a start has failed",
+				"%v", err)}
 		}
 		explain("until the HA guests run")
 		if !pauseFor(ctx, 2*time.Second) {

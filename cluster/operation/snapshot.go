@@ -28,7 +28,9 @@ func (r *run) askNodes(ctx context.Context, nodes []string) snapshot {
 }
 
 // askWith is askNodes with runtimeOf or votesOf.
-func (r *run) askWith(ctx context.Context, nodes []string, read func(context.Context, node.Node) (*node.Runtime, error)) snapshot {
+func (r *run) askWith(
+	ctx context.Context, nodes []string, read func(context.Context, node.Node) (*node.Runtime, error),
+) snapshot {
 	seen := snapshot{}
 	var mu sync.Mutex
 	_ = node.Each(nodes, func(name string) error {

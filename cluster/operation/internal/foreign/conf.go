@@ -14,15 +14,18 @@ import (
 	"clusterctl/internal/op"
 )
 
-// corosync.conf has to be the same on all nodes, and its config_version must never go down. So a change of it is added to
-// every file that the rest of the plan installs, and all their versions move up by the same amount.
+// corosync.conf has to be the same on all nodes, and its config_version must never go down. So a
+// change of it is added to every file that the rest of the plan installs, and all their versions move
+// up by the same amount.
 
 func installsConf(o node.Op) bool { return o.Path == node.ConfPath && installs(o) }
 
 // rollsOutConf reports whether the rest gives an existing cluster another corosync.conf, or waits until it runs one.
 func (r Rest) rollsOutConf() bool {
 	givesConf := func(a node.Act) bool { return slices.ContainsFunc(a.Ops, installsConf) }
-	hasRollout := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool { return slices.ContainsFunc(s.Undo, givesConf) })
+	hasRollout := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool {
+		return slices.ContainsFunc(s.Undo, givesConf)
+	})
 	return hasRollout && slices.ContainsFunc(r.acts(r.Plan), func(a *node.Act) bool {
 		awaitsVersion := !r.Undoes && a.Want != nil && a.Want.Version > 0
 		return givesConf(*a) || awaitsVersion
@@ -129,7 +132,8 @@ func putConf(hash string) node.Op {
 	return op.NewFile(node.ConfPath, "0644", hash).Put()
 }
 
-// neededConfs returns the files that the nodes may get, by their hashes. A resume may have to install earlier ones again.
+// neededConfs returns the files that the nodes may get, by their hashes. A resume may have to install
+// earlier ones again.
 func (c *reconciling) neededConfs() map[string][]byte {
 	confs := map[string][]byte{}
 	whole := c.Rest
@@ -398,8 +402,8 @@ func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 	}
 }
 
-// reloadAfterStart returns a reload for members that have loaded the planned file by starting with it. Repeating their start
-// would not give them its new version. has lists the planned file of each node.
+// reloadAfterStart returns a reload for members that have loaded the planned file by starting with it.
+// Repeating their start would not give them its new version. has lists the planned file of each node.
 func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, isNeeded bool) {
 	for _, s := range c.Plan.Steps[:c.Last+1] {
 		want := s.Do.Want

@@ -1,8 +1,8 @@
 // Package foreign keeps the changes that other people have made to the files of an open operation.
 //
-// A node replaces no file whose content its journal does not know (is_known in script/replace.sh). Reconcile finds such
-// files, and rewrites the rest of the plan so that it has their changes too. The journal keeps the plan as it was made, and
-// each resume and each rollback reconciles it again.
+// A node replaces no file whose content its journal does not know (is_known in script/replace.sh).
+// Reconcile finds such files, and rewrites the rest of the plan so that it has their changes too. The
+// journal keeps the plan as it was made, and each resume and each rollback reconciles it again.
 package foreign
 
 import (
@@ -26,7 +26,8 @@ type Rest struct {
 
 	IsLate bool // the other nodes were rolled back before, and the cluster may have been changed since
 
-	// HasJustFailed is set if the last step has just reported a failure. Nobody has had time to edit what it has written.
+	// HasJustFailed is set if the last step has just reported a failure. Nobody has had time to edit what
+	// it has written.
 	HasJustFailed bool
 }
 
@@ -252,8 +253,9 @@ func (c Change) hasTraceOf(next op.FileContent) bool {
 	return slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
 }
 
-// mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That is ruled out only if
-// the file has none of the words that next adds to Base, and still has all that it removes.
+// mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That
+// is ruled out only if the file has none of the words that next adds to Base, and still has all that
+// it removes.
 func (c Change) mayHaveEdited(next op.FileContent) bool {
 	before, after, now := countWords(c.Base.Text), countWords(next.Text), countWords(c.Now.Text)
 	for word, count := range after {

@@ -35,7 +35,8 @@ func JournalOf(n node.Node) Journal {
 type shellJournal struct{ script.Shell }
 
 func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []string) (op.JournalFiles, error) {
-	// Unchecked: the script fails if it cannot hash a file. A key has no content here, and an absent file no mode either.
+	// Unchecked: the script fails if it cannot hash a file. A key has no content here, and an absent file
+	// no mode either.
 	args := append([]string{"show_files", operation}, paths...)
 	out, err := j.RunScript(ctx, ssh.Command{Script: script.Change("foreign.sh"), Args: args, Timeout: op.TimeLimit()})
 	if err != nil {
@@ -58,7 +59,9 @@ func (j shellJournal) ReadFiles(ctx context.Context, operation string, paths []s
 	return files, nil
 }
 
-func (j shellJournal) Amend(ctx context.Context, operation string, blobs map[string][]byte, accepted []op.AcceptedFile) error {
+func (j shellJournal) Amend(
+	ctx context.Context, operation string, blobs map[string][]byte, accepted []op.AcceptedFile,
+) error {
 	c := ssh.Command{Script: script.Change("foreign.sh"), Args: []string{"amend", operation}, Timeout: op.TimeLimit()}
 	for _, hash := range slices.Sorted(maps.Keys(blobs)) {
 		c.Args = append(c.Args, "blob", hash, strconv.Itoa(len(blobs[hash])))

@@ -26,7 +26,8 @@ func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp string) (p
 		if c.Reason == lowerVersion {
 			remedy = problem.ToolCommand("op", "undo", operation) + " keeps the file; then run the command again"
 		}
-		ps.Add(problem.CodeChanged, c.Node, remedy, "someone else has changed %s, and that cannot be kept: %s%s", c.Path, c.Reason, c.diff())
+		ps.Add(problem.CodeChanged, c.Node, remedy, "someone else has changed %s, and that cannot be kept: %s%s",
+			c.Path, c.Reason, c.diff())
 	}
 	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are, and leave the operation half done")
 	return ps
