@@ -6,15 +6,16 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
 )
 
-// A node, or a guest's replication, may change while the guest is away. So each guest is checked just before it returns.
+// A node, or a guest's replication, may change while the guest is away. So each guest is checked just
+// before it returns.
 
-// withSafeReturns takes the guests that must stay where they are out of an act that migrates guests back. HA cannot be
-// told that, so an act that ends its maintenance mode is refused.
+// withSafeReturns removes the guests that must stay where they are from an act that migrates guests back.
+// HA has no such exceptions, so an act that ends its maintenance mode is refused instead.
 func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, error) {
 	switch {
 	case r.Recheck == nil || len(act.Nodes) == 0:
@@ -29,13 +30,14 @@ func (r *run) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 		return act, nil
 	}
 	err := r.recheckReturns(ctx, act, act.Nodes[0], back.Moves[0].To)
-	hindered, isHindered := errors.AsType[*risk.UnsafeReturnError](err)
-	if !isHindered {
+	unsafe, isUnsafe := errors.AsType[*risk.UnsafeReturnError](err)
+	if !isUnsafe {
 		return act, err
 	}
-	r.warnOf("warning: ", hindered.Err)
-	r.keptAway = append(r.keptAway, withoutNames(hindered.Guests, r.keptAway)...)
-	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(hindered.Guests, m.Guest) })
+	r.warnOf("warning: ", unsafe.Err)
+
+	r.unreturnedGuests = append(r.unreturnedGuests, lists.Without(unsafe.Guests, r.unreturnedGuests)...)
+	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(unsafe.Guests, m.Guest) })
 	act.Ops = []node.Op{op.MigrateGuests(back)}
 	return act, nil
 }
@@ -46,7 +48,8 @@ func (r *run) involvesHA() bool {
 	})
 }
 
-// recheckReturns asks once more if a connection was lost.
+// recheckReturns asks Executor.Recheck whether the guests may return. It retries once after a lost
+// connection.
 func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string) (err error) {
 	for range 2 {
 		err = r.Recheck(ctx, r.entry.Plan, node.Step{Do: act}, r.connectedNodes(ctx, names...))
@@ -59,23 +62,4 @@ func (r *run) recheckReturns(ctx context.Context, act node.Act, names ...string)
 		}
 	}
 	return err
-}
-
-// findKeptMaintenance finds the nodes that the rollback has left in HA's maintenance mode.
-func (c *comparison) findKeptMaintenance() {
-	for _, name := range c.plan.NodeNames() {
-		err, format := c.keptInMaintenance[name], "it is still in maintenance mode: %s"
-		if !c.states[name].isDrained {
-			continue
-		}
-		if _, isRefused := errors.AsType[problem.Problems](err); !isRefused {
-			format = "it is still in maintenance mode, because HA's guests could not be checked before their return: %s"
-		}
-		for _, p := range problem.ProblemsOf(err) {
-			if p.Node != "" && p.Node != name {
-				p.Message = p.Node + ": " + p.Message
-			}
-			c.add(name, problem.ToolCommand("undrain", c.nameNow(name)), format, p.Message)
-		}
-	}
 }

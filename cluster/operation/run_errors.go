@@ -3,6 +3,7 @@ package operation
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"clusterctl/cluster/problem"
 )
@@ -15,7 +16,7 @@ type UnfinishedOpError struct {
 	Node  string // a node that took part, for the option -H
 	Cause error  // why the operation stopped
 	Undo  error  // why the rollback failed; nil if it was not tried
-	Stood string // the commit point that the rollback kept, see Step.Stands; "": none
+	Stood string // the commit point at which the rollback stopped; "": none
 
 	// NotRestored is set if the rollback ran to its end, but the cluster is not as it was. Undo
 	// then lists what differs, with remedies. The operation no longer blocks other changes.
@@ -52,11 +53,11 @@ func (e *UnfinishedOpError) Problems() problem.Problems {
 // commit point if it had reached one. The nodes were read afterwards, and are as they were.
 type UndoneError struct {
 	Cause error
-	Stood string // the commit point that the rollback kept, see Step.Stands; "": everything was rolled back
+	Stood string // the commit point at which the rollback stopped; "": everything was rolled back
 }
 
-// Stood returns the commit point that a plan has kept although it failed with err, or
-// "". See Step.Stands.
+// Stood returns the commit point that a plan had passed when it failed with err, or "". The changes up
+// to that point are committed, and were not rolled back. See Step.Stands.
 func Stood(err error) string {
 	if u, ok := errors.AsType[*UndoneError](err); ok {
 		return u.Stood
@@ -70,3 +71,25 @@ func Stood(err error) string {
 func (e *UndoneError) Error() string { return e.Cause.Error() }
 
 func (e *UndoneError) Unwrap() error { return e.Cause }
+
+func (r *run) unfinishedError(cause, undo error, commitPoint string) error {
+	e := &UnfinishedOpError{ID: r.entry.ID, Node: r.names()[0], Cause: cause, Undo: undo, Stood: commitPoint}
+
+	isFailure := func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored }
+	e.NotRestored = undo != nil && !slices.ContainsFunc(problem.ProblemsOf(undo), isFailure)
+
+	for _, name := range r.names() {
+		if r.nodes[name] != nil {
+			e.Node = name
+			break
+		}
+	}
+	return e
+}
+
+// endedByOther returns the error of a run whose operation another clusterctl has
+// ended. That clusterctl has already reported the outcome.
+func (r *run) endedByOther() error {
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", problem.ToolCommand("status")+" shows what there is now",
+		"operation %s was ended by another clusterctl, while this one was held up", r.entry.ID)}
+}

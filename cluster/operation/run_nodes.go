@@ -2,10 +2,10 @@ package operation
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 )
 
 // node returns the node with this name. If its connection was lost, node connects
@@ -94,7 +94,8 @@ func (r *run) reconnect(ctx context.Context, planned node.PlanNode) (node.Node, 
 			return nil, err
 		}
 		others.AddMachine(n.Address(), f)
-		if planned.Addresses = node.WithoutAddress(planned.Addresses, n.Address()); len(planned.Addresses) == 0 {
+		planned.Addresses = node.WithoutAddress(planned.Addresses, n.Address())
+		if len(planned.Addresses) == 0 {
 			return nil, others.AsError(nil)
 		}
 	}
@@ -126,12 +127,14 @@ func (r *run) isConnected(name string) bool {
 
 // connectedFirst returns the names of the nodes. Those that would have to be dialled again come last.
 func (r *run) connectedFirst() []string {
-	lost := slices.DeleteFunc(r.names(), r.isConnected)
-	return append(withoutNames(r.names(), lost), lost...)
+	lost := lists.Filter(r.names(), func(name string) bool { return !r.isConnected(name) })
+	return append(lists.Without(r.names(), lost), lost...)
 }
 
 // fromEachNode asks nodes at once, and returns their answers by name.
-func fromEachNode[T any](ctx context.Context, r *run, names []string, ask func(node.Node) (T, error)) (map[string]T, error) {
+func fromEachNode[T any](
+	ctx context.Context, r *run, names []string, ask func(node.Node) (T, error),
+) (map[string]T, error) {
 	var mu sync.Mutex
 	answers := map[string]T{}
 	err := node.Each(names, func(name string) error {

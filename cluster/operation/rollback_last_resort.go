@@ -7,36 +7,45 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // failedUndoError reports that Undo has stopped. If it needs members that may never return, the
-// error names a last resort. The open operation would otherwise keep delnode from removing them.
-func (r *run) failedUndoError(ctx context.Context, err error, stood string) error {
+// error names a last resort, because the open operation would keep delnode from removing them.
+func (r *run) failedUndoError(ctx context.Context, err error, commitPoint string) error {
 	unread := r.unreadNodes()
-	present := withoutNames(r.names(), unread)
-	if isForLackOf(unread, err) {
-		if gone := r.askNodes(ctx, present).goneMembers(r.entry.Plan, unread); len(gone) > 0 {
-			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, withoutNames(present, r.op.missing)))
+	if isCausedByAbsence(unread, err) {
+		present := lists.Without(r.names(), unread)
+		seen := r.askNodes(ctx, present)
+		if gone := seen.goneMembers(r.entry.Plan, unread); len(gone) > 0 {
+			err = node.JoinErrors(err, howToGiveUp(r.entry.ID, gone, lists.Without(present, r.op.missing)))
 		}
 	}
-	return r.unfinishedError(r.recovery.explain(errors.New("the operation was interrupted")), err, stood)
+
+	cause := r.recovery.explain(errors.New("the operation was interrupted"))
+	return r.unfinishedError(cause, err, commitPoint)
 }
 
-// isForLackOf reports whether the absence of these nodes explains all of err.
-func isForLackOf(absent []string, err error) bool {
-	return len(absent) > 0 && !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
-		return p.Code == problem.CodeNotRestored || p.Code != problem.CodeQuorum && !slices.Contains(absent, p.Node)
-	})
+// isCausedByAbsence reports whether the absence of these nodes explains every problem in err.
+func isCausedByAbsence(absent []string, err error) bool {
+	for _, p := range problem.ProblemsOf(err) {
+		isExplained := p.Code == problem.CodeQuorum || slices.Contains(absent, p.Node)
+		if !isExplained || p.Code == problem.CodeNotRestored {
+			return false
+		}
+	}
+	return len(absent) > 0
 }
 
 // goneMembers returns the members of a plan among the absent nodes. The result is empty if
 // another node still sees one of them, or does not answer.
-func (s sighting) goneMembers(plan *node.Plan, absent []string) []string {
+func (s snapshot) goneMembers(plan *node.Plan, absent []string) []string {
 	var names []string
 	var ids []node.ID
 	for _, m := range plan.AwaitedMembers() {
 		if slices.Contains(absent, m.Name) && !slices.Contains(names, m.Name) {
-			names, ids = append(names, m.Name), append(ids, m.ID)
+			names = append(names, m.Name)
+			ids = append(ids, m.ID)
 		}
 	}
 	if s.seesMember(ids) || len(s.silentNodes()) > 0 {
