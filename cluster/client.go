@@ -117,12 +117,12 @@ func (c *Client) readCluster(ctx context.Context, t *Task, seeds []node.PlanNode
 	return c.readClusterWithin(ctx, t, seeds, 0)
 }
 
-// readClusterWithin is readCluster with a time limit for each node: see connect.Connector.LookWithin.
+// readClusterWithin is readCluster with a time limit for each node: see connect.Connector.ReadClusterWithin.
 func (c *Client) readClusterWithin(
 	ctx context.Context, t *Task, seeds []node.PlanNode, limit time.Duration,
 ) (map[string]node.Node, error) {
 	return c.readInto(t, func() (*view.View, map[string]node.Node, error) {
-		return c.Connector.inner().LookWithin(ctx, seeds, limit)
+		return c.Connector.inner().ReadClusterWithin(ctx, seeds, limit)
 	})
 }
 
@@ -138,9 +138,9 @@ func (c *Client) readInto(t *Task, read func() (*view.View, map[string]node.Node
 	return nodes, err
 }
 
-// readMachines connects to machines that are about to become nodes: see connect.Connector.LookAtMachines.
+// readMachines connects to machines that are about to become nodes: see connect.Connector.ReadMachines.
 func (c *Client) readMachines(ctx context.Context, specs []NodeSpec, hosts []string) (connect.Machines, error) {
-	return c.Connector.inner().LookAtMachines(ctx, specs, hosts, c.noteReached)
+	return c.Connector.inner().ReadMachines(ctx, specs, hosts, c.noteReached)
 }
 
 // connectToMachines is readMachines as a reported step, and stores the facts in the task.

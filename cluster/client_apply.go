@@ -146,7 +146,7 @@ func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
 // readClusterOrMachines reads the cluster of the targets, or each machine if there is none yet.
 // Another run may be creating it.
 func (c *Client) readClusterOrMachines(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	v, nodes, err := c.Connector.inner().Look(ctx, targets)
+	v, nodes, err := c.Connector.inner().ReadCluster(ctx, targets)
 	if !hasCode(err, problem.CodeNoCluster) {
 		return v, nodes, err
 	}

@@ -105,7 +105,7 @@ func (c *Client) restore(
 		return err
 	}
 	if host, hasDevice := r.ArbiterHost(); hasDevice {
-		r.Arbiter, err = c.Connector.inner().LookAtArbiter(ctx, host)
+		r.Arbiter, err = c.Connector.inner().ReadArbiter(ctx, host)
 		isArbiterGone := err != nil && ctx.Err() == nil && isUnreachable(err)
 		if err != nil && !isArbiterGone {
 			return err

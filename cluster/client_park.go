@@ -64,7 +64,7 @@ func (c *Client) unpark(ctx context.Context, t *Task, s ServiceSpec, parked []*v
 func (c *Client) readParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
 	if len(parked) > 0 {
 		end := c.start("connect to " + problem.AndList(view.NamesOf(parked)))
-		c.Connector.inner().LookAtParked(ctx, v, parked, nodes)
+		c.Connector.inner().ReadParked(ctx, v, parked, nodes)
 		end(nil) // the planner says what it means if one does not answer
 	}
 }

@@ -37,7 +37,7 @@ type queueSpec struct {
 // until Client.LockTimeout has passed.
 func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, error) {
 	if q.place == nil {
-		q.place = c.newPlace(c.Connector.inner().Look)
+		q.place = c.newPlace(c.Connector.inner().ReadCluster)
 	}
 
 	committed := "" // what earlier attempts have changed for good
@@ -119,7 +119,7 @@ func (c *Client) newPlace(read queue.Reader) *queue.Place {
 
 // newLeadingPlace returns a place that makes other runs wait while this one plans: see queue.Place.Leads.
 func (c *Client) newLeadingPlace(command problem.Command) *queue.Place {
-	place := c.newPlace(c.Connector.inner().Look)
+	place := c.newPlace(c.Connector.inner().ReadCluster)
 	self := c.executor()
 	place.Leads = true
 	place.Who = node.Holder{Command: command.String(), User: self.User, Host: self.Host}

@@ -63,5 +63,5 @@ func (v *View) Export(plain *Connector) (*File, problem.Problems) {
 	}
 
 	f, warnings := desired.Export(s)
-	return &File{f}, append(desired.Doubts(v.inner()), warnings...)
+	return &File{f}, append(desired.Uncertainties(v.inner()), warnings...)
 }

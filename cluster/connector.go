@@ -65,14 +65,14 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 // they have in the View. The caller closes them. Look fails only if no seed answers, or if none of
 // them is in a cluster.
 func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*View, map[string]node.Node, error) {
-	v, nodes, err := c.inner().Look(ctx, seeds)
+	v, nodes, err := c.inner().ReadCluster(ctx, seeds)
 	return (*View)(v), nodes, err
 }
 
 // LookAtNewAddresses tries the addresses that s gives to nodes which do not answer at those
 // in corosync.conf. If the machine that answers is the node meant, it is added to v and nodes.
 func (c *Connector) LookAtNewAddresses(ctx context.Context, s LinkChange, v *View, nodes map[string]node.Node) {
-	c.inner().LookAtNewAddresses(ctx, s.Addrs, v.inner(), nodes)
+	c.inner().ReadNewAddresses(ctx, s.Addrs, v.inner(), nodes)
 }
 
 // FindOperations finds the open operations that the seeds, and the nodes that they name, know of.
@@ -87,12 +87,12 @@ func (c *Connector) FindOperations(
 
 // PlanDevice asks the arbiter and the nodes, and returns the plan that adds the quorum device.
 func (c *Connector) PlanDevice(ctx context.Context, s DeviceSpec, v *View, nodes map[string]node.Node) (*node.Plan, error) {
-	arbiter, err := c.inner().LookAtArbiter(ctx, s.Host)
+	arbiter, err := c.inner().ReadArbiter(ctx, s.Host)
 	if err != nil {
 		return nil, err
 	}
 
-	members := connect.LookAtMembers(ctx, v.inner(), nodes, s.Address, planner.QnetdPort(v.inner()))
+	members := connect.ReadDeviceMembers(ctx, v.inner(), nodes, s.Address, planner.QnetdPort(v.inner()))
 	return planner.AddDevice(s, v.inner(), arbiter, members)
 }
 
@@ -107,9 +107,9 @@ func (c *Connector) DeviceStatus(ctx context.Context, v *View, nodes map[string]
 	membersRead := make(chan struct{})
 	go func() {
 		defer close(membersRead)
-		seen = connect.LookAtMembers(ctx, v.inner(), nodes, d.Host, d.Port)
+		seen = connect.ReadDeviceMembers(ctx, v.inner(), nodes, d.Host, d.Port)
 	}()
-	arbiter, err := c.inner().LookAtArbiter(ctx, v.inner().ArbiterTarget())
+	arbiter, err := c.inner().ReadArbiter(ctx, v.inner().ArbiterTarget())
 	<-membersRead
 	return status.NewDevice(v.inner(), seen, arbiter, err)
 }

@@ -19,8 +19,8 @@ import (
 // the quorum device does not vote, and reads the routes and ARP entries of nodes that have lost a peer.
 // v must have been read Closely, and nodes are its connected nodes. No fence device logs in.
 func (c *Connector) Diagnose(ctx context.Context, v *View, nodes map[string]node.Node) []Cause {
-	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().LookAtArbiter)
-	return doctor.LookAhead(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).WithFaults(causes)
+	causes := doctor.Investigate(ctx, v.inner(), nodes, c.inner().ReadArbiter)
+	return doctor.ForecastFailures(ctx, v.inner(), nodes, causes, whatif.Options{SkipsFenceTest: true}).WithFaults(causes)
 }
 
 // Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
@@ -88,7 +88,7 @@ const maxExaminations = 5
 // nodes again, since one fix often removes other causes. It skips a cause whose plan is refused or
 // not approved. It returns the causes that are left. After an error, what was fixed stays fixed.
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]Cause, error) {
-	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().Look), mode: waitOnly}
+	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.inner().ReadCluster), mode: waitOnly}
 	tried := map[string]bool{}
 	examinations := 1
 	for {
@@ -183,7 +183,7 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 	}
 
 	e.view.inner().EachReached(c.noteReached)
-	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().LookAtArbiter)
+	e.causes = doctor.Investigate(ctx, e.view.inner(), e.nodes, conn.inner().ReadArbiter)
 	return e, nil
 }
 
@@ -193,7 +193,7 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
 
 	end := e.client.startReading("forecast failures")
-	outlook := doctor.LookAhead(ctx, e.view.inner(), e.nodes, e.causes, options)
+	outlook := doctor.ForecastFailures(ctx, e.view.inner(), e.nodes, e.causes, options)
 	end(context.Cause(ctx))
 
 	if outlook.Outcomes != nil {
@@ -206,7 +206,7 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 // conclude calls forecastFailures, and returns all that was found.
 func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	outlook := e.forecastFailures(ctx)
-	uncertain := e.client.withCommands(outlook.Doubts)
+	uncertain := e.client.withCommands(outlook.Uncertainties)
 	limits := e.client.withCommands(outlook.Limits)
 	return &Diagnosis{
 		Causes: e.completedCauses(),

@@ -27,7 +27,7 @@ type Gap = events.Gap
 // Events reports what has happened in the cluster of the seeds. It fails if no node's log can be read.
 func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec) (*EventHistory, error) {
 	end := c.startReading("read the logs")
-	v, nodes, err := c.Connector.inner().Fresh().LookEvenIfBroken(ctx, seeds)
+	v, nodes, err := c.Connector.inner().Fresh().ReadClusterEvenIfBroken(ctx, seeds)
 	var h *EventHistory
 	if err == nil {
 		defer CloseAll(nodes)
@@ -66,7 +66,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 	conn := c.Watch(ctx, seeds, 0).client.Connector
 	follower := events.NewFollower(s)
 	for isFirst := true; ; isFirst = false {
-		v, nodes, err := conn.inner().LookEvenIfBroken(ctx, seeds)
+		v, nodes, err := conn.inner().ReadClusterEvenIfBroken(ctx, seeds)
 		if err == nil {
 			seeds = seedsOf(v)
 			err = c.reportNext(ctx, follower, v, nodes, notify)

@@ -94,7 +94,7 @@ func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec,
 		return err
 	}
 
-	members := connect.LookAtMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
+	members := connect.ReadDeviceMembers(ctx, v, nodes, s.Address, planner.QnetdPort(v))
 	p, err := machines.PlanDevice(v, arbiter, members)
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func (c *Client) prepareAndAddDevice(ctx context.Context, t *Task, s DeviceSpec,
 // readEquipment reads which packages and firewalls the machines have.
 func (c *Client) readEquipment(ctx context.Context, machines prepare.Machines) error {
 	end := c.start("look at packages and firewalls")
-	err := machines.Look(ctx)
+	err := machines.Read(ctx)
 	end(err)
 	return err
 }

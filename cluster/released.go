@@ -249,7 +249,7 @@ const (
 	OpReturn     = op.KindRevertNetwork
 	OpUnregister = op.KindUnregisterDevice
 	OpUnstage    = op.KindUnstageFile
-	OpUnswap     = op.KindTakeBackFile
+	OpUnswap     = op.KindRollBackFile
 	OpVotes      = op.KindGiveVotes
 	OpWritable   = op.KindAwaitWritable
 	OpWrite      = op.KindWriteFile

@@ -86,7 +86,7 @@ func (e *examination) findings(ctx context.Context, s ReportSpec, outlook doctor
 	for _, cause := range e.causes {
 		f.Causes = append(f.Causes, cause.WithCommands(report.MarkCommand))
 	}
-	f.NeedsChecking = len(outlook.Doubts) > 0
+	f.NeedsChecking = len(outlook.Uncertainties) > 0
 
 	note := func(what string, err error) {
 		if err != nil {

@@ -45,7 +45,11 @@ func adviceIn(remedy, at, there string) (all []advice) {
 		if m := adviceOnNode.FindStringSubmatch(clause); m != nil {
 			all = append(all, advice{m[1], m[2]})
 		} else if m := adviceThere.FindStringSubmatch(clause); m != nil {
-			all = append(all, advice{there, m[1] + m[2]})
+			if strings.Contains(clause, "stop HA") {
+				all = append(all, advice{there, "systemctl stop pve-ha-lrm pve-ha-crm; " + m[2]})
+			} else {
+				all = append(all, advice{there, m[1] + m[2]})
+			}
 		} else if m := adviceHere.FindStringSubmatch(clause); m != nil && !strings.HasSuffix(m[1], " doctor") {
 			all = append(all, advice{at, m[1]})
 		} else if len(all) > 0 && !strings.HasPrefix(all[len(all)-1].line, "clusterctl") && shellWord.MatchString(clause) {

@@ -53,7 +53,7 @@ func parseUsedIDs(text string) UsedIDs {
 // OwedPath is where a node remembers which nodes left with the key that the
 // cluster still has. The first line is the key's hash, the second has their
 // names.
-const OwedPath = op.OwedPath
+const OwedPath = op.PendingKeyPath
 
 // KeyOwed says that nodes left with the key that has this hash. As soon as the
 // cluster has another key, it means nothing.

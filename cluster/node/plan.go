@@ -315,7 +315,7 @@ func (p *Plan) FirstToUndo(last int) (first int, commitPoint string) {
 		isPassedCommitPoint := s.Stands != "" && i < last
 		if isPassedCommitPoint || s.Do.isIrreversible() {
 			first = i + 1
-			commitPoint = cmp.Or(s.Stands, commitPoint, op.TraitsOf(s.Do.Ops...).Kept)
+			commitPoint = cmp.Or(s.Stands, commitPoint, op.TraitsOf(s.Do.Ops...).Committed)
 		}
 	}
 	return first, commitPoint

@@ -21,7 +21,7 @@ const (
 	OpPending    = op.KindCheckPendingFile
 	OpTest       = op.KindTestConf
 	OpSwap       = op.KindSwapFile
-	OpUnswap     = op.KindTakeBackFile
+	OpUnswap     = op.KindRollBackFile
 	OpAside      = op.KindMoveAside
 	OpRestore    = op.KindRestoreFile
 	OpOwe        = op.KindNoteOldKey

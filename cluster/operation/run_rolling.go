@@ -52,7 +52,7 @@ func (r *run) pausedError(step node.Step, cause error) error {
 // returns "". last is the index of the last step that was begun.
 func commitPointOfPaused(plan *node.Plan, last int) string {
 	for _, step := range plan.Steps[:last+1] {
-		if committed := op.TraitsOf(step.Do.Ops...).Kept; committed != "" {
+		if committed := op.TraitsOf(step.Do.Ops...).Committed; committed != "" {
 			return committed
 		}
 	}

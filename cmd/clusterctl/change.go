@@ -50,8 +50,8 @@ func briefly[R any](call clientCall[R]) clientCall[R] {
 	}
 }
 
-// look reads the cluster that the flags name.
-func (a *app) look(ctx context.Context) (*cluster.View, error) {
+// readCluster reads the cluster that the flags name.
+func (a *app) readCluster(ctx context.Context) (*cluster.View, error) {
 	return callCluster(ctx, a, briefly((*cluster.Client).Look), nil)
 }
 

@@ -168,7 +168,7 @@ func (a *app) askToApply(ctx context.Context, conn *cluster.Connector, all *clus
 			}
 		case p.Offline:
 			questions = append(questions, delnodeQuestion(cluster.DeleteSpec{Nodes: p.Leaving, Offline: true}, p.Task))
-			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+themText(len(p.Leaving)))
+			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+pronounFor(len(p.Leaving)))
 		case p.Plan.StopsAll():
 			questions = append(questions, fmt.Sprintf("Stop corosync on every node of %s, %s, and start it again?", theCluster(p.Plan.Cluster), p.What))
 			asking = append(asking, "stopping the whole cluster to "+p.What)

@@ -206,7 +206,7 @@ func (a *app) confEditFile(ctx context.Context, e *confEdit) error {
 }
 
 func (a *app) confEditCluster(ctx context.Context, o restartOptions) error {
-	seen, err := a.look(ctx)
+	seen, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func (a *app) delnode(ctx context.Context, s cluster.DeleteSpec) error {
 
 // delnodeQuestion returns what is asked before nodes are removed, or "".
 func delnodeQuestion(s cluster.DeleteSpec, t *cluster.Task) string {
-	withoutStopping := "without stopping " + themText(len(s.Nodes))
+	withoutStopping := "without stopping " + pronounFor(len(s.Nodes))
 
 	var how string
 	switch {
@@ -172,8 +172,8 @@ func removeNodes[S any](
 	return r, err
 }
 
-// themText returns the pronoun for n nodes.
-func themText(n int) string {
+// pronounFor returns the pronoun for n nodes.
+func pronounFor(n int) string {
 	if n == 1 {
 		return "it"
 	}

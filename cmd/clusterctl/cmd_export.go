@@ -47,7 +47,7 @@ the file for the same release of corosync as conf show does.`,
 }
 
 func (a *app) exportCluster(ctx context.Context) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}

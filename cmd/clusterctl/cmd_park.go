@@ -76,6 +76,6 @@ func (a *app) park(ctx context.Context, s cluster.ParkSpec) error {
 		return err
 	}
 	_, err = fmt.Fprintf(a.messages(), "parked: %s\nto bring %s back: %s\n", cli.Clean(strings.Join(parked(t), ", ")),
-		themText(len(parked(t))), cli.Clean(a.withFlags(proposal(append([]string{"start"}, parked(t)...)...))))
+		pronounFor(len(parked(t))), cli.Clean(a.withFlags(proposal(append([]string{"start"}, parked(t)...)...))))
 	return err
 }

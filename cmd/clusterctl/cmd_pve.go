@@ -82,7 +82,7 @@ type nodeAddressesJSON struct {
 }
 
 func (a *app) migrationShow(ctx context.Context) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}

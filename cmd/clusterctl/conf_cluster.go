@@ -88,7 +88,7 @@ func (a *app) warnOfNodes(confs []cluster.NodeConf) {
 
 // confShowCluster shows the cluster's file, and which nodes have another one.
 func (a *app) confShowCluster(ctx context.Context, release string) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ type runningJSON struct {
 // confGetCluster prints what is set in the cluster's file. It warns of nodes that have another
 // value in their file, or run with another one.
 func (a *app) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath, release string) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ type fileDiffJSON struct {
 
 // confDiffCluster compares the nodes' files, and each file with the running corosync.
 func (a *app) confDiffCluster(ctx context.Context) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -271,7 +271,7 @@ func (a *app) printFileDiffs(confs []cluster.NodeConf, diff *cluster.ConfDiff) e
 
 // confCheckCluster checks the file of every node as corosync there would see it.
 func (a *app) confCheckCluster(ctx context.Context, release string) error {
-	v, err := a.look(ctx)
+	v, err := a.readCluster(ctx)
 	if err != nil {
 		return err
 	}

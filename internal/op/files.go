@@ -11,7 +11,7 @@ const (
 	KindCheckPendingFile Kind = "pending"
 	KindTestConf         Kind = "test"
 	KindSwapFile         Kind = "swap"
-	KindTakeBackFile     Kind = "unswap"
+	KindRollBackFile     Kind = "unswap"
 	KindMoveAside        Kind = "aside"
 	KindRestoreFile      Kind = "restore"
 	KindNoteOldKey       Kind = "owe"
@@ -26,7 +26,7 @@ var fileKinds = table{
 	KindCheckPendingFile: {file: "file_ops.sh"},
 	KindTestConf:         {file: "file_ops.sh"},
 	KindSwapFile:         {file: "file_ops.sh"},
-	KindTakeBackFile:     {file: "file_ops.sh", flags: RestoresFile},
+	KindRollBackFile:     {file: "file_ops.sh", flags: RestoresFile},
 	KindMoveAside:        {file: "file_ops.sh"},
 	KindRestoreFile:      {file: "file_ops.sh", flags: RestoresFile},
 	KindNoteOldKey:       {file: "file_ops.sh"},
@@ -35,10 +35,10 @@ var fileKinds = table{
 
 // The places on a node that Ops know by themselves.
 const (
-	ConfPath   = "/etc/corosync/corosync.conf"
-	KeyPath    = "/etc/corosync/authkey"
-	JournalDir = "/var/lib/clusterctl"
-	OwedPath   = JournalDir + "/keyowed"
+	ConfPath       = "/etc/corosync/corosync.conf"
+	KeyPath        = "/etc/corosync/authkey"
+	JournalDir     = "/var/lib/clusterctl"
+	PendingKeyPath = JournalDir + "/keyowed"
 )
 
 // Absent stands for the hash of a file that does not exist.
@@ -87,7 +87,7 @@ func (f File) Unstage() Op { return UnstageFile(f.Path) }
 // TakeBack replaces the file by the one with the hash old, if the file is still in place.
 // If old is "", the file from when the operation began comes back.
 func (f File) TakeBack(old string) Op {
-	return Op{Kind: KindTakeBackFile, Path: f.Path, Blob: old, Base: f.Hash}
+	return Op{Kind: KindRollBackFile, Path: f.Path, Blob: old, Base: f.Hash}
 }
 
 // TestInstalledConf lets corosync test the node's corosync.conf as it is.
@@ -128,7 +128,7 @@ func RestoresOnlyPending(o Op) bool { return o.Kind == KindRestoreFile && o.Name
 
 // NoteOldKey remembers that nodes which have left still have the key with this hash.
 func NoteOldKey(hash string, nodes []string) Op {
-	return Op{Kind: KindNoteOldKey, Path: OwedPath, Blob: hash, Name: strings.Join(nodes, " ")}
+	return Op{Kind: KindNoteOldKey, Path: PendingKeyPath, Blob: hash, Name: strings.Join(nodes, " ")}
 }
 
 // KeyHoldersOf returns the nodes of NoteOldKey.

@@ -17,9 +17,9 @@ type kindSpec struct {
 	checkName func(name string) error // refuses an Op.Name that would do harm; nil: none does
 
 	// What the executor must know: see Traits.
-	flags        Flag
-	pendingLimit time.Duration
-	remedy, kept string
+	flags             Flag
+	pendingLimit      time.Duration
+	remedy, committed string
 
 	isPendingForN bool // Op.N has the pendingLimit, in seconds
 

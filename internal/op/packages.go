@@ -29,7 +29,7 @@ var packageKinds = table{
 	KindRelabelFiles:    {file: "prepare.sh", isIrreversible: true, flags: PreparesMachine},
 	KindDownloadUpdates: {file: "upgrade.sh", limit: 3 * packageLimit, flags: RunsPackageManager},
 	KindInstallUpdates: {
-		file: "upgrade.sh", flags: InstallsUpdates, pendingLimit: updateLimit, kept: "packages that were installed stay",
+		file: "upgrade.sh", flags: InstallsUpdates, pendingLimit: updateLimit, committed: "packages that were installed stay",
 		remedy: "fix that on the node, which is out of service; resuming runs the package manager again",
 	},
 	KindAwaitUpdates: {file: "upgrade.sh", limit: 3 * packageLimit},

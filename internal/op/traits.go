@@ -50,8 +50,8 @@ type Traits struct {
 	PendingLimit time.Duration
 	// Remedy says what to do if the Op fails; "" if that depends on the error.
 	Remedy string
-	// Kept says what stays of the Op when the operation is rolled back; "": nothing.
-	Kept string
+	// Committed says what stays of the Op when the operation is rolled back; "": nothing.
+	Committed string
 }
 
 // Has reports whether one of the flags is set.
@@ -67,7 +67,7 @@ func TraitsOf(ops ...Op) Traits {
 			kind.pendingLimit = time.Duration(o.N) * time.Second
 		}
 		all.PendingLimit = max(all.PendingLimit, kind.pendingLimit)
-		all.Remedy, all.Kept = cmp.Or(all.Remedy, kind.remedy), cmp.Or(all.Kept, kind.kept)
+		all.Remedy, all.Committed = cmp.Or(all.Remedy, kind.remedy), cmp.Or(all.Committed, kind.committed)
 	}
 	return all
 }

@@ -287,8 +287,8 @@ func (w *World) Restart() {
 	w.Trouble = trouble
 }
 
-// OwesKey tells whether status says that n3 still has the key.
-func (w *World) OwesKey(t *testing.T) bool {
+// HasPendingKey tells whether status says that n3 still has the key.
+func (w *World) HasPendingKey(t *testing.T) bool {
 	t.Helper()
 	return slices.ContainsFunc(cluster.NewStatus(w.View(t)).Problems, func(p cluster.Problem) bool {
 		return p.Code == cluster.CodeKeyOwed && strings.Contains(p.Message, "n3")

@@ -78,8 +78,8 @@ func Parsed(text string) corosyncconf.Config {
 	return f.Config()
 }
 
-// LookFrom finds the cluster of n1.
-func LookFrom(t *testing.T, connect func(context.Context, cluster.PlanNode) (cluster.Node, error)) *cluster.View {
+// ReadFrom finds the cluster of n1.
+func ReadFrom(t *testing.T, connect func(context.Context, cluster.PlanNode) (cluster.Node, error)) *cluster.View {
 	t.Helper()
 	c := &cluster.Connector{Connect: connect}
 	v, nodes, err := c.Look(t.Context(), []cluster.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})

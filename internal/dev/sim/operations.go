@@ -123,7 +123,7 @@ var operations = map[cluster.OpKind]func(*shell, cluster.Op) error{
 	op.KindUnstageFile:  (*shell).opUnstageFile,
 	op.KindMoveAside:    (*shell).opMoveAside,
 	op.KindSwapFile:     (*shell).opSwapFile,
-	op.KindTakeBackFile: (*shell).opTakeBackFile,
+	op.KindRollBackFile: (*shell).opTakeBackFile,
 	op.KindRestoreFile:  (*shell).opRestoreFile,
 
 	op.KindBlockTraffic:   (*shell).opBlockTraffic,

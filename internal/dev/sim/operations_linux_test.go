@@ -100,7 +100,7 @@ func fileCases() ([]fileCase, map[string][]byte) {
 	put, write, stage, swap := change(op.KindPutFile, v2), change(op.KindWriteFile, v2), change(op.KindStageFile, v2), change(op.KindSwapFile, v2)
 	putKey := node.Op{Kind: op.KindPutFile, Path: key, Blob: hash(newKey), Mode: "0400"}
 	unswap := func(blob string) node.Op {
-		return node.Op{Kind: op.KindTakeBackFile, Path: conf, Blob: blob, Base: hash(v2)}
+		return node.Op{Kind: op.KindRollBackFile, Path: conf, Blob: blob, Base: hash(v2)}
 	}
 	ids := func(cluster string, id uint32, version uint64) node.Op {
 		return node.Op{Kind: op.KindNoteUsedIDs, Name: cluster, N: id, Version: version}

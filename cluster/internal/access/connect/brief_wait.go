@@ -13,7 +13,7 @@ type (
 	hurryKey     struct{} // its value is the ssh.Target.Hurry of a dial
 )
 
-// WithBriefWait returns a context in which Look waits only briefly for a TCP connection to a node that a quorate
+// WithBriefWait returns a context in which ReadCluster waits only briefly for a TCP connection to a node that a quorate
 // partition does not count as a member. It is for reports. A change must not take a slow node for a dead one.
 func WithBriefWait(ctx context.Context) context.Context {
 	return context.WithValue(ctx, briefWaitKey{}, true)

@@ -29,11 +29,11 @@ type Connector struct {
 	// Connect, if it is set, connects to nodes instead of SSH.
 	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
 
-	// Closely makes Look examine the nodes, as doctor does. Look then finds the
+	// Closely makes ReadCluster examine the nodes, as doctor does. ReadCluster then finds the
 	// cluster even if corosync would accept no node's corosync.conf.
 	Closely bool
 
-	// Brief makes Look close each connection once the node has been read. Look then
+	// Brief makes ReadCluster close each connection once the node has been read. ReadCluster then
 	// returns no nodes.
 	Brief bool
 
@@ -48,10 +48,10 @@ type Connector struct {
 	Through *ssh.Dialer
 	Direct  string
 
-	// Cluster, if it is set, is the name that the seeds of Look are known by.
+	// Cluster, if it is set, is the name that the seeds of ReadCluster are known by.
 	Cluster string
 
-	// SavedAddresses has SSH destinations by node name. Look tries them after a member's name and before its link addresses.
+	// SavedAddresses has SSH destinations by node name. ReadCluster tries them after a member's name and before its link addresses.
 	SavedAddresses map[string]string
 
 	answers node.AnswerCache

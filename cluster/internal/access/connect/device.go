@@ -24,8 +24,8 @@ func (c *Connector) OpenArbiter(ctx context.Context, host node.PlanNode) (node.N
 	return n, arbiter, nil
 }
 
-// LookAtArbiter is OpenArbiter for a caller that needs no connection.
-func (c *Connector) LookAtArbiter(ctx context.Context, host node.PlanNode) (*node.Arbiter, error) {
+// ReadArbiter is OpenArbiter for a caller that needs no connection.
+func (c *Connector) ReadArbiter(ctx context.Context, host node.PlanNode) (*node.Arbiter, error) {
 	n, arbiter, err := c.OpenArbiter(ctx, host)
 	if err == nil {
 		_ = n.Close()
@@ -33,9 +33,9 @@ func (c *Connector) LookAtArbiter(ctx context.Context, host node.PlanNode) (*nod
 	return arbiter, err
 }
 
-// LookAtMembers asks all nodes at once about their quorum device. A node that does not
+// ReadDeviceMembers asks all nodes at once about their quorum device. A node that does not
 // answer is left out.
-func LookAtMembers(
+func ReadDeviceMembers(
 	ctx context.Context, v *view.View, nodes map[string]node.Node, host string, port int,
 ) map[string]*node.DeviceMember {
 	seen := map[string]*node.DeviceMember{}

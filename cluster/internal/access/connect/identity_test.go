@@ -13,7 +13,7 @@ import (
 func TestTheNextAddressIsTriedWhenANameLeadsToAnotherCluster(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").Astray(false)
-	n2 := clustertest.LookFrom(t, w.Admin.Connect).Nodes[1]
+	n2 := clustertest.ReadFrom(t, w.Admin.Connect).Nodes[1]
 	if n2.Facts == nil || n2.Facts.Machine != "machine-n2" {
 		t.Errorf("n2 is %+v, error %v", n2.Facts, n2.Err)
 	}
@@ -22,7 +22,7 @@ func TestTheNextAddressIsTriedWhenANameLeadsToAnotherCluster(t *testing.T) {
 func TestAMachineOfAnotherClusterIsNotStopped(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").Astray(true)
-	v := clustertest.LookFrom(t, w.Admin.Connect)
+	v := clustertest.ReadFrom(t, w.Admin.Connect)
 	_, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 	ps := cluster.ProblemsOf(err)
 	if len(ps) != 1 || ps[0].Code != cluster.CodeNotTheNode || !strings.Contains(ps[0].Message, "root@n2 leads to n2, of cluster east") {
@@ -72,7 +72,7 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := clustertest.Running(t, 3, 3, nil)
-			v := clustertest.LookFrom(t, func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
+			v := clustertest.ReadFrom(t, func(ctx context.Context, p cluster.PlanNode) (cluster.Node, error) {
 				n, err := w.Admin.Connect(ctx, p)
 				if err != nil || p.Name != "n2" {
 					return n, err
@@ -92,7 +92,7 @@ func TestWhichMachineIsTheNode(t *testing.T) {
 
 func TestUndoFromElsewhereDoesNotTouchAnotherCluster(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	v := clustertest.LookFrom(t, w.Admin.Connect)
+	v := clustertest.ReadFrom(t, w.Admin.Connect)
 	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, v)
 	if err != nil {
 		t.Fatal(err)
@@ -186,7 +186,7 @@ func TestAKnownClusterWithoutANameMayHaveLostANode(t *testing.T) {
 // interrupted leaves an operation of n1 to n3 open, which only some of them have.
 func interrupted(t *testing.T, w *clustertest.World, with ...string) {
 	t.Helper()
-	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, clustertest.LookFrom(t, w.Admin.Connect))
+	p, err := cluster.PlanStop(cluster.ServiceSpec{Nodes: []string{"n2"}}, clustertest.ReadFrom(t, w.Admin.Connect))
 	if err != nil {
 		t.Fatal(err)
 	}

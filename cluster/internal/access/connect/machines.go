@@ -18,9 +18,9 @@ type Machines struct {
 	Facts []*node.Facts
 }
 
-// LookAtMachines connects to machines and reads their facts. It returns those that
+// ReadMachines connects to machines and reads their facts. It returns those that
 // are connected even if it fails. Each machine also resolves the host names in hosts.
-func (c *Connector) LookAtMachines(
+func (c *Connector) ReadMachines(
 	ctx context.Context, specs []machine.NodeSpec, hosts []string, reached func(name, address string),
 ) (Machines, error) {
 	nodes, err := c.All(ctx, machine.Targets(specs))
@@ -34,7 +34,7 @@ func (c *Connector) LookAtMachines(
 	return Machines{nodes, facts}, err
 }
 
-// FallBackToMembers completes m after LookAtMachines has failed with cause. A reinstalled node whose name does not resolve
+// FallBackToMembers completes m after ReadMachines has failed with cause. A reinstalled node whose name does not resolve
 // has been looked for at its link addresses already, and checked there. Its connection moves from members to m.
 func (m *Machines) FallBackToMembers(
 	ctx context.Context, cause error, specs []machine.NodeSpec, hosts []string, v *view.View, members map[string]node.Node,

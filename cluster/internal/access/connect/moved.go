@@ -9,10 +9,10 @@ import (
 	"clusterctl/cluster/node"
 )
 
-// LookAtNewAddresses tries new addresses, by node name, for nodes which do not answer at those
+// ReadNewAddresses tries new addresses, by node name, for nodes which do not answer at those
 // in corosync.conf. If the machine that answers is the node meant, it is added to v and
 // nodes.
-func (c *Connector) LookAtNewAddresses(ctx context.Context, addrs map[string]string, v *view.View, nodes map[string]node.Node) {
+func (c *Connector) ReadNewAddresses(ctx context.Context, addrs map[string]string, v *view.View, nodes map[string]node.Node) {
 	r := &nodeReader{Connector: c}
 	id := node.NewIdentity(v.Conf, v.ReachedFacts())
 	isMeant := func(target node.PlanNode, f *node.Facts) bool {

@@ -114,8 +114,8 @@ func (r *nodeReader) takeParked(conf *corosyncconf.File, seeds []node.PlanNode) 
 	return parked
 }
 
-// LookAtParked connects to parked nodes of v, and reads their facts into it. The connections are added to nodes.
-func (c *Connector) LookAtParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
+// ReadParked connects to parked nodes of v, and reads their facts into it. The connections are added to nodes.
+func (c *Connector) ReadParked(ctx context.Context, v *view.View, parked []*view.Node, nodes map[string]node.Node) {
 	id, r := identityWithParked(v.Conf, v.ReachedFacts()), &nodeReader{Connector: c}
 	var targets []node.PlanNode
 	for _, n := range parked {

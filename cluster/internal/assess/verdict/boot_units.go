@@ -38,7 +38,7 @@ func ReadBootUnits(ctx context.Context, names []string, nodes map[string]node.No
 	var mu sync.Mutex
 	machines := Machines{}
 	_ = node.Each(names, func(name string) error { // a machine keeps its own error
-		answers, err := LookAtEach(ctx, []string{name}, nodes, "look_at_reboot")
+		answers, err := ReadEach(ctx, []string{name}, nodes, "look_at_reboot")
 		m := ParseMachine(answers[name])
 		if err != nil {
 			m.EnabledErr = err

@@ -57,7 +57,7 @@ func (j *judge) judgeGuests() {
 
 // judgeMigrations records what could go wrong with the guests that move.
 func (j *judge) judgeMigrations(site *pve.Site, forecast pve.Forecast) {
-	for _, p := range forecast.Doubts {
+	for _, p := range forecast.Uncertainties {
 		if p.Severity == problem.Error {
 			j.Outages = append(j.Outages, Outage{Problem: p, Names: []string{lackOfMemory}})
 		} else {

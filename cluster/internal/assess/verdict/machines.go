@@ -66,7 +66,7 @@ func readMachines(ctx context.Context, v *view.View, stops []risk.Stop, nodes ma
 	if slices.ContainsFunc(stops, bootsAgain) {
 		entry = "look_at_reboot"
 	}
-	answers, err := LookAtEach(ctx, names, nodes, entry)
+	answers, err := ReadEach(ctx, names, nodes, entry)
 	if err != nil {
 		return nil, err
 	}
@@ -121,9 +121,9 @@ func (j *judge) judgeCeph(n *view.Node) {
 	}
 }
 
-// LookAtEach runs an entry point of script/upgrade_look.sh on those of the nodes that were reached.
+// ReadEach runs an entry point of script/upgrade_look.sh on those of the nodes that were reached.
 // It returns the sections of each answer by node name.
-func LookAtEach(
+func ReadEach(
 	ctx context.Context, names []string, nodes map[string]node.Node, entry string,
 ) (map[string]map[string]node.Section, error) {
 	answers := map[string]map[string]node.Section{}

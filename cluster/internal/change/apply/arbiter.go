@@ -29,7 +29,7 @@ func (f *forecaster) keepDeviceAddress(ctx context.Context) error {
 // isArbiter reports whether a host has the address of the quorum device, or serves the nodes. One
 // that does not answer counts as another host. The plan that adds it then fails before anything is changed.
 func (f *forecaster) isArbiter(ctx context.Context, host node.PlanNode, address string) bool {
-	arbiter, err := f.Connector.LookAtArbiter(ctx, host)
+	arbiter, err := f.Connector.ReadArbiter(ctx, host)
 	if err != nil {
 		return false
 	}

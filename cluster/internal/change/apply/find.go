@@ -54,7 +54,7 @@ func (f *forecaster) isInFile(seed node.PlanNode) bool {
 // readClusterFrom reads the cluster of the seeds, and refuses one of another name. Machines that are
 // not in its nodelist are left out.
 func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode) error {
-	v, nodes, err := f.Connector.Look(ctx, seeds)
+	v, nodes, err := f.Connector.ReadCluster(ctx, seeds)
 	if err != nil {
 		return err
 	}

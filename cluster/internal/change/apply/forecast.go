@@ -89,7 +89,7 @@ func Forecast(ctx context.Context, seeds []node.PlanNode, r Request) (*Result, e
 	c, err := desired.Compare(f.File, f.view, f.Options)
 	a.Differences, a.Warnings = c.Differences, c.Kept
 	if f.view != nil && (f.CheckOnly || len(c.Steps) == 0) { // otherwise the planners report this
-		a.Warnings = append(a.Warnings, desired.Doubts(f.view)...)
+		a.Warnings = append(a.Warnings, desired.Uncertainties(f.view)...)
 	}
 	switch {
 	case f.CheckOnly && f.view != nil && !problem.ProblemsOf(err).Has(problem.Usage): // other refusals come with a difference
@@ -226,7 +226,7 @@ func (f *forecaster) connectNewcomers(ctx context.Context, newcomers []desired.N
 		f.Connector.ExpectJoining(nil, specs)
 	}
 	end := f.Reading("connect to " + problem.NamesOrCount(machine.NodeNames(specs)))
-	m, err := f.Connector.LookAtMachines(ctx, specs, planner.CreateSpec{Nodes: specs}.Names(), f.Reached)
+	m, err := f.Connector.ReadMachines(ctx, specs, planner.CreateSpec{Nodes: specs}.Names(), f.Reached)
 	if end(err); err == nil {
 		if ps := machine.OwnNames(specs, m.Facts, m.Nodes, f.view); len(ps) > 0 {
 			err = ps
@@ -316,7 +316,7 @@ func (f *forecaster) planJoining(ctx context.Context, p *Plan, makePlan func([]*
 	if err := bare.FollowMembers(ctx, f.view, f.nodes); err != nil {
 		return err
 	}
-	if err := bare.Look(ctx); err != nil {
+	if err := bare.Read(ctx); err != nil {
 		return err
 	}
 	preparation, plan, err := bare.PlanBefore(planFor)
@@ -335,12 +335,12 @@ func (f *forecaster) planDevice(ctx context.Context, s planner.DeviceSpec) (*nod
 	defer func() { _ = host.Close() }()
 	// The daemons of a device that an earlier plan removes are still connected.
 	maps.DeleteFunc(arbiter.Clusters[f.File.Cluster], func(_ node.ID, c node.ArbiterClient) bool { return isNodeOf(f.found, c) })
-	members := connect.LookAtMembers(ctx, f.view, f.nodes, s.Address, planner.QnetdPort(f.view))
+	members := connect.ReadDeviceMembers(ctx, f.view, f.nodes, s.Address, planner.QnetdPort(f.view))
 	if !f.PrepareFirst {
 		return planner.AddDevice(s, f.view, arbiter, members)
 	}
 	bare := prepare.ForDevice(f.view, f.nodes, arbiter.Facts, host)
-	if err := bare.Look(ctx); err != nil {
+	if err := bare.Read(ctx); err != nil {
 		return nil, err
 	}
 	preparation, err := bare.PlanDevice(f.view, arbiter, members)

@@ -55,8 +55,8 @@ func AsDifferences(drift problem.Problems) []Difference {
 	return all
 }
 
-// Doubts warns of the nodes that may not run what the cluster's corosync.conf says.
-func Doubts(v *view.View) problem.Problems {
+// Uncertainties warns of the nodes that may not run what the cluster's corosync.conf says.
+func Uncertainties(v *view.View) problem.Problems {
 	var ps problem.Problems
 	var stopped []string
 	files := v.NewFileJudge()

@@ -26,7 +26,7 @@ func (b builder) startCorosync() []node.Step {
 	}
 	start := b.unitStep("start", "corosync", nodes)
 	switch {
-	case b.Stands != "":
+	case b.CommitPoint != "":
 		most := *b.Back
 		most.Most = true
 		return view.InPhase(start.What, start, node.Step{
@@ -60,7 +60,7 @@ func (b builder) awaitsLinksLast() bool {
 // otherwise the undo of its stop brings it back.
 func (b builder) unitStep(name, unit string, nodes []string) node.Step {
 	step := view.StartStep(b.stepID(name), unit, nodes)
-	step.Do.Soft, step.Stands = b.Stands != "", b.Stands
+	step.Do.Soft, step.Stands = b.CommitPoint != "", b.CommitPoint
 	if b.Purpose != risk.Start {
 		step.Undo = nil
 	}
@@ -131,10 +131,10 @@ func (b builder) resetBootOps() []node.Op {
 	return []node.Op{op.ResetBoot(pacemaker.Unit)}
 }
 
-// checkAllStarted fails for the nodes that a start with Stands has gone on without, and for a lack of quorum.
+// checkAllStarted fails for the nodes that a start with a CommitPoint has gone on without, and for a lack of quorum.
 // Its steps have no undo.
 func (b builder) checkAllStarted() []node.Step {
-	if b.Stands == "" {
+	if b.CommitPoint == "" {
 		return nil
 	}
 	first := checkUnitRuns(companion.QdeviceUnit, b.deviceNodes())

@@ -130,7 +130,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 			"its name is that of a running member of cluster %s, with node id %d, which is another machine", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
 		ps.Add(problem.CodePmxcfs, f.Node,
-			"if its join was interrupted, run pmxcfs -l there, and try again; otherwise: "+problem.ToolCommand("doctor"),
+			"if its join was interrupted, stop HA and run pmxcfs -l there, and try again; otherwise: "+problem.ToolCommand("doctor"),
 			"it is in the nodelist of cluster %s already, and pmxcfs does not run there", name)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
 		ps.Add(problem.CodeExists, f.Node,

@@ -346,7 +346,7 @@ func (d *deleting) planUnlistingOfDown() error {
 	needsTieBreaker := conf.Quorum.AutoTieBreaker && len(conf.Nodes) == 2 && r.quorate && t.Votes < t.Quorum
 	if needsTieBreaker {
 		r.planExpected(t.Votes)
-		r.noRollback = d.commitText()
+		r.commitPoint = d.commitText()
 	}
 
 	c, err := d.beginUnlisting(d.down)
@@ -360,7 +360,7 @@ func (d *deleting) planUnlistingOfDown() error {
 	r.planChange(c)
 	if needsTieBreaker {
 		r.addCommitPoint(d.commitText())
-		r.noRollback = ""
+		r.commitPoint = ""
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	}
 
 	// without the votes of the device, those of the nodes may be too few
-	r.noRollback = "the cluster has its quorum device"
+	r.commitPoint = "the cluster has its quorum device"
 	return r.planEdit("give the quorum device its votes", func(f *corosyncconf.File) error {
 		f.Root().Section("quorum").Section("device").Unset("votes")
 		return nil

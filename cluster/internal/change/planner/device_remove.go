@@ -68,7 +68,7 @@ func (r *rollout) planNoDevice() error {
 	const removed = "the quorum device is removed"
 	now := r.conf.Config()
 	present := votesOfMembers(now, r.members) + now.DeviceVotes()
-	r.noRollback = removed // a single node could not return to the device: it would expect its vote before it has it
+	r.commitPoint = removed // a single node could not return to the device: it would expect its vote before it has it
 	c, err := r.beginEdit("remove the quorum device", r.dropDevice)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (r *rollout) planNoDevice() error {
 	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.TryExpectVotes(present)}}}
 	c.undoLast = []node.Act{off}
 	r.planChange(c)
-	r.noRollback = ""
+	r.commitPoint = ""
 
 	gainsQuorum := !r.quorate && len(r.members) > 0 && r.plannedTally().Quorate
 	if gainsQuorum {

@@ -264,7 +264,7 @@ func TestARemovedNodeNeverGetsTheNewKey(t *testing.T) {
 			t.Errorf("it is in %s", path)
 		}
 	}
-	if w.OwesKey(t) {
+	if w.HasPendingKey(t) {
 		t.Error("status says that n3 has the key")
 	}
 }
@@ -310,7 +310,7 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 					}
 					w.SettledOn(t, "n1", "n2")
 					w.HaveKey(t, map[bool][]byte{true: clustertest.NewKey, false: clustertest.Key}[end == "resume"], "n1", "n2")
-					if owes := w.OwesKey(t); owes != (end != "resume") {
+					if owes := w.HasPendingKey(t); owes != (end != "resume") {
 						t.Errorf("a new key is owed: %v", owes)
 					}
 					if n3 := w.Machine("n3"); n3.File(cluster.KeyPath) != "" || n3.Active("corosync") {
@@ -362,7 +362,7 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.HaveKey(t, clustertest.Key, "n1", "n2", "n5")
-			if w.OwesKey(t) != tt.owes {
+			if w.HasPendingKey(t) != tt.owes {
 				t.Errorf("a new key is owed: %v", !tt.owes)
 			}
 		})
@@ -403,7 +403,7 @@ func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 			if err := w.CarryOut(t, planDelete(t, w.View(t))); err != nil {
 				t.Fatal(err)
 			}
-			if said := cluster.NewStatus(w.View(t)).Problems.Error(); !w.OwesKey(t) || !strings.Contains(said, c.remedy) {
+			if said := cluster.NewStatus(w.View(t)).Problems.Error(); !w.HasPendingKey(t) || !strings.Contains(said, c.remedy) {
 				t.Errorf("status says: %s", said)
 			}
 			w.Trouble = nil // an edit by hand keeps the version
@@ -412,7 +412,7 @@ func TestStatusRemembersAKeyThatDelnodeCannotChange(t *testing.T) {
 				m.SetFile(cluster.ConfPath, strings.Replace(m.Running(), c.old, c.next, 1))
 			}
 			w.Machine("n1").Reload()
-			if w.OwesKey(t) {
+			if w.HasPendingKey(t) {
 				t.Error("status still warns, although the key is another one")
 			}
 		})

@@ -35,14 +35,14 @@ type rollout struct {
 	force       bool          // whether the admin accepts a loss of quorum
 	device      bool          // whether the quorum device votes on all members, if there is one
 
-	// If noRollback is set, the next file cannot be rolled back, because that could cost quorum.
+	// If commitPoint is set, the next file cannot be rolled back, because that could cost quorum.
 	// An undo finishes installing it. The text is shown to the user.
-	noRollback string
-	conf       *corosyncconf.File
-	version    uint64 // the config_version planned last
-	back       uint64 // the version under which the next rollout is undone
-	top        uint64 // the highest version of all, including those for the rollback
-	count      int    // number of rollouts planned so far
+	commitPoint string
+	conf        *corosyncconf.File
+	version     uint64 // the config_version planned last
+	back        uint64 // the version under which the next rollout is undone
+	top         uint64 // the highest version of all, including those for the rollback
+	count       int    // number of rollouts planned so far
 
 	joining []*node.Facts // the machines that become nodes
 

@@ -151,7 +151,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 		ID:     r.stepID("stage"),
 		What:   what,
 		Class:  node.ClassPrepare,
-		Stands: r.noRollback,
+		Stands: r.commitPoint,
 		Phase:  cmp.Or(c.stagePhase, c.phase),
 		Do:     node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
 		Undo:   []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
@@ -203,7 +203,7 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 	}
 
 	rollbackTo := c.old
-	if r.noRollback != "" {
+	if r.commitPoint != "" {
 		rollbackTo = c.conf
 	}
 

@@ -218,7 +218,7 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Memb
 
 	request := outofservice.Request{Stop: s.stopOf(risk.Start, nodes), Back: joined}
 	if s.All || s.Each {
-		request.Stands = WhatStartedRuns
+		request.CommitPoint = StartCommitPoint
 	}
 
 	up := outofservice.For(v, request)
@@ -234,9 +234,9 @@ func startSteps(s ServiceSpec, v *view.View, nodes []string, members []node.Memb
 	return steps
 }
 
-// WhatStartedRuns is the commit point after each start of a whole cluster, as after a power cut. A node that does not
+// StartCommitPoint is the commit point after each start of a whole cluster, as after a power cut. A node that does not
 // start must not keep the others down, so nothing is undone.
-const WhatStartedRuns = "what could be started runs"
+const StartCommitPoint = "what could be started runs"
 
 // Stop plans the stop of nodes. A plan without steps means that none of them runs.
 func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {

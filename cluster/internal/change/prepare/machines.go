@@ -20,7 +20,7 @@ import (
 	"clusterctl/ssh"
 )
 
-// Machines are connected machines that may lack something. Look reads what they have, and
+// Machines are connected machines that may lack something. Read reads what they have, and
 // the methods Plan... then plan the rest.
 type Machines struct{ all []*bareMachine }
 
@@ -60,8 +60,8 @@ func ForDevice(v *view.View, nodes map[string]node.Node, arbiter *node.Facts, ho
 	return ms
 }
 
-// Look asks all machines at once for their packages and firewalls.
-func (ms Machines) Look(ctx context.Context) error {
+// Read asks all machines at once for their packages and firewalls.
+func (ms Machines) Read(ctx context.Context) error {
 	return node.Each(ms.all, func(m *bareMachine) (err error) {
 		m.equipment, err = node.PreparedMachineOf(m.node).Equipment(ctx, slices.Concat(m.packages, m.extras))
 		return node.WrapError(m.facts.Node, err)

@@ -36,7 +36,7 @@ func Read(ctx context.Context, chosen []*view.Node, nodes map[string]node.Node, 
 	if verb == "upgrade" {
 		entry = "look_at_updates"
 	}
-	answers, err := verdict.LookAtEach(ctx, view.NamesOf(chosen), nodes, entry)
+	answers, err := verdict.ReadEach(ctx, view.NamesOf(chosen), nodes, entry)
 	all := Surveys{}
 	for name, sec := range answers {
 		all[name] = parseSurvey(sec)

@@ -17,21 +17,21 @@ import (
 
 // Outlook is what doctor learns from the forecast of every single failure.
 type Outlook struct {
-	Outcomes []whatif.Outcome // nil: there is no forecast
-	Faults   []Cause
-	Doubts   problem.Problems // what has to be checked before a failover can be trusted, the most definite first
-	Limits   problem.Problems // the failures that the cluster is not built to survive, one for each kind
+	Outcomes      []whatif.Outcome // nil: there is no forecast
+	Faults        []Cause
+	Uncertainties problem.Problems // what has to be checked before a failover can be trusted, the most definite first
+	Limits        problem.Problems // the failures that the cluster is not built to survive, one for each kind
 }
 
 // forecastLimit keeps a tool that hangs from holding back the other findings.
 const forecastLimit = 2 * time.Minute
 
-// LookAhead asks whatif, unless one of the causes that were found so far has to be repaired first.
-func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause, options whatif.Options) Outlook {
+// ForecastFailures asks whatif, unless one of the causes that were found so far has to be repaired first.
+func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.Node, causes []Cause, options whatif.Options) Outlook {
 	var o Outlook
 	if slices.ContainsFunc(causes, Cause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
-			o.Doubts.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
+			o.Uncertainties.Warn(problem.CodeNotKnown, "", "", "fence logins and failovers are checked only when the other causes are gone")
 		}
 		return o
 	}
@@ -39,7 +39,7 @@ func LookAhead(ctx context.Context, v *view.View, nodes map[string]node.Node, ca
 	defer cancel()
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Doubts.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
+		o.Uncertainties.Warn(problem.CodeNotKnown, "", problem.ToolCommand("whatif")+" asks again",
 			"it is not known which failures the cluster survives: %s", problem.ProblemsOf(err)[0].Message)
 	}
 	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
@@ -68,7 +68,7 @@ func (o *Outlook) addWeaknesses(all []whatif.Weakness, causes []Cause) {
 
 	slices.SortStableFunc(uncertain, func(a, b whatif.Weakness) int { return cmp.Compare(vagueness(a), vagueness(b)) })
 	for _, w := range uncertain {
-		o.Doubts = append(o.Doubts, noteOf(w, w.Describe()+whereItShows(w)))
+		o.Uncertainties = append(o.Uncertainties, noteOf(w, w.Describe()+whereItShows(w)))
 	}
 
 	o.Limits = summarizeLimits(limits)

@@ -86,7 +86,7 @@ func TestWeaknessesAreRanked(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o := doctor.OutlookOf(tt.links, tt.found...)
-			if diff := cmp.Diff(tt.doubts, messages(o.Doubts)); diff != "" {
+			if diff := cmp.Diff(tt.doubts, messages(o.Uncertainties)); diff != "" {
 				t.Errorf("doubts (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(tt.limits, messages(o.Limits)); diff != "" {

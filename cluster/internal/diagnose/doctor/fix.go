@@ -217,7 +217,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 		Stands: "all have a corosync.conf that corosync takes",
 	})
 	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
-	start := outofservice.Request{Stop: risk.Stop{Purpose: risk.Start, Nodes: names}, Back: back, Stands: planner.WhatStartedRuns}
+	start := outofservice.Request{Stop: risk.Stop{Purpose: risk.Start, Nodes: names}, Back: back, CommitPoint: planner.StartCommitPoint}
 	p.Steps = append(p.Steps, outofservice.For(mended, start).Up()...)
 	if t.Quorate {
 		pacemaker.WarnOfStartupFencing(&p.Notes, mended, names, away)

@@ -26,7 +26,7 @@ func TestAfterAPowerCutTheOthersStartWithoutANewMachine(t *testing.T) {
 		w.Machine(name).Stop("corosync")
 	}
 	w.Reinstall(t, "n3", false)
-	p, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.LookFrom(t, w.Admin.Connect))
+	p, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestAfterAPowerCutTheOthersStartWithoutANewMachine(t *testing.T) {
 	}
 	cluster.CloseAll(nodes)
 	w.AddAgain(t, "n3")
-	if s := cluster.NewStatus(clustertest.LookFrom(t, w.Admin.Connect)); len(s.Problems) > 0 {
+	if s := cluster.NewStatus(clustertest.ReadFrom(t, w.Admin.Connect)); len(s.Problems) > 0 {
 		t.Errorf("in the end: %v", s.Problems)
 	}
 }
@@ -51,7 +51,7 @@ func TestALostKeyOfAClusterThatIsStoppedHasAWayOut(t *testing.T) {
 		w.Machine(name).Stop("corosync")
 	}
 	w.Machine("n3").SetFile(cluster.KeyPath, "")
-	_, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.LookFrom(t, w.Admin.Connect))
+	_, err := cluster.PlanStart(cluster.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	if got := cluster.ProblemsOf(err); len(got) != 1 || !strings.HasPrefix(got[0].Remedy, "clusterctl conf sync --from n1") {
 		t.Errorf("got %v", err)
 	}
@@ -67,7 +67,7 @@ func TestConfSyncLeavesANewMachineAlone(t *testing.T) {
 		return nil
 	})
 	w.Reinstall(t, "n3", true)
-	p, err := cluster.PlanSync(cluster.SyncSpec{}, clustertest.LookFrom(t, w.Admin.Connect), nil)
+	p, err := cluster.PlanSync(cluster.SyncSpec{}, clustertest.ReadFrom(t, w.Admin.Connect), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,9 @@ import (
 // Forecast says what becomes of the guests that run on the nodes of a stop.
 type Forecast struct {
 	Guests []risk.Guest
-	// Doubts are warnings, and errors for a node that gets more guests from HA than it has memory for.
-	Doubts problem.Problems
-	Risks  []risk.Risk // a guest may fail or lose a device, depending on what HA does
+	// Uncertainties are warnings, and errors for a node that gets more guests from HA than it has memory for.
+	Uncertainties problem.Problems
+	Risks         []risk.Risk // a guest may fail or lose a device, depending on what HA does
 }
 
 // Place chooses a node for each guest of a stop that is to migrate, among preferred if possible. It returns the stop
@@ -141,7 +141,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 	}
 	likely := p.roomiest(fit)
 	if p.free[likely] -= g.Needs; p.free[likely] < 0 {
-		p.Doubts.Add(problem.CodeHAGuest, from, "make room first: HA does not check memory",
+		p.Uncertainties.Add(problem.CodeHAGuest, from, "make room first: HA does not check memory",
 			"HA moves %s, although no other node has %d MiB left for it", g.ID, g.Needs)
 	}
 	return fate

@@ -203,7 +203,7 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 		for _, risk := range f.Risks {
 			doubts += risk.Message
 		}
-		if err := f.Doubts.Err(); err != nil {
+		if err := f.Uncertainties.Err(); err != nil {
 			doubts += err.Error()
 		}
 		if doubts == "" != (c.doubt == "") || !strings.Contains(doubts, c.doubt) {

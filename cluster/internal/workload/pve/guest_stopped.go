@@ -34,7 +34,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 		g := RunningGuest{GuestConfig: c, IsKnown: true}
 		target, reason := p.chooseOfflineTarget(g, from, targets)
 		if target == "" {
-			p.Doubts.Warn(problem.CodeGuests, from, "", "%s is stopped, and stays there: %s", c.ID, reason)
+			p.Uncertainties.Warn(problem.CodeGuests, from, "", "%s is stopped, and stays there: %s", c.ID, reason)
 			continue
 		}
 		fate := p.moving(g, from)
@@ -42,7 +42,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 		p.Guests = append(p.Guests, fate)
 	}
 	if len(left) > 0 {
-		p.Doubts.Warn(problem.CodeGuests, from, "to move them too, give --stopped",
+		p.Uncertainties.Warn(problem.CodeGuests, from, "to move them too, give --stopped",
 			"stopped guests and templates stay there, and are out of reach while the node is off: %s", problem.AndList(left))
 	}
 }

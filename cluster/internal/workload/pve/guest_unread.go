@@ -15,7 +15,7 @@ var unreadSettings = risk.Settings{Kind: "setting"}
 
 // StartRisks returns why it is not known whether a guest starts on each of some nodes, where no obstacle was found.
 func (s *Site) StartRisks(g RunningGuest, nodes []string) []risk.Risk {
-	d := s.findDoubts(g, nodes)
+	d := s.findUnknowns(g, nodes)
 	d.checkColdStart()
 	return d.risks
 }
@@ -36,7 +36,7 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 		if fate.To == "" {
 			targets, _ = s.ChoicesOfHA(fate.ID, online)
 		}
-		d := s.findDoubts(guests[i], targets)
+		d := s.findUnknowns(guests[i], targets)
 		if fate.Effect == risk.Restarts {
 			d.checkColdStart()
 		} else {
@@ -67,8 +67,8 @@ func appendNewRisks(risks, more []risk.Risk) []risk.Risk {
 	return risks
 }
 
-// guestDoubts collects what is not known about the move of one guest.
-type guestDoubts struct {
+// guestUnknowns collects what is not known about the move of one guest.
+type guestUnknowns struct {
 	site    *Site
 	guest   RunningGuest
 	from    *Host
@@ -76,9 +76,9 @@ type guestDoubts struct {
 	risks   []risk.Risk
 }
 
-// findDoubts checks what matters for both a live migration and a start.
-func (s *Site) findDoubts(g RunningGuest, targets []string) *guestDoubts {
-	d := &guestDoubts{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
+// findUnknowns checks what matters for both a live migration and a start.
+func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
+	d := &guestUnknowns{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
 	d.risks = unreadSettings.Unread("datacenter.cfg", s.datacenter.findUnread()...)
 	if !g.IsKnown {
 		d.add("check that /etc/pve answers on "+g.node, "the configuration of %s cannot be read", g.ID)
@@ -92,13 +92,13 @@ func (s *Site) findDoubts(g RunningGuest, targets []string) *guestDoubts {
 	return d
 }
 
-func (d *guestDoubts) add(remedy, format string, args ...any) {
+func (d *guestUnknowns) add(remedy, format string, args ...any) {
 	d.risks = appendNewRisks(d.risks, []risk.Risk{{
 		Code: problem.CodeNotKnown, Subject: d.guest.ID, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy,
 	}})
 }
 
-func (d *guestDoubts) targetsWhere(isMatch func(*Host) bool) (names []string) {
+func (d *guestUnknowns) targetsWhere(isMatch func(*Host) bool) (names []string) {
 	for _, name := range d.targets {
 		if h := d.site.Inventory[name]; h != nil && isMatch(h) {
 			names = append(names, name)
@@ -107,7 +107,7 @@ func (d *guestDoubts) targetsWhere(isMatch func(*Host) bool) (names []string) {
 	return names
 }
 
-func (d *guestDoubts) checkSettings(c GuestConfig) {
+func (d *guestUnknowns) checkSettings(c GuestConfig) {
 	unread := unreadSettings.Unread(c.ID, c.unread...)
 	for i, r := range unread {
 		unread[i].Remedy = "check that the other nodes have all that " + r.Subject + " needs"
@@ -119,7 +119,7 @@ func (d *guestDoubts) checkSettings(c GuestConfig) {
 	}
 }
 
-func (d *guestDoubts) checkStorage(v Volume) {
+func (d *guestUnknowns) checkStorage(v Volume) {
 	id := d.guest.ID
 	st, isDefined := d.site.storages[v.Storage]
 	if !isDefined {
@@ -139,12 +139,12 @@ func (d *guestDoubts) checkStorage(v Volume) {
 	}
 }
 
-func (d *guestDoubts) mayChangeVendor() bool {
+func (d *guestUnknowns) mayChangeVendor() bool {
 	return len(d.targetsWhere(func(h *Host) bool { return h.cpu.vendor != d.from.cpu.vendor })) > 0
 }
 
 // checkInheritedMTUs finds the NICs that may have taken a larger MTU from their bridge than a target allows. A live migration keeps it.
-func (d *guestDoubts) checkInheritedMTUs() {
+func (d *guestUnknowns) checkInheritedMTUs() {
 	inheritsByDefault := !d.from.QEMU.isBefore(qemuVersion{10, 0}) // since Proxmox VE 9
 	for _, nic := range d.guest.mtus {
 		names := d.targetsWhere(func(h *Host) bool { return h.mtus[nic.bridge] > 0 && h.mtus[nic.bridge] < d.from.mtus[nic.bridge] })
@@ -157,7 +157,7 @@ func (d *guestDoubts) checkInheritedMTUs() {
 }
 
 // checkColdStart checks what a live migration leaves out: a start writes cloud-init's drive, and applies pending changes.
-func (d *guestDoubts) checkColdStart() {
+func (d *guestUnknowns) checkColdStart() {
 	g := d.guest
 	for _, v := range g.snippets {
 		d.checkStorage(v)

@@ -57,7 +57,7 @@ func (s *Site) AddRecovery(e *risk.Effects, members []string, sides []risk.Side)
 	}
 	e.AddChecked("HA's rules and the guests' settings")
 	e.AddUntested("the watchdog and a real start of the guests")
-	r.addDoubts()
+	r.addUnknowns()
 	r.lost = lists.Without(members, running)
 	r.targets = s.recoveryNodes(r.lost, r.online)
 	r.recoverAll(quorate)
@@ -86,11 +86,11 @@ func (r *recovery) addUnprotectedGuest(id, reason, remedy string) {
 	r.AddRisk(risk.Risk{Code: problem.CodeGuests, Subject: id, Resources: []string{id}, Message: reason, Remedy: remedy, IsByDesign: true})
 }
 
-func (r *recovery) addGuestDoubt(id, remedy, format string, args ...any) {
+func (r *recovery) addGuestUnknown(id, remedy, format string, args ...any) {
 	r.AddRisk(risk.Risk{Code: problem.CodeNotKnown, Subject: id, IsUnknown: true, Message: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
-func (r *recovery) addDoubts() {
+func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
 		r.AddUnknown("see ha-manager status", "the state of HA is unknown: %v", r.HA.Err)
 	}
@@ -145,7 +145,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 		r.addStoppedGuest(g.ID, "all other nodes are offline or in maintenance mode", "bring one back into service; ha-manager status shows them")
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestDoubt(g.ID, "see ha-manager status", "HA expects %s on %s, but it runs elsewhere", g.ID, from)
+		r.addGuestUnknown(g.ID, "see ha-manager status", "HA expects %s on %s, but it runs elsewhere", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
@@ -154,7 +154,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	case r.mayBeCrowdedOut(g.ID, r.lost, r.online): // lost nodes are fenced in any order
 		r.AddRisk(r.crowdedOut(g.ID))
 	case slices.ContainsFunc(r.rules.together[g.ID], func(id string) bool { return cmp.Or(r.targets[id], to) != to }):
-		r.addGuestDoubt(g.ID, "list the guests that belong together in one rule", // HA does not merge all chains of rules
+		r.addGuestUnknown(g.ID, "list the guests that belong together in one rule", // HA does not merge all chains of rules
 			"HA starts %s apart from guests that it has to stay with, and may move them again", g.ID)
 	}
 	move := risk.Move{ID: g.ID, From: from, To: to, ReplicaSeconds: r.oldestReplica(g, from, []string{to})}
@@ -170,14 +170,14 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 	}
 	for _, other := range choices {
 		if reason, remedy := r.whatKeepsDown(g, other); reason != "" {
-			r.addGuestDoubt(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
+			r.addGuestUnknown(g.ID, remedy, "HA may also choose %s for %s, where it cannot start: %s", other, g.ID, reason)
 		}
 	}
 	for _, risk := range r.StartRisks(g, choices) {
 		r.AddRisk(risk)
 	}
 	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping != "" }); i >= 0 {
-		r.addGuestDoubt(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
+		r.addGuestUnknown(g.ID, "see Datacenter, Resource Mappings", "%s needs a free device of the mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
 		r.AddRisk(risk.Risk{

@@ -18,7 +18,7 @@ func (r *recovery) checkReplicas(g RunningGuest, from string, choices []string) 
 			r.AddRisk(fault)
 		}
 		if err := r.replicationOn(job.target).datasetsErr; err != nil {
-			r.addGuestDoubt(g.ID, "see zpool status there", "it is not known which replicas %s has: %v", job.target, err)
+			r.addGuestUnknown(g.ID, "see zpool status there", "it is not known which replicas %s has: %v", job.target, err)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (c *reconciling) reconcileConf(changes []Change) {
 	merged, reason := c.mergeConfs(changes, confs)
 	for _, change := range changes {
 		if reason == "" || change.isOnlyVersion() {
-			c.result.Kept = append(c.result.Kept, change)
+			c.result.Preserved = append(c.result.Preserved, change)
 		} else {
 			c.result.Conflicts = append(c.result.Conflicts, Conflict{change, reason})
 		}
@@ -314,9 +314,9 @@ func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift ui
 			ops = append(ops, op.NewFile(o.Path, "0644", hash).Stage("").On(o.Node))
 			o.Blob = hash
 			o.Base = ""
-		case o.Kind == op.KindTakeBackFile && o.Base == node.Absent:
+		case o.Kind == op.KindRollBackFile && o.Base == node.Absent:
 			o.Blob = hash
-		case o.Kind == op.KindTakeBackFile:
+		case o.Kind == op.KindRollBackFile:
 			o = op.NewFile(o.Path, "0644", hash).Put().On(o.Node)
 		default:
 			o.Blob = hash

@@ -33,7 +33,7 @@ func (c *reconciling) reconcileFile(change Change) {
 	hasNothingToUndo := c.Undoes && change.Base.Hash == change.Before.Hash && change.Path != node.PVEConfPath
 	if wouldLowerVersion || hasNothingToUndo {
 		c.rewriteFor(change.Node, change.Path, leaveAlone)
-		c.result.Kept = append(c.result.Kept, change)
+		c.result.Preserved = append(c.result.Preserved, change)
 		return
 	}
 	if isConf && c.Plan.Blobs[change.Now.Hash] != nil { // an earlier attempt has written it
@@ -48,12 +48,12 @@ func (c *reconciling) reconcileFile(change Change) {
 	}
 
 	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op { return []node.Op{change.withMerged(o, merged)} })
-	c.result.Kept = append(c.result.Kept, change)
+	c.result.Preserved = append(c.result.Preserved, change)
 }
 
 // withMerged returns an Op that installs the merged content instead. merged maps old hashes to new ones.
 func (c Change) withMerged(o node.Op, merged map[string]string) node.Op {
-	if o.Kind == op.KindRestoreFile || o.Kind == op.KindTakeBackFile {
+	if o.Kind == op.KindRestoreFile || o.Kind == op.KindRollBackFile {
 		o = op.NewFile(o.Path, c.Mode, c.resultOf(o)).Put()
 	}
 
@@ -146,7 +146,7 @@ func (c Change) overwrite(o node.Op) []node.Op {
 		}
 		o.Base = ""
 		return []node.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
-	case op.KindTakeBackFile:
+	case op.KindRollBackFile:
 		changed := o
 		changed.Base = c.Now.Hash
 		if o.Base == c.Base.Hash {

@@ -49,7 +49,7 @@ type Result struct {
 	Plan      *node.Plan
 	CatchUp   []node.Act        // run before the steps that are resumed
 	Blobs     map[string][]byte // the contents that Plan needs, and the journals lack
-	Kept      []Change
+	Preserved []Change
 	Conflicts []Conflict // Plan overwrites them; it may run only if the admin insists
 }
 
@@ -237,7 +237,7 @@ func (r Rest) mayHaveWritten(o node.Op, c Change) bool {
 // installs reports whether an Op puts its Blob in place.
 func installs(o node.Op) bool {
 	kinds := []node.OpKind{
-		op.KindPutFile, op.KindSwapFile, op.KindTakeBackFile,
+		op.KindPutFile, op.KindSwapFile, op.KindRollBackFile,
 		op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf,
 	}
 	return o.Blob != "" && slices.Contains(kinds, o.Kind)
@@ -372,7 +372,7 @@ func (r Result) LowersVersion() bool {
 
 // AcceptedOn returns the files that the operation may now replace on a node.
 func (r Result) AcceptedOn(name string) (accepted []op.AcceptedFile) {
-	for _, c := range r.Kept {
+	for _, c := range r.Preserved {
 		if c.Node == name {
 			accepted = append(accepted, op.AcceptedFile{Path: c.Path, Hash: c.Now.Hash})
 		}

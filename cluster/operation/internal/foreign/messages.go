@@ -84,7 +84,7 @@ func (r Result) Notes(operation string) (ps problem.Problems) {
 		}
 		nodes[text] = append(nodes[text], c.Node)
 	}
-	for _, c := range r.Kept {
+	for _, c := range r.Preserved {
 		if !c.isOnlyVersion() {
 			add(c, "that change is kept")
 		}

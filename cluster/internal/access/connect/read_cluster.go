@@ -14,19 +14,19 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// Look reads the cluster that the seeds belong to. It connects to the seeds, learns
+// ReadCluster reads the cluster that the seeds belong to. It connects to the seeds, learns
 // from them which other nodes the cluster has, and connects to those. The nodes
 // stay connected, under the names that they have in the View. The caller closes
 // them.
 //
-// Look fails only if no seed answers, or if none of them is in a cluster.
-func (c *Connector) Look(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	return c.LookWithin(ctx, seeds, 0)
+// ReadCluster fails only if no seed answers, or if none of them is in a cluster.
+func (c *Connector) ReadCluster(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	return c.ReadClusterWithin(ctx, seeds, 0)
 }
 
-// LookWithin is Look, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
+// ReadClusterWithin is ReadCluster, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
 // asked first, and the other nodes in up to two more rounds. Each round has that time.
-func (c *Connector) LookWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
+func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
 	r := &nodeReader{Connector: c, limit: limit}
 	r.askAll(ctx, seeds, nil)
 	for i := range r.found {
@@ -92,12 +92,12 @@ func (r *nodeReader) withPVEAddress(member node.PlanNode) node.PlanNode {
 	return member
 }
 
-// LookEvenIfBroken finds the cluster even if corosync would accept no node's corosync.conf.
-func (c *Connector) LookEvenIfBroken(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	v, nodes, err := c.Look(ctx, seeds)
+// ReadClusterEvenIfBroken finds the cluster even if corosync would accept no node's corosync.conf.
+func (c *Connector) ReadClusterEvenIfBroken(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
+	v, nodes, err := c.ReadCluster(ctx, seeds)
 	if slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeConfigInvalid }) {
 		c.Closely = true
-		return c.Look(ctx, seeds)
+		return c.ReadCluster(ctx, seeds)
 	}
 	return v, nodes, err
 }
