@@ -222,7 +222,7 @@ func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Nod
 	return err
 }
 
-// runPlan hands a plan to Client.Execute, or else to operation.Executor.Run.
+// runPlan hands a plan to operation.Executor.Run. Other programs can set Client.Execute instead; clusterctl does not.
 // If a step fails, the executor has already tried the rollback when this returns.
 func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 	if c.Execute != nil {

@@ -162,6 +162,9 @@ func (b backward) restartInstead(ctx context.Context, name, id string, reloadErr
 func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) }
 
 // doOps runs Ops on a node, and reports their warning if there is one.
+//
+// This is where the executor leaves Go. Over SSH, n.Do calls the shell function op_KIND of internal/script for each Op,
+// such as op_start for "start corosync". If one fails, its output is the error: for a unit, the end of its journal.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
 	if err := r.awaitPacemakerFor(ctx, n, ops, limit); err != nil {
 		return err

@@ -22,7 +22,8 @@ type outcomeError struct{ error }
 
 func (e outcomeError) Unwrap() error { return e.error }
 
-// exitCode returns the exit code for err. The variable exitCodes lists what they mean.
+// exitCode returns the exit code for err. A failed change exits with 1 (ExitFailed) if its rollback was verified, and
+// otherwise with 5 (ExitPartial). The variable exitCodes has the help text for all codes.
 func exitCode(ctx context.Context, err error) int {
 	if err == nil {
 		return cli.ExitOK

@@ -45,6 +45,18 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 // way, one reload adds only as many votes as the cluster can take without
 // losing quorum (see countAffordable).
 //
+// These are the usual steps for one new node. A rollback undoes them from the last one up:
+//
+//	step     does                                                its undo
+//	stage    the members test a file that lists the node         remove the staged file
+//	prepare  the new node gets that file and the key             restore its files and units
+//	swap     the members replace their corosync.conf             reload the old file, under a higher version
+//	reload   the members load it
+//	start    corosync starts on the new node                     stop it
+//	         stage, swap and reload again give the node its vote
+//
+// None of them is a commit point. testdata/plans.txt shows the plan with all its Ops.
+//
 // A listed node that was reinstalled keeps its node id and its votes. If its
 // addresses are the same, no other node changes.
 func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, error) {
