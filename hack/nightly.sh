@@ -27,6 +27,8 @@ part random-schedules simulate TestRandomSchedules -first $((night * seeds + 1))
 # 31 nights have every single fault.
 part single-faults simulate TestEverySingleFault -first $((night % 31 + 31)) -every 31
 part forecasts simulate 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -first $((night * seeds + 1)) -pairs 200
+part whatif simulate TestWhatIfEqualsTheOutcome -forecasts 5000
+part verdicts "$go" test -vet=off ./cluster/internal/assess/verdict -count=1 -timeout 0 -run TestEveryCommandObeysOKToStop -args -clusters 5000
 part fuzzing make fuzz FUZZTIME=10s
 
 if [ -n "$failed" ]; then

@@ -80,15 +80,16 @@ lab)
   need debootstrap debootstrap
   need /usr/share/keyrings/debian-archive-keyring.gpg debian-archive-keyring
   need apt-get apt
+  need dpkg-deb dpkg
   need systemd-nspawn systemd-container
   need unshare util-linux
   need ip iproute2
   need nft nftables
+  need age age
   need ssh openssh-client
   ;;
 long)
   need ansible-playbook ansible-core
-  need age age
   need chromium chromium
   if has_apt; then
     get_promtool

@@ -4,7 +4,6 @@ package test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -182,7 +181,7 @@ func TestNodeQuorumDeviceIsFinishedOrUndone(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 1, Arbiter: true})
 	s.must(cli.ExitOK, s.create()...)
-	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
+	random := moments(t)
 	withDevice := false
 	for round := range rounds(t, 4) {
 		args, steps := []string{"qdevice", "add", "q1"}, 7

@@ -5,7 +5,6 @@ package test
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -249,8 +248,9 @@ func TestNodeUpgradePauses(t *testing.T) {
 
 	t.Log("clusterctl is killed again and again")
 	s.killMidway("n2", append([]string{"upgrade"}, quickTurns...)...)
+	random := moments(t)
 	for range 9 {
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond+rand.N(time.Second))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(200+random.IntN(1000))*time.Millisecond)
 		out, err := other.command(ctx, "-H", "n1", "op", "resume").CombinedOutput()
 		cancel()
 		t.Logf("%v: %s", err, out)

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,12 +15,14 @@ import (
 // present call. ToolCommand makes a command that gets them.
 func TestCommandsInMessagesAreData(t *testing.T) {
 	var files []string
-	for _, pattern := range []string{"../*.go", "../*/*.go", "../internal/*/*.go"} {
-		found, err := filepath.Glob(pattern)
-		if err != nil || len(found) == 0 {
-			t.Fatal(pattern, found, err)
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".go" {
+			files = append(files, path)
 		}
-		files = append(files, found...)
+		return err
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatal(files, err)
 	}
 	command := regexp.MustCompile(`\bclusterctl (-H|%s|add|check|conf|create|delnode|disable|doctor|enable|expected|join|key|link|nodes|op|pve|restart|separate|start|status|stop)\b`)
 	for _, file := range files {

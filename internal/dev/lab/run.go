@@ -23,7 +23,7 @@ type program struct{ name, pkg string }
 var programs = []program{
 	{"debootstrap", "debootstrap"}, {"systemd-nspawn", "systemd-container"}, {"ip", "iproute2"}, {"nft", "nftables"},
 	{"ssh", "openssh-client"}, {"ssh-keygen", "openssh-client"}, {"nsenter", "util-linux"}, {"unshare", "util-linux"},
-	{"apt-get", "apt"}, // it downloads the packages of nodes, and need not manage the host
+	{"apt-get", "apt"}, {"dpkg-deb", "dpkg"}, // for the packages of nodes; they need not manage the host
 }
 
 // searchPath is $PATH and the directories of system programs, which a root shell from su(1) lacks.

@@ -10,7 +10,7 @@ import (
 // scriptRunner answers the scripts that a command runs outside its plan.
 type scriptRunner func(ctx context.Context, c *conn, command ssh.Command) ([]byte, error)
 
-// scriptShell makes a connection a remote.Shell. Without one, planners skip the checks that need a script.
+// scriptShell makes a connection a script.Shell. Without one, planners skip the checks that need a script.
 type scriptShell struct {
 	to  *conn
 	run scriptRunner

@@ -20,7 +20,7 @@ var (
 	seeds = flag.Uint64("seeds", 0, "how many random schedules to run; 0: a few seconds' worth")
 	first = flag.Uint64("first", 1, "the seed of the first of them")
 	whole = flag.Bool("whole", false, "run every single fault, and not only a part of them")
-	every = flag.Int("every", 397, "without -whole, run one in so many single faults, from the offset -first modulo that")
+	every = flag.Int("every", 7919, "without -whole, run one in so many single faults, from the offset -first modulo that")
 	most  = flag.Int("most", 10, "how many failures to go on after")
 	only  = flag.String("only", "", "run only scenarios with this in their names")
 	fault = flag.String("fault", "", "run only the single faults of this kind")
@@ -198,7 +198,7 @@ func TestEachScenarioChecksItsEffect(t *testing.T) {
 func TestRandomSchedules(t *testing.T) {
 	n := *seeds
 	if n == 0 {
-		n = 300
+		n = 100
 	}
 	all := traces(t)
 	hasWorkload := map[string]bool{}

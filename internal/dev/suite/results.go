@@ -13,7 +13,10 @@ import (
 
 // Results is a file with the results of the tests and checks of one source tree, one line for each run.
 type Results struct {
-	Path   string
+	Path string
+	// Verify, if set, is called before each result is recorded. If it fails, the result is dropped.
+	Verify func() error
+
 	passed []string
 }
 
@@ -40,6 +43,12 @@ func (r *Results) HasPassed(name string) bool { return slices.Contains(r.passed,
 
 // Add records a result. It is safe for concurrent use.
 func (r *Results) Add(name string, hasPassed bool) error {
+	if r.Verify != nil {
+		if err := r.Verify(); err != nil {
+			return err
+		}
+	}
+
 	result := "FAIL"
 	if hasPassed {
 		result = "ok"

@@ -33,6 +33,7 @@ func runRelease(ctx context.Context, runner *suite.Runner, tests []suite.Test, i
 	if err != nil {
 		return err
 	}
+	results.Verify = func() error { return checkUnchanged(tree) }
 	runner.Results = results
 
 	pending := lists.Filter(tests, func(t suite.Test) bool { return !results.HasPassed(t.String()) })
@@ -47,7 +48,6 @@ func runRelease(ctx context.Context, runner *suite.Runner, tests []suite.Test, i
 	if len(pending) > 0 && ctx.Err() == nil {
 		failures = append(failures, buildAndRun(ctx, runner, pending))
 	}
-	failures = append(failures, checkUnchanged(tree, results))
 
 	if ctx.Err() != nil {
 		return errors.New("release: interrupted; run the same command again to continue")
@@ -81,11 +81,11 @@ func runCheck(ctx context.Context, results *suite.Results, target string) error 
 	return errors.Join(err, results.Add(name, err == nil))
 }
 
-// checkUnchanged warns of results that may belong to other sources than those for which they are recorded.
-func checkUnchanged(tree string, results *suite.Results) error {
+// checkUnchanged fails if the sources are no longer those for which the results are recorded.
+func checkUnchanged(tree string) error {
 	now, err := suite.SourceTree(".")
 	if err != nil || now == tree {
 		return err
 	}
-	return fmt.Errorf("the source tree changed during the run, so the latest results in %s are unreliable", results.Path)
+	return errors.New("the source tree changed during the run, so this result is not recorded")
 }
