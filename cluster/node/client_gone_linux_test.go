@@ -17,7 +17,7 @@ import (
 func TestAWaitReleasesTheLockWhenClusterctlHasGone(t *testing.T) {
 	const imitations = `
 hang() { echo begun >"$DIR/fifo"; read -r _ <"$DIR/end"; }
-systemctl() { if [ "$1" = is-active ]; then echo active; else hang; fi; }
+systemctl() { case $1 in is-active) echo active ;; kill | -q) ;; *) hang ;; esac; }
 timeout() { [ "$2" = ha-manager ] || hang; }
 sleep() { hang; }
 cibadmin() { :; }

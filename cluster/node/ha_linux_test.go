@@ -26,6 +26,7 @@ uname() { echo "$host.example.com"; }
 is_pve_writable() { [ "$host" != cut-off ]; }
 is_unit_up() { true; }
 was_active() { true; }
+systemctl() { true; }
 sleep() { SECONDS=$((SECONDS + 1000)); }
 timeout() { if [ "$2" = systemctl ]; then return 124; else "${@:4}"; fi; }
 "$2" 2>&1 && echo done

@@ -162,12 +162,16 @@ op_vacant() { # the name lists the guests that may stay
   done
 }
 
-# op_dismiss: sends the signal itself. systemd would stop one daemon after the other, each by a Perl program that
-# sends the same signal, and then sleeps for a second. These programs still run, but side by side.
-op_dismiss() {
+# signal_ha_daemon: the unit's stop command is a Perl program, which needs a second to start. It then sends this same
+# signal, and sleeps for another second unless the daemon has exited already.
+signal_ha_daemon() {
   if systemctl -q is-active "$unit"; then
     systemctl kill --kill-who=main --signal=TERM "$unit" 2>/dev/null
   fi
+}
+
+op_dismiss() { # only in older journals, which stop both daemons side by side
+  signal_ha_daemon
   systemctl stop --no-block --job-mode=ignore-dependencies "$unit"
 }
 
@@ -177,6 +181,7 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
   if [[ $unit == pve-ha-lrm && -n $(list_ha_guests "$HA_ACTIVE") ]] && is_ha_ignoring; then
     return 0 # HA is disarmed: pve-ha-lrm would take the watchdog, and never exit
   fi
+  signal_ha_daemon
   if ! while_connected timeout 300 systemctl stop "$unit"; then
     fail "$unit has not ended after five minutes; $(describe_stuck_ha)"
   fi
