@@ -93,6 +93,10 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 			s.awaitWritable(subject)
 			continue
 		}
+		if strings.Contains(c.Remedy, "ask again in a few seconds") {
+			s.awaitWritable(subject)
+			continue
+		}
 		todo := choose(adviceIn(c.Remedy, at, cmp.Or(c.Node, subject)), way)
 		if c.Command != "" && (c.Code == "half-done" || way == inward || len(todo) == 0) {
 			todo = slices.Insert(todo, 0, advice{at, c.Command})

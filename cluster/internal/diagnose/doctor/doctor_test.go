@@ -557,3 +557,19 @@ func TestDoctorCountsTheVoteOfADeadArbiter(t *testing.T) {
 		}
 	}
 }
+
+func TestASplitRightAfterAStartMayNotBeOne(t *testing.T) {
+	for age, wantsRetry := range map[time.Duration]bool{2 * time.Second: true, time.Minute: false} {
+		w := clustertest.WithPVE(t, 3, 3)
+		w.Machine("n3").Side(1)
+		v := w.ExaminedView(t)
+		f := v.Nodes[2].Facts
+		f.Clock = time.Now()
+		f.Signs.Started = f.Clock.Add(-age)
+
+		c := cluster.Diagnose(v)[0]
+		if c.Code != cluster.CodePartition || strings.Contains(c.Remedy, "has just started on n3") != wantsRetry {
+			t.Errorf("started %v ago: %s: %s", age, c.Message, c.Remedy)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusterctl/cluster/internal/assess/status"
 	"clusterctl/cluster/internal/model/view"
@@ -207,12 +208,30 @@ func (d *diagnosis) addWhereCut(c *Cause) {
 		return
 	}
 	c.remedy = "nothing on the nodes explains it: look at the switches and what filters between them"
+	if names := d.justStarted(); len(names) > 0 {
+		c.remedy = "corosync has just started on " + problem.AndList(names) + " and may still be joining, so ask again in a few seconds; " +
+			"if the split remains, " + c.remedy
+	}
 	if small := d.status.Partitions[len(d.status.Partitions)-1]; len(small) == 1 {
 		c.Node, c.nodes = small[0], small
 	}
 	if files := d.splitAdvice(); files != "" {
 		c.remedy += "; then " + files
 	}
+}
+
+// joinTime is how long a corosync that has just started may be alone in a sound cluster.
+const joinTime = 10 * time.Second
+
+// justStarted returns the nodes on which corosync may not have had the time to join.
+func (d *diagnosis) justStarted() []string {
+	var names []string
+	d.eachExamined(func(n *view.Node, s *node.Signs) {
+		if !s.Started.IsZero() && n.Facts.Clock.Sub(s.Started) < joinTime {
+			names = append(names, n.Name)
+		}
+	})
+	return names
 }
 
 // splitAdvice says which files to keep after a split in which both sides were changed.
