@@ -74,7 +74,9 @@ func TestNodePVEInterruptedRemoval(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.on("n3", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
-	s.on("n3", "systemctl -q disable pve-guests") // without quorum, it delays the end of a boot
+	// Without quorum, these two delay the end of a boot by minutes.
+	s.on("n3", `systemctl -q disable pve-guests
+printf '[Service]\nExecStartPre=\n' | install -D -m 644 /dev/stdin /etc/systemd/system/pveproxy.service.d/no-wait.conf`)
 	s.interrupt("n3", func(s pveSite) { s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf") }, []manualStep{
 		{name: "migrate", do: onNode("n3", "mv /etc/pve/local/qemu-server/100.conf /etc/pve/nodes/n2/qemu-server/")},
 		{name: "power-off", do: func(s pveSite) {

@@ -561,6 +561,7 @@ func TestDoctorCountsTheVoteOfADeadArbiter(t *testing.T) {
 func TestASplitRightAfterAStartMayNotBeOne(t *testing.T) {
 	for age, wantsRetry := range map[time.Duration]bool{2 * time.Second: true, time.Minute: false} {
 		w := clustertest.WithPVE(t, 3, 3)
+		w.Trouble = nil
 		w.Machine("n3").Side(1)
 		v := w.ExaminedView(t)
 		f := v.Nodes[2].Facts

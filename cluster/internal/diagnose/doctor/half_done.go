@@ -37,6 +37,9 @@ func (d *diagnosis) findHalfDone() {
 		if h.Procedure == pve.Join { // what the members remember of its id is about an earlier node
 			c.explaining(problem.CodeOwed)
 		}
+		if h.Node.Conf == nil && view.IsActive(h.Node) { // it is a member of its own partition, under its old id
+			c.explaining(problem.CodeUnknownMember)
+		}
 		if d.lacksOnlyHalfDone() {
 			c.explaining(problem.CodeNotQuorate).Message += "; the cluster has no quorum without it"
 		}
