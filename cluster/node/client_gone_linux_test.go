@@ -17,7 +17,7 @@ import (
 func TestAWaitReleasesTheLockWhenClusterctlHasGone(t *testing.T) {
 	const imitations = `
 hang() { echo begun >"$DIR/fifo"; read -r _ <"$DIR/end"; }
-systemctl() { case $1 in is-active) echo active ;; kill | -q) ;; *) hang ;; esac; }
+systemctl() { case $* in is-active*) echo active ;; kill* | -q* | *--no-block*) ;; *) hang ;; esac; }
 timeout() { [ "$2" = ha-manager ] || hang; }
 sleep() { hang; }
 cibadmin() { :; }

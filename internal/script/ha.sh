@@ -162,17 +162,17 @@ op_vacant() { # the name lists the guests that may stay
   done
 }
 
-# signal_ha_daemon: the unit's stop command is a Perl program, which needs a second to start. It then sends this same
-# signal, and sleeps for another second unless the daemon has exited already.
-signal_ha_daemon() {
+# begin_ha_stop OPTION...: the unit's stop command is a Perl program that needs a second to start, sends SIGTERM, and
+# sleeps for another second. With this earlier signal the daemon exits meanwhile, and ignores a second one.
+begin_ha_stop() {
   if systemctl -q is-active "$unit"; then
     systemctl kill --kill-who=main --signal=TERM "$unit" 2>/dev/null
   fi
+  systemctl stop --no-block "$@" "$unit"
 }
 
 op_dismiss() { # only in older journals, which stop both daemons side by side
-  signal_ha_daemon
-  systemctl stop --no-block --job-mode=ignore-dependencies "$unit"
+  begin_ha_stop --job-mode=ignore-dependencies
 }
 
 op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog running, which then resets the node
@@ -181,7 +181,7 @@ op_quiet() { # the unit is one of HA. If it is killed, it leaves the watchdog ru
   if [[ $unit == pve-ha-lrm && -n $(list_ha_guests "$HA_ACTIVE") ]] && is_ha_ignoring; then
     return 0 # HA is disarmed: pve-ha-lrm would take the watchdog, and never exit
   fi
-  signal_ha_daemon
+  begin_ha_stop
   if ! while_connected timeout 300 systemctl stop "$unit"; then
     fail "$unit has not ended after five minutes; $(describe_stuck_ha)"
   fi

@@ -278,7 +278,8 @@ write_conf_while_running() {
   [[ -s $database/config.db && ! -e /etc/pve/corosync.conf ]] || return
   rm -rf "$backup.tmp" || return
   install -d -m 0700 "${backup%/*}" "$backup.tmp" || return
-  sqlite3 -batch -init /dev/null "$database/config.db" ".backup '$backup.tmp/config.db'" 2>/dev/null </dev/null || return
+  # Without -readonly, sqlite3 would delete the write-ahead log that pmxcfs still writes to.
+  sqlite3 -batch -readonly -init /dev/null "$database/config.db" ".backup '$backup.tmp/config.db'" 2>/dev/null </dev/null || return
   sync "$backup.tmp/config.db" "$backup.tmp" || return
   mv "$backup.tmp" "$backup" || return
   sync "${backup%/*}" || return
