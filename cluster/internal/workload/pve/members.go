@@ -1,6 +1,7 @@
 package pve
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,6 +31,7 @@ type member struct {
 	unconfigured map[string]string // by running guest without a file on this node, the file that another node has
 	certified    []string          // the nodes that have a certificate in its /etc/pve
 
+	opensslErr           error  // why the certificate could not be checked
 	certificateErr       string // why the node's certificate is of no use
 	servesOldCertificate bool
 }
@@ -77,16 +79,22 @@ func parseMember(out []byte, targets []string) *member {
 	for file := range strings.FieldsSeq(r.Text("certified", "list the certificates", 1)) {
 		m.certified = append(m.certified, path.Base(path.Dir(file)))
 	}
-	if r.Has("verify") { // 1 and 2 are openssl's own answers; any other status says nothing about the certificate
-		for _, section := range []string{"verify", "certificate-key", "own-key"} {
-			r.Text(section, "openssl", 1, 2)
-		}
-	}
 	m.err = r.Err()
-	if m.err == nil {
+	if m.opensslErr = findOpenSSLFailure(sec); m.opensslErr == nil {
 		m.certificateErr = parseCertificate(sec)
 	}
 	return m
+}
+
+// findOpenSSLFailure returns why openssl has not answered. 1 and 2 are its own statuses for a bad certificate or key.
+func findOpenSSLFailure(sec map[string]node.Section) error {
+	r := script.NewReader(sec)
+	for _, name := range []string{"verify", "certificate-key", "own-key"} {
+		if r.Has(name) {
+			r.Text(name, "openssl", 1, 2)
+		}
+	}
+	return r.Err()
 }
 
 // parseCertificate returns what is wrong with the node's certificate, or "".
@@ -132,11 +140,13 @@ func (members Members) FindFaults(v *view.View) []Fault {
 	var faults []Fault
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m, f := members[name], v.Node(name).Facts
-		if m.err != nil {
+		if err := cmp.Or(m.err, m.opensslErr); err != nil {
 			faults = append(faults, Fault{
 				Code: problem.CodeNotKnown, Node: name, Message: "it is not known whether Proxmox VE can use it",
-				Evidence: []string{m.err.Error()}, IsWarning: true,
+				Evidence: []string{err.Error()}, IsWarning: true,
 			})
+		}
+		if m.err != nil {
 			continue
 		}
 		faults = append(faults, m.findUnconfigured(name)...)
