@@ -42,7 +42,9 @@ func adviceIn(remedy, at, there string) (all []advice) {
 	remedy = strings.NewReplacer("cluster's", "cluster’s", "root's", "root’s").Replace(remedy)
 	for _, clause := range remedyClause.FindAllString(remedy, -1) {
 		clause = strings.TrimSpace(clause)
-		if m := adviceOnNode.FindStringSubmatch(clause); m != nil {
+		if len(all) > 0 && !strings.HasPrefix(all[len(all)-1].line, "clusterctl") && shellWord.MatchString(clause) {
+			all[len(all)-1].line += "; " + clause
+		} else if m := adviceOnNode.FindStringSubmatch(clause); m != nil {
 			all = append(all, advice{m[1], m[2]})
 		} else if m := adviceThere.FindStringSubmatch(clause); m != nil {
 			if strings.Contains(clause, "stop HA") {
@@ -52,15 +54,13 @@ func adviceIn(remedy, at, there string) (all []advice) {
 			}
 		} else if m := adviceHere.FindStringSubmatch(clause); m != nil && !strings.HasSuffix(m[1], " doctor") {
 			all = append(all, advice{at, m[1]})
-		} else if len(all) > 0 && !strings.HasPrefix(all[len(all)-1].line, "clusterctl") && shellWord.MatchString(clause) {
-			all[len(all)-1].line += "; " + clause
 		}
 	}
 	return all
 }
 
 // shellWord begins the later commands of a script for this machine, which is not quoted.
-var shellWord = regexp.MustCompile(`^(systemctl|pmxcfs|rm|kill) `)
+var shellWord = regexp.MustCompile(`^(systemctl|pmxcfs|mv|rm|kill) `)
 
 // choose returns the commands that lead in a direction, after those that both directions need. If there is none, it
 // returns those of the other direction: the admin has to get the node working first.
@@ -97,7 +97,10 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 			s.awaitWritable(subject)
 			continue
 		}
-		todo := choose(adviceIn(c.Remedy, at, cmp.Or(c.Node, subject)), way)
+		todo := adviceIn(c.Remedy, at, cmp.Or(c.Node, subject))
+		if way == outward || !strings.Contains(c.Remedy, "finish the removal first") {
+			todo = choose(todo, way)
+		}
 		if c.Command != "" && (c.Code == "half-done" || way == inward || len(todo) == 0) {
 			todo = slices.Insert(todo, 0, advice{at, c.Command})
 		}

@@ -74,17 +74,32 @@ func TestNodePVEInterruptedRemoval(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.on("n3", "echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf")
+	s.on("n3", `printf 'kvm: 0\nmemory: 48\nonboot: 1\n' >/etc/pve/local/qemu-server/102.conf`)
 	// Without quorum, these two delay the end of a boot by minutes.
 	s.on("n3", `systemctl -q disable pve-guests
 printf '[Service]\nExecStartPre=\n' | install -D -m 644 /dev/stdin /etc/systemd/system/pveproxy.service.d/no-wait.conf`)
-	s.interrupt("n3", func(s pveSite) { s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf") }, []manualStep{
+	checkGuests := func(s pveSite) {
+		s.on("n1", "grep memory /etc/pve/nodes/n2/qemu-server/100.conf && grep onboot /etc/pve/nodes/*/qemu-server/102.conf")
+		if s.Node("n3").State() != lab.Off {
+			s.on("n3", "! grep -s qmstart /var/log/pve/tasks/{active,index} && ! pgrep -f 'qemu-server/102[.]pid'")
+			s.on("n3", "test -e /etc/pve/corosync.conf || test ! -e /etc/pve/local/qemu-server/102.conf")
+		}
+	}
+	s.interrupt("n3", checkGuests, []manualStep{
 		{name: "migrate", do: onNode("n3", "mv /etc/pve/local/qemu-server/100.conf /etc/pve/nodes/n2/qemu-server/")},
 		{name: "power-off", do: func(s pveSite) {
 			try(s.site, s.Node("n3").Kill(s.t.Context()))
 			s.await("n3 has left", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s"), "Total votes:      2") })
+			s.on("n1", "mv /etc/pve/nodes/n3/qemu-server/102.conf /etc/pve/nodes/n2/qemu-server/") // n3 does not learn of that
 		}},
 		{name: "delnode", do: onNode("n1", "pvecm delnode n3")},
-		{name: "power-on", do: func(s pveSite) { try(s.site, s.Node("n3").Boot(s.t.Context())) }, at: "n3"}, // the manual forbids it
+		{name: "power-on", at: "n3", do: func(s pveSite) { // the manual forbids it
+			try(s.site, s.Node("n3").Boot(s.t.Context()))
+			s.on("n3", "systemctl -q enable --runtime pve-guests && systemctl start --no-block multi-user.target")
+			s.await("pve-guests waits for quorum", func() bool {
+				return strings.Contains(s.on("n3", "journalctl -b -u pve-guests"), "waiting for quorum")
+			})
+		}},
 	})
 }
 
@@ -128,7 +143,7 @@ func (s pveSite) awaitWritable(name string) {
 func (s pveSite) saveState() {
 	s.onEach(`mkdir -p /root/saved/var/lib/pve-cluster /var/lib/clusterctl
 cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /root/.ssh /root/saved
-sqlite3 /var/lib/pve-cluster/config.db '.backup /root/saved/var/lib/pve-cluster/config.db'`)
+sqlite3 -readonly /var/lib/pve-cluster/config.db '.backup /root/saved/var/lib/pve-cluster/config.db'`)
 }
 
 // restoreState takes less time than a new cluster. Guests keep running.

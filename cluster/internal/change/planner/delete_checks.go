@@ -158,7 +158,8 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 		if n.Facts == nil {
 			remedy := fmt.Sprintf("remove %s and %s on it before it is connected to this network again", node.ConfPath, node.KeyPath)
 			if commands := pve.HowToLeaveByHand(v); commands != "" {
-				remedy = "before it is connected to this network again, on it: " + commands
+				remedy = "before it is connected to this network again, on it: " + commands +
+					"; before its next boot, remove the guests that the cluster has on other nodes from its /etc/pve/local"
 			}
 			ps.Warn(problem.CodeOffline, n.Name, remedy,
 				"it is removed from the nodelist without being stopped; it must not come back with its old files")

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
+	"clusterctl/internal/text"
 )
 
 // ofHalfDoneNode has the codes of the problems that status finds on a node that is partly in the cluster.
@@ -31,6 +33,9 @@ func (d *diagnosis) findHalfDone() {
 		message := fmt.Sprintf("its %s is half done: %s", h.Procedure, h.State)
 		if len(h.OwnGuests) > 0 {
 			message += "; only its own /etc/pve has " + problem.AndList(h.OwnGuests)
+		}
+		if len(h.StaleGuests) > 0 {
+			message += "; do not start " + describeStale(h.StaleGuests) + " there, which the cluster has on another node"
 		}
 		c := d.add(rankHung, problem.CodeHalfDone, h.Node, d.bothDirections(h), "%s", message)
 		c.explains, c.hides = slices.Clone(ofHalfDoneNode), true
@@ -55,6 +60,14 @@ func (d *diagnosis) findHalfDone() {
 			c.addEvidence(view.NodeProblem(h.Node.Name, h.Node.Err).Message)
 		}
 	}
+}
+
+func describeStale(guests []pve.StaleGuest) string {
+	var numbers []string
+	for _, g := range guests {
+		numbers = append(numbers, g.Number)
+	}
+	return text.SingularOrPlural(len(numbers), "guest ", "guests ") + problem.AndList(numbers)
 }
 
 // lacksOnlyHalfDone reports whether the cluster has no quorum, and all nodes that it misses are half done.
@@ -97,22 +110,25 @@ func (d *diagnosis) wayIn(h pve.HalfDone) string {
 	case h.LacksOnlyCertificate:
 		return ": " + view.CommandOnNode(n, pve.FinishJoin)
 	}
-	words := []string{"add", n.Name}
-	if n.Conf == nil {
-		words = append(words, "--force")
-	}
+
 	effect := ", which replaces its /etc/pve with the cluster's"
+	var flags []string
 	if len(h.OwnGuests) > 0 {
-		words, effect = append(words, "--keep-guests"), effect+" and brings "+problem.AndList(h.OwnGuests)+" along"
+		effect += " and brings " + problem.AndList(h.OwnGuests) + " along"
+		flags = []string{"--keep-guests"}
 	}
-	return effect + ": " + problem.ToolCommand(words...)
+	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
+		join := strings.Join(append([]string{pve.JoinCommand(d.v)}, flags...), " ")
+		return effect + ", finish the removal first, and then " + onConsole(n, join)
+	}
+	return effect + ": " + problem.ToolCommand(append([]string{"add", n.Name}, flags...)...)
 }
 
 // wayOut says how the node becomes a machine of its own, as the end of a sentence. It keeps its /etc/pve.
 func (d *diagnosis) wayOut(h pve.HalfDone) string {
 	switch n := h.Node; {
 	case n.Conf == nil:
-		return ": " + view.CommandOnNode(n, pve.HowToLeaveByHand(d.v))
+		return ": " + view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...))
 	case n.Facts == nil && d.v.CountsMember(n.Conf.ID):
 		return ", finish it first, and then run: " + problem.ToolCommand("delnode", n.Name, "--purge")
 	case n.Facts == nil:

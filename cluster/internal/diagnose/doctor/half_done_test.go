@@ -2,7 +2,9 @@ package doctor_test
 
 import (
 	"errors"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"clusterctl/cluster"
@@ -152,5 +154,24 @@ func TestAnEditWithoutAVersionIsTheOnlyCauseOfItsSplit(t *testing.T) {
 				t.Error(clustertest.Describe(causes))
 			}
 		})
+	}
+}
+
+func TestARemovedNodeThatBootsAgainMustNotStartItsStaleGuests(t *testing.T) {
+	w := clustertest.WithPVE(t, 3, 3)
+	w.Machine("n1").SetShared("pve-root-ca.pem", "the cluster's")
+	v := w.ExaminedView(t)
+	v.Nodes[2].Conf = nil
+	for i := range v.Nodes {
+		v.Nodes[i].Facts.PVE.Homes = map[string][]string{"n2": {"qemu-server/102.conf"}}
+	}
+	v.Nodes[2].Facts.PVE.Homes = map[string][]string{"n3": {"qemu-server/102.conf"}}
+
+	c := cluster.Diagnose(v)[0]
+	if c.Code != problem.CodeHalfDone || !strings.Contains(c.Message, "do not start guest 102") {
+		t.Fatalf("%s: %s", c.Code, c.Message)
+	}
+	if order := regexp.MustCompile(`kill pve-guests.*pmxcfs -l.*mv \S+ /etc/pve/local/qemu-server/102.conf.*start pve-cluster.*join`); !order.MatchString(c.Remedy) {
+		t.Error(c.Remedy)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -41,8 +42,16 @@ type HalfDone struct {
 	OwnSettings Settings // all that only its own /etc/pve has
 	Unread      error    // why OwnSettings is not known
 
+	StaleGuests []StaleGuest // only after a Removal
+
 	// FirstScript has to run on the node before it goes in either direction. "": there is none.
 	FirstScript, FirstWhat string
+}
+
+// StaleGuest is a guest that a removed node still has, although the cluster has its id on another node.
+type StaleGuest struct {
+	Number string
+	File   string // below the node's directory, such as qemu-server/100.conf
 }
 
 // Comparisons has, by node, what only the database of that node contains.
@@ -214,7 +223,27 @@ func (j halfDoneJudge) judgeUnlisted() HalfDone {
 	if f == nil || !f.PVE.Conf.Exists && !f.Conf.IsOfCluster() || !j.wasMember() {
 		return HalfDone{}
 	}
-	return HalfDone{Procedure: Removal, State: "it is no longer in the nodelist, but still has the cluster's corosync.conf"}
+	const state = "it is no longer in the nodelist, but still has the cluster's corosync.conf"
+	return HalfDone{Procedure: Removal, State: state, StaleGuests: j.staleGuests()}
+}
+
+func (j halfDoneJudge) staleGuests() []StaleGuest {
+	f := j.n.Facts
+	isElsewhere := map[string]bool{}
+	for id, home := range homesOf(j.cluster) {
+		_, number, _ := strings.Cut(id, ":")
+		isElsewhere[number] = !node.IsHostname(f.Hostname, home)
+	}
+
+	var stale []StaleGuest
+	for _, home := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
+		for _, file := range guestFiles(f.PVE, home) {
+			if node.IsHostname(f.Hostname, home) && isElsewhere[guestNumber(file)] {
+				stale = append(stale, StaleGuest{Number: guestNumber(file), File: file})
+			}
+		}
+	}
+	return stale
 }
 
 func (j halfDoneJudge) judgeDetached() HalfDone {

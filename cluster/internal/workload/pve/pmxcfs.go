@@ -3,6 +3,7 @@ package pve
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
@@ -12,6 +13,7 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/text"
+	"clusterctl/ssh"
 )
 
 // PublishStep returns the step that puts a configuration into /etc/pve. By then
@@ -190,6 +192,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 	remedy := "create, add and join bring them along with --keep-guests; or move them by backup and restore, or make this node the first one"
 	if moved := guestsMovedFrom(f, source); len(moved) > 0 {
 		remedy = "the cluster has " + problem.AndList(moved) + " on other nodes by now, perhaps the same guests: do not start them here; " +
+			"if they are the same, run doctor on that node, which prints how to set them aside; otherwise " +
 			"back up all guests, reinstall the node, and restore only those that the cluster lacks, under free ids"
 	}
 	guests := f.PVE.Guests
@@ -287,13 +290,27 @@ func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFil
 
 // HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
 // restore it from its database. If HA continued to run, it would start guests of the other
-// nodes there.
-func HowToLeaveByHand(v *view.View) string {
+// nodes there. After a boot without quorum, pve-guests is still waiting to start the node's own guests,
+// and local mode would let it. The configurations of the stale guests are moved to /root.
+func HowToLeaveByHand(v *view.View, stale ...StaleGuest) string {
 	if !v.IsPVE() {
 		return ""
 	}
-	return "systemctl disable --now pve-ha-lrm pve-ha-crm; systemctl stop pve-cluster corosync; pmxcfs -l; " +
-		"rm -r /etc/pve/corosync.conf /etc/corosync/*; kill $(cat /run/pve-cluster.pid); systemctl start pve-cluster"
+	commands := []string{
+		"systemctl kill pve-guests",
+		"systemctl disable --now pve-ha-lrm pve-ha-crm",
+		"systemctl stop pve-cluster corosync",
+		"pmxcfs -l",
+	}
+	for _, g := range stale {
+		commands = append(commands, ssh.Quote("mv", "--backup=numbered", "/etc/pve/local/"+g.File, "/root/"))
+	}
+	commands = append(commands,
+		"rm -r /etc/pve/corosync.conf /etc/corosync/*",
+		"kill $(cat /run/pve-cluster.pid)",
+		"systemctl start pve-cluster",
+	)
+	return strings.Join(commands, "; ")
 }
 
 // joinPmxcfs returns the step that makes pmxcfs of nodes that of the cluster,
