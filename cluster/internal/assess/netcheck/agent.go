@@ -14,15 +14,15 @@ import (
 	"clusterctl/internal/script"
 )
 
-// agent is a probe.Agent on a node, with the session in which it runs.
-type agent struct {
+// Agent is a probe.Agent on a node, with the session in which it runs.
+type Agent struct {
 	*probe.Agent
-	session io.Closer
+	Session io.Closer
 }
 
-func (a *agent) close() {
+func (a *Agent) close() {
 	a.Close()
-	_ = a.session.Close()
+	_ = a.Session.Close()
 }
 
 // slowestCopy is the lowest speed, in bytes per second, at which a program is copied to a
@@ -31,9 +31,9 @@ const slowestCopy = 16 << 10
 
 var agentScript = script.Named("agent.sh")
 
-// agent copies clusterctl to the node and starts it there as an agent. It leaves nothing
+// StartAgent copies clusterctl to the node and starts it there as an agent. It leaves nothing
 // behind. An error says why there can be no agent.
-func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
+func (n surveyShell) StartAgent(ctx context.Context, p *Program) (*Agent, error) {
 	packed, err := PackProgram(ctx, p, n)
 	if err != nil {
 		return nil, err
@@ -74,5 +74,5 @@ func (n surveyShell) agent(ctx context.Context, p *Program) (*agent, error) {
 			return nil, err
 		}
 	}
-	return &agent{probe.NewAgent(lines, session), session}, nil
+	return &Agent{probe.NewAgent(lines, session), session}, nil
 }

@@ -54,7 +54,8 @@ type Path struct {
 	multicastLoss float64 // percent
 }
 
-func (p *Path) setMulticast(loss float64) {
+// SetMulticastLoss records how many percent of the multicast were lost on a path.
+func SetMulticastLoss(p *Path, loss float64) {
 	ok := loss <= maxLoss
 	p.multicastLoss, p.Multicast = loss, &ok
 }
@@ -117,6 +118,12 @@ type Founding struct {
 	HasNames  bool             // some link address is given as a name
 	Problems  problem.Problems // what create would refuse, or warn of
 }
+
+// AddSurvey records the survey of a node. It is no method, because package cluster publishes those of Check.
+func AddSurvey(c *Check, name string, s *Survey) { c.surveys[name] = s }
+
+// AddPaths records measured paths.
+func AddPaths(c *Check, paths ...Path) { c.paths = append(c.paths, paths...) }
 
 // OfNodes begins a check of nodes whose facts are known. The facts are in the order of
 // s.Nodes. unreached has the problems of the nodes that did not answer, or could not be named.

@@ -20,8 +20,8 @@ import (
 
 // surveyor is a Node that a check can survey, and on which it can start an agent.
 type surveyor interface {
-	survey(ctx context.Context, names []string) (*Survey, error)
-	agent(ctx context.Context, p *Program) (*agent, error)
+	Survey(ctx context.Context, names []string) (*Survey, error)
+	StartAgent(ctx context.Context, p *Program) (*Agent, error)
 }
 
 // ProgramRunner is a Node with a shell that can also start a program beside it.
@@ -44,7 +44,7 @@ func surveyorOf(n node.Node) surveyor {
 // become findings. The error is only that of the context.
 func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Program) error {
 	m := &measurement{
-		Check: c, agents: map[string]*agent{}, bound: map[string]map[int]probe.Bound{},
+		Check: c, agents: map[string]*Agent{}, bound: map[string]map[int]probe.Bound{},
 		reports: map[string]probe.Report{}, failed: map[string]error{},
 	}
 	var reading sync.WaitGroup
@@ -53,7 +53,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 		reading.Go(func() {
 			limited, cancel := context.WithTimeoutCause(ctx, c.Time()+measureGrace, view.ErrSlow)
 			defer cancel()
-			s, err := surveyorOf(nodes[name]).survey(limited, c.names)
+			s, err := surveyorOf(nodes[name]).Survey(limited, c.names)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -61,7 +61,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 					"its interfaces, libraries and memory are not known: %v", err)
 				return
 			}
-			c.surveys[name] = s
+			AddSurvey(c, name, s)
 		})
 	}
 	m.run(ctx, nodes, p)
@@ -79,7 +79,7 @@ type measurement struct {
 	measured []string // nodes that share a link with another one; agents identify each other by the index here
 
 	mu      sync.Mutex // guards what follows
-	agents  map[string]*agent
+	agents  map[string]*Agent
 	bound   map[string]map[int]probe.Bound // by node and link
 	reports map[string]probe.Report
 	failed  map[string]error // why the node has no agent, or lost it
@@ -112,7 +112,7 @@ func (m *measurement) run(ctx context.Context, nodes map[string]node.Node, p *Pr
 		}
 	}
 	m.eachAgent(m.measured, func(name string) error {
-		a, err := surveyorOf(nodes[name]).agent(ctx, p)
+		a, err := surveyorOf(nodes[name]).StartAgent(ctx, p)
 		if err == nil {
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -243,9 +243,9 @@ func (m *measurement) addPath(l checkLink, from, to string, sender, receiver pro
 		p.RTTMax, p.Jitter = inMilliseconds(sent.RTT.Max), inMilliseconds(sent.RTT.Jitter)
 	}
 	if l.group.IsValid() {
-		p.setMulticast(lossPercent(sender.Multicast[l.number], got.Multicast))
+		SetMulticastLoss(&p, lossPercent(sender.Multicast[l.number], got.Multicast))
 	}
-	m.paths = append(m.paths, p)
+	AddPaths(m.Check, p)
 }
 
 // lossPercent is the lost share in percent, to two decimal places.

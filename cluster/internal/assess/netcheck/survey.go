@@ -21,9 +21,9 @@ import (
 
 var surveyScript = script.Named("survey")
 
-// survey reads what a check needs of a node besides its Facts. The node also resolves
+// Survey reads what a check needs of a node besides its Facts. The node also resolves
 // the names.
-func (n surveyShell) survey(ctx context.Context, names []string) (*Survey, error) {
+func (n surveyShell) Survey(ctx context.Context, names []string) (*Survey, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: surveyScript, Args: names})
 	if err != nil {
 		return nil, fmt.Errorf("look around: %w", err)

@@ -1,4 +1,4 @@
-package netcheck_test
+package netcheck
 
 import (
 	"os"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster/internal/assess/netcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/dev/nodetest"
 	"clusterctl/internal/script"
@@ -33,8 +32,12 @@ func TestBondsAreFoundInFilesThatAreSourced(t *testing.T) {
 	}
 	none := map[string]string{"nft": "", "ss": "", "dpkg-query": "", "rpm": "", "ip": ""}
 	out := nodetest.RunScript(t, node.SectionsScript+strings.ReplaceAll(script.Named("survey.sh"), "/etc/network", dir), none)
+	sec, err := node.ParseSections(out)
+	if err != nil {
+		t.Fatal(err)
+	}
 	want := map[string]string{"bond0": "802.3ad", "bond1": "balance-rr", "bond2": "balance-xor"}
-	if diff := cmp.Diff(want, netcheck.BondModes(out)); diff != "" {
+	if diff := cmp.Diff(want, ParseSurvey(sec).bondModes); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "bad")); err == nil {

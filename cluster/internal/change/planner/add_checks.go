@@ -43,7 +43,7 @@ func checkAdd(
 	var machineProblems problem.Problems
 	s.checkMachines(&machineProblems, v, join)
 	handoverFiles := handover.Decide(&machineProblems, join)
-	nodes := s.placeNodes(&machineProblems, v, facts, returning)
+	nodes := PlaceAdded(s, &machineProblems, v, facts, returning)
 	unchanged := listedAsBefore(nodes, returning)
 	checkEntriesStay(&machineProblems, voting, unchanged)
 
@@ -145,12 +145,12 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	}
 }
 
-// placeNodes gives every node its id, votes and addresses. A new node gets what
+// PlaceAdded gives every node its id, votes and addresses. A new node gets what
 // the request says. A returning node keeps the id and the votes of its entry.
 // If the request names no links, the addresses come from the networks that the
 // members use.
-func (s AddSpec) placeNodes(
-	ps *problem.Problems, v *view.View, facts []*node.Facts, returning []*corosyncconf.Node,
+func PlaceAdded(
+	s AddSpec, ps *problem.Problems, v *view.View, facts []*node.Facts, returning []*corosyncconf.Node,
 ) []corosyncconf.Node {
 	conf := v.Conf.Config()
 	ids := newIDPool(v, s.Nodes)

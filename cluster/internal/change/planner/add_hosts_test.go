@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/corosyncconf"
 )
@@ -69,7 +70,9 @@ func TestAddTakesTheAddressInTheMembersNetwork(t *testing.T) {
 			if tt.named != "" {
 				f.Resolved["n4"][0] = netip.MustParseAddr(tt.named)
 			}
-			addrs, ps := planner.PlaceBeside((*view.View)(v), f)
+			var ps cluster.Problems
+			spec := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: f.Node}}}
+			addrs := planner.PlaceAdded(spec, &ps, (*view.View)(v), []*cluster.Facts{f}, make([]*corosyncconf.Node, 1))[0].Addrs
 			if got := strings.TrimSpace(addrs[0] + " " + addrs[1]); got != tt.want && (got != "" || !strings.Contains(fmt.Sprint(ps.Err()), tt.want)) {
 				t.Errorf("got %q and %v, want %q", got, ps.Err(), tt.want)
 			}

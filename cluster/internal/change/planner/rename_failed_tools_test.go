@@ -1,14 +1,15 @@
-package planner
+package planner_test
 
 import (
 	"testing"
 
+	"clusterctl/cluster/internal/change/planner"
 	"clusterctl/internal/dev/nodetest"
 )
 
 func TestNoRenameWithoutTheFilesThatHaveTheName(t *testing.T) {
 	for section, isError := range map[string]bool{"pcs": false, "firewall": false, "cib": true, "pve:storage.cfg": true} {
-		_, err := parseNameAnswer([]byte(nodetest.Section(section, 1, "") + nodetest.EmptySections("end")))
+		_, err := planner.ParseNameAnswer([]byte(nodetest.Section(section, 1, "") + nodetest.EmptySections("end")))
 		if (err != nil) != isError {
 			t.Errorf("%s: %v", section, err)
 		}

@@ -159,11 +159,11 @@ func runNameScript(ctx context.Context, n node.Node, args []string) (map[string]
 	if err != nil {
 		return nil, err
 	}
-	return parseNameAnswer(out)
+	return ParseNameAnswer(out)
 }
 
-// parseNameAnswer fails if something that a rename has to change could not be read.
-func parseNameAnswer(out []byte) (map[string]node.Section, error) {
+// ParseNameAnswer fails if something that a rename has to change could not be read.
+func ParseNameAnswer(out []byte) (map[string]node.Section, error) {
 	sections, err := node.ParseSections(out)
 	if err != nil {
 		return nil, err
@@ -202,12 +202,12 @@ func (s NameSurvey) agentsWithName() []string {
 }
 
 func (s NameSurvey) text(name, section string) string {
-	// Unchecked: a node need not have /etc/hostname or a manager of Ceph. parseNameAnswer has checked the rest.
+	// Unchecked: a node need not have /etc/hostname or a manager of Ceph. ParseNameAnswer has checked the rest.
 	return strings.TrimSpace(s.Nodes[name][section].Unchecked())
 }
 
 func (s NameSurvey) sharedText(section string) string {
-	return s.Shared[section].Unchecked() // parseNameAnswer has checked it
+	return s.Shared[section].Unchecked() // ParseNameAnswer has checked it
 }
 
 // pveFiles returns the files of /etc/pve that may name a node.

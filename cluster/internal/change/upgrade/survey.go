@@ -39,7 +39,7 @@ func Read(ctx context.Context, chosen []*view.Node, nodes map[string]node.Node, 
 	answers, err := verdict.ReadEach(ctx, view.NamesOf(chosen), nodes, entry)
 	all := Surveys{}
 	for name, sec := range answers {
-		all[name] = parseSurvey(sec)
+		all[name] = ParseSurvey(sec)
 	}
 	return all, err
 }
@@ -85,7 +85,8 @@ func (all Surveys) inventory() pve.Inventory {
 	return inventory
 }
 
-func parseSurvey(sec map[string]node.Section) Survey {
+// ParseSurvey reads the answer of script/upgrade_look.sh.
+func ParseSurvey(sec map[string]node.Section) Survey {
 	// Unchecked: a refresh or a list of updates that fails has a section of its own. The other lists only say what is withheld,
 	// and why. dnf ends them with an error status as a rule.
 	text := func(name string) string { return strings.TrimSpace(sec[name].Unchecked()) }

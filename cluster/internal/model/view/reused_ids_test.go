@@ -1,8 +1,9 @@
-package view
+package view_test
 
 import (
 	"testing"
 
+	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
@@ -23,7 +24,7 @@ func TestANewNodeDoesNotInheritTheVersionOfItsID(t *testing.T) {
 			"runtime.members.3.config_version": {Type: "u64", Text: "4"},
 			"runtime.members.3.ip":             {Type: "str", Text: "r(0) ip(10.0.0.3) "},
 		}
-		v := &View{Nodes: []Node{
+		v := &view.View{Nodes: []view.Node{
 			{Name: "n1", Facts: &node.Facts{PVE: c.pve, Runtime: &node.Runtime{Cmap: cmap}}},
 			{Name: "n4", Conf: &corosyncconf.Node{ID: 3, Addrs: map[int]string{0: c.address}}},
 		}}

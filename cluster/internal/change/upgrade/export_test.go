@@ -1,4 +1,0 @@
-package upgrade
-
-// ParseSurvey reads the answer of script/upgrade_look.sh.
-var ParseSurvey = parseSurvey

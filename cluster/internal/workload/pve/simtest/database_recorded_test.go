@@ -1,0 +1,51 @@
+package simtest
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/internal/workload/pve"
+)
+
+// recordedDatabase returns a database of pmxcfs 9.1 from TestNodePVEKeepGuests, with placeholders for keys and certificates.
+// The machine n3 is called n2.
+func recordedDatabase(t *testing.T, name string) pve.Database {
+	t.Helper()
+	text, err := os.ReadFile("../testdata/databases/" + name + ".json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var db pve.Database
+	if err := json.Unmarshal([]byte(strings.NewReplacer("n2", "n3", "n3", "n2").Replace(string(text))), &db); err != nil {
+		t.Fatal(err)
+	}
+	return db
+}
+
+func TestRealDatabasesAreCompared(t *testing.T) {
+	for name, want := range map[string]string{
+		"fresh": "",
+		"used":  "guest ct:200, vm:100, vm:900; storage tank; backup job nightly; firewall rules in firewall/100.fw",
+	} {
+		if got := recordedDatabase(t, name).MissingFrom(recordedDatabase(t, "cluster"), "n2").String(); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestRealGuestsAreTransferred(t *testing.T) {
+	ps, transfers := checkJoin(t, recordedDatabase(t, "cluster"), recordedDatabase(t, "used"))
+	if ps.Err() != nil || strings.Contains(ps.Error(), "it loses") {
+		t.Fatal(ps)
+	}
+	want := []string{"firewall/100.fw", "jobs.cfg", "nodes/n2/lxc/200.conf", vmFile, "nodes/n2/qemu-server/900.conf", "storage.cfg"}
+	if diff := cmp.Diff(want, slices.Sorted(maps.Keys(written(t, transfers[0])))); diff != "" {
+		t.Error(diff)
+	}
+}

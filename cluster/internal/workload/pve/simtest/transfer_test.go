@@ -1,0 +1,299 @@
+package simtest
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/change/planner"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/internal/model/view"
+	"clusterctl/cluster/internal/workload/pve"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/op"
+)
+
+const (
+	vmFile      = "nodes/n2/qemu-server/100.conf"
+	tankStorage = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\n"
+	pbsStorage  = "pbs: pbs\n\tdatastore main\n\tserver 10.0.0.8\n\tcontent backup\n\n"
+	firewallOn  = "[OPTIONS]\nenable: 1\n\n"
+)
+
+// checkJoin decides the founding of a cluster in which the machines after the first keep their guests.
+func checkJoin(t *testing.T, databases ...pve.Database) (problem.Problems, []view.Transfer) {
+	t.Helper()
+	var machines []*node.Facts
+	nodes := map[string]node.Node{}
+	for i, name := range clustertest.NodeNames(1, len(databases)) {
+		machines = append(machines, &node.Facts{Node: name, Hostname: name, PVE: &node.PVE{Guests: []string{"100"}}})
+		nodes[name] = databaseNode{db: databases[i]}
+	}
+	j := view.NewJoining(nil, machines)
+	j.KeepsGuests = true
+	var ps problem.Problems
+	pve.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
+	return ps, j.Transfers
+}
+
+// written returns what a transfer writes into the cluster's /etc/pve.
+func written(t *testing.T, transfer view.Transfer) map[string]string {
+	t.Helper()
+	items, err := op.DecodeTransfer(string(transfer.Content))
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	for _, item := range items {
+		if item.Kind == op.ExtendedEntry {
+			files[item.File] += "+" + item.ID
+		} else if item.Text != "" {
+			files[item.File] += item.Text
+		}
+	}
+	return files
+}
+
+func TestGuestsBringWhatTheyUse(t *testing.T) {
+	const tankOfN2 = "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n\tnodes n2\n"
+	for _, tt := range []struct {
+		name, guest  string
+		own, cluster pve.Database
+		want         map[string]string // besides the guest
+		warning      string
+	}{
+		{name: "storage that the cluster has too", guest: "scsi0: local-lvm:vm-100-disk-0\nide2: local:iso/a.iso,media=cdrom\n"},
+		{
+			name: "storage that only a snapshot uses", guest: "parent: old\n\n[old]\nscsi0: tank:100/vm-100-disk-0.qcow2\n",
+			own:  pve.Database{"storage.cfg": installedLocal + tankStorage + nasStorage},
+			want: map[string]string{"storage.cfg": tankOfN2}, warning: "it loses: storage nas",
+		},
+		{
+			name: "the storage of a hook script", guest: "hookscript: tank:snippets/hook.sh\n",
+			own: pve.Database{"storage.cfg": installedLocal + tankStorage}, want: map[string]string{"storage.cfg": tankOfN2},
+		},
+		{
+			name: "storage that the cluster has for other nodes", guest: "scsi0: tank:100/vm-100-disk-0.raw\n",
+			own:     pve.Database{"storage.cfg": installedLocal + tankStorage},
+			cluster: pve.Database{"storage.cfg": installedLocal + strings.Replace(tankOfN2, "n2", "n1", 1)},
+			want:    map[string]string{"storage.cfg": "+tank"},
+		},
+		{
+			name: "the LUN below a volume group", guest: "scsi0: vg:vm-100-disk-0\n",
+			own:  pve.Database{"storage.cfg": installedLocal + "iscsi: san\n\tportal p\n\nlvm: vg\n\tbase san:0.0.0.scsi-1"},
+			want: map[string]string{"storage.cfg": "lvm: vg\n\tbase san:0.0.0.scsi-1\n\tnodes n2\niscsi: san\n\tportal p\n\tnodes n2\n"},
+		},
+		{
+			name: "a job, its storage and the credentials",
+			own: pve.Database{
+				"storage.cfg": installedLocal + pbsStorage, "priv/storage/pbs.pw": "secret", "priv/storage/pbs.enc": "key",
+				"jobs.cfg": "vzdump: daily\n\tall 1\n\tstorage pbs\n",
+			},
+			want: map[string]string{
+				"storage.cfg": strings.TrimSuffix(pbsStorage, "\n") + "\tnodes n2\n", "priv/storage/pbs.pw": "secret",
+				"priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: daily\n\tall 1\n\tstorage pbs\n\tnode n2\n",
+			},
+			warning: "back up a guest only while it is there",
+		},
+		{
+			name:    "a job for a pool, whose name is taken",
+			own:     pve.Database{"user.cfg": "pool:web::100,555::\n", "jobs.cfg": "vzdump: daily\n\tpool web\n\nvzdump: other\n\tvmid 555\n"},
+			cluster: pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
+			want:    map[string]string{"jobs.cfg": "vzdump: daily-n2\n\tvmid 100\n\tnode n2\n"}, warning: "backup job other;",
+		},
+		{
+			name:    "a job that would keep fewer backups",
+			own:     pve.Database{"jobs.cfg": "vzdump: daily\n\tall 1\n"},
+			cluster: pve.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tprune-backups keep-last=1\n"},
+			want:    map[string]string{"jobs.cfg": "vzdump: daily\n\tall 1\n\tnode n2\n"}, warning: "retention for storage local (keep-last=1)",
+		},
+		{
+			name: "firewall rules that begin to apply",
+			own:  pve.Database{"firewall/100.fw": firewallOn}, cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			want: map[string]string{"firewall/100.fw": firewallOn}, warning: "will take effect",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			own := installed("n2", tt.own)
+			own[vmFile] = "memory: 48\n" + tt.guest
+			ps, transfers := checkJoin(t, installed("n1", tt.cluster), own)
+			if ps.Err() != nil || (tt.warning == "") != (len(ps) == 0) || !strings.Contains(ps.Error(), tt.warning) {
+				t.Fatalf("%v, want the warning %q", ps, tt.warning)
+			}
+			want := map[string]string{vmFile: own[vmFile]}
+			maps.Copy(want, tt.want)
+			if diff := cmp.Diff(want, written(t, transfers[0])); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+func TestConflictsOfGuestsAreRefused(t *testing.T) {
+	const onTank, usesGroup = "scsi0: tank:100/vm-100-disk-0.raw\n", "[RULES]\nGROUP web\n"
+	const group = "[group web]\nIN ACCEPT -source +dc/admins\n\n[IPSET admins]\nboss\n\n[ALIASES]\nboss "
+	const usb = "stick\n\tmap id=1234:5678,node="
+	withTank := pve.Database{"storage.cfg": tankStorage}
+	for _, tt := range []struct {
+		name, guest  string
+		own, cluster pve.Database
+		want         string // "": it is accepted
+	}{
+		{name: "the id is taken", cluster: pve.Database{"nodes/n1/lxc/100.conf": "x"}, want: "qmrestore ARCHIVE 101"},
+		{name: "the cluster has the same guest from before", cluster: pve.Database{vmFile: "memory: 48\n"}},
+		{name: "it has an older version", cluster: pve.Database{vmFile: "memory: 32\n"}, want: "left from an earlier n2"},
+		{name: "firewall rules of a removed guest", cluster: pve.Database{"firewall/100.fw": firewallOn}, want: "other firewall rules"},
+		{name: "an HA resource of a removed guest", cluster: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "an HA resource"},
+		{name: "permissions of a removed guest", cluster: pve.Database{"user.cfg": "acl:1:/vms/100:bob@pve:X:\n"}, want: "permissions"},
+		{name: "a backup is running", guest: "lock: backup\n", want: "vm:100 is locked (backup)"},
+		{name: "it is under HA", own: pve.Database{"ha/resources.cfg": "vm: 100\n"}, want: "ha-manager remove vm:100"},
+		{name: "it hibernates", guest: "lock: suspended\n"},
+		{
+			name: "another path", guest: onTank, own: withTank,
+			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /tank\n"}, want: "another storage named tank (different path)",
+		},
+		{
+			name: "shared in the cluster only", guest: onTank, own: withTank,
+			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /srv/tank\n\tshared 1\n"}, want: "(different shared)",
+		},
+		{
+			name: "disabled in the cluster", guest: onTank, own: withTank,
+			cluster: pve.Database{"storage.cfg": "dir: tank\n\tpath /srv/tank\n\tdisable\n"}, want: "pvesm set tank --disable 0",
+		},
+		{
+			name: "another encryption key", cluster: pve.Database{"storage.cfg": pbsStorage},
+			own:  pve.Database{"storage.cfg": pbsStorage, "priv/storage/pbs.enc": "key", "jobs.cfg": "vzdump: j\n\tall 1\n\tstorage pbs\n"},
+			want: "cp /etc/pve/priv/storage/pbs.enc /etc/pve/priv/storage/pbs-n2.enc && sed",
+		},
+		{
+			name: "disks on local", guest: "scsi0: local:100/vm-100-disk-0.raw\n", own: pve.Database{"storage.cfg": ""},
+			want: "pvesm set local --content iso,vztmpl,backup,import,images,rootdir,snippets",
+		},
+		{
+			name: "its own Ceph", guest: "scsi0: pool:vm-100-disk-0\n",
+			own: pve.Database{"storage.cfg": "rbd: pool\n\tpool p\n", "ceph.conf": "[global]\n"}, want: "own Ceph cluster",
+		},
+		{
+			name: "a mapping for another node", guest: "usb0: mapping=stick\n",
+			own: pve.Database{"mapping/usb.cfg": usb + "n2\n"}, cluster: pve.Database{"mapping/usb.cfg": usb + "n1\n"}, want: "usb mapping stick",
+		},
+		{
+			name: "a mapping that was copied", guest: "usb0: mapping=stick\n",
+			own: pve.Database{"mapping/usb.cfg": usb + "n2\n"}, cluster: pve.Database{"mapping/usb.cfg": usb + "n2\n"},
+		},
+		{name: "a VNet", guest: "net0: virtio,bridge=dmz\n", own: pve.Database{"sdn/vnets.cfg": "vnet: dmz\n\tzone z\n"}, want: "SDN VNet dmz"},
+		{
+			name: "a CPU model", guest: "cpu: custom-old,flags=+aes\n",
+			own: pve.Database{"virtual-guest/cpu-models.conf": "cpu-model: old\n"}, want: "CPU model old",
+		},
+		{name: "a file", guest: "args: -bios /etc/pve/my.rom\n", own: pve.Database{"my.rom": "x"}, want: "the file /etc/pve/my.rom"},
+		{name: "an old backup job", own: pve.Database{"vzdump.cron": "0 2 * * 6 root vzdump --all 1\n"}, want: "in vzdump.cron would be lost"},
+		{
+			name: "the cluster's firewall is off",
+			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn}, want: "the firewall protects vm:100",
+		},
+		{
+			name: "nftables", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn, "nodes/n2/host.fw": "[OPTIONS]\nnftables: 1\n"},
+			want: "the option nftables",
+		},
+		{
+			name: "the blacklist", cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			own:  pve.Database{"firewall/100.fw": firewallOn, "firewall/cluster.fw": firewallOn + "[IPSET blacklist]\n10.6.6.6\n"},
+			want: "ipset blacklist",
+		},
+		{
+			name: "an alias behind a security group", cluster: pve.Database{"firewall/cluster.fw": group + "10.0.0.2\n"},
+			own: pve.Database{"firewall/100.fw": usesGroup, "firewall/cluster.fw": group + "10.0.0.1\n"}, want: "firewall alias boss",
+		},
+		{
+			name: "the same security group", cluster: pve.Database{"firewall/cluster.fw": group + "10.0.0.1 # the admin\n"},
+			own: pve.Database{"firewall/100.fw": usesGroup, "firewall/cluster.fw": group + "10.0.0.1\n"},
+		},
+		{
+			name: "an IP set of the guest itself",
+			own:  pve.Database{"firewall/100.fw": "[IPSET admins]\n10.0.0.3\n[RULES]\nIN ACCEPT -source +admins\n", "firewall/cluster.fw": group},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			own := installed("n2", tt.own)
+			own[vmFile] = "memory: 48\n" + tt.guest
+			ps, _ := checkJoin(t, installed("n1", tt.cluster), own)
+			refusals := ps.Errors()
+			if tt.want == "" && len(refusals) == 0 {
+				return
+			}
+			if tt.want == "" || len(refusals) != 1 || refusals[0].Remedy == "" || !strings.Contains(refusals.Error(), tt.want) {
+				t.Errorf("%v, want %q", refusals, tt.want)
+			}
+		})
+	}
+}
+
+func TestMachinesThatJoinTogetherAreComparedWithEachOther(t *testing.T) {
+	machine := func(name, id string) pve.Database {
+		return installed(name, pve.Database{"storage.cfg": tankStorage, "nodes/" + name + "/lxc/" + id + ".conf": "rootfs: tank:1/a.raw\n"})
+	}
+	ps, transfers := checkJoin(t, installed("n1", nil), machine("n2", "100"), machine("n3", "101"))
+	if ps.Err() != nil || written(t, transfers[1])["storage.cfg"] != "+tank" {
+		t.Errorf("%v; n3 brings %v", ps, written(t, transfers[1]))
+	}
+	if ps, _ = checkJoin(t, installed("n1", nil), machine("n2", "100"), machine("n3", "100")); !strings.Contains(ps.Error(), "used on n2") {
+		t.Errorf("the same id twice: %v", ps)
+	}
+}
+
+func TestGuestsAreNotTransferredFromADatabaseThatCannotBeRead(t *testing.T) {
+	if ps, transfers := checkJoin(t, installed("n1", nil), nil); ps.Err() == nil || len(transfers) > 0 {
+		t.Errorf("%v; %d transfers", ps, len(transfers))
+	}
+}
+
+func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
+	const guest = "nodes/n3/qemu-server/100.conf"
+	for failing := 0; ; failing++ {
+		w := clustertest.WithPVE(t, 2, 3)
+		member, machine := w.Machine("n1"), w.Machine("n3")
+		member.SetShared("storage.cfg", installedLocal)
+		machine.SetShared("storage.cfg", tankStorage)
+		machine.SetShared(guest, "scsi0: tank:100/vm-100-disk-0.raw\n")
+		clusters, own := member.Database(), machine.Database()
+
+		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
+		facts[0].PVE.Guests = []string{"100"}
+		nodes := map[string]node.Node{"n1": databaseNode{db: clusters}, "n3": databaseNode{db: own}}
+		s := planner.AddSpec{Nodes: []cluster.NodeSpec{{Name: "n3"}}, KeepGuests: true}
+		p, err := planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if failing == len(p.Steps) {
+			w.MustRun(t, p, nil)
+			if machine.Shared(guest) != own[guest] || !strings.Contains(member.Shared("storage.cfg"), "tank") {
+				t.Errorf("after the join, n3 has %v", machine.Database())
+			}
+			return
+		}
+
+		step := p.Steps[failing]
+		for _, m := range w.Machines() {
+			m.Fail = func(note cluster.Note, _ cluster.Op) error {
+				if note.Phase == node.Doing && note.Step == step.ID {
+					return errors.New("planted")
+				}
+				return nil
+			}
+		}
+		if _, isUndone := errors.AsType[*cluster.UndoneError](w.CarryOut(t, p)); !isUndone {
+			t.Fatalf("step %s was not rolled back", step.ID)
+		}
+		if !maps.Equal(member.Database(), clusters) || !maps.Equal(machine.Database(), own) {
+			t.Errorf("after step %s, the cluster has %v, and n3 has %v", step.ID, member.Database(), machine.Database())
+		}
+	}
+}

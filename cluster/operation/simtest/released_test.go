@@ -1,0 +1,88 @@
+package simtest
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation"
+	"clusterctl/internal/op"
+)
+
+// Each folder in ../testdata/journal has the op.json files that the commit of that name wrote on lab nodes.
+// From 1565fed1 on they come from the simulator, whose tests resume and undo them.
+func TestAReleasedJournalIsReadInFull(t *testing.T) {
+	var samples []string
+	for release, count := range map[string]int{"00212f6": 2, "313e1d1": 5, "6f25d21": 4, "1565fed1": 14, "dd148b14": 14} {
+		files, _ := filepath.Glob(filepath.Join("..", "testdata", "journal", release, "*.json"))
+		if len(files) != count {
+			t.Errorf("release %s has %d sample journals, want %d", release, len(files), count)
+		}
+		samples = append(samples, files...)
+	}
+
+	for _, sample := range samples {
+		t.Run(sample, func(t *testing.T) {
+			written, err := os.ReadFile(sample)
+			if err != nil {
+				t.Fatal(err)
+			}
+			entry := decode[node.Entry](t, written)
+			read, err := json.Marshal(entry)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(decode[any](t, written), decode[any](t, read)); diff != "" {
+				t.Errorf("what is lost or added (-written +read):\n%s", diff)
+			}
+
+			entry.Log = []node.Note{{Phase: node.Doing, Step: entry.Plan.Steps[0].ID}}
+			ops := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})
+			if len(ops) != 1 || ops[0].Check() != nil || ops[0].State != operation.StateInterrupted || ops[0].Command != entry.Plan.Command {
+				t.Errorf("operations %+v", ops)
+			}
+		})
+	}
+}
+
+func decode[T any](t *testing.T, text []byte) (value T) {
+	t.Helper()
+	if err := json.Unmarshal(text, &value); err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
+
+// The releases refuse every schema but 1. They would start Pacemaker without waiting for its node to join.
+func TestANewJournalHasASchemaThatTheReleasesRefuse(t *testing.T) {
+	w, p, _ := createIn(t)
+	clustertest.KillAtStep(t, w, p, "n1", p.Steps[0].ID)
+	if got := w.Machine("n1").Facts().Ops[0].Schema; got <= node.JournalSchema {
+		t.Errorf("its schema is %d", got)
+	}
+	if err := w.OnlyOperation(t).Check(); err != nil {
+		t.Errorf("this version refuses it too: %v", err)
+	}
+}
+
+// Pacemaker has dropped the attributes of the node, such as standby, and no rollback brings them back.
+func TestAReleasedDelnodeIsNotRolledBackOncePacemakerForgetsTheNode(t *testing.T) {
+	written, err := os.ReadFile("../testdata/journal/6f25d21/delnode.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := decode[node.Entry](t, written).Plan
+	forget := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindForgetNode) })
+	if first, _ := plan.FirstToUndo(forget - 1); first != 0 {
+		t.Errorf("before that, the rollback ends at step %d", first)
+	}
+	if first, stood := plan.FirstToUndo(forget); first <= forget || stood == "" {
+		t.Errorf("the rollback ends at step %d, and keeps %q", first, stood)
+	}
+}

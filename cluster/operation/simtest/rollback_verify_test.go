@@ -1,0 +1,235 @@
+package simtest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"clusterctl/cluster"
+	"clusterctl/cluster/internal/clustertest"
+	"clusterctl/cluster/problem"
+)
+
+func planLongerToken(t *testing.T, w *clustertest.World) *cluster.Plan {
+	t.Helper()
+	p, err := cluster.PlanConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestARollbackSaysWhatIsNotAsBefore(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		happen     func(*clustertest.World)
+		want       string
+		isInOldLog bool // the journal of an older clusterctl shows it too
+	}{
+		{"corosync dies", func(w *clustertest.World) { w.Machine("n3").Kill() }, "ran before, and no longer run", true},
+		{"pacemaker stops", func(w *clustertest.World) { w.Machine("n3").Stop("pacemaker") }, "n3: pacemaker ran before", false},
+		{"a node is cut off", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n1, n2: corosync no longer sees n3", false},
+		{"quorum is lost", func(w *clustertest.World) { w.Machine("n3").Side(1) }, "n3: quorum is lost", true},
+		{"a link fails", func(w *clustertest.World) { w.Machine("n3").Plug(false, 1) }, "n1, n2: link 1 no longer reaches n3", false},
+		{"the key changes", func(w *clustertest.World) { w.Machine("n3").SetFile(cluster.KeyPath, "other") }, "n3: /etc/corosync/authkey is not", true},
+		{"the file changes", func(w *clustertest.World) { m := w.Machine("n3"); m.SetFile(cluster.ConfPath, m.Running()+"# edit\n") },
+			"n3: /etc/corosync/corosync.conf is not", true},
+		{"a unit is enabled", func(w *clustertest.World) { w.Machine("n3").Enable("corosync-qdevice") }, "n3: enabled at boot", false},
+	} {
+		for _, isOld := range []bool{false, true} {
+			if isOld && !c.isInOldLog {
+				continue
+			}
+			t.Run(c.name, func(t *testing.T) {
+				w := clustertest.Running(t, 3, 3, nil)
+				if err := w.Machine("n3").Pace(); err != nil {
+					t.Fatal(err)
+				}
+				p := planLongerToken(t, w)
+				if isOld {
+					dropBaselines(p)
+				}
+				w.FailWith(func() { c.happen(w) })
+				if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, c.want) {
+					t.Errorf("want %q in:\n%s", c.want, said)
+				}
+				if open := w.Open(); len(open) > 0 {
+					t.Errorf("the operation blocks the remedies on %v", open)
+				}
+			})
+		}
+	}
+}
+
+func TestOneCommandStartsCorosyncAndPacemakerAgain(t *testing.T) {
+	w := clustertest.WithPacemaker(t, 3, 3)
+	p := planLongerToken(t, w)
+	w.FailWith(w.Machine("n3").Kill)
+	said := clustertest.NotRestored(t, w.CarryOut(t, p))
+	if !strings.Contains(said, "corosync and pacemaker ran before") || strings.Contains(said, "systemctl start") {
+		t.Error(said)
+	}
+	p, err := cluster.PlanStart(cluster.ServiceSpec{Nodes: []string{"n3"}}, w.View(t))
+	w.Machine("n1").Fail = nil
+	if w.MustRun(t, p, err); !w.Machine("n3").Active("pacemaker") {
+		t.Error("start has left pacemaker off")
+	}
+}
+
+func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	w.Trouble = nil
+	clustertest.Replacing(w, "totem {", "totem {\n\tmax_messages: 20", "n1", "n2", "n3")
+	p := planLongerToken(t, w)
+	for _, name := range p.NodeNames() {
+		w.Machine(name).Fail = func(n cluster.Note, o cluster.Op) error {
+			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+				return errors.New("it broke")
+			}
+			return nil
+		}
+	}
+	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "has loaded an edit") {
+		t.Error(said)
+	}
+}
+
+func dropBaselines(p *cluster.Plan) {
+	for name, was := range p.Seen {
+		was.Baseline = nil
+		p.Seen[name] = was
+	}
+}
+
+func TestWhatWasWrongBeforeIsNoDifference(t *testing.T) {
+	w := clustertest.Running(t, 4, 4, nil)
+	w.Trouble = nil
+	w.Machine("n4").Stop("corosync")
+	w.Machine("n3").Plug(false, 1)
+	p := planLongerToken(t, w)
+	w.FailWith(func() {})
+	if err := w.CarryOut(t, p); !errors.As(err, new(*cluster.UndoneError)) {
+		t.Errorf("%T: %v", err, err)
+	}
+}
+
+// The rollback of a reload leaves a file with a higher version, whose hash the journal does not have from before.
+func TestAnOperationOfAnOlderVersionIsUndone(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	p := planLongerToken(t, w)
+	dropBaselines(p)
+	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
+		if n.Phase == cluster.Undoing || o.Kind == cluster.OpReload {
+			return errors.New("it broke")
+		}
+		return nil
+	}
+	if err := w.CarryOut(t, p); len(w.Open()) == 0 {
+		t.Fatalf("no operation is open: %v", err)
+	}
+	w.Machine("n1").Fail = nil
+	if err := w.Undo(t); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAJournalCannotPutCommandsIntoARemedy(t *testing.T) {
+	p := planLongerToken(t, clustertest.Running(t, 3, 3, nil))
+	if err := p.Check(); err != nil {
+		t.Fatal(err)
+	}
+	p.Seen["n1"].Baseline.Running = []string{"corosync; reboot"}
+	if p.Check() == nil {
+		t.Error("the plan is accepted")
+	}
+}
+
+// The rollback has reached its deadline, so no node has time to answer. That must not look like
+// a cluster without members, in which there is no reload to do and no effect to wait for.
+func TestARollbackThatTimesOutStaysOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := clustertest.Running(t, 3, 3, nil)
+		p := planLongerToken(t, w)
+		w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
+			if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+				return errors.New("it broke")
+			}
+			return nil
+		}
+		nodes := w.Nodes()
+		defer cluster.CloseAll(nodes)
+		for name, n := range nodes {
+			nodes[name] = &stallingNode{Node: n}
+		}
+		err := w.Executor().Run(t.Context(), p, nodes)
+		if !errors.As(err, new(*cluster.UnfinishedOpError)) || !strings.Contains(err.Error(), "timed out") || len(w.Open()) == 0 {
+			t.Errorf("open on %v: %v", w.Open(), err)
+		}
+	})
+}
+
+// stallingNode does not say what corosync reports, once a rollback has put a file back.
+type stallingNode struct {
+	cluster.Node
+	isStalled bool
+}
+
+func (n *stallingNode) Do(ctx context.Context, op string, note cluster.Note, ops []cluster.Op, limit time.Duration) error {
+	n.isStalled = n.isStalled || note.Phase == cluster.Undoing && ops[0].Kind == cluster.OpPut
+	return n.Node.Do(ctx, op, note, ops, limit)
+}
+
+func (n *stallingNode) Runtime(ctx context.Context) (*cluster.Runtime, error) {
+	if n.isStalled {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return n.Node.Runtime(ctx)
+}
+
+// muteNode has a corosync whose tools time out.
+type muteNode struct{ cluster.Node }
+
+func (muteNode) Runtime(context.Context) (*cluster.Runtime, error) {
+	return &cluster.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}, nil
+}
+
+func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	p := planLongerToken(t, w)
+	w.Machine("n1").Fail = func(n cluster.Note, o cluster.Op) error {
+		if n.Phase == cluster.Doing && o.Kind == cluster.OpReload {
+			t.Error("it has reloaded")
+		}
+		return nil
+	}
+	nodes := w.Nodes()
+	defer cluster.CloseAll(nodes)
+	nodes["n3"] = muteNode{nodes["n3"]}
+	for _, s := range p.Steps {
+		for _, act := range s.Undo {
+			if act.Want != nil {
+				act.Want.Deadline = time.Millisecond
+			}
+		}
+	}
+	if err := w.Executor().Run(t.Context(), p, nodes); !cluster.ProblemsOf(err).HasCode(problem.CodeNoAnswer, "n3") {
+		t.Error(err)
+	}
+}
+
+func TestALinkToAMemberThatWasNotReachedIsCompared(t *testing.T) {
+	w := clustertest.Running(t, 5, 5, nil)
+	w.Machine("n5").Deaf = true
+	p, err := cluster.PlanRestart(cluster.ServiceSpec{Nodes: []string{"n1"}}, w.View(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.FailWith(func() { w.Machine("n5").Plug(false, 1) })
+	if said := clustertest.NotRestored(t, w.CarryOut(t, p)); !strings.Contains(said, "link 1 no longer reaches node id 5") {
+		t.Error(said)
+	}
+}
