@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,8 +50,8 @@ func processorTime(t *testing.T, text string, args []string) time.Duration {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "conf")
 	must(t, os.WriteFile(path, []byte(text), 0o600))
-	// Otherwise the time includes collecting what other tests have left.
-	runtime.GC()
+	// Otherwise the time includes collecting what other tests have left. A forced collection would take longer than the command.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	var before, after syscall.Rusage
 	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
 	runHere(t, nil, append([]string{"conf", "--file", path}, args...)...)

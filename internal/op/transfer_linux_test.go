@@ -100,7 +100,11 @@ func TestGuestsAreImportedAndWithdrawn(t *testing.T) {
 			"mkdir -p nodes/n1/lxc firewall && echo other | tee nodes/n1/lxc/100.conf >firewall/100.fw; op_importguests || op_withdrawguests",
 			"guest id 100 was taken meanwhile", map[string]string{"nodes/n1/lxc/100.conf": "other\n", "firewall/100.fw": "other\n"},
 		},
-		{"a damaged journal", `echo 'secret priv/storage/../authkey.key x eA==' >"$ENTRY/blobs/b"; op_importguests`, "does not transfer", nil},
+		{
+			"a damaged journal", // the import is repeated for 30 s, so sleep only advances the clock
+			`sleep() { SECONDS=$((SECONDS + 10)); }; echo 'secret priv/storage/../authkey.key x eA==' >"$ENTRY/blobs/b"; op_importguests`,
+			"does not transfer", nil,
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			out, after := runTransfer(t, before, tt.commands)

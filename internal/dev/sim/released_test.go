@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -34,10 +35,31 @@ func TestReleasedJournalsAreResumedAndUndone(t *testing.T) {
 	if len(samples) < len(sampledScenarios) {
 		t.Fatalf("the samples are %v", samples)
 	}
+	// Schedules are deterministic, so a sample that two releases have written alike runs once.
+	tried := map[sampleContent]string{}
 	for _, file := range samples {
 		sample := strings.TrimSuffix(file, ".blobs")
-		t.Run(sample[len(samplesDir)+1:], func(t *testing.T) { killAndEnd(t, sample) })
+		t.Run(sample[len(samplesDir)+1:], func(t *testing.T) {
+			content := contentOfSample(t, sample)
+			if earlier, isTried := tried[content]; isTried {
+				t.Logf("the same as %s", earlier)
+				return
+			}
+			tried[content] = t.Name()
+			killAndEnd(t, sample)
+		})
 	}
+}
+
+type sampleContent struct{ scenario, entry, blobs string }
+
+func contentOfSample(t *testing.T, sample string) sampleContent {
+	entry, entryErr := os.ReadFile(sample + ".json")
+	blobs, blobsErr := os.ReadFile(sample + ".blobs")
+	if err := errors.Join(entryErr, blobsErr); err != nil {
+		t.Fatal(err)
+	}
+	return sampleContent{filepath.Base(sample), string(entry), string(blobs)}
 }
 
 // killAndEnd runs the plan of a sample in place of today's, and kills clusterctl all along it.
