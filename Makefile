@@ -105,8 +105,9 @@ test-sim: ## the fixed sample of the simulator's schedules that CI runs
 race: ## some unit tests with the race detector
 	sh hack/setup.sh race
 	CGO_ENABLED=1 $(GO) test -race ./ssh ./cluster ./cluster/node ./cluster/operation ./cluster/operation/simtest \
-		$(addprefix ./cluster/internal/,change/apply access/connect diagnose/doctor diagnose/events change/invite model/machine assess/netcheck change/prepare diagnose/report) \
-		$(addprefix ./cluster/internal/,access/connect/simtest assess/netcheck/simtest)
+		$(addprefix ./cluster/internal/,access/connect/... assess/netcheck/... model/machine) \
+		$(addprefix ./cluster/internal/change/,apply invite prepare) \
+		$(addprefix ./cluster/internal/diagnose/,doctor events report)
 
 # What programs and scripts were written against: the Go API, commands, flags and JSON of the releases.
 api: ## check that what was released still works

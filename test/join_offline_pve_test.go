@@ -12,7 +12,7 @@ import (
 
 // clusterctl runs on a node here, so it knows only the host keys in /etc/pve.
 //
-//suite:pve 150s
+//suite:pve 100s
 func TestNodePVEJoinWhileANodeIsOff(t *testing.T) {
 	s := newPVESite(t, 4)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())

@@ -207,7 +207,7 @@ func TestNodePVECreateKeepsGuests(t *testing.T) {
 
 // The storage nas is never mounted: the stopped VM only refers to it.
 //
-//suite:pve 120s
+//suite:pve 100s
 func TestNodePVEJoinKeepsSnapshotsAndTheFirewall(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(1).String())

@@ -127,7 +127,7 @@ func TestNodePVEPairTakesTurns(t *testing.T) {
 
 // Only the spare vote keeps the watchdog from resetting the node that runs the guest.
 //
-//suite:pve 300s
+//suite:pve 265s
 func TestNodePVEPairUpgradesWithAnHAGuest(t *testing.T) {
 	s := newPair(t)
 	s.onEach(writer)

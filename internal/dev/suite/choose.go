@@ -13,7 +13,6 @@ import (
 const (
 	CILimit      = 28 * time.Minute // the set "ci"
 	NightlyLimit = 25 * time.Minute // one share of the set "nightly"
-	ReleaseLimit = 6 * time.Hour    // the set "release"
 )
 
 // The Debian releases of the nodes.

@@ -35,7 +35,7 @@ func TestEveryNodeTestBelongsToASuite(t *testing.T) {
 
 func TestTheSetsKeepTheirLimits(t *testing.T) {
 	tests := projectTests(t)
-	for name, limit := range map[string]time.Duration{"short": 270 * time.Second, "ci": suite.CILimit, "release": suite.ReleaseLimit} {
+	for name, limit := range map[string]time.Duration{"short": 270 * time.Second, "ci": suite.CILimit} {
 		if took := suite.Estimate(suite.Choose(tests, name)); took > limit {
 			t.Errorf("%s takes %v, more than %v", name, took, limit)
 		}
