@@ -125,7 +125,7 @@ in_local_mode() { echo local; }
 await_pmxcfs_joined() { true; }
 update_pve_certificates() { true; }
 ENTRY=/etc/pve name=keep blob=conf op_pmxcfs`
-	for sqlite, want := range map[string]string{`eval "echo copy >${5#.backup}"`: "new\ncopy\n", "exit 127": "local\nrows\n"} {
+	for sqlite, want := range map[string]string{`eval "echo copy >${6#.backup}"`: "new\ncopy\n", "exit 127": "local\nrows\n"} {
 		pve, database := pmxcfs(t, map[string]string{"blobs/conf": "new\n"}), pmxcfs(t, map[string]string{"config.db": "rows\n"})
 		script := strings.NewReplacer("/etc/pve", pve, "/var/lib/pve-cluster", database).Replace(node.ChangeScript + imitations)
 		if got := string(nodetest.RunScript(t, script, map[string]string{"sqlite3": sqlite})); got != want {

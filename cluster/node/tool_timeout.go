@@ -62,14 +62,16 @@ func systemdError(node string, sec map[string]Section) error {
 		return nil
 	}
 	// Other users need D-Bus to reach systemd, and a minimal installation has none.
-	if uid := strings.TrimSpace(sec["uid"].Unchecked()); uid != "" && uid != "0" {
+	uid := strings.TrimSpace(sec["uid"].Unchecked())
+	hasTimedOut := units.failure.seconds > 0
+	if uid != "" && uid != "0" && !hasTimedOut {
 		return &problem.NodeError{Node: node, Code: problem.CodeNotRoot, Remedy: howToBeRoot, Err: errors.New(needsRoot)}
 	}
 
 	code := problem.CodeFacts
-	if seconds := units.failure.seconds; seconds > 0 {
+	if hasTimedOut {
 		code = problem.CodeNoAnswer
-		err = noAnswerError{"systemd", seconds}
+		err = noAnswerError{"systemd", units.failure.seconds}
 	}
 	return &problem.NodeError{Node: node, Code: code, Remedy: remedyFor(err), Err: fmt.Errorf("cannot read the state of services: %w", err)}
 }
