@@ -54,7 +54,7 @@ _load() {
   [[ -s $1 ]] || return 0
   if IFS= read -r -d '' -n 65536 _text <"$1"; then
     _whole=''
-    _size=$(stat -c %s "$1")
+    _size=$(stat -c %s "$1") || _size=$(wc -c <"$1")
   else
     _size=${#_text}
   fi
