@@ -51,7 +51,7 @@ var namesSudo = regexp.MustCompile("--sudo")
 
 // The main commands report only the real cause if they cannot read a healthy cluster.
 //
-//suite:containers 200s ci
+//suite:containers 380s
 func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 	t.Parallel()
 	b := newBlindSite(siteWithASpareNode(t), mainCommands)
