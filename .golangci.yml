@@ -27,9 +27,9 @@ linters:
     depguard:
       rules:
         pure:
-          files: ["**/corosyncconf/*.go", "**/interfaces/*.go", "**/quorum/*.go", "**/internal/{linediff,lists,secret,text}/*.go", "!$test"]
+          files: ["**/corosyncconf/*.go", "**/interfaces/*.go", "**/quorum/*.go", "**/internal/{howto,linediff,lists,secret,text}/*.go", "!$test"]
           list-mode: strict
-          allow: [$gostd, clusterctl/internal/linediff, clusterctl/internal/lists, clusterctl/internal/secret, clusterctl/internal/text]
+          allow: [$gostd, clusterctl/internal/howto, clusterctl/internal/linediff, clusterctl/internal/lists, clusterctl/internal/secret, clusterctl/internal/text]
         cli:
           files: ["**/internal/cli/*.go"]
           deny:

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Client carries out whole tasks, each with one call. The seeds of a call are any nodes of the
@@ -168,7 +169,11 @@ func (c *Client) reporter() operation.Reporter {
 
 // warn reports a problem that does not end the task.
 func (c *Client) warn(p problem.Problem) {
-	operation.Warn(c.reporter(), c.Complete, "warning: "+p.InText())
+	if c.Complete != nil {
+		p = problem.Problems{p}.WithCommands(c.Complete)[0]
+	}
+	finding := problem.Problem{Node: p.Node, Message: p.Message}
+	howto.Warn(c.reporter(), "warning: "+finding.String(), p.Remedy)
 }
 
 // silentReporter reports nothing.

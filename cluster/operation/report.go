@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // A WaitReporter is a Reporter that also receives what a step waits for, if that takes
@@ -89,6 +90,17 @@ func (r *run) warn(text string) {
 	}
 }
 
+// warnWithRemedy reports a warning, and what to do about it. The remedy may contain commands.
+func (r *run) warnWithRemedy(text, remedy string) {
+	if r.Report == nil {
+		return
+	}
+	if r.Complete != nil {
+		remedy = problem.CompleteCommands(remedy, r.Complete)
+	}
+	howto.Warn(r.Report, text, problem.PlainText(remedy))
+}
+
 // Warn reports a warning, and completes the commands in its text. complete may be nil.
 func Warn(report Reporter, complete problem.CompleteCommand, text string) {
 	if complete == nil {
@@ -101,7 +113,7 @@ func Warn(report Reporter, complete problem.CompleteCommand, text string) {
 // warnOf reports each problem in err as a warning that begins with head.
 func (r *run) warnOf(head string, err error) {
 	for _, p := range problem.ProblemsOf(err) {
-		r.warn(head + p.InText())
+		r.warnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.Advice())
 	}
 }
 

@@ -156,7 +156,7 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 	}
 
 	for _, f := range faults {
-		r.warn("warning: " + name + ": " + f.Message + "; " + f.Remedy)
+		r.warnWithRemedy("warning: "+name+": "+f.Message, f.Remedy)
 	}
 }
 

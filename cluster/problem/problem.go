@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/howto"
 )
 
 // Severity says whether a Problem makes a command fail or is only a warning.
@@ -17,7 +19,8 @@ const (
 )
 
 // Problem is one thing that is wrong with a request, a node or a cluster. Message
-// names the thing and says what is wrong with it. Remedy says what to do.
+// names the thing and says what is wrong with it. Remedy says what to do: each of its lines
+// is a sentence, or, if it is indented, a command that belongs to the sentence before it.
 type Problem struct {
 	Severity Severity `json:"severity"`
 	Code     Code     `json:"code"`
@@ -65,7 +68,7 @@ func (p Problem) InText() string {
 		s = p.Node + ": " + s
 	}
 	if p.Remedy != "" {
-		s += "; " + p.Advice()
+		s += "; " + howto.OneLine(p.Advice())
 	}
 	return s
 }

@@ -117,7 +117,7 @@ func (a *app) applyOver(ctx context.Context, conn *cluster.Connector, seeds []no
 			}
 		}
 		for _, w := range withoutRepeats(unseen) {
-			p.Warn("warning: " + w.String())
+			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
 		}
 	}
 	client := a.client(conn, p, nil)

@@ -179,7 +179,7 @@ func (a *app) printFinding(name string, f corosyncconf.Finding, last string) {
 	}
 	fmt.Fprint(a.env.Out, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", label))+"  ", at+": "+f.Message))
 	if f.Remedy != "" && f.Remedy != last {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("         -> ", f.Remedy))
+		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, f.Remedy))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func (a *app) doctorCmd() *cobra.Command {
@@ -157,7 +159,8 @@ func (a *app) printLimits(limits problem.Problems) {
 		fmt.Fprint(a.env.Out, a.streams.Paragraph("limit    ", fmt.Sprintf("%s [%s]", p.Message, p.Code)))
 	}
 	if len(limits) > 0 {
-		fmt.Fprint(a.env.Out, a.streams.Paragraph("         -> ", "for details and remedies: "+a.withFlags(proposal("whatif"))))
+		details := howto.Step("For details and remedies, run", proposal("whatif"))
+		fmt.Fprint(a.env.Out, a.streams.Remedy(findingIndent, a.withFlags(details)))
 	}
 }
 
@@ -171,10 +174,7 @@ func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	if c.Severity != problem.Error {
 		style = cli.Warn
 	}
-	text := c.Message
-	if c.Node != "" {
-		text = c.Node + ": " + text
-	}
+	text := withNode(c.Node, c.Message)
 	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", c.Severity))+"  ", fmt.Sprintf("%s [%s]", text, c.Code)))
 	for _, line := range c.Evidence[:min(len(c.Evidence), maxEvidence)] {
 		fmt.Fprint(w, a.streams.Paragraph("         | ", line))
@@ -182,11 +182,9 @@ func (a *app) printCause(w io.Writer, c cluster.Cause) {
 	if more := len(c.Evidence) - maxEvidence; more > 0 {
 		fmt.Fprintf(w, "         | and %d more lines, with -o json\n", more)
 	}
-	if c.Remedy != "" {
-		fmt.Fprint(w, a.streams.Paragraph("         -> ", c.Remedy))
-	}
-	if c.Command != "" {
-		fmt.Fprintf(w, "         $ %s\n", c.Command) // on one line, so that it can be copied
+	fmt.Fprint(w, a.streams.Remedy(findingIndent, c.Remedy))
+	for command := range strings.Lines(c.Command) { // never wrapped, so that it can be copied
+		fmt.Fprintf(w, "%s$ %s\n", findingIndent, strings.TrimSuffix(command, "\n"))
 	}
 }
 

@@ -96,7 +96,7 @@ func (a *app) opList(ctx context.Context) error {
 				fmt.Fprintf(a.messages(), "  %s\n", cli.Lines(name+": "+trial))
 			}
 		}
-		fmt.Fprintf(a.messages(), "  -> %s\n", cli.Lines(o.Remedy))
+		fmt.Fprint(a.env.Out, a.streams.Remedy("  ", o.Remedy))
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (a *app) opShow(ctx context.Context, list []string) error {
 	if err := a.printStepStates(o); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.messages(), "\n  -> %s\n", cli.Lines(o.Remedy))
+	fmt.Fprint(a.env.Out, "\n"+a.streams.Remedy("  ", o.Remedy))
 	return nil
 }
 
@@ -176,7 +176,10 @@ func (a *app) nodeStates(o *operation.Operation, s node.Step) string {
 	}
 	var words []string
 	nodeOf, stateOf := func(n *nodeState) *string { return &n.node }, func(n nodeState) string { return n.state }
-	for _, n := range foldByNode(a.streams, states, nodeOf, stateOf, nil) {
+	if a.streams.Folds(len(states)) {
+		states = foldByNode(a, states, nodeOf, stateOf, nil)
+	}
+	for _, n := range states {
 		words = append(words, n.node+":"+n.state)
 	}
 	return strings.Join(words, " ")

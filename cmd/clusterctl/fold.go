@@ -2,16 +2,16 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
-// This file shortens the output for large clusters: what many nodes have in common is printed once.
+// This file shortens the output: what several nodes have in common is printed once.
 
 // nodeList names all of the nodes: few with a separator between them, and many as ranges.
 func (a *app) nodeList(names []string, separator string) string {
@@ -21,53 +21,64 @@ func (a *app) nodeList(names []string, separator string) string {
 	return strings.Join(names, separator)
 }
 
-// foldByNode merges items that have the same key, if many nodes have items. The first of them stands for all, and gets
-// their names in the field that nodeOf points to. If merge is not nil, it adds to the first what else the others have.
-func foldByNode[T any](s *cli.Streams, items []T, nodeOf func(*T) *string, key func(T) string, merge func(first *T, others []T)) []T {
-	nodes := map[string]bool{}
-	for _, item := range items {
-		nodes[*nodeOf(&item)] = true
-	}
-	if delete(nodes, ""); !s.Folds(len(nodes)) {
+// foldByNode merges items that have the same key. The first of them stands for all, and gets their names in the field
+// that nodeOf points to. If merge is not nil, it adds to the first what else the others have.
+func foldByNode[T any](a *app, items []T, nodeOf func(*T) *string, key func(T) string, merge func(first *T, alike []T)) []T {
+	if a.streams.Unfolded {
 		return items
 	}
 	var folded []T
 	for _, alike := range lists.GroupBy(items, func(item T) string { return fmt.Sprint(*nodeOf(&item) == "", key(item)) }) {
 		var names []string
 		for _, item := range alike {
-			names = append(names, *nodeOf(&item))
+			names = lists.AppendNew(names, *nodeOf(&item))
 		}
+		first := alike[0]
 		if merge != nil && len(alike) > 1 {
-			merge(&alike[0], alike[1:])
+			merge(&first, alike)
 		}
-		*nodeOf(&alike[0]) = cli.Ranges(slices.Compact(names))
-		folded = append(folded, alike[0])
+		*nodeOf(&first) = a.nodeList(names, ", ")
+		folded = append(folded, first)
 	}
 	return folded
 }
 
 func (a *app) foldProblems(ps problem.Problems) problem.Problems {
-	return foldByNode(a.streams, ps, func(p *problem.Problem) *string { return &p.Node }, func(p problem.Problem) string {
-		return fmt.Sprintf("%q %q %q", p.Severity, p.Message, strings.TrimSuffix(p.Remedy, " "+p.Node))
-	}, func(first *problem.Problem, others []problem.Problem) {
-		if slices.ContainsFunc(others, func(p problem.Problem) bool { return p.Remedy != first.Remedy }) {
-			first.Remedy = "for each node, as for " + first.Node + ": " + first.Remedy
+	return foldByNode(a, ps, func(p *problem.Problem) *string { return &p.Node }, func(p problem.Problem) string {
+		return fmt.Sprintf("%#v", causeOf(p))
+	}, func(first *problem.Problem, alike []problem.Problem) {
+		var remedies []string
+		for _, p := range alike {
+			remedies = append(remedies, p.Remedy)
 		}
+		first.Remedy = sharedRemedy(remedies)
 	})
 }
 
+// foldCauses merges the causes that differ only in their nodes. The result is for printing: its Command has a line for
+// each node.
 func (a *app) foldCauses(causes []cluster.Cause) []cluster.Cause {
-	return foldByNode(a.streams, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
-		return fmt.Sprintf("%q %q %q %q %q", c.Code, c.Severity, c.Message, c.Remedy, c.Command)
-	}, func(first *cluster.Cause, others []cluster.Cause) {
-		for _, c := range others {
-			first.Evidence = slices.Compact(slices.Concat(first.Evidence, c.Evidence))
+	return foldByNode(a, causes, func(c *cluster.Cause) *string { return &c.Node }, func(c cluster.Cause) string {
+		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+		return fmt.Sprintf("%q %#v", c.Code, cause)
+	}, func(first *cluster.Cause, alike []cluster.Cause) {
+		var remedies, commands []string
+		first.Evidence = nil
+		for _, c := range alike {
+			first.Evidence = lists.AppendNew(first.Evidence, c.Evidence...)
+			remedies = append(remedies, c.Remedy)
+			commands = append(commands, c.Command)
 		}
+		first.Remedy = sharedRemedy(remedies)
+		first.Command = howto.Join(commands...)
 	})
 }
 
 func (a *app) foldForecasts(forecasts []cluster.NodeForecast) []cluster.NodeForecast {
-	return foldByNode(a.streams, forecasts, func(f *cluster.NodeForecast) *string { return &f.Node }, func(f cluster.NodeForecast) string {
+	if !a.streams.Folds(len(forecasts)) {
+		return forecasts
+	}
+	return foldByNode(a, forecasts, func(f *cluster.NodeForecast) *string { return &f.Node }, func(f cluster.NodeForecast) string {
 		return fmt.Sprint(forecastSummary(f), f.Packages)
 	}, nil)
 }

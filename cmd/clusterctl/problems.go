@@ -2,24 +2,21 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
-// printProblems prints problems on stderr. The remedy of each is on a line of its own. Problems of
+// printProblems prints problems on stderr. Each is followed by its remedy. Problems of
 // different nodes that follow each other share a remedy that is the same.
 func (a *app) printProblems(ps problem.Problems) {
 	w := a.streams.Wrapping(a.streams.Err)
 	ps = withoutRepeats(ps.WithCommands(a.complete))
 	for i, p := range ps {
-		text := a.withName(p.Message)
-		if p.Node != "" {
-			text = p.Node + ": " + text
-		}
+		text := withNode(p.Node, a.withName(p.Message))
 		word := "error"
 		if p.Severity == problem.Warning {
 			word = "warning"
@@ -27,8 +24,8 @@ func (a *app) printProblems(ps problem.Problems) {
 		fmt.Fprintf(w, "%s: %s\n", word, cli.Lines(text))
 
 		isShared := i+1 < len(ps) && ps[i+1].Remedy == p.Remedy && ps[i+1].Node != p.Node
-		if p.Remedy != "" && !isShared {
-			fmt.Fprintf(w, "  -> %s\n", cli.Lines(p.Remedy))
+		if !isShared {
+			fmt.Fprint(a.streams.Err, a.streams.ErrRemedy(p.Remedy))
 		}
 	}
 }
@@ -37,21 +34,24 @@ func (a *app) printProblems(ps problem.Problems) {
 // problem are named together. Lines of a node's log are shown only once.
 func withoutRepeats(ps problem.Problems) problem.Problems {
 	var unique problem.Problems
-	var nodes [][]string // of each in unique
-	for _, p := range ps {
-		i := slices.IndexFunc(unique, func(u problem.Problem) bool { return isSameCause(u, p) })
-		if i < 0 {
-			unique = append(unique, p)
-			nodes = append(nodes, []string{p.Node})
-		} else if !slices.Contains(nodes[i], p.Node) {
-			nodes[i] = append(nodes[i], p.Node)
+	for _, alike := range lists.GroupBy(ps, causeOf) {
+		p := alike[0]
+		var nodes, remedies []string
+		for _, other := range alike {
+			nodes = lists.AppendNew(nodes, other.Node)
+			remedies = append(remedies, other.Remedy)
 		}
+		// The remedies for an open operation name different nodes, but any of them ends it everywhere.
+		if p.Code != problem.CodeUnfinished {
+			p.Remedy = sharedRemedy(remedies)
+		}
+		p.Node = problem.NamesOrCount(nodes)
+		unique = append(unique, p)
 	}
 
 	logs := map[string][]string{} // the lines shown so far, by node
 	for i := range unique {
 		p := &unique[i]
-		p.Node = problem.NamesOrCount(nodes[i])
 		lines := strings.Split(p.Message, "\n")
 		unseen := lists.Without(lines[1:], logs[p.Node])
 		if len(unseen) < len(lines[1:]) {
@@ -62,12 +62,31 @@ func withoutRepeats(ps problem.Problems) problem.Problems {
 	return unique
 }
 
-// isSameCause reports whether two problems differ only in their nodes. The remedies for an open
-// operation name different nodes, but any of them ends it everywhere.
-func isSameCause(a, b problem.Problem) bool {
-	areBothUnfinished := a.Code == problem.CodeUnfinished && b.Code == problem.CodeUnfinished
-	hasSameRemedy := a.Remedy == b.Remedy || areBothUnfinished
-	hasSameText := a.Message == b.Message && a.Severity == b.Severity
-	hasSameScope := (a.Node == "") == (b.Node == "")
-	return hasSameRemedy && hasSameText && hasSameScope
+// sameCause is equal for problems that differ only in their nodes.
+type sameCause struct {
+	severity problem.Severity
+	message  string
+	remedy   string // its sentences, without the node's name
+	hasNode  bool
+}
+
+func causeOf(p problem.Problem) sameCause {
+	cause := sameCause{severity: p.Severity, message: p.Message, hasNode: p.Node != ""}
+	switch {
+	case p.Code == problem.CodeUnfinished:
+	case cause.hasNode:
+		cause.remedy = strings.ReplaceAll(strings.Join(howto.Sentences(p.Remedy), "\n"), p.Node, "")
+	default:
+		cause.remedy = p.Remedy
+	}
+	return cause
+}
+
+// sharedRemedy returns one remedy for several nodes that have the same problem. For many nodes, it shows only the
+// commands of the first.
+func sharedRemedy(remedies []string) string {
+	if len(lists.SortedSet(remedies)) > cli.MostUnfolded {
+		return howto.Join(remedies[0], "Repeat this for each of the other nodes.")
+	}
+	return howto.Merge(remedies...)
 }

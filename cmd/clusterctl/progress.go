@@ -84,5 +84,12 @@ func (r *reporter) Warn(text string) {
 	r.p.Warn(text)
 }
 
+func (r *reporter) WarnWithRemedy(text, remedy string) {
+	if !r.showsSteps {
+		text = foldNodeLines(text)
+	}
+	r.p.WarnWithRemedy(text, remedy)
+}
+
 // Wait explains a step that takes long.
 func (r *reporter) Wait(what string) { r.p.Explain(what) }

@@ -23,14 +23,9 @@ func (a *app) withFlags(text string) string { return problem.CompleteCommands(te
 // complete makes a proposed command ready to be pasted where this one was typed.
 func (a *app) complete(c problem.Command) problem.Command {
 	if c.Args == nil {
-		c = a.completeForNode(c)
-	} else {
-		c = problem.Command{Script: a.name() + " " + ssh.Quote(a.completeForCluster(c).Args...)}
+		return a.completeForNode(c)
 	}
-	if a.streams != nil {
-		a.streams.NoteCommand(c.String())
-	}
-	return c
+	return problem.Command{Script: a.name() + " " + ssh.Quote(a.completeForCluster(c).Args...)}
 }
 
 // completeForCluster adds flags to a proposed command: those that chose the cluster, and those by

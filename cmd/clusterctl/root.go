@@ -299,7 +299,6 @@ func (a *app) applyGlobalFlags() error {
 // openStreams opens the streams that everything is printed to.
 func (a *app) openStreams(color string) {
 	a.streams = cli.NewStreams(a.raw.In, a.raw.Out, a.raw.Err, a.raw.LookupEnv, color)
-	a.streams.Program = a.name()
 	a.env.Out, a.env.Err = a.streams.Out, a.streams.Err
 }
 

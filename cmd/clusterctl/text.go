@@ -10,6 +10,9 @@ import (
 	"clusterctl/internal/cli"
 )
 
+// findingIndent aligns the details of a finding with its text, which follows a label such as "warning".
+const findingIndent = "         "
+
 // messages returns stdout for sentences, which a terminal gets in lines of its width.
 func (a *app) messages() io.Writer { return a.streams.Wrapping(a.env.Out) }
 
@@ -46,20 +49,21 @@ func (a *app) printProblemSection(w io.Writer, ps problem.Problems) {
 }
 
 func (a *app) printProblem(w io.Writer, p problem.Problem) {
-	text := a.withName(p.Message)
-	if p.Node != "" {
-		text = p.Node + ": " + text
-	}
+	text := withNode(p.Node, a.withName(p.Message))
 	style := cli.Bad
 	if p.Severity == problem.Warning {
 		style = cli.Warn
 	}
 	fmt.Fprint(w, a.streams.Paragraph(a.streams.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
-	head := "         -> "
-	for line := range strings.Lines(p.Remedy) {
-		fmt.Fprint(w, a.streams.Paragraph(head, strings.TrimSuffix(line, "\n")))
-		head = "          | "
+	fmt.Fprint(w, a.streams.Remedy(findingIndent, p.Remedy))
+}
+
+// withNode puts the name of a node before a message about it. node may be empty.
+func withNode(node, message string) string {
+	if node == "" {
+		return message
 	}
+	return node + ": " + message
 }
 
 // theCluster names a cluster in a sentence; it may have no name.

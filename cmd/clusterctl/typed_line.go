@@ -101,7 +101,5 @@ func takesNextArg(arg string, flags *pflag.FlagSet) bool {
 
 // commandText returns a complete command of clusterctl for a remedy, with any secrets in it hidden.
 func (a *app) commandText(args []string) string {
-	text := a.name() + " " + ssh.Quote(withoutSecrets(args)...)
-	a.streams.NoteCommand(text)
-	return text
+	return a.name() + " " + ssh.Quote(withoutSecrets(args)...)
 }

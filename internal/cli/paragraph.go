@@ -18,13 +18,13 @@ var lineHead = regexp.MustCompile(`^ *(?:(?:->|\||-|\d+\.|error:|warning:) +)?`)
 
 // Paragraph returns text behind head, and a line feed. On a terminal it is
 // broken between words into lines of its width, which begin under the text;
-// anywhere else it is one line, but see NoteCommand. Control characters in text show as "?".
+// anywhere else it is one line. Control characters in text show as "?".
 func (s *Streams) Paragraph(head, text string) string {
-	return s.layOut(head, Clean(text), s.Width) + "\n"
+	return breakLine(head, Clean(text), s.Width) + "\n"
 }
 
 // Wrapping returns a writer for messages to w, which is Out or Err. On a terminal it breaks long lines
-// between words, and commands so that they can still be pasted. Each write must consist of whole lines.
+// between words, so it is not for commands. Each write must consist of whole lines.
 func (s *Streams) Wrapping(w io.Writer) io.Writer { return wrappingWriter{s, w} }
 
 type wrappingWriter struct {
@@ -42,26 +42,32 @@ func (w wrappingWriter) Write(p []byte) (int, error) {
 // Fits reports whether a line needs no break on w, which is Out or Err.
 func (s *Streams) Fits(w io.Writer, line string) bool { return s.wrapFor(w, line) == line }
 
-// wrapFor breaks the lines of text that are too long for w.
-func (s *Streams) wrapFor(w io.Writer, text string) string {
-	width := 0
+// widthOf returns the columns of w, which is Out or Err, or 0 if it is not a terminal.
+func (s *Streams) widthOf(w io.Writer) int {
 	switch {
 	case w == s.Err && s.ErrTTY:
-		width, _ = terminalSize(w)
+		width, _ := terminalSize(w)
+		return width
 	case w == s.Out:
-		width = s.Width
+		return s.Width
 	}
+	return 0
+}
+
+// wrapFor breaks the lines of text that are too long for w.
+func (s *Streams) wrapFor(w io.Writer, text string) string {
+	width := s.widthOf(w)
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		head := lineHead.FindString(line)
-		lines[i] = s.layOut(head, line[len(head):], width)
+		lines[i] = breakLine(head, line[len(head):], width)
 	}
 	return strings.Join(lines, "\n")
 }
 
 // breakLine returns head and text in lines of at most width columns, or in one if width is 0. Only a
 // word that is wider than the terminal makes a longer line.
-func (s *Streams) breakLine(head, text string, width int) string {
+func breakLine(head, text string, width int) string {
 	if width == 0 || twwidth.Width(head+text) <= width {
 		return head + text
 	}
@@ -69,10 +75,8 @@ func (s *Streams) breakLine(head, text string, width int) string {
 	if head == "" || width-len(f.indent) < leastRoom {
 		f.indent = shortIndent
 	}
-	for text = strings.TrimSpace(text); text != ""; text = strings.TrimSpace(text) {
-		var words []string
-		words, text = cutCommand(text, s.Program)
-		f.addCommand(words)
+	for word := range strings.FieldsSeq(text) {
+		f.add(word)
 	}
 	return f.done + f.line
 }
@@ -86,42 +90,30 @@ type filler struct {
 	hasWords bool // line has more than its head
 }
 
-// addCommand adds words that belong on one line. If no line is long enough, the lines end with a
-// backslash, so that a shell still takes them as one command.
-func (f *filler) addCommand(words []string) {
-	whole := strings.Join(words, " ")
-	if !f.hasRoomFor(whole) && (f.hasWords || len(words) == 1 && twwidth.Width(f.line) > len(f.indent)) {
-		f.endLine("")
-	}
-	for i, word := range words {
-		needed := word
-		if i+1 < len(words) && !f.hasRoomFor(strings.Join(words[i:], " ")) {
-			needed += ` \`
-		}
-		if i > 0 && !f.hasRoomFor(needed) {
-			f.endLine(` \`)
-		}
-		f.add(word)
-	}
-}
-
-func (f *filler) hasRoomFor(text string) bool {
-	if f.hasWords {
-		text = " " + text
-	}
-	return twwidth.Width(f.line+text) <= f.width
-}
-
 func (f *filler) add(word string) {
+	gainsRoom := f.hasWords || twwidth.Width(f.line) > len(f.indent)
+	if !f.hasRoomFor(word) && gainsRoom {
+		f.endLine()
+	}
+
 	if f.hasWords {
 		f.line += " "
 	} else if !f.hasRoomFor(word) && strings.TrimSpace(f.line) == "" { // a long path may fit without the indent
 		f.line = shortIndent
 	}
-	f.line, f.hasWords = f.line+word, true
+	f.line += word
+	f.hasWords = true
 }
 
-func (f *filler) endLine(end string) {
-	f.done += strings.TrimRight(f.line, " ") + end + "\n"
-	f.line, f.hasWords = f.indent, false
+func (f *filler) hasRoomFor(word string) bool {
+	if f.hasWords {
+		word = " " + word
+	}
+	return twwidth.Width(f.line+word) <= f.width
+}
+
+func (f *filler) endLine() {
+	f.done += strings.TrimRight(f.line, " ") + "\n"
+	f.line = f.indent
+	f.hasWords = false
 }

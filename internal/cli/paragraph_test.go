@@ -1,6 +1,8 @@
 package cli_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"clusterctl/internal/cli"
@@ -34,5 +36,22 @@ func TestParagraph(t *testing.T) {
 	want := "\x1b[31merror\x1b[0m  one two three four\n       five\n"
 	if got := s.Paragraph(s.Style(cli.Bad, "error")+"  ", "one two three four five"); got != want {
 		t.Errorf("with colour: got %q, want %q", got, want)
+	}
+}
+
+func wrapped(width int, text string) string {
+	var out strings.Builder
+	s := &cli.Streams{Out: &out, Width: width}
+	fmt.Fprint(s.Wrapping(s.Out), text)
+	return out.String()
+}
+
+func TestWrappedLinesAreAlignedBehindTheirHead(t *testing.T) {
+	const text = "error: n1: one two three four five\n  | six seven eight nine ten eleven\nshort\n"
+	if got, want := wrapped(30, text), "error: n1: one two three four\n       five\n  | six seven eight nine ten\n    eleven\nshort\n"; got != want {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+	if got := wrapped(0, text); got != text {
+		t.Errorf("in a pipe: %q", got)
 	}
 }

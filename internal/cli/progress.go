@@ -133,6 +133,14 @@ func (p *Progress) Warn(text string) {
 	})
 }
 
+// WarnWithRemedy is Warn, and lays out a remedy below the text.
+func (p *Progress) WarnWithRemedy(text, remedy string) {
+	p.applyAndDraw(func() {
+		p.keepLine(Lines(text))
+		p.above.WriteString(p.s.ErrRemedy(remedy))
+	})
+}
+
 // Close stops the display and removes the steps that still run from the screen. It may be
 // called again. After it, the other methods have no effect.
 func (p *Progress) Close() {

@@ -124,6 +124,6 @@ func (c *Screen) Close() error { return c.close() }
 func (s *Streams) To(w io.Writer) *Streams {
 	return &Streams{
 		In: s.In, Out: w, Err: s.Err, InTTY: s.InTTY, OutTTY: s.OutTTY, ErrTTY: s.ErrTTY,
-		OutColor: s.OutColor, ErrColor: s.ErrColor, Dumb: s.Dumb, Width: s.Width, Program: s.Program,
+		OutColor: s.OutColor, ErrColor: s.ErrColor, Dumb: s.Dumb, Width: s.Width,
 	}
 }

@@ -19,13 +19,9 @@ type Streams struct {
 	Unfolded              bool // every node has its own line, however many there are
 	Width                 int  // columns of Out; 0: as wide as it gets (not a terminal)
 
-	Program string // the name of this program; if it is set, commands in messages can be pasted in spite of line breaks
-
 	asking   sync.Mutex // held while a question is open
 	mu       sync.Mutex // guards progress
 	progress *Progress  // the one that runs
-
-	commands sync.Map // its keys are those of NoteCommand
 }
 
 // The size of a terminal whose size is not known.

@@ -37,6 +37,7 @@ var layers = [][]string{
 	{"corosyncconf", "interfaces", "quorum"},
 	{"internal/linediff", "internal/lists", "internal/secret", "internal/text"},
 	{"ssh"},
+	{"internal/howto"},
 }
 
 // layerOf returns the index of a package's layer.

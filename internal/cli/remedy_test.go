@@ -1,0 +1,23 @@
+package cli_test
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
+)
+
+func TestSentencesWrapAndCommandsDoNot(t *testing.T) {
+	const command = "clusterctl -H n1 delnode --offline  n3"
+	remedy := howto.Join("Bring n3 back online.", howto.Step("If n3 has failed permanently, remove it", command))
+
+	for width, want := range map[int]string{
+		0:  "  -> Bring n3 back online.\n     If n3 has failed permanently, remove it:\n       " + command + "\n",
+		30: "  -> Bring n3 back online.\n     If n3 has failed\n     permanently, remove it:\n       " + command + "\n",
+	} {
+		s := &cli.Streams{Width: width}
+		if got := s.Remedy("  ", remedy); got != want {
+			t.Errorf("width %d:\ngot  %q\nwant %q", width, got, want)
+		}
+	}
+}

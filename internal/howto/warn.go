@@ -1,0 +1,25 @@
+package howto
+
+// Warner shows warnings.
+type Warner interface {
+	Warn(text string)
+}
+
+// RemedyWarner is a Warner that can lay out a remedy below its warning.
+type RemedyWarner interface {
+	Warner
+	WarnWithRemedy(text, remedy string)
+}
+
+// Warn shows a warning with its remedy, which may be empty. A plain Warner gets both on one line.
+func Warn(w Warner, text, remedy string) {
+	if remedy == "" {
+		w.Warn(text)
+		return
+	}
+	if terminal, ok := w.(RemedyWarner); ok {
+		terminal.WarnWithRemedy(text, remedy)
+		return
+	}
+	w.Warn(text + "; " + OneLine(remedy))
+}
