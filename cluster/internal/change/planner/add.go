@@ -55,7 +55,8 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 //	start    corosync starts on the new node                     stop it
 //	         stage, swap and reload again give the node its vote
 //
-// None of them is a commit point. testdata/plans.txt shows the plan with all its Ops.
+// planListing plans the first five, and undoListing the undo of swap and start. No step is a commit point.
+// testdata/plans.txt shows the plan with all its Ops.
 //
 // A listed node that was reinstalled keeps its node id and its votes. If its
 // addresses are the same, no other node changes.
@@ -244,12 +245,19 @@ func (a *adding) planListing(nodes []corosyncconf.Node, equalVotes bool) error {
 		return err
 	}
 
-	// The files are copied after the members have tested the new configuration and recorded its version.
-	c.beforeSwap = append([]node.Step{a.filesStep(nodes)}, a.handoverSteps(nodes)...)
-	c.stagePhase = c.beforeSwap[0].Phase
+	files := a.filesStep(nodes)
+	handover := a.handoverSteps(nodes)
+	c.stagePhase = files.Phase
 
-	c, undoStart := a.planListingRollback(c, nodes)
-	a.roll.planChange(c)
+	undoSwap, undoStart := a.undoListing(c, nodes)
+	swap := a.roll.swapStep(c)
+	swap.Undo = undoSwap
+
+	// The files are copied after the members have tested the new configuration and recorded its version.
+	a.roll.addSteps(a.roll.stageStep(c), files)
+	a.roll.addSteps(handover...)
+	a.roll.addSteps(swap)
+	a.roll.addSteps(a.roll.reloadSteps(c, "reload: "+what)...)
 
 	votesFollow := !equalVotes && hasVotes(nodes)
 	a.planStart(nodes, undoStart, votesFollow)
@@ -274,29 +282,6 @@ func (a *adding) addEntries(f *corosyncconf.File, nodes []corosyncconf.Node, equ
 		return a.pingQuickly(f)
 	}
 	return nil
-}
-
-// planListingRollback completes the rollback of c, which lists nodes. It also returns the acts
-// that undo their start.
-func (a *adding) planListingRollback(c confChange, nodes []corosyncconf.Node) (confChange, []node.Act) {
-	stop := a.stopActs(nodes)
-
-	switch quorum := a.v.Conf.Config().Quorum; {
-	case quorum.Device != nil && quorum.Device.Algorithm != "lms": // with lms, a single member does not need their votes
-		c = a.unlistBeforeStop(c, nodes, stop)
-		stop = nil
-	case quorum.Device == nil && quorum.LastManStanding:
-		stop = a.guardedStop(nodes, stop)
-	}
-
-	// Pacemaker forgets the new nodes after the members have reloaded without them.
-	newNodes := lists.Filter(nodes, func(n corosyncconf.Node) bool { return !a.isReturning(n) })
-	if len(newNodes) > 0 {
-		for _, forget := range pacemaker.Forget(a.v, newNodes) {
-			c.undoLast = append(c.undoLast, forget.Do)
-		}
-	}
-	return c, stop
 }
 
 // planStart plans that nodes which have the files start and become members. votesFollow is set
@@ -360,7 +345,8 @@ func (a *adding) handoverSteps(nodes []corosyncconf.Node) []node.Step {
 	return a.handoverFiles.Steps(a.plan, a.roll.stepID("handover"), view.LabelsOf(nodes))
 }
 
-// filesStep returns the step that gives nodes the key and the configuration.
+// filesStep returns the step that gives nodes the key and the configuration. Its undo restores both files.
+// corosync then runs, and starts at boot, only if it did so before.
 func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	conf := a.plan.ConfFile(a.roll.conf)
 	names := view.LabelsOf(nodes)
@@ -386,6 +372,24 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	return step
 }
 
+// undoListing returns the undo of the swap that lists nodes, and the undo of their start. A rollback runs the
+// second one first. Usually it stops the nodes, then unlists them, and then makes Pacemaker forget them.
+func (a *adding) undoListing(c confChange, nodes []corosyncconf.Node) (undoSwap, undoStart []node.Act) {
+	stop := a.stopActs(nodes)
+	forget := a.forgetActs(nodes)
+
+	quorum := a.v.Conf.Config().Quorum
+	if quorum.Device != nil && quorum.Device.Algorithm != "lms" { // with lms, a single member does not need their votes
+		return slices.Concat(a.unlistWhileRunning(c, nodes), stop, forget), nil
+	}
+	if quorum.Device == nil && quorum.LastManStanding {
+		stop = a.guardedStop(nodes, stop)
+	}
+
+	unlist := a.roll.undoSwap(c) // the members install and reload the old file, under a higher version
+	return slices.Concat(unlist, forget), stop
+}
+
 // stopActs returns the acts that undo the start of nodes that are not members yet. They wait until the
 // nodes have left: a rollback must not unlist a member.
 func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
@@ -408,18 +412,32 @@ func (a *adding) guardedStop(nodes []corosyncconf.Node, stop []node.Act) []node.
 	return acts
 }
 
-// unlistBeforeStop makes the rollback of c unlist new nodes before it stops them. Until they are
+// unlistWhileRunning returns the acts that unlist new nodes before they are stopped. Until they are
 // unlisted, a single member that is left may need their votes. After the reload, the members and
 // the new nodes are separate partitions. But the members may still expect the votes of the new
 // nodes, until an operation corrects that.
-func (a *adding) unlistBeforeStop(c confChange, nodes []corosyncconf.Node, stop []node.Act) confChange {
+func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []node.Act {
 	c.reloadBack.Want.Gone = idsOf(nodes)
 	// Reload from the last member. That delays the exchange of expected votes until the new nodes have left.
 	slices.Reverse(c.reloadBack.Nodes)
+
 	expect := op.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())
 	c.undoAfterReload = []node.Act{{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []node.Op{expect}}}
-	c.undoLast = stop
-	return c
+	return a.roll.undoSwap(c)
+}
+
+// forgetActs returns the acts that make Pacemaker forget the nodes, except for those that it knew before.
+func (a *adding) forgetActs(nodes []corosyncconf.Node) []node.Act {
+	newNodes := lists.Filter(nodes, func(n corosyncconf.Node) bool { return !a.isReturning(n) })
+	if len(newNodes) == 0 {
+		return nil
+	}
+
+	var acts []node.Act
+	for _, step := range pacemaker.Forget(a.v, newNodes) {
+		acts = append(acts, step.Do)
+	}
+	return acts
 }
 
 func idsOf(nodes []corosyncconf.Node) []node.ID {

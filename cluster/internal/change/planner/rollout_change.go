@@ -26,14 +26,13 @@ type confChange struct {
 	reloadBack node.Act // makes those that stay load undo
 
 	// The extras.
-	stageOps, stageUndo []node.Op   // come last in stage, and in its undo
-	stageWant           *node.Want  // is awaited at the end of stage
-	stageWantText       string      // says what that is
-	stagePhase          string      // the phase of stage, if that is not the change itself
-	beforeSwap          []node.Step // come between stage and swap
-	undoBeforeReload    []node.Act  // in the undo of swap: before the members reload the old file,
-	undoAfterReload     []node.Act  // right after that,
-	undoLast            []node.Act  // and at the end
+	stageOps, stageUndo []node.Op  // come last in stage, and in its undo
+	stageWant           *node.Want // is awaited at the end of stage
+	stageWantText       string     // says what that is
+	stagePhase          string     // the phase of stage, if that is not the change itself
+	undoBeforeReload    []node.Act // in the undo of swap: before the members reload the old file,
+	undoAfterReload     []node.Act // right after that,
+	undoLast            []node.Act // and at the end
 }
 
 // planEdit edits the configuration and plans that the result takes effect.
@@ -126,7 +125,6 @@ func (r *rollout) rollbackReload(c confChange, members []node.Member) node.Act {
 // planChange adds the steps of the change that was begun last.
 func (r *rollout) planChange(c confChange) {
 	r.addSteps(r.stageStep(c))
-	r.addSteps(c.beforeSwap...)
 	swap := r.swapStep(c)
 	swap.Undo = r.undoSwap(c)
 	r.addSteps(swap)
