@@ -21,8 +21,12 @@ import (
 // get the names that the machines have for themselves. With ifMissing, nodes that are
 // in the cluster already are left as they are.
 func (c *Client) Add(ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool) (*Task, error) {
-	return c.queueAdd(ctx, seeds, s, ifMissing, func(ctx context.Context, r *addRun) error {
-		return r.run(ctx)
+	ctx, request := c.beginAdd(ctx, seeds, s, ifMissing)
+	defer request.end()
+
+	// queued reads the cluster and makes an attempt. It makes another one only if a concurrent run got in the way.
+	return c.queued(ctx, request.queue, func(t *Task, nodes map[string]node.Node) error {
+		return request.newRun(t, nodes).run(ctx)
 	})
 }
 
@@ -36,10 +40,14 @@ type addRun struct {
 	missing  []NodeSpec       // with ifMissing: copies of the requested nodes that are not members yet
 	pending  pendingMachines  // nil until connecting has begun
 	machines connect.Machines // the new machines; their connections move to nodes once they are named
-	key      []byte
-	makePlan nodePlanner
+
+	// What the planner needs besides the facts.
+	key       []byte
+	handover  pacemaker.Handover
+	databases pve.Databases
 }
 
+// run goes through the phases of add. Those from testReach to execute are shared with other tasks, in client_run.go.
 func (r *addRun) run(ctx context.Context) error {
 	requested := r.spec.Nodes
 	defer func() {
@@ -125,37 +133,19 @@ func (r *addRun) useOwnNames(context.Context) error {
 	return nil
 }
 
-// readWorkloads reads what Pacemaker and Proxmox VE need for the new nodes, and binds the planner to it.
-func (r *addRun) readWorkloads(ctx context.Context) error {
+// readWorkloads reads what Pacemaker and Proxmox VE need for the new nodes.
+func (r *addRun) readWorkloads(ctx context.Context) (err error) {
 	v := r.task.View.inner()
-	handover, err := pacemaker.ReadHandover(ctx, v, r.task.Facts, r.nodes)
+	r.handover, err = pacemaker.ReadHandover(ctx, v, r.task.Facts, r.nodes)
 	if err != nil {
 		return err
 	}
-	databases := pve.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
-	spec := planner.AddWithDatabases(planner.AddSpec(r.spec), databases)
 
-	r.makePlan = func(facts []*node.Facts) (*node.Plan, error) {
-		plan, err := planner.AddWith(spec, v, facts, r.key, handover)
-		if err != nil {
-			return nil, err
-		}
-		r.recordAddresses(plan, facts)
-		return plan, nil
-	}
+	r.databases = pve.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
 	return nil
 }
 
-// recordAddresses records in the plan where the new machines were reached.
-func (r *addRun) recordAddresses(plan *node.Plan, newMachines []*node.Facts) {
-	for i, n := range plan.Nodes {
-		isNew := slices.ContainsFunc(newMachines, func(f *node.Facts) bool { return f.Node == n.Name })
-		if isNew {
-			plan.Nodes[i] = connect.WithReachedAddress(n, r.nodes[n.Name])
-		}
-	}
-}
-
+// plan stores the result of makePlan in the task.
 func (r *addRun) plan(ctx context.Context) error {
 	hosts := r.spec.Names()
 	machines := prepare.ForCorosync(r.task.Facts, r.nodes)
@@ -165,6 +155,23 @@ func (r *addRun) plan(ctx context.Context) error {
 		}
 	}
 	return r.planNewNodes(ctx, machines, hosts, r.makePlan)
+}
+
+// makePlan calls the planner, and records in the plan where the new machines were reached.
+func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
+	spec := planner.AddWithDatabases(planner.AddSpec(r.spec), r.databases)
+	plan, err := planner.AddWith(spec, r.task.View.inner(), newMachines, r.key, r.handover)
+	if err != nil {
+		return nil, err
+	}
+
+	for i, n := range plan.Nodes {
+		isNew := slices.ContainsFunc(newMachines, func(f *node.Facts) bool { return f.Node == n.Name })
+		if isNew {
+			plan.Nodes[i] = connect.WithReachedAddress(n, r.nodes[n.Name])
+		}
+	}
+	return plan, nil
 }
 
 // extendInvitations extends the cluster's open invitations to the new members. A failure is only a warning.
@@ -182,40 +189,63 @@ func (r *addRun) extendInvitations(ctx context.Context) error {
 	return nil
 }
 
-// queueAdd calls try for each attempt to add nodes. Runs of add that start together plan one after the other.
-func (c *Client) queueAdd(
-	ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool, try func(context.Context, *addRun) error,
-) (*Task, error) {
+// addRequest is what all attempts of one add share.
+type addRequest struct {
+	client    *Client
+	spec      AddSpec
+	ifMissing bool
+	typed     []NodeSpec // spec.Nodes before any attempt has renamed them
+	queue     queueSpec  // runs of add that start together plan one after the other
+
+	early      pendingMachines // nil unless connecting has begun before the first attempt
+	hasAttempt bool            // an attempt has taken over the early connections
+	cancel     context.CancelFunc
+}
+
+// beginAdd returns the request, and the context for its attempts. The caller must end the request.
+func (c *Client) beginAdd(
+	ctx context.Context, seeds []node.PlanNode, s AddSpec, ifMissing bool,
+) (context.Context, *addRequest) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	request := &addRequest{client: c, spec: s, ifMissing: ifMissing, cancel: cancel}
 
 	c.Connector.inner().NameLocalMachine(s.Nodes)
 	c.Connector.inner().ExpectJoining(seeds, s.Nodes)
 
 	// To save time, connect to the new machines while the cluster is being read. With ifMissing or a queue, only
 	// the cluster can say which machines to connect to, and when.
-	var early pendingMachines
 	if !ifMissing && c.LockTimeout <= 0 {
-		early = c.readInBackground(ctx, s)
+		request.early = c.readInBackground(ctx, s)
 	}
 
-	typed := slices.Clone(s.Nodes)
+	request.typed = slices.Clone(s.Nodes)
 	command := problem.Command{Args: append([]string{"add"}, machine.NodeNames(s.Nodes)...)}
-	q := queueSpec{seeds: seeds, place: c.newLeadingPlace(command)}
-	t, err := c.queued(ctx, q, func(t *Task, nodes map[string]node.Node) error {
-		if early == nil {
-			copy(s.Nodes, typed) // an earlier attempt may have renamed them
-		}
-		r := &addRun{taskRun: taskRun{client: c, task: t, nodes: nodes}, spec: s, ifMissing: ifMissing, pending: early}
-		return try(ctx, r)
-	})
+	request.queue = queueSpec{seeds: seeds, place: c.newLeadingPlace(command)}
+	return ctx, request
+}
 
-	if t.View == nil && early != nil { // no attempt has taken over the connections
-		cancel()
-		m, _ := early()
+// newRun returns the next attempt. t has the cluster, and nodes the connections to it.
+func (a *addRequest) newRun(t *Task, nodes map[string]node.Node) *addRun {
+	a.hasAttempt = true
+	if a.early == nil {
+		copy(a.spec.Nodes, a.typed) // an earlier attempt may have renamed them
+	}
+
+	return &addRun{
+		taskRun:   taskRun{client: a.client, task: t, nodes: nodes},
+		spec:      a.spec,
+		ifMissing: a.ifMissing,
+		pending:   a.early,
+	}
+}
+
+// end cancels the request's context, and closes the early connections if no attempt has used them.
+func (a *addRequest) end() {
+	a.cancel()
+	if a.early != nil && !a.hasAttempt {
+		m, _ := a.early()
 		CloseAll(m.Nodes)
 	}
-	return t, err
 }
 
 // pendingMachines waits for the result of readInBackground.

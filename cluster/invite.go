@@ -103,16 +103,19 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 
 // addInvited is Add for a machine that joins with an invitation.
 func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest NodeSpec, id string) (*Task, error) {
-	s := AddSpec{Nodes: []NodeSpec{guest}}
-	return c.queueAdd(ctx, seeds, s, false, func(ctx context.Context, r *addRun) error {
+	ctx, request := c.beginAdd(ctx, seeds, AddSpec{Nodes: []NodeSpec{guest}}, false)
+	defer request.end()
+
+	return c.queued(ctx, request.queue, func(t *Task, nodes map[string]node.Node) error {
+		r := request.newRun(t, nodes)
+		r.invitation = id
+
 		// The machine has only one connection. Unlock it, but keep it open for the next attempt.
 		defer func() {
 			name := r.spec.Nodes[0].Name
 			queue.Unlock(ctx, r.nodes[name])
 			delete(r.nodes, name)
 		}()
-
-		r.invitation = id
 		return r.run(ctx)
 	})
 }
