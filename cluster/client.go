@@ -81,13 +81,6 @@ type Task struct {
 	attempt queue.Attempt
 }
 
-// Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
-// corosync would be stopped and could not start again. It changes nothing. A Client calls it
-// before Approve.
-func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
-	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)
-}
-
 // rootCauses drops the refusals that may only be a consequence of unreadable state.
 // See view.View.RootCauses.
 func (t *Task) rootCauses(err error) error {

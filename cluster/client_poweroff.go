@@ -169,7 +169,7 @@ func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[stri
 		stopWatching = context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 	}
 
-	err := c.execute(planCtx, t, nodes)
+	err := c.executeTask(planCtx, t, nodes)
 	stopWatching()
 	isCancelled := off.within == 0 && ctx.Err() != nil // with a deadline, nothing cancels the power-off
 	if err == nil || isCancelled {

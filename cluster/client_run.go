@@ -10,11 +10,8 @@ import (
 	"clusterctl/cluster/internal/assess/verdict"
 	"clusterctl/cluster/internal/change/prepare"
 	"clusterctl/cluster/internal/model/view"
-	"clusterctl/cluster/internal/workload/pacemaker"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/problem"
-	"clusterctl/internal/risk"
 )
 
 // A phase is one part of a task, such as connecting or planning.
@@ -121,71 +118,12 @@ func (r *taskRun) approve(ctx context.Context) error {
 	return nil
 }
 
-// execute changes the nodes.
+// execute changes the nodes. If a step fails, the executor has tried the rollback by the time this returns.
 func (r *taskRun) execute(ctx context.Context) error {
 	if r.preparation != nil {
 		return r.prepareAndExecute(ctx)
 	}
-	return r.client.execute(ctx, r.task, r.nodes)
-}
-
-// testReach tests whether the nodes reach each other. Uncertain results become notes of the plan.
-func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.Node) error {
-	if c.SkipReachTest {
-		return nil
-	}
-
-	end := c.start("test the connections between the nodes")
-	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
-	err := ps.Err()
-	end(err)
-	if err != nil {
-		return ps
-	}
-
-	t.Plan.Notes = append(t.Plan.Notes, ps...)
-	return nil
-}
-
-// checkPlan asks the nodes whether they can carry out the plan, and what it does to their workloads.
-func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.Node) error {
-	if err := t.Preflight(ctx, nodes); err != nil {
-		return err
-	}
-
-	accepted := risk.NewAccepted(c.Accept...)
-	accepted.MarkUsed(t.Plan.Accepted)
-	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
-		return err
-	}
-
-	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
-	refusals, isRefused := errors.AsType[problem.Problems](err)
-	if isRefused && len(accepted.Unused()) > 0 {
-		return append(refusals, accepted.Unused()...)
-	}
-
-	t.Plan.Notes = append(t.Plan.Notes, accepted.Unused()...)
-	t.Plan.Accepted = accepted.Used()
-	return err
-}
-
-// forecastArrival adds to the plan the resources that will move to the nodes it starts.
-// For a plan that stops nodes first, the verdict does that.
-func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *risk.Accepted) error {
-	if t.View == nil || len(t.Plan.Stops) > 0 {
-		return nil
-	}
-	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
-	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
-	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
-
-	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes, accepted)
-	if err := problems.Err(); err != nil {
-		return err
-	}
-	t.Plan.Notes = append(t.Plan.Notes, problems...)
-	return nil
+	return r.client.executeTask(ctx, r.task, r.nodes)
 }
 
 // forecastLifetime is how long the executor may rely on a forecast that nothing moves. Other admins keep working while
@@ -207,8 +145,8 @@ func (c *Client) approve(ctx context.Context, t *Task) (isApproved bool, err err
 	return isApproved, err
 }
 
-// execute runs the plan of a task, and records the outcome in the task.
-func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+// executeTask runs the plan of a task, and records the outcome in the task.
+func (c *Client) executeTask(ctx context.Context, t *Task, nodes map[string]node.Node) error {
 	if len(t.Plan.Steps) == 0 {
 		return nil
 	}
@@ -223,7 +161,6 @@ func (c *Client) execute(ctx context.Context, t *Task, nodes map[string]node.Nod
 }
 
 // runPlan hands a plan to operation.Executor.Run. Other programs can set Client.Execute instead; clusterctl does not.
-// If a step fails, the executor has already tried the rollback when this returns.
 func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 	if c.Execute != nil {
 		return c.Execute(ctx, p, nodes)
@@ -231,7 +168,7 @@ func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]nod
 	return c.runChange(func() error { return c.executor().Run(ctx, p, nodes) })
 }
 
-// runChange runs a change of machines within Changing.
+// runChange runs f within Client.Changing, which calls it once. clusterctl only handles signals there.
 func (c *Client) runChange(f func() error) error {
 	if c.Changing == nil {
 		return f()

@@ -250,5 +250,5 @@ func (e *examination) fix(ctx context.Context, t *Task, cause *Cause) (canContin
 	if err != nil || !isApproved {
 		return false, err
 	}
-	return false, e.client.execute(ctx, t, e.nodes)
+	return false, e.client.executeTask(ctx, t, e.nodes)
 }

@@ -197,7 +197,7 @@ func (r *taskRun) replanAndExecute(ctx context.Context, command string) error {
 	}
 
 	t.Plan.Command = command
-	return r.client.execute(ctx, t, r.nodes)
+	return r.client.executeTask(ctx, t, r.nodes)
 }
 
 // replanNewNodes replaces the forecast by the plan for the machines as they are now.

@@ -111,18 +111,19 @@ func (o *addOptions) finishSpec(ps problem.Problems) error {
 	return nil
 }
 
-// addNodes adds nodes to the cluster of the seeds.
+// addNodes adds nodes to the cluster of the seeds. Client.Add does all the work, including the rollback after a
+// failure. Like the error of every command, its error ends up in reportError (exit.go).
 func (a *app) addNodes(ctx context.Context, conn *cluster.Connector, seeds []node.PlanNode, o *addOptions) error {
 	ctx, cancel := a.context(ctx)
 	defer cancel()
 
 	p := a.progress()
-	client := a.client(conn, p, a.askAboutOwnSettings)
+	client := a.client(conn, p, a.askAboutOwnSettings) // it shows warnings, asks, and stops a dry run before any change
 	client.PrepareFirst = o.prepare
 	client.SkipReachTest = o.skipCheck
 	t, err := client.Add(ctx, seeds, o.spec, o.ifMissing)
 	p.Close()
-	if err != nil { // reportError in exit.go prints it, and says what the rollback has achieved
+	if err != nil {
 		return a.withHostnameRemedies(err, conn, o.spec.Nodes, t.View)
 	}
 

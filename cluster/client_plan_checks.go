@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"clusterctl/cluster/internal/assess/verdict"
+	"clusterctl/cluster/internal/model/machine"
+	"clusterctl/cluster/internal/workload/pacemaker"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
+)
+
+// This file has the checks between planning and approval. They change nothing on the nodes.
+
+// testReach tests whether the nodes reach each other. Uncertain results become notes of the plan.
+func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	if c.SkipReachTest {
+		return nil
+	}
+
+	end := c.start("test the connections between the nodes")
+	ps := t.Plan.Knock(ctx, t.View.inner(), t.Facts, nodes)
+	err := ps.Err()
+	end(err)
+	if err != nil {
+		return ps
+	}
+
+	t.Plan.Notes = append(t.Plan.Notes, ps...)
+	return nil
+}
+
+// checkPlan asks the nodes whether they can carry out the plan, and what it does to their workloads.
+func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.Node) error {
+	if err := t.Preflight(ctx, nodes); err != nil {
+		return err
+	}
+
+	accepted := risk.NewAccepted(c.Accept...)
+	accepted.MarkUsed(t.Plan.Accepted)
+	if err := t.forecastArrival(ctx, nodes, accepted); err != nil {
+		return err
+	}
+
+	err := verdict.Enforce(ctx, t.View.inner(), t.Plan, nodes, accepted, c.reporter().Warn)
+	refusals, isRefused := errors.AsType[problem.Problems](err)
+	if isRefused && len(accepted.Unused()) > 0 {
+		return append(refusals, accepted.Unused()...)
+	}
+
+	t.Plan.Notes = append(t.Plan.Notes, accepted.Unused()...)
+	t.Plan.Accepted = accepted.Used()
+	return err
+}
+
+// Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, or
+// corosync would be stopped and could not start again. It changes nothing. A Client calls it
+// before Approve.
+func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
+	return machine.Preflight(ctx, t.Plan, t.View.inner(), t.Facts, nodes)
+}
+
+// forecastArrival adds to the plan the resources that will move to the nodes it starts.
+// For a plan that stops nodes first, the verdict does that.
+func (t *Task) forecastArrival(ctx context.Context, nodes map[string]node.Node, accepted *risk.Accepted) error {
+	if t.View == nil || len(t.Plan.Stops) > 0 {
+		return nil
+	}
+	arrival := pacemaker.ForecastArrival(ctx, t.View.inner(), t.Plan, t.Facts, nodes)
+	t.Plan.Resources = append(t.Plan.Resources, arrival.Moves...)
+	t.Plan.MovesNothing = arrival.IsKnown && len(arrival.Moves) == 0
+
+	problems := arrival.CheckNewNodes(ctx, t.View.inner(), nodes, accepted)
+	if err := problems.Err(); err != nil {
+		return err
+	}
+	t.Plan.Notes = append(t.Plan.Notes, problems...)
+	return nil
+}
