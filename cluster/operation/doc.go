@@ -16,7 +16,7 @@
 // A command whose step fails, such as an add, passes through four files:
 //
 //	run.go              Executor.Run, runSteps, runStep; after the failure, endAfterFailure
-//	run_act.go          runAct sends an act to the nodes: forward for a step, backward for its undo
+//	run_act.go          sendStep, runAct, doOps: from a step or its undo to the shell on a node
 //	rollback.go         rollBack, undoStep, undoAct: undo each act when it is safe
 //	rollback_verify.go  verifyAndClose compares the nodes with their state from before
 //

@@ -29,8 +29,39 @@ type pacemakerGuard struct {
 	pauses    bool                     // a refusal leaves the operation open
 }
 
+func (f forward) guardFor(node.Act) pacemakerGuard {
+	guard := pacemakerGuard{run: f.run, reachable: f.names(), pauses: f.entry.Plan.Pauses}
+	guard.next = func(string) string {
+		if guard.pauses {
+			return problem.ToolCommand("op", "resume")
+		}
+		return "run the command again"
+	}
+	return guard
+}
+
+func (forward) skipPacemaker(_ context.Context, _ node.Step, refusals error) error { return refusals }
+
+// sendPacemakerStart sends an act that starts Pacemaker. dir decides what becomes of the nodes that have not joined.
+func sendPacemakerStart(ctx context.Context, dir direction, step node.Step) error {
+	send := func(part node.Act) error { return dir.send(ctx, withAct(step, part)) }
+	rest, refusals, err := dir.guardFor(step.Do).sendAct(ctx, step.Do, send)
+	if refusals == nil {
+		return err
+	}
+
+	skipErr := dir.skipPacemaker(ctx, withAct(step, rest), refusals)
+	return node.JoinErrors(err, skipErr)
+}
+
+func withAct(step node.Step, act node.Act) node.Step {
+	step.Do = act
+	return step
+}
+
 // sendAct sends the Ops that precede the start of Pacemaker, waits, and sends the rest to the nodes
 // that have joined. The other nodes get nothing more: refusals says why, and rest is what they missed.
+// The act must start Pacemaker.
 //
 // The journal records the act as done after its first part. That is harmless, because op resume repeats
 // the last step that was begun, and op undo repeats every start.
@@ -38,10 +69,6 @@ func (g pacemakerGuard) sendAct(
 	ctx context.Context, act node.Act, send func(node.Act) error,
 ) (rest node.Act, refusals, err error) {
 	at := slices.IndexFunc(act.Ops, startsPacemaker)
-	if at < 0 {
-		return node.Act{}, nil, send(act)
-	}
-
 	rest = act
 	rest.Ops = act.Ops[at:]
 	if at > 0 {

@@ -93,9 +93,7 @@ func (rb *rollback) restartPacemaker(ctx context.Context, what, id string) error
 func pacemakerActID(id string) string { return id + "-pacemaker" }
 
 func (b backward) guardFor(act node.Act) pacemakerGuard {
-	if actHas(act, op.StartsPacemaker) { // a node that was refused before may have joined since
-		b.unjoined = lists.Without(b.unjoined, act.Nodes)
-	}
+	b.unjoined = lists.Without(b.unjoined, act.Nodes) // a node that was refused before may have joined since
 	next := func(name string) string { return problem.ToolCommand("start", name) }
 	return pacemakerGuard{run: b.run, reachable: b.presentNodes(), next: next}
 }

@@ -173,33 +173,6 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	return r.awaitWant(ctx, step)
 }
 
-// sendStep checks the guards, and sends a step to all its nodes at once. If one node is enough
-// (Act.One), it tries them in turn until it reaches one.
-func (r *run) sendStep(ctx context.Context, step node.Step) error {
-	if !step.Do.One {
-		if err := r.guardAct(ctx, step.Do); err != nil {
-			return err
-		}
-		return r.runAct(ctx, forward{r}, step)
-	}
-
-	var err error
-	for _, name := range step.Do.Nodes {
-		if err := r.guardAct(ctx, step.Do); err != nil { // the previous attempt may have taken a while
-			return err
-		}
-
-		attempt := step
-		attempt.Do.Nodes = []string{name}
-		err = r.runAct(ctx, forward{r}, attempt)
-		if err == nil || !node.MayWorkLater(err) {
-			return err
-		}
-		r.dropNode(name)
-	}
-	return err
-}
-
 // awaitWant waits until the members see the state that the step is meant to produce.
 func (r *run) awaitWant(ctx context.Context, step node.Step) error {
 	want := step.Do.Want

@@ -12,43 +12,70 @@ import (
 	"clusterctl/internal/op"
 )
 
-// Every act reaches the nodes through runAct, whether it belongs to a step, a rollback or the recovery
-// of a service, so none of them can skip a check. Steps go forward, and rollbacks backward.
+// This file leads from a step or an undo act to the shell on a node:
+//
+//	a step    sendStep, runAct, forward.send, sendToNode, doOps
+//	its undo  runAct, backward.send, sendOps, doOps
+//
+// Every act passes through runAct, also in the recovery of a service, so none of them can skip a check.
+
+// sendStep checks that a step costs neither quorum nor the last link, and sends it to all its nodes at once.
+func (r *run) sendStep(ctx context.Context, step node.Step) error {
+	if step.Do.One {
+		return r.sendToFirstReachable(ctx, step)
+	}
+
+	if err := r.guardAct(ctx, step.Do); err != nil {
+		return err
+	}
+	return r.runAct(ctx, forward{r}, step)
+}
+
+// sendToFirstReachable is sendStep for a step that one node runs for all. It tries the nodes in turn.
+func (r *run) sendToFirstReachable(ctx context.Context, step node.Step) error {
+	var err error
+	for _, name := range step.Do.Nodes {
+		if err := r.guardAct(ctx, step.Do); err != nil { // the previous attempt may have taken a while
+			return err
+		}
+
+		attempt := step
+		attempt.Do.Nodes = []string{name}
+		err = r.runAct(ctx, forward{r}, attempt)
+		if err == nil || !node.MayWorkLater(err) {
+			return err
+		}
+		r.dropNode(name)
+	}
+	return err
+}
+
+// runAct runs step.Do. Guests return only to nodes that can run them, and Pacemaker starts only on
+// nodes that have joined the others. Any other act goes straight to dir.send.
+func (r *run) runAct(ctx context.Context, dir direction, step node.Step) error {
+	act, err := r.withSafeReturns(ctx, step.Do)
+	if err != nil {
+		return dir.skipReturn(step.Do, err)
+	}
+	step.Do = act
+
+	if actHas(act, op.StartsPacemaker) {
+		return sendPacemakerStart(ctx, dir, step)
+	}
+	return dir.send(ctx, step)
+}
 
 // direction is what differs between an act that goes forward and one that rolls back.
 type direction interface {
 	// skipReturn is called instead of an act that would bring back guests which must stay away, or could
 	// not be checked.
 	skipReturn(act node.Act, reason error) error
-	// guardFor returns the guard that holds back the start of Pacemaker in an act.
+	// guardFor returns the guard for an act that starts Pacemaker.
 	guardFor(act node.Act) pacemakerGuard
 	// skipPacemaker deals with the nodes that the guard has refused. rest has the Ops that they have missed.
 	skipPacemaker(ctx context.Context, rest node.Step, refusals error) error
 	// send runs step.Do on its nodes. step.ID is its name in their journals.
 	send(ctx context.Context, step node.Step) error
-}
-
-// runAct runs step.Do. Guests return only to nodes that can run them, and Pacemaker starts only on
-// nodes that have joined the others.
-func (r *run) runAct(ctx context.Context, dir direction, step node.Step) error {
-	act, err := r.withSafeReturns(ctx, step.Do)
-	if err != nil {
-		return dir.skipReturn(step.Do, err)
-	}
-
-	send := func(part node.Act) error { return dir.send(ctx, withAct(step, part)) }
-	rest, refusals, err := dir.guardFor(act).sendAct(ctx, act, send)
-	if refusals == nil {
-		return err
-	}
-
-	skipErr := dir.skipPacemaker(ctx, withAct(step, rest), refusals)
-	return node.JoinErrors(err, skipErr)
-}
-
-func withAct(step node.Step, act node.Act) node.Step {
-	step.Do = act
-	return step
 }
 
 // forward is the direction of a plan's steps, in which every refusal fails the act. The recovery of a
@@ -57,19 +84,7 @@ type forward struct{ *run }
 
 func (forward) skipReturn(_ node.Act, reason error) error { return reason }
 
-func (f forward) guardFor(node.Act) pacemakerGuard {
-	guard := pacemakerGuard{run: f.run, reachable: f.names(), pauses: f.entry.Plan.Pauses}
-	guard.next = func(string) string {
-		if guard.pauses {
-			return problem.ToolCommand("op", "resume")
-		}
-		return "run the command again"
-	}
-	return guard
-}
-
-func (forward) skipPacemaker(_ context.Context, _ node.Step, refusals error) error { return refusals }
-
+// send runs a step on all its nodes at once. The error names each node that has failed.
 func (f forward) send(ctx context.Context, step node.Step) error {
 	limit := op.TimeLimit(step.Do.Ops...) + f.moreTime()
 	explained := step.Do.Nodes
@@ -113,6 +128,7 @@ type backward struct {
 	seen snapshot // the nodes just before the act; it may be nil unless the act reloads corosync.conf
 }
 
+// send runs an undo act on all its nodes at once. The error names each node that has failed.
 func (b backward) send(ctx context.Context, step node.Step) error {
 	act := step.Do
 	return node.Each(act.Nodes, func(name string) error {
@@ -163,8 +179,9 @@ func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) 
 
 // doOps runs Ops on a node, and reports their warning if there is one.
 //
-// This is where the executor leaves Go. Over SSH, n.Do calls the shell function op_KIND of internal/script for each Op,
-// such as op_start for "start corosync". If one fails, its output is the error: for a unit, the end of its journal.
+// This is where the executor leaves Go. n.Do runs the Ops in order in the node's shell, with a journal note before and
+// after. Each Op is a small shell function that does what its constructor says: op.StartUnit runs systemctl start.
+// The first one that fails ends the call, and its output is the error; for a unit, that is the end of its log.
 func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
 	if err := r.awaitPacemakerFor(ctx, n, ops, limit); err != nil {
 		return err
