@@ -130,18 +130,6 @@ func (rb *rollback) adviseIfUnjoined(name string, err error) error {
 	return err
 }
 
-// mustStayOpen reports whether a node was fenced, and a rollback from this step would stop more nodes.
-func (r *run) mustStayOpen(last int) bool {
-	if !slices.ContainsFunc(r.names(), r.isFenced) {
-		return false
-	}
-
-	stopsNodes := func(a node.Act) bool { return actHas(a, op.RestartsUnit|op.StopsUnit) }
-	return slices.ContainsFunc(stepsToUndo(r.entry.Plan, last), func(s node.Step) bool {
-		return slices.ContainsFunc(s.Undo, stopsNodes)
-	})
-}
-
 // guardUndrain refuses to end a drain while an outdated copy on the node could be promoted.
 func (rb *rollback) guardUndrain(ctx context.Context, act node.Act) error {
 	c := rb.run.recovery

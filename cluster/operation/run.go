@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -200,7 +201,8 @@ func (r *run) awaitWant(ctx context.Context, step node.Step) error {
 }
 
 // endAfterFailure ends a run after the step with index failed has returned cause. It first restores
-// the services that are down. Then it pauses the operation, or rolls it back.
+// the services that are down. Then it rolls the operation back, except in two cases that leave it open
+// for the admin: a pause, and a rollback that is too dangerous after a fencing.
 func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) error {
 	if ctx.Err() != nil {
 		cause = context.Cause(ctx)
@@ -217,7 +219,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	r.recovery = r.newRecovery(ctx)
 	r.recovery.restoreServices(ctx, failed, cause)
 
-	if r.mustPause(failed, last) {
+	if r.pausesForResume(failed, last) {
 		cause = r.recovery.explain(cause)
 		cause = r.explainLostMajority(ctx, failed, cause)
 		return r.pausedError(step, cause)
@@ -227,7 +229,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	}
 
 	_, commitPoint := r.entry.Plan.FirstToUndo(last)
-	if r.mustStayOpen(last) {
+	if r.wouldStopNodesAfterFencing(last) {
 		return r.unfinishedError(r.recovery.explain(cause), nil, commitPoint)
 	}
 
@@ -243,11 +245,24 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	return &UndoneError{Cause: cause, Stood: commitPoint}
 }
 
-// mustPause reports whether a failure leaves the operation open for Resume. failed is below last
-// if a resumed run has failed in a step that it repeats.
-func (r *run) mustPause(failed, last int) bool {
+// pausesForResume reports whether a failure pauses the operation instead of rolling it back. Either the plan
+// asks for that, as that of an upgrade does, or a node must stay drained. failed is below last if a resumed run has
+// failed in a step that it repeats.
+func (r *run) pausesForResume(failed, last int) bool {
 	repeatsForPausedStep := protectsGuests(r.entry.Plan.Steps[failed]) && r.pausesAt(last)
-	return r.pausesAt(failed) || repeatsForPausedStep || r.recovery.isUnsafe
+	return r.pausesAt(failed) || repeatsForPausedStep || r.recovery.keepsNodeDrained
+}
+
+// wouldStopNodesAfterFencing reports whether a node was fenced, and a rollback from this step would stop more nodes.
+func (r *run) wouldStopNodesAfterFencing(last int) bool {
+	if !slices.ContainsFunc(r.names(), r.isFenced) {
+		return false
+	}
+
+	stopsNodes := func(a node.Act) bool { return actHas(a, op.RestartsUnit|op.StopsUnit) }
+	return slices.ContainsFunc(stepsToUndo(r.entry.Plan, last), func(s node.Step) bool {
+		return slices.ContainsFunc(s.Undo, stopsNodes)
+	})
 }
 
 // awaitInterrupted waits for an interrupted step that must end before the rollback begins. No

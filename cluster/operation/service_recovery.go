@@ -61,12 +61,12 @@ func (o *Operation) canceledDrain() int {
 // recovery is the attempt to bring the services back after a failure.
 type recovery struct {
 	*run
-	limit    time.Duration    // for each wait
-	affected []string         // the services that were seen down since the failure
-	findings problem.Problems // for the end of the message
-	lost     problem.Problems // for its beginning: what stays down, and is not a watched service
-	isUnsafe bool             // a node must stay drained, which also rules out a rollback
-	tried    []node.Op        // the repairs that were already sent
+	limit            time.Duration    // for each wait
+	affected         []string         // the services that were seen down since the failure
+	findings         problem.Problems // for the end of the message
+	lost             problem.Problems // for its beginning: what stays down, and is not a watched service
+	keepsNodeDrained bool             // a node must stay drained, which also rules out a rollback
+	tried            []node.Op        // the repairs that were already sent
 }
 
 func (r *run) newRecovery(ctx context.Context) *recovery {
@@ -107,7 +107,7 @@ func (c *recovery) restoreServices(ctx context.Context, failed int, cause error)
 	}
 
 	home := c.cancelDrains(ctx, drains, snap)
-	if c.isUnsafe {
+	if c.keepsNodeDrained {
 		return
 	}
 	if home == "" && leavesItToRollback {

@@ -29,7 +29,7 @@ func (c *recovery) awaitSafeUndrain(ctx context.Context, name string, snap servi
 	refusal := c.awaitCurrentScores(ctx, name, snap)
 	if len(refusal) > 0 {
 		c.findings = append(c.findings, refusal...)
-		c.isUnsafe = true
+		c.keepsNodeDrained = true
 		return false
 	}
 	return true
