@@ -194,48 +194,6 @@ func (o *Operation) stepIndex(step string) int {
 	return slices.IndexFunc(o.entry.Plan.Steps, func(s node.Step) bool { return s.ID == step })
 }
 
-// pendingNodes returns the nodes that still have to be rolled back after a rollback has finished on
-// others: those that the operation has changed, those whose journal was not read, and those that were
-// left behind. The result is nil only if no node has finished a rollback.
-func (o *Operation) pendingNodes() []string {
-	pending := []string{}
-	isAnyUndone := false
-	for _, name := range o.entry.Plan.NodeNames() {
-		log, isRead := o.logs[name]
-		isUndone := (node.Entry{Log: log}).Ended() == node.Undone
-		isAnyUndone = isAnyUndone || isUndone
-
-		mayBeChanged := !isUndone && (len(log) > 0 || !isRead)
-		if mayBeChanged || o.isLeftBehind(name) {
-			pending = append(pending, name)
-		}
-	}
-
-	if !isAnyUndone {
-		return nil
-	}
-	return pending
-}
-
-// isLeftBehind reports whether a rollback has installed a corosync.conf on other nodes that this node
-// needs too, because it has a higher version. The node may have begun no step at all, or an earlier
-// rollback did not know how far the others had come.
-func (o *Operation) isLeftBehind(name string) bool {
-	for _, step := range o.entry.Plan.Steps {
-		for i, act := range step.Undo {
-			if !actHas(act, op.InstallsConf) || !slices.Contains(act.Nodes, name) {
-				continue
-			}
-
-			hasRunAct := func(name string) bool { return hasUndone(o.logs[name], actID(step, i)) }
-			if !hasRunAct(name) && slices.ContainsFunc(act.Nodes, hasRunAct) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // lastBegun returns the index of the last step that any node began, or -1 if there
 // is none.
 func (o *Operation) lastBegun() int {

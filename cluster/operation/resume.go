@@ -139,10 +139,10 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 	begun := r.planned.Steps[:o.lastBegun()+1]
 	r.services.hasMoved = slices.ContainsFunc(begun, movesServices) || slices.ContainsFunc(begun, admitsWork)
 
-	pending := o.pendingNodes()
-	isRolledBackEverywhere := pending != nil && len(pending) == 0
+	earlier := o.findEarlierRollback()
+	isRolledBackEverywhere := earlier.hasFinished && len(earlier.lateNodes) == 0
 	if isRolledBackEverywhere { // only the journal is still open
-		if err := r.newRollback(o.lastBegun(), pending).verifyAndClose(ctx); err != nil {
+		if err := r.newRollback(o.lastBegun(), earlier).verifyAndClose(ctx); err != nil {
 			return r.failedUndoError(ctx, err, o.Stood())
 		}
 		return nil
@@ -157,7 +157,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 		return r.failedUndoError(ctx, err, "")
 	}
 
-	if err := r.rollBack(ctx, last, pending); err != nil {
+	if err := r.rollBack(ctx, last, earlier); err != nil {
 		if refusal, ok := errors.AsType[conflictError](err); ok { // nothing was changed
 			return r.recovery.explain(refusal.Problems)
 		}

@@ -35,7 +35,7 @@ type rollbackState struct {
 	plan     *node.Plan
 	last     int                    // index of the step that is undone first
 	logs     map[string][]node.Note // the journals from before this rollback, by node
-	late     []string               // the nodes that missed an earlier rollback; nil: roll back all nodes
+	earlier  earlierRollback        // if one has finished, only its late nodes are rolled back
 	leftOut  map[string]bool        // the nodes that are lost, or whose journal was not read
 	lost     []error                // why nodes were left out during this rollback
 	noQuorum bool                   // a wait for quorum has timed out, because no node has it
@@ -51,15 +51,15 @@ type rollbackState struct {
 // closes the journal. It has its own deadline, so it also runs after Ctrl-C. It returns nil only if
 // it has verified that the cluster is as it was.
 //
-// late is nil unless an earlier rollback has missed some nodes: see rollback_partial.go.
-func (r *run) rollBack(ctx context.Context, last int, late []string) error {
+// earlier is the zero value, unless op undo finds that a rollback has finished on some nodes.
+func (r *run) rollBack(ctx context.Context, last int, earlier earlierRollback) error {
 	plan := r.entry.Plan
 	first, _ := plan.FirstToUndo(last)
 	limit := rollbackLimit(plan.Steps[first:last+1], r.moreTime())
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 
-	rb := r.newRollback(last, late)
+	rb := r.newRollback(last, earlier)
 	if err := rb.keepForeignChanges(ctx, first); err != nil {
 		return rb.withLostNodes(err)
 	}
@@ -83,7 +83,7 @@ func (r *run) rollBack(ctx context.Context, last int, late []string) error {
 	return rb.verifyAndClose(ctx)
 }
 
-func (r *run) newRollback(last int, late []string) *rollback {
+func (r *run) newRollback(last int, earlier earlierRollback) *rollback {
 	plan := r.entry.Plan
 	rb := &rollback{
 		run:   r,
@@ -92,7 +92,7 @@ func (r *run) newRollback(last int, late []string) *rollback {
 			plan:              plan,
 			last:              last,
 			logs:              r.logs,
-			late:              late,
+			earlier:           earlier,
 			leftOut:           map[string]bool{},
 			heldInMaintenance: map[string]error{},
 		},

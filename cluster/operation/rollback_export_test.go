@@ -16,7 +16,8 @@ type Rollback struct {
 }
 
 func (r Rollback) decide() (*rollbackState, snapshot) {
-	u := &rollbackState{plan: r.Plan, last: r.Last, logs: r.Logs, late: r.Late, leftOut: map[string]bool{}}
+	earlier := earlierRollback{hasFinished: r.Late != nil, lateNodes: r.Late}
+	u := &rollbackState{plan: r.Plan, last: r.Last, logs: r.Logs, earlier: earlier, leftOut: map[string]bool{}}
 	for _, name := range r.LeftOut {
 		u.leftOut[name] = true
 	}

@@ -14,8 +14,59 @@ import (
 // are late: they only get their files back. If it stopped midway, some nodes are ahead, and the acts
 // that they have passed are overtaken: the other nodes catch up.
 
+// earlierRollback is what the journals say about an earlier rollback of the same operation.
+type earlierRollback struct {
+	hasFinished bool     // on at least one node
+	lateNodes   []string // if so, the nodes that still have to be rolled back
+}
+
+// findEarlierRollback looks for a rollback that has finished on some nodes. Another node is late if the
+// operation has changed it, if its journal was not read, or if it was left behind.
+func (o *Operation) findEarlierRollback() earlierRollback {
+	var earlier earlierRollback
+	for _, name := range o.entry.Plan.NodeNames() {
+		log, isRead := o.logs[name]
+		isUndone := (node.Entry{Log: log}).Ended() == node.Undone
+		earlier.hasFinished = earlier.hasFinished || isUndone
+
+		mayBeChanged := !isUndone && (len(log) > 0 || !isRead)
+		if mayBeChanged || o.isLeftBehind(name) {
+			earlier.lateNodes = append(earlier.lateNodes, name)
+		}
+	}
+
+	if !earlier.hasFinished {
+		return earlierRollback{}
+	}
+	return earlier
+}
+
+// isLeftBehind reports whether a rollback has installed a corosync.conf on other nodes that this node
+// needs too, because it has a higher version. The node may have begun no step at all, or an earlier
+// rollback did not know how far the others had come.
+func (o *Operation) isLeftBehind(name string) bool {
+	for _, step := range o.entry.Plan.Steps {
+		for i, act := range step.Undo {
+			if !actHas(act, op.InstallsConf) || !slices.Contains(act.Nodes, name) {
+				continue
+			}
+
+			hasRunAct := func(name string) bool { return hasUndone(o.logs[name], actID(step, i)) }
+			if !hasRunAct(name) && slices.ContainsFunc(act.Nodes, hasRunAct) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // isLate reports whether this rollback is only for nodes that have missed an earlier one.
-func (rb *rollbackState) isLate() bool { return rb.late != nil }
+func (rb *rollbackState) isLate() bool { return rb.earlier.hasFinished }
+
+// isLateNode reports whether a node has missed an earlier rollback.
+func (rb *rollbackState) isLateNode(name string) bool {
+	return slices.Contains(rb.earlier.lateNodes, name)
+}
 
 // afterEarlierRollback adapts an act to what an earlier, incomplete rollback has done.
 func (rb *rollbackState) afterEarlierRollback(id string, act node.Act, seen snapshot) node.Act {
@@ -35,7 +86,7 @@ func (rb *rollbackState) afterEarlierRollback(id string, act node.Act, seen snap
 // also reload if corosync runs there, because it may have read a file that no longer exists. Nothing
 // is started and no effect is awaited, because the cluster may have changed since.
 func (rb *rollbackState) lateAct(act node.Act, seen snapshot) node.Act {
-	act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return slices.Contains(rb.late, name) })
+	act.Nodes = lists.Filter(act.Nodes, rb.isLateNode)
 	if needsCorosync := act.One || actHas(act, op.RestartsUnit); needsCorosync {
 		act.Nodes = lists.Filter(act.Nodes, seen.isRunning)
 	}
@@ -55,27 +106,34 @@ func (rb *rollbackState) lateAct(act node.Act, seen snapshot) node.Act {
 // all nodes that answer have run it. Until then it is repeated, together with the act before it,
 // which stops Pacemaker and HA everywhere.
 func (rb *rollbackState) isOvertaken(id string, nodes []string) bool {
-	for _, step := range rb.plan.Steps { // from the last act of the rollback to the first
-		for i, act := range slices.Backward(step.Undo) {
+	for _, step := range rb.plan.Steps { // from the last act of the rollback back to the one with this id
+		for i, later := range slices.Backward(step.Undo) {
 			laterID := actID(step, i)
-			changesConf := actHas(act, op.InstallsConf|op.RestoresConf)
-			stopsAll := changesConf && rb.plan.StopsAll() && actHas(act, op.StopsCorosync)
+			isSameAct := laterID == id
+			isNextAct := actID(step, i-1) == id
 
-			if stopsAll && (laterID == id || actID(step, i-1) == id) {
-				isPending := func(name string) bool { return rb.takesPart(name) && !hasUndone(rb.logs[name], laterID) }
-				return !slices.ContainsFunc(act.Nodes, isPending)
-			}
-			if laterID == id {
+			switch {
+			case (isSameAct || isNextAct) && rb.stopsAllToReplaceConf(later):
+				return rb.wasUndoneByAll(laterID, later.Nodes)
+			case isSameAct:
 				return false
-			}
-
-			concernsNodes := slices.ContainsFunc(act.Nodes, func(name string) bool { return slices.Contains(nodes, name) })
-			if changesConf && concernsNodes && rb.wasUndone(laterID) {
+			case replacesConfOnAny(later, nodes) && rb.wasUndone(laterID):
 				return true
 			}
 		}
 	}
 	return false
+}
+
+func replacesConf(act node.Act) bool { return actHas(act, op.InstallsConf|op.RestoresConf) }
+
+func replacesConfOnAny(act node.Act, nodes []string) bool {
+	return replacesConf(act) && slices.ContainsFunc(act.Nodes, func(name string) bool { return slices.Contains(nodes, name) })
+}
+
+// stopsAllToReplaceConf reports whether an act stops the whole cluster to restore its corosync.conf.
+func (rb *rollbackState) stopsAllToReplaceConf(act node.Act) bool {
+	return replacesConf(act) && rb.plan.StopsAll() && actHas(act, op.StopsCorosync)
 }
 
 // catchUpAct returns what remains of an overtaken act. The nodes that are behind get its files, and
@@ -117,6 +175,16 @@ func (rb *rollbackState) isAfterLastStep(id string) bool {
 // wasUndone reports whether any node has run the undo act with this id.
 func (rb *rollbackState) wasUndone(id string) bool {
 	return slices.ContainsFunc(rb.plan.NodeNames(), func(name string) bool { return hasUndone(rb.logs[name], id) })
+}
+
+// wasUndoneByAll reports whether each of the nodes has run the undo act with this id, or is left out.
+func (rb *rollbackState) wasUndoneByAll(id string, nodes []string) bool {
+	for _, name := range nodes {
+		if rb.takesPart(name) && !hasUndone(rb.logs[name], id) {
+			return false
+		}
+	}
+	return true
 }
 
 // hasUndone reports whether a node's journal records an undo act as done.

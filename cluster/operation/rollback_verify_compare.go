@@ -227,7 +227,7 @@ func runOrRuns(units []string) string {
 func (c *comparison) howToStart(name string, units []string, isInCluster bool) string {
 	remedy := "journalctl -u " + strings.Join(units, " -u ") + " there shows why; when that is fixed"
 	switch {
-	case slices.Contains(c.late, name): // see lateAct
+	case c.isLateNode(name): // see lateAct
 		remedy = "nothing is started on a node that is rolled back after the others"
 	case slices.Contains(c.unjoined, name) && !slices.Contains(units, "corosync"):
 		remedy = "when the node has joined the others (" + problem.ToolCommand("doctor") + " looks for the cause)"

@@ -14,7 +14,7 @@ import (
 // comparesPacemaker reports whether a rollback is responsible for resources and fencing. That of a paused
 // run promises only to end standby, and a late one only restores files on single nodes.
 func (rb *rollbackState) comparesPacemaker() bool {
-	return rb.plan.Pacemaker != nil && !rb.plan.Pauses && len(rb.late) == 0
+	return rb.plan.Pacemaker != nil && !rb.plan.Pauses && len(rb.earlier.lateNodes) == 0
 }
 
 // readPacemaker returns what Pacemaker reports on a node. After a new failure it also asks the DC

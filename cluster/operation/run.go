@@ -233,7 +233,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 		return r.unfinishedError(r.recovery.explain(cause), nil, commitPoint)
 	}
 
-	rollbackErr := r.rollBack(ctx, last, nil)
+	rollbackErr := r.rollBack(ctx, last, earlierRollback{})
 	if errors.Is(rollbackErr, node.ErrOver) {
 		return r.endedByOther()
 	}

@@ -123,7 +123,7 @@ func (rb *rollback) keepForeignChanges(ctx context.Context, first int) error {
 
 		names := rb.presentNodes()
 		if rest.IsLate {
-			names = lists.Filter(names, func(name string) bool { return slices.Contains(rb.late, name) })
+			names = lists.Filter(names, rb.isLateNode)
 		}
 
 		_, err = rb.run.keepForeignChanges(ctx, rest, names)
