@@ -39,7 +39,7 @@ func (r *run) awaitIdle(
 			return err
 		}
 
-		awaited, err := wait.update(snap)
+		awaited, err := wait.judgePoll(snap)
 		if err != nil || awaited == "" {
 			return err
 		}
@@ -75,11 +75,13 @@ type idleWait struct {
 	busyAt   time.Time // when Pacemaker was last seen busy, or else when the wait began
 }
 
-// update evaluates the answer to one poll. It returns what is still awaited, or "" if the wait is over.
-func (w *idleWait) update(snap node.PacemakerLook) (awaited string, err error) {
+// judgePoll returns what is still awaited after a poll, or "" if the wait is over. It also chooses the DC that
+// the next poll asks.
+func (w *idleWait) judgePoll(snap node.PacemakerLook) (awaited string, err error) {
 	askedDC := w.dc
 	w.dc = ""
 
+	// 1. Pacemaker must run and answer.
 	switch {
 	case snap.Unit.Active == "", w.wait.IfRunning && !snap.Unit.Running():
 		return "", nil
@@ -90,35 +92,49 @@ func (w *idleWait) update(snap node.PacemakerLook) (awaited string, err error) {
 		return "pacemaker on " + w.name + " to answer", nil
 	}
 
-	s, services := snap.State, w.run.services
-	down := services.noteResources(s)
-	if err := w.run.checkIncidents(w.name, w.wait, s, down); err != nil {
+	// 2. Nothing may have failed, and the nodes must have joined.
+	state := snap.State
+	down := w.run.services.noteResources(state)
+	if err := w.run.checkIncidents(w.name, w.wait, state, down); err != nil {
 		return "", err
 	}
-	if w.wait.IfMaintenance && !s.Maintenance {
+	if w.wait.IfMaintenance && !state.Maintenance {
 		return "", nil
 	}
-	if missing := w.wait.Missing(s); missing != "" {
+	if missing := w.wait.Missing(state); missing != "" {
 		return missing, nil
 	}
 
-	if snap.IsIdle && s.DC == askedDC {
-		if err := w.run.checkOutages(w.name, w.wait, s); err != nil {
+	// 3. The DC must be idle. Its answer counts only if it is still the DC.
+	if snap.IsIdle && state.DC == askedDC {
+		isOver, err := w.judgeIdleState(state, down)
+		if err != nil || isOver {
 			return "", err
-		}
-		if len(down) == 0 || !services.isAwaitingMove {
-			return "", nil
-		}
-		if time.Since(w.busyAt) > services.patience() {
-			return "", strandedError(w.name, down)
 		}
 	} else {
 		w.busyAt = time.Now()
 	}
 
-	w.dc = s.DC
+	w.dc = state.DC
 	w.joinedAt = time.Now()
-	return cmp.Or(s.Activity(), "pacemaker to become idle"), nil
+	return cmp.Or(state.Activity(), "pacemaker to become idle"), nil
+}
+
+// judgeIdleState reports whether the wait is over, now that Pacemaker is idle. If services that should move are
+// still down, Pacemaker gets some time to start them elsewhere.
+func (w *idleWait) judgeIdleState(state *crm.State, down []string) (isOver bool, err error) {
+	if err := w.run.checkOutages(w.name, w.wait, state); err != nil {
+		return false, err
+	}
+
+	services := w.run.services
+	if len(down) == 0 || !services.isAwaitingMove {
+		return true, nil
+	}
+	if time.Since(w.busyAt) > services.patience() {
+		return false, strandedError(w.name, down)
+	}
+	return false, nil
 }
 
 // awaitPacemakerFor does the waiting for ops that begin with op.AwaitIdle. The Op is sent afterwards,

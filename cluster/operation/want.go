@@ -51,7 +51,7 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 	waited := time.Duration(0)
 	for limit := w.Deadline; limit > waited && ctx.Err() == nil; limit = w.Deadline + a.more {
 		var err error
-		left, err = a.waitFor(ctx, left, limit-waited)
+		left, err = a.pollUntilReady(ctx, left, limit-waited)
 		if err != nil || len(left) == 0 {
 			return a.answers, err
 		}
@@ -66,49 +66,64 @@ func (r *run) awaitMembers(ctx context.Context, w node.Want) (map[string]*node.R
 	})
 }
 
-// waitFor waits up to limit, and returns the members that do not see the wanted state by then.
+// pollUntilReady waits up to limit, and returns the members that do not see the wanted state by then.
 //
 // It asks all members at once, and then polls only the first one that is not ready. It asks the others
 // again when that one is ready, or after a longer pause. A change reaches all members at about the same
 // time, and each poll takes CPU time that corosync may need.
-func (a *awaiting) waitFor(ctx context.Context, left []node.Member, limit time.Duration) ([]node.Member, error) {
-	parent := ctx
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func (a *awaiting) pollUntilReady(ctx context.Context, left []node.Member, limit time.Duration) ([]node.Member, error) {
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	pause := pollFirst
-	for every := pollAll; ; every = min(2*every, pollRest) {
+	a.pollPause = pollFirst
+	for interval := pollAll; ; interval = min(2*interval, pollRest) {
+		// Ask all members.
 		asked := time.Now()
-		if err := a.pollMembers(ctx, left); err != nil {
+		if err := a.pollMembers(limited, left); err != nil {
 			return left, err
 		}
-		pause = max(pause, pauseAfter(asked))
+		a.pollPause = max(a.pollPause, pauseAfter(asked))
 		left = slices.DeleteFunc(left, a.seesAll)
-
-		began := time.Now()
-		for len(left) > 0 {
-			if !pauseFor(ctx, pause) {
-				return a.pollLastTime(parent, left)
-			}
-			if time.Since(began) >= every {
-				break
-			}
-
-			asked := time.Now()
-			if err := a.pollMembers(ctx, left[:1]); err != nil {
-				return left, err
-			}
-			pause = max(min(2*pause, pollLast), pauseAfter(asked))
-			if a.seesAll(left[0]) {
-				left = left[1:]
-				break
-			}
+		if len(left) == 0 {
+			return nil, nil
 		}
 
+		// Poll one of them.
+		hasTimedOut, err := a.pollOneMember(limited, left[0], interval)
+		if err != nil {
+			return left, err
+		}
+		if hasTimedOut {
+			return a.pollLastTime(ctx, left)
+		}
+
+		if a.seesAll(left[0]) {
+			left = left[1:]
+		}
 		if len(left) == 0 {
 			return nil, nil
 		}
 	}
+}
+
+// pollOneMember polls a member until it is ready, or the interval is over. hasTimedOut is set if ctx ends first.
+func (a *awaiting) pollOneMember(ctx context.Context, m node.Member, interval time.Duration) (hasTimedOut bool, err error) {
+	began := time.Now()
+	for !a.seesAll(m) {
+		if !pauseFor(ctx, a.pollPause) {
+			return true, nil
+		}
+		if time.Since(began) >= interval {
+			break
+		}
+
+		asked := time.Now()
+		if err := a.pollMembers(ctx, []node.Member{m}); err != nil {
+			return false, err
+		}
+		a.pollPause = max(min(2*a.pollPause, pollLast), pauseAfter(asked))
+	}
+	return false, nil
 }
 
 // pollLastTime asks the members once more after a timeout, because most of their answers are old by then.
@@ -132,7 +147,8 @@ func pauseAfter(asked time.Time) time.Duration { return min(2*time.Since(asked),
 type awaiting struct {
 	*run
 	node.Want
-	began time.Time
+	began     time.Time
+	pollPause time.Duration // before the next poll of a single member
 
 	mu      sync.Mutex
 	more    time.Duration            // time beyond the deadline, because the cluster has longer timeouts

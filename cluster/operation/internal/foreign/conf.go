@@ -246,41 +246,52 @@ func (c *reconciling) raiseVersions(
 	lowest, highest := c.versionRange()
 	span := highest - lowest + 1
 
-	shift = span
-	for _, change := range changes {
-		version := versionOf(change.Now.Text)
-		isOurs := c.Plan.Blobs[change.Now.Hash] != nil
-		if !isOurs {
-			version = max(version, c.facts[change.Node].SeenState().Version) + span
-		}
-		shift = max(shift, (max(version, lowest)-lowest)/span*span)
-	}
-
 	// One version must never stand for two different files.
 	used := map[uint64][]byte{}
 	for _, text := range c.Plan.Blobs {
 		used[versionOf(text)] = text
 	}
 
-	for ; ; shift += span {
-		raised := map[string][]byte{}
+	shift = c.leastShift(changes, lowest, span)
+	raised := map[string][]byte{}
+	for {
+		isVersionTaken := false
 		for hash, text := range merged {
 			version := max(versionOf(planned[hash]), lowest) + shift
-			text = withVersion(text, version)
-			if used[version] == nil || bytes.Equal(used[version], text) {
-				raised[hash] = text
+			raised[hash] = withVersion(text, version)
+			if used[version] != nil && !bytes.Equal(used[version], raised[hash]) {
+				isVersionTaken = true
 			}
 		}
-		if len(raised) < len(merged) {
-			continue
+		if !isVersionTaken {
+			break
+		}
+		shift += span
+	}
+
+	hashes = map[string]string{}
+	for hash, text := range raised {
+		hashes[hash] = c.addBlob(text)
+	}
+	return hashes, shift
+}
+
+// leastShift returns the first shift to try, a multiple of span. It moves the plan's range of versions above
+// those that other people have written or loaded. A file from an earlier merge may stay within the range.
+func (c *reconciling) leastShift(changes []Change, lowest, span uint64) uint64 {
+	spans := uint64(1)
+	for _, change := range changes {
+		version := versionOf(change.Now.Text)
+		wasMergedBefore := c.Plan.Blobs[change.Now.Hash] != nil
+		if !wasMergedBefore {
+			loaded := c.facts[change.Node].SeenState().Version
+			version = max(version, loaded) + span
 		}
 
-		hashes = map[string]string{}
-		for hash, text := range raised {
-			hashes[hash] = c.addBlob(text)
-		}
-		return hashes, shift
+		distance := max(version, lowest) - lowest
+		spans = max(spans, distance/span)
 	}
+	return spans * span
 }
 
 // versionRange returns the config_version from before the plan, and the highest one that it installs.
