@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"clusterctl/cluster/internal/model/view"
 	"clusterctl/cluster/internal/workload/pve"
@@ -118,7 +117,7 @@ func (d *diagnosis) wayIn(h pve.HalfDone) string {
 		flags = []string{"--keep-guests"}
 	}
 	if n.Conf == nil { // without quorum, it can neither stop HA safely nor set its stale guests aside
-		join := strings.Join(append([]string{pve.JoinCommand(d.v)}, flags...), " ")
+		join := pve.JoinCommand(d.v, flags...)
 		return effect + ", finish the removal first, and then " + onConsole(n, join)
 	}
 	return effect + ": " + problem.ToolCommand(append([]string{"add", n.Name}, flags...)...)

@@ -227,6 +227,8 @@ func (j halfDoneJudge) judgeUnlisted() HalfDone {
 	return HalfDone{Procedure: Removal, State: state, StaleGuests: j.staleGuests()}
 }
 
+// staleGuests returns the guests in the node's own directory that the cluster has on other nodes. Unlike
+// guestsMovedFrom, it does not compare certificate authorities: wasMember has done that, also without a mounted /etc/pve.
 func (j halfDoneJudge) staleGuests() []StaleGuest {
 	f := j.n.Facts
 	isElsewhere := map[string]bool{}
@@ -354,12 +356,12 @@ func (h *HalfDone) addFirst(what, command string) {
 
 // JoinCommand returns the command with which a machine joins the cluster. It has an address, because the machine need not
 // resolve the members' names, and none of the flags of the present call.
-func JoinCommand(v *view.View) string {
+func JoinCommand(v *view.View, flags ...string) string {
 	member := "MEMBER"
 	if n := clusterCopy(v); n != nil {
 		member = cmp.Or(n.Facts.PVE.Addresses[n.Name], n.Name)
 	}
-	return problem.Command{Args: []string{"join", member}}.String()
+	return problem.Command{Args: append([]string{"join", member}, flags...)}.String()
 }
 
 // IsFormerMember reports whether a machine with an /etc/pve of its own still has the cluster's files or its certificate authority.
