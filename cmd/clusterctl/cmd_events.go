@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/lists"
 )
 
 func (a *app) eventsCmd() *cobra.Command {
@@ -331,8 +332,8 @@ func (a *app) printRecurring(incidents []cluster.Incident) {
 		return
 	}
 	isOngoing := func(i cluster.Incident) bool { return i.Ongoing }
-	a.printLastIncidents("Still going on, as the logs show:", slices.DeleteFunc(slices.Clone(incidents), isOver))
-	a.printLastIncidents("Over now, but it can come back:", slices.DeleteFunc(slices.Clone(incidents), isOngoing))
+	a.printLastIncidents("Still going on, as the logs show:", lists.Filter(incidents, isOngoing))
+	a.printLastIncidents("Over now, but it can come back:", lists.Filter(incidents, isOver))
 	fmt.Fprintf(a.env.Out, "  For the evidence and what to do: %s\n", cli.Clean(a.withFlags(proposal("events"))))
 }
 

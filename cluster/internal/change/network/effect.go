@@ -174,7 +174,7 @@ func (c *nodeChange) isLinkInterrupted(link int) bool {
 
 // linksThatStay returns those links of corosync that the change does not interrupt.
 func (c *nodeChange) linksThatStay(links []int) []int {
-	return slices.DeleteFunc(slices.Clone(links), c.isLinkInterrupted)
+	return lists.Filter(links, func(link int) bool { return !c.isLinkInterrupted(link) })
 }
 
 // warnOfEffects warns of what the admin has to know about a change that is accepted.

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // UnreadableError is the Err of a Node that accepted the login, but whose facts could not be read at all.
@@ -56,7 +57,7 @@ func (v *View) WhyUnread(part node.Part) problem.Problems {
 // MergeNotRoot reports a login that lacks root on every node as one problem of the cluster.
 func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
 	isNotRoot := func(p problem.Problem) bool { return p.Code == problem.CodeNotRoot }
-	others := slices.DeleteFunc(slices.Clone(ps), isNotRoot)
+	others := lists.Filter(ps, func(p problem.Problem) bool { return !isNotRoot(p) })
 	if count := len(ps) - len(others); count < 2 || count < len(v.ReachedFacts()) {
 		return ps
 	}
@@ -141,7 +142,7 @@ func (v *View) RootCauses(refusals problem.Problems) problem.Problems {
 	}
 
 	findings := refusals.Errors()
-	causes := slices.DeleteFunc(slices.Clone(findings), v.mayFollowFromGap)
+	causes := lists.Filter(findings, func(p problem.Problem) bool { return !v.mayFollowFromGap(p) })
 	if len(causes) == len(findings) {
 		return refusals
 	}
