@@ -56,9 +56,9 @@ func (c *Client) EventsFromFiles(ctx context.Context, files LogFiles, s EventsSp
 	return b.History, nil
 }
 
-// FollowEvents calls notify with what has happened since s.Since, and then every two seconds with what is new, which may
-// be nothing. It connects again to nodes that were away. It returns when ctx ends, when notify fails, or when no log can
-// be read at first.
+// FollowEvents calls notify with the events since s.Since. Then it calls notify every two seconds with the new events,
+// even if there are none. It reconnects to nodes that were unreachable. It returns when ctx ends, when notify fails, or
+// if the first attempt can read no log.
 func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s EventsSpec, notify func(*EventHistory) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -195,7 +195,8 @@ func (c *cluster) sidesAndDeadNodes(failures []Failure) (sides []risk.Side, dead
 	return sides, dead
 }
 
-// findBootRisks finds the resources of Pacemaker that the dead nodes would start by themselves when they boot.
+// findBootRisks finds Pacemaker resources whose systemd units are also enabled on the dead nodes. After a reboot,
+// such a resource could run twice.
 func (c *cluster) findBootRisks(ctx context.Context, nodes map[string]node.Node, dead []string) []risk.Risk {
 	var names []string
 	for _, n := range c.members {

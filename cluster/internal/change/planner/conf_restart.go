@@ -63,7 +63,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 
 // planFullRestart plans a configuration that cannot run beside the old one.
 // corosync is stopped on all nodes, and then started with it on all.
-// wasApart is set if the nodes did not form a cluster before, so that a rollback must not wait for that.
+// wasApart is set if the nodes were already partitioned. A rollback then does not wait for them to rejoin.
 func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart bool) error {
 	v := r.view
 	var ps problem.Problems

@@ -124,7 +124,8 @@ func (r *renaming) findLostHostnames() {
 	}
 }
 
-// planNameChange returns the steps that change the name on the node, in corosync and in what runs on top of it.
+// planNameChange returns the steps that rename the node: its host name, its nodelist entry, and its name in
+// Pacemaker or Proxmox VE.
 func (r *renaming) planNameChange() []node.Step {
 	switch {
 	case r.v.IsPVE():
