@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/internal/workload/pve"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/risk"
 )
 
 // findLeaving returns the nodes that are to leave, and reports what prevents that.
@@ -96,7 +97,7 @@ func isInAnyPartition(parts []*view.Partition, n *view.Node) bool {
 
 // checkReadyWithout is CheckReadyForChange for a removal. Leaving nodes that do not run corosync
 // are exempt from most checks.
-func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node) {
+func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node, purpose risk.Purpose) {
 	parts := view.Partitions(v)
 
 	rest := &view.View{Conf: v.Conf}
@@ -117,7 +118,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		switch {
 		case p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts):
 			continue
-		case p.Code == problem.CodeNotQuorate && len(parts) > 0:
+		case p.Code == problem.CodeNotQuorate && len(parts) > 0 && purpose != risk.Park: // the --force of park does not override quorum
 			p.SetRemedy(p.Advice() + "; --force continues without quorum")
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
 			p.SetRemedy("fix the network between them, or stop corosync on the nodes that leave: " +
@@ -178,7 +179,7 @@ func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, e
 
 	leaving := findLeaving(v, &ps, s)
 	verdict.Check(&ps, v, s.stopOf(leaving))
-	checkReadyWithout(v, &ps, s, leaving)
+	checkReadyWithout(v, &ps, s, leaving, risk.Leave)
 	return leaving, ps, ps.Err()
 }
 

@@ -63,7 +63,7 @@ func (d *deleting) takeVotes(nodes []*view.Node, force bool) error {
 
 	for len(rest) > 0 {
 		if !force && d.reliesOnTieBreakerWithout(rest[0]) {
-			return refuseBesideTieBreaker(rest[0].Name)
+			return d.refuseBesideTieBreaker(rest[0].Name)
 		}
 
 		count := d.maxVoteless(rest)
@@ -122,10 +122,14 @@ func (d *deleting) refuseFirstToLeave(n *view.Node) error {
 
 // refuseBesideTieBreaker returns the error that one of two nodes cannot lose its vote while it
 // runs. corosync ignores two_node there, and suspends auto_tie_breaker when one vote is left.
-func refuseBesideTieBreaker(name string) error {
+func (d *deleting) refuseBesideTieBreaker(name string) error {
+	remedy := "stop it first: " + problem.ToolCommand("stop", name)
+	if d.canForceQuorum() {
+		remedy += "; --force accepts a moment without quorum"
+	}
+
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, name,
-		"stop it first: "+problem.ToolCommand("stop", name)+"; --force accepts a moment without quorum",
+	ps.Add(problem.CodeQuorum, name, remedy,
 		"with auto_tie_breaker, the last node would lose quorum while this one gives up its vote")
 	return ps
 }
@@ -158,11 +162,16 @@ func (d *deleting) refuseForQuorum(votes, expected, needed int) error {
 		remedy = "bring " + problem.AndList(away) + " back first, or, if dead: " +
 			problem.ToolCommand(append([]string{"delnode", "--offline"}, away...)...)
 	}
+	if d.canForceQuorum() {
+		remedy += "; --force does it all the same, and the rest may be without quorum until more nodes are there"
+	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, "",
-		remedy+"; --force does it all the same, and the rest may be without quorum until more nodes are there",
+	ps.Add(problem.CodeQuorum, "", remedy,
 		"without %s the rest would lose quorum: %s of %d left, %d needed",
 		problem.AndList(leaving), problem.CountOf(votes, "vote"), expected, needed)
 	return ps
 }
+
+// canForceQuorum reports whether the command's --force overrides a loss of quorum. That of park does not.
+func (d *deleting) canForceQuorum() bool { return d.parking == nil }

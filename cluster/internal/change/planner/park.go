@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"regexp"
 	"slices"
 
 	"clusterctl/cluster/internal/assess/verdict"
@@ -58,13 +57,13 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 	}
 	stop := pve.NewSite(v, guests).Place(risk.Stop{Purpose: risk.Park, Nodes: spec.Nodes, Options: options}, nil)
 	verdict.Check(&ps, v, stop)
-	checkReadyWithout(v, &ps, spec, nodes)
+	checkReadyWithout(v, &ps, spec, nodes, risk.Park)
 	pacemaker.CheckPark(&ps, v, nodes)
 	for _, n := range nodes {
 		checkGuestsCanLeave(&ps, v, n, stop.Guests)
 	}
 	if err := ps.Err(); err != nil {
-		return nil, withoutForce(ps)
+		return nil, ps
 	}
 
 	p, err := planTwice(func(rollouts int) (*rollout, error) {
@@ -82,7 +81,7 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 		)
 	})
 	if err != nil {
-		return nil, withoutForce(problem.ProblemsOf(err))
+		return nil, problem.ProblemsOf(err)
 	}
 	return p, nil
 }
@@ -108,18 +107,6 @@ func checkParkedKeepName(v *view.View, ps *problem.Problems, wanted corosyncconf
 	for _, n := range view.ParkedIn(v.Conf) {
 		view.RefuseParked(ps, n.Label())
 	}
-}
-
-var forceOffer = regexp.MustCompile(`; (delnode )?--force .*`)
-
-// withoutForce takes the offers of --force out of the remedies that park shares with delnode.
-func withoutForce(ps problem.Problems) problem.Problems {
-	for i := range ps {
-		if forceOffer.MatchString(ps[i].Advice()) {
-			ps[i].SetRemedy(forceOffer.ReplaceAllString(ps[i].Advice(), ""))
-		}
-	}
-	return ps
 }
 
 // findToPark returns the nodes of the request that are not parked yet.

@@ -181,6 +181,7 @@ type newVotes struct {
 	joining  []*node.Facts
 	force    bool
 	restarts bool // the change stops and starts all nodes
+	parks    bool // the change parks nodes, so --force overrides no risk
 }
 
 // runningVotes returns the cluster's configuration with the voting rules that are in force. The
@@ -253,7 +254,10 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, isRemoval bool) prob
 	p := risk.Warning()
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	beforeRemoval := "add another node, or a quorum device: " + problem.ToolCommand("qdevice", "add", "HOST", "--force") +
-		"; or " + pacemaker.SetTieBreaker + "; delnode --force continues without any of these"
+		"; or " + pacemaker.SetTieBreaker
+	if !c.parks {
+		beforeRemoval += "; delnode --force continues without any of these"
+	}
 
 	switch {
 	case risk == RiskLastReset && isRemoval && !c.force:
@@ -312,12 +316,14 @@ func hasSeenMember(rt *node.Runtime, id node.ID) bool {
 // checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
 func (r *rollout) checkVotes() error {
 	var ps problem.Problems
+	parked := len(view.ParkedIn(r.conf))
 	votes := newVotes{
 		view:     r.view,
 		after:    r.conf.Config(),
 		joining:  r.joining,
 		force:    r.force,
 		restarts: r.plan.StopsAll(),
+		parks:    parked > 0 && parked > len(view.ParkedIn(r.view.Conf)),
 	}
 	votes.check(&ps)
 	r.plan.Notes = append(r.plan.Notes, ps...)
