@@ -201,11 +201,17 @@ func RepairDeviceCommand(v *view.View, arbiter *node.Arbiter) string {
 	return problem.ToolCommand(words...)
 }
 
+// RepairDeviceRemedy returns the remedy of a DeviceProblem that RepairDeviceCommand alone solves. doctor recognises such a
+// problem by it.
+func RepairDeviceRemedy(v *view.View, arbiter *node.Arbiter) string {
+	return RepairDeviceCommand(v, arbiter)
+}
+
 // DeviceProblem says why the device does not vote on a node. arbiter is nil if it was not asked
 // or does not answer, and arbiterErr is the reason.
 func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *node.Arbiter, arbiterErr error) problem.Problem {
 	conf, d := v.Conf.Config().Quorum.Device, DeviceOnNode(n, m, arbiter)
-	host, repair := conf.Host, RepairDeviceCommand(v, arbiter)
+	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
 	const silent = "the quorum device does not vote there: "
 	silently := func(remedy, format string, args ...any) problem.Problem {
 		return problem.New(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
@@ -227,7 +233,7 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
 	case failsHandshake && arbiterErr != nil:
 		login := view.NodeProblem(host, arbiterErr)
-		return untrusted("make the login work ("+cmp.Or(login.Advice(), "by SSH")+"), then: "+repair,
+		return untrusted("make the login work ("+cmp.Or(login.Advice(), "by SSH")+"), then: "+RepairDeviceCommand(v, arbiter),
 			"corosync-qnetd answers, but the connection fails, as when %s was reinstalled and has a new certificate authority; "+
 				"clusterctl cannot log in there to check: %s", host, login.Message)
 	case m != nil && !m.Reached && arbiter != nil && !arbiter.Active && !arbiter.NoUnit:

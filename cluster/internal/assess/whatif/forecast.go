@@ -409,7 +409,7 @@ func (c *cluster) howToKeepQuorum(f Failure) string {
 
 	switch {
 	case f.Kind == Link && len(c.conf.Links()) == 1:
-		return "add a second link: " + problem.ToolCommand("link", "add", "N", "CIDR")
+		return AddSecondLink
 	case f.Kind == Link:
 		return "repair the other links; " + problem.ToolCommand("link", "list") + " shows them"
 	case len(offline) > 0:
@@ -437,3 +437,6 @@ func (c *cluster) inOrder(names []string) []string {
 
 // orEmpty makes a list [] in JSON, and never null.
 func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
+
+// AddSecondLink is the remedy for the failure of a cluster's only link.
+var AddSecondLink = "add a second link: " + problem.ToolCommand("link", "add", "N", "CIDR")

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/internal/model/machine"
 	"clusterctl/cluster/internal/model/view"
@@ -77,22 +76,29 @@ func (d *diagnosis) addUnusableDisk(n *view.Node, fs node.FileSystem) *Cause {
 		du := slices.Concat([]string{"du", "-ax"}, options, []string{fs.Mount})
 		return view.CommandOnNode(n, ssh.Quote(du...)+" | sort -n | tail")
 	}
+	affectsOnlyLog := fs.IsForLog && !fs.ReadOnly && !lacksInodes(fs) // corosync can open its log, and so it starts
+	caution := ""
+	if fs.Directory == sharedMemory && view.IsActive(n) && !affectsOnlyLog {
+		caution = ", but keep the files qb-*, and leave corosync running"
+	}
+
 	var c *Cause
 	switch {
 	case fs.ReadOnly:
-		remedy := "look for disk errors in dmesg there, and for an immutable flag with lsattr -d; if it is only mounted read-only: " +
+		remedy := "look for disk errors in dmesg there" + caution +
+			", and for an immutable flag with lsattr -d; if it is only mounted read-only: " +
 			view.CommandOnNode(n, ssh.Quote("mount", "-o", "remount,rw", fs.Mount))
 		c = d.add(rankDisk, problem.CodeNotWritable, n, remedy, "%s is read-only, on the file system %s", fs.Directory, fs.Mount)
 	case lacksInodes(fs):
-		c = d.add(rankDisk, problem.CodeDiskFull, n, "delete files there; this shows where most are: "+largest("--inodes"),
+		c = d.add(rankDisk, problem.CodeDiskFull, n, "delete files there"+caution+"; this shows where most are: "+largest("--inodes"),
 			"the file system %s is out of inodes", fs.Mount).
 			addEvidence(fmt.Sprintf("df -i: %s has %d inodes left", fs.Directory, fs.FreeInodes))
 	default:
-		remedy := fmt.Sprintf("free at least %d MiB there; this shows what takes the space: %s", neededKB(fs)/1024, largest("-m"))
+		remedy := fmt.Sprintf("free at least %d MiB there%s; this shows what takes the space: %s", neededKB(fs)/1024, caution, largest("-m"))
 		c = d.add(rankDisk, problem.CodeDiskFull, n, remedy, "the file system %s is full", fs.Mount).
 			addEvidence(fmt.Sprintf("df: %s has %d KiB left", fs.Directory, fs.FreeKB))
 	}
-	if fs.IsForLog && !fs.ReadOnly && !lacksInodes(fs) { // corosync can open its log, and so it starts
+	if affectsOnlyLog {
 		c.rank, c.Message = rankRisk, c.Message+": corosync cannot write its log file"
 		return c.asWarning()
 	}
@@ -123,5 +129,4 @@ func (d *diagnosis) explainSharedMemory(c *Cause, n *view.Node) {
 			c.Message += "; the other nodes still count it as a member"
 		}
 	}
-	c.remedy = strings.Replace(c.remedy, " there", " there, but keep the files qb-*, and leave corosync running", 1)
 }

@@ -260,8 +260,10 @@ func (c *Cause) accountsFor(p problem.Problem) bool {
 		slices.ContainsFunc(c.nodes, func(n string) bool { return hasWord(p.Message, n) })
 }
 
+// hasWord reports whether a message has a word, such as the name of a node, whatever punctuation is around it.
 func hasWord(text, word string) bool {
-	return slices.Contains(strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()+|", r) }), word)
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \n,;:()+|\"'`", r) })
+	return slices.Contains(words, word) || slices.Contains(words, word+".")
 }
 
 // causeOfProblem makes a cause of a problem that no other cause explains.

@@ -29,8 +29,8 @@ func onlyLink(outcomes []whatif.Outcome) string {
 // the others follow from that: two partitions that cannot fence each other also both keep quorum.
 func summarizeOnlyLink(all []whatif.Weakness) problem.Problem {
 	limit := merge(all)
-	if addLink := problem.ToolCommand("link", "add", "N", "CIDR"); !strings.Contains(limit.Remedy, addLink) {
-		limit.Remedy = strings.TrimSuffix("add a second link: "+addLink+"; or "+limit.Remedy, "; or ")
+	if !strings.Contains(limit.Remedy, whatif.AddSecondLink) {
+		limit.Remedy = strings.TrimSuffix(whatif.AddSecondLink+"; or "+limit.Remedy, "; or ")
 	}
 	return noteOf(limit, "if the only link fails: "+all[0].Describe())
 }

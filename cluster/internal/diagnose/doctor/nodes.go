@@ -283,8 +283,9 @@ func (d *diagnosis) findDeviceFaults() {
 			if p.Code == problem.CodeCertificate {
 				c.Code = p.Code
 			}
-			if repair := status.RepairDeviceCommand(d.v, d.asked.arbiter); c.remedy == repair {
-				c.remedy, c.command = "get new certificates from the arbiter, and start the daemons with them", repair
+			if c.remedy == status.RepairDeviceRemedy(d.v, d.asked.arbiter) {
+				c.remedy = "get new certificates from the arbiter, and start the daemons with them"
+				c.command = status.RepairDeviceCommand(d.v, d.asked.arbiter)
 			}
 		}
 	})
