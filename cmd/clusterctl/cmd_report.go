@@ -99,7 +99,7 @@ func (a *app) makeReport(ctx context.Context, logs []string, spec cluster.Report
 	}, nil)
 }
 
-// reportHead matches the beginning of a report.
+// reportHead matches the beginning of a report, also that of an older release.
 var reportHead = regexp.MustCompile(`^<!DOCTYPE html>\n(?:<.*\n)*<title>(?:Logs of a )?Corosync cluster`)
 
 // checkReplaceable refuses a file that exists and is not a report. It may be a log in a folder that is read, or on stdin.

@@ -110,7 +110,8 @@ func (d *diagnosis) fixByLastGoodFile(c *Cause) {
 	}
 }
 
-// quotedLine is the line of the file that a finding is about, with path and line number.
+// quotedLine is the line of the file that a finding is about, with path and line number. An anonymized report
+// finds the comment in it by the form PATH:LINE: TEXT.
 func quotedLine(c node.ConfFile, f corosyncconf.Finding) string {
 	lines := strings.Split(string(c.Bytes), "\n")
 	if f.Line == 0 || f.Line > len(lines) {

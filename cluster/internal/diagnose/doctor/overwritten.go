@@ -88,7 +88,7 @@ func (d *diagnosis) findOverwrittenFiles() {
 		c.Node = first.Name
 	}
 	if comment != "" {
-		c.addEvidence(fmt.Sprintf("%s says %.120q", node.ConfPath, comment))
+		c.addEvidence(fmt.Sprintf("%s%.120q", CommentEvidence, comment))
 	}
 	if e := d.asked.lastChange; e != nil {
 		c.addEvidence(fmt.Sprintf("version %d came from: %s, by %s@%s at %s",
@@ -102,3 +102,6 @@ func runningText(has, runs uint64) string {
 	}
 	return fmt.Sprintf("version %d", runs)
 }
+
+// CommentEvidence begins the evidence that quotes a comment of corosync.conf. An anonymized report removes what follows it.
+const CommentEvidence = node.ConfPath + " says "

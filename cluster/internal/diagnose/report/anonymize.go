@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/internal/assess/status"
+	"clusterctl/cluster/internal/diagnose/doctor"
 	"clusterctl/cluster/internal/diagnose/events"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -30,7 +31,7 @@ var (
 var comment = regexp.MustCompile(`(?m)(^|[ \t{}])#.*$`)
 
 // quotedComment matches such a comment in doctor's evidence, which quotes it alone or with its line.
-var quotedComment = regexp.MustCompile(`^(\S*corosync\.conf says ).*|^(\S*corosync\.conf:\d+:.*?[ \t{}])#.*`)
+var quotedComment = regexp.MustCompile(`^(` + regexp.QuoteMeta(doctor.CommentEvidence) + `).*|^(\S*corosync\.conf:\d+:.*?[ \t{}])#.*`)
 
 // anonymized returns the report with pseudonyms in place of all that may not stay.
 func (r *Report) anonymized(f Findings) (*Report, error) {

@@ -29,7 +29,7 @@ func TestAnonymizeLeavesNoNameAndNoAddress(t *testing.T) {
 	addOperation(f, "wendy", "desk9.office", "clusterctl -J jim@gate1,gate2 -l walter -i /srv/keys/zebra qdevice add judge")
 	addIncident(f, time.Hour, events.Fenced, "formerly", "formerly fenced by BETA, told ops@widgets.de", "/home/harriet/x on laptop7")
 	f.Causes = []doctor.Cause{{Evidence: []string{
-		`/etc/corosync/corosync.conf says "Ansible managed by Meredith"`, "/etc/corosync/corosync.conf:3: token: 1 # Meredith # 2",
+		doctor.CommentEvidence + `"Ansible managed by Meredith"`, "/etc/corosync/corosync.conf:3: token: 1 # Meredith # 2",
 	}}}
 	_, page := render(t, f, true)
 	wantAbsent(t, page, "shop", "alpha", "beta", "gamma", "dc1", "acme", "Meredith", "rackbox", "laptop7", "wendy", "desk9", "office",

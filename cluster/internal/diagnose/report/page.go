@@ -92,11 +92,17 @@ func (p *page) addHead(title string, created time.Time) {
 	p.add(`<style>%s</style></head><body><header>`, markup(style))
 }
 
+// The titles are a stored format, and must not be reworded: report recognises by them a page that it may overwrite.
+const (
+	logsTitle    = "Logs of a Corosync cluster"
+	clusterTitle = "Corosync cluster"
+)
+
 func (p *page) title() string {
 	if p.Status == nil {
-		return "Logs of a Corosync cluster"
+		return logsTitle
 	}
-	return "Corosync cluster " + cmp.Or(p.Status.Cluster.Name, "without a name")
+	return clusterTitle + " " + cmp.Or(p.Status.Cluster.Name, "without a name")
 }
 
 // clock returns a time as the page shows it.
