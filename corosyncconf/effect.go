@@ -150,6 +150,9 @@ func (c *comparison) effectOfUnusedKey(k keyChange) (effect Effect, remark strin
 	return 0, "", false
 }
 
+// remarkLostByReload is the remark on a read-only key that had its default value and is removed.
+const remarkLostByReload = "the value stays the same, but a reload would leave corosync without it until it is started again"
+
 // effectOfSameValue is about keys that are added or removed, but leave corosync with the
 // value that it has.
 func (c *comparison) effectOfSameValue(k keyChange) (effect Effect, remark string, applies bool) {
@@ -164,7 +167,7 @@ func (c *comparison) effectOfSameValue(k keyChange) (effect Effect, remark strin
 	case !isReadOnly(k.path(), c.release):
 		return NoEffect, "the value stays the same", true
 	case k.kind == Removed:
-		return RollingRestart, "the value stays the same, but a reload would leave corosync without it until it is started again", true
+		return RollingRestart, remarkLostByReload, true
 	}
 	return NoEffect, "the value stays the same; until corosync is started again it logs that this cannot be changed at run-time", true
 }

@@ -198,8 +198,9 @@ func (p KeyPath) unknownKeyError() error {
 	if meant == "" {
 		meant = elsewhere
 	}
+	fault := fmt.Sprintf("%s is not one of corosync's keys", p)
 	if meant == "" {
-		return fmt.Errorf("%s is not one of corosync's keys", p)
+		return errors.New(fault)
 	}
 	like := KeyPath{}
 	like.section, like.key = cutLastName(meant)
@@ -209,5 +210,5 @@ func (p KeyPath) unknownKeyError() error {
 			like.which = "..."
 		}
 	}
-	return fmt.Errorf("%s is not one of corosync's keys: did you mean %s?", p, like)
+	return &text.MisspellingError{Fault: fault, Hint: fmt.Sprintf("did you mean %s?", like)}
 }

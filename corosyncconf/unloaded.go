@@ -34,7 +34,7 @@ func Unloaded(db map[string]string, f *File, r Release) []Change {
 	return slices.DeleteFunc(Compare(fileOfCmap(loaded, r, keepAll), fileOfCmap(written, r, keepAll), r), func(c Change) bool {
 		_, isNumber := parseInteger(c.New)
 		switch {
-		case c.Effect == NoEffect, strings.HasPrefix(c.Remark, "the value stays the same"):
+		case c.Effect == NoEffect, c.Remark == remarkLostByReload:
 			return true
 		case c.Effect == Reload && c.Remark != "" && !c.Twice && !c.Node: // see effectOfUnusedKey
 			return true

@@ -19,6 +19,7 @@ import (
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
 	"clusterctl/internal/secret"
+	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
 
@@ -157,11 +158,8 @@ func (e *confEdit) checkChanges(r corosyncconf.Release) error {
 	for _, change := range e.changes {
 		remedy, err := "", change.pathErr
 		if err == nil && !change.unset && !e.force {
-			if err = change.path.Check(change.value, r); err != nil && !strings.Contains(err.Error(), "did you mean") {
-				remedy = "correct it; --force skips this check, and corosync may then not start"
-				if d, wrong := time.ParseDuration(change.value); wrong == nil && strings.Contains(err.Error(), "(ms)") {
-					remedy = fmt.Sprintf("write %d", d.Milliseconds())
-				}
+			if err = change.path.Check(change.value, r); err != nil {
+				remedy = remedyForValue(change.path, change.value, r, err)
 			}
 		}
 		if err != nil {
@@ -450,4 +448,17 @@ func (a *app) editJSON(f *confFile, after *corosyncconf.File, r corosyncconf.Rel
 		doc.Plan = a.planJSON(plan)
 	}
 	return doc
+}
+
+// remedyForValue returns the remedy for the error that path.Check has returned for a value.
+func remedyForValue(path corosyncconf.KeyPath, value string, r corosyncconf.Release, err error) string {
+	if _, hasHint := errors.AsType[*text.MisspellingError](err); hasHint {
+		return ""
+	}
+	key, _ := path.Key()
+	isOnlyValueWrong := path.Check(fmt.Sprint(key.Min), r) == nil
+	if d, notDuration := time.ParseDuration(value); notDuration == nil && key.Unit == "ms" && isOnlyValueWrong {
+		return fmt.Sprintf("write %d", d.Milliseconds())
+	}
+	return "correct it; --force skips this check, and corosync may then not start"
 }

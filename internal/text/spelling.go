@@ -52,3 +52,11 @@ func editDistance(a, b string) int {
 	}
 	return row[len(b)]
 }
+
+// MisspellingError is the error for an unknown name that resembles a known one.
+type MisspellingError struct {
+	Fault string // what is unknown
+	Hint  string // the question that suggests the known name
+}
+
+func (e *MisspellingError) Error() string { return e.Fault + ": " + e.Hint }

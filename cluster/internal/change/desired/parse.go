@@ -2,6 +2,7 @@ package desired
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -272,6 +273,15 @@ func ownerOf(path string) string {
 	return ""
 }
 
+// explainUnknownKey returns the message about a key that corosync does not have, and a hint if it may be misspelled.
+func explainUnknownKey(path corosyncconf.KeyPath) (fault, hint string) {
+	err := path.Check("", corosyncconf.V31)
+	if typo, ok := errors.AsType[*text.MisspellingError](err); ok {
+		return typo.Fault, typo.Hint
+	}
+	return err.Error(), ""
+}
+
 // checkPath returns the path, or what is wrong with it and a remedy.
 func checkPath(text string) (path corosyncconf.KeyPath, fault, remedy string) {
 	const listed = "the keys are listed in corosync.conf(5)"
@@ -280,8 +290,8 @@ func checkPath(text string) (path corosyncconf.KeyPath, fault, remedy string) {
 		return path, fmt.Sprintf("%.300s", err), listed
 	}
 	if _, isKnown := path.Key(); !isKnown && path.Name() != "" {
-		fault, meant, _ := strings.Cut(path.Check("", corosyncconf.V31).Error(), ": ")
-		return path, fmt.Sprintf("%.300s", fault), cmp.Or(meant, listed)
+		fault, remedy := explainUnknownKey(path)
+		return path, fmt.Sprintf("%.300s", fault), cmp.Or(remedy, listed)
 	}
 	if remedy := ownerOf(text); remedy != "" {
 		return path, text + " cannot be under conf", remedy
