@@ -166,7 +166,10 @@ type shellFailure struct{ error }
 
 func (e shellFailure) Unwrap() []error { return []error{e.error, ErrShellFailed} }
 
-var errGreeting = errors.New("its login shell prints too much")
+var (
+	errGreeting       = errors.New("its login shell prints too much")
+	errCommandMissing = errors.New("command not found")
+)
 
 // startError says why p ended before it ran our program. said is what it has printed to standard output.
 func startError(p *process, sudo bool, said string) error {
@@ -182,7 +185,7 @@ func startError(p *process, sudo bool, said string) error {
 		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errSudoRefused, reason)},
 			"allow the user sudo without a password (NOPASSWD: ALL) and without a terminal, or log in as root"}
 	case status == 127:
-		return &remedyError{shellFailure{fmt.Errorf("command not found: %s", text)},
+		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errCommandMissing, text)},
 			"install bash and coreutils (and sudo, with --sudo) on the host"}
 	}
 	err := fmt.Errorf("bash did not start: status %d: %s", status, text)

@@ -130,7 +130,8 @@ func programFailure(err error) (Stage, error) {
 			return f.stage, &remedyError{fmt.Errorf("%w: %w", f.kind, err), "log in with the same program by hand first: it may ask there, and not here"}
 		}
 	}
-	if errors.Is(err, errSudoRefused) || strings.Contains(err.Error(), "command not found") {
+	isShellComplaint := strings.Contains(err.Error(), "command not found") // the words of bash
+	if errors.Is(err, errSudoRefused) || errors.Is(err, errCommandMissing) || isShellComplaint {
 		return StageShell, err
 	}
 	return StageTCP, err

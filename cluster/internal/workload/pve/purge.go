@@ -195,10 +195,10 @@ var guestConf = regexp.MustCompile(`^\d+\.conf$`)
 
 // nodeLists are the files whose entries may have a list of nodes. set and
 // remove are the commands that change such a list and delete such an entry.
-var nodeLists = map[string]struct{ what, set, remove string }{
-	"storage.cfg":   {"the storage", "pvesm set %[2]s --nodes %[3]s", "pvesm remove %[2]s, if nothing needs it"},
-	"ha/groups.cfg": {"the HA group", "ha-manager groupset %[2]s --nodes %[3]s", "ha-manager groupremove %[2]s, if nothing needs it"},
-	"ha/rules.cfg":  {"the HA rule", "ha-manager rules set %[1]s %[2]s --nodes %[3]s", "ha-manager rules remove %[2]s, if nothing needs it"},
+var nodeLists = map[string]struct{ noun, set, remove string }{
+	"storage.cfg":   {"storage", "pvesm set %[2]s --nodes %[3]s", "pvesm remove %[2]s, if nothing needs it"},
+	"ha/groups.cfg": {"HA group", "ha-manager groupset %[2]s --nodes %[3]s", "ha-manager groupremove %[2]s, if nothing needs it"},
+	"ha/rules.cfg":  {"HA rule", "ha-manager rules set %[1]s %[2]s --nodes %[3]s", "ha-manager rules remove %[2]s, if nothing needs it"},
 }
 
 // removeFromEntries removes a node from the entries of a file. An entry stays
@@ -216,12 +216,12 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			rest := slices.DeleteFunc(strings.Split(value, ","), func(item string) bool { return itemNode(item) == node })
 			switch others := strings.Join(rest, ","); {
 			case len(rest) == 0:
-				l.noteRemaining(node, fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id)), "%s %s is for it alone", list.what, e.id)
+				l.noteRemaining(node, fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id)), "the %s %s is for it alone", list.noun, e.id)
 			case len(splitNodeList(others)) != len(rest):
-				l.noteRemaining(node, "edit /etc/pve/"+file, "%s %s names it (nodes %s)", list.what, e.id, value)
+				l.noteRemaining(node, "edit /etc/pve/"+file, "the %s %s names it (nodes %s)", list.noun, e.id, value)
 			default:
-				l.noteRemoval(node, "the name in "+list.what[len("the "):]+" "+e.id,
-					fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)), "%s %s names it", list.what, e.id)
+				l.noteRemoval(node, "the name in "+list.noun+" "+e.id,
+					fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)), "the %s %s names it", list.noun, e.id)
 				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
