@@ -64,7 +64,7 @@ reclaim_slow_guests() {
   local guest
   for guest in $(list_guests_in "$ENTRY/slow"); do
     read_nodes && read_guest "$guest" || return
-    if [[ $receipt_state == shutdown && $(print_change "$guest") == 'someone else has stopped it' ]]; then
+    if [[ $receipt_state == shutdown && $(find_change "$guest") == 'halted stopped' ]]; then
       write_receipt "$guest" "$own_id" due "$receipt_homes" || return
     fi
   done

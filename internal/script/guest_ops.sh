@@ -93,7 +93,7 @@ op_aliveguests() {
   down=$(drop_listed "$(keep_listed "$name" "$own")" "$(list_running_guests) $(list_guests_in "$ENTRY/dead")")
   for guest in $down; do
     read_nodes && read_guest "$guest" || return 1
-    [[ $receipt_state == running && $(print_change "$guest") == 'it was running'* ]] || continue
+    [[ $receipt_state == running && $(find_change "$guest") == differs* ]] || continue
     list_tasks_since "$guest" "$receipt_since" | grep -qE 'stop|shutdown|suspend|reboot' && continue
     add_lines "$ENTRY/dead" "$guest" || return 1
     dead+=" $guest"

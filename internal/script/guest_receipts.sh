@@ -77,36 +77,51 @@ is_owed_a_start() {
 
 # print_change GUEST: prints how the guest differs from its receipt, if it does. Only the guest's own node knows its state.
 print_change() {
+  local change state
+  read -r change state <<<"$(find_change "$1")"
+  case $change in
+  deleted) echo 'it no longer exists' ;;
+  replaced) echo 'another guest has its id now' ;;
+  managed) echo 'HA manages it now' ;;
+  moved) echo "someone else has moved it to $guest_node" ;;
+  differs) echo "it was $receipt_state, and is $state now" ;;
+  halted) echo "someone else has $state it" ;;
+  started) echo "it was started meanwhile, and is $state now" ;;
+  esac
+}
+
+# find_change GUEST: is print_change for code that branches. It prints a keyword, and for some the guest's state.
+find_change() {
   if [ -z "$guest_node" ]; then
-    echo 'it no longer exists'
+    echo deleted
   elif [ "$guest_identity" != "$receipt_identity" ]; then
-    echo 'another guest has its id now'
+    echo replaced
   elif ha_shows guest "$1"; then
-    echo 'HA manages it now'
+    echo managed
   elif [[ ,0,$receipt_places, != *",$(print_node_id "$guest_node"),"* ]]; then
-    echo "someone else has moved it to $guest_node"
+    echo moved
   elif [ "$guest_node" = "$ha_node" ]; then
-    print_local_change "$1"
+    find_local_change "$1"
   fi
 }
 
-print_local_change() { # GUEST: the tasks show what was changed, and then changed back
+find_local_change() { # GUEST: the tasks show what was changed, and then changed back
   local state tasks own_stops=0
   state=$(print_guest_state "$1")
   tasks=$(list_tasks_since "$1" "$receipt_since")
   [ "$receipt_state" != shutdown ] || own_stops=1
   if grep -qE '^(qm|vz)(destroy|create|restore) ok' <<<"$tasks"; then
-    echo 'another guest has its id now'
+    echo replaced
   elif grep -qE '^(q|vz)migrate ok' <<<"$tasks"; then
-    echo "someone else has moved it to $guest_node"
+    echo moved
   elif ! is_owed_a_start; then
-    [ "$state" = "$receipt_state" ] || echo "it was $receipt_state, and is $state now"
+    [ "$state" = "$receipt_state" ] || echo "differs $state"
   elif [ "$state" = running ]; then
     return
   elif [ "$(grep -cE '^(qm|vz)(stop|shutdown|suspend|pause)' <<<"$tasks")" -gt "$own_stops" ]; then
-    echo "someone else has $state it"
+    echo "halted $state"
   elif [[ $receipt_state == shutdown && $tasks == *'start ok'* ]]; then
-    echo "it was started meanwhile, and is $state now"
+    echo "started $state"
   fi
 }
 
