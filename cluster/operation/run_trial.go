@@ -118,10 +118,9 @@ func (r *run) newVLANs(name string) []string {
 	return vlans
 }
 
-var (
-	// silentNetwork matches what script/keeper_checks.sh says if packets do not arrive.
-	silentNetwork = regexp.MustCompile(`gets no answer from|the (gateway|node at) .* does not answer`)
-)
+// silentNetwork matches what the keeper's checks say if packets do not arrive. That is a stored format, which must not be
+// reworded: the keeper, which may be that of an older release, writes its reason into the journal.
+var silentNetwork = regexp.MustCompile(`gets no answer from|the (gateway|node at) .* does not answer`)
 
 // blameVLANs adds a remedy to the error of a trial in which packets of a new VLAN got no answer.
 func (r *run) blameVLANs(name string, err error) error {

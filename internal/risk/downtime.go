@@ -97,6 +97,7 @@ type Outages struct {
 }
 
 // UnknownResources is the name of the outage that a plan announces if Pacemaker's scheduler could not be asked.
+// It is a stored format, and must not be reworded: a resume compares it with the plan in the journal.
 const UnknownResources = "unknown resources"
 
 // Work is what ran before a plan, apart from Pacemaker's resources, which are in the plan's baseline.

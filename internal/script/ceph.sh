@@ -43,6 +43,7 @@ ask_ceph() {
   127) reason='the program is not installed' ;;
   *) reason=$(grep -om1 'Error E.*' <<<"$ceph_answer" || tail -n1 <<<"$ceph_answer") ;;
   esac
+  # Keep the command first: package ceph tells by it which daemon was refused.
   echo "ceph $*: $reason"
   case $status in
   11 | 16) return 1 ;;

@@ -60,6 +60,7 @@ probe_gateway() { # OLD NEW: silence proves nothing if the old one ignores probe
   local device
   device=$(ip -4 route show default | awk -v old="$1" '$3 == old { print $5; exit }')
   if [[ -n $device && -z $(find_ipv4_owner "$device" "$2") && -n $(find_ipv4_owner "$device" "$1") ]]; then
+    # Do not reword: silentNetwork in cluster/operation matches this.
     fail "the gateway $2 does not answer on $device"
   fi
 }

@@ -54,6 +54,7 @@ await_links() {
     while [ "$(count_pongs "$link")" = "${pongs[$link]}" ]; do
       if [ "$SECONDS" -ge "$deadline" ]; then
         link=${link#node}
+        # Do not reword: silentNetwork in cluster/operation matches this.
         fail "corosync gets no answer from node ${link/.link/ on link }"
         return
       fi
@@ -84,6 +85,7 @@ await_gateways() { # DEADLINE: a gateway that was silent before need not answer
   local deadline=$1 silent
   while silent=$(list_silent_gateways | without "$ENTRY/network/silent"); do
     if [ "$SECONDS" -ge "$deadline" ]; then
+      # Do not reword: silentNetwork in cluster/operation matches this.
       fail "the gateway $silent does not answer"
       return
     fi
@@ -263,6 +265,7 @@ await_neighbour() { # DEVICE ADDRESS: a port of a switch may need half a minute
   until is_neighbour "$1" "$2"; do
     read_trial
     if [ "$trial_state" != waiting ]; then
+      # Do not reword: silentNetwork in cluster/operation matches this.
       fail "the node at $2 does not answer on $1: check cables, switch and VLAN"
       return
     fi

@@ -83,6 +83,7 @@ test_conf() {
   if printf '%s\nlogging {\nto_syslog: no\nto_logfile: no\nto_stderr: yes\n}\n' "$conf" >"$dir/corosync.conf"; then
     COROSYNC_MAIN_CONFIG_FILE=$dir/corosync.conf timeout $((2 * tool_limit)) corosync -t "${options[@]}" 2>&1 |
       sed "s|$dir|/etc/corosync|g"
+    # Do not reword: cluster/node/startable.go parses this.
     echo "exit status ${PIPESTATUS[0]}"
   else
     echo untested

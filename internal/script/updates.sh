@@ -54,6 +54,7 @@ refresh_dnf() {
       echo "${output##*$'\n'}"
     fi
   done
+  # Do not reword: hasRefreshedAny in package upgrade matches this.
   [ -z "$has_answered" ] || echo 'Some of the repositories have not been refreshed.'
   return 1
 }

@@ -49,7 +49,8 @@ type Outage struct {
 	isAccepted bool
 }
 
-// Names for outages that do not belong to a particular resource or guest.
+// Names for outages that do not belong to a particular resource or guest. They are a stored format, and must not be
+// reworded: a resume compares them with the plan in the journal.
 const (
 	unknownResources  = risk.UnknownResources
 	wholeCluster      = "the cluster"
