@@ -35,7 +35,8 @@ func UnblockTraffic() Op { return Op{Kind: KindUnblockTraffic} }
 // an open operation.
 const DrillLead = 3 * time.Second
 
-// EndDrill is the command in the journal of the operation that ends a drill early.
+// EndDrill is the command in the journal of the operation that ends a drill early. It is a stored format, and
+// must not be reworded: events recognises that operation by it.
 const EndDrill = "clusterctl drill"
 
 // LongestDrill limits the time of BlockTraffic.

@@ -48,6 +48,7 @@ func New(
 	}
 	d.Plan = v.NewPlan()
 	d.Plan.Accepted = options.Accepted.Used()
+	// This is a stored format, and must not be reworded: events reads the failure and its duration from it.
 	d.Plan.Command = fmt.Sprintf("clusterctl drill %s --for %s", d.Failure, lasts)
 	d.Plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	view.NoteLowest(d.Plan, d.Votes)

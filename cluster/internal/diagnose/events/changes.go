@@ -13,7 +13,7 @@ func (a *analysis) findOperations() {
 	byID := map[string]*finding{}
 	for _, e := range a.all(kindOpBegin) {
 		if byID[e.op] == nil {
-			byID[e.op] = &finding{cause: Operation, what: e.detail, start: e.Time, end: a.now, evidence: []*entry{e}}
+			byID[e.op] = &finding{cause: Operation, what: e.detail, command: commandIn(e.detail), start: e.Time, end: a.now, evidence: []*entry{e}}
 			a.ops = append(a.ops, byID[e.op])
 		}
 	}
@@ -25,7 +25,7 @@ func (a *analysis) findOperations() {
 		}
 		isOver[e.op] = e.detail != notFinished
 		op.end, op.effects, op.evidence = e.Time, nil, []*entry{op.evidence[0], e}
-		if e.detail != "done" {
+		if e.detail != outcomeDone {
 			op.addEffect("The operation was " + e.detail + ".")
 		}
 	}
@@ -39,14 +39,13 @@ func (a *analysis) operationAt(t time.Time) *finding {
 // poweroffBefore returns the operation that powered machines off shortly before a given time, or nil.
 func (a *analysis) poweroffBefore(t time.Time) *finding {
 	return a.ops.latest(t, func(op *finding) bool {
-		return strings.Contains(op.what, " --poweroff") && op.lastsAt(t.Add(-restartTime))
+		return strings.Contains(op.command, " --poweroff") && op.lastsAt(t.Add(-restartTime))
 	})
 }
 
 // takesInNodes reports whether an operation's command stops a corosync that is not yet part of the cluster.
-func takesInNodes(what string) bool {
-	_, command, _ := strings.Cut(what, "`")
-	words := strings.Fields(strings.TrimSuffix(command, "`"))
+func takesInNodes(command string) bool {
+	words := strings.Fields(command)
 	for i := 1; i < len(words); i++ {
 		switch word := words[i]; {
 		case slices.Contains([]string{"create", "add", "join", "prepare"}, word):
@@ -73,7 +72,7 @@ func (a *analysis) withOperations(all []*finding) []*finding {
 		if op == nil || !isOrderly && f.what != whatReload {
 			return false
 		}
-		if f.isOutage && f.noticed.IsZero() && takesInNodes(op.what) {
+		if f.isOutage && f.noticed.IsZero() && takesInNodes(op.command) {
 			return true
 		}
 		if copies[op] == nil {

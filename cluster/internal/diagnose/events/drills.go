@@ -3,26 +3,26 @@ package events
 import (
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/internal/op"
 )
 
+// These match the command in the journal of a drill. That is a stored format: see package drill.
 var (
-	drillCommand = regexp.MustCompile("`[^`]* drill (?:[^`]* )?(?:node|link|arbiter|split)[ `]")
+	drillCommand = regexp.MustCompile(` drill (?:.* )?(?:node|link|arbiter|split)(?: |$)`)
 	drillTime    = regexp.MustCompile(` --for[ =]([\w.]+)`)
 )
 
 // faultEnd returns until when the fault of a drill lasts. The operation only begins the fault.
 func (a *analysis) faultEnd(o *finding) time.Time {
 	lasts := time.Minute
-	if found := drillTime.FindStringSubmatch(o.what); found != nil {
+	if found := drillTime.FindStringSubmatch(o.command); found != nil {
 		lasts, _ = time.ParseDuration(found[1])
 	}
 	end := o.end.Add(op.DrillLead + min(lasts, op.LongestDrill))
 	for _, other := range a.ops {
-		if other.start.After(o.start) && strings.HasSuffix(other.what, "`"+op.EndDrill+"`") {
+		if other.start.After(o.start) && other.command == op.EndDrill {
 			end = earlier(end, other.end)
 		}
 	}
@@ -32,7 +32,7 @@ func (a *analysis) faultEnd(o *finding) time.Time {
 // withDrills puts the failures that a drill can cause down to the drill during which they began.
 func (a *analysis) withDrills(all []*finding) []*finding {
 	for _, o := range slices.Backward(a.ops) { // a reboot may have ended an earlier drill before its time
-		if !drillCommand.MatchString(o.what) || len(o.effects) > 0 { // it was rolled back, or not finished
+		if !drillCommand.MatchString(o.command) || len(o.effects) > 0 { // it was rolled back, or not finished
 			continue
 		}
 		drill, end, count := new(*o), a.faultEnd(o), len(all)

@@ -15,6 +15,7 @@ type finding struct {
 	nodes    []string
 	affected []string  // other nodes that it concerns
 	what     string    // the first sentence: see sentence
+	command  string    // the command line of an operation
 	start    time.Time // when the fault began
 	end      time.Time // zero: it lasts
 	length   time.Duration

@@ -97,7 +97,7 @@ func (l *nodeLog) continueFrom(old *nodeLog, readTo time.Time, limit int) {
 
 // identityOf returns what is equal if a line is read twice. Of a line of parseOperation, that is only the id.
 func identityOf(l line) line {
-	if rest, isOperation := strings.CutPrefix(l.Text, "operation "); isOperation && l.Program == logfile.OwnProgram {
+	if rest, isOperation := strings.CutPrefix(l.Text, operationPrefix); isOperation && l.Program == logfile.OwnProgram {
 		id, _, _ := strings.Cut(rest, " ")
 		return line{Text: id}
 	}

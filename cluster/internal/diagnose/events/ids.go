@@ -120,11 +120,11 @@ func (c *idClues) idsAtOtherEnds(all []*idClues) []string {
 	const maxExamined, bothEndsNotice = 16, 5 * time.Second
 	var ids []string
 	for _, peer := range all {
-		downs := c.events.find(anyone, kindLinkDown, "node "+peer.id, never, never)
+		downs := c.events.find(anyone, kindLinkDown, idPrefix+peer.id, never, never)
 		for _, down := range downs[:min(len(downs), maxExamined)] {
 			for _, back := range peer.events.own(anyone, kindLinkDown, down.Time.Add(-bothEndsNotice), down.Time.Add(bothEndsNotice)) {
 				if *back.Link == *down.Link {
-					ids = append(ids, strings.TrimPrefix(back.Peer, "node "))
+					ids = append(ids, strings.TrimPrefix(back.Peer, idPrefix))
 				}
 			}
 		}
@@ -137,7 +137,7 @@ func (c *idClues) idsAtOtherEnds(all []*idClues) []string {
 func areInterchangeable(ids []string, all []*idClues) bool {
 	for _, c := range all {
 		for _, kind := range []Kind{kindLeft, kindLost, kindSyncLeft, kindLeaving, kindLinkDown, kindMTU, kindUnreachable, kindReload} {
-			count := func(id string) int { return len(c.events.find(anyone, kind, "node "+id, never, never)) }
+			count := func(id string) int { return len(c.events.find(anyone, kind, idPrefix+id, never, never)) }
 			if slices.ContainsFunc(ids[1:], func(id string) bool { return count(id) != count(ids[0]) }) {
 				return false
 			}
@@ -156,7 +156,7 @@ func cluesOf(l *nodeLog, entries []*entry, ids map[string]bool) *idClues {
 		if n, err := strconv.Atoi(lowest); err == nil && !strings.Contains(e.ring, ":") {
 			c.lowestID = max(c.lowestID, n)
 		}
-		id, hasID := strings.CutPrefix(e.Peer, "node ")
+		id, hasID := strings.CutPrefix(e.Peer, idPrefix)
 		switch {
 		case e.Kind == kindStart:
 			isStarting, alone = true, ""
@@ -235,7 +235,7 @@ func onlyMissingID(t timeline, e *entry) string {
 		if slices.ContainsFunc(missing, func(o *entry) bool { return o.Peer != missing[0].Peer }) {
 			break
 		} else if len(missing) > 0 {
-			return strings.TrimPrefix(missing[0].Peer, "node ")
+			return strings.TrimPrefix(missing[0].Peer, idPrefix)
 		}
 	}
 	return ""

@@ -58,7 +58,32 @@ func parseBoots(out string) (lines []line, oldest time.Time) {
 // jsonField matches a field at the beginning of an operation's entry, whose end is cut off.
 var jsonField = regexp.MustCompile(`"(id|user|host|command)": ?("(?:[^"\\]|\\.)*")`)
 
-const notFinished = "not finished"
+// The parts of the lines that parseOperation makes of a journal. The patterns take them apart again.
+const (
+	operationPrefix = "operation "
+	operationBegan  = " began: "
+	operationEnded  = " was "
+
+	outcomeDone   = "done"
+	outcomeUndone = "rolled back"
+	notFinished   = "not finished"
+)
+
+// describeRun says who has run a command. commandIn relies on the backticks.
+func describeRun(user, host, command string) string {
+	return fmt.Sprintf("%s@%s ran `%s`", user, host, command)
+}
+
+// commandIn returns the command in a text of describeRun.
+func commandIn(run string) string {
+	_, rest, _ := strings.Cut(run, "`")
+	return rest[:max(strings.LastIndex(rest, "`"), 0)]
+}
+
+// operationLine returns the pattern for a line of parseOperation with that verb.
+func operationLine(verb string) *regexp.Regexp {
+	return re(`^` + regexp.QuoteMeta(operationPrefix) + `(?P<op>\S+)` + regexp.QuoteMeta(verb) + `(?P<detail>.*)`)
+}
 
 // parseOperation reads a record of put_operations in script/events.sh, and returns lines for its beginning and end.
 func parseOperation(out string) []line {
@@ -81,15 +106,15 @@ func parseOperation(out string) []line {
 	outcome := notFinished
 	switch _, phase, _ := strings.Cut(parts[2], " "); node.Phase(phase) {
 	case node.Done:
-		outcome = "done"
+		outcome = outcomeDone
 	case node.Undone:
-		outcome = "rolled back"
+		outcome = outcomeUndone
 	default:
 		ended = ended.Add(time.Minute) // its last step may have gone on
 	}
-	who := fmt.Sprintf("%s@%s ran `%s`", fields["user"], fields["host"], fields["command"])
+	operation := operationPrefix + fields["id"]
 	return []line{
-		logfile.OwnLine(began, fmt.Sprintf("operation %s began: %s", fields["id"], who)),
-		logfile.OwnLine(ended, fmt.Sprintf("operation %s was %s", fields["id"], outcome)),
+		logfile.OwnLine(began, operation+operationBegan+describeRun(fields["user"], fields["host"], fields["command"])),
+		logfile.OwnLine(ended, operation+operationEnded+outcome),
 	}
 }

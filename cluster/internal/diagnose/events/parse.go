@@ -155,7 +155,10 @@ func (e *entry) setField(group, value string, names nodeNames) {
 // nodeNames has the names of nodes by their ids, in decimal.
 type nodeNames map[string]string
 
-func (n nodeNames) ofID(id string) string { return cmp.Or(n[id], "node "+id) }
+// idPrefix and an id stand for a node whose name is unknown. The space tells that from a name.
+const idPrefix = "node "
+
+func (n nodeNames) ofID(id string) string { return cmp.Or(n[id], idPrefix+id) }
 
 var (
 	nodeID = re(`\d+`)

@@ -287,10 +287,10 @@ var nodePatterns = append([]pattern{
 	{kindLoggerEnd, syslog, "syslog-ng shutting down", nil},
 	{kindBooted, systemd, "Startup finished in ", nil},
 
-	{kindLogEnd, ownLines, logfile.TextLogEnd, re(`^` + logfile.TextLogEnd)},
-	{kindBoot, ownLines, logfile.TextBoot, re(`^` + logfile.TextBoot)},
-	{kindOpBegin, ownLines, " began: ", re(`^operation (?P<op>\S+) began: (?P<detail>.*)`)},
-	{kindOpEnd, ownLines, " was ", re(`^operation (?P<op>\S+) was (?P<detail>.*)`)},
+	{kindLogEnd, ownLines, logfile.TextLogEnd, re(`^` + regexp.QuoteMeta(logfile.TextLogEnd))},
+	{kindBoot, ownLines, logfile.TextBoot, re(`^` + regexp.QuoteMeta(logfile.TextBoot))},
+	{kindOpBegin, ownLines, operationBegan, operationLine(operationBegan)},
+	{kindOpEnd, ownLines, operationEnded, operationLine(operationEnded)},
 }, pmxcfsPatterns()...)
 
 // The fields that several patterns have.

@@ -26,7 +26,7 @@ type Line struct {
 // OwnProgram marks the lines that no log has, but that clusterctl adds.
 const OwnProgram = "clusterctl"
 
-// The texts of such lines.
+// The texts of such lines. TextFileEnd must begin with TextLogEnd, and TextCutOff with TextFileEnd: events matches these prefixes.
 const (
 	TextBoot    = "the machine boots"
 	TextLogEnd  = "the log of this boot ends"
