@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 )
 
 // An effect is something that must be true of a machine when a command reports success. It follows from what the admin has
@@ -88,7 +89,7 @@ func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	_, tookPart := a.saw[m.name]
 	if r.plan != nil {
 		isSkipped := func(note cluster.Problem) bool {
-			return note.Node == m.name && strings.HasPrefix(note.Message, "not restarted")
+			return note.Node == m.name && note.Code == problem.CodeNoRunning
 		}
 		tookPart = slices.Contains(r.plan.NodeNames(), m.name) && !slices.ContainsFunc(r.plan.Notes, isSkipped)
 	}

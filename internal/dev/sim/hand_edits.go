@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/hosts"
 )
@@ -219,8 +220,8 @@ func (p *player) judgeEdits(ctx context.Context) {
 	}
 	from := ""
 	for _, said := range p.reported {
-		if _, name, isAdvised := strings.Cut(said.Remedy, "that file: clusterctl conf sync --from "); isAdvised {
-			from = name
+		if names := proposedNodes(said.Remedy, "clusterctl conf sync --from"); names != nil && said.Code == problem.CodeNotRestored {
+			from = names[0]
 		}
 	}
 	p.mu.Unlock()
@@ -229,9 +230,8 @@ func (p *player) judgeEdits(ctx context.Context) {
 	}
 	p.synced = true
 	err := p.Admin(44).Run(ctx, Sync(from))
-	if _, remedy, mustStop := strings.Cut(fmt.Sprint(err), "clusterctl stop "); mustStop {
-		names, _, _ := strings.Cut(remedy, ";")
-		if err = p.Admin(45).Run(ctx, Stop(strings.Fields(names)...)); err == nil {
+	if names := proposedNodes(fmt.Sprint(err), "clusterctl stop"); names != nil {
+		if err = p.Admin(45).Run(ctx, Stop(names...)); err == nil {
 			err = p.Admin(46).Run(ctx, Sync(from))
 		}
 	}

@@ -56,7 +56,7 @@ func (p *pacemakerCluster) notePlan(plan *cluster.Plan) {
 			}
 		}
 	}
-	if plan.Outages != nil && slices.Contains(plan.Outages.Names, "unknown resources") {
+	if plan.Outages != nil && slices.Contains(plan.Outages.Names, risk.UnknownResources) {
 		told.isUnforeseen = true
 	}
 }
@@ -293,7 +293,7 @@ func (p *pacemakerCluster) judgeNode(m *Machine) {
 // undrainAsTold runs undrain for the nodes for which a rollback has named that command.
 func (p *player) undrainAsTold(ctx context.Context) {
 	for _, said := range p.reported {
-		if said.Code != problem.CodeNotRestored || said.Remedy != "clusterctl undrain "+said.Node {
+		if said.Code != problem.CodeNotRestored || !proposes(said.Remedy, "clusterctl undrain "+said.Node) {
 			continue
 		}
 		if err := p.Admin(52).Run(ctx, throughClient((*cluster.Client).Undrain, cluster.ServiceSpec{Nodes: []string{said.Node}})); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 )
 
 // What script/power.sh does. The timers of poweroff.sh, with which nodes take over from a failed plan, are not simulated.
@@ -200,7 +201,7 @@ func (h *haManager) mayCutOffGuests(m *Machine) bool {
 // The plan must warn of the reset. h may be nil.
 func (h *haManager) noteLeftOut(m *Machine, plan *node.Plan) {
 	warnsOfReset := func(p cluster.Problem) bool {
-		return p.Node == m.name && strings.Contains(p.Message, "its watchdog resets it")
+		return p.Node == m.name && p.Code == problem.CodeAbsent && strings.Contains(p.Message, "watchdog")
 	}
 	if h == nil || !h.isFullPowerOff {
 		return
