@@ -247,3 +247,15 @@ func TestToParkAParkedNodeChangesNothing(t *testing.T) {
 		t.Errorf("%v, done: %t", err, task.Done)
 	}
 }
+
+// The --force of park does not override quorum, unlike that of delnode.
+func TestParkDoesNotOfferForceWithoutQuorum(t *testing.T) {
+	p := newParkedCluster(t, 4, nil, "n4")
+	p.Lose("n2", "n3")
+	_, err := p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{"n1"}})
+	found := problem.ProblemsOf(err)
+	i := slices.IndexFunc(found, func(f problem.Problem) bool { return f.Code == problem.CodeNotQuorate })
+	if i < 0 || strings.Contains(found[i].Remedy, "--force") {
+		t.Errorf("got %v, want the code %s without an offer of --force", err, problem.CodeNotQuorate)
+	}
+}
