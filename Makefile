@@ -3,9 +3,9 @@ GO      ?= go
 COMMIT  ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null)
 BUILD   := $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.commit=$(COMMIT)'
 LINT    := $(GO) tool -modfile=hack/tools/go.mod golangci-lint
-# So the programs and all tests are made of the same compiled packages.
+# So the programs and all tests are made of the same compiled packages. The linker drops debug information anyway.
 export CGO_ENABLED := 0
-export GOFLAGS := $(GOFLAGS) -trimpath
+export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 .PHONY: build test demo test-nodes lint install
 .PHONY: help setup demo-pacemaker unit race api fuzz sim faults oracle cross packages docs clean
@@ -99,7 +99,9 @@ unit:
 	GOGC=400 $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./...
 
 test-sim: ## the fixed sample of the simulator's schedules that CI runs
-	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestEverySingleFault' -args -seeds 1000 -every 397
+	$(GO) test -vet=off ./internal/dev/sim -timeout 30m -run 'TestRandomSchedules|TestEverySingleFault|TestReleasedJournals' \
+		-args -seeds 1000 -every 397 -journals 1
+	$(GO) test -vet=off ./cluster/internal/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
 race: ## some unit tests with the race detector

@@ -25,6 +25,8 @@ var sampledScenarios = []string{
 	"renumber", "renumber-pve-ha", "park-3-2", "pacemaker-park", "unpark-2-3", "drill",
 }
 
+var journals = flag.Int("journals", 7, "try one in so many released journals; make test-sim tries all")
+
 func TestReleasedJournalsAreResumedAndUndone(t *testing.T) {
 	if *release != "" {
 		for _, name := range sampledScenarios {
@@ -37,7 +39,10 @@ func TestReleasedJournalsAreResumedAndUndone(t *testing.T) {
 	}
 	// Schedules are deterministic, so a sample that two releases have written alike runs once.
 	tried := map[sampleContent]string{}
-	for _, file := range samples {
+	for i, file := range samples {
+		if i%*journals != 0 {
+			continue
+		}
 		sample := strings.TrimSuffix(file, ".blobs")
 		t.Run(sample[len(samplesDir)+1:], func(t *testing.T) {
 			content := contentOfSample(t, sample)

@@ -16,7 +16,7 @@ import (
 	"clusterctl/internal/lists"
 )
 
-var clusters = flag.Uint64("clusters", 300, "how many random clusters to ask; make sim asks thousands")
+var clusters = flag.Uint64("clusters", 100, "how many random clusters to ask; make test-sim and make sim ask more")
 
 // randomSite returns a cluster of two to five nodes, with any of the things that may keep a node from stopping. n1 runs.
 func randomSite(t *testing.T, rng *rand.Rand) *site {
