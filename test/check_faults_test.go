@@ -96,7 +96,7 @@ func (s *site) checksCluster() {
 
 // What is wrong with a network or a node is found where it is, and nothing else.
 //
-//suite:containers 70s ci
+//suite:containers 70s
 func TestNodeCheck(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})

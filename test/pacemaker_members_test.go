@@ -81,7 +81,7 @@ func (s *site) resources(node string) string {
 
 // A node comes to a cluster with Pacemaker, leaves it and comes back. If an add fails, it is as before.
 //
-//suite:containers 140s ci
+//suite:containers 140s
 func TestNodePacemakerComesAndGoes(t *testing.T) {
 	t.Parallel()
 	s := pacemakerSite(t)

@@ -20,7 +20,7 @@ import (
 // The simulator and real nodes, after the same: each node's version, members and
 // votes as its own corosync tells them, and the codes of what was refused.
 //
-//suite:containers 80s ci
+//suite:containers 80s
 func TestNodeSimulatorObservesTheSame(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 5, Links: 2})

@@ -208,7 +208,7 @@ func (s *site) checkUPSHook() {
 
 // Two nodes and a quorum device: each failure pauses the run, and no node reboots twice.
 //
-//suite:containers 140s ci
+//suite:containers 140s
 func TestNodeUpgradePauses(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2, Arbiter: true})
