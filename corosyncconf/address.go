@@ -81,9 +81,9 @@ func addressIn(text string) string {
 // remedyAddress suggests how to correct a text that is no address.
 func remedyAddress(text string) string {
 	if meant := addressIn(text); meant != "" {
-		return fmt.Sprintf("write %s alone: an address has no quotes, brackets, port, network length or comment", meant)
+		return fmt.Sprintf("Use just %s, without quotes, brackets, a port, a prefix length or a comment.", meant)
 	}
-	return "write an IP address, or a name that every node has in its /etc/hosts"
+	return "Use an IP address, or a host name that is in /etc/hosts on every node."
 }
 
 // address is the address to which a text in the file resolves on the target.

@@ -2,6 +2,7 @@ package corosyncconf
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,15 +17,16 @@ const (
 )
 
 var causeCodes = []CodeInfo{
-	{CodeEmpty, Bad, "a file with nothing in it but blank lines and comments"},
-	{CodeOtherRelease, Warning, "a file that seems to be for corosync 1 or 2.4, and is checked for a later release"},
+	{CodeEmpty, Bad, "the file is empty or contains only comments"},
+	{CodeOtherRelease, Warning, "the file appears to be written for corosync 1 or 2.4, but was checked against a later version"},
 }
 
 // checkEncoding is Check for a file in an encoding that corosync does not read. text is
 // its decoded content. The findings are those of text, and one about the encoding.
 func (f *File) checkEncoding(t Target, text []byte, savedAs string) []Finding {
 	decoded, _ := parse(f.name, text)
-	saved := Finding{Code: CodeEncoding, Severity: Warning, Line: 1, Col: 1, Message: "the file is saved as " + savedAs + ", which corosync does not read", Remedy: remedyEncoding}
+	saved := Finding{Code: CodeEncoding, Severity: Warning, Line: 1, Col: 1,
+		Message: fmt.Sprintf("the file is encoded as %s, which corosync cannot read", savedAs), Remedy: remedyEncoding}
 	if refusal := f.runChecks(t, mostFindings).firstRefusal(); refusal != decoded.runChecks(t, mostFindings).firstRefusal() {
 		saved.Severity, saved.RefusedBy = Bad, refusal.by
 	}
@@ -56,17 +58,18 @@ func (c *checker) firstRefusal() refusal {
 // keepCauses removes findings that only follow from another one.
 func (c *checker) keepCauses() {
 	if slices.ContainsFunc(c.file.lines, func(l *line) bool { return strings.Contains(l.raw, "\x00") }) {
-		c.keepFirst(func(f Finding) bool { return f.Code == CodeSyntax }, "rewrite this part of the file as UTF-8: it is no text, or was saved as UTF-16")
+		c.keepFirst(func(f Finding) bool { return f.Code == CodeSyntax },
+			"Retype this part of the file and save it as UTF-8; it contains binary data or UTF-16 text.")
 		return
 	}
 	if c.hasFinding(CodeLineEnd) {
-		c.keepFirst(func(f Finding) bool { return f.Code == CodeLineEnd }, "end each line with a line feed")
+		c.keepFirst(func(f Finding) bool { return f.Code == CodeLineEnd }, "Convert the file to Unix (LF) line endings.")
 		return
 	}
 	if !slices.ContainsFunc(c.file.lines, func(l *line) bool { return l.kind != blank && l.kind != comment }) {
 		by := c.firstRefusal().by
 		c.findings = nil
-		c.report(CodeEmpty, by, nil, "the file is empty", "write a corosync.conf, or copy that of another node")
+		c.report(CodeEmpty, by, nil, "the file is empty", "Copy corosync.conf from another node, or write a new one.")
 		return
 	}
 	c.blameInvisible()

@@ -38,13 +38,14 @@ func (c *checker) checkCipherNames() {
 			name := l.valueText()
 			if c.target.Here == nil || !slices.Contains(c.target.Here.Ciphers, name) {
 				c.report(CodeBadValue, ByParser, c.sourceLine(l), classicCiphers.refusalText(path, name),
-					"use aes256; this name needs a corosync newer than 3.1.10 that lists it in corosync -v")
+					"Use aes256; this cipher requires a version of corosync later than 3.1.10 that lists it in corosync -v.")
 				continue
 			}
 			// As of corosync's commit 65235a81, totem_get_crypto still knows only the classic names.
 			c.report(CodeWeakCrypto, Accepted, c.sourceLine(l),
-				fmt.Sprintf("corosync accepts cipher %s, but some builds ignore it and use the default, which can be no encryption", name),
-				"use aes256")
+				fmt.Sprintf("corosync accepts the cipher %s, but some builds ignore it and use the default, which may be no encryption",
+					name),
+				"Use aes256 instead.")
 		}
 	}
 }

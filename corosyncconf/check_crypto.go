@@ -18,13 +18,18 @@ func (t *totemChecker) checkTransport() {
 	}
 	switch {
 	case slices.Contains(t.target.buildFeatures(), withoutUDP) && (s.text == "udp" || s.text == "udpu"):
-		t.reportRefusal(CodeTransport, s.line, fmt.Sprintf("the corosync of this machine was built without transport %s: there is knet", s.text), "write knet, on all nodes at once")
+		t.reportRefusal(CodeTransport, s.line,
+			fmt.Sprintf("corosync on this machine was built without the %s transport and supports only knet", s.text),
+			"Switch to the knet transport on all nodes at the same time.")
 	case s.text == "udpu", s.text == "udp", s.text == "knet" && t.target.Release > V24, s.text == "iba" && t.target.Release == V24:
 		t.usedTransport = s.text
 	case t.target.Release == V31:
-		t.reportRefusal(CodeTransport, s.line, fmt.Sprintf("corosync has no transport %q: there are knet, udpu and udp", s.text), "write knet, unless there is a reason not to")
+		t.reportRefusal(CodeTransport, s.line, fmt.Sprintf("unknown transport %q; expected knet, udpu or udp", s.text),
+			"Use knet unless you have a specific reason not to.")
 	case t.target.Release == V24: // totemconfig.c:totem_config_read
-		t.report(CodeTransport, Accepted, t.sourceLine(s.line), fmt.Sprintf("corosync 2.4 has no transport %q, and takes udp, which is multicast, without a word", s.text), "write udpu, or install corosync 3 on all nodes")
+		t.report(CodeTransport, Accepted, t.sourceLine(s.line),
+			fmt.Sprintf("corosync 2.4 does not support the %q transport and silently falls back to udp (multicast)", s.text),
+			"Use the udpu transport, or install corosync 3 on all nodes.")
 	}
 }
 
@@ -70,18 +75,22 @@ func (t *totemChecker) checkCrypto() {
 	isEnforced := slices.Contains(t.target.buildFeatures(), enforcesEncryption)
 	cipher, hash, by := t.usedCrypto(isEnforced)
 	if isEnforced && (cipher == "none" || hash == "none") {
-		t.reportRefusal(CodeUnencrypted, by, "the corosync of this machine was built to refuse traffic that is not encrypted", "set crypto_cipher: aes256 and crypto_hash: sha256")
+		t.reportRefusal(CodeUnencrypted, by, "corosync on this machine was built to require encryption",
+			`Set "crypto_cipher: aes256" and "crypto_hash: sha256" in the totem section.`)
 		return
 	}
 	if cipher != "none" && hash == "none" {
-		t.reportRefusal(CodeCryptoHash, by, fmt.Sprintf("crypto_cipher %s needs a crypto_hash other than none", cipher), "write crypto_hash: sha256 in the totem section")
+		t.reportRefusal(CodeCryptoHash, by, fmt.Sprintf("crypto_cipher %s requires a crypto_hash other than none", cipher),
+			`Set "crypto_hash: sha256" in the totem section.`)
 	}
 	if cipher == "none" && hash == "none" {
 		return
 	}
 	t.checkAuthkey(by)
 	if t.target.Release > V24 && t.usedTransport != "knet" {
-		t.reportRefusal(CodeCryptoTransport, by, fmt.Sprintf("transport %s cannot encrypt, and knet can", t.usedTransport), "write transport: knet, or take crypto_cipher, crypto_hash and secauth out")
+		t.reportRefusal(CodeCryptoTransport, by,
+			fmt.Sprintf("the %s transport does not support encryption; only knet does", t.usedTransport),
+			`Set "transport: knet", or remove crypto_cipher, crypto_hash and secauth.`)
 	}
 }
 
@@ -92,14 +101,16 @@ func (t *totemChecker) checkAuthkey(by *line) {
 	if t.target.Release == V24 {
 		shortest, longest = 0, key24
 	}
-	const remedy = "make a key with corosync-keygen and put it on every node"
+	const remedy = "Generate a key with corosync-keygen and copy it to every node."
 	file, l := "/etc/corosync/authkey", by
 	if s, ok := t.textAt("totem.keyfile"); ok {
 		file, l = s.text, s.line
 	} else if s, ok := t.values["totem.key"]; ok {
 		// The NUL byte at its end counts.
 		if n := len(s.text) + 1; n < shortest || n > longest {
-			t.reportRefusal(CodeAuthkey, s.line, fmt.Sprintf("totem.key has %d characters, and a key has %d to %d", n-1, max(shortest-1, 0), longest-1), remedy)
+			t.reportRefusal(CodeAuthkey, s.line,
+				fmt.Sprintf("totem.key is %d characters long, but must be between %d and %d characters", n-1, max(shortest-1, 0),
+					longest-1), remedy)
 		}
 		return
 	}
@@ -108,7 +119,8 @@ func (t *totemChecker) checkAuthkey(by *line) {
 	}
 	here := t.target.Here
 	if file == "" {
-		t.reportRefusal(CodeAuthkey, l, "totem.keyfile names no file", "name the file of the key, or remove the line: it is /etc/corosync/authkey then")
+		t.reportRefusal(CodeAuthkey, l, "totem.keyfile is empty",
+			"Specify the path to the key file, or remove the line to use /etc/corosync/authkey.")
 		return
 	}
 	if here == nil || here.KeySize == nil {
@@ -119,8 +131,9 @@ func (t *totemChecker) checkAuthkey(by *line) {
 	}
 	switch size, err := here.KeySize(file); {
 	case err != nil:
-		t.reportRefusal(CodeAuthkey, l, fmt.Sprintf("read the key of the cluster: %v", err), remedy)
+		t.reportRefusal(CodeAuthkey, l, fmt.Sprintf("cannot read the authkey file: %v", err), remedy)
 	case size < shortest:
-		t.reportRefusal(CodeAuthkey, l, fmt.Sprintf("the key in %s has %d bytes, and needs %d", file, size, shortest), remedy)
+		t.reportRefusal(CodeAuthkey, l, fmt.Sprintf("the key in %s is too short: %d bytes (the minimum is %d)", file, size, shortest),
+			remedy)
 	}
 }

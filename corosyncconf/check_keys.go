@@ -24,16 +24,16 @@ const (
 )
 
 var keyCodes = []CodeInfo{
-	{CodeUnknownSection, Warning, "a section that corosync takes no notice of"},
-	{CodeUnknownKey, Warning, "a key that corosync takes no notice of, maybe misspelt"},
-	{CodeKeyRelease, Warning, "a key that this release takes no notice of, and another one does"},
-	{CodeRingNumber, Bad, "a ringnumber, which corosync 3 takes no notice of: the section is about link 0"},
-	{CodeKeyTransport, Warning, "a key that does nothing with the transport"},
-	{CodeValueRange, Warning, "a value that the key does not take; corosync accepts it and does something else"},
-	{CodeRepeatedKey, Warning, "a key that appears twice; only one of them counts"},
-	{CodeRepeatedList, Bad, "a second nodelist, whose nodes overwrite those of the first"},
-	{CodeTrailing, Warning, "a comment after a value: to corosync it is part of the value"},
-	{CodeQuotes, Warning, "a value in quotes: to corosync they are part of the value"},
+	{CodeUnknownSection, Warning, "the section is unknown, and corosync ignores it"},
+	{CodeUnknownKey, Warning, "the key is unknown or misspelled, and corosync ignores it"},
+	{CodeKeyRelease, Warning, "the key belongs to a different corosync version and is ignored"},
+	{CodeRingNumber, Bad, "corosync 3 ignores ringnumber, so the section applies to link 0"},
+	{CodeKeyTransport, Warning, "the key has no effect with the configured transport"},
+	{CodeValueRange, Warning, "the value is invalid; corosync accepts it, but will not behave as intended"},
+	{CodeRepeatedKey, Warning, "a key is set twice, and only one of the values is used"},
+	{CodeRepeatedList, Bad, "a second nodelist overwrites the nodes in the first"},
+	{CodeTrailing, Warning, "a comment follows a value, and corosync treats it as part of the value"},
+	{CodeQuotes, Warning, "a value is quoted, and corosync treats the quotes as part of the value"},
 }
 
 // checkKeys reports keys that the release does not know, that have no effect, or that are
@@ -55,8 +55,9 @@ func (c *checker) checkKeys() {
 	if lists := c.file.sectionsAt("nodelist"); len(lists) > 1 {
 		for _, s := range lists[1:] {
 			c.report(CodeRepeatedList, Accepted, s.open,
-				fmt.Sprintf("a second nodelist: its nodes overwrite those of the nodelist on line %d, the first the first and so on", lists[0].Line()),
-				"put all nodes into one nodelist")
+				fmt.Sprintf("duplicate nodelist; its entries overwrite those in the same positions in the nodelist on line %d",
+					lists[0].Line()),
+				"Merge all nodes into a single nodelist.")
 		}
 	}
 }
@@ -67,11 +68,12 @@ func (c *checker) checkSectionKeys(s *Section) {
 		// What is within an unknown section is reported with it.
 		isParkedList := s.path == "clusterctl_parked" // clusterctl keeps the entries of parked nodes there
 		if !isParkedList && (s.parent.path == "" || isSection(s.parent.path)) {
-			remedy := remedySpelling(s.Name(), sectionsIn(s.parent.path), "remove the section")
+			remedy := remedySpelling(s.Name(), sectionsIn(s.parent.path), "section")
 			if s.isMisplacedTopSection() {
-				remedy = fmt.Sprintf("close %s above it: %s is no part of another section", hideSecret(s.parent.Name()), s.Name())
+				remedy = fmt.Sprintf("Close the %s section above this line; %s must be a top-level section.", hideSecret(s.parent.Name()),
+					s.Name())
 			}
-			c.report(CodeUnknownSection, Accepted, s.open, fmt.Sprintf("section %s is not one of corosync's: it takes no notice of it", quote(s.path)), remedy)
+			c.report(CodeUnknownSection, Accepted, s.open, fmt.Sprintf("unknown section %s; corosync ignores it", quote(s.path)), remedy)
 		}
 		return
 	}
@@ -97,30 +99,32 @@ func (s *Section) isMisplacedTopSection() bool {
 func (c *checker) reportUnknownKey(s *Section, l *line) {
 	key := l.keyText()
 	if link, ok := ringKey(key); ok && s.path == "nodelist.node" && link < maxLinks {
-		c.reportKey(CodeUnknownKey, l, fmt.Sprintf("corosync takes %s for %s, and other programs do not know it", key, linkKey(int(link))), "write "+linkKey(int(link)))
+		c.reportKey(CodeUnknownKey, l,
+			fmt.Sprintf("corosync treats %s as %s, but other tools do not recognize this spelling", key, linkKey(int(link))),
+			fmt.Sprintf("Rename the key to %s.", linkKey(int(link))))
 		return
 	}
 	here := keysIn(s.path)
-	remedy := remedySpelling(key, here, "remove the line")
+	remedy := remedySpelling(key, here, "line")
 	longer := slices.IndexFunc(here, func(name string) bool { return strings.HasSuffix(name, "_"+key) })
 	elsewhere := slices.IndexFunc(keys, func(k Key) bool { return k.hasName(key) })
 	switch {
 	case longer >= 0 && s.effectiveLine(here[longer]) != nil:
-		remedy = "remove the line: the section has " + here[longer]
+		remedy = fmt.Sprintf("Remove the line; the section already sets %s.", here[longer])
 	case longer >= 0:
-		remedy = "write " + here[longer]
+		remedy = fmt.Sprintf("Rename the key to %s.", here[longer])
 	case elsewhere >= 0:
-		remedy = fmt.Sprintf("move it to the section %s, where the key belongs", keys[elsewhere].Section)
+		remedy = fmt.Sprintf("Move the line to the %s section.", keys[elsewhere].Section)
 	}
-	c.reportKey(CodeUnknownKey, l, quote(joinPath(s.path, key))+" is not one of corosync's keys: it takes no notice of it", remedy)
+	c.reportKey(CodeUnknownKey, l, fmt.Sprintf("unknown key %s; corosync ignores it", quote(joinPath(s.path, key))), remedy)
 }
 
-// remedySpelling suggests a similar word from words. Without one, it returns otherwise.
-func remedySpelling(word string, words []string, otherwise string) string {
+// remedySpelling suggests a similar word from words. Otherwise the advice is to remove the part: "line" or "section".
+func remedySpelling(word string, words []string, part string) string {
 	if meant := text.ClosestWord(word, words); meant != "" {
-		return fmt.Sprintf("write %s, if that is meant, or %s", meant, otherwise)
+		return fmt.Sprintf("Did you mean %s? If not, remove the %s.", meant, part)
 	}
-	return otherwise
+	return fmt.Sprintf("Remove the %s.", part)
 }
 
 // checkKey reports on a line for a known key.
@@ -135,12 +139,14 @@ func (c *checker) checkKey(s *Section, k Key, l *line) {
 		if k.From != nil {
 			of = c.version.String()
 		}
-		c.reportKey(CodeKeyRelease, l, fmt.Sprintf("corosync %s takes no notice of %s: %s", of, path, describeReleases(k)), c.remedyRelease(s, k, value))
+		c.reportKey(CodeKeyRelease, l, describeIgnoredKey(k, path, of), c.remedyRelease(s, k, value))
 		return
 	}
 	if k.Transports != nil && c.transport != "" && !slices.Contains(k.Transports, c.transport) {
-		c.reportKey(CodeKeyTransport, l, fmt.Sprintf("%s does nothing with transport %s: it is for %s", path, c.transport, strings.Join(k.Transports, " and ")),
-			"remove the line, or change the transport")
+		c.reportKey(CodeKeyTransport, l,
+			fmt.Sprintf("%s has no effect with the %s transport; it applies only to %s", path, c.transport,
+				strings.Join(k.Transports, " and ")),
+			"Remove the line, or change the transport.")
 	}
 	text, commented := beforeComment(value)
 	bare, quoted := withoutQuotes(value)
@@ -149,33 +155,38 @@ func (c *checker) checkKey(s *Section, k Key, l *line) {
 	}
 	switch {
 	case commented:
-		c.report(CodeTrailing, Accepted, l, fmt.Sprintf("the value of %s is %s: there are no comments after a value", path, quote(value)),
-			fmt.Sprintf("leave %s, and put the comment on a line of its own above it", quote(text)))
+		c.report(CodeTrailing, Accepted, l,
+			fmt.Sprintf("corosync does not support trailing comments, so it reads the value of %s as %s", path, quote(value)),
+			fmt.Sprintf("Move the comment to its own line, leaving only %s as the value.", quote(text)))
 		return
 	case quoted && k.Name != "exec_*":
-		c.report(CodeQuotes, Accepted, l, fmt.Sprintf("corosync takes the quotes for a part of %s", path), "write "+bare+" without quotes")
+		c.report(CodeQuotes, Accepted, l, fmt.Sprintf("corosync treats the quotes as part of the value of %s", path),
+			fmt.Sprintf("Remove the quotes around %s.", bare))
 		return
 	}
 	if want := k.acceptedInsteadOf(value, c.target.Release); want != "" {
-		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("%s is %s, and it takes %s", path, quote(value), want), "give it a value that it takes, or remove the line")
+		c.report(CodeValueRange, Accepted, l, fmt.Sprintf("invalid value %s for %s; expected %s", quote(value), path, want),
+			"Correct the value, or remove the line.")
 	}
 }
 
 // checkRingNumber reports a ringnumber in a file for corosync 3.
 func (c *checker) checkRingNumber(s *Section, l *line) {
-	const ignored = "corosync 3 takes no notice of ringnumber"
+	const ignored = "corosync 3 ignores ringnumber"
 	link, hasLink := s.Get("linknumber")
 	ring, ok := parseInteger(l.valueText())
 	switch isZero := ok && ring == 0; {
 	case hasLink && (isZero || link == l.valueText()):
-		c.report(CodeKeyRelease, Accepted, l, ignored, "remove the line")
+		c.report(CodeKeyRelease, Accepted, l, ignored, "Remove the line.")
 	case hasLink:
-		c.report(CodeRingNumber, Accepted, l, ignored+", and linknumber names another link", "remove the line, and check linknumber")
+		c.report(CodeRingNumber, Accepted, l, "corosync 3 ignores ringnumber and uses linknumber, which specifies a different link",
+			"Remove the line, and check that linknumber is correct.")
 	case isZero:
-		c.report(CodeKeyRelease, Accepted, l, ignored, "write linknumber: 0")
+		c.report(CodeKeyRelease, Accepted, l, ignored, `Replace the line with "linknumber: 0".`)
 	default:
-		c.report(CodeRingNumber, Accepted, l, ignored+": the section is about link 0, and what it says replaces what others say of it",
-			"write linknumber instead")
+		c.report(CodeRingNumber, Accepted, l,
+			"corosync 3 ignores ringnumber, so this section applies to link 0 and overrides other settings for that link",
+			"Replace ringnumber with linknumber.")
 	}
 }
 
@@ -199,25 +210,26 @@ func withoutQuotes(value string) (text string, ok bool) {
 	return value[1:last], true
 }
 
-// describeReleases says which releases know the key.
-func describeReleases(k Key) string {
+// describeIgnoredKey says that the given version of corosync ignores the key, and which versions know it.
+func describeIgnoredKey(k Key, path, release string) string {
 	if k.Until != 0 {
-		return fmt.Sprintf("it went with %s", k.Until+1)
+		return fmt.Sprintf("corosync %s ignores %s, which was removed in %s", release, path, k.Until+1)
 	}
-	if k.From != nil {
-		return "it came with " + k.firstVersions()
+	since := k.firstVersions()
+	if k.From == nil {
+		since = k.Since.String()
 	}
-	return fmt.Sprintf("it came with %s", k.Since)
+	return fmt.Sprintf("corosync %s ignores %s, which was added in %s", release, path, since)
 }
 
 func (c *checker) remedyRelease(s *Section, k Key, value string) string {
 	switch {
 	case k.Name == "linknumber" && s.effectiveLine("ringnumber") == nil:
-		return "write ringnumber"
+		return "Replace linknumber with ringnumber."
 	case k.Name == "rrp_mode" && value != "none" && c.transport == "knet" && s.effectiveLine("link_mode") == nil:
-		return "write link_mode, which has the same two modes"
+		return "Replace rrp_mode with link_mode, which also accepts active and passive."
 	}
-	return "remove the line"
+	return "Remove the line."
 }
 
 // firstVersions names the versions that the key came with: "3.1.6 and 2.4.6".
@@ -250,7 +262,7 @@ func (k Key) acceptedValues(r Release) string {
 		}
 		return strings.Join(values[:last], ", ") + " or " + values[last]
 	case Address:
-		return "an address or a name"
+		return "an IP address or a host name"
 	}
 	return ""
 }
@@ -298,7 +310,9 @@ func (c *checker) checkRepeatedKeys(s *Section, seen map[string]*line) {
 			seen[name] = l
 		}
 		if idle != nil {
-			c.reportKey(CodeRepeatedKey, idle, fmt.Sprintf("%s appears twice, and line %d counts", joinPath(s.path, l.keyText()), counts.num), "remove the line that does not count")
+			c.reportKey(CodeRepeatedKey, idle,
+				fmt.Sprintf("%s is set more than once; corosync uses the value on line %d", joinPath(s.path, l.keyText()), counts.num),
+				"Remove the duplicate line.")
 		}
 	}
 }

@@ -45,7 +45,8 @@ type member struct {
 func (t *totemChecker) checkLinkMode() {
 	s, ok := t.textAt("totem.link_mode")
 	if ok && !slices.Contains([]string{"passive", "active", "rr"}, s.text) {
-		t.reportRefusal(CodeLinkMode, s.line, fmt.Sprintf("there is no link_mode %q: there are passive, active and rr", s.text), "write passive, or remove the line")
+		t.reportRefusal(CodeLinkMode, s.line, fmt.Sprintf("invalid link_mode %q; expected passive, active or rr", s.text),
+			`Set "link_mode: passive", or remove the line.`)
 	}
 }
 
@@ -83,7 +84,8 @@ func (t *totemChecker) checkLinksAndNodes() {
 		}
 		seen[link] = true
 		if link >= maxLinks {
-			t.reportRefusal(CodeLinkNumber, t.values[p].line, fmt.Sprintf("there is no link %s: links are numbered 0 to %d", text, maxLinks-1), "use another linknumber")
+			t.reportRefusal(CodeLinkNumber, t.values[p].line, fmt.Sprintf("invalid link number %s; expected 0 to %d", text, maxLinks-1),
+				"Use a valid linknumber.")
 			continue
 		}
 		t.readLink(int(link), t.values[p].line)
@@ -110,18 +112,22 @@ func (t *totemChecker) checkLocalNode(isSearched bool) {
 	switch {
 	case len(t.conf.Nodes) == 0:
 		t.local = localNode{certain: true}
-		t.reportRefusal(CodeLocalNode, nil, "there is no nodelist, and corosync 3 needs one", "write a nodelist with all nodes")
+		t.reportRefusal(CodeLocalNode, nil, "the nodelist is missing; corosync 3 requires one",
+			"Add a nodelist section that lists all nodes.")
 	case !isSearched:
 		t.local = localNode{certain: true}
 		bindnet, _ := t.textAt("totem.interface.0.bindnetaddr")
-		t.reportRefusal(CodeLocalNode, bindnet.line, "bindnetaddr, and a nodelist whose first node has neither a name nor a ring0_addr: corosync does not look for this machine in it",
-			"remove bindnetaddr, and give every node a name and a ring0_addr")
+		t.reportRefusal(CodeLocalNode, bindnet.line,
+			"corosync cannot identify the local node because bindnetaddr is set and the first node has no name or ring0_addr",
+			"Remove bindnetaddr, and set name and ring0_addr for every node.")
 	case t.local.found || !t.local.certain:
 	case t.hasIdentifiableNode():
-		t.reportRefusal(CodeLocalNode, nil, fmt.Sprintf("no node of the nodelist is this machine, %s: none has its name or an address of it", t.ownHostname()),
-			"give the node the name that uname -n prints, or its ring0_addr an address of the machine")
+		t.reportRefusal(CodeLocalNode, nil,
+			fmt.Sprintf("this machine (%s) is not in the nodelist; no entry matches its host name or addresses", t.ownHostname()),
+			"Set the node's name to the output of uname -n, or set its ring0_addr to one of the machine's addresses.")
 	default:
-		t.reportRefusal(CodeLocalNode, nil, "there is no node with a name or a ring0_addr, so corosync cannot know which one it is", "write a nodelist with all nodes")
+		t.reportRefusal(CodeLocalNode, nil, "no node has a name or a ring0_addr, so corosync cannot identify the local node",
+			"Add a nodelist section that lists all nodes.")
 	}
 }
 
@@ -137,7 +143,7 @@ func (t *totemChecker) hasIdentifiableNode() bool {
 
 func (t *totemChecker) ownHostname() string {
 	if t.target.Here == nil {
-		return "or another one"
+		return "host name unknown"
 	}
 	return t.target.Here.Hostname
 }
@@ -215,7 +221,8 @@ func (t *totemChecker) readLink(n int, l *line) {
 	link.ttl = t.numberOr(prefix+"ttl", 1)
 	link.priority = t.numberOr(prefix+"knet_link_priority", 1)
 	if s, ok := t.textAt(prefix + "knet_transport"); ok && s.text != "udp" && s.text != "sctp" {
-		t.reportRefusal(CodeKnetTransport, s.line, fmt.Sprintf("there is no knet_transport %q", s.text), "write udp, or remove the line")
+		t.reportRefusal(CodeKnetTransport, s.line, fmt.Sprintf("invalid knet_transport %q", s.text),
+			`Set "knet_transport: udp", or remove the line.`)
 	}
 	for p := range t.keysUnder(prefix + "member.") {
 		if _, ring0 := t.textAt("nodelist.node.0.ring0_addr"); ring0 {
@@ -257,18 +264,15 @@ func (t *totemChecker) resolveSetting(s setting) address {
 	}
 	if a.failed && !t.failed[s.line] {
 		t.failed[s.line] = true
-		why := "it is no address, and this machine knows no such name"
-		if ip, ok := parseAddr(s.text); ok {
-			why = fmt.Sprintf("ip_version %s does not take it", t.ipVersion)
-			if ip.Is4() {
-				why = "it is of IPv4, and " + why
-			} else {
-				why = "it is of IPv6, and " + why
-			}
+		why := "it is neither an IP address nor a host name that this machine can resolve"
+		if ip, ok := parseAddr(s.text); ok && ip.Is4() {
+			why = fmt.Sprintf("IPv4 addresses are not allowed when ip_version is %s", t.ipVersion)
+		} else if ok {
+			why = fmt.Sprintf("IPv6 addresses are not allowed when ip_version is %s", t.ipVersion)
 		} else if s.text == "" {
-			why = "it is empty"
+			why = "the value is empty"
 		}
-		t.reportRefusal(CodeUnresolvable, s.line, fmt.Sprintf("%q is no address to use: %s", s.text, why), remedyAddress(s.text))
+		t.reportRefusal(CodeUnresolvable, s.line, fmt.Sprintf("cannot use address %q: %s", s.text, why), remedyAddress(s.text))
 	}
 	return a
 }
@@ -278,7 +282,8 @@ func (t *totemChecker) resolveSetting(s setting) address {
 func (t *totemChecker) checkAddressText(s setting) {
 	if !isAddress(s.text) && !t.failed[s.line] {
 		t.failed[s.line] = true
-		t.report(CodeUnresolvable, Accepted, t.sourceLine(s.line), fmt.Sprintf("%q is neither an IP address nor a name that a machine can have", s.text), remedyAddress(s.text))
+		t.report(CodeUnresolvable, Accepted, t.sourceLine(s.line), fmt.Sprintf("%q is not a valid IP address or host name", s.text),
+			remedyAddress(s.text))
 	}
 }
 
@@ -310,7 +315,7 @@ func (t *totemChecker) checkLinks() {
 	}
 	if len(inUse) == 0 {
 		if t.local.found || !t.local.certain {
-			t.reportRefusal(CodeNoLinks, nil, "no node has an address", "give every node a ring0_addr")
+			t.reportRefusal(CodeNoLinks, nil, "no node has an address", "Set ring0_addr for every node.")
 		}
 		return
 	}
@@ -318,8 +323,10 @@ func (t *totemChecker) checkLinks() {
 		t.checkLink(n)
 	}
 	if t.usedTransport != "knet" && len(inUse) > 1 {
-		t.reportRefusal(CodeManyLinks, t.links[inUse[1]].line, fmt.Sprintf("%d links, and transport %s has one: only knet has several", len(inUse), t.usedTransport),
-			"write transport: knet, or take all but ring0_addr and interface 0 out")
+		t.reportRefusal(CodeManyLinks, t.links[inUse[1]].line,
+			fmt.Sprintf("%d links are configured, but the %s transport supports only one; multiple links require knet", len(inUse),
+				t.usedTransport),
+			`Set "transport: knet", or remove all links except link 0.`)
 	}
 	if len(inUse) < 2 {
 		return
@@ -327,8 +334,9 @@ func (t *totemChecker) checkLinks() {
 	first := len(t.links[inUse[0]].members)
 	for i := range first {
 		if _, ok := t.textAt(fmt.Sprintf("nodelist.node.%d.name", i)); !ok {
-			t.reportRefusal(CodeNodeName, t.nodeLine(uint32(i)), fmt.Sprintf("node %d of the nodelist has no name, which each needs where there are several links", i+1),
-				"give the node the name that uname -n prints on it")
+			t.reportRefusal(CodeNodeName, t.nodeLine(uint32(i)),
+				fmt.Sprintf("nodelist entry %d has no name; names are required when there are multiple links", i+1),
+				"Set name to the node's host name, as shown by uname -n.")
 		}
 	}
 	t.checkUnevenLinks(inUse)
@@ -354,7 +362,7 @@ func (t *totemChecker) checkUnevenLinks(inUse []int) {
 			case t.isLocalNode(pos) && !link.read && !link.vague: // checkLink has reported it
 				said = true
 			default:
-				t.reportMissingAddress(by, pos, n, fmt.Sprintf("%s has no address on link %d, which other nodes have", t.nodeName(pos), n))
+				t.reportMissingAddress(by, pos, n, fmt.Sprintf("%s has no address on link %d, but other nodes do", t.nodeName(pos), n))
 				said = true
 			}
 		}
@@ -365,11 +373,14 @@ func (t *totemChecker) checkUnevenLinks(inUse []int) {
 	for _, n := range inUse {
 		switch count := len(t.links[n].members); {
 		case count == 0:
-			t.reportRefusal(CodeUnevenLinks, t.links[n].line, fmt.Sprintf("no node has an address on link %d, which this section is about", n),
-				fmt.Sprintf("remove the section, or give every node a ring%d_addr", n))
+			t.reportRefusal(CodeUnevenLinks, t.links[n].line,
+				fmt.Sprintf("this section configures link %d, but no node has an address on that link", n),
+				fmt.Sprintf("Remove the section, or set ring%d_addr for every node.", n))
 		case count != first && !said:
-			t.reportRefusal(CodeUnevenLinks, t.links[n].line, fmt.Sprintf("link %d has addresses of %d nodes, and link %d of %d: all nodes must have the same links", n, count, inUse[0], first),
-				fmt.Sprintf("give every node a ring%d_addr, or take the link out everywhere", n))
+			t.reportRefusal(CodeUnevenLinks, t.links[n].line,
+				fmt.Sprintf("the number of nodes differs between link %d (%d) and link %d (%d); all nodes must have the same links", n,
+					count, inUse[0], first),
+				fmt.Sprintf("Set ring%d_addr for every node, or remove the link from all nodes.", n))
 		}
 	}
 }
@@ -377,7 +388,9 @@ func (t *totemChecker) checkUnevenLinks(inUse []int) {
 // reportMissingAddress reports that a node has no address on a link.
 func (t *totemChecker) reportMissingAddress(by Refusal, pos uint32, link int, message string) {
 	key := linkKey(link)
-	t.addFinding(t.sourceLine(t.nodeLine(pos)), Finding{Code: CodeUnevenLinks, Message: message, Remedy: fmt.Sprintf("give the node a %s, or take the link out everywhere", key), RefusedBy: by, missing: key})
+	t.addFinding(t.sourceLine(t.nodeLine(pos)),
+		Finding{Code: CodeUnevenLinks, Message: message,
+			Remedy: fmt.Sprintf("Set %s for the node, or remove the link from all nodes.", key), RefusedBy: by, missing: key})
 }
 
 func (t *totemChecker) isLocalNode(pos uint32) bool { return t.local.found && t.local.pos == pos }
@@ -391,7 +404,7 @@ func (t *totemChecker) nodeName(pos uint32) string {
 	if s, ok := t.firstAddress(pos); ok {
 		return s.text
 	}
-	return fmt.Sprintf("node %d of the nodelist", pos+1)
+	return fmt.Sprintf("nodelist entry %d", pos+1)
 }
 
 // checkLink checks link n by itself.
@@ -403,24 +416,32 @@ func (t *totemChecker) checkLink(n int) {
 	}
 	if !link.read {
 		if t.local.found {
-			t.reportMissingAddress(ByTest, t.local.pos, n, fmt.Sprintf("this node, %s, has no address on link %d, which other nodes have", t.nodeName(t.local.pos), n))
+			t.reportMissingAddress(ByTest, t.local.pos, n,
+				fmt.Sprintf("this node (%s) has no address on link %d, but other nodes do", t.nodeName(t.local.pos), n))
 		}
 		return
 	}
 	if t.usedTransport == "udp" && !link.mcastSet {
-		t.reportRefusal(CodeMulticast, link.line, fmt.Sprintf("link %d has no multicast address, and without a cluster_name none can be made", n), "write a cluster_name in the totem section")
+		t.reportRefusal(CodeMulticast, link.line,
+			fmt.Sprintf("link %d has no multicast address, and corosync cannot generate one without a cluster_name", n),
+			"Set cluster_name in the totem section.")
 	}
 	if link.port == 0 {
-		t.reportRefusal(CodePort, link.line, fmt.Sprintf("link %d has no port", n), "remove mcastport, or give this node an address on the link")
+		t.reportRefusal(CodePort, link.line, fmt.Sprintf("link %d has no port", n),
+			"Remove mcastport, or give this node an address on the link.")
 	}
 	if t.usedTransport != "udp" && link.ttl != 1 {
-		t.reportRefusal(CodeLinkOption, t.optionLine(n, "ttl", link), fmt.Sprintf("link %d has a ttl, which is for transport udp only", n), "remove ttl")
+		t.reportRefusal(CodeLinkOption, t.optionLine(n, "ttl", link),
+			fmt.Sprintf("ttl is set on link %d, but only the udp transport supports it", n), "Remove the ttl setting.")
 	}
 	if t.usedTransport != "knet" && link.priority != 1 {
-		t.reportRefusal(CodeLinkOption, t.optionLine(n, "knet_link_priority", link), fmt.Sprintf("link %d has a knet_link_priority, which is for transport knet only", n), "remove knet_link_priority")
+		t.reportRefusal(CodeLinkOption, t.optionLine(n, "knet_link_priority", link),
+			fmt.Sprintf("knet_link_priority is set on link %d, but only the knet transport supports it", n),
+			"Remove the knet_link_priority setting.")
 	}
 	if link.mcast.ipFamily() == 6 && t.local.id == 0 && t.local.idKnown {
-		t.reportRefusal(CodeNodeID, link.line, fmt.Sprintf("link %d is of IPv6, and this node has no nodeid", n), "give every node a nodeid")
+		t.reportRefusal(CodeNodeID, link.line, fmt.Sprintf("link %d uses IPv6, which requires a nodeid, but this node has none", n),
+			"Set a nodeid for every node.")
 	}
 	if t.usedTransport == "udp" && !t.broadcast && link.mcastSet && link.mcast.canWork() && link.bindnet.canWork() {
 		t.checkMulticast(n, link)
@@ -435,7 +456,8 @@ func (t *totemChecker) checkMixedFamilies(n int) {
 		case first.ipFamily() == 0:
 			first = m
 		case m.ipFamily() != 0 && m.ipFamily() != first.ipFamily():
-			t.reportRefusal(CodeMixedFamilies, m.line, fmt.Sprintf("link %d has addresses of IPv4 and IPv6: %s and %s", n, first.ip, m.ip), "use addresses of one family on a link")
+			t.reportRefusal(CodeMixedFamilies, m.line, fmt.Sprintf("link %d mixes IPv4 and IPv6 addresses: %s and %s", n, first.ip, m.ip),
+				"Use the same IP version for all addresses on a link.")
 		}
 	}
 }
@@ -451,9 +473,12 @@ func (t *totemChecker) checkMulticast(n int, link linkState) {
 	m := link.mcast.ipFamily()
 	_, bound := t.textAt(fmt.Sprintf("totem.interface.%d.bindnetaddr", n))
 	if m != 0 && (link.bindnet.isKnown() || !bound) && m != link.bindnet.ipFamily() {
-		t.reportRefusal(CodeMulticast, cmp.Or(link.mcastLine, link.line), fmt.Sprintf("link %d: the multicast address is not of the family of the node's address", n), "write a mcastaddr of the same family, or none")
+		t.reportRefusal(CodeMulticast, cmp.Or(link.mcastLine, link.line),
+			fmt.Sprintf("link %d: the multicast address and the node's address use different IP versions", n),
+			"Use a mcastaddr with the same IP version as the node's address, or remove mcastaddr.")
 	}
 	if m == 4 && link.mcast.ip.As4()[0]>>4 != 0xE {
-		t.reportRefusal(CodeMulticast, cmp.Or(link.mcastLine, link.line), fmt.Sprintf("link %d: %s is no multicast address", n, link.mcast.ip), "write a mcastaddr from 239.0.0.0/8, or none")
+		t.reportRefusal(CodeMulticast, cmp.Or(link.mcastLine, link.line),
+			fmt.Sprintf("link %d: %s is not a multicast address", n, link.mcast.ip), "Use an address in 239.0.0.0/8, or remove mcastaddr.")
 	}
 }

@@ -18,11 +18,11 @@ const (
 )
 
 var loggingCodes = []CodeInfo{
-	{CodeLogValue, Bad, "a value that corosync does not take for a key of logging"},
-	{CodeLogFile, Bad, "a file that corosync cannot log to"},
-	{CodeLogSubsys, Bad, "a subsystem whose name is too long, or one more than corosync has room for"},
-	{CodeNoSubsys, Warning, "a subsystem that corosync does not have, maybe misspelt"},
-	{CodeObsolete, Warning, "a key that still works and has been replaced by another"},
+	{CodeLogValue, Bad, "a logging option has an invalid value"},
+	{CodeLogFile, Bad, "corosync cannot write to the log file"},
+	{CodeLogSubsys, Bad, "a logging subsystem name is too long, or there are too many subsystems"},
+	{CodeNoSubsys, Warning, "a logging subsystem is unknown or misspelled"},
+	{CodeObsolete, Warning, "the key still works, but is deprecated in favor of another"},
 }
 
 // Limits of logging (corosync's logsys.h, libqb's qblog.h).
@@ -74,19 +74,22 @@ func (c *checker) checkLogging() {
 		}
 		s, _ := g.textAt(path)
 		if len(name) > maxSubsysName {
-			c.report(CodeLogSubsys, ByTest, c.sourceLine(s.line), fmt.Sprintf("subsystem %q: the name has %d characters, and may have %d", name, len(name), maxSubsysName),
-				"use the name of a subsystem of corosync, such as TOTEM or QUORUM")
+			c.report(CodeLogSubsys, ByTest, c.sourceLine(s.line),
+				fmt.Sprintf("subsystem name %q is too long: %d characters (the maximum is %d)", name, len(name), maxSubsysName),
+				"Use the name of a corosync subsystem, such as TOTEM or QUORUM.")
 			continue
 		}
 		known := append(c.knownSubsystems(), "TOTEM", "KNET", "MON", "WD")
 		if meant := text.ClosestWord(name, known); meant != "" && !slices.Contains(known, name) {
-			c.report(CodeNoSubsys, Accepted, c.sourceLine(s.line), fmt.Sprintf("corosync has no subsystem %s", name), fmt.Sprintf("write %s, if that is meant, or remove the section", meant))
+			c.report(CodeNoSubsys, Accepted, c.sourceLine(s.line), fmt.Sprintf("unknown logging subsystem %s", name),
+				fmt.Sprintf("Did you mean %s? If not, remove the section.", meant))
 		}
 		if !slices.Contains(seen, name) {
 			seen = append(seen, name)
 			if len(seen) == maxSubsys+1 {
-				c.report(CodeLogSubsys, ByTest, c.sourceLine(s.line), fmt.Sprintf("subsystem %q is one more than the %d that corosync has room for", name, maxSubsys),
-					"remove logger_subsys sections that are not of corosync's own subsystems")
+				c.report(CodeLogSubsys, ByTest, c.sourceLine(s.line),
+					fmt.Sprintf("cannot add subsystem %q; corosync supports at most %d logging subsystems", name, maxSubsys),
+					"Remove the logger_subsys sections that do not refer to a corosync subsystem.")
 			}
 		}
 		g.checkDestination("logging.logger_subsys." + name)
@@ -115,7 +118,9 @@ func (g *loggingChecker) checkValue(path string, values []string, ok bool) {
 	if !set || ok {
 		return
 	}
-	g.report(CodeLogValue, ByTest, g.sourceLine(s.line), fmt.Sprintf("%s is %q, and it takes %s", path, s.text, strings.Join(values, ", ")), "give it a value that it takes")
+	g.report(CodeLogValue, ByTest, g.sourceLine(s.line),
+		fmt.Sprintf("invalid value %q for %s; expected one of %s", s.text, path, strings.Join(values, ", ")),
+		"Use one of the listed values.")
 }
 
 // checkDestination checks the log settings of corosync, or of one subsystem.
@@ -132,7 +137,8 @@ func (g *loggingChecker) checkDestination(path string) {
 	g.checkOneOf(path+".debug", []string{"on", "off", "trace"})
 	for _, key := range []struct{ old, now string }{{"to_file", "to_logfile"}, {"syslog_level", "syslog_priority"}} {
 		if s, ok := g.textAt(path + "." + key.old); ok {
-			g.report(CodeObsolete, Accepted, g.sourceLine(s.line), fmt.Sprintf("%s has been replaced by %s", key.old, key.now), "write "+key.now)
+			g.report(CodeObsolete, Accepted, g.sourceLine(s.line), fmt.Sprintf("%s is deprecated in favor of %s", key.old, key.now),
+				fmt.Sprintf("Rename the key to %s.", key.now))
 		}
 	}
 	g.checkLogFile(path + ".logfile")
@@ -151,9 +157,9 @@ func (g *loggingChecker) checkLogFile(path string) {
 	why := ""
 	switch here := g.target.Here; {
 	case s.text == "":
-		why = "it has no name"
+		why = "the path is empty"
 	case len(g.files) > maxLogFiles:
-		why = fmt.Sprintf("it is one more than the %d that corosync opens", maxLogFiles)
+		why = fmt.Sprintf("corosync supports at most %d log files", maxLogFiles)
 	case here != nil && here.AppendTo != nil:
 		if err := here.AppendTo(absolutePath(s.text)); err != nil {
 			why = err.Error()
@@ -161,6 +167,6 @@ func (g *loggingChecker) checkLogFile(path string) {
 	}
 	if why != "" {
 		g.report(CodeLogFile, ByTest, g.sourceLine(s.line), fmt.Sprintf("corosync cannot log to %q: %s", s.text, why),
-			"make the directory on every node, or name another file")
+			"Create the directory on every node, or choose a different log file.")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -39,7 +38,8 @@ func (c *checker) checkUserFiles() {
 	files := c.target.Here.UserFiles
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		if l, why := c.userFileFault(files[path]); why != "" {
-			c.report(CodeUserFile, ByParser, nil, fmt.Sprintf("%s:%d: %s", path, l, why), "fix the file, or move it out of the directory: corosync reads every file there, whatever its name")
+			c.report(CodeUserFile, ByParser, nil, fmt.Sprintf("%s:%d: %s", path, l, why),
+				"Fix the file or move it out of the directory; corosync reads every file in uidgid.d, regardless of its name.")
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (c *checker) userFileFault(data []byte) (line int, why string) {
 			break
 		}
 		if l.section != nil && l.keyText() != "uidgid" {
-			return l.num, fmt.Sprintf("section %s, and only uidgid may be there", l.keyText())
+			return l.num, fmt.Sprintf("section %s is not allowed; this file may contain only uidgid sections", l.keyText())
 		}
 	}
 	in := f.sectionOfEachLine()
@@ -70,11 +70,11 @@ func (c *checker) userFileFault(data []byte) (line int, why string) {
 		key, value := l.keyText(), l.valueText()
 		switch {
 		case in[i].path != "uidgid" || key != "uid" && key != "gid":
-			return l.num, fmt.Sprintf("%s, and only uid and gid within uidgid may be there", key)
+			return l.num, fmt.Sprintf("%s is not allowed here; this file may contain only uid and gid keys inside a uidgid section", key)
 		case key == "uid" && c.isMissing(value, c.target.Here.User):
-			return l.num, fmt.Sprintf("this machine has no user %q", value)
+			return l.num, fmt.Sprintf("user %q does not exist on this machine", value)
 		case key == "gid" && c.isMissing(value, c.target.Here.Group):
-			return l.num, fmt.Sprintf("this machine has no group %q", value)
+			return l.num, fmt.Sprintf("group %q does not exist on this machine", value)
 		}
 	}
 	return line, why
@@ -91,8 +91,9 @@ func (c *checker) checkModel(s *Section, l *line, key string, has []string) {
 	if _, unchecked := olderRule(joinPath(s.path, key), c.version); unchecked {
 		return
 	}
-	c.report(CodeBadValue, ByParser, c.sourceLine(l), fmt.Sprintf("%s is %q, and the libknet of this machine has %s", joinPath(s.path, key), value, strings.Join(has, ", ")),
-		"write one that every node has, or install the package with the plugin")
+	c.report(CodeBadValue, ByParser, c.sourceLine(l),
+		fmt.Sprintf("%s is %q, but libknet on this machine supports only %s", joinPath(s.path, key), value, strings.Join(has, ", ")),
+		"Choose a model that every node supports, or install the package that provides the plugin.")
 }
 
 // isMissing reports whether the machine lacks a user or group. A number need not exist.
@@ -109,5 +110,6 @@ func (c *checker) checkAccount(s *Section, l *line, key, what string, has func(s
 	if s.rulesPath != "uidgid" || l.keyText() != key || !c.isMissing(value, has) {
 		return
 	}
-	c.report(CodeBadValue, ByParser, c.sourceLine(l), "this machine has no "+what+" "+strconv.Quote(value), "make the "+what+" on every node, or remove the line")
+	c.report(CodeBadValue, ByParser, c.sourceLine(l), fmt.Sprintf("%s %q does not exist on this machine", what, value),
+		fmt.Sprintf("Create the %s on every node, or remove the line.", what))
 }

@@ -41,8 +41,9 @@ func (t *totemChecker) findLocalID() {
 		if s, ok := t.textAt(prefix + "ring0_addr"); ok {
 			t.local.id, _ = t.idFromAddress(s.text) // what fails is reported with the nodes
 		} else {
-			t.reportRefusal(CodeCrash, t.nodeLine(t.local.pos), "the node of this machine has neither a nodeid nor a ring0_addr to make one from: corosync crashes, or makes one of something else",
-				"give the node a nodeid")
+			t.reportRefusal(CodeCrash, t.nodeLine(t.local.pos),
+				"the local node has no nodeid and no ring0_addr to derive one from; corosync will crash or use an arbitrary id",
+				"Set a nodeid for the node.")
 		}
 		return
 	}
@@ -52,7 +53,8 @@ func (t *totemChecker) findLocalID() {
 }
 
 func (t *totemChecker) reportMissingID(pos uint32) {
-	t.reportRefusal(CodeNodeID, t.nodeLine(pos), "a node without a nodeid, which knet needs", "give the node a nodeid from 1 to 65535 that no other node has or had")
+	t.reportRefusal(CodeNodeID, t.nodeLine(pos), "the node has no nodeid, which knet requires",
+		"Set a nodeid between 1 and 65535 that no other node has ever used.")
 }
 
 // nodeLine returns the first line of the node.
@@ -142,11 +144,13 @@ func (t *totemChecker) readNodes() {
 
 // reportLinkNumber reports the address of a node on a link that corosync does not have.
 func (t *totemChecker) reportLinkNumber(l *line, link uint32) {
-	code, also := CodeLinkNumber, ""
+	code, message := CodeLinkNumber, fmt.Sprintf("invalid link number %d; expected 0 to %d", int32(link), maxLinks-1)
 	if t.version.isBefore(version{3, 1, 0}) {
-		code, also = CodeCrash, ", and this version does not notice"
+		code = CodeCrash
+		message = fmt.Sprintf("invalid link number %d; this version of corosync supports only 0 to %d and does not check this limit",
+			int32(link), maxLinks-1)
 	}
-	t.reportRefusal(code, l, fmt.Sprintf("there is no link %d: links are numbered 0 to %d%s", int32(link), maxLinks-1, also), "use another link")
+	t.reportRefusal(code, l, message, "Use a valid link number.")
 }
 
 // checkKnetID checks the nodeid of a node for knet. Versions before 3.1.5 do not.
@@ -157,7 +161,8 @@ func (t *totemChecker) checkKnetID(pos uint32) {
 	case !ok || uint32(id.n) == 0:
 		t.reportMissingID(pos)
 	case uint32(id.n) > maxKnetID:
-		t.reportRefusal(CodeNodeID, id.line, fmt.Sprintf("nodeid %d is over %d, the highest that knet takes", uint32(id.n), maxKnetID), "use a lower nodeid that no other node has or had")
+		t.reportRefusal(CodeNodeID, id.line, fmt.Sprintf("nodeid %d exceeds the knet maximum of %d", uint32(id.n), maxKnetID),
+			"Choose a lower nodeid that no other node has ever used.")
 	}
 }
 
@@ -181,7 +186,8 @@ func (t *totemChecker) generateNodeID(prefix string, generated map[string]settin
 	id, ok := t.idFromAddress(s.text)
 	switch {
 	case !ok && !t.failed[s.line]:
-		t.reportRefusal(CodeNodeID, s.line, fmt.Sprintf("%q is not of IPv4, and no nodeid can be made from it", s.text), "give the node a nodeid")
+		t.reportRefusal(CodeNodeID, s.line, fmt.Sprintf("cannot derive a nodeid from %q because it is not an IPv4 address", s.text),
+			"Set a nodeid for the node.")
 	case id != 0:
 		generated[prefix+"nodeid"] = setting{text: strconv.FormatUint(uint64(id), 10), number: true, n: uint64(id), line: s.line}
 	}
@@ -247,7 +253,8 @@ func (t *totemChecker) checkDuplicateIDs() {
 		if refused[n.id] {
 			by = ByTest
 		}
-		t.report(CodeDuplicateID, by, t.sourceLine(n.line), fmt.Sprintf("nodes %d and %d of the nodelist have the nodeid %d", before.pos+1, n.pos+1, n.id),
-			"give each node a nodeid of its own")
+		t.report(CodeDuplicateID, by, t.sourceLine(n.line),
+			fmt.Sprintf("nodelist entries %d and %d both have nodeid %d", before.pos+1, n.pos+1, n.id),
+			"Give each node a unique nodeid.")
 	}
 }

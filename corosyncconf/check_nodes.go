@@ -25,17 +25,17 @@ const (
 )
 
 var nodeCodes = []CodeInfo{
-	{CodeDuplicateName, Bad, "a name that two nodes have: both take themselves for the same one"},
-	{CodeSimilarName, Warning, "two names that differ in capitals only: corosync tells them apart, and name services do not"},
-	{CodeDuplicateAddr, Bad, "an address that two nodes have"},
-	{CodeSharedAddr, Warning, "a node with one address on two links, which then fail together"},
-	{CodeLoopback, Bad, "a loopback address, at which other nodes do not reach the node"},
-	{CodeAddress, Bad, "an address that no node can have"},
-	{CodeNoAddress, Bad, "a node without any address: it can never join, and its votes are expected"},
-	{CodeLinkLocal, Warning, "an IPv6 link-local address, without the interface that it needs"},
-	{CodeBadName, Warning, "a name that no machine can have as its host name"},
-	{CodeManyNodes, Warning, "more nodes than distributions support in one cluster"},
-	{CodeTooManyNodes, Bad, "more nodes than corosync has room for"},
+	{CodeDuplicateName, Bad, "two nodes have the same name, so both machines identify as the same node"},
+	{CodeSimilarName, Warning, "two node names differ only in case; corosync treats them as different, but DNS does not"},
+	{CodeDuplicateAddr, Bad, "two nodes have the same address"},
+	{CodeSharedAddr, Warning, "a node uses the same address on two links, so both links fail together"},
+	{CodeLoopback, Bad, "a node has a loopback address, which other nodes cannot reach"},
+	{CodeAddress, Bad, "an address is not a valid unicast address"},
+	{CodeNoAddress, Bad, "a node has no address, so it can never join, but it still counts towards the expected votes"},
+	{CodeLinkLocal, Warning, "a node has an IPv6 link-local address, which is ambiguous without an interface"},
+	{CodeBadName, Warning, "a node name is not a valid host name"},
+	{CodeManyNodes, Warning, "the cluster has more nodes than Linux distributions support"},
+	{CodeTooManyNodes, Bad, "the cluster has more nodes than corosync can handle"},
 }
 
 const (
@@ -49,11 +49,13 @@ func (c *checker) checkNodes() {
 	nodes := c.conf.Nodes
 	switch n := len(nodes); {
 	case n > maxNodes:
-		c.report(CodeTooManyNodes, Accepted, c.nodeLine(nodes[maxNodes], ""), fmt.Sprintf("there are %d nodes, and corosync has room for %d: it crashes or does worse", n, maxNodes),
-			"make several clusters")
+		c.report(CodeTooManyNodes, Accepted, c.nodeLine(nodes[maxNodes], ""),
+			fmt.Sprintf("the nodelist has %d nodes, but the limit is %d; corosync will corrupt its memory and may crash", n, maxNodes),
+			"Split the nodes into several clusters.")
 	case n > supportedNodes:
-		c.report(CodeManyNodes, Accepted, c.nodeLine(nodes[supportedNodes], ""), fmt.Sprintf("there are %d nodes, and clusters of more than %d are not supported by distributions", n, supportedNodes),
-			"make several clusters, or test this one well")
+		c.report(CodeManyNodes, Accepted, c.nodeLine(nodes[supportedNodes], ""),
+			fmt.Sprintf("the nodelist has %d nodes, but Linux distributions support at most %d per cluster", n, supportedNodes),
+			"Split the nodes into several clusters, or test this cluster thoroughly.")
 	}
 	c.checkNodeNames()
 	c.checkNodeAddresses()
@@ -69,16 +71,19 @@ func (c *checker) checkNodeNames() {
 			continue
 		}
 		if n.Name == "" || len(n.Name) > maxHostname || strings.ContainsFunc(n.Name, isInvalidInHostname) {
-			c.report(CodeBadName, Accepted, at, fmt.Sprintf("no machine can have the host name %q", n.Name), "name the node as uname -n on it says")
+			c.report(CodeBadName, Accepted, at, fmt.Sprintf("node name %q is not a valid host name", n.Name),
+				"Use the node's host name, as shown by uname -n.")
 		}
 		name := strings.ToLower(n.Name)
 		if first := seen[name]; first != nil && first.valueText() != n.Name {
-			c.report(CodeSimilarName, Accepted, at, fmt.Sprintf("node name %s differs in capitals only from %s on line %d", n.Name, first.valueText(), first.num),
-				"name each node as uname -n on it says")
+			c.report(CodeSimilarName, Accepted, at,
+				fmt.Sprintf("node name %s differs only in case from %s on line %d", n.Name, first.valueText(), first.num),
+				"Use each node's own host name, as shown by uname -n.")
 			continue
 		} else if first != nil {
-			c.report(CodeDuplicateName, Accepted, at, fmt.Sprintf("node name %s is on line %d already: both machines take themselves for one node", n.Name, first.num),
-				"name each node as uname -n on it says")
+			c.report(CodeDuplicateName, Accepted, at,
+				fmt.Sprintf("node name %s is already used on line %d, so both machines will identify as the same node", n.Name, first.num),
+				"Use each node's own host name, as shown by uname -n.")
 			continue
 		}
 		seen[name] = at
@@ -102,8 +107,10 @@ func (c *checker) checkNodeAddresses() {
 	seen := map[string]owner{}
 	for _, n := range c.conf.Nodes {
 		if len(n.Addrs) == 0 && !c.hasAddress(n) && c.target.Release > V24 && len(c.conf.Nodes) > 1 {
-			c.report(CodeNoAddress, Accepted, c.nodeLine(n, "name"), fmt.Sprintf("%s has no address: it can never join, and its votes are expected all the same", cmp.Or(n.Label(), "a node")),
-				"give it a ring0_addr and a nodeid, or remove it")
+			c.report(CodeNoAddress, Accepted, c.nodeLine(n, "name"),
+				fmt.Sprintf("%s has no address, so it can never join, but it still counts towards the expected votes",
+					cmp.Or(n.Label(), "a node")),
+				"Set ring0_addr and nodeid for the node, or remove it from the nodelist.")
 		}
 		for _, link := range slices.Sorted(maps.Keys(n.Addrs)) {
 			at, text := c.nodeLine(n, linkKey(link)), n.Addrs[link]
@@ -128,10 +135,14 @@ func (c *checker) checkNodeAddresses() {
 			case !isTaken:
 				seen[unique] = owner{n, link, at}
 			case first.node.Index == n.Index:
-				c.report(CodeSharedAddr, Accepted, at, fmt.Sprintf("%s has %s on link %d and link %d: what breaks one breaks the other", n.Label(), shown, first.link, link),
-					"give the link an address in a network of its own, or remove it from all nodes")
+				c.report(CodeSharedAddr, Accepted, at,
+					fmt.Sprintf("%s uses %s on both link %d and link %d, so the two links will fail together", n.Label(), shown, first.link,
+						link),
+					"Use a separate network for each link, or remove the extra link from all nodes.")
 			default:
-				c.report(CodeDuplicateAddr, Accepted, at, fmt.Sprintf("%s is %s, which line %d gives to another node", at.keyText(), shown, first.at.num), "give each node its own address")
+				c.report(CodeDuplicateAddr, Accepted, at,
+					fmt.Sprintf("%s %s is already used by another node on line %d", at.keyText(), shown, first.at.num),
+					"Give each node a unique address.")
 			}
 		}
 	}
@@ -142,13 +153,17 @@ func (c *checker) checkNodeAddresses() {
 func (c *checker) checkUsableAddress(at *line, text, shown string, ip netip.Addr) bool {
 	switch {
 	case (ip.IsLoopback() || isLoopbackName(text)) && len(c.conf.Nodes) > 1:
-		c.report(CodeLoopback, Accepted, at, fmt.Sprintf("%s is the node itself, wherever it is: no other node reaches it there", shown), "give an address in the network of the link")
+		c.report(CodeLoopback, Accepted, at, fmt.Sprintf("%s is a loopback address, which other nodes cannot reach", shown),
+			"Use the node's address on the link's network.")
 		return false
 	case ip.IsUnspecified() || ip.IsMulticast() || ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		c.report(CodeAddress, Accepted, at, fmt.Sprintf("%s is not an address that a node can have", shown), "give an address in the network of the link")
+		c.report(CodeAddress, Accepted, at, fmt.Sprintf("%s is not a valid unicast address", shown),
+			"Use the node's address on the link's network.")
 		return false
 	case ip.Is6() && ip.IsLinkLocalUnicast() && c.target.Release > V24: // totemip.c:totemip_totemip_to_sockaddr_convert
-		c.report(CodeLinkLocal, Accepted, at, fmt.Sprintf("%s is link-local: corosync looks for it on the machine's second interface, whichever that is", shown), "give an address that is not link-local")
+		c.report(CodeLinkLocal, Accepted, at,
+			fmt.Sprintf("%s is a link-local address; corosync always assumes that it is on the machine's second network interface", shown),
+			"Use an address that is not link-local.")
 	}
 	return true
 }

@@ -1,6 +1,9 @@
 package corosyncconf
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // checkPlugins reports models that libknet was built with, but whose plugins are not installed.
 func (c *checker) checkPlugins() {
@@ -8,12 +11,13 @@ func (c *checker) checkPlugins() {
 	if here.LacksPlugin == nil || c.transport != "knet" {
 		return
 	}
-	const remedy = "install the package with the plugin, or choose another model"
+	const remedy = "Install the package that provides the plugin, or choose another model."
 
 	if l := c.effectiveLine("totem", "knet_compression_model"); l != nil {
 		file := "compress_" + l.valueText() + ".so"
 		if slices.Contains(here.Compression, l.valueText()) && here.LacksPlugin(file) {
-			c.report(CodeBadValue, Accepted, l, "the knet plugin "+file+" is not installed, so compressed packets are dropped", remedy)
+			c.report(CodeBadValue, Accepted, l,
+				fmt.Sprintf("the knet plugin %s is not installed, so compressed packets will be dropped", file), remedy)
 		}
 	}
 
@@ -26,6 +30,6 @@ func (c *checker) checkPlugins() {
 		model = l.valueText()
 	}
 	if file := "crypto_" + model + ".so"; slices.Contains(here.Crypto, model) && here.LacksPlugin(file) {
-		c.report(CodeBadValue, ByStart, l, "the knet plugin "+file+" is not installed", remedy)
+		c.report(CodeBadValue, ByStart, l, fmt.Sprintf("the knet plugin %s is not installed", file), remedy)
 	}
 }

@@ -24,18 +24,18 @@ const (
 )
 
 var pveCodes = []CodeInfo{
-	{CodePVESpacing, Warning, "on Proxmox VE: a line without the spaces that its tools need, which refuse the file"},
-	{CodePVEWords, Warning, "on Proxmox VE: a value of several words, for which its tools refuse the file"},
-	{CodePVEEmpty, Bad, "on Proxmox VE: an empty value, for which its tools take what comes next in the file"},
-	{CodePVEHash, Bad, "on Proxmox VE: a value with a #, which its tools lose from there on"},
-	{CodePVESection, Warning, "on Proxmox VE: a section that appears twice, for which its tools refuse the file"},
-	{CodePVEKey, Bad, "on Proxmox VE: a key that appears twice, of which its tools keep another than corosync does"},
-	{CodePVENode, Bad, "on Proxmox VE: nodes of which its tools lose all but the last"},
-	{CodePVEInterface, Bad, "on Proxmox VE: interface sections of which its tools lose all but the last"},
-	{CodePVEVersion, Bad, "on Proxmox VE: no config_version, or one of another line that pmxcfs takes for it: the file is not handed out"},
-	{CodePVEName, Warning, "on Proxmox VE: a node without a name"},
-	{CodePVEComment, Warning, "on Proxmox VE: comments, which its tools drop"},
-	{CodePVELinks, Warning, "on Proxmox VE: interface sections, but not one for each link and for no other, for which pvecm refuses to add nodes"},
+	{CodePVESpacing, Warning, "Proxmox VE cannot parse the file because a line lacks required spaces"},
+	{CodePVEWords, Warning, "Proxmox VE cannot parse the file because a value contains spaces"},
+	{CodePVEEmpty, Bad, "a value is empty, so Proxmox VE reads the next word in the file as the value"},
+	{CodePVEHash, Bad, "a value contains a #, so Proxmox VE discards the rest of the line"},
+	{CodePVESection, Warning, "Proxmox VE cannot parse the file because a section appears twice"},
+	{CodePVEKey, Bad, "a key is set twice, and Proxmox VE and corosync disagree on which value applies"},
+	{CodePVENode, Bad, "several nodes have the same name, and Proxmox VE keeps only the last one"},
+	{CodePVEInterface, Bad, "several interface sections have the same link number, and Proxmox VE keeps only the last one"},
+	{CodePVEVersion, Bad, "config_version is missing or pmxcfs reads it from the wrong line, so Proxmox VE does not distribute the file"},
+	{CodePVEName, Warning, "a node has no name, so Proxmox VE identifies it by its address"},
+	{CodePVEComment, Warning, "the file has comments, which Proxmox VE discards when it rewrites the file"},
+	{CodePVELinks, Warning, "the interface sections do not match the links, so pvecm on Proxmox VE refuses to add nodes"},
 }
 
 // PVE tells whether the code is about a fault that only affects Proxmox VE's tools.
@@ -61,17 +61,21 @@ func (c *checker) checkPVE() {
 		c.checkPVELine(l)
 	}
 	if len(comments) > 0 {
-		c.reportKey(CodePVEComment, comments[0], fmt.Sprintf("Proxmox VE's tools drop comments when they write the file, as in adding a node: lines with some are %d", len(comments)),
-			"keep elsewhere what must not be lost")
+		c.reportKey(CodePVEComment, comments[0],
+			fmt.Sprintf("Proxmox VE discards comments when it rewrites the file, such as when a node is added (lines affected: %d)",
+				len(comments)),
+			"Keep a copy of any important comments elsewhere.")
 	}
 	for _, s := range c.file.readableSections() {
 		c.checkPVESection(s)
 	}
-	c.checkPVELostSections(CodePVENode, "nodelist", "node", "name", "ring0_addr", "give each node a name of its own")
-	c.checkPVELostSections(CodePVEInterface, "totem", "interface", "linknumber", "ringnumber", "give each a number of its own, or remove all but one")
+	c.checkPVELostSections(CodePVENode, "nodelist", "node", "name", "ring0_addr", "Give each node a unique name.")
+	c.checkPVELostSections(CodePVEInterface, "totem", "interface", "linknumber", "ringnumber",
+		"Give each interface section a unique link number, or remove the duplicates.")
 	for _, s := range c.file.sectionsAt("nodelist.node") {
 		if addr, ok := s.Get("ring0_addr"); ok && s.effectiveLine("name") == nil {
-			c.reportKey(CodePVEName, s.open, fmt.Sprintf("a node without a name, which Proxmox VE's tools call %s", addr), "give it the name that uname -n prints there")
+			c.reportKey(CodePVEName, s.open, fmt.Sprintf("the node has no name, so Proxmox VE will refer to it as %s", addr),
+				"Set name to the node's host name, as shown by uname -n.")
 		}
 	}
 	c.checkPVEInterfaces()
@@ -112,23 +116,30 @@ func (c *checker) checkPVELine(l *line) {
 	switch l.kind {
 	case opening:
 		if len(words) != 2 || words[0] != l.keyText() || words[1] != "{" {
-			c.reportKey(CodePVESpacing, l, "Proxmox VE's tools refuse the file for this line", "write it as "+hideSecret(l.keyText())+" {")
+			c.reportKey(CodePVESpacing, l, "Proxmox VE cannot parse the file because of the spacing on this line",
+				fmt.Sprintf(`Change the line to "%s {".`, hideSecret(l.keyText())))
 		}
 	case closing:
 		if len(words) != 1 {
-			c.reportKey(CodePVESpacing, l, "Proxmox VE's tools refuse the file for this line", "write it as }")
+			c.reportKey(CodePVESpacing, l, "Proxmox VE cannot parse the file because of the spacing on this line",
+				"Put the closing brace on a line by itself.")
 		}
 	case option:
 		key, value := l.keyText(), l.valueText()
 		switch {
 		case strings.Contains(l.raw, "#"):
-			c.report(CodePVEHash, Accepted, l, "Proxmox VE's tools take the # for the beginning of a comment, and lose what follows", "write it without #")
+			c.report(CodePVEHash, Accepted, l, "Proxmox VE treats # as the start of a comment and discards the rest of the line",
+				"Remove the # character, and move any comment to its own line.")
 		case value == "":
-			c.reportKey(CodePVEEmpty, l, fmt.Sprintf("to Proxmox VE's tools the value of %s is the next word in the file", key), "give it a value, or remove the line")
+			c.reportKey(CodePVEEmpty, l,
+				fmt.Sprintf("%s has no value, so Proxmox VE will read the next word in the file as its value", key),
+				"Add a value, or remove the line.")
 		case words[0] != key+":" || strings.Contains(key, ":"):
-			c.reportKey(CodePVESpacing, l, "Proxmox VE's tools refuse the file for this line", "write it as "+hideSecret(key+": "+value))
+			c.reportKey(CodePVESpacing, l, "Proxmox VE cannot parse the file because of the spacing on this line",
+				fmt.Sprintf(`Change the line to "%s".`, hideSecret(key+": "+value)))
 		case len(words) != 2:
-			c.report(CodePVEWords, Accepted, l, "Proxmox VE's tools refuse the file for a value of several words", "write it as one word")
+			c.report(CodePVEWords, Accepted, l, "Proxmox VE cannot parse the file because this value contains spaces",
+				"Use a value without spaces.")
 		}
 	}
 }
@@ -142,21 +153,27 @@ func (c *checker) checkPVESection(s *Section) {
 		case opening:
 			name := l.keyText()
 			if first := sections[name]; first != nil && name != "node" && name != "interface" {
-				c.reportKey(CodePVESection, l, fmt.Sprintf("Proxmox VE's tools refuse the file for a second section %s; the first one is on line %d", name, first.num), "have one, if that is possible")
+				c.reportKey(CodePVESection, l,
+					fmt.Sprintf("Proxmox VE cannot parse the file because section %s is already defined on line %d", name, first.num),
+					"Merge the sections if possible.")
 			} else {
 				sections[name] = l
 			}
 		case option:
 			other := s.isFirstEffective(l.keyText()) || s.rulesPath == "uidgid" || s.path == "totem.interface.member" // these are lists
 			if first := keys[l.keyText()]; first != nil && other {
-				c.reportKey(CodePVEKey, first, fmt.Sprintf("Proxmox VE's tools lose this line, since line %d has %s too", l.num, l.keyText()), "have the key once in a section")
+				c.reportKey(CodePVEKey, first,
+					fmt.Sprintf("Proxmox VE will discard this line because line %d also sets %s", l.num, l.keyText()),
+					"Set the key only once per section.")
 			}
 			keys[l.keyText()] = l
 		}
 	}
 	for name, l := range sections {
 		if keys[name] != nil {
-			c.reportKey(CodePVESection, l, fmt.Sprintf("Proxmox VE's tools refuse the file, or lose this, for a section and a key that are both called %s", name), "remove the key")
+			c.reportKey(CodePVESection, l,
+				fmt.Sprintf("a section and a key are both named %s, so Proxmox VE will reject the file or discard this section", name),
+				"Remove the key.")
 		}
 	}
 }
@@ -172,7 +189,9 @@ func (c *checker) checkPVELostSections(code Code, parent, name, key, other, reme
 			label, _ = s.Get(other)
 		}
 		if before := last[label]; before != nil {
-			c.reportKey(code, before.open, fmt.Sprintf("Proxmox VE's tools lose this %s, since that on line %d goes by %s too", name, s.Line(), strconv.Quote(label)), remedy)
+			c.reportKey(code, before.open,
+				fmt.Sprintf("Proxmox VE will discard this %s section because the one on line %d is also identified as %s",
+					name, s.Line(), strconv.Quote(label)), remedy)
 		}
 		last[label] = s
 	}
@@ -191,14 +210,17 @@ func (c *checker) checkPVEInterfaces() {
 	}
 	for _, link := range links {
 		if of[strconv.Itoa(link)] == nil {
-			c.report(CodePVELinks, Accepted, sections[0].open, fmt.Sprintf("pvecm refuses to add nodes, since link %d has no interface section with its number, and there are others", link),
-				fmt.Sprintf("write interface { linknumber: %d } into totem, or remove all interface sections", link))
+			c.report(CodePVELinks, Accepted, sections[0].open,
+				fmt.Sprintf("pvecm will refuse to add nodes because the file has interface sections, but none for link %d", link),
+				fmt.Sprintf(`Add an interface section with "linknumber: %d" to the totem section, or remove all interface sections.`, link))
 		}
 		delete(of, strconv.Itoa(link))
 	}
 	for _, s := range sections {
 		if label := s.pveLinkLabel(); label != "" && of[label] == s {
-			c.report(CodePVELinks, Accepted, s.open, fmt.Sprintf("pvecm refuses to add nodes, since there is no address for link %s, which has an interface section", label), "remove the section")
+			c.report(CodePVELinks, Accepted, s.open,
+				fmt.Sprintf("pvecm will refuse to add nodes because link %s has an interface section but no addresses", label),
+				"Remove the section.")
 		}
 	}
 }
@@ -255,11 +277,15 @@ func (c *checker) checkPVEVersion() {
 			continue
 		}
 		if taken, err := strconv.ParseUint(m[1], 10, 64); err != nil || taken != is {
-			c.reportKey(CodePVEVersion, l, fmt.Sprintf("pmxcfs takes this line's for the config_version, which is %d", is), "remove it")
+			c.reportKey(CodePVEVersion, l,
+				fmt.Sprintf("pmxcfs will read config_version from this line instead of using the actual value (%d)", is),
+				"Remove the line.")
 		}
 		break
 	}
 	if is == 0 {
-		c.report(CodePVEVersion, Accepted, c.nearestLine("totem", "config_version"), "without config_version pmxcfs does not hand the file out, and pvecm does not change it", "write config_version: 1 into totem")
+		c.report(CodePVEVersion, Accepted, c.nearestLine("totem", "config_version"),
+			"config_version is not set, so pmxcfs will not distribute the file and pvecm will not modify it",
+			`Add "config_version: 1" to the totem section.`)
 	}
 }

@@ -32,27 +32,29 @@ const (
 )
 
 var quorumCodes = []CodeInfo{
-	{CodeNoQuorum, Bad, "nothing that keeps quorum: after a split every part continues alone"},
-	{CodeTwoNode, Bad, "two_node with more than two nodes that vote: both parts of a split can have quorum"},
-	{CodeTwoNodeAlone, Warning, "two_node with less than two nodes that vote"},
-	{CodeTwoNodeRace, Warning, "two_node without wait_for_all: two nodes that start without seeing each other both have quorum"},
-	{CodeTwoNodeGuests, Warning, "two_node on Proxmox VE: after a split, HA starts the same guests on both nodes"},
-	{CodeTwoNodeBreaker, Warning, "two_node and auto_tie_breaker: corosync takes no notice of two_node"},
-	{CodeTieBreakerOdd, Warning, "auto_tie_breaker on odd votes without wait_for_all: corosync switches it off, and does not start if last_man_standing is there too"},
-	{CodeTieBreakerNode, Warning, "a tie breaker that is no node of the nodelist, or that does nothing"},
-	{CodeStanding, Warning, "last_man_standing with nodes that do not have one vote each, or without wait_for_all"},
-	{CodeDownscale, Warning, "allow_downscale, which corosync's makers do not support"},
-	{CodeExpectedVotes, Warning, "expected_votes that are not the votes of the nodelist and the device"},
-	{CodeExpectedLow, Bad, "expected_votes so low that both parts of a split can have quorum"},
-	{CodeNeverQuorate, Bad, "votes with which the cluster never has quorum"},
-	{CodeZeroVotes, Warning, "a node without a vote"},
-	{CodeVotesIgnored, Warning, "quorum.votes, which does nothing where there is a nodelist"},
-	{CodeOneFailure, Warning, "the loss of one node costs the cluster its quorum"},
-	{CodeDeviceVotes, Bad, "votes of a quorum device that are missing, too many, or not those that its algorithm needs"},
-	{CodeDevice, Bad, "a quorum device without what corosync-qdevice needs to start"},
-	{CodeDeviceNodes, Warning, "a quorum device with ffsplit and an odd number of nodes"},
-	{CodeDeviceTest, Warning, "an algorithm of the quorum device that is for its makers only"},
-	{CodeHeuristics, Warning, "heuristics of the quorum device that never run, or cannot"},
+	{CodeNoQuorum, Bad, "no quorum provider is configured, so a network partition leads to split brain"},
+	{CodeTwoNode, Bad,
+		"two_node is set with more than two voting nodes, so both sides of a network partition can be quorate (split brain)"},
+	{CodeTwoNodeAlone, Warning, "two_node is set with fewer than two voting nodes"},
+	{CodeTwoNodeRace, Warning, "two_node is set without wait_for_all, so both nodes become quorate if they start while disconnected"},
+	{CodeTwoNodeGuests, Warning, "two_node is set on Proxmox VE, so HA starts the same guests on both nodes if they lose contact"},
+	{CodeTwoNodeBreaker, Warning, "two_node and auto_tie_breaker are both set, so corosync ignores two_node"},
+	{CodeTieBreakerOdd, Warning,
+		"with an odd vote count and no wait_for_all, corosync disables auto_tie_breaker (or fails to start with last_man_standing)"},
+	{CodeTieBreakerNode, Warning, "the tie breaker is not a node in the nodelist, or has no effect"},
+	{CodeStanding, Warning, "last_man_standing is set without wait_for_all, or not every node has exactly one vote"},
+	{CodeDownscale, Warning, "allow_downscale is set, which is not supported upstream"},
+	{CodeExpectedVotes, Warning, "expected_votes does not match the total votes of the nodes and the quorum device"},
+	{CodeExpectedLow, Bad, "expected_votes is so low that both sides of a network partition can be quorate (split brain)"},
+	{CodeNeverQuorate, Bad, "the cluster can never reach quorum with the configured votes"},
+	{CodeZeroVotes, Warning, "a node has no votes"},
+	{CodeVotesIgnored, Warning, "quorum.votes is ignored because the file has a nodelist"},
+	{CodeOneFailure, Warning, "the cluster loses quorum if a single node fails"},
+	{CodeDeviceVotes, Bad, "the quorum device's vote count is missing, too high, or wrong for its algorithm"},
+	{CodeDevice, Bad, "a setting that corosync-qdevice needs in order to start is missing or invalid"},
+	{CodeDeviceNodes, Warning, "the quorum device uses the ffsplit algorithm with an odd number of nodes"},
+	{CodeDeviceTest, Warning, "the quorum device uses an algorithm that is intended for developers only"},
+	{CodeHeuristics, Warning, "the quorum device heuristics are misconfigured and will not run"},
 }
 
 // checkQuorum reports quorum settings that corosync accepts, but that are risky or have no
@@ -61,8 +63,9 @@ var quorumCodes = []CodeInfo{
 func (c *checker) checkQuorum() {
 	if !c.hasVotequorum() {
 		if c.effectiveLine("quorum", "provider") == nil && len(c.conf.Nodes) != 1 {
-			c.report(CodeNoQuorum, Accepted, c.nearestLine("quorum", "provider"), "there is no quorum provider: after a split every part of the cluster continues alone",
-				"write provider: corosync_votequorum into the quorum section")
+			c.report(CodeNoQuorum, Accepted, c.nearestLine("quorum", "provider"),
+				"no quorum provider is configured; if the network is partitioned, every partition will keep running (split brain)",
+				`Add "provider: corosync_votequorum" to the quorum section.`)
 		}
 		return
 	}
@@ -72,14 +75,18 @@ func (c *checker) checkQuorum() {
 	if q.LastManStanding {
 		at := c.effectiveLine("quorum", "last_man_standing")
 		if slices.ContainsFunc(c.conf.Nodes, func(n Node) bool { return n.Votes != 1 }) {
-			c.report(CodeStanding, Accepted, at, "last_man_standing needs nodes with one vote each", "remove quorum_votes from all nodes, or remove last_man_standing")
+			c.report(CodeStanding, Accepted, at, "last_man_standing requires every node to have exactly one vote",
+				"Remove quorum_votes from all nodes, or remove last_man_standing.")
 		}
 		if !q.WaitForAll {
-			c.report(CodeStanding, Accepted, at, "last_man_standing without wait_for_all: nodes that start without seeing the few that still run can have quorum too", "add wait_for_all: 1")
+			c.report(CodeStanding, Accepted, at,
+				"last_man_standing without wait_for_all risks split brain; nodes that start in isolation can also become quorate",
+				`Add "wait_for_all: 1" to the quorum section.`)
 		}
 	}
 	if q.AllowDownscale {
-		c.report(CodeDownscale, Accepted, c.effectiveLine("quorum", "allow_downscale"), "allow_downscale is incomplete, and corosync's makers do not support it", "remove it")
+		c.report(CodeDownscale, Accepted, c.effectiveLine("quorum", "allow_downscale"),
+			"allow_downscale is an incomplete feature and is not supported upstream", "Remove allow_downscale.")
 	}
 	c.checkExpectedVotes()
 	c.checkDevice()
@@ -108,23 +115,26 @@ func (c *checker) checkTwoNode() {
 	at := c.effectiveLine("quorum", "two_node")
 	switch voters := c.countVoters(); {
 	case q.AutoTieBreaker && c.tieBreakerKind() != noTieBreaker:
-		c.report(CodeTwoNodeBreaker, Accepted, at, "corosync takes no notice of two_node where auto_tie_breaker is", "remove one of them")
+		c.report(CodeTwoNodeBreaker, Accepted, at, "two_node is ignored because auto_tie_breaker is also set",
+			"Remove either two_node or auto_tie_breaker.")
 	case voters > 2:
 		c.report(CodeTwoNode, Accepted, at,
-			fmt.Sprintf("two_node with %d nodes that vote: one vote is quorum wherever no more than two nodes see each other, so both parts of a split can have it", voters),
-			"remove two_node")
+			fmt.Sprintf("two_node is set with %d voting nodes, so any partition of one or two nodes can be quorate, which risks split brain",
+				voters),
+			"Remove two_node.")
 	case voters < 2:
-		c.report(CodeTwoNodeAlone, Accepted, at, "two_node is for two nodes that vote", "remove two_node")
+		c.report(CodeTwoNodeAlone, Accepted, at, "two_node requires exactly two voting nodes", "Remove two_node.")
 	case !q.WaitForAll:
 		c.report(CodeTwoNodeRace, Accepted, c.effectiveLine("quorum", "wait_for_all"),
-			"two_node without wait_for_all: two nodes that start without seeing each other both have quorum, and fence each other", "remove wait_for_all: two_node switches it on")
+			"two_node is set without wait_for_all; if the nodes start while disconnected, both will become quorate and fence each other",
+			"Remove the wait_for_all line; two_node enables it by default.")
 	}
 	if c.countVoters() == 2 && !c.hasFinding(CodeTwoNodeBreaker) && c.mayBePVE() {
-		message := "with two_node, both nodes keep quorum if they lose contact, and Proxmox VE's HA starts the same guests on both"
+		message := "with two_node, both nodes stay quorate if they lose contact, and Proxmox VE HA will start the same guests on both"
 		if !c.target.PVE {
-			message = "the file looks like one of Proxmox VE: " + message
+			message = "this looks like a Proxmox VE configuration; " + message
 		}
-		c.report(CodeTwoNodeGuests, Accepted, at, message, "on Proxmox VE, remove two_node, and add a node or a quorum device")
+		c.report(CodeTwoNodeGuests, Accepted, at, message, "On Proxmox VE, remove two_node and add a third node or a quorum device.")
 	}
 }
 
@@ -136,20 +146,26 @@ func (c *checker) checkTieBreaker() {
 		ids, rest := tieBreakers(at.valueText())
 		switch missing := c.firstUnlistedID(ids); {
 		case !q.AutoTieBreaker:
-			c.report(CodeTieBreakerNode, Accepted, at, "auto_tie_breaker_node does nothing without auto_tie_breaker", "add auto_tie_breaker: 1, or remove the line")
+			c.report(CodeTieBreakerNode, Accepted, at, "auto_tie_breaker_node has no effect unless auto_tie_breaker is enabled",
+				`Add "auto_tie_breaker: 1" to the quorum section, or remove auto_tie_breaker_node.`)
 		case kind == noTieBreaker:
-			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node is %q, so auto_tie_breaker is switched off", at.valueText()),
-				"write lowest, highest, or node ids with spaces between them")
+			c.report(CodeTieBreakerNode, Accepted, at,
+				fmt.Sprintf("invalid auto_tie_breaker_node %q; corosync will disable auto_tie_breaker", at.valueText()),
+				`Use "lowest", "highest" or a space-separated list of node ids.`)
 		case kind == tieBreakerList && rest != "":
-			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node is %q, and from %q on it cannot be read", at.valueText(), rest),
-				"write node ids with spaces between them")
+			c.report(CodeTieBreakerNode, Accepted, at,
+				fmt.Sprintf("invalid auto_tie_breaker_node %q; corosync stops parsing the list at %q", at.valueText(), rest),
+				"Use a space-separated list of node ids.")
 		case missing != "":
-			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("auto_tie_breaker_node names %s, which is not in the nodelist", missing), "name nodes of the nodelist by their ids")
+			c.report(CodeTieBreakerNode, Accepted, at,
+				fmt.Sprintf("auto_tie_breaker_node refers to %s, which is not in the nodelist", missing),
+				"Use only node ids that are in the nodelist.")
 		}
 	}
 	if c.hasOddTieBreaker() && !q.LastManStanding {
-		c.report(CodeTieBreakerOdd, Accepted, c.effectiveLine("quorum", "auto_tie_breaker"), "the votes are odd: corosync switches auto_tie_breaker off unless wait_for_all is there",
-			"add wait_for_all: 1, or remove auto_tie_breaker")
+		c.report(CodeTieBreakerOdd, Accepted, c.effectiveLine("quorum", "auto_tie_breaker"),
+			"corosync will disable auto_tie_breaker because the number of votes is odd and wait_for_all is not set",
+			`Add "wait_for_all: 1" to the quorum section, or remove auto_tie_breaker.`)
 	}
 }
 
@@ -187,25 +203,31 @@ func (c *checker) checkExpectedVotes() {
 		quorum = 1
 	}
 	if l := c.effectiveLine("quorum", "votes"); l != nil {
-		c.report(CodeVotesIgnored, Accepted, l, "quorum.votes does nothing where there is a nodelist", "write quorum_votes into the node")
+		c.report(CodeVotesIgnored, Accepted, l, "quorum.votes is ignored because the file has a nodelist",
+			"Set quorum_votes in the node's section instead.")
 	}
 	at := c.nearestLine("quorum", "expected_votes")
 	switch {
 	case total == 0:
-		c.report(CodeNeverQuorate, Accepted, at, "no node has a vote, so there is never quorum", "remove quorum_votes: 0 from the nodes")
+		c.report(CodeNeverQuorate, Accepted, at, "no node has a vote, so the cluster can never reach quorum",
+			`Remove "quorum_votes: 0" from the node sections.`)
 	case total < quorum || q.WaitForAll && total < expected:
-		c.report(CodeNeverQuorate, Accepted, at, fmt.Sprintf("expected votes are %d, and the sum of all votes is %d, so there is never quorum", expected, total),
-			"remove expected_votes: corosync counts those of the nodelist")
+		c.report(CodeNeverQuorate, Accepted, at,
+			fmt.Sprintf("expected_votes is %d, but the votes add up to only %d, so the cluster can never reach quorum", expected, total),
+			"Remove expected_votes; corosync calculates it from the nodelist.")
 	case !q.TwoNode && 2*quorum <= total:
-		c.report(CodeExpectedLow, Accepted, at, fmt.Sprintf("expected votes are %d, and the sum of all votes is %d: quorum is %d, which both parts of a split can have", expected, total, quorum),
-			"remove expected_votes: corosync counts those of the nodelist")
+		c.report(CodeExpectedLow, Accepted, at,
+			fmt.Sprintf("expected_votes is %d, but the votes add up to %d; a quorum of %d allows two partitions to be quorate (split brain)",
+				expected, total, quorum),
+			"Remove expected_votes; corosync calculates it from the nodelist.")
 	case expected != total:
-		c.report(CodeExpectedVotes, Accepted, at, fmt.Sprintf("expected votes are %d, and the sum of all votes is %d", expected, total),
-			"remove expected_votes: corosync counts those of the nodelist")
+		c.report(CodeExpectedVotes, Accepted, at, fmt.Sprintf("expected_votes is %d, but the votes add up to %d", expected, total),
+			"Remove expected_votes; corosync calculates it from the nodelist.")
 	}
 	for _, n := range nodes {
 		if n.Votes == 0 && total > 0 {
-			c.report(CodeZeroVotes, Accepted, c.nodeLine(n, "quorum_votes"), fmt.Sprintf("node %s has no vote", n.Label()), "remove quorum_votes: 0, if the node is to count")
+			c.report(CodeZeroVotes, Accepted, c.nodeLine(n, "quorum_votes"), fmt.Sprintf("node %s has no votes", n.Label()),
+				`If the node should count towards quorum, remove "quorum_votes: 0".`)
 		}
 	}
 	if expected == total && !q.TwoNode && !q.AutoTieBreaker {
@@ -224,18 +246,20 @@ func (c *checker) checkOneFailure(total, quorum int) {
 	switch voters := c.countVoters(); {
 	case voters < 2 || len(needed) == 0: // a single voter has no others that could lose quorum
 	case len(needed) == voters:
-		remedy := "add a node or a quorum device"
+		remedy := "Add another node or a quorum device."
 		if voters == 2 && c.conf.Quorum.Device == nil && !c.mayBePVE() {
-			remedy += "; two_node: 1 is safe only with fencing (STONITH), and never on Proxmox VE"
+			remedy += ` Setting "two_node: 1" is safe only with fencing (STONITH), and never on Proxmox VE.`
 		}
-		c.report(CodeOneFailure, Accepted, c.nearestLine("quorum", "two_node"), fmt.Sprintf("quorum is %d of %d votes: the loss of any node costs it", quorum, total), remedy)
+		c.report(CodeOneFailure, Accepted, c.nearestLine("quorum", "two_node"),
+			fmt.Sprintf("quorum requires %d of %d votes, so the cluster will lose quorum if any node fails", quorum, total), remedy)
 	default:
-		remedy := "give the nodes the same votes"
+		remedy := "Give all nodes the same number of votes."
 		if voters == 2 { // with the same votes, each of two nodes would be needed
-			remedy = "add a node or a quorum device"
+			remedy = "Add another node or a quorum device."
 		}
 		for _, n := range needed {
-			c.report(CodeOneFailure, Accepted, c.nodeLine(n, "quorum_votes"), fmt.Sprintf("the loss of node %s, which has %d of %d votes, costs the others their quorum", n.Label(), n.Votes, total), remedy)
+			c.report(CodeOneFailure, Accepted, c.nodeLine(n, "quorum_votes"),
+				fmt.Sprintf("node %s has %d of %d votes, so the cluster will lose quorum if it fails", n.Label(), n.Votes, total), remedy)
 		}
 	}
 }
@@ -243,33 +267,35 @@ func (c *checker) checkOneFailure(total, quorum int) {
 // checkDevice reports settings that corosync-qdevice refuses, or with which it cannot work
 // (corosync-qdevice 3.0.4: qdevice-net-instance.c, qdevice-net-algo-ffsplit.c).
 func (c *checker) checkDevice() {
-	const remedy = "corosync-qdevice does not start, so the votes of the device are missing"
+	const remedy = "corosync-qdevice will not start, so the device will provide no votes"
 	d := c.conf.Quorum.Device
 	if d == nil {
 		if sections := c.file.sectionsAt("quorum.device"); len(sections) > 0 {
-			c.report(CodeDevice, Accepted, sections[0].open, "the quorum device has no model: "+remedy, "add model: net, or remove the section")
+			c.report(CodeDevice, Accepted, sections[0].open, "quorum.device.model is missing; "+remedy,
+				`Add "model: net" to the device section, or remove the section.`)
 		}
 		return
 	}
 	if d.Model != "net" {
-		c.report(CodeDevice, Accepted, c.effectiveLine("quorum.device", "model"), fmt.Sprintf("there is no quorum device of model %q: %s", d.Model, remedy), "write model: net, or remove the section")
+		c.report(CodeDevice, Accepted, c.effectiveLine("quorum.device", "model"),
+			fmt.Sprintf("unknown quorum device model %q; %s", d.Model, remedy), `Set "model: net", or remove the device section.`)
 		return
 	}
 	incomplete := func(at *line, lack, add string) {
-		c.report(CodeDevice, Accepted, at, lack+": "+remedy, add)
+		c.report(CodeDevice, Accepted, at, lack+"; "+remedy, add)
 	}
 	if d.Host == "" {
 		at := c.nearestLine("quorum.device.net", "host")
 		if at == nil {
 			at = c.nearestLine("quorum.device", "model")
 		}
-		incomplete(at, "quorum.device.net.host is missing", "name the host that corosync-qnetd runs on")
+		incomplete(at, "quorum.device.net.host is missing", "Set quorum.device.net.host to the address of the corosync-qnetd server.")
 	}
 	if c.conf.Totem.ClusterName == "" {
-		incomplete(c.nearestLine("totem", "cluster_name"), "totem.cluster_name is missing", "give the cluster a name")
+		incomplete(c.nearestLine("totem", "cluster_name"), "totem.cluster_name is missing", "Set cluster_name in the totem section.")
 	}
 	if len(c.conf.Nodes) == 0 {
-		incomplete(c.nearestLine("quorum.device", "model"), "there is no nodelist", "list the nodes in a nodelist")
+		incomplete(c.nearestLine("quorum.device", "model"), "the nodelist is missing", "Add a nodelist section that lists all nodes.")
 	}
 	c.checkDeviceAlgorithm(d)
 	if at := c.effectiveLine("quorum.device.net", "tie_breaker"); at != nil {
@@ -277,12 +303,14 @@ func (c *checker) checkDevice() {
 		switch {
 		case d.TieBreaker == "lowest" || d.TieBreaker == "highest":
 		case !ok || id < 1:
-			incomplete(at, fmt.Sprintf("tie_breaker is %q", d.TieBreaker), "write lowest, highest, or a node id")
+			incomplete(at, fmt.Sprintf("invalid tie_breaker %q", d.TieBreaker), `Set tie_breaker to "lowest", "highest" or a node id.`)
 		case c.firstUnlistedID([]int64{id}) != "":
-			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("tie_breaker is node id %d, which is not in the nodelist", id), "write lowest, highest, or the id of a node")
+			c.report(CodeTieBreakerNode, Accepted, at, fmt.Sprintf("tie_breaker refers to node id %d, which is not in the nodelist", id),
+				`Set tie_breaker to "lowest", "highest" or the id of an existing node.`)
 		case d.Algorithm == "lms" && len(c.conf.Nodes) > 3:
 			c.report(CodeTieBreakerNode, Accepted, at,
-				fmt.Sprintf("with lms, only node %d gets the vote in a tie, and the rest of its partition loses quorum", id), "write lowest or highest")
+				fmt.Sprintf("with lms, only node %d gets the device's vote in a tie, so the rest of its partition loses quorum",
+					id), `Set tie_breaker to "lowest" or "highest".`)
 		}
 	}
 	c.checkHeuristics()
@@ -297,23 +325,33 @@ func (c *checker) checkDeviceAlgorithm(d *Device) {
 			return
 		}
 		if votes != 1 {
-			c.report(CodeDeviceVotes, Accepted, at, "with ffsplit the quorum device must have votes: 1, else corosync-qdevice casts none", "write votes: 1 into quorum.device")
+			c.report(CodeDeviceVotes, Accepted, at,
+				"the ffsplit algorithm requires the quorum device to have exactly one vote; otherwise corosync-qdevice will not vote",
+				`Set "votes: 1" in the quorum.device section.`)
 		}
 		for _, n := range c.conf.Nodes {
 			if n.Votes != 1 {
-				c.report(CodeDeviceVotes, Accepted, c.nodeLine(n, "quorum_votes"), fmt.Sprintf("with ffsplit every node must have one vote, and node %s has %d: corosync-qdevice casts none", n.Label(), n.Votes),
-					"remove quorum_votes")
+				c.report(CodeDeviceVotes, Accepted, c.nodeLine(n, "quorum_votes"),
+					fmt.Sprintf("the ffsplit algorithm requires one vote per node, but node %s has %d, so corosync-qdevice will not vote",
+						n.Label(), n.Votes),
+					"Remove quorum_votes from the node's section.")
 			}
 		}
 		if len(c.conf.Nodes)%2 != 0 {
-			c.report(CodeDeviceNodes, Accepted, c.nearestLine("quorum.device.net", "algorithm"), fmt.Sprintf("ffsplit is for an even number of nodes, and there are %d", len(c.conf.Nodes)), "use lms, without votes, or no quorum device")
+			c.report(CodeDeviceNodes, Accepted, c.nearestLine("quorum.device.net", "algorithm"),
+				fmt.Sprintf("the ffsplit algorithm is designed for an even number of nodes, but the cluster has %d", len(c.conf.Nodes)),
+				"Switch to the lms algorithm and remove quorum.device.votes, or remove the quorum device.")
 		}
 	case "lms":
 		if known && votes != c.sumVotes()-1 {
-			c.report(CodeDeviceVotes, Accepted, at, fmt.Sprintf("with lms the quorum device must have one vote less than the nodes together, which is %d", c.sumVotes()-1), "remove votes from quorum.device")
+			c.report(CodeDeviceVotes, Accepted, at,
+				fmt.Sprintf("the lms algorithm requires quorum.device.votes to be %d (the total of the node votes minus one)",
+					c.sumVotes()-1), "Remove the votes line from the quorum.device section.")
 		}
 	case "test", "2nodelms":
-		c.report(CodeDeviceTest, Accepted, c.effectiveLine("quorum.device.net", "algorithm"), fmt.Sprintf("the algorithm %s is for the makers of corosync-qdevice", d.Algorithm), "use ffsplit or lms")
+		c.report(CodeDeviceTest, Accepted, c.effectiveLine("quorum.device.net", "algorithm"),
+			fmt.Sprintf("the %s algorithm is intended for corosync-qdevice developers only", d.Algorithm),
+			"Use the ffsplit or lms algorithm.")
 	}
 }
 
@@ -330,14 +368,18 @@ func (c *checker) checkHeuristics() {
 	mode := c.effectiveLine(path, "mode")
 	on := mode != nil && !slices.Contains([]string{"off", "no", "false", "0"}, strings.ToLower(mode.valueText()))
 	if on && len(commands) == 0 {
-		c.report(CodeHeuristics, Accepted, mode, "heuristics are on, and there is no command to run", "add commands (exec_NAME), or remove the line")
+		c.report(CodeHeuristics, Accepted, mode, "heuristics are enabled, but no commands are configured",
+			"Add at least one exec_NAME command, or remove the mode line.")
 	}
 	for _, l := range commands {
 		switch {
 		case !on:
-			c.report(CodeHeuristics, Accepted, l, l.keyText()+" never runs: heuristics are off", "add mode: on")
+			c.report(CodeHeuristics, Accepted, l, fmt.Sprintf("%s will never run because heuristics are disabled", l.keyText()),
+				`Set "mode: on" in the heuristics section.`)
 		case !strings.HasPrefix(strings.TrimLeft(l.valueText(), `"`), "/"):
-			c.report(CodeHeuristics, Accepted, l, l.keyText()+" cannot run: a command must begin with its absolute path", "write the whole path of the program")
+			c.report(CodeHeuristics, Accepted, l,
+				fmt.Sprintf("%s cannot run because the command does not start with an absolute path", l.keyText()),
+				"Specify the full path to the program.")
 		}
 	}
 }

@@ -28,14 +28,17 @@ func (t *totemChecker) checkRings() {
 		}
 		ring := leadingNumber(text)
 		if ring >= maxRings {
-			t.reportRefusal(CodeLinkNumber, t.values[p].line, fmt.Sprintf("there is no ring %s: corosync 2 has rings 0 and 1", text), "use ringnumber 0 or 1")
+			t.reportRefusal(CodeLinkNumber, t.values[p].line,
+				fmt.Sprintf("invalid ring number %s; corosync 2 supports only rings 0 and 1", text), "Set ringnumber to 0 or 1.")
 			continue
 		}
 		count++
 		t.readRing(int(ring), t.values[p])
 	}
 	if count > maxRings {
-		t.reportRefusal(CodeCrash, t.links[0].line, fmt.Sprintf("%d times a bindnetaddr: corosync 2 has room for %d rings, and does not notice", count, maxRings), "write one interface section for each ring")
+		t.reportRefusal(CodeCrash, t.links[0].line,
+			fmt.Sprintf("bindnetaddr is set %d times, but corosync 2 supports only %d rings and does not check this limit", count,
+				maxRings), "Use exactly one interface section per ring.")
 		count = maxRings
 	}
 	if t.broadcast {
@@ -141,7 +144,9 @@ func (t *totemChecker) readNodes24() {
 				t.checkAddressText(s)
 			}
 			if ok && ring >= maxRings {
-				t.reportRefusal(CodeCrash, t.values[p].line, fmt.Sprintf("there is no ring %d: corosync 2 has rings 0 and 1, and does not notice", int32(ring)), "remove the line")
+				t.reportRefusal(CodeCrash, t.values[p].line,
+					fmt.Sprintf("invalid ring number %d; corosync 2 supports only rings 0 and 1 and does not check this limit",
+						int32(ring)), "Remove the line.")
 			}
 		}
 	}
@@ -168,13 +173,17 @@ func (t *totemChecker) ring0Address() (own netip.Addr, known bool) {
 
 func (t *totemChecker) checkRingSettings(count int) {
 	if s, ok := t.textAt("totem.rrp_mode"); ok && !slices.Contains([]string{"none", "active", "passive"}, s.text) {
-		t.reportRefusal(CodeLinkMode, s.line, fmt.Sprintf("there is no rrp_mode %q: there are none, passive and active", s.text), "write passive where there are two rings, else remove the line")
+		t.reportRefusal(CodeLinkMode, s.line, fmt.Sprintf("invalid rrp_mode %q; expected none, passive or active", s.text),
+			`Set "rrp_mode: passive" if there are two rings; otherwise, remove the line.`)
 	} else if count > 1 && (!ok || s.text == "none") {
-		t.reportRefusal(CodeManyLinks, cmp.Or(s.line, t.links[1].line), "two rings, and rrp_mode is none", "write rrp_mode: passive in the totem section")
+		t.reportRefusal(CodeManyLinks, cmp.Or(s.line, t.links[1].line), "two rings are configured, but rrp_mode is none",
+			`Set "rrp_mode: passive" in the totem section.`)
 	}
 	if count == 0 {
 		if t.local.certain {
-			t.reportRefusal(CodeNoLinks, nil, "there is neither an interface with a bindnetaddr nor a node with an address of this machine", "write a bindnetaddr, or a nodelist with all nodes")
+			t.reportRefusal(CodeNoLinks, nil,
+				"no interface section has a bindnetaddr, and no node in the nodelist has one of this machine's addresses",
+				"Set bindnetaddr in an interface section, or add a nodelist that lists all nodes.")
 		}
 		return
 	}
@@ -182,7 +191,8 @@ func (t *totemChecker) checkRingSettings(count int) {
 		if ring.configured {
 			t.checkRing(n, ring)
 		} else {
-			t.reportRefusal(CodeNoLinks, t.links[1-n].line, fmt.Sprintf("ring %d without ring %d", 1-n, n), "number the rings from 0")
+			t.reportRefusal(CodeNoLinks, t.links[1-n].line, fmt.Sprintf("ring %d is configured, but ring %d is not", 1-n, n),
+				"Number the rings starting from 0.")
 		}
 	}
 	if count > 1 && t.usedTransport == "udp" {
@@ -193,22 +203,26 @@ func (t *totemChecker) checkRingSettings(count int) {
 // checkRing checks the settings of one ring.
 func (t *totemChecker) checkRing(n int, ring linkState) {
 	if t.usedTransport == "udp" && !ring.mcastSet {
-		t.reportRefusal(CodeMulticast, ring.line, fmt.Sprintf("ring %d has no multicast address, and without a cluster_name none can be made", n), "write a mcastaddr, or a cluster_name")
+		t.reportRefusal(CodeMulticast, ring.line,
+			fmt.Sprintf("ring %d has no multicast address, and corosync cannot generate one without a cluster_name", n),
+			"Set either mcastaddr or cluster_name.")
 	}
 	if ring.port == 0 {
-		t.reportRefusal(CodePort, t.optionLine(n, "mcastport", ring), fmt.Sprintf("ring %d has no port", n), "remove mcastport")
+		t.reportRefusal(CodePort, t.optionLine(n, "mcastport", ring), fmt.Sprintf("ring %d has no port", n),
+			"Remove mcastport to use the default port.")
 	}
 	if t.usedTransport != "udp" && ring.ttl != 1 {
-		t.reportRefusal(CodeLinkOption, t.optionLine(n, "ttl", ring), fmt.Sprintf("ring %d has a ttl, which is for transport udp only", n), "remove ttl")
+		t.reportRefusal(CodeLinkOption, t.optionLine(n, "ttl", ring),
+			fmt.Sprintf("ttl is set on ring %d, but only the udp transport supports it", n), "Remove the ttl setting.")
 	}
 	if ring.mcast.ipFamily() == 6 && t.local.id == 0 && t.local.idKnown {
-		t.reportRefusal(CodeNodeID, ring.line, fmt.Sprintf("ring %d is of IPv6, and there is no nodeid", n), "write a nodeid for every node")
+		t.reportRefusal(CodeNodeID, ring.line, fmt.Sprintf("ring %d uses IPv6, which requires a nodeid", n), "Set a nodeid for every node.")
 	}
 	if t.usedTransport == "udp" && !t.broadcast && ring.mcastSet {
 		t.checkMulticast(n, ring)
 	}
 	if first := t.links[0].bindnet; n > 0 && first.isKnown() && ring.bindnet.isKnown() && first.ipFamily() != ring.bindnet.ipFamily() {
-		t.reportRefusal(CodeMixedFamilies, ring.line, "the rings have addresses of IPv4 and IPv6", "use addresses of one family")
+		t.reportRefusal(CodeMixedFamilies, ring.line, "the rings mix IPv4 and IPv6 addresses", "Use the same IP version on both rings.")
 	}
 }
 
@@ -217,7 +231,9 @@ func (t *totemChecker) checkRing(n int, ring linkState) {
 func (t *totemChecker) checkRingPorts(a, b linkState) {
 	hasSameAddress := a.mcastLine != nil && b.mcastLine != nil && a.mcast.ip == b.mcast.ip && a.mcast.ip.IsValid()
 	if hasSameAddress && max(a.port, b.port)-min(a.port, b.port) <= 1 {
-		t.reportRefusal(CodePort, cmp.Or(t.values["totem.interface.1.mcastport"].line, b.line), fmt.Sprintf("both rings use %s, with the ports %d and %d: udp uses the one below too", a.mcast.ip, a.port, b.port),
-			"let the ports be 2 or more apart, or use two multicast addresses")
+		t.reportRefusal(CodePort, cmp.Or(t.values["totem.interface.1.mcastport"].line, b.line),
+			fmt.Sprintf("both rings use %s, and ports %d and %d conflict because each ring also uses mcastport - 1", a.mcast.ip, a.port,
+				b.port),
+			"Choose ports that are at least 2 apart, or use a different multicast address for each ring.")
 	}
 }

@@ -26,21 +26,21 @@ const (
 )
 
 var riskCodes = []CodeInfo{
-	{CodeConfigVersion, Warning, "no config_version: nothing keeps a node with an old file from joining"},
-	{CodeClusterName, Warning, "no cluster_name"},
-	{CodeOldTransport, Warning, "a transport that is deprecated"},
-	{CodeUnencrypted, Warning, "traffic between nodes that is not encrypted"},
-	{CodeWeakCrypto, Warning, "a hash or a cipher that is weak"},
-	{CodeKeyInFile, Warning, "the key of the cluster in a file that everybody can read"},
-	{CodeShortToken, Warning, "a token timeout that is short for the number of nodes"},
-	{CodeTimersMismatch, Warning, "timeouts that do not go together"},
-	{CodeInterfaceTwice, Warning, "two interface sections about one link"},
-	{CodeInterfaceUnused, Warning, "an interface section about a link that no node has"},
-	{CodeLinkPriority, Warning, "a priority of a link that does not do what it says"},
-	{CodePingTimers, Warning, "one of knet_ping_interval and knet_ping_timeout without the other"},
-	{CodeSCTP, Warning, "knet over SCTP, which is deprecated"},
-	{CodeBroadcast, Warning, "broadcast and a multicast address, which then does nothing"},
-	{CodeLogfile, Warning, "to_logfile without a logfile, or the other way round"},
+	{CodeConfigVersion, Warning, "config_version is not set, so a node with an outdated configuration can join the cluster"},
+	{CodeClusterName, Warning, "cluster_name is not set"},
+	{CodeOldTransport, Warning, "the transport is deprecated"},
+	{CodeUnencrypted, Warning, "traffic between the nodes is not encrypted"},
+	{CodeWeakCrypto, Warning, "the hash or cipher algorithm is weak"},
+	{CodeKeyInFile, Warning, "the cluster key is stored in corosync.conf, which is world-readable"},
+	{CodeShortToken, Warning, "the token timeout is too short for the number of nodes"},
+	{CodeTimersMismatch, Warning, "the timeouts are inconsistent with each other"},
+	{CodeInterfaceTwice, Warning, "two interface sections configure the same link"},
+	{CodeInterfaceUnused, Warning, "an interface section configures a link that no node uses"},
+	{CodeLinkPriority, Warning, "a link priority does not have the intended effect"},
+	{CodePingTimers, Warning, "only one of knet_ping_interval and knet_ping_timeout is set"},
+	{CodeSCTP, Warning, "a knet link uses SCTP, which is deprecated"},
+	{CodeBroadcast, Warning, "the multicast address is ignored because broadcast is enabled"},
+	{CodeLogfile, Warning, "to_logfile is enabled without a logfile, or vice versa"},
 }
 
 // checkRisks reports settings with which corosync starts, but which cause trouble later.
@@ -60,15 +60,19 @@ func (c *checker) checkRisks() {
 func (c *checker) checkClusterIdentity() {
 	totem := c.conf.Totem
 	if totem.ConfigVersion == 0 {
-		c.report(CodeConfigVersion, Accepted, c.nearestLine("totem", "config_version"), "without config_version nothing keeps a node with an old file from joining",
-			"write config_version: 1 into totem, and count it up with every change")
+		c.report(CodeConfigVersion, Accepted, c.nearestLine("totem", "config_version"),
+			"config_version is not set, so a node with an outdated configuration can join the cluster",
+			`Add "config_version: 1" to the totem section and increment it with every change.`)
 	}
 	if totem.ClusterName == "" && !c.hasFinding(CodeDevice) {
-		c.report(CodeClusterName, Accepted, c.nearestLine("totem", "cluster_name"), "the cluster has no name", "write cluster_name into totem")
+		c.report(CodeClusterName, Accepted, c.nearestLine("totem", "cluster_name"), "the cluster has no name",
+			"Set cluster_name in the totem section.")
 	}
 	// corosync.conf(5) since 3.1.9.
 	if c.target.Release == V31 && (c.transport == "udp" || c.transport == "udpu") {
-		c.report(CodeOldTransport, Accepted, c.effectiveLine("totem", "transport"), fmt.Sprintf("transport %s is deprecated: it has one link only, and no encryption", c.transport), "use knet")
+		c.report(CodeOldTransport, Accepted, c.effectiveLine("totem", "transport"),
+			fmt.Sprintf("the %s transport is deprecated; it supports only one link and no encryption", c.transport),
+			"Switch to the knet transport.")
 	}
 }
 
@@ -76,7 +80,8 @@ func (c *checker) checkClusterIdentity() {
 // encrypt.
 func (c *checker) checkEncryption() {
 	if l := c.effectiveLine("totem", "key"); l != nil {
-		c.report(CodeKeyInFile, Accepted, l, "whoever can read this file has the key of the cluster", "put the key into a file that only root can read, and remove the line")
+		c.report(CodeKeyInFile, Accepted, l, "the cluster key is exposed to anyone who can read this file",
+			"Move the key to a file that only root can read, and remove this line.")
 	}
 	if c.transport != "knet" && c.target.Release != V24 {
 		return
@@ -89,19 +94,23 @@ func (c *checker) checkEncryption() {
 	if at == nil {
 		at = c.nearestLine("totem", "secauth")
 	}
-	const remedy = "make a key with corosync-keygen, and set crypto_cipher: aes256 and crypto_hash: sha256"
+	const remedy = `Generate a key with corosync-keygen, then set "crypto_cipher: aes256" and "crypto_hash: sha256".`
 	switch {
 	case slices.Contains(c.target.buildFeatures(), enforcesEncryption) && (hash == "none" || cipher == "none"): // crypto reports this case
 	case hash == "none":
-		c.report(CodeUnencrypted, Accepted, at, "whoever reaches the nodes' port can read the traffic of the cluster, and take part in it", remedy)
+		c.report(CodeUnencrypted, Accepted, at,
+			"cluster traffic is not encrypted or authenticated; anyone who can reach the corosync port can read it and join the cluster",
+			remedy)
 	case cipher == "none":
-		c.report(CodeUnencrypted, Accepted, at, "whoever reaches the network can read the traffic of the cluster", "set crypto_cipher: aes256")
+		c.report(CodeUnencrypted, Accepted, at, "cluster traffic is not encrypted; anyone with access to the network can read it",
+			`Set "crypto_cipher: aes256" in the totem section.`)
 	case cipher == "3des":
-		c.report(CodeWeakCrypto, Accepted, at, "cipher 3des is weak", "set crypto_cipher: aes256")
+		c.report(CodeWeakCrypto, Accepted, at, "the 3des cipher is weak", `Set "crypto_cipher: aes256" in the totem section.`)
 	}
 	// sha1 is the default of 2.4, so there it is not reported.
 	if hash == "md5" || hash == "sha1" && c.target.Release != V24 {
-		c.report(CodeWeakCrypto, Accepted, c.effectiveLine("totem", "crypto_hash"), fmt.Sprintf("hash %s is weak", hash), "set crypto_hash: sha256")
+		c.report(CodeWeakCrypto, Accepted, c.effectiveLine("totem", "crypto_hash"), fmt.Sprintf("the %s hash algorithm is weak", hash),
+			`Set "crypto_hash: sha256" in the totem section.`)
 	}
 }
 
@@ -129,16 +138,21 @@ func (c *checker) checkRiskyTimers() {
 	token := cmp.Or(totem.numberOr("token", 0), int(base)) + more*totem.numberOr("token_coefficient", 650)
 	if least := shortToken + more*shortCoefficient; token < least {
 		c.report(CodeShortToken, Accepted, c.nearestLine("totem", "token"),
-			fmt.Sprintf("a node is lost when the token stays away for %d ms: for %d nodes less than %d ms takes a busy node for a dead one", token, more+2, least), "remove token and token_coefficient")
+			fmt.Sprintf("the token timeout of %d ms is too short for %d nodes; below %d ms, a busy node may be declared dead",
+				token, more+2, least),
+			"Remove token and token_coefficient to use the defaults.")
 	}
 	// corosync.conf(5): with fewer than three nodes, a shorter consensus is enough.
 	if consensus := totem.numberOr("consensus", 0); consensus > 0 && more > 0 && consensus*10 < token*12 {
-		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "consensus"), fmt.Sprintf("consensus is %d ms, and with a token of %d ms it must be at least 1.2 times that", consensus, token),
-			"remove consensus: corosync makes it from token")
+		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "consensus"),
+			fmt.Sprintf("consensus (%d ms) must be at least 1.2 times the token timeout (%d ms)", consensus, token),
+			"Remove consensus; corosync calculates it from the token timeout.")
 	}
 	if retransmit := totem.numberOr("token_retransmit", 0); retransmit >= token {
-		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "token_retransmit"), fmt.Sprintf("token_retransmit is %d ms, so a token that went astray is lost after %d ms before it is sent again", retransmit, token),
-			"remove token_retransmit: corosync makes it from token")
+		c.report(CodeTimersMismatch, Accepted, c.effectiveLine("totem", "token_retransmit"),
+			fmt.Sprintf("token_retransmit (%d ms) must be less than the token timeout (%d ms), or a lost token is never resent in time",
+				retransmit, token),
+			"Remove token_retransmit; corosync calculates it from the token timeout.")
 	}
 }
 
@@ -155,19 +169,24 @@ func (c *checker) checkInterfaces() {
 	for _, s := range c.file.sectionsAt("totem.interface") {
 		link, said := c.linkNumber(s)
 		if first := seen[link]; first != nil && !said {
-			c.report(CodeInterfaceTwice, Accepted, s.open, fmt.Sprintf("link %d has an interface section on line %d already: of keys that both have, this one's count", link, first.Line()),
-				"put them into one section, or set linknumber")
+			c.report(CodeInterfaceTwice, Accepted, s.open,
+				fmt.Sprintf("link %d already has an interface section on line %d; for duplicate keys, this section takes precedence",
+					link, first.Line()),
+				"Merge the two sections, or give each its own linknumber.")
 		}
 		seen[link] = s
 		if len(links) > 0 && !links[link] && c.isUselessWithoutLink(s) {
-			c.report(CodeInterfaceUnused, Accepted, s.open, fmt.Sprintf("no node has an address on link %d, which the section is about", link), "remove the section, or give every node an address on the link")
+			c.report(CodeInterfaceUnused, Accepted, s.open,
+				fmt.Sprintf("this section configures link %d, but no node has an address on that link", link),
+				"Remove the section, or give every node an address on the link.")
 		}
 		if c.transport == "knet" {
 			c.checkKnetInterface(s, several)
 		}
 		c.checkBindAddress(s)
 		if broadcast, mcast := s.lastLine("broadcast"), s.lastLine("mcastaddr"); c.transport == "udp" && broadcast != nil && broadcast.valueText() == "yes" && mcast != nil {
-			c.report(CodeBroadcast, Accepted, mcast, "mcastaddr does nothing where broadcast is", "remove one of them")
+			c.report(CodeBroadcast, Accepted, mcast, "mcastaddr is ignored because broadcast is enabled",
+				"Remove either mcastaddr or broadcast.")
 		}
 	}
 }
@@ -180,7 +199,8 @@ func (c *checker) checkBindAddress(s *Section) {
 		return
 	}
 	if ip, _ := parseAddr(l.valueText()); ip.IsLoopback() || isLoopbackName(l.valueText()) {
-		c.report(CodeLoopback, Accepted, l, fmt.Sprintf("%s is in no other node's network: each node stays alone", l.valueText()), "write the address of the network that the nodes share")
+		c.report(CodeLoopback, Accepted, l, fmt.Sprintf("%s is a loopback address, so the nodes cannot reach each other", l.valueText()),
+			"Set bindnetaddr to the address of the cluster network.")
 	}
 }
 
@@ -211,17 +231,21 @@ func (c *checker) checkKnetInterface(s *Section, several bool) {
 		mode := c.conf.Totem.LinkMode
 		switch n, _ := parseInteger(l.valueText()); {
 		case several && mode != "passive":
-			c.report(CodeLinkPriority, Accepted, l, fmt.Sprintf("knet_link_priority does nothing with link_mode %s", mode), "remove the line, or set link_mode: passive")
+			c.report(CodeLinkPriority, Accepted, l, fmt.Sprintf("knet_link_priority has no effect when link_mode is %s", mode),
+				`Remove the line, or set "link_mode: passive" in the totem section.`)
 		case n == 0 && l.valueText() != "":
-			c.report(CodeLinkPriority, Accepted, l, "knet_link_priority 0 counts as 1", "write 1, or give the other links more")
+			c.report(CodeLinkPriority, Accepted, l, "a knet_link_priority of 0 is treated as 1",
+				"Set the priority to 1, or give the other links a higher priority.")
 		}
 	}
 	interval, timeout := s.lastLine("knet_ping_interval"), s.lastLine("knet_ping_timeout")
 	if l := cmp.Or(interval, timeout); l != nil && (interval == nil || timeout == nil) {
-		c.report(CodePingTimers, Accepted, l, fmt.Sprintf("%s stands alone: the other timer is made from token and may not go with it", l.keyText()), "set both knet_ping_interval and knet_ping_timeout, or none")
+		c.report(CodePingTimers, Accepted, l,
+			fmt.Sprintf("only %s is set; the other ping timer is derived from the token timeout and may not match", l.keyText()),
+			"Set both knet_ping_interval and knet_ping_timeout, or neither.")
 	}
 	if l := s.lastLine("knet_transport"); l != nil && l.valueText() == "sctp" {
-		c.report(CodeSCTP, Accepted, l, "SCTP is deprecated: knet 2 does not have it", "remove the line: the link uses UDP then")
+		c.report(CodeSCTP, Accepted, l, "SCTP is deprecated and is not supported by knet 2", "Remove the line to use UDP.")
 	}
 }
 
@@ -236,8 +260,10 @@ func (c *checker) checkLogFileUse() {
 	file := c.effectiveLine("logging", "logfile")
 	switch named := file != nil && file.valueText() != ""; {
 	case on != nil && !named && c.effectiveLine("logging.logger_subsys", "logfile") == nil:
-		c.report(CodeLogfile, Accepted, on, "to_logfile is on, and there is no logfile: nothing is written", "name a logfile")
+		c.report(CodeLogfile, Accepted, on, "to_logfile is enabled but logfile is not set, so no log file will be written",
+			"Set logfile to the path of the log file.")
 	case on == nil && named:
-		c.report(CodeLogfile, Accepted, file, "logfile does nothing where to_logfile is not on", "add to_logfile: yes, or remove the line")
+		c.report(CodeLogfile, Accepted, file, "logfile has no effect unless to_logfile is enabled",
+			`Set "to_logfile: yes", or remove the logfile line.`)
 	}
 }

@@ -19,12 +19,12 @@ const (
 )
 
 var startCodes = []CodeInfo{
-	{CodeProvider, Bad, "an unknown quorum provider"},
-	{CodeNoVotes, Bad, "neither a nodelist nor expected_votes, from one of which the votes must come"},
-	{CodeDeviceConflict, Bad, "a quorum device together with something that excludes it"},
-	{CodePriority, Bad, "a system.priority that is neither a number, nor min or max"},
-	{CodeNetMTU, Bad, "a netmtu so small that corosync crashes"},
-	{CodeWindow, Bad, "a window_size so large that corosync crashes"},
+	{CodeProvider, Bad, "the quorum provider is unknown"},
+	{CodeNoVotes, Bad, "the file has neither a nodelist nor expected_votes, so corosync cannot calculate quorum"},
+	{CodeDeviceConflict, Bad, "a quorum option is incompatible with the quorum device"},
+	{CodePriority, Bad, "system.priority is not a number, min or max"},
+	{CodeNetMTU, Bad, "netmtu is so small that corosync crashes"},
+	{CodeWindow, Bad, "window_size is so large that corosync crashes"},
 }
 
 // checkStart reports faults that corosync -t accepts, but with which corosync does not
@@ -54,17 +54,19 @@ func (c *checker) hasVotequorum() bool {
 func (c *checker) checkStartVotes() {
 	q := c.conf.Quorum
 	if q.Provider != "corosync_votequorum" {
-		c.report(CodeProvider, ByStart, c.effectiveLine("quorum", "provider"), fmt.Sprintf("corosync has no quorum provider %q", q.Provider),
-			"write corosync_votequorum")
+		c.report(CodeProvider, ByStart, c.effectiveLine("quorum", "provider"), fmt.Sprintf("unknown quorum provider %q", q.Provider),
+			`Set "provider: corosync_votequorum" in the quorum section.`)
 	}
 	// Without a nodelist corosync 3 does not pass its own test.
 	if c.target.Release == V24 && len(c.conf.Nodes) == 0 && q.ExpectedVotes == 0 {
-		c.report(CodeNoVotes, ByStart, c.nearestLine("quorum", "expected_votes"), "there is neither a nodelist nor quorum.expected_votes",
-			"list the nodes in a nodelist")
+		c.report(CodeNoVotes, ByStart, c.nearestLine("quorum", "expected_votes"),
+			"votequorum requires either a nodelist or quorum.expected_votes",
+			"Add a nodelist section that lists all nodes.")
 	}
 	if c.hasOddTieBreaker() && q.LastManStanding {
 		c.report(CodeTieBreakerOdd, ByStart, c.effectiveLine("quorum", "auto_tie_breaker"),
-			"auto_tie_breaker and last_man_standing together need wait_for_all where the votes are odd", "add wait_for_all: 1, or remove one of the two")
+			"with an odd number of votes, combining auto_tie_breaker and last_man_standing requires wait_for_all",
+			`Add "wait_for_all: 1" to the quorum section, or remove either auto_tie_breaker or last_man_standing.`)
 	}
 }
 
@@ -85,19 +87,23 @@ func (c *checker) checkStartDevice() {
 	} {
 		if other.set {
 			c.report(CodeDeviceConflict, ByStart, c.effectiveLine("quorum", other.key),
-				fmt.Sprintf("%s and a quorum device exclude each other", other.key), fmt.Sprintf("remove %s, or the device", other.key))
+				fmt.Sprintf("%s cannot be used with a quorum device", other.key),
+				fmt.Sprintf("Remove either %s or the quorum device.", other.key))
 		}
 	}
 	votes, known := q.Device.knownVotes()
 	switch at := c.nearestLine("quorum.device", "votes"); {
 	case !known && q.ExpectedVotes > 0:
-		c.report(CodeDeviceVotes, ByStart, at, "the votes of the quorum device must be given where quorum.expected_votes is", "add votes, or remove expected_votes")
+		c.report(CodeDeviceVotes, ByStart, at, "quorum.device.votes is required when quorum.expected_votes is set",
+			"Set votes in the quorum.device section, or remove expected_votes.")
 	case !known && c.sumVotes() != len(c.conf.Nodes):
-		c.report(CodeDeviceVotes, ByStart, at, "the votes of the quorum device must be given where not every node has one vote", "add votes to quorum.device")
+		c.report(CodeDeviceVotes, ByStart, at, "quorum.device.votes is required unless every node has exactly one vote",
+			"Set votes in the quorum.device section.")
 	case votes > 0 && q.ExpectedVotes > 0 && int32(uint32(q.ExpectedVotes)-uint32(votes)) < 2:
 		c.report(CodeDeviceVotes, ByStart, at,
-			fmt.Sprintf("of the %d expected votes the quorum device has %d, and the nodes must have 2 at least", q.ExpectedVotes, votes),
-			"remove expected_votes: corosync counts those of the nodelist")
+			fmt.Sprintf("expected_votes is %d and the quorum device has %d, which leaves fewer than the required 2 votes for the nodes",
+				q.ExpectedVotes, votes),
+			"Remove expected_votes; corosync calculates it from the nodelist.")
 	}
 }
 
@@ -170,7 +176,8 @@ func (c *checker) checkPriority() {
 	case "max", "min", "":
 	default:
 		if n, ok := parseInteger(value); !ok || n < math.MinInt32 || n > math.MaxInt32 {
-			c.report(CodePriority, ByStart, l, fmt.Sprintf("priority is %q, and it takes a number, min or max", value), "give it a value that it takes, or remove the line")
+			c.report(CodePriority, ByStart, l, fmt.Sprintf("invalid priority %q; expected a number, min or max", value),
+				"Correct the value, or remove the line.")
 		}
 	}
 }
@@ -180,8 +187,9 @@ func (c *checker) checkPacketLimits() {
 	totem := c.file.settingsAt("totem")
 	// What is left of a packet without its headers; the number is by trial.
 	if mtu := totem.numberOr("netmtu", 0); 0 < mtu && mtu <= 90 {
-		c.report(CodeNetMTU, ByStart, c.effectiveLine("totem", "netmtu"), fmt.Sprintf("netmtu of %d bytes leaves no room in a packet: corosync crashes", mtu),
-			"remove netmtu")
+		c.report(CodeNetMTU, ByStart, c.effectiveLine("totem", "netmtu"),
+			fmt.Sprintf("a netmtu of %d bytes leaves no room for data, so corosync will crash", mtu),
+			"Remove netmtu to use the default.")
 	}
 	// The assertion in totemsrp.c:fcc_rtr_limit.
 	const kept = 16384 // QUEUE_RTR_ITEMS_SIZE_MAX
@@ -189,7 +197,8 @@ func (c *checker) checkPacketLimits() {
 	most := cmp.Or(totem.numberOr("max_messages", 0), 17)
 	if window+min(window, most) > kept {
 		c.report(CodeWindow, ByStart, c.effectiveLine("totem", "window_size"),
-			fmt.Sprintf("window_size %d and max_messages %d are together more than the %d messages that corosync keeps: it crashes", window, most, kept),
-			"remove window_size and max_messages")
+			fmt.Sprintf("window_size (%d) plus max_messages (%d) exceeds the queue size of %d messages, so corosync will crash", window,
+				most, kept),
+			"Remove window_size and max_messages to use the defaults.")
 	}
 }

@@ -19,24 +19,24 @@ const (
 )
 
 var syntaxCodes = []CodeInfo{
-	{CodeSyntax, Bad, "a line that corosync's parser cannot make out, or braces that do not match"},
-	{CodeKeyName, Bad, "a key whose name corosync cannot store"},
-	{CodeNotAllowed, Bad, "a key or section that its place does not take, or that is missing there"},
-	{CodeBadValue, Bad, "a value that is none of those, or not of the kind, that corosync's parser takes for the key"},
-	{CodeCrash, Bad, "what makes this version of corosync corrupt its memory: it may crash, or do anything"},
-	{CodeSwallowed, Warning, "something that corosync 2.4 passes over without a word, and corosync 3 refuses"},
-	{CodeLostSection, Bad, "a section of which corosync 2.4 takes no notice, for what follows on its line"},
-	{CodeUserFile, Bad, "a file in uidgid.d that corosync refuses, and with it to start"},
+	{CodeSyntax, Bad, "a line has a syntax error, or the braces are unbalanced"},
+	{CodeKeyName, Bad, "a key name is invalid"},
+	{CodeNotAllowed, Bad, "a key or section is not allowed in this place, or a required one is missing"},
+	{CodeBadValue, Bad, "corosync's parser rejects the value of a key"},
+	{CodeCrash, Bad, "the file triggers memory corruption in this version of corosync, which may crash or behave unpredictably"},
+	{CodeSwallowed, Warning, "corosync 2.4 silently ignores a malformed line that corosync 3 rejects"},
+	{CodeLostSection, Bad, "corosync 2.4 ignores a section because there is text after its opening brace"},
+	{CodeUserFile, Bad, "a file in uidgid.d is invalid and prevents corosync from starting"},
 }
 
 var syntaxRemedies = map[Code]string{
-	CodeSyntax:      `write each line as "name {", "key: value", "}" or "# comment", and close every section`,
-	CodeKeyName:     "use only letters, digits and . _ / : - in names",
-	CodeNotAllowed:  "move it to where it belongs, add what is missing, or remove the section",
-	CodeBadValue:    "give the key a value that it takes",
-	CodeCrash:       "move the inner section to where it belongs",
-	CodeSwallowed:   "fix the line: this release does not do what it says, and the next one does not start with it",
-	CodeLostSection: "leave nothing after the opening brace",
+	CodeSyntax:      `Make sure that every line has the form "name {", "key: value", "}" or "# comment", and that every section is closed.`,
+	CodeKeyName:     "Use only letters, digits and the characters . _ / : - in names.",
+	CodeNotAllowed:  "Move the entry to the correct section, add the missing key, or remove the section.",
+	CodeBadValue:    "Set the key to a valid value.",
+	CodeCrash:       "Move the nested section to the correct place.",
+	CodeSwallowed:   "Fix the line; corosync 2.4 does not apply it as written, and corosync 3 will refuse to start.",
+	CodeLostSection: "Move the text after the opening brace to its own line.",
 }
 
 // checkSyntax reports everything that the parser refuses.
@@ -76,7 +76,8 @@ func (c *checker) remedySyntax(e *Error) string {
 		c.braceRemedy = syntaxRemedies[e.Code]
 		if i := slices.IndexFunc(c.file.lines, func(l *line) bool { return l.section != nil && l.section.isMisplacedTopSection() }); i >= 0 {
 			s := c.file.lines[i].section
-			c.braceRemedy = fmt.Sprintf("is the closing brace of %s missing above line %d, where %s begins?", hideSecret(s.parent.Name()), s.Line(), s.Name())
+			c.braceRemedy = fmt.Sprintf("Check whether the closing brace of %s is missing before line %d, where %s begins.",
+				hideSecret(s.parent.Name()), s.Line(), s.Name())
 		}
 	}
 	return c.braceRemedy

@@ -76,7 +76,8 @@ func (c *checker) translate24() (text []byte, sourceLines []int) {
 	for _, l := range c.file.lines {
 		rest := l.raw
 		if len(rest) >= maxPiece24 {
-			c.reportSwallowed(l, maxPiece24+1, fmt.Sprintf("line too long: of %d bytes the first %d are read as one line, the rest as another", len(rest), maxPiece24))
+			c.reportSwallowed(l, maxPiece24+1,
+				fmt.Sprintf("line too long (%d bytes); corosync reads everything after byte %d as a separate line", len(rest), maxPiece24))
 		}
 		for first := true; first || rest != ""; first = false {
 			text := rest[:min(maxPiece24, len(rest))]
@@ -110,7 +111,7 @@ func (c *checker) translate24() (text []byte, sourceLines []int) {
 func (c *checker) translateLine24(l *line, text string) string {
 	const blanks = " \t"
 	if nul := strings.IndexByte(text, 0); nul >= 0 {
-		c.reportSwallowed(l, nul+1, "the rest of the line, from a NUL byte on, is passed over")
+		c.reportSwallowed(l, nul+1, "the line contains a NUL byte, and everything after it is ignored")
 		text = text[:nul]
 	}
 	trimmed := strings.Trim(text, blanks)
@@ -120,17 +121,17 @@ func (c *checker) translateLine24(l *line, text string) string {
 	case strings.Contains(trimmed, "{"):
 		return strings.TrimLeft(c.sectionName24(l, trimmed)+" {", blanks)
 	case trimmed[0] == ':' && (len(trimmed) == 1 || !strings.Contains(blanks, trimmed[1:2])):
-		c.reportSwallowed(l, 0, "a line without a key is passed over")
+		c.reportSwallowed(l, 0, "the line has no key and is ignored")
 		return "_" + trimmed
 	case strings.Contains(trimmed, ":"):
 		return text
 	case strings.Contains(trimmed, "}"):
 		if trimmed != "}" {
-			c.reportSwallowed(l, 0, quote(trimmed)+" closes one section, and the rest of the line is passed over")
+			c.reportSwallowed(l, 0, fmt.Sprintf("%s closes one section; the rest of the line is ignored", quote(trimmed)))
 		}
 		return "}"
 	}
-	c.reportSwallowed(l, 0, quote(trimmed)+" is passed over: it is no key, section or brace")
+	c.reportSwallowed(l, 0, fmt.Sprintf("%s is ignored because it is not a key, a section or a brace", quote(trimmed)))
 	return ""
 }
 
@@ -153,11 +154,13 @@ func (c *checker) sectionName24(l *line, trimmed string) string {
 	}
 	switch {
 	case meant == "":
-		c.reportSwallowed(l, 0, "a section without a name")
+		c.reportSwallowed(l, 0, "the section has no name")
 	case name == meant && after != "":
-		c.reportSwallowed(l, strings.Index(l.raw, after)+1, shown+" after the opening brace is passed over")
+		c.reportSwallowed(l, strings.Index(l.raw, after)+1, fmt.Sprintf("the text %s after the opening brace is ignored", shown))
 	case name != meant && len(meant) > 1:
-		c.report(CodeLostSection, Accepted, l, fmt.Sprintf("%s after the opening brace: corosync 2.4 takes this for the section %s, and nothing in it counts", shown, quote(name)),
+		c.report(CodeLostSection, Accepted, l,
+			fmt.Sprintf("%s follows the opening brace, so corosync 2.4 reads the section name as %s and ignores the whole section", shown,
+				quote(name)),
 			syntaxRemedies[CodeLostSection])
 	}
 	if name != meant {

@@ -16,20 +16,20 @@ const (
 )
 
 var textCodes = []CodeInfo{
-	{CodeInvisible, Warning, "a character that is not seen, such as a no-break space: to corosync it is part of a name or value"},
-	{CodeEncoding, Warning, "a file that is not saved as UTF-8 without a byte order mark"},
-	{CodeLineEnd, Warning, "a carriage return within a line: corosync takes what follows for more of the line"},
+	{CodeInvisible, Warning, "corosync treats an invisible character, such as a no-break space, as part of a name or value"},
+	{CodeEncoding, Warning, "the file encoding is not plain UTF-8 (without a byte order mark)"},
+	{CodeLineEnd, Warning, "a line contains a carriage return, which corosync does not treat as a line break"},
 }
 
 // remedyEncoding is the remedy for a file in an encoding that corosync does not read.
-const remedyEncoding = "save the file as UTF-8 without a byte order mark"
+const remedyEncoding = "Save the file as UTF-8 without a byte order mark."
 
 // invisible has the names of invisible characters. They come from web pages, word
 // processors and Windows. For corosync only a blank, a tab and, since 3.1.8, the byte 0xA0
 // are white space. That byte is the second half of a no-break space.
 var invisible = map[rune]string{
 	'\u00a0': "no-break space", '\u200b': "zero-width space", byteOrderMark: "byte order mark",
-	'\x1a': "Ctrl-Z, which ends a file of DOS,",
+	'\x1a': "Ctrl-Z, the DOS end-of-file marker",
 }
 
 // checkText reports invisible characters, and the first text that is not UTF-8.
@@ -37,7 +37,8 @@ func (c *checker) checkText() {
 	legacy := false
 	for _, l := range c.file.lines {
 		if at := strings.IndexByte(l.raw, '\r'); at >= 0 {
-			c.reportAt(CodeLineEnd, Accepted, l, at+1, "a carriage return within a line: corosync takes what follows for more of this line", "end each line with a line feed")
+			c.reportAt(CodeLineEnd, Accepted, l, at+1, "the line contains a carriage return, which corosync does not treat as a line break",
+				"Convert the file to Unix (LF) line endings.")
 		}
 		if l.kind == comment {
 			continue
@@ -46,18 +47,23 @@ func (c *checker) checkText() {
 			r, _ := utf8.DecodeRuneInString(l.raw[at:])
 			name := invisible[r]
 			if name == "" {
-				name = fmt.Sprintf("character U+%04X", r)
+				name = fmt.Sprintf("U+%04X", r)
 			}
-			c.reportAt(CodeInvisible, Accepted, l, at+1, "a "+name+", which corosync does not take for white space", "retype the line, or replace the character by a space")
+			c.reportAt(CodeInvisible, Accepted, l, at+1,
+				fmt.Sprintf("the line contains an invisible character (%s) that corosync does not treat as whitespace", name),
+				"Retype the line, or replace the character with a space.")
 		}
 		switch {
 		case !utf8.ValidString(l.raw):
 			if !legacy {
-				c.reportAt(CodeEncoding, Accepted, l, invalidAt(l.raw)+1, "a character that is not UTF-8: the file was saved in a code page of its own", remedyEncoding)
+				c.reportAt(CodeEncoding, Accepted, l, invalidAt(l.raw)+1, "invalid UTF-8; the file was saved in a different encoding",
+					remedyEncoding)
 			}
 			legacy = true
 		case !utf8.ValidString(l.valueText()) && strings.TrimSpace(l.raw[l.value.from:]) != "":
-			c.reportAt(CodeEncoding, Accepted, l, l.value.to, "corosync cuts this value within its last letter, whose last byte it takes for white space", "end the value with another letter")
+			c.reportAt(CodeEncoding, Accepted, l, l.value.to,
+				"corosync truncates the last character of this value because it mistakes the final byte for whitespace",
+				"End the value with a different character.")
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (t *totemChecker) checkTimers() {
 	if isTokenOK {
 		origin := ""
 		if _, ok := t.numberAt("totem.token_retransmit"); !ok {
-			origin = fmt.Sprintf(", made from a token of %d ms and %d retransmits", token, retransmits)
+			origin = fmt.Sprintf("the value is derived from a token timeout of %d ms and %d retransmits", token, retransmits)
 		}
 		if t.checkTimeout("token_retransmit", retransmit, origin) {
 			least := uint32(minHold)
@@ -56,13 +56,15 @@ func (t *totemChecker) checkTimers() {
 		}
 	}
 	if s, ok := t.numberAt("totem.token_warning"); ok && s.n > 100 && t.target.Release > V24 {
-		t.reportRefusal(CodeTimer, s.line, fmt.Sprintf("totem.token_warning is %d%%, and goes from 0 to 100", s.n), "write a percentage, or remove the line: it is 75 then")
+		t.reportRefusal(CodeTimer, s.line, fmt.Sprintf("totem.token_warning is %d%%, but must be between 0 and 100", s.n),
+			"Use a percentage from 0 to 100, or remove the line to use the default of 75.")
 	}
 	isJoinOK := t.checkTimeout("join", join, "")
 	_, isSet := t.numberAt("totem.consensus")
 	if t.checkTimeout("consensus", consensus, "") && isJoinOK && (isTokenOK || isSet) && consensus < join {
 		t.reportRefusal(CodeTimer, cmp.Or(t.values["totem.consensus"].line, t.values["totem.join"].line, t.values["totem.token"].line),
-			fmt.Sprintf("totem.consensus is %d ms, and must not be less than totem.join, which is %d ms", consensus, join), "remove what is said of them: the defaults are right for nearly all")
+			fmt.Sprintf("totem.consensus (%d ms) must not be less than totem.join (%d ms)", consensus, join),
+			"Remove the custom timeouts; the defaults are suitable for most clusters.")
 	}
 	t.checkTimeout("merge", t.timerOr("merge", 200), "")
 	t.checkTimeout("downcheck", t.timerOr("downcheck", 1000), "")
@@ -87,12 +89,16 @@ func (t *totemChecker) checkLeast(key string, value, least uint32, unit, origin 
 		return true
 	}
 	s := t.values["totem."+key]
-	l, remedy := s.line, fmt.Sprintf("write %d or more, or remove the line: the default is right for nearly all", least)
+	l, remedy := s.line, fmt.Sprintf("Set it to at least %d, or remove the line; the default is suitable for most clusters.", least)
 	if !s.number {
 		l = cmp.Or(l, t.values["totem.token"].line, t.values["totem.token_retransmits_before_loss_const"].line, t.values["totem.token_coefficient"].line)
-		remedy = "raise totem.token, or remove what it is made from: the defaults are right for nearly all"
+		remedy = "Increase totem.token, or remove the custom token settings; the defaults are suitable for most clusters."
 	}
-	t.reportRefusal(CodeTimer, l, fmt.Sprintf("totem.%s is %d%s%s, and must be %d or more", key, value, unit, origin, least), remedy)
+	message := fmt.Sprintf("totem.%s is %s, but must be at least %s", key, fmt.Sprint(value, unit), fmt.Sprint(least, unit))
+	if origin != "" {
+		message += " (" + origin + ")"
+	}
+	t.reportRefusal(CodeTimer, l, message, remedy)
 	return false
 }
 

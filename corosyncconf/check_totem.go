@@ -34,29 +34,29 @@ const (
 )
 
 var totemCodes = []CodeInfo{
-	{CodeVersion, Bad, "totem.version is missing, or not 2"},
-	{CodeTransport, Bad, "a transport that corosync does not have"},
-	{CodeCryptoHash, Bad, "a crypto_cipher without a crypto_hash"},
-	{CodeCryptoTransport, Bad, "encryption with a transport that cannot encrypt"},
-	{CodeAuthkey, Bad, "a key that is not there, or too short or too long"},
-	{CodeLinkMode, Bad, "a way to use links or rings that corosync does not have"},
-	{CodeLinkNumber, Bad, "a link number that is too high"},
-	{CodeKnetTransport, Bad, "a knet_transport that corosync does not have"},
-	{CodeLinkOption, Bad, "an option of a link that the transport does not take"},
-	{CodePort, Bad, "a link without a port, or two on one"},
-	{CodeMulticast, Bad, "a link without a multicast address that fits it"},
-	{CodeManyLinks, Bad, "more than one link, which the transport or rrp_mode does not take"},
-	{CodeUnevenLinks, Bad, "nodes that do not have the same links"},
-	{CodeMixedFamilies, Bad, "IPv4 and IPv6 on one link"},
-	{CodeNoLinks, Bad, "no address to use"},
-	{CodeNodeName, Bad, "a node without a name, which several links make necessary"},
-	{CodeNodeID, Bad, "a node id that is missing or too high"},
-	{CodeDuplicateID, Bad, "two nodes with one id"},
-	{CodeUnresolvable, Bad, "an address that is none, or a name that stands for none"},
-	{CodeLocalNode, Bad, "a nodelist that does not have this machine"},
-	{CodeTimer, Bad, "a time that is too short, by itself or beside another"},
-	{CodeStateDir, Bad, "a state_dir that is not there"},
-	{CodeIgnored, Warning, "a key that corosync warns of, since it takes no notice of it"},
+	{CodeVersion, Bad, "totem.version is missing or is not 2"},
+	{CodeTransport, Bad, "the transport is not supported"},
+	{CodeCryptoHash, Bad, "crypto_cipher is set without crypto_hash"},
+	{CodeCryptoTransport, Bad, "encryption is enabled, but the transport does not support it"},
+	{CodeAuthkey, Bad, "the authkey is missing, too short or too long"},
+	{CodeLinkMode, Bad, "link_mode or rrp_mode is invalid"},
+	{CodeLinkNumber, Bad, "a link number is out of range"},
+	{CodeKnetTransport, Bad, "knet_transport is invalid"},
+	{CodeLinkOption, Bad, "a link option is not supported by the transport"},
+	{CodePort, Bad, "a link has no port, or two links use the same port"},
+	{CodeMulticast, Bad, "a link's multicast address is missing or invalid"},
+	{CodeManyLinks, Bad, "multiple links are configured, but the transport or rrp_mode supports only one"},
+	{CodeUnevenLinks, Bad, "not all nodes have the same links"},
+	{CodeMixedFamilies, Bad, "a link mixes IPv4 and IPv6 addresses"},
+	{CodeNoLinks, Bad, "no usable address is configured"},
+	{CodeNodeName, Bad, "a node has no name, which is required with multiple links"},
+	{CodeNodeID, Bad, "a node id is missing or out of range"},
+	{CodeDuplicateID, Bad, "two nodes have the same node id"},
+	{CodeUnresolvable, Bad, "an address is invalid, or a host name cannot be resolved"},
+	{CodeLocalNode, Bad, "this machine is not in the nodelist"},
+	{CodeTimer, Bad, "a timeout is below its minimum, or too short relative to another timeout"},
+	{CodeStateDir, Bad, "the state directory does not exist"},
+	{CodeIgnored, Warning, "corosync ignores the key and logs a warning"},
 }
 
 // Limits of corosync 3 and 2.4 (totem.h), and of knet (libknet.h).
@@ -93,9 +93,10 @@ func (c *checker) checkTotem() {
 	c.ipVersion = t.ipVersion
 	switch v, ok := t.numberAt("totem.version"); {
 	case !ok && t.effectiveLine("totem", "version") == nil:
-		t.report(CodeVersion, ByTest, t.nearestLine("totem", "version"), "totem.version is missing", "write version: 2 in the totem section")
+		t.report(CodeVersion, ByTest, t.nearestLine("totem", "version"), "totem.version is missing",
+			`Set "version: 2" in the totem section.`)
 	case !ok || v.n != 2:
-		t.reportRefusal(CodeVersion, v.line, "totem.version is not 2, and there is no other", "write version: 2 in the totem section")
+		t.reportRefusal(CodeVersion, v.line, "totem.version must be 2", `Set "version: 2" in the totem section.`)
 	}
 	t.checkTimers()
 	t.checkDuplicateIDs()
@@ -130,7 +131,7 @@ func (t *totemChecker) checkStateDir() {
 		s = setting{}
 	}
 	dir := t.stateDirPath()
-	err := "it has no name"
+	err := "the path is empty"
 	if dir != "" {
 		if here == nil || here.EnterDir == nil {
 			return
@@ -141,7 +142,8 @@ func (t *totemChecker) checkStateDir() {
 		}
 		err = why.Error()
 	}
-	t.reportRefusal(CodeStateDir, s.line, fmt.Sprintf("corosync cannot use %q as its state directory: %s", dir, err), "make the directory on every node")
+	t.reportRefusal(CodeStateDir, s.line, fmt.Sprintf("corosync cannot use %q as its state directory: %s", dir, err),
+		"Create the directory on every node.")
 }
 
 func (t *totemChecker) stateDirPath() string {
@@ -163,18 +165,18 @@ func absolutePath(file string) string {
 func (t *totemChecker) checkIgnoredKeys() {
 	_, ring0 := t.textAt("nodelist.node.0.ring0_addr")
 	if s, ok := t.numberAt("totem.nodeid"); ok && !t.version.isBefore(version{3, 1, 5}) {
-		t.reportIgnored(s.line, "corosync takes no notice of totem.nodeid: the nodelist has the ids", "remove the line")
+		t.reportIgnored(s.line, "totem.nodeid is ignored; node ids are taken from the nodelist", "Remove the line.")
 	}
 	if s, ok := t.textAt("totem.interface.0.bindnetaddr"); ok && ring0 {
-		t.reportIgnored(s.line, "corosync takes no notice of bindnetaddr where there is a nodelist", "remove the line")
+		t.reportIgnored(s.line, "bindnetaddr is ignored because the file has a nodelist", "Remove the line.")
 	}
 	for p := range t.keysUnder("totem.interface.") {
 		if strings.HasSuffix(p, ".member.0") {
 			s, _ := t.textAt(p)
 			if ring0 {
-				t.reportIgnored(s.line, "corosync takes no notice of member sections where there is a nodelist", "remove the member sections")
+				t.reportIgnored(s.line, "member sections are ignored because the file has a nodelist", "Remove the member sections.")
 			} else {
-				t.reportIgnored(s.line, "member sections are deprecated", "write a nodelist instead")
+				t.reportIgnored(s.line, "member sections are deprecated", "Replace the member sections with a nodelist.")
 			}
 		}
 	}

@@ -157,7 +157,7 @@ func (c *comparison) pairNodes() {
 	for index, label := range c.new.labels {
 		c.index[label] = index
 	}
-	c.reportUnpaired(c.old, Removed, "stop corosync there first: a reload does not make it leave")
+	c.reportUnpaired(c.old, Removed, "stop corosync on the node first; a reload does not remove it from the membership")
 	c.reportUnpaired(c.new, Added, "")
 }
 
@@ -431,7 +431,7 @@ func (c *comparison) compareKey(id settingID, kind ChangeKind, old, new string) 
 	if change.Effect == Reload && c.new.transport == "knet" && (change.Path == "totem.token" || change.Path == "totem.token_coefficient") {
 		// totemconfig_configure_new_params makes the ping timers before it reads the
 		// token.
-		change.Twice, change.Remark = true, "the links' ping timers, which are made from it, follow with a second reload"
+		change.Twice, change.Remark = true, "the link ping timers are derived from this value and require a second reload"
 	}
 	if change.Effect == Reload && known && k.KnownIn(c.release) && !isSecretKey(id.key) {
 		change.CmapKey, change.CmapValue = c.cmapKey(id), canonicalValue(k, new)

@@ -43,8 +43,8 @@ func (c *checker) hintCorosync1() {
 	c.findings = slices.Insert(c.findings, 0, Finding{
 		Code:     CodeOtherRelease,
 		Severity: Warning,
-		Message: fmt.Sprintf("the file seems to be for corosync 1, which is not supported: see line %d, %s",
+		Message: fmt.Sprintf("the file appears to be written for corosync 1, which is not supported (line %d: %s)",
 			lines[0].num, quote(strings.TrimSpace(lines[0].raw))),
-		Remedy: "do not apply the other findings on corosync 1; upgrade to corosync 3, which needs a nodelist and a quorum section",
+		Remedy: "Do not apply the other suggestions on corosync 1. Upgrade to corosync 3, which requires nodelist and quorum sections.",
 	})
 }

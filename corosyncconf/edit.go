@@ -29,7 +29,7 @@ func (f *File) BumpVersion() error {
 		return nil
 	}
 	if v == math.MaxUint64 {
-		return fmt.Errorf("totem.config_version is %d and can be raised no more", v)
+		return fmt.Errorf("cannot increment totem.config_version: %d is the maximum value", v)
 	}
 	return f.SetConfigVersion(v + 1)
 }
@@ -87,12 +87,12 @@ func (f *File) findNode(id uint32) ([]*Section, error) {
 			continue
 		}
 		if found != nil {
-			return nil, errors.New("the nodelist has the id twice")
+			return nil, errors.New("the node id appears more than once in the nodelist")
 		}
 		found = parts
 	}
 	if found == nil {
-		return nil, errors.New("not in the nodelist")
+		return nil, errors.New("the node is not in the nodelist")
 	}
 	return found, nil
 }
@@ -104,7 +104,7 @@ func (f *File) findNode(id uint32) ([]*Section, error) {
 // there is no address, if a link number is over 7, or if Section.Set refuses a value.
 func (f *File) AddNode(n Node) error {
 	if err := f.addNode(n); err != nil {
-		return fmt.Errorf("add node %s: %w", n.Label(), err)
+		return fmt.Errorf("cannot add node %s: %w", n.Label(), err)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (f *File) addNodeSection() (added, made *Section, err error) {
 }
 
 // errNoSection is the error if AddSection returns nil.
-var errNoSection = errors.New("a section cannot be added: the file lacks a closing brace, or its lines are too long")
+var errNoSection = errors.New("cannot add a section: a closing brace is missing or a line would be too long")
 
 // setInOrder sets the keys that have a value, in the order given.
 func (s *Section) setInOrder(order []string, values settings) error {
@@ -197,24 +197,24 @@ func (f *File) checkNode(n Node) error {
 	}
 	for _, other := range f.Config().Nodes {
 		if n.ID != 0 && n.ID == other.ID {
-			errs = append(errs, fmt.Errorf("node id %d is taken by %s", n.ID, other.Label()))
+			errs = append(errs, fmt.Errorf("node id %d is already used by %s", n.ID, other.Label()))
 		}
 		if n.Name != "" && n.Name == other.Name {
-			errs = append(errs, fmt.Errorf("name is taken by the node with id %d", other.ID))
+			errs = append(errs, fmt.Errorf("the name is already used by the node with id %d", other.ID))
 		}
 	}
 	if n.Votes < 0 {
-		errs = append(errs, fmt.Errorf("votes are negative: %d", n.Votes))
+		errs = append(errs, fmt.Errorf("invalid number of votes: %d", n.Votes))
 	}
 	if len(n.Addrs) == 0 {
-		errs = append(errs, errors.New("no address"))
+		errs = append(errs, errors.New("at least one address is required"))
 	}
 	for _, link := range slices.Sorted(maps.Keys(n.Addrs)) {
 		if link < 0 || link >= maxLinks {
-			errs = append(errs, fmt.Errorf("link number %d is not in 0..%d", link, maxLinks-1))
+			errs = append(errs, fmt.Errorf("invalid link number %d; expected 0 to %d", link, maxLinks-1))
 		}
 		if n.Addrs[link] == "" {
-			errs = append(errs, fmt.Errorf("address on link %d is empty", link))
+			errs = append(errs, fmt.Errorf("the address for link %d is empty", link))
 		}
 	}
 	return errors.Join(errs...)
@@ -225,7 +225,7 @@ func (f *File) checkNode(n Node) error {
 func (f *File) RemoveNode(id uint32) error {
 	parts, err := f.findNode(id)
 	if err != nil {
-		return fmt.Errorf("remove node %d: %w", id, err)
+		return fmt.Errorf("cannot remove node %d: %w", id, err)
 	}
 	for _, s := range parts {
 		s.parent.RemoveSection(s)
@@ -241,7 +241,7 @@ func (f *File) SetNodeVotes(id uint32, votes int) error {
 		err = setLast(parts, "quorum_votes", strconv.Itoa(votes))
 	}
 	if err != nil {
-		return fmt.Errorf("set votes of node %d: %w", id, err)
+		return fmt.Errorf("cannot set the votes for node %d: %w", id, err)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (c *comparison) linkEffect(link int, kind ChangeKind) (Effect, string) {
 
 func (c *comparison) findLinkEffect(link int, kind ChangeKind) (Effect, string) {
 	if c.release == V24 || c.new.transport != "knet" {
-		return FullRestart, "only knet can change its links while it runs"
+		return FullRestart, "only knet supports changing links at runtime"
 	}
 	kept := func(other int) bool {
 		return c.old.isOnAllNodes(other) && c.new.isOnAllNodes(other) && c.hasSameAddresses(other)
@@ -50,11 +50,11 @@ func (c *comparison) findLinkEffect(link int, kind ChangeKind) (Effect, string) 
 	case kind == Added || kind == Removed && other(kept):
 		return Reload, ""
 	case kind == Removed && other(c.new.isOnAllNodes):
-		return LinkReplace, "first the new link is added, then this one removed"
+		return LinkReplace, "the new link is added before this one is removed"
 	case other(c.old.isOnAllNodes) || other(c.new.isOnAllNodes):
 		return LinkReplace, ""
 	}
-	return FullRestart, "there is no other link to carry the cluster meanwhile"
+	return FullRestart, "no other link can carry cluster traffic during the change"
 }
 
 // hasSameAddresses reports whether the link has the same addresses in both.
@@ -130,7 +130,7 @@ func (c *comparison) effectOfLowerVersion(k keyChange) (effect Effect, remark st
 	}
 	was, _ := parseUnsigned(k.old)
 	is, _ := parseUnsigned(k.new)
-	return k.key.EffectIn(c.release), "it counts down: a node that starts with a lower version than the others run exits", is < was
+	return k.key.EffectIn(c.release), "the version is being lowered; a node exits if it starts with a lower version than its peers", is < was
 }
 
 // effectOfUnusedKey is about keys that corosync does not read.
@@ -139,19 +139,19 @@ func (c *comparison) effectOfUnusedKey(k keyChange) (effect Effect, remark strin
 	case !k.isKnown && strings.HasPrefix(k.id.section, "resources"): // programs may define resources of their own here
 		return RollingRestart, "", true
 	case !k.isKnown:
-		return Reload, "this is no key of corosync's, which takes no notice of it", true
+		return Reload, "corosync ignores this unknown key", true
 	case !k.key.KnownIn(c.release):
-		return Reload, fmt.Sprintf("corosync %s does not have this key, and takes no notice of it", c.release), true
+		return Reload, fmt.Sprintf("corosync %s does not support this key and ignores it", c.release), true
 	case k.key.Transports != nil && !slices.Contains(k.key.Transports, c.new.transport):
-		return Reload, "it is not used with " + c.new.transport, true
+		return Reload, fmt.Sprintf("this key has no effect with the %s transport", c.new.transport), true
 	case k.path() == "totem.interface.bindnetaddr" && len(c.new.conf.Links()) > 0 && len(c.new.conf.Nodes) > 0:
-		return Reload, "it is not used: the addresses are those of the nodelist", true
+		return Reload, "this key is ignored because the addresses are taken from the nodelist", true
 	}
 	return 0, "", false
 }
 
 // remarkLostByReload is the remark on a read-only key that had its default value and is removed.
-const remarkLostByReload = "the value stays the same, but a reload would leave corosync without it until it is started again"
+const remarkLostByReload = "the effective value is unchanged, but a reload would leave the key unset until corosync is restarted"
 
 // effectOfSameValue is about keys that are added or removed, but leave corosync with the
 // value that it has.
@@ -165,11 +165,11 @@ func (c *comparison) effectOfSameValue(k keyChange) (effect Effect, remark strin
 	case !same:
 		return 0, "", false
 	case !isReadOnly(k.path(), c.release):
-		return NoEffect, "the value stays the same", true
+		return NoEffect, "the effective value is unchanged", true
 	case k.kind == Removed:
 		return RollingRestart, remarkLostByReload, true
 	}
-	return NoEffect, "the value stays the same; until corosync is started again it logs that this cannot be changed at run-time", true
+	return NoEffect, "the effective value is unchanged, but until a restart, corosync will log that it cannot be changed at runtime", true
 }
 
 // effectOnLink is about the address of a node on a link, and about the settings of a link.
@@ -183,7 +183,7 @@ func (c *comparison) effectOnLink(k keyChange) (effect Effect, remark string, ap
 		return Reload, "", true // the setting is added or removed together with its link
 	case isAddress && k.id.section == "nodelist.node" && k.kind != Changed:
 		effect, _ = c.linkEffect(link, k.kind)
-		return max(effect, LinkReplace), "corosync refuses a link that not all nodes are on", true
+		return max(effect, LinkReplace), "corosync requires every node to have an address on the link", true
 	case k.key.EffectIn(c.release) == LinkReplace:
 		effect, remark = c.linkEffect(link, Changed) // also if the key was missing: the link itself exists
 		return effect, remark, true
@@ -200,9 +200,9 @@ func (c *comparison) effectOfMissingKey(k keyChange) (effect Effect, remark stri
 		return Reload, "", true
 	case isReloaded && k.id.section == "resources" && k.kind == Removed,
 		isReloaded && strings.HasPrefix(k.id.section, "resources.") && k.kind != Changed:
-		return RollingRestart, "a reload only changes what is there", true
+		return RollingRestart, "a reload can change this setting, but cannot add or remove it", true
 	case k.id.key == "logfile" && k.kind == Removed:
-		return RollingRestart, "a reload goes on with the old file", true
+		return RollingRestart, "corosync keeps writing to the old log file after a reload", true
 	}
 	return 0, "", false
 }

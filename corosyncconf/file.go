@@ -121,7 +121,8 @@ func parse(name string, data []byte) (*File, ErrorList) {
 	}
 	for ; cur != f.root; cur = cur.parent {
 		last := f.lines[len(f.lines)-1]
-		fail(CodeSyntax, last, len(last.raw), fmt.Sprintf("%s of section %s, opened on line %d", missingBrace, quote(cur.Name()), cur.Line()))
+		fail(CodeSyntax, last, len(last.raw),
+			fmt.Sprintf("%s for section %s, which starts on line %d", missingBrace, quote(cur.Name()), cur.Line()))
 	}
 	slices.SortStableFunc(errs, func(a, b *Error) int { return a.Line - b.Line })
 	return f, errs

@@ -55,7 +55,7 @@ type Target struct {
 // CodeMore is the code of the last finding in a shortened list.
 const CodeMore Code = "more"
 
-var findingCodes = []CodeInfo{{CodeMore, Warning, "more findings than are listed"}}
+var findingCodes = []CodeInfo{{CodeMore, Warning, "there are more findings than can be listed"}}
 
 // checks are the subjects of Check.
 var checks = []func(*checker){
@@ -109,7 +109,9 @@ func (c *checker) sortedFindings() []Finding {
 		}
 	}
 	if more > 0 {
-		return append(c.findings, Finding{Code: CodeMore, Severity: Warning, Message: fmt.Sprintf("and %d more", more), Remedy: "fix these, and check again"})
+		return append(c.findings,
+			Finding{Code: CodeMore, Severity: Warning, Message: fmt.Sprintf("and %d more", more),
+				Remedy: "Fix the problems listed above, then run the check again."})
 	}
 	return c.findings
 }

@@ -127,7 +127,7 @@ func (l *line) scan(raw string) *lineFault {
 		return &lineFault{at, "extra characters before or after closing bracket '}'"}
 	}
 	l.kind = junk
-	return &lineFault{start, "this line is neither a section nor KEY: VALUE"}
+	return &lineFault{start, "expected a section, a closing brace or a KEY: VALUE pair"}
 }
 
 // findMarks returns the index of the first "{", ":", "}" and NUL byte in text; -1 if
@@ -158,7 +158,7 @@ func checkLength(size int) *lineFault {
 	if size <= maxLine {
 		return nil
 	}
-	return &lineFault{maxLine, fmt.Sprintf("line too long: %d bytes, at most %d are read", size, maxLine)}
+	return &lineFault{maxLine, fmt.Sprintf("line too long: %d bytes (the maximum is %d)", size, maxLine)}
 }
 
 func trimBlanks(s string) string {

@@ -7,7 +7,7 @@ import (
 
 // ErrNotKnown is the error of Machine.Lookup if the machine was not asked about a name.
 // The name may have an address.
-var ErrNotKnown = errors.New("it is not known whether there is such a name")
+var ErrNotKnown = errors.New("cannot determine whether the host name exists")
 
 // Features of corosync after 3.1.10 (configure.ac) that its configuration depends on.
 const (

@@ -45,7 +45,8 @@ func (c *checker) checkSyntaxOlder() {
 }
 
 func (c *checker) reportCrash(l *line) {
-	c.report(CodeCrash, ByParser, l, "the end of a section that has another in it, on which corosync before 3.1.10 crashes", syntaxRemedies[CodeCrash])
+	c.report(CodeCrash, ByParser, l, "this section contains a nested section, which crashes corosync versions before 3.1.10",
+		syntaxRemedies[CodeCrash])
 }
 
 // olderRule returns the rule that a parser from 3.0 to 3.1.9 has for a value, if it

@@ -32,10 +32,10 @@ type KeyPath struct {
 // selectedBy has the sections that may exist several times without being merged. The value
 // says by what a path chooses one of them.
 var selectedBy = map[string]string{
-	"totem.interface":        "the number of the link",
-	"nodelist.node":          "the name or id of the node",
-	"logging.logger_subsys":  "its subsys",
-	"logging.logging_daemon": "its name",
+	"totem.interface":        "link number",
+	"nodelist.node":          "node name or id",
+	"logging.logger_subsys":  "subsystem name",
+	"logging.logging_daemon": "daemon name",
 }
 
 // Several returns the sections that a path chooses in brackets.
@@ -74,7 +74,7 @@ func cutLastName(path string) (before, last string) {
 func ParsePath(text string) (KeyPath, error) {
 	p, err := parsePath(text)
 	if err != nil {
-		return KeyPath{}, fmt.Errorf("%q is no path in corosync.conf: %w", text, err)
+		return KeyPath{}, fmt.Errorf("invalid key path %q: %w", text, err)
 	}
 	return p, nil
 }
@@ -83,11 +83,12 @@ func parsePath(text string) (KeyPath, error) {
 	before, after, brackets := strings.Cut(text, "[")
 	which, after, closed := strings.Cut(after, "]")
 	if brackets && (!closed || which == "" || after != "" && after[0] != '.') {
-		return KeyPath{}, errors.New("write SECTION[WHICH].KEY, as in nodelist.node[n2].ring0_addr")
+		return KeyPath{}, errors.New("expected SECTION[NAME].KEY, for example nodelist.node[n2].ring0_addr")
 	}
 	for name := range strings.SplitSeq(before+after, ".") {
 		if name == "" || !isName(name) {
-			return KeyPath{}, errors.New("write SECTION.KEY with names of letters, digits and _ / : -, as in totem.token")
+			return KeyPath{},
+				errors.New("expected SECTION.KEY, for example totem.token; names may contain only letters, digits and _ / : -")
 		}
 	}
 	p := KeyPath{section: before + after, which: which}
@@ -104,7 +105,8 @@ func parsePath(text string) (KeyPath, error) {
 		if outer == "nodelist.node" {
 			name = "NAME"
 		}
-		return KeyPath{}, fmt.Errorf("a section is chosen in brackets, by %s: %s", selectedBy[outer], KeyPath{section: outer, which: name, key: rest})
+		return KeyPath{},
+			fmt.Errorf("specify the %s in brackets, as in %s", selectedBy[outer], KeyPath{section: outer, which: name, key: rest})
 	}
 	return p, nil
 }
@@ -116,10 +118,10 @@ func checkBrackets(section, which, text string) error {
 	case selectedBy[section] == "" && meant != "":
 		return fmt.Errorf("did you mean %s?", meant+strings.TrimPrefix(text, section))
 	case selectedBy[section] == "":
-		return fmt.Errorf("there is but one section %s: leave out [%s]", section, which)
+		return fmt.Errorf("there is only one %s section, so omit [%s]", section, which)
 	case section == "totem.interface":
 		if n, err := strconv.ParseUint(which, 10, 8); err != nil || strconv.FormatUint(n, 10) != which {
-			return fmt.Errorf("%q is not the number of a link", which)
+			return fmt.Errorf("invalid link number %q", which)
 		}
 	}
 	return nil
@@ -152,7 +154,7 @@ func (p KeyPath) Key() (Key, bool) { return LookupKey(p.section, p.key) }
 // the value in the release. File.Set itself refuses only what corosync's parser refuses.
 func (p KeyPath) Check(value string, r Release) error {
 	if p.key == "" {
-		return fmt.Errorf("%s is a section: name a key in it", p)
+		return fmt.Errorf("%s is a section; specify one of its keys", p)
 	}
 	k, ok := p.Key()
 	if !ok {
@@ -161,11 +163,11 @@ func (p KeyPath) Check(value string, r Release) error {
 	if p.section == "totem.interface" && p.which != "" {
 		number, _ := LookupKey(p.section, "linknumber")
 		if want := number.acceptedInsteadOf(p.which, r); want != "" {
-			return fmt.Errorf("the number of a link is %s, not %s", want, p.which)
+			return fmt.Errorf("invalid link number %s; expected %s", p.which, want)
 		}
 	}
 	if want := k.acceptedInsteadOf(value, r); want != "" {
-		return fmt.Errorf("%s takes %s, not %q", p, want, value)
+		return fmt.Errorf("invalid value %q for %s; expected %s", value, p, want)
 	}
 	return nil
 }
@@ -198,7 +200,7 @@ func (p KeyPath) unknownKeyError() error {
 	if meant == "" {
 		meant = elsewhere
 	}
-	fault := fmt.Sprintf("%s is not one of corosync's keys", p)
+	fault := fmt.Sprintf("unknown corosync key %s", p)
 	if meant == "" {
 		return errors.New(fault)
 	}

@@ -65,7 +65,7 @@ func ParseRelease(s string) (Release, error) {
 	if i := slices.Index(releaseNames, s); i > 0 {
 		return Release(i), nil
 	}
-	return 0, fmt.Errorf("%q is no release of corosync whose configuration is known: 2.4, 3.0 or 3.1", s)
+	return 0, fmt.Errorf("unsupported corosync version %q; expected 2.4, 3.0 or 3.1", s)
 }
 
 // hintRelease says that a file seems to be for an older corosync.
@@ -80,8 +80,8 @@ func (c *checker) hintRelease() {
 		return
 	}
 	c.findings = slices.Insert(c.findings, 0, Finding{Code: CodeOtherRelease, Severity: Warning,
-		Message: fmt.Sprintf("the file seems to be for corosync 2.4: see line %d, %s", l.num, quote(strings.TrimSpace(l.raw))),
-		Remedy:  "check it for that release (--for 2.4), or rewrite it for corosync 3"})
+		Message: fmt.Sprintf("the file appears to be written for corosync 2.4 (line %d: %s)", l.num, quote(strings.TrimSpace(l.raw))),
+		Remedy:  "Use --for 2.4 to check the file against that version, or convert it for corosync 3."})
 }
 
 // GuessRelease returns the release for which the file seems to be written. That is 2.4 if

@@ -33,7 +33,7 @@ var (
 	i32 = integerIn(math.MinInt32, math.MaxInt32)
 	u64 = rule{"unsigned integer", func(s string) bool { _, ok := parseUnsigned(s); return ok }}
 
-	dscp = rule{"number (0..63) or symbolical dscp value", isDSCP}
+	dscp = rule{"a number from 0 to 63 or a DSCP name", isDSCP}
 )
 
 // The models of all builds of libknet. A node may support fewer: corosync asks the libknet
@@ -131,7 +131,8 @@ func isDSCP(s string) bool {
 func checkName(name string) string {
 	name = name[:min(len(name), maxName-1)]
 	if len(name) < minName || !isName(name) {
-		return fmt.Sprintf("can't store key %s: its full name must have at least %d characters, and only letters, digits and . _ / : -", quote(name), minName)
+		return fmt.Sprintf("invalid key name %s; the full name must have at least %d characters and use only letters, digits and . _ / : -",
+			quote(name), minName)
 	}
 	return ""
 }
@@ -156,10 +157,10 @@ var inName = func() (is [256]bool) {
 // checkSection says why corosync refuses to begin s.
 func (s *Section) checkSection() string {
 	if s.hasTooLongPath() {
-		return "start of section makes total cmap path too long"
+		return "the full path of this section is too long for cmap"
 	}
 	if s.rulesPath == "uidgid" && s.path != "uidgid" || s.rulesPath == "totem.interface.member" && s.path != "totem.interface.member" {
-		return "subsections are not allowed within " + s.rulesPath + " section"
+		return fmt.Sprintf("subsections are not allowed within a %s section", s.rulesPath)
 	}
 	return ""
 }
@@ -175,18 +176,18 @@ func (s *Section) checkOption(key, value string) (Code, string) {
 		return "", ""
 	}
 	if len(s.path)+len(key)+1 >= maxName {
-		return CodeNotAllowed, "new key makes total cmap path too long"
+		return CodeNotAllowed, "the full path of this key is too long for cmap"
 	}
 	switch s.rulesPath {
 	case "uidgid":
 		// Only the node can look up user and group names.
 		if key != "uid" && key != "gid" {
-			return CodeNotAllowed, "uidgid: only uid and gid are allowed items"
+			return CodeNotAllowed, "only uid and gid are allowed in a uidgid section"
 		}
 		return "", ""
 	case "totem.interface.member":
 		if key != "memberaddr" {
-			return CodeNotAllowed, "only memberaddr is allowed in member section"
+			return CodeNotAllowed, "only memberaddr is allowed in a member section"
 		}
 		return "", ""
 	}

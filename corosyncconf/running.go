@@ -60,7 +60,7 @@ func fileOfCmap(db map[string]string, r Release, skip func(key string) bool) *Fi
 	}
 	var text strings.Builder
 	top.writeTo(&text)
-	f, _ := Parse("what runs", []byte(text.String()))
+	f, _ := Parse("running configuration", []byte(text.String()))
 	return f
 }
 

@@ -19,7 +19,7 @@ import (
 // than 510 bytes, and a word where corosync expects a number.
 func (s *Section) Set(key, value string) error {
 	if err := s.setKey(key, value); err != nil {
-		return fmt.Errorf("set %s: %w", key, err)
+		return fmt.Errorf("cannot set %s: %w", key, err)
 	}
 	return nil
 }
@@ -36,9 +36,9 @@ func (s *Section) setKey(key, value string) error {
 	case key == "":
 		return errors.New("key name can't be empty")
 	case strings.ContainsAny(value, "\n\r\x00"):
-		return fmt.Errorf("value %s contains a line break or a NUL byte, and a value is one line", shown)
+		return fmt.Errorf("value %s must not contain a line break or a NUL byte", shown)
 	case strings.Contains(value, "{"):
-		return fmt.Errorf("value %s contains '{', which corosync takes for the start of a section", shown)
+		return fmt.Errorf("value %s must not contain '{', which corosync treats as the start of a section", shown)
 	}
 	if msg := s.parserRefusal(key, value); msg != "" {
 		return errors.New(msg)
@@ -65,7 +65,7 @@ func (s *Section) setKey(key, value string) error {
 		return err
 	}
 	if l.kind != option || l.keyText() != key || l.valueText() != value {
-		return fmt.Errorf("%s would be read back as something else", quote(key+": "+value))
+		return fmt.Errorf("corosync would not parse %s as written", quote(key+": "+value))
 	}
 	if old != nil {
 		l.num = old.num
@@ -101,7 +101,7 @@ func newLine(raw, eol string) (*line, error) {
 		return nil, errors.New(bad.msg)
 	}
 	if strings.ContainsAny(raw, "\n\r") {
-		return nil, errors.New("a line break would be read back as something else")
+		return nil, errors.New("line breaks are not allowed")
 	}
 	return &l, nil
 }

@@ -21,14 +21,14 @@ import (
 // sections. KeyPath.Check finds keys and values that make no sense.
 func (f *File) Set(p KeyPath, value string) error {
 	if err := f.setPath(p, value); err != nil {
-		return fmt.Errorf("set %s: %w", p, err)
+		return fmt.Errorf("cannot set %s: %w", p, err)
 	}
 	return nil
 }
 
 func (f *File) setPath(p KeyPath, value string) error {
 	if p.key == "" {
-		return errors.New("it is a section, and only keys have values")
+		return errors.New("the path refers to a section, not a key")
 	}
 	at, parts, err := f.findSections(p)
 	missing := errors.Is(err, ErrNoNode)
@@ -38,7 +38,7 @@ func (f *File) setPath(p KeyPath, value string) error {
 	if _, id := parseInteger(p.which); missing && p.section == "nodelist.node" && p.key != "name" && !id {
 		name := p
 		name.key = "name"
-		return fmt.Errorf("%w; to add it, set its name first: %s %s", err, name, p.which)
+		return fmt.Errorf("%w; to add the node, first set %s to %s", err, name, p.which)
 	}
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (f *File) setPath(p KeyPath, value string) error {
 	to := parts[0]
 	switch lines := f.effectiveSettingsAt(at, p.key); {
 	case len(lines) > 1:
-		return fmt.Errorf("it is there %d times, and every line counts", len(lines))
+		return fmt.Errorf("the key appears %d times, and corosync uses all of the values", len(lines))
 	case len(lines) == 1:
 		to = lines[0].section
 	}
@@ -57,7 +57,7 @@ func (f *File) setPath(p KeyPath, value string) error {
 		return to.setKey(p.key, value)
 	}
 	if len(parts) > 1 {
-		return fmt.Errorf("it is in %d sections, the first on line %d, the last on line %d: make one of them first",
+		return fmt.Errorf("the settings are spread over %d sections (first on line %d, last on line %d); merge them first",
 			len(parts), parts[0].Line(), parts[len(parts)-1].Line())
 	}
 	after := f.Clone()
@@ -65,7 +65,7 @@ func (f *File) setPath(p KeyPath, value string) error {
 		return err
 	}
 	if len(after.selectorsOf(p.section)) < len(f.selectorsOf(p.section)) {
-		return errors.New("it would become one with another section")
+		return errors.New("another section already uses this value")
 	}
 	return to.setKey(p.key, value)
 }
@@ -103,12 +103,12 @@ func (f *File) selectorsOf(section string) map[string]bool {
 // setInNewSection sets a key in a section that is missing.
 func (f *File) setInNewSection(p KeyPath, value string) error {
 	if selectableSection(p.section) != "" && p.which == "" {
-		return fmt.Errorf("which one? There is none yet: name it in brackets, by %s", selectedBy[selectableSection(p.section)])
+		return fmt.Errorf("no such section exists yet; to create one, specify the %s in brackets", selectedBy[selectableSection(p.section)])
 	}
 	s, made, err := f.addSections(p)
 	if err == nil {
 		if had, ok := s.Get(p.key); p.isSelector() && ok && had != value {
-			err = fmt.Errorf("there is no %s", KeyPath{p.section, p.which, ""})
+			err = fmt.Errorf("%s does not exist", KeyPath{p.section, p.which, ""})
 		} else {
 			err = s.setKey(p.key, value)
 		}
@@ -191,7 +191,7 @@ func (f *File) selectingKeys(p KeyPath) settings {
 func (f *File) Unset(p KeyPath) (bool, error) {
 	found, err := f.unsetPath(f.orSection(p))
 	if err != nil {
-		return false, fmt.Errorf("remove %s: %w", p, err)
+		return false, fmt.Errorf("cannot remove %s: %w", p, err)
 	}
 	return found, nil
 }
@@ -219,7 +219,7 @@ func (f *File) unsetPath(p KeyPath) (bool, error) {
 		return false, err
 	}
 	if len(parts) > mostRepeats || p.key != "" && countLines(parts, p.key) > mostRepeats {
-		return false, fmt.Errorf("it is there more than %d times: no corosync.conf has that", mostRepeats)
+		return false, fmt.Errorf("too many occurrences (more than %d)", mostRepeats)
 	}
 	if p.isSelector() {
 		after := f.Clone()
@@ -231,7 +231,8 @@ func (f *File) unsetPath(p KeyPath) (bool, error) {
 			s.Unset(p.key)
 		}
 		if !maps.Equal(after.selectorsOf(p.section), f.selectorsOf(p.section)) {
-			return false, fmt.Errorf("without it the section is another one: remove %s as a whole", KeyPath{p.section, p.which, ""})
+			return false,
+				fmt.Errorf("this key identifies the section; remove the entire %s section instead", KeyPath{p.section, p.which, ""})
 		}
 	}
 	found := false

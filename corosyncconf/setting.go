@@ -252,7 +252,7 @@ func (f *File) findSections(p KeyPath) (at sectionID, parts []*Section, err erro
 		for _, at := range found {
 			names = append(names, at.keyPath(labels, p.key).String())
 		}
-		return at, nil, fmt.Errorf("which one? It could be %s", joinFew(names, "or"))
+		return at, nil, fmt.Errorf("ambiguous path; it could refer to %s", joinFew(names, "or"))
 	}
 	if len(found) == 1 {
 		at = found[0]
@@ -274,12 +274,12 @@ func (f *File) findNodes(which string) ([]string, error) {
 	}
 	labels := f.nodeLabels()
 	if len(labels) == 0 {
-		return nil, errNoNode{which, "it is empty"}
+		return nil, errNoNode{which, "the nodelist is empty"}
 	}
 	if meant := text.ClosestWord(which, labels); meant != "" {
 		return nil, errNoNode{which, "did you mean " + meant + "?"}
 	}
-	return nil, errNoNode{which, "it has " + joinFew(labels, "and")}
+	return nil, errNoNode{which, "known nodes: " + joinFew(labels, "and")}
 }
 
 // ErrNoNode means that the nodelist does not have the node in a path.
@@ -289,7 +289,7 @@ var ErrNoNode = errors.New("no such node")
 type errNoNode struct{ node, instead string }
 
 func (e errNoNode) Error() string {
-	return fmt.Sprintf("no node %s in the nodelist: %s", e.node, e.instead)
+	return fmt.Sprintf("node %s is not in the nodelist (%s)", e.node, e.instead)
 }
 
 // Is reports whether err is ErrNoNode.
