@@ -31,7 +31,7 @@ func ParseCmap(out []byte) (Cmap, error) {
 		line = strings.TrimSuffix(line, "\n")
 		key, v, err := parseKey(line)
 		if err != nil {
-			return nil, fmt.Errorf("parse corosync-cmapctl output: line %q: %w", line, err)
+			return nil, fmt.Errorf("cannot parse corosync-cmapctl output: line %q: %w", line, err)
 		}
 		c[key] = v
 	}
@@ -42,11 +42,11 @@ func parseKey(line string) (string, Value, error) {
 	key, rest, _ := strings.Cut(line, " (")
 	kind, text, ok := strings.Cut(rest, ")")
 	if !ok || key == "" {
-		return "", Value{}, errors.New("not a key with a type")
+		return "", Value{}, errors.New("expected a key followed by its type")
 	}
 	text, hasValue := strings.CutPrefix(text, " = ")
 	if !hasValue && (kind != "bin" || text != "") {
-		return "", Value{}, errors.New("no value")
+		return "", Value{}, errors.New("missing value")
 	}
 	var err error
 	switch {

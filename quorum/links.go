@@ -75,7 +75,7 @@ var (
 func ParseLinks(out []byte) (Links, error) {
 	l, err := parseLinks(string(out))
 	if err != nil {
-		return Links{}, fmt.Errorf("parse corosync-cfgtool output: %w", err)
+		return Links{}, fmt.Errorf("cannot parse corosync-cfgtool output: %w", err)
 	}
 	return l, nil
 }
@@ -106,7 +106,7 @@ func parseLinks(out string) (Links, error) {
 			link = &l.Links[len(l.Links)-1]
 			link.Number, err = strconv.Atoi(m[1])
 		} else if !isHeading(line) {
-			err = errors.New("unexpected")
+			err = errors.New("unexpected format")
 		}
 		if err != nil {
 			return Links{}, fmt.Errorf("line %q: %w", line, err)
@@ -114,9 +114,9 @@ func parseLinks(out string) (Links, error) {
 	}
 	switch {
 	case !local:
-		return Links{}, errors.New("no local node id")
+		return Links{}, errors.New("the local node id is missing")
 	case !complete():
-		return Links{}, fmt.Errorf("link %d is incomplete", link.Number)
+		return Links{}, fmt.Errorf("the entry for link %d is incomplete", link.Number)
 	}
 	return l, nil
 }
@@ -176,7 +176,7 @@ func (l *Link) readLine(line string, local uint32) error {
 		l.Faulty = strings.Contains(m[1], "FAULTY")
 		return nil
 	}
-	return errors.New("unexpected")
+	return errors.New("unexpected format")
 }
 
 // addPeer reads what follows node in a peer's line: "id:  1:\tconnected", and
@@ -186,7 +186,7 @@ func (l *Link) addPeer(rest string, local uint32) error {
 	number, state, ok := strings.Cut(strings.TrimLeft(strings.TrimPrefix(rest, ":"), " "), ":\t")
 	id, err := parseID(number)
 	if !ok || number == "" || strings.Trim(number, "0123456789") != "" {
-		return errors.New("unexpected")
+		return errors.New("unexpected format")
 	}
 	p := Peer{State: peerState(state)}
 	if isID {

@@ -42,7 +42,7 @@ var (
 func ParsePeers(out []byte) (Peers, error) {
 	p, err := parsePeers(string(out))
 	if err != nil {
-		return Peers{}, fmt.Errorf("parse corosync-cfgtool output: %w", err)
+		return Peers{}, fmt.Errorf("cannot parse corosync-cfgtool output: %w", err)
 	}
 	return p, nil
 }
@@ -70,7 +70,7 @@ func parsePeers(out string) (Peers, error) {
 		} else if line == "" {
 			open = false
 		} else {
-			err = errors.New("unexpected")
+			err = errors.New("unexpected format")
 		}
 		if err != nil {
 			return Peers{}, fmt.Errorf("line %q: %w", line, err)
@@ -78,9 +78,9 @@ func parsePeers(out string) (Peers, error) {
 	}
 	switch {
 	case !local:
-		return Peers{}, errors.New("no local node id")
+		return Peers{}, errors.New("the local node id is missing")
 	case open:
-		return Peers{}, fmt.Errorf("node %d is incomplete", p.Reachable[len(p.Reachable)-1].NodeID)
+		return Peers{}, fmt.Errorf("the entry for node %d is incomplete", p.Reachable[len(p.Reachable)-1].NodeID)
 	}
 	return p, nil
 }

@@ -58,7 +58,7 @@ var notCasting = regexp.MustCompile(` \(votes (\d+)\)$`)
 func ParseStatus(out []byte) (Status, error) {
 	s, err := parseStatus(string(out))
 	if err != nil {
-		return Status{}, fmt.Errorf("parse corosync-quorumtool output: %w", err)
+		return Status{}, fmt.Errorf("cannot parse corosync-quorumtool output: %w", err)
 	}
 	return s, nil
 }
@@ -96,7 +96,7 @@ func parseStatus(out string) (Status, error) {
 		return Status{}, fields.err
 	}
 	if !hasMembers {
-		return Status{}, errors.New("no membership information")
+		return Status{}, errors.New("the membership information is missing")
 	}
 	return s, s.addMembers(membership)
 }
@@ -105,11 +105,11 @@ func parseStatus(out string) (Status, error) {
 func (s *Status) addMembers(table string) error {
 	lines := strings.Split(strings.TrimSuffix(table, "\n"), "\n")
 	if len(lines) < 2 {
-		return errors.New("no membership table")
+		return errors.New("the membership table is missing")
 	}
 	columns := strings.Join(strings.Fields(lines[1]), " ")
 	if columns != "Nodeid Votes Name" && columns != "Nodeid Votes Qdevice Name" {
-		return fmt.Errorf("membership table with columns %q", lines[1])
+		return fmt.Errorf("unexpected columns in the membership table: %q", lines[1])
 	}
 	s.Members = make([]Member, 0, len(lines)-2)
 	for _, line := range lines[2:] {
@@ -117,11 +117,11 @@ func (s *Status) addMembers(table string) error {
 			continue
 		}
 		if err := s.addRow(line, columns == "Nodeid Votes Qdevice Name"); err != nil {
-			return fmt.Errorf("membership row %q: %w", line, err)
+			return fmt.Errorf("invalid membership row %q: %w", line, err)
 		}
 	}
 	if len(s.Members) != s.Nodes {
-		return fmt.Errorf("%d members listed of %d", len(s.Members), s.Nodes)
+		return fmt.Errorf("the number of listed members (%d) does not match the node count (%d)", len(s.Members), s.Nodes)
 	}
 	return nil
 }
@@ -141,11 +141,11 @@ func (s *Status) addRow(line string, qdevice bool) error {
 	}
 	id, err := strconv.ParseUint(cell(), 0, 32)
 	if err != nil {
-		return errors.New("no node id")
+		return errors.New("missing or invalid node id")
 	}
 	votes, err := strconv.ParseUint(cell(), 10, 31)
 	if err != nil {
-		return errors.New("no votes")
+		return errors.New("missing or invalid vote count")
 	}
 	state := ""
 	if qdevice {
@@ -161,7 +161,7 @@ func (s *Status) addRow(line string, qdevice bool) error {
 		}
 		return err
 	case qdevice && state == "":
-		return errors.New("no quorum device state")
+		return errors.New("missing quorum device state")
 	}
 	m := Member{NodeID: uint32(id), Votes: int(votes), Qdevice: state, Name: rest}
 	if m.NodeID == s.NodeID {
@@ -199,7 +199,7 @@ func statusFields(head string) (*labelledValues, error) {
 func (l *labelledValues) textOf(label string) string {
 	value, ok := l.values[label]
 	if !ok && l.err == nil {
-		l.err = fmt.Errorf("no %q line", label+":")
+		l.err = fmt.Errorf("the %q line is missing", label+":")
 	}
 	return value
 }
@@ -215,6 +215,6 @@ func (l *labelledValues) numberOf(label string) int {
 
 func (l *labelledValues) reportInvalid(label, value string) {
 	if l.err == nil {
-		l.err = fmt.Errorf("line %q with value %q", label+":", value)
+		l.err = fmt.Errorf("the %q line has an invalid value: %q", label+":", value)
 	}
 }
