@@ -14,7 +14,6 @@ import (
 	"clusterctl/internal/lists"
 	"clusterctl/internal/op"
 	"clusterctl/internal/risk"
-	"clusterctl/internal/text"
 )
 
 // drain moves the work of one node after the other to the other nodes. HA moves its guests beside the others.
@@ -37,33 +36,35 @@ func (b builder) markDrained() []node.Step {
 	if b.Purpose != risk.Drain || b.v.Node(b.Nodes[0]).Facts.IsDrainedByHand {
 		return nil
 	}
-	mark := b.step("mark", node.ClassPrepare, "note that %s is drained", op.MarkDrained(true))
+	mark := b.step("mark", node.ClassPrepare, "mark %s as drained", op.MarkDrained(true))
 	mark.Undo = []node.Act{node.ActOn(b.Nodes, op.MarkDrained(false))}
 	return []node.Step{mark}
 }
 
 // drainManager returns the steps that begin standby or maintenance mode, and wait for its effect.
 func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
-	var mode, work string
+	var mode, phase, waiting string
 	var wait []node.Op
 	switch {
 	case b.usesHA(n): // without quorum, as after a boot, HA is at rest although its guests have not left
-		mode, work, wait = "maintenance mode", "HA guests", []node.Op{op.AwaitWritable(), op.AwaitHASettled()}
+		mode, wait = "put %s in maintenance mode", []node.Op{op.AwaitWritable(), op.AwaitHASettled()}
+		phase, waiting = "put %s in maintenance mode and migrate its HA guests", "wait for HA guests to move off %s"
 	case pacemaker.Runs(n.Facts):
-		mode, work, wait = "standby", "resources", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
+		mode, wait = "put %s in standby", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
+		phase, waiting = "put %s in standby and move its resources to other nodes", "wait for resources to move off %s"
 		if b.Updates {
 			wait = append(wait, op.NoteResourceUnits())
 		}
 	default:
 		return nil, nil
 	}
-	first := b.guarded(b.step("drain", node.ClassPrepare, "put %s into "+mode, append(b.reviveOps(), op.Drain())...))
+	first := b.guarded(b.step("drain", node.ClassPrepare, mode, append(b.reviveOps(), op.Drain())...))
 	if first.Asks == nil && b.usesHA(n) { // a replicated guest may have arrived while the plan waited
 		first.Asks = &b.Stop
 	}
 	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(op.Undrain(op.ByThisOperation)))
-	last := b.step("drained", node.ClassPrepare, "wait until the "+work+" have left %s", wait...)
-	phase := first.What + ", and move its " + work + " away"
+	last := b.step("drained", node.ClassPrepare, waiting, wait...)
+	phase = fmt.Sprintf(phase, problem.AndList(b.Nodes))
 	return view.InPhase(phase, first), view.InPhase(phase, last)
 }
 
@@ -106,7 +107,7 @@ func (b builder) stopHAAgain() []node.Step {
 	if b.Nodes = pve.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
 		return nil
 	}
-	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still off on %s", pve.ReleaseWatchdogOps(b.v)...)
+	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still stopped on %s", pve.ReleaseWatchdogOps(b.v)...)
 	if b.IsTurn && b.Purpose != risk.Disconnect { // the verdict may wait, and HA should be off before the votes are counted
 		step.Asks = b.question()
 	}
@@ -139,7 +140,7 @@ func (b builder) stopPacemaker() []node.Step {
 		id = "pacemaker"
 	}
 	stop := node.Step{
-		ID: id, What: "stop pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
+		ID: id, What: "stop Pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
 		Do:   node.ActOn(nodes, op.StopUnit(pacemaker.Unit)),
 		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, lists.Without(nodes, b.outdated()), b.ID != "")...),
 	}
@@ -149,7 +150,7 @@ func (b builder) stopPacemaker() []node.Step {
 	if b.pauses() {
 		return []node.Step{b.guarded(stop)} // the drain has waited for the resources
 	}
-	idle := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait until pacemaker is idle on the other nodes", nodes)
+	idle := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait for Pacemaker to become idle on the other nodes", nodes)
 	return view.InPhase(stop.What, append([]node.Step{stop}, idle...)...)
 }
 
@@ -170,9 +171,9 @@ func (b builder) stopCorosync() []node.Step {
 	stop.Do.Want, stop.Asks = b.Gone, b.question()
 	switch {
 	case b.Purpose == risk.Rejoin:
-		stop.What += fmt.Sprintf(", %s apart from the others", text.SingularOrPlural(len(b.Nodes), "which is", "which are"))
+		stop.What += " (cut off from the cluster)"
 	case b.IsWholeCluster && b.ComesBack():
-		stop.What += " (the whole cluster is down)"
+		stop.What += " (the whole cluster goes down)"
 	case !b.IsWholeCluster && (!b.GivesUpVotes() || b.KeepsVotes):
 		stop.Do.Leave = b.ids()
 	}
@@ -269,7 +270,7 @@ func StraySteps(v *view.View, r Request) []node.Step {
 	if !b.Updates || len(b.pacemakerNodes()) == 0 {
 		return nil
 	}
-	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resource runs on %s", op.StopStrayResources())}
+	return []node.Step{b.step("strays", node.ClassPrepare, "check that no resources are running on %s", op.StopStrayResources())}
 }
 
 // GuestSteps wait for the tasks of Proxmox VE's guests, shut down those that stay, and fail for one that has arrived since

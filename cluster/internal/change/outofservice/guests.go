@@ -42,7 +42,7 @@ func (b builder) noteGuests() []node.Step {
 		return nil
 	}
 	visitors := b.guestsWhere(func(g risk.Guest) bool { return g.IsMigrated() && pve.IsDisplacedFromOther(b.v, g.From, g.ID) })
-	note := b.guarded(b.step("guests", node.ClassPrepare, "prepare the record of the guests of %s", op.AdoptGuests(guestIDs(visitors))))
+	note := b.guarded(b.step("guests", node.ClassPrepare, "set up guest tracking on %s", op.AdoptGuests(guestIDs(visitors))))
 	note.Undo = b.ownUndo(append([]node.Act{b.reviveAct()}, b.returnActs()...)...)
 	return view.InPhase(note.What, b.awaitTasks("tasks"), note)
 }
@@ -59,9 +59,10 @@ func (b builder) migrateAway() []node.Step {
 	}
 	away := b.step("migrate", node.ClassPrepare, "migrate guests away from %s", op.MigrateGuests(m))
 	away.Undo = b.ownUndo(b.haltActs()...)
-	arrived := b.step("arrived", node.ClassPrepare, "check that the guests of %s run on their targets",
+	arrived := b.step("arrived", node.ClassPrepare, "check that the guests from %s are running on their target nodes",
 		op.RunGuests(guestIDs(b.guestsWhere(func(g risk.Guest) bool { return g.IsMigrated() && g.Effect != risk.Offline }))))
-	alive := b.step("alive", node.ClassPrepare, "check that no guest of %s has crashed on its target", op.CheckGuestsAlive(guestIDs(guests)))
+	alive := b.step("alive", node.ClassPrepare, "check that no guest from %s has crashed after migration",
+		op.CheckGuestsAlive(guestIDs(guests)))
 	arrived.Do.Nodes, alive.Do.Nodes = b.targets(), b.targets()
 	return view.InPhase(away.What, away, arrived, alive)
 }
@@ -81,13 +82,14 @@ func (b builder) clearGuests() []node.Step {
 	if !b.tendsGuests() || b.SparesMachine {
 		return nil
 	}
-	guests, format := b.guestsToShutDown(), "shut down the guests that stay on %s"
+	guests, format := b.guestsToShutDown(), "shut down the guests remaining on %s"
 	stop, lastCheck := op.StopGuests(guests, b.GuestTimeout), op.CheckNoOtherGuests(nil)
 	if len(guests) == 0 {
 		return b.checkGuests("last", lastCheck)
 	}
 	if b.MayStayUp {
-		format, stop, lastCheck = format+", if it needs a reboot", op.StopGuestsForReboot(guests, b.GuestTimeout), op.CheckNoGuestsForReboot(guests)
+		format = "shut down the guests remaining on %s if a reboot is required"
+		stop, lastCheck = op.StopGuestsForReboot(guests, b.GuestTimeout), op.CheckNoGuestsForReboot(guests)
 	}
 	shutdown := b.step("shutdown", node.ClassStop, format, stop)
 	shutdown.Undo = b.ownUndo(b.haltActs()...)
@@ -96,7 +98,7 @@ func (b builder) clearGuests() []node.Step {
 }
 
 func (b builder) checkGuests(name string, check node.Op) []node.Step {
-	only := b.step(name+"-guests", node.ClassPrepare, "check that no other guests than planned run on %s", check)
+	only := b.step(name+"-guests", node.ClassPrepare, "check that no unexpected guests are running on %s", check)
 	return view.InPhase(only.What, b.awaitTasks(name+"-tasks"), only)
 }
 
@@ -112,7 +114,7 @@ func (b builder) migrateBack() []node.Step {
 // returnSteps start the guests that have stayed on the node, migrate the others back, and check that all of them run.
 // One node sends at a time, so that Parallel holds.
 func (b builder) returnSteps(stayed []string, away map[string][]string, revive node.Op) []node.Step {
-	last := b.step("revive", node.ClassStart, "start the guests of %s that clusterctl has shut down", revive)
+	last := b.step("revive", node.ClassStart, "start the guests that clusterctl shut down on %s", revive)
 	if len(away) == 0 {
 		return []node.Step{last}
 	}
@@ -127,7 +129,7 @@ func (b builder) returnSteps(stayed []string, away map[string][]string, revive n
 	if len(stayed) == 0 {
 		return steps
 	}
-	return append([]node.Step{b.step("stayed", node.ClassStart, "start the guests that have stayed on %s", op.RunGuests(stayed))}, steps...)
+	return append([]node.Step{b.step("stayed", node.ClassStart, "start the guests that remained on %s", op.RunGuests(stayed))}, steps...)
 }
 
 func (b builder) returnOp(ids []string) node.Op {
@@ -187,5 +189,6 @@ func (b builder) returnDisplaced() []node.Step {
 	if len(away) == 0 {
 		return steps
 	}
-	return append([]node.Step{b.step("writable", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable(), op.AdoptGuests(nil))}, steps...)
+	writable := b.step("writable", node.ClassStart, "wait for /etc/pve to become writable on %s", op.AwaitWritable(), op.AdoptGuests(nil))
+	return append([]node.Step{writable}, steps...)
 }

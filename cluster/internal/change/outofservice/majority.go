@@ -26,7 +26,7 @@ func (b builder) addSpareVote() []node.Step {
 	}
 	holder, vote := b.spareVote()
 	return []node.Step{{
-		ID: b.stepID("majority"), What: fmt.Sprintf("give %s a spare vote, so that it keeps quorum without %s", holder, b.Nodes[0]),
+		ID: b.stepID("majority"), What: fmt.Sprintf("give %s a spare vote so that it keeps quorum without %s", holder, b.Nodes[0]),
 		Class: node.ClassPrepare,
 		Do:    node.Act{Nodes: []string{holder}, Ops: []node.Op{op.AddSpareVote(vote)}, Want: b.wantExpected(2*vote.Votes + 1)},
 		Undo:  b.ownUndo(b.dropSpareVoteActs()...),
@@ -39,7 +39,7 @@ func (b builder) dropSpareVote() []node.Step {
 	}
 	holder, vote := b.spareVote()
 	return []node.Step{{
-		ID: b.stepID("parity"), What: "take the spare vote from " + holder, Class: node.ClassPrepare,
+		ID: b.stepID("parity"), What: "remove the spare vote from " + holder, Class: node.ClassPrepare,
 		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Want: b.wantExpected(2 * vote.Votes)},
 	}}
 }

@@ -34,7 +34,7 @@ func ReleaseOp() node.Op { return op.ReleaseAllUnits() }
 // give the nodes no work while their return may be rolled back, even after a reboot. Guests with onboot start with quorum.
 func ReleaseCorosyncStep(v *view.View, id string, names []string) node.Step {
 	return node.Step{
-		ID: id, What: "let corosync start again on " + problem.AndList(names), Class: node.ClassPrepare,
+		ID: id, What: "allow corosync to start again on " + problem.AndList(names), Class: node.ClassPrepare,
 		Do:   node.ActOn(names, op.ReleaseUnits(membershipUnits)),
 		Undo: []node.Act{node.ActOn(names, HoldOp(v, names), op.StopUnit("corosync"))},
 	}
@@ -47,7 +47,7 @@ func ReleaseStep(names, witnesses []string) node.Step {
 		release.Ops = append(release.Ops, op.ReleaseAllUnits().On(name))
 	}
 	return node.Step{
-		ID: "unpark", What: "let all services of the cluster start again on " + problem.AndList(names), Class: node.ClassPrepare, Do: release,
+		ID: "unpark", What: "allow all cluster services to start again on " + problem.AndList(names), Class: node.ClassPrepare, Do: release,
 	}
 }
 

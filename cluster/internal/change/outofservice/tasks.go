@@ -38,7 +38,7 @@ func (b builder) protectTasks(name string) []node.Step {
 	if b.Purpose == risk.Leave {
 		check = op.CheckNoNewGuests(pve.GuestsAtHome(b.v, b.Nodes))
 	}
-	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no guest has arrived on %s", check))
+	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no new guests have arrived on %s", check))
 }
 
 // MigrationSteps wait for the migrations that involve nodes, before steps that must run even if the wait fails.
@@ -81,11 +81,11 @@ func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 }
 
 func (b builder) awaitTasks(name string) node.Step {
-	return b.stepOnMembers(name, "wait for the tasks that involve %s", op.AwaitTasks(b.Nodes))
+	return b.stepOnMembers(name, "wait for tasks involving %s to finish", op.AwaitTasks(b.Nodes))
 }
 
 func (b builder) awaitMigrations(name string) node.Step {
-	return b.stepOnMembers(name, "wait for the migrations that involve %s", op.AwaitMigrations(b.Nodes))
+	return b.stepOnMembers(name, "wait for migrations to or from %s to finish", op.AwaitMigrations(b.Nodes))
 }
 
 // stepOnMembers takes all members, because a migration is a task only on its source node.

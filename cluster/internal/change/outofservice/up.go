@@ -1,6 +1,7 @@
 package outofservice
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -30,10 +31,10 @@ func (b builder) startCorosync() []node.Step {
 		most := *b.Back
 		most.Most = true
 		return view.InPhase(start.What, start, node.Step{
-			ID: "form", What: "wait until they form one cluster", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Want: &most},
+			ID: "form", What: "wait for the cluster to form", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Want: &most},
 		})
 	case b.pauses():
-		start.What += ", and wait for all links"
+		start.What += " and wait for all links to come up"
 		if len(b.deviceNodes()) > 0 { // Back has its vote
 			start.Do.Ops = append(start.Do.Ops, op.StartUnit(companion.QdeviceUnit))
 		}
@@ -155,7 +156,7 @@ func checkUnitRuns(unit string, nodes []string) []node.Step {
 		return nil
 	}
 	return []node.Step{{
-		ID: "rest-" + unit, What: "check that " + unit + " runs on " + problem.AndList(nodes), Class: node.ClassStart,
+		ID: "rest-" + unit, What: fmt.Sprintf("check that %s is running on %s", unit, problem.AndList(nodes)), Class: node.ClassStart,
 		Do: node.ActOn(nodes, op.StartUnit(unit)),
 	}}
 }
@@ -164,7 +165,7 @@ func checkUnitRuns(unit string, nodes []string) []node.Step {
 func (b builder) awaitPmxcfs() []node.Step {
 	switch {
 	case b.pauses() && b.v.IsPVE():
-		return []node.Step{b.step("pmxcfs", node.ClassStart, "wait for /etc/pve on %s", op.AwaitWritable())}
+		return []node.Step{b.step("pmxcfs", node.ClassStart, "wait for /etc/pve to become writable on %s", op.AwaitWritable())}
 	case b.Back == nil || !b.Back.Quorate || b.IsWholeCluster && !b.IsTurn:
 		return nil
 	}
@@ -199,7 +200,7 @@ func (b builder) endOwnDrain(n *view.Node) []node.Step {
 	case !b.usesHA(n) && !pacemaker.Runs(n.Facts):
 		return nil
 	case pacemaker.IsInStandby(n) || pve.ReadHA(b.v).IsInMaintenance(n.Name):
-		format = "leave %s drained, as it was before"
+		format = "keep %s drained, as it was before this operation"
 	case b.usesHA(n):
 		format = "take %s out of maintenance mode"
 	}
@@ -223,7 +224,7 @@ func (b builder) endEarlierDrain() []node.Step {
 }
 
 func (b builder) awaitHAGuests() node.Step {
-	return b.step("settled", node.ClassPrepare, "wait until the HA guests have returned to %s", op.AwaitHASettled())
+	return b.step("settled", node.ClassPrepare, "wait for HA guests to return to %s", op.AwaitHASettled())
 }
 
 // endDrainOf ends standby or maintenance mode.
@@ -253,10 +254,11 @@ func (b builder) endAnyDrain() []node.Step {
 	case len(steps) > 0 && b.usesHA(n):
 		wait = []node.Step{b.awaitHAGuests()}
 	case len(steps) > 0 && pacemaker.Runs(n.Facts):
-		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait until pacemaker is idle with %s", pacemaker.IdleOp(b.v, b.Nodes))}
+		wait = []node.Step{b.step("settled", node.ClassPrepare, "wait for Pacemaker to become idle after %s returns to service",
+			pacemaker.IdleOp(b.v, b.Nodes))}
 	}
 	if n.Facts.IsDrainedByHand {
-		steps = append(steps, b.step("mark", node.ClassPrepare, "note that %s is in service", op.MarkDrained(false)))
+		steps = append(steps, b.step("mark", node.ClassPrepare, "mark %s as back in service", op.MarkDrained(false)))
 	}
 	steps = slices.Concat(steps, b.returnDisplaced(), wait)
 	for i := range steps {
@@ -300,21 +302,25 @@ func SteadySteps(v *view.View, r Request, healthyFor time.Duration) []node.Step 
 	b := builder{v: v, Request: r}
 	want := *r.Back
 	want.Steady = healthyFor
-	steady := b.step("steady", node.ClassStart, "check that the cluster stays healthy with %s for "+healthyFor.String(), b.reviveOps()...)
+	format := "check that the cluster stays healthy for " + healthyFor.String() + " with %s back online"
+	steady := b.step("steady", node.ClassStart, format, b.reviveOps()...)
 	steady.Do.Want = &want
 	steps := []node.Step{steady}
 	if v.IsPVE() {
-		steps = append(steps, b.step("settled", node.ClassPrepare, "check that /etc/pve is writable on %s, and that HA is at rest",
+		steps = append(steps, b.step("settled", node.ClassPrepare, "check that /etc/pve is writable on %s and that HA has settled",
 			op.AwaitWritable(), op.AwaitHASettled()))
 	} else if len(b.pacemakerNodes()) > 0 {
-		steps = append(steps, b.step("settled", node.ClassPrepare, "wait until pacemaker is idle with %s", pacemaker.IdleOp(v, r.Nodes)))
+		steps = append(steps, b.step("settled", node.ClassPrepare, "wait for Pacemaker to become idle after %s returns to service",
+			pacemaker.IdleOp(v, r.Nodes)))
 	}
-	return view.InPhase("check that the cluster stays healthy with "+problem.AndList(r.Nodes), steps...)
+	return view.InPhase(fmt.Sprintf("check that the cluster stays healthy with %s back online", problem.AndList(r.Nodes)), steps...)
 }
 
 // CompareSteps end a rolling run. They fail unless the resources and HA guests that ran before run again.
 func CompareSteps(v *view.View) []node.Step {
-	step := node.Step{ID: "compare", What: "check that what ran before runs again", Class: node.ClassPrepare, Compares: &risk.Work{}}
+	step := node.Step{
+		ID: "compare", What: "check that all previously running workloads are back up", Class: node.ClassPrepare, Compares: &risk.Work{},
+	}
 	on, guests := pacemaker.Contact(v), pve.GuestIDs(pve.ReadHA(v).Started())
 	switch members := node.MemberNames(v.RunningMembers(nil)); {
 	case !v.IsQuorate():
